@@ -22,6 +22,22 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     sourcemap: false,
     chunkSizeWarningLimit: 2000,
+    rolldownOptions: {
+      output: {
+        codeSplitting: {
+          // Few files, so few requests: what the first page imports, what it shows a moment later, and what only the other pages need.
+          groups: [
+            { name: 'base', tags: ['$initial'], test: /node_modules(?!.*\.css)/, priority: 6 },
+            { name: 'start', tags: ['$initial'], priority: 5 },
+            { name: 'chart', test: /uplot|src\/parts\/charts?\.tsx|src\/pages\/Top/, priority: 4 },
+            { name: 'guide', test: /src\/pages\/Guide|src\/parts\/code\.tsx/, priority: 3 },
+            { name: 'yaml', test: /js-yaml/, priority: 3 },
+            { name: 'widgets', test: /node_modules(?!.*all\.(en|fr)\.json)/, priority: 2 },
+            { name: 'parts', test: /src\/(parts|api|lib)\//, priority: 1 },
+          ],
+        },
+      },
+    },
   },
   server: { proxy: { '^/(v1|v1\\.0|v2|admin|openapi\\.yaml|console/(session|login))': service } },
 });

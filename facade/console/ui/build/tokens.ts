@@ -20,6 +20,7 @@ export const css: string = generateThemeStylesheet({
       fontFamilyDisplay: system,
       fontFamilyMonospace: "ui-monospace, 'SF Mono', 'Cascadia Mono', 'Noto Sans Mono', 'DejaVu Sans Mono', 'Liberation Mono', monospace",
       borderRadiusButton: '8px',
+      borderWidthButton: '1px',
       borderRadiusContainer: '12px',
       colorBackgroundButtonPrimaryDefault: accent,
       colorBackgroundButtonPrimaryHover: strong,
@@ -75,10 +76,6 @@ export const css: string = generateThemeStylesheet({
       colorBackgroundContainerContent: ground,
       colorBackgroundContainerHeader: ground,
       colorBorderDividerDefault: { light: '#dcd7d0', dark: '#3b3632' },
-      colorTextTopNavigationTitle: '#ffffff',
-    } as never,
-    contexts: {
-      'top-navigation': { tokens: { colorBackgroundContainerContent: { light: '#1c1917', dark: '#1c1917' } } },
     } as never,
   },
 });

@@ -27,8 +27,7 @@ test('03: what is sent elsewhere shows within 2 s without a reload, and a paused
   for (const total of [3, 6, 9]) {
     await w.api(`/queues/${queue}/messages`, { messages: [{ body: 1 }, { body: 2 }, { body: 3 }] });
     const sent = Date.now();
-    // In two places: what it keeps, and what waits for its group.
-    await until(`${total} messages`, async () => (await cells()).filter((n) => n === total).length >= 2 || row.innerText(), 10_000);
+    await until(`${total} messages wait`, async () => (await cells()).includes(total) || row.innerText(), 10_000);
     times.push(Date.now() - sent);
   }
   console.log(`  shown after ${times.join(', ')} ms`);

@@ -39,6 +39,9 @@ async function sayStuck(page, queue, group) {
   });
 }
 
+/** concern is the line of the overview that says what a queue needs. */
+const concern = (page, queue) => page.getByRole('list', { name: 'Needs attention' }).getByRole('listitem').filter({ hasText: queue });
+
 test('01: from the first visit to the first message consumed, in 60 s and 8 clicks', slow, async () => {
   const { page, close } = await w.open({ user: null });
   const task = await timed(page);
@@ -180,7 +183,9 @@ test('07: a queue is created, filled, read, redriven and deleted with the keyboa
   };
   const openTab = async (name) => {
     await tabTo('tab', /./, 'Shift+Tab');
+    const before = page.url();
     await tabTo('tab', name, 'ArrowRight');
+    assert.equal(page.url(), before, 'a tab that the focus passes is opened');
     await press('Enter');
   };
   await press('c');
@@ -291,17 +296,17 @@ test('11: markup, 512 KB, bytes that are no UTF-8, control characters and long n
   const shown = async (want) => until('the body', async () => (await body.count()) === 1 && (want instanceof RegExp ? want.test(await body.textContent()) : (await body.textContent()) === want) || (await body.allTextContents())[0]?.slice(0, 200));
   await go(`/queues/${queue}/messages/1`);
   await shown(bodies[0]);
-  await page.getByRole('tab', { name: 'Tree' }).click();
+  await page.getByRole('button', { name: 'Tree', exact: true }).click();
   await page.locator('.tree').getByText('<script>window.harmed = true</script>').waitFor();
   await visit(page, '/settings');
   await visit(page, `/queues/${queue}/messages/2`);
   await shown(/"n": 9007199254740993/);
-  await page.getByRole('tab', { name: 'Tree' }).click();
+  await page.getByRole('button', { name: 'Tree', exact: true }).click();
   await page.locator('.tree').getByText('9007199254740993').waitFor();
   assert.deepEqual(await page.locator('.tree .named').allTextContents(), ['NUL', 'ESC', 'RLO', 'U+D800']);
-  await page.getByRole('tab', { name: 'Raw' }).click();
+  await page.getByRole('button', { name: 'Raw', exact: true }).click();
   await shown(bodies[1]);
-  await page.getByRole('tab', { name: 'Hex' }).click();
+  await page.getByRole('button', { name: 'Hex', exact: true }).click();
   await page.locator('.hex').getByText('7b 22 6e 22 3a 39 30').waitFor();
   const times = [];
   for (let i = 0; i < 3; i++) {
@@ -375,37 +380,38 @@ test('14: what belongs to another project gives the same page as what never was'
   const { queue } = await w.queueWithGroup('ours');
   const never = '00000000-0000-4000-8000-000000000000';
   const { page, go, close } = await w.open();
-  await go('/settings');
-  const bodies = [];
-  page.on('response', async (r) => r.status() === 404 && bodies.push((await r.text()).replace(/"request_id":"[^"]*"/, '')));
+  const refusals = [];
+  page.on('response', (r) => r.status() === 404 && refusals.push(r.text().catch(String)));
   for (const [foreign, missing] of [
     [`/queues/${theirs}`, `/queues/${never}`], [`/queues/${theirs}?tab=messages`, `/queues/${never}?tab=messages`], [`/queues/${theirs}/messages/1`, `/queues/${never}/messages/1`],
     [`/queues/${theirs}/groups/${group}`, `/queues/${never}/groups/g-${never}`], [`/queues/${queue}/groups/${group}`, `/queues/${queue}/groups/g-${never}`],
   ]) {
     const seen = [];
     for (const path of [foreign, missing]) {
-      bodies.length = 0;
-      await visit(page, path);
+      refusals.length = 0;
+      await go(path); // anew, or the page would show what it remembers before it has asked
       await page.getByRole('heading', { name: 'There is nothing here', level: 1 }).waitFor();
-      seen.push({ title: await page.title(), text: await page.locator('#content').innerText(), path: await page.locator('nav[aria-label="Path to this page"]').innerText(), answers: [...new Set(bodies)] });
-      await visit(page, '/settings');
+      await settled(page);
+      const answers = (await Promise.all(refusals)).map((text) => text.replace(/"request_id":"[^"]*"/, ''));
+      seen.push({ title: await page.title(), text: await page.locator('#content').innerText(), path: await page.locator('nav[aria-label="Path to this page"]').innerText(), answers: [...new Set(answers)] });
     }
     assert.deepEqual(seen[0], seen[1]);
     assert.doesNotMatch(seen[0].text, /theirs|secret/);
   }
   // It stands while it is asked for again.
   for (const path of [`/queues/${never}`, `/queues/${never}/groups/g-${never}`]) {
-    await visit(page, path);
-    let asked;
-    const again = new Promise((resolve) => (asked = resolve));
+    await go(path);
+    await page.getByRole('heading', { name: 'There is nothing here', level: 1 }).waitFor();
+    let asked = false;
     let answer;
+    const answered = new Promise((resolve) => (answer = resolve));
     await page.route(`**/queues/${never}?*`, async (route) => {
-      asked();
-      await new Promise((resolve) => (answer = resolve));
+      asked = true;
+      await answered;
       await route.continue();
     });
-    await page.keyboard.press('r');
-    await again;
+    // The key does nothing while an earlier request is on its way.
+    await until('the page asks again', () => asked || page.keyboard.press('r'));
     await page.locator('.busy.on').waitFor({ state: 'attached' });
     assert.equal(await page.getByRole('heading', { level: 1 }).innerText(), 'There is nothing here');
     answer();
@@ -451,11 +457,10 @@ test('17: a consumer that acknowledges nothing is stuck, and the overview says s
   await go('/queues?find=stuck-one');
   await page.getByRole('row', { name: /stuck-one.*Stuck/ }).waitFor();
   await go('/');
-  const line = page.locator('.attention li', { hasText: 'stuck-one' });
+  const line = concern(page, 'stuck-one');
   await until('the stuck consumer', async () => { const text = await line.textContent(); return /nobody takes any for 35\smin/.test(text) || text; });
   await line.getByRole('link').click();
   await page.locator('h1', { hasText: 'readers' }).waitFor();
-  await page.unrouteAll({ behavior: 'ignoreErrors' }); // some answers are on their way
   assert.deepEqual(complaints, []);
   await close();
 });
@@ -510,7 +515,7 @@ test('19: a message is shown beside the list, its address opens it for others, a
   await page.goto(address.href);
   await until('the message', async () => (await page.locator('pre.body').allTextContents()).join().includes('"n": 1') || page.url());
   await page.goto(address.href.replace('at=1', 'at=2'));
-  await page.getByRole('tab', { name: 'Decoded' }).click();
+  await page.getByRole('button', { name: 'Decoded', exact: true }).click();
   await until('the decoded body', async () => (await page.locator('pre.body').allTextContents()).join().includes('"who": "somebody"') || page.url());
 
   // New messages come by themselves to those who follow.
@@ -617,7 +622,7 @@ test('23: among 40 queues the stuck consumer is found with one click, and the de
   await go('/');
   await settled(page);
   const find = await timed(page);
-  await page.locator('.attention li', { hasText: 'night-one' }).getByRole('link').click();
+  await concern(page, 'night-one').getByRole('link').click();
   await page.locator('h1', { hasText: 'readers' }).waitFor();
   await until('since when', async () => { const text = await page.locator('main').textContent(); return /35\smin/.test(text) || text; });
   const found = find();
@@ -627,7 +632,7 @@ test('23: among 40 queues the stuck consumer is found with one click, and the de
   await second.go('/');
   await settled(second.page);
   const redrive = await timed(second.page);
-  await second.page.locator('.attention li', { hasText: 'night-two' }).getByRole('link').click();
+  await concern(second.page, 'night-two').getByRole('link').click();
   await second.page.getByRole('button', { name: '8 × no such account' }).click();
   await second.page.getByRole('button', { name: 'Redrive 8…' }).click();
   await second.page.getByRole('dialog').getByRole('button', { name: 'Redrive', exact: true }).click();
@@ -638,4 +643,67 @@ test('23: among 40 queues the stuck consumer is found with one click, and the de
   assert.equal(redriven.clicks, 4);
   assert.deepEqual([...complaints, ...second.complaints], []);
   await second.close();
+});
+
+for (const empty of [false, true]) {
+  test(`24: the first visit ${empty ? 'of an empty project' : 'with queues'} takes at most 200 KiB of scripts, 40 KiB of styles and nine files`, slow, async () => {
+    await w.queueWithGroup(`weighed-${empty}`);
+    const { page, complaints, go, close } = await w.open();
+    if (empty) await page.route(/\/v2\/[^/]+\/queues\?/, (route) => route.fulfill({ json: { total: 0, queues: [] } }));
+    // What came over the wire, with its headers.
+    const files = new Map();
+    const wire = await page.context().newCDPSession(page);
+    await wire.send('Network.enable');
+    wire.on('Network.responseReceived', ({ requestId, response, type }) => type !== 'Fetch' && files.set(requestId, { path: new URL(response.url).pathname, type, size: 0 }));
+    wire.on('Network.loadingFinished', ({ requestId, encodedDataLength }) => files.has(requestId) && (files.get(requestId).size = encodedDataLength));
+    await go('/');
+    await settled(page);
+    await page.locator(empty ? '.guide' : '.chart, .chart-empty').first().waitFor();
+    await page.waitForTimeout(2000); // what comes a moment later is part of it
+    const list = [...files.values()];
+    const kib = (type) => list.filter((f) => f.type === type).reduce((sum, f) => sum + f.size, 0) / 1024;
+    console.log(`  ${kib('Script').toFixed(0)} KiB of scripts, ${kib('Stylesheet').toFixed(0)} KiB of styles, ${list.length} files`);
+    const seen = list.map((f) => `${f.path} ${f.size}`).join('\n');
+    assert.ok(kib('Script') > 0 && kib('Script') <= 200, seen);
+    assert.ok(kib('Stylesheet') > 0 && kib('Stylesheet') <= 40, seen);
+    assert.ok(list.length < 10, seen);
+    assert.deepEqual(complaints, []);
+    await close();
+  });
+}
+
+test('25: the start is never blank: a frame at once, and words when it takes long', slow, async () => {
+  for (const [locale, held, words] of [['en', /\/assets\/.*\.js$/, ['Connecting to the service…', 'The service answers slowly']], ['fr', /\/console\/session$/, ['Connexion au service…', 'Le service répond lentement']]]) {
+    const { page, close } = await w.open({ locale });
+    let answer;
+    const answered = new Promise((resolve) => (answer = resolve));
+    await page.route(held, async (route) => {
+      await answered;
+      await route.continue();
+    });
+    await page.goto(`${w.gate.url}/console/`, { waitUntil: 'commit' });
+    await page.locator('.bar').getByText('Open DMS').waitFor();
+    for (const text of words) await page.getByText(text).waitFor();
+    answer();
+    await page.locator('h1').waitFor();
+    await page.getByText(words[1]).waitFor({ state: 'detached' });
+    await close();
+  }
+});
+
+test('26: another project is shown on the same kind of page', slow, async () => {
+  const { queue } = await w.queueWithGroup('here-only');
+  const { page, complaints, go, close } = await w.open({ user: 'operator' });
+  for (const [path, heading] of [[`/queues/${queue}?tab=messages`, 'Queues'], ['/dead-letters', 'Dead letters'], ['/admin/cluster', 'Cluster']]) {
+    await go(path);
+    await settled(page);
+    const menu = page.getByRole('button', { name: /: switch project$/ });
+    const before = await menu.textContent();
+    await menu.click();
+    await page.getByRole('menuitemradio', { checked: false }).first().click();
+    await page.getByRole('heading', { name: heading, level: 1 }).waitFor();
+    await until('the other project', async () => (await menu.textContent()) !== before || before);
+  }
+  assert.deepEqual(complaints, []);
+  await close();
 });

@@ -1,5 +1,7 @@
 // Three nodes of the service as operators run them, behind a gate.
 import { execFileSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,12 +10,22 @@ import { start as startGate } from './gate.mjs';
 import { start as startProvider } from './idp.mjs';
 import { binary, run } from './world.mjs';
 
+/** freePorts reserves ports until the process ends, as deploy/porttest does: it holds the UDP ports of the same numbers. */
 async function freePorts(n) {
-  const servers = await Promise.all(Array.from({ length: n }, () => new Promise((done) => {
-    const server = createServer().listen(0, '127.0.0.1', () => done(server));
-  })));
-  const ports = servers.map((s) => s.address().port);
-  await Promise.all(servers.map((s) => new Promise((done) => s.close(done))));
+  const ports = [];
+  for (let port = 10_100; ports.length < n; port++) {
+    if (port === 12_000) throw new Error('no port is free');
+    const held = createSocket('udp4').unref();
+    const probe = createServer();
+    try {
+      await once(held.bind(port, '127.0.0.1'), 'listening');
+      await once(probe.listen(port, '127.0.0.1'), 'listening');
+      await once(probe.close(), 'close');
+      ports.push(port);
+    } catch {
+      held.close();
+    }
+  }
   return ports;
 }
 

@@ -12,7 +12,7 @@ after(() => w?.stop());
 const slow = { timeout: 180_000 };
 
 test('the first route is small', slow, async () => {
-  const most = { js: 350 * 1024, css: 210 * 1024 };
+  const most = { js: 200 * 1024, css: 40 * 1024 };
   const { page, go, close } = await w.open();
   const sum = { js: 0, css: 0 };
   const plain = [];
@@ -78,7 +78,7 @@ test('queues are deleted together, with what became of each', slow, async () => 
   for (const n of [1, 2, 3]) await page.getByRole('checkbox', { name: `Select gone-${n}` }).check({ force: true });
   await page.getByRole('button', { name: 'Delete 3 queues' }).click();
   const dialog = page.getByRole('dialog');
-  await dialog.getByLabel('To confirm, type 3').fill('3');
+  await dialog.getByLabel('To confirm, type delete').fill('delete');
   await w.api(`/queues/${ids[1]}`, undefined, 'DELETE');
   await dialog.getByRole('button', { name: 'Delete', exact: true }).click();
   await dialog.getByText('The queue does not exist').first().waitFor();
@@ -164,6 +164,9 @@ test('who may only look is told which right is missing', slow, async () => {
   }
   await go('/queues');
   assert.ok(await page.getByRole('button', { name: 'Create queue' }).isDisabled());
+  await page.getByRole('link', { name: 'watched' }).click();
+  await page.getByRole('tab', { name: 'Messages' }).waitFor();
+  assert.equal(await page.getByText('Send and consume').count(), 0); // neither is allowed
   assert.deepEqual(complaints, []);
   await close();
 });

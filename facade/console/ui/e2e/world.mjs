@@ -121,7 +121,11 @@ export async function world() {
     const complaints = [];
     page.on('console', (m) => ['error', 'warning'].includes(m.type()) && complaints.push(`${m.type()} ${m.text()} ${m.location().url}`));
     page.on('pageerror', (e) => complaints.push(`failed ${e.message}`));
-    return { page, complaints, go: (path) => page.goto(`${gate.url}/console${path}`), close: () => made.close() };
+    const close = async () => {
+      await page.unrouteAll({ behavior: 'ignoreErrors' }); // some answers are on their way
+      await made.close();
+    };
+    return { page, complaints, go: (path) => page.goto(`${gate.url}/console${path}`), close };
   };
   const stop = async () => {
     await browser.close();

@@ -1,4 +1,5 @@
 import { json, type Options } from './http';
+import type { Span } from '../lib/span';
 import type { Metrics, Series } from './types';
 
 /** What is known of a queue or a group now. Null is not known, which is not zero. */
@@ -109,16 +110,17 @@ export async function latest(project: string, queue?: string, o?: Options): Prom
   return gather(m.series, m.to);
 }
 
-export interface Range {
+export interface Range extends Span {
   metrics: string[];
-  seconds: number;
+  /** About how many points there are; 180 unless it says another number. */
+  points?: number;
   queue?: string;
   group?: string;
 }
 
-/** over asks for a range that ends now, with about 180 points. */
+/** over asks for what was measured during a range. */
 export function over(project: string, r: Range, o?: Options): Promise<Metrics> {
-  const step = Math.max(10, Math.ceil(r.seconds / 180 / 10) * 10);
-  const to = Math.floor(Date.now() / (step * 1000)) * step * 1000;
+  const step = Math.max(10, Math.ceil(r.seconds / (r.points ?? 180) / 10) * 10);
+  const to = r.to ?? Math.floor(Date.now() / (step * 1000)) * step * 1000;
   return json(project, { method: 'GET', path: '/metrics', query: { metric: r.metrics.join(','), from: to - r.seconds * 1000, to, step, queue: r.queue, group: r.group } }, o);
 }

@@ -6,8 +6,8 @@ export type Health = 'ok' | 'idle' | 'dead' | 'stuck' | 'behind' | 'unattended' 
 /** A consumer that has acknowledged nothing for so many seconds, while messages wait, is stuck. */
 export const stuckAfter = 300;
 
-/** This is what the service says of a backlog that does not shrink. */
-const neverDrained = 2_592_000;
+/** This is time_to_drain of a backlog that does not shrink. */
+export const neverDrained = 2_592_000;
 
 /** judge says what is to be seen first of a queue, or of one of its groups. */
 export function judge(q: Queue, f: Figures | null | undefined, alarms: Alarm[]): Health {

@@ -36,6 +36,7 @@ export type Role = Schemas['Role'];
 export type Metrics = Extract<Schemas['Metrics'], { series: unknown }>;
 export type Series = Metrics['series'][number];
 export type Tag = Schemas['Tag'];
+export type FoundQueues = Schemas['FoundQueues'];
 
 /** A message that was looked at, with body and attributes as they were sent. */
 export type Message = Omit<Schemas['PeekedMessage'], 'body' | 'attributes'> & { body: string; attributes?: string };

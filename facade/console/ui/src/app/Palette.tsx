@@ -4,6 +4,7 @@ import { useNavigate } from 'react-router';
 import { listQueues } from '../api/queries';
 import { useT } from '../i18n';
 import { useLive } from '../live/live';
+import { useFinds } from '../parts/finds';
 import { places } from './nav';
 import { usePreferences } from './preferences';
 import { useWho } from './session';
@@ -29,6 +30,7 @@ export function Palette({ onClose, onHelp }: { onClose: () => void; onHelp: () =
   const [at, setAt] = useState(0);
   const dialog = useRef<HTMLDialogElement>(null);
   const queues = useQuery(listQueues(who.project.id));
+  const finds = useFinds(queues.data?.queues);
 
   useEffect(() => {
     const shown = dialog.current!;
@@ -52,8 +54,9 @@ export function Palette({ onClose, onHelp }: { onClose: () => void; onHelp: () =
       { id: 'french', section: action, text: 'Français', run: () => change({ locale: 'fr' }) },
       { id: 'help', section: action, text: t('keys.title'), run: onHelp },
       ...(queues.data?.queues ?? []).map((q) => ({ id: q.id, section: t('palette.queues'), text: q.name, run: () => void go(`/queues/${q.id}`) })),
+      ...finds,
     ];
-  }, [t, go, who.operator, queues.data, dark, change, paused, pause, onHelp]);
+  }, [t, go, who.operator, queues.data, finds, dark, change, paused, pause, onHelp]);
 
   const found = useMemo(() => {
     const wanted = text.trim().toLowerCase();

@@ -1,14 +1,11 @@
-import Alert from '@cloudscape-design/components/alert';
-import Box from '@cloudscape-design/components/box';
-import Button from '@cloudscape-design/components/button';
-import Modal from '@cloudscape-design/components/modal';
-import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useEffect, useState } from 'react';
-import { useQueryClient } from '@tanstack/react-query';
+import { lazy, Suspense, useEffect } from 'react';
 import { useT } from '../i18n';
+import { Button } from '../plain';
 import { useFlash } from './flash';
 import { loginURL, useWho } from './session';
 import { useFormat } from './words';
+
+const SessionOver = lazy(() => import('./SessionOver'));
 
 const warnBefore = 120_000;
 
@@ -17,9 +14,7 @@ export function SessionEnd() {
   const t = useT();
   const who = useWho();
   const flash = useFlash();
-  const client = useQueryClient();
   const { duration } = useFormat();
-  const [still, setStill] = useState(false);
   const end = new Date(who.session.expires_at).getTime();
 
   useEffect(() => {
@@ -38,31 +33,5 @@ export function SessionEnd() {
     return () => clearTimeout(timer);
   }, [end, flash, t, duration]);
 
-  if (!who.expired) return null;
-  const back = async () => {
-    const yes = await who.again();
-    setStill(!yes);
-    if (yes) await client.invalidateQueries();
-  };
-  return (
-    <Modal
-      visible
-      header={t('session.ended')}
-      closeAriaLabel={t('action.close')}
-      onDismiss={() => void back()}
-      footer={
-        <Box float="right">
-          <SpaceBetween direction="horizontal" size="xs">
-            <Button onClick={() => void back()}>{t('session.back')}</Button>
-            <Button variant="primary" href={loginURL()} target="_blank" iconName="external">{t('session.again')}</Button>
-          </SpaceBetween>
-        </Box>
-      }
-    >
-      <SpaceBetween size="s">
-        <span>{t('session.endedtext')}</span>
-        {still && <Alert type="info">{t('session.still')}</Alert>}
-      </SpaceBetween>
-    </Modal>
-  );
+  return who.expired ? <Suspense><SessionOver /></Suspense> : null;
 }

@@ -1,5 +1,3 @@
-import Button from '@cloudscape-design/components/button';
-import type { FlashbarProps } from '@cloudscape-design/components/flashbar';
 import { useQuery } from '@tanstack/react-query';
 import { useLocation } from 'react-router';
 import { ApiError } from '../api/http';
@@ -7,13 +5,15 @@ import { showCluster } from '../api/queries';
 import { useT } from '../i18n';
 import { standing, verdict } from '../lib/verdict';
 import { useLive } from '../live/live';
+import { Button } from '../plain';
+import type { Notice } from './flash';
 import { useWho } from './session';
 
 /** Milliseconds between questions for the cluster; an answer takes two seconds more while a node is away. */
 export const clusterEvery = 2000;
 
 /** useClusterTrouble tells operators on every page when a member is away or nothing is stored. */
-export function useClusterTrouble(open: () => void): FlashbarProps.MessageDefinition[] {
+export function useClusterTrouble(open: () => void): Notice[] {
   const t = useT();
   const at = useLocation();
   const live = useLive();
@@ -32,7 +32,6 @@ export function useClusterTrouble(open: () => void): FlashbarProps.MessageDefini
       id: 'cluster',
       type: how === 'safe' || how === 'none' ? 'warning' : 'error',
       content: t(...verdict(c)),
-      ariaRole: 'status',
       ...(at.pathname === '/admin/cluster' ? {} : { action: <Button onClick={open}>{t('cluster.open')}</Button> }),
     },
   ];

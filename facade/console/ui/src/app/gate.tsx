@@ -1,12 +1,11 @@
-import Alert from '@cloudscape-design/components/alert';
-import Box from '@cloudscape-design/components/box';
-import Button from '@cloudscape-design/components/button';
-import SpaceBetween from '@cloudscape-design/components/space-between';
-import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useEffect, useState, type ReactNode } from 'react';
 import { LiveProvider } from '../live/live';
 import { useT } from '../i18n';
+import { Alert, Button, Logo, SpaceBetween } from '../plain';
 import { loginURL, SessionProvider, useStanding } from './session';
+
+/** Milliseconds after which a page that does not come yet says so, and says that it takes long. */
+const stages = [500, 5000];
 
 function Card({ children }: { children: ReactNode }) {
   const t = useT();
@@ -16,11 +15,11 @@ function Card({ children }: { children: ReactNode }) {
   return (
     <main className="gate">
       <div className="gate-card">
-        <img src={import.meta.env.BASE_URL + 'icon.svg'} alt="" width="48" height="48" />
+        <Logo size={48} />
         <SpaceBetween size="m">
           <div>
             <h1>{t('session.title')}</h1>
-            <Box color="text-body-secondary">{t('session.lead')}</Box>
+            <div className="muted">{t('session.lead')}</div>
           </div>
           {children}
         </SpaceBetween>
@@ -29,19 +28,24 @@ function Card({ children }: { children: ReactNode }) {
   );
 }
 
-/** Waiting says so after a moment, and that it takes long after some seconds. */
-function Waiting() {
+/** Waiting goes on with the outline that index.html begins with, and says after a moment what it waits for. */
+export function Waiting() {
   const t = useT();
-  const [stage, set] = useState(0);
+  const [stage, set] = useState(() => stages.filter((ms) => ms <= performance.now()).length);
   useEffect(() => {
-    const soon = [500, 5000].map((ms, i) => setTimeout(() => set(i + 1), ms));
+    const soon = stages.map((ms, i) => setTimeout(() => set((s) => Math.max(s, i + 1)), ms - performance.now()));
     return () => soon.forEach(clearTimeout);
   }, []);
-  if (stage === 0) return <main className="gate" aria-busy="true" aria-label={t('session.loading')} />;
   return (
-    <Card>
-      <StatusIndicator type="loading">{t(stage === 1 ? 'session.connecting' : 'session.slow')}</StatusIndicator>
-    </Card>
+    <>
+      <div className="bar"><span className="bar-name"><Logo size={28} /> <span>{t('app.name')}</span></span></div>
+      <div className="frame">
+        <div className="side" />
+        <main className="waiting" aria-busy="true" aria-label={t('session.loading')}>
+          <p role="status">{stage > 0 && t(stage === 1 ? 'session.connecting' : 'session.slow')}</p>
+        </main>
+      </div>
+    </>
   );
 }
 

@@ -1,8 +1,7 @@
-import Alert from '@cloudscape-design/components/alert';
-import Button from '@cloudscape-design/components/button';
 import { useEffect } from 'react';
 import { useRouteError } from 'react-router';
 import { useT } from '../i18n';
+import { Alert, Button } from '../plain';
 
 const again = 'dms.reloaded';
 

@@ -1,5 +1,6 @@
-import type { SideNavigationProps } from '@cloudscape-design/components/side-navigation';
-import type { Key, T } from '../i18n';
+import type { MouseEvent } from 'react';
+import { useNavigate } from 'react-router';
+import type { Key } from '../i18n';
 
 export interface Place {
   key: Key;
@@ -26,13 +27,20 @@ export const places: Place[] = [
 
 export const base = '/console';
 
-export function navigation(t: T, operator: boolean): SideNavigationProps.Item[] {
-  const link = (p: Place): SideNavigationProps.Item => ({ type: 'link', text: t(p.key), href: base + (p.path === '/' ? '/' : p.path) });
-  const own = places.filter((p) => !p.operator);
-  return [
-    ...own.slice(0, 4).map(link),
-    { type: 'divider' },
-    ...own.slice(4).map(link),
-    ...(operator ? [{ type: 'section', text: t('nav.operator'), items: places.filter((p) => p.operator).map(link) } as const] : []),
-  ];
+/** placeOf is the place that a page belongs to: a queue belongs to the queues. */
+export function placeOf(path: string): Place {
+  return places.find((p) => p.path !== '/' && (path + '/').startsWith(p.path + '/')) ?? places[0]!;
+}
+
+/** useFollow makes a link that goes to a page without loading the console again. */
+export function useFollow(): (path: string) => { href: string; onClick: (e: MouseEvent) => void } {
+  const go = useNavigate();
+  return (path) => ({
+    href: base + path,
+    onClick: (e) => {
+      if (e.button !== 0 || e.metaKey || e.ctrlKey || e.shiftKey || e.altKey) return; // the browser opens it elsewhere
+      e.preventDefault();
+      void go(path);
+    },
+  });
 }

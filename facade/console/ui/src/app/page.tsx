@@ -1,6 +1,6 @@
-import Header from '@cloudscape-design/components/header';
 import { createContext, useContext, useEffect, useMemo, useState, type ReactNode } from 'react';
 import { useT } from '../i18n';
+import { Header } from '../plain';
 
 export interface Crumb {
   text: string;

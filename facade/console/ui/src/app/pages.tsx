@@ -1,23 +1,53 @@
+import type { ComponentType } from 'react';
 import type { RouteObject } from 'react-router';
+import Overview from '../pages/Overview';
 
-// Each page is loaded when it is first shown.
+// The overview comes with the frame. Each other page is loaded when it is first shown, or ahead of that.
+const others: Record<string, () => Promise<{ default: ComponentType }>> = {
+  queues: () => import('../pages/Queues'),
+  'queues/create': () => import('../pages/CreateQueue'),
+  'queues/:queue': () => import('../pages/queue/Queue'),
+  'queues/:queue/messages/:sequence': () => import('../pages/queue/Queue'),
+  'queues/:queue/groups/:group': () => import('../pages/Group'),
+  'dead-letters': () => import('../pages/DeadLetters'),
+  alarms: () => import('../pages/Alarms'),
+  'access-keys': () => import('../pages/AccessKeys'),
+  usage: () => import('../pages/Usage'),
+  audit: () => import('../pages/Audit'),
+  api: () => import('../pages/Reference'),
+  settings: () => import('../pages/Settings'),
+  'admin/cluster': () => import('../pages/admin/Cluster'),
+  'admin/cluster/:node': () => import('../pages/admin/Node'),
+  'admin/projects': () => import('../pages/admin/Projects'),
+  'admin/events': () => import('../pages/admin/Events'),
+  '*': () => import('../pages/Missing'),
+};
+
+const widgets = () => import('./Widgets');
+
 export const pages: RouteObject[] = [
-  { index: true, lazy: async () => ({ Component: (await import('../pages/Overview')).default }) },
-  { path: 'queues', lazy: async () => ({ Component: (await import('../pages/Queues')).default }) },
-  { path: 'queues/create', lazy: async () => ({ Component: (await import('../pages/CreateQueue')).default }) },
-  { path: 'queues/:queue', lazy: async () => ({ Component: (await import('../pages/queue/Queue')).default }) },
-  { path: 'queues/:queue/messages/:sequence', lazy: async () => ({ Component: (await import('../pages/queue/Queue')).default }) },
-  { path: 'queues/:queue/groups/:group', lazy: async () => ({ Component: (await import('../pages/Group')).default }) },
-  { path: 'dead-letters', lazy: async () => ({ Component: (await import('../pages/DeadLetters')).default }) },
-  { path: 'alarms', lazy: async () => ({ Component: (await import('../pages/Alarms')).default }) },
-  { path: 'access-keys', lazy: async () => ({ Component: (await import('../pages/AccessKeys')).default }) },
-  { path: 'usage', lazy: async () => ({ Component: (await import('../pages/Usage')).default }) },
-  { path: 'audit', lazy: async () => ({ Component: (await import('../pages/Audit')).default }) },
-  { path: 'api', lazy: async () => ({ Component: (await import('../pages/Reference')).default }) },
-  { path: 'settings', lazy: async () => ({ Component: (await import('../pages/Settings')).default }) },
-  { path: 'admin/cluster', lazy: async () => ({ Component: (await import('../pages/admin/Cluster')).default }) },
-  { path: 'admin/cluster/:node', lazy: async () => ({ Component: (await import('../pages/admin/Node')).default }) },
-  { path: 'admin/projects', lazy: async () => ({ Component: (await import('../pages/admin/Projects')).default }) },
-  { path: 'admin/events', lazy: async () => ({ Component: (await import('../pages/admin/Events')).default }) },
-  { path: '*', lazy: async () => ({ Component: (await import('../pages/Missing')).default }) },
+  { index: true, Component: Overview },
+  {
+    lazy: async () => ({ Component: (await widgets()).default }),
+    children: Object.entries(others).map(([path, load]) => ({ path, lazy: async () => ({ Component: (await load()).default }) })),
+  },
 ];
+
+/** What the page that was opened needs comes before the others. */
+const quietFor = 10_000;
+
+/** fetchAhead loads the other pages when the first has long been there, so that they open at once. It returns how to stop that. */
+export function fetchAhead(): () => void {
+  let stopped = false;
+  const timer = setTimeout(async () => {
+    for (const load of [widgets, ...Object.values(others)]) {
+      if (stopped) return;
+      await load().catch(() => undefined); // it is asked for again when it is opened
+      await new Promise((done) => setTimeout(done, 100));
+    }
+  }, quietFor);
+  return () => {
+    stopped = true;
+    clearTimeout(timer);
+  };
+}

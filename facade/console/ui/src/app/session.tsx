@@ -2,6 +2,7 @@ import { createContext, useCallback, useContext, useEffect, useMemo, useRef, use
 import { useLocation, useNavigate, useSearchParams } from 'react-router';
 import { onExpired } from '../api/http';
 import type { Provider, Role, Session } from '../api/types';
+import { base, placeOf } from './nav';
 
 export type Permission = 'observe' | 'produce' | 'consume' | 'inspect' | 'manage' | 'operate';
 
@@ -97,7 +98,7 @@ export function SessionProvider({ session, look, children }: Props) {
       choose: (id) => {
         localStorage.setItem(remembered, id);
         set(id);
-        void go(`/${location.pathname.split('/')[2] ?? ''}?project=${encodeURIComponent(id)}`);
+        void go(`${placeOf(location.pathname.slice(base.length)).path}?project=${encodeURIComponent(id)}`);
       },
       again: async () => {
         const begun = performance.now();

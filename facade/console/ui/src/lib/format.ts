@@ -15,6 +15,7 @@ export function short(n: number | null | undefined, locale: Locale): string {
 }
 
 export function percent(part: number | null | undefined, locale: Locale): string {
+  if (part !== null && part !== undefined && part > 0 && part < 0.01) return `< ${percent(0.01, locale)}`;
   return part === null || part === undefined ? unknown : new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 0 }).format(part);
 }
 
@@ -53,6 +54,13 @@ export function moment(at: number | string | null | undefined, locale: Locale, z
 
 export function clock(at: number, locale: Locale, zone: Zone, seconds = true): string {
   return new Intl.DateTimeFormat(locale === 'en' ? 'en-GB' : locale, { hour: '2-digit', minute: '2-digit', ...(seconds ? { second: '2-digit' } : {}), ...(zone === 'utc' ? { timeZone: 'UTC' } : {}) }).format(at);
+}
+
+/** tick names a place on an axis of time whose marks are so many seconds apart: a day where one begins. */
+export function tick(at: number, apart: number, locale: Locale, zone: Zone): string {
+  const text = clock(at, locale, zone, apart < 60);
+  if (!/^00:00(:00)?$/.test(text)) return text;
+  return new Intl.DateTimeFormat(locale === 'en' ? 'en-GB' : locale, { day: 'numeric', month: 'short', ...(zone === 'utc' ? { timeZone: 'UTC' } : {}) }).format(at);
 }
 
 export function ago(at: number | string | null | undefined, locale: Locale, now = Date.now()): string {

@@ -4,7 +4,7 @@ import { QueryClient } from '@tanstack/react-query';
 import { forget, merge, overlay, patch } from './patch';
 
 const before = (): Latest => ({ at: 0, queues: new Map([['q', { available: 5, inFlight: 1, oldest: 9, dead: 0, drain: 3, unattended: false, stuck: 0, stored: 77, sent: null, settled: null, groups: new Map([['g', { available: 5, inFlight: 1, oldest: 9, dead: 0, drain: 3, unattended: false, stuck: 0 }]]) }]]) });
-const group = (id: string, queue: string, available: number) => ({ id, queue_id: queue, available_messages: available, in_flight_messages: 2, dead_letters: 1, oldest_message_at: '1970-01-01T00:00:10Z' });
+const group = (id: string, queue: string, available: number) => ({ id, name: id, queue_id: queue, available_messages: available, in_flight_messages: 2, dead_letters: 1, oldest_message_at: '1970-01-01T00:00:10Z' });
 
 test('an event changes the figures of its groups and of their queues', () => {
   const was = before();

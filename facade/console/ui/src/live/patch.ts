@@ -4,6 +4,7 @@ import { combine, type Figures, type Latest } from '../api/figures';
 export interface GroupFigures {
   id: string;
   queue_id: string;
+  name: string;
   available_messages: number;
   in_flight_messages: number;
   dead_letters: number;
@@ -68,6 +69,9 @@ export function merge(latest: Latest, u: Update, now: number, only?: string): La
 type Told = Map<string, GroupFigures>;
 
 const told = (project: string) => ['figures', project];
+
+/** toldGroups are the groups of a project as far as events have told of them. */
+export const toldGroups = (client: QueryClient, project: string): GroupFigures[] => [...(client.getQueryData<Told>(told(project))?.values() ?? [])];
 
 /** overlay puts what events have told into figures that are sampled and so some seconds old. */
 export function overlay(client: QueryClient, project: string, latest: Latest, queue?: string): Latest {

@@ -20,9 +20,9 @@ import { useWho } from '../app/session';
 import { sentence } from '../app/words';
 import { useT } from '../i18n';
 import { curl, go as goCode, python, terraform, type Request } from '../lib/code';
-import { groupName, queueName } from '../lib/names';
 import { Code } from '../parts/code';
 import { Failure, Needs } from '../parts/states';
+import { wrongDescription, wrongName, wrongNumber } from '../parts/wrong';
 
 export default function CreateQueue() {
   return (
@@ -51,11 +51,11 @@ function CreateForm() {
 
   const times = Number(max);
   const errors = {
-    name: !queueName.test(name) ? t('create.namehint') : queues.data?.queues.some((q) => q.name === name) ? t('create.nametaken') : '',
-    description: description.length > 160 || /[<>]/.test(description) ? t('create.deschint') : '',
-    max: keep && !(Number.isInteger(times) && times >= 1 && times <= 100) ? t('create.maxhint') : '',
-    hours: /^\d+$/.test(hours) && Number(hours) >= 1 && Number(hours) <= 336 ? '' : t('settings.retentionhint'),
-    group: group !== '' && !groupName.test(group) ? t('create.groupname') : '',
+    name: wrongName(t, name, 64) || (queues.data?.queues.some((q) => q.name === name) ? t('create.nametaken') : ''),
+    description: wrongDescription(t, description),
+    max: keep ? wrongNumber(t, max, 1, 100) : '',
+    hours: wrongNumber(t, hours, 1, 336),
+    group: group === '' ? '' : wrongName(t, group, 32),
   };
   const valid = Object.values(errors).every((e) => e === '');
   const wanted: NewQueue = {
@@ -123,16 +123,16 @@ function CreateForm() {
                       ]}
                     />
                   </FormField>
-                  <FormField label={t('create.name')} constraintText={t('create.namehint')} errorText={name && errors.name}>
+                  <FormField label={t('create.name')} constraintText={name && errors.name ? '' : t('create.namehint')} errorText={name && errors.name}>
                     <Input autoFocus value={name} onChange={(e) => setName(e.detail.value)} autoComplete={false} spellcheck={false} ariaRequired />
                   </FormField>
-                  <FormField label={<>{t('create.description')} <i>– {t('create.optional')}</i></>} constraintText={t('create.deschint')} errorText={errors.description}>
+                  <FormField label={<>{t('create.description')} <i>– {t('create.optional')}</i></>} constraintText={errors.description ? '' : t('create.deschint')} errorText={errors.description}>
                     <Input value={description} onChange={(e) => setDescription(e.detail.value)} />
                   </FormField>
                 </SpaceBetween>
               </Container>
               <Container header={<Header variant="h2">{t('queue.retention')}</Header>}>
-                <FormField label={t('settings.retention')} errorText={errors.hours} constraintText={t('settings.retentionhint')}>
+                <FormField label={t('settings.retention')} errorText={errors.hours} constraintText={errors.hours ? '' : t('settings.retentionhint')}>
                   <Input type="number" inputMode="numeric" value={hours} onChange={(e) => setHours(e.detail.value)} />
                 </FormField>
               </Container>
@@ -140,14 +140,14 @@ function CreateForm() {
                 <SpaceBetween size="m">
                   <Checkbox checked={keep} onChange={(e) => setKeep(e.detail.checked)}>{t('create.keep')}</Checkbox>
                   {keep && (
-                    <FormField label={t('create.max')} constraintText={t('create.maxhint')} errorText={errors.max}>
+                    <FormField label={t('create.max')} constraintText={errors.max ? '' : t('create.maxhint')} errorText={errors.max}>
                       <Input type="number" inputMode="numeric" value={max} onChange={(e) => setMax(e.detail.value)} />
                     </FormField>
                   )}
                 </SpaceBetween>
               </Container>
               <Container header={<Header variant="h2" description={t('create.grouphint')}>{t('create.group')}</Header>}>
-                <FormField label={<>{t('groups.name')} <i>– {t('create.optional')}</i></>} constraintText={t('create.groupname')} errorText={errors.group}>
+                <FormField label={<>{t('groups.name')} <i>– {t('create.optional')}</i></>} constraintText={errors.group ? '' : t('create.groupname')} errorText={errors.group}>
                   <Input value={group} onChange={(e) => setGroup(e.detail.value)} autoComplete={false} spellcheck={false} placeholder="billing" />
                 </FormField>
               </Container>

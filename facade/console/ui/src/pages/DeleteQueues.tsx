@@ -23,7 +23,7 @@ export function DeleteQueues({ rows, onClose, onDeleted }: { rows: Row[]; onClos
   const project = useProject();
   const [results, setResults] = useState<Map<string, ApiError | null>>(new Map());
   const left = rows.filter((r) => results.get(r.queue.id) !== null);
-  const word = rows.length === 1 ? rows[0]!.queue.name : f.count(rows.length);
+  const word = rows.length === 1 ? rows[0]!.queue.name : t('delete.word');
 
   const run = async () => {
     const found = new Map(results);

@@ -7,7 +7,7 @@ import Table from '@cloudscape-design/components/table';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useNavigate, useParams } from 'react-router';
-import { stuckAfter } from '../api/health';
+import { neverDrained, stuckAfter } from '../api/health';
 import { json } from '../api/http';
 import { peek } from '../api/messages';
 import { useFailure } from '../api/failure';
@@ -26,7 +26,7 @@ import { Failure, failureTitle, NotFound, Skeleton } from '../parts/states';
 import { Line, Num, Time } from '../parts/text';
 import { Tiles } from '../parts/tiles';
 import { Consumers } from './Consumers';
-import { DeleteGroup, never } from './queue/Groups';
+import { DeleteGroup } from './queue/Groups';
 import { Reset } from './Reset';
 
 export default function GroupPage() {
@@ -83,14 +83,14 @@ export default function GroupPage() {
           { label: t('groups.available'), value: f.short(group.available_messages) },
           { label: t('groups.inflight'), value: f.short(figures?.inFlight) },
           { label: t('groups.oldest'), value: f.duration(figures?.oldest) },
-          { label: t('groups.drain'), value: (figures?.drain ?? 0) >= never ? <span className="small">{t('groups.growing')}</span> : f.duration(figures?.drain) },
+          { label: t('groups.drain'), value: (figures?.drain ?? 0) >= neverDrained ? <span className="small">{t('groups.growing')}</span> : f.duration(figures?.drain) },
           { label: t('groups.consumed'), value: f.short(group.consumed_messages) },
           { label: t('groups.dead'), value: dead ? f.short(group.available_deadletters) : '–', alert: (group.available_deadletters ?? 0) > 0 },
         ]}
       />
       <Consumers queue={queueId} group={groupId} />
       {can('inspect') && <InFlight queue={queueId} group={groupId} />}
-      <Charts queue={queueId} group={groupId} retention={queue.data.reservation * 60} />
+      <Charts queue={queue.data} group={groupId} />
       {open === 'reset' && <Reset queue={queueId} group={group} onClose={() => setOpen(null)} />}
       {open === 'delete' && <DeleteGroup queue={queueId} group={group} onClose={() => setOpen(null)} onDeleted={() => void go(`/queues/${queueId}?tab=groups`)} />}
       {open === 'purge' && <SkipBacklog queue={queueId} group={group} onClose={() => setOpen(null)} />}

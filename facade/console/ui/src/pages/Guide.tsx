@@ -1,9 +1,3 @@
-import Alert from '@cloudscape-design/components/alert';
-import Button from '@cloudscape-design/components/button';
-import Container from '@cloudscape-design/components/container';
-import Header from '@cloudscape-design/components/header';
-import SpaceBetween from '@cloudscape-design/components/space-between';
-import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json } from '../api/http';
@@ -12,6 +6,7 @@ import { useProject } from '../app/session';
 import { useT } from '../i18n';
 import { curl, type Request } from '../lib/code';
 import { suggest } from '../lib/names';
+import { Alert, Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
 import { Code } from '../parts/code';
 import { Failure } from '../parts/states';
 import { To } from '../parts/text';

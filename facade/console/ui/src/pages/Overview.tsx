@@ -1,8 +1,3 @@
-import Button from '@cloudscape-design/components/button';
-import Container from '@cloudscape-design/components/container';
-import Header from '@cloudscape-design/components/header';
-import SpaceBetween from '@cloudscape-design/components/space-between';
-import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
 import { useNavigate } from 'react-router';
@@ -11,8 +6,9 @@ import { rates } from '../api/figures';
 import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { known, useT, type Key } from '../i18n';
 import { useLive } from '../live/live';
+import { Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
 import { Empty, Failure, Skeleton } from '../parts/states';
 import { Ago, To } from '../parts/text';
 import { Tiles } from '../parts/tiles';
@@ -88,7 +84,7 @@ export default function Overview() {
       />
       <Container header={<Header variant="h2" counter={list.length > 0 ? `(${list.length})` : ''}>{t('overview.attention')}</Header>}>
         {list.length === 0 ? <Empty good title={`✓ ${t('overview.calm')}`} text={t('overview.calmtext')} /> : (
-          <ul className="attention">
+          <ul className="attention" aria-label={t('overview.attention')}>
             {list.slice(0, 20).map((c) => (
               <li key={c.key}>
                 <span className="grow">
@@ -108,7 +104,7 @@ export default function Overview() {
             <Top rows={all} />
           </Suspense>
         )}
-        {can('manage') && <Recent />}
+        {can('manage') && <Recent names={new Map(queues.data.queues.map((q) => [q.id, q.name]))} />}
       </div>
     </SpaceBetween>
   );
@@ -127,7 +123,7 @@ function Words({ concern: c, used, quota }: { concern: Concern; used: number; qu
   }
 }
 
-function Recent() {
+function Recent({ names }: { names: Map<string, string> }) {
   const t = useT();
   const { project } = useWho();
   const found = useQuery({ queryKey: ['queues', project.id, 'audit'], queryFn: () => auditPage(project.id, false, {}), select: (p) => p.records.filter((r) => r.kind === 'change' && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
@@ -137,10 +133,10 @@ function Recent() {
       {found.isPending && <Skeleton />}
       {found.data?.length === 0 && <Empty title={t('audit.none')} />}
       {found.data && found.data.length > 0 && (
-        <ul className="attention">
+        <ul className="attention" aria-label={t('overview.recent')}>
           {found.data.map((r) => (
             <li key={r.sequence}>
-              <span className="grow"><span className="cell">{r.action}</span><br /><small className="muted">{r.actor?.subject ?? r.actor?.key_id ?? '–'}</small></span>
+              <span className="grow">{known(`did.${r.action}`) ? t(`did.${r.action}` as Key) : <span className="cell">{r.action}</span>} <strong>{names.get(String(r.object?.queue))}</strong><br /><small className="muted">{r.actor?.subject ?? r.actor?.key_id ?? '–'}</small></span>
               <small className="muted"><Ago at={r.time} /></small>
             </li>
           ))}

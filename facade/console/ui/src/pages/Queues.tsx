@@ -12,23 +12,26 @@ import { useDeferredValue, useEffect, useMemo, useRef, useState, type ReactNode 
 import { useNavigate, useSearchParams } from 'react-router';
 import { readDefinitions } from '../api/definitions';
 import { listAlarms, listQueues, showLatest, showQuota } from '../api/queries';
+import { listTags } from '../api/tags';
 import { useFlash } from '../app/flash';
 import { PageHeader } from '../app/page';
 import { useNarrow, usePreferences } from '../app/preferences';
 import { useWho } from '../app/session';
 import { sentence, useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { useT, type Key } from '../i18n';
 import { curl } from '../lib/code';
 import { download } from '../lib/export';
 import { useLive } from '../live/live';
 import { Code } from '../parts/code';
 import { HealthMark } from '../parts/health';
 import { SavedMenu } from '../parts/saved';
+import { Hour } from '../parts/spark';
 import { Empty, Failure } from '../parts/states';
 import { Num, Time, To } from '../parts/text';
 import { DeleteQueues } from './DeleteQueues';
 import { ImportDefinitions } from './ImportDefinitions';
-import { columns, finder, rows, sorted, troubleFirst, usual, type Column, type Row } from './queues';
+import { SortBy } from './SortBy';
+import { columns, finder, rows, sorted, troubleFirst, usual, usualTags, type Column, type Row } from './queues';
 
 const sizes = [20, 50, 100, 200];
 
@@ -58,6 +61,7 @@ export default function Queues() {
   const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
   const alarms = useQuery(listAlarms(project.id));
   const quota = useQuery(showQuota(project.id));
+  const tags = useQuery({ ...listTags(project.id), enabled: queues.isSuccess });
 
   const [text, setText] = useState(params.get('find') ?? '');
   const wanted = useDeferredValue(text);
@@ -85,7 +89,7 @@ export default function Queues() {
     return () => clearTimeout(later);
   });
 
-  const all = useMemo(() => rows(queues.data?.queues ?? [], latest.data, alarms.data?.alarms ?? []), [queues.data, latest.data, alarms.data]);
+  const all = useMemo(() => rows(queues.data?.queues ?? [], latest.data, alarms.data?.alarms ?? [], tags.data), [queues.data, latest.data, alarms.data, tags.data]);
   const found = useMemo(() => {
     const found = finder(wanted);
     const some = wanted.trim() === '' ? all : all.filter((r) => found(r, t(`health.${r.health}`), t(`mode.${r.queue.queue_mode}`)));
@@ -93,12 +97,13 @@ export default function Queues() {
   }, [all, wanted, by, down, t]);
   // One click for what people look for most, with how many there are.
   const quick = useMemo(() => {
-    const counts = new Map<string, number>();
+    const counts = new Map<Key, number>();
+    const count = (key: Key) => counts.set(key, (counts.get(key) ?? 0) + 1);
     for (const r of all) {
-      const words = [r.health === 'ok' || r.health === 'unknown' || r.health === 'idle' ? '' : t(`health.${r.health}`), r.queue.queue_mode === 'FIFO' ? t('mode.FIFO') : ''];
-      for (const word of words) if (word) counts.set(word, (counts.get(word) ?? 0) + 1);
+      if (r.health !== 'ok' && r.health !== 'unknown' && r.health !== 'idle') count(`health.${r.health}`);
+      if (r.queue.queue_mode === 'FIFO') count('mode.FIFO');
     }
-    return [...counts].map(([word, n]) => ({ word, n }));
+    return [...[...counts].map(([key, n]) => ({ word: t(key), n })), ...usualTags(all)];
   }, [all, t]);
   const size = preferences.pageSize;
   const pages = Math.max(1, Math.ceil(found.length / size));
@@ -111,11 +116,12 @@ export default function Queues() {
       <>
         <span className="named-queue" title={r.queue.name}><To path={`/queues/${r.queue.id}`}>{r.queue.name}</To></span>
         {r.queue.description && <span className="about-queue" title={r.queue.description}>{r.queue.description}</span>}
+        {r.tags.length > 0 && <span className="about-queue" title={r.tags.join('\n')}>{r.tags.join(' · ')}</span>}
       </>
     ),
     state: (r) => <HealthMark health={r.health} />,
     messages: (r) => <Num of={r.queue.produced_messages}>{f.count(r.queue.produced_messages)}</Num>,
-    waiting: (r) => <Num of={r.figures?.available}>{f.count(r.figures?.available)}</Num>,
+    waiting: (r) => <span className="with-hour"><Hour queue={r.queue.id} /><Num of={r.figures?.available}>{f.count(r.figures?.available)}</Num></span>,
     inflight: (r) => <Num of={r.figures?.inFlight}>{f.count(r.figures?.inFlight)}</Num>,
     oldest: (r) => <Num of={r.figures?.oldest}>{f.duration(r.figures?.oldest)}</Num>,
     sent: (r) => <Num of={r.figures?.sent}>{f.short(r.figures?.sent)}</Num>,
@@ -130,7 +136,7 @@ export default function Queues() {
   };
   const definitions: TableProps.ColumnDefinition<Row>[] = columns.map((c) => ({
     id: c,
-    header: t(`queues.${c}`),
+    header: t(c === 'dead' ? 'queues.deadshort' : `queues.${c}`),
     cell: cells[c],
     sortingField: c,
     isRowHeader: c === 'name',
@@ -183,6 +189,7 @@ export default function Queues() {
           <button key={word} type="button" aria-pressed={text === word} onClick={() => setText(text === word ? '' : word)}>{word} {f.count(n)}</button>
         ))}
       </div>
+      {narrow && <SortBy by={by} onChange={set} />}
       <SavedMenu kind="queues" label={t('saved.filters')} value={params.size > 0 ? params.toString() : undefined} onUse={(s) => setParams(s, { replace: true })} />
     </div>
   );

@@ -9,9 +9,10 @@ import { ApiError } from '../api/http';
 import { PageHeader } from '../app/page';
 import { useT } from '../i18n';
 import { curl } from '../lib/code';
-import { operations } from '../lib/operations';
+import { readDocument } from './openapi';
 import { Code } from '../parts/code';
 import { Failure, Skeleton } from '../parts/states';
+import { Call } from './Call';
 
 const start = `. .dms/dev.env
 ${curl({ method: 'GET', path: '/queues' })}`;
@@ -37,7 +38,8 @@ export default function Reference() {
       return response.text();
     },
   });
-  const list = useMemo(() => operations(document.data ?? ''), [document.data]);
+  const read = useMemo(() => (document.data === undefined ? null : readDocument(document.data)), [document.data]);
+  const list = read?.operations ?? [];
   const wanted = find.trim().toLowerCase();
   const shown = list.filter((o) => `${o.method} ${o.path} ${o.summary} ${o.id}`.toLowerCase().includes(wanted));
   const tags = [...new Set(shown.map((o) => o.tag))];
@@ -51,17 +53,13 @@ export default function Reference() {
       <Container header={<Header variant="h2" counter={list.length > 0 ? `(${shown.length})` : ''}>{t('api.operations')}</Header>}>
         {document.error && <Failure error={document.error} retry={() => void document.refetch()} />}
         {document.isPending && <Skeleton lines={8} />}
-        {document.data && (
+        {read && (
           <SpaceBetween size="l">
             <div data-filter><Input type="search" ariaLabel={t('api.find')} placeholder={t('api.find')} value={find} clearAriaLabel={t('action.clear')} onChange={(e) => setFind(e.detail.value)} /></div>
             {tags.map((tag) => (
               <section key={tag} aria-label={tag} lang="en">
                 <h3 className="tag" lang="en">{tag}</h3>
-                <ul className="operations" lang="en">
-                  {shown.filter((o) => o.tag === tag).map((o) => (
-                    <li key={o.id}><span className="method">{o.method}</span> <code>{o.path}</code> <span className="muted">{o.summary}</span></li>
-                  ))}
-                </ul>
+                <div className="operations">{shown.filter((o) => o.tag === tag).map((o) => <Call key={o.id} operation={o} document={read} />)}</div>
               </section>
             ))}
           </SpaceBetween>

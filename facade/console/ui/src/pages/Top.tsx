@@ -1,12 +1,13 @@
 import { useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
 import { showRange } from '../api/queries';
+import { times, total } from '../api/series';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { useLive } from '../live/live';
 import { TimeChart, type Line } from '../parts/chart';
-import { times, total, useRange } from '../parts/charts';
+import { renewal, useRange } from '../parts/range';
 import type { Row } from './queues';
 
 /** Top shows the backlog of the five queues where most waits. */
@@ -15,8 +16,8 @@ export default function Top({ rows }: { rows: Row[] }) {
   const f = useFormat();
   const live = useLive();
   const project = useProject();
-  const [seconds, picker] = useRange();
-  const found = useQuery({ ...showRange(project, { metrics: ['available_messages'], seconds }), refetchInterval: live.every(seconds <= 3600 ? 10_000 : 60_000) });
+  const { span, picker, zoom } = useRange();
+  const found = useQuery({ ...showRange(project, { metrics: ['available_messages'], ...span }), refetchInterval: renewal(span, live) });
   const top = JSON.stringify([...rows].sort((a, b) => (b.figures?.available ?? -1) - (a.figures?.available ?? -1)).slice(0, 5).map((r) => [r.queue.id, r.queue.name]));
   const lines = useMemo(() => {
     const at = times(found.data).length;
@@ -29,8 +30,8 @@ export default function Top({ rows }: { rows: Row[] }) {
   const at = useMemo(() => times(found.data), [found.data]);
   return (
     <div>
-      <div className="range">{picker}</div>
-      <TimeChart title={t('overview.top')} unit="whole" times={at} lines={lines} write={f.short} seconds={seconds} loading={found.isPending} height={260} />
+      {picker}
+      <TimeChart title={t('overview.top')} unit="whole" times={at} lines={lines} write={f.short} loading={found.isPending} height={260} onZoom={zoom} />
     </div>
   );
 }

@@ -1,7 +1,6 @@
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
-import ProgressBar from '@cloudscape-design/components/progress-bar';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
@@ -29,7 +28,11 @@ export default function Usage() {
   const list = rows(queues.data?.queues ?? [], latest.data, []).sort((a, b) => (b.figures?.stored ?? -1) - (a.figures?.stored ?? -1));
   const stored = list.reduce<number | null>((n, r) => (r.figures?.stored == null ? n : (n ?? 0) + r.figures.stored), list.length === 0 ? 0 : null);
   const bar = (label: string, used: number, most: number, write: (n: number) => string) => (
-    <ProgressBar label={label} value={most > 0 ? Math.min(100, (used / most) * 100) : 0} additionalInfo={t('usage.of', { used: write(used), quota: write(most) })} ariaLabel={label} />
+    <div className="used">
+      <strong>{label}</strong>
+      <span><progress max={most || 1} value={used} aria-label={label} /> {f.percent(most > 0 ? used / most : 0)}</span>
+      <small className="muted">{t('usage.of', { used: write(used), quota: write(most) })}</small>
+    </div>
   );
   return (
     <SpaceBetween size="l">

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { judge } from '../api/health';
 import type { Alarm, Queue } from '../api/types';
-import { finder, rows, sorted } from './queues';
+import { finder, rows, sorted, usualTags } from './queues';
 
 const queue = (name: string, more: Partial<Queue> = {}): Queue => ({ id: 'id-' + name, name, description: null, queue_mode: 'NORMAL', reservation: 4320, created: 0, eff_date: 0, max_msg_size_byte: 524288, produced_messages: 0, group_count: 1, ...more });
 const figures = { available: 0, inFlight: 0, oldest: 0, dead: 0, drain: 0, unattended: false, stuck: 0 };
@@ -36,4 +36,10 @@ test('a filter wants all its words, in any order', () => {
 test('ten thousand queues are filtered and sorted at once', () => {
   const many = rows(Array.from({ length: 10_000 }, (_, i) => queue('queue-' + i)), undefined, []);
   expect(sorted(many.filter((r) => finder('99')(r, '', '')), 'name', false).length).toBe(Array.from({ length: 10_000 }, (_, i) => String(i)).filter((n) => n.includes('99')).length);
+});
+
+test('a tag finds its queues, and the usual ones are offered first', () => {
+  const list = rows([queue('a'), queue('b'), queue('c')], undefined, [], new Map([['id-a', ['env=prod', 'team=x']], ['id-b', ['env=prod']]]));
+  expect(list.filter((r) => finder('ENV=prod')(r, '', '')).map((r) => r.queue.name)).toEqual(['a', 'b']);
+  expect(usualTags(list)).toEqual([{ word: 'env=prod', n: 2 }, { word: 'team=x', n: 1 }]);
 });

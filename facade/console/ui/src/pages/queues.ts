@@ -6,12 +6,14 @@ export interface Row {
   queue: Queue;
   figures: QueueFigures | null;
   health: Health;
+  /** Each as key=value. */
+  tags: string[];
 }
 
-export function rows(queues: Queue[], latest: Latest | undefined, alarms: Alarm[]): Row[] {
+export function rows(queues: Queue[], latest: Latest | undefined, alarms: Alarm[], tags?: Map<string, string[]>): Row[] {
   return queues.map((queue) => {
     const figures = latest?.queues.get(queue.id) ?? null;
-    return { queue, figures, health: judge(queue, figures, alarms) };
+    return { queue, figures, health: judge(queue, figures, alarms), tags: tags?.get(queue.id) ?? [] };
   });
 }
 
@@ -57,6 +59,15 @@ export function troubleFirst(list: Row[]): Row[] {
   return [...list].sort((a, b) => severity.indexOf(a.health) - severity.indexOf(b.health) || (b.figures?.available ?? 0) - (a.figures?.available ?? 0) || b.queue.created - a.queue.created);
 }
 
+const mostTags = 6;
+
+/** usualTags are the tags that most queues have, each with how many these are. */
+export function usualTags(list: Row[]): { word: string; n: number }[] {
+  const counts = new Map<string, number>();
+  for (const r of list) for (const tag of r.tags) counts.set(tag, (counts.get(tag) ?? 0) + 1);
+  return [...counts].map(([word, n]) => ({ word, n })).sort((a, b) => b.n - a.n || a.word.localeCompare(b.word)).slice(0, mostTags);
+}
+
 /** finder says which queues are wanted: with all the words of a text, in any order, or with a name that fits the regular expression between two slashes. */
 export function finder(wanted: string): (r: Row, state: string, type: string) => boolean {
   const pattern = /^\/(.+)\/$/.exec(wanted.trim())?.[1];
@@ -70,7 +81,7 @@ export function finder(wanted: string): (r: Row, state: string, type: string) =>
   }
   const words = wanted.toLowerCase().split(/\s+/).filter(Boolean);
   return (r, state, type) => {
-    const text = `${r.queue.name} ${r.queue.description ?? ''} ${r.queue.id} ${state} ${type}`.toLowerCase();
+    const text = `${r.queue.name} ${r.queue.description ?? ''} ${r.queue.id} ${state} ${type} ${r.tags.join(' ')}`.toLowerCase();
     return words.every((w) => text.includes(w));
   };
 }

@@ -4,26 +4,32 @@ import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
 import Select from '@cloudscape-design/components/select';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json } from '../api/http';
-import { last } from '../api/figures';
-import { listQueues, showRange } from '../api/queries';
+import { listGroups, listQueues, showRange } from '../api/queries';
 import type { Alarm, NewAlarm, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
+import { firings, round, worst } from '../lib/alarm';
 import { metricName } from './alarms';
 import { Dialog } from './dialog';
+import { Threshold } from './threshold';
 
 const metrics = ['available_messages', 'oldest_message_age', 'dead_avail_messages', 'in_flight_messages', 'time_to_drain', 'stuck_for', 'growing_without_consumer', 'queued_messages', 'stored_bytes'];
+/** These are measured of a queue, and the others of each group. */
+const ofQueues = ['queued_messages', 'stored_bytes'];
+const day = 86_400;
 const comparisons = ['>', '>=', '<', '<='] as const;
 const severities = ['critical', 'major', 'minor', 'info'] as const;
 
 interface Props {
   alarm: Alarm | null;
-  draft: NewAlarm | null;
+  /** What a new alarm begins with. Without a threshold it gets one above what was measured. */
+  draft: Partial<NewAlarm> | null;
   queue: Queue | undefined;
   onClose: () => void;
 }
@@ -36,16 +42,28 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const flash = useFlash();
   const queues = useQuery(listQueues(project));
   const from = alarm ?? draft;
-  const [name, setName] = useState(from?.name ?? '');
+  const [named, setName] = useState(from?.name);
   const [metric, setMetric] = useState(from?.metric ?? 'available_messages');
   const [comparison, setComparison] = useState<NewAlarm['comparison']>((from?.comparison as NewAlarm['comparison'] | undefined) ?? '>');
-  const [threshold, setThreshold] = useState(String(from?.threshold ?? 1000));
+  const [typed, setThreshold] = useState(from?.threshold === undefined ? undefined : String(from.threshold));
   const [seconds, setSeconds] = useState(String(from?.for_seconds ?? 60));
   const [severity, setSeverity] = useState<(typeof severities)[number]>(from?.severity ?? 'major');
   const [where, setWhere] = useState(alarm?.queue_id ?? queue?.id ?? '');
+  const [group, setGroup] = useState(from?.group_id ?? '');
   const [enabled, setEnabled] = useState(alarm?.enabled ?? true);
   const [url, setURL] = useState(alarm?.webhooks[0]?.url ?? '');
   const [secret, setSecret] = useState('');
+
+  const grouped = where !== '' && !ofQueues.includes(metric);
+  const groups = useQuery({ ...listGroups(project, where), enabled: grouped });
+  const range = useQuery(showRange(project, { metrics: [metric], seconds: day, points: where ? 1440 : 180, ...(where ? { queue: where } : {}), ...(grouped && group ? { group } : {}) }));
+  const series = range.data?.series.filter((s) => s.metric === metric) ?? [];
+  const curve = worst(series, comparison);
+  const usual = range.isPending ? '' : String(round(Math.max(metric.endsWith('bytes') ? 1 << 30 : 10, ...curve.map((v) => (v ?? 0) * 1.5))));
+  const threshold = typed ?? usual;
+  const show = (v: number) => (/_age$|^time_|^stuck_/.test(metric) ? f.duration(v) : metric.endsWith('bytes') ? f.bytes(v) : f.count(v));
+  const proposed = `${queues.data?.queues.find((q) => q.id === where)?.name ?? t('alarms.all')}: ${metricName(t, metric)} ${comparison} ${show(Number(threshold))}`;
+  const name = named ?? (proposed.length > 64 ? proposed.slice(0, 63) + '…' : proposed);
 
   const others = alarm?.webhooks.slice(1) ?? [];
   const body: NewAlarm = {
@@ -60,7 +78,7 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
     ...(alarm?.resolve_threshold != null ? { resolve_threshold: alarm.resolve_threshold } : {}),
     ...(alarm?.resolve_for_seconds ? { resolve_for_seconds: alarm.resolve_for_seconds } : {}),
     ...(where ? { queue_id: where } : {}),
-    ...(alarm?.group_id && alarm.queue_id === where ? { group_id: alarm.group_id } : {}),
+    ...(grouped && group ? { group_id: group } : {}),
     ...(url || others.length > 0 ? { webhooks: [...(url ? [{ url, ...(secret ? { secret } : {}) }] : []), ...others] } : {}),
   };
   const request = { method: alarm ? 'PUT' : 'POST', path: alarm ? `/alarms/${alarm.id}` : '/alarms', body: JSON.stringify(body) } as const;
@@ -72,13 +90,12 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
     await client.invalidateQueries({ queryKey: ['alarms'] });
     flash({ type: 'success', content: t('alarms.saved') });
   };
-  // What the condition would say at present.
-  const range = useQuery(showRange(project, { metrics: [metric], seconds: 120, ...(where ? { queue: where } : {}) }));
-  const values = (range.data?.series ?? []).map(last).filter((v) => v !== null);
-  const now = values.length === 0 ? null : comparison.startsWith('>') ? Math.max(...values) : Math.min(...values);
-  const fires = now !== null && { '>': now > body.threshold, '>=': now >= body.threshold, '<': now < body.threshold, '<=': now <= body.threshold }[comparison];
-  const show = (v: number) => (/_age$|^time_|^stuck_/.test(metric) ? f.duration(v) : metric.endsWith('bytes') ? f.bytes(v) : f.count(v));
+  const rule = { comparison, threshold: body.threshold, hold: body.for_seconds ?? 0, resolve: body.resolve_threshold ?? null, calm: body.resolve_for_seconds ?? 0 };
+  const fired = series.map((s) => firings(s.points, rule));
+  const times = fired.reduce((n, s) => n + s.times, 0);
+  const now = fired.some((s) => s.now);
   const places = [{ value: '', label: t('alarms.all') }, ...(queues.data?.queues ?? []).map((q) => ({ value: q.id, label: q.name }))];
+  const groupOptions = [{ value: '', label: t('alarms.allgroups') }, ...(groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }))];
   return (
     <Dialog title={t(alarm ? 'alarms.edit' : 'alarms.create')} act={t(alarm ? 'action.save' : 'action.create')} size="large" disabled={!valid} code={{ request: shown }} run={run} onClose={onClose}>
       <FormField label={t('alarms.name')}><Input value={name} onChange={(e) => setName(e.detail.value)} /></FormField>
@@ -94,14 +111,23 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
       </div>
       <div className="pair">
         <FormField label={t('alarms.queue')}>
-          <Select selectedOption={places.find((p) => p.value === where) ?? null} options={places} filteringType="auto" onChange={(e) => setWhere(e.detail.selectedOption.value ?? '')} />
+          <Select selectedOption={places.find((p) => p.value === where) ?? null} options={places} filteringType="auto" onChange={(e) => (setWhere(e.detail.selectedOption.value ?? ''), setGroup(''))} />
         </FormField>
+        {grouped && (
+          <FormField label={t('peek.group')}>
+            <Select selectedOption={groupOptions.find((g) => g.value === group) ?? null} options={groupOptions} onChange={(e) => setGroup(e.detail.selectedOption.value ?? '')} />
+          </FormField>
+        )}
         <FormField label={t('alarms.severity')}>
           <Select selectedOption={{ value: severity, label: t(`severity.${severity}`) }} options={severities.map((s) => ({ value: s, label: t(`severity.${s}`) }))} onChange={(e) => setSeverity(e.detail.selectedOption.value as typeof severity)} />
         </FormField>
       </div>
-      {now !== null && fires && <Alert type="warning">{t('alarms.firesnow', { value: show(now) })}</Alert>}
-      {now !== null && !fires && <Box color="text-body-secondary">{t('alarms.quietnow', { value: show(now) })}</Box>}
+      {curve.some((v) => v !== null) ? (
+        <>
+          <Threshold values={curve} threshold={Number(threshold)} write={show} onChange={(n) => setThreshold(String(n))} />
+          {number(threshold) && <StatusIndicator type={now ? 'warning' : 'info'}>{t('alarms.wouldhave', { n: times, now: now ? 'yes' : 'no' })}</StatusIndicator>}
+        </>
+      ) : <Box color="text-body-secondary">{t(range.isPending ? 'state.loading' : 'alarms.nodata')}</Box>}
       <FormField label={<>{t('alarms.webhook')} <i>– {t('create.optional')}</i></>} constraintText={t('alarms.webhookhint')}>
         <Input type="url" value={url} placeholder="https://hooks.example.org/dms" onChange={(e) => setURL(e.detail.value)} />
       </FormField>
@@ -110,7 +136,7 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
           <Input type="password" autoComplete={false} value={secret} onChange={(e) => setSecret(e.detail.value)} />
         </FormField>
       )}
-      {url === '' && <Box color="text-body-secondary">{t('alarms.nobodytold')}</Box>}
+      {url === '' && others.length === 0 && <Alert type="warning">{t('alarms.nobodytold')}</Alert>}
       <Checkbox checked={enabled} onChange={(e) => setEnabled(e.detail.checked)}>{t('alarms.enabled')}</Checkbox>
     </Dialog>
   );

@@ -1,18 +1,23 @@
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
+import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Tabs from '@cloudscape-design/components/tabs';
 import Toggle from '@cloudscape-design/components/toggle';
 import { useQuery } from '@tanstack/react-query';
-import { useMemo, useState } from 'react';
+import { lazy, Suspense, useMemo, useState } from 'react';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
-import { decode, encoded } from '../lib/decode';
+import { useT, type Key } from '../i18n';
+import { asText, encoded, isBase64, unwrap } from '../lib/decode';
 import { hexRows } from '../lib/hex';
 import { blocks } from '../lib/blocks';
+import { isKept } from '../lib/protobuf/kept';
 import { pretty } from '../lib/rawjson';
+import { Skeleton } from './states';
 import { Tree } from './tree';
 import { Visible } from './text';
+
+const Protobuf = lazy(() => import('./protobuf'));
 
 /** More characters than these are shown when they are asked for. */
 const first = 64 * 1024;
@@ -63,37 +68,51 @@ export interface Extra {
   content: React.ReactNode;
 }
 
-function InBase64({ body }: { body: string }) {
+/** Texts have no such characters, and Protobuf hardly ever lacks them. */
+// eslint-disable-next-line no-control-regex
+const binary = /[\u0000-\u0008\u000e-\u001f]/;
+
+function InBase64({ body, queue }: { body: string; queue: string }) {
   const t = useT();
-  const found = useQuery({ queryKey: ['decoded', body], queryFn: () => decode(body), staleTime: Infinity, gcTime: 0 });
+  const [way, setWay] = useState<string | null>(null);
+  const found = useQuery({ queryKey: ['decoded', body], queryFn: () => unwrap(body), staleTime: Infinity, gcTime: 0 });
   if (found.isPending) return t('state.loading');
   if (!found.data) return t('viewer.notencoded');
-  const { how, text } = found.data;
+  const { how, bytes } = found.data;
+  const text = asText(bytes);
+  const shown = text === null ? 'protobuf' : (way ?? (binary.test(text) || isKept(queue) ? 'protobuf' : 'text'));
   return (
     <SpaceBetween size="xs">
       <Box color="text-body-secondary">{t('viewer.decodedfrom', { how })}</Box>
-      <Text text={pretty(text)} label={t('viewer.decoded')} />
+      {text !== null && <SegmentedControl label={t('viewer.decoded')} selectedId={shown} options={[{ id: 'text', text: t('viewer.text') }, { id: 'protobuf', text: 'Protobuf' }]} onChange={(e) => setWay(e.detail.selectedId)} />}
+      {shown === 'text' ? <Text text={pretty(text ?? '')} label={t('viewer.decoded')} /> : <Suspense fallback={<Skeleton />}><Protobuf queue={queue} bytes={bytes} /></Suspense>}
     </SpaceBetween>
   );
 }
 
 /** Body shows JSON in the ways there are, and changes nothing of it. */
-export function Body({ body, extra = [] }: { body: string; extra?: Extra[] }) {
+export function Body({ body, queue, extra = [] }: { body: string; queue: string; extra?: Extra[] }) {
   const t = useT();
-  const [tab, setTab] = useState('pretty');
-  const shaped = useMemo(() => (tab === 'pretty' ? pretty(body) : ''), [tab, body]);
+  const [tab, setTab] = useState('body');
+  const [way, setWay] = useState('pretty');
+  const shaped = useMemo(() => (way === 'pretty' ? pretty(body) : ''), [way, body]);
+  const ways = ['pretty', 'tree', 'raw', ...(encoded(body) || (isBase64(body) && isKept(queue)) ? ['decoded'] : []), 'hex'] as const;
+  const shown = (
+    <SpaceBetween size="xs">
+      <SegmentedControl label={t('viewer.way')} selectedId={way} options={ways.map((id) => ({ id, text: t(`viewer.${id}` as Key) }))} onChange={(e) => setWay(e.detail.selectedId)} />
+      {way === 'pretty' && <Text text={shaped} label={t('viewer.pretty')} />}
+      {way === 'tree' && <Tree text={body} />}
+      {way === 'raw' && <Text text={body} label={t('viewer.raw')} />}
+      {way === 'decoded' && <InBase64 body={body} queue={queue} />}
+      {way === 'hex' && <Hex text={body} />}
+    </SpaceBetween>
+  );
+  if (extra.length === 0) return shown;
   return (
     <Tabs
       activeTabId={tab}
       onChange={(e) => setTab(e.detail.activeTabId)}
-      tabs={[
-        { id: 'pretty', label: t('viewer.pretty'), content: tab === 'pretty' && <Text text={shaped} label={t('viewer.pretty')} /> },
-        { id: 'tree', label: t('viewer.tree'), content: tab === 'tree' && <Tree text={body} /> },
-        { id: 'raw', label: t('viewer.raw'), content: tab === 'raw' && <Text text={body} label={t('viewer.raw')} /> },
-        ...(encoded(body) ? [{ id: 'decoded', label: t('viewer.decoded'), content: tab === 'decoded' && <InBase64 body={body} /> }] : []),
-        { id: 'hex', label: t('viewer.hex'), content: tab === 'hex' && <Hex text={body} /> },
-        ...extra.map((e) => ({ ...e, content: tab === e.id && e.content })),
-      ]}
+      tabs={[{ id: 'body', label: t('viewer.body'), content: tab === 'body' && shown }, ...extra.map((e) => ({ ...e, content: tab === e.id && e.content }))]}
     />
   );
 }

@@ -1,18 +1,19 @@
-import 'uplot/dist/uPlot.min.css';
-import Button from '@cloudscape-design/components/button';
-import Container from '@cloudscape-design/components/container';
-import Header from '@cloudscape-design/components/header';
-import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import uPlot from 'uplot';
 import { usePreferences } from '../app/preferences';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { useLocale, useT } from '../i18n';
 import { csv, download } from '../lib/export';
+import { tick } from '../lib/format';
+import { Button, Container, Header, SpaceBetween } from '../plain';
 
 export interface Line {
   name: string;
   values: (number | null)[];
+  /** What is said where it differs from what is drawn. */
+  said?: (number | null)[];
+  /** What is known of the present, which is newer than the last of the values. */
+  now?: number | null | undefined;
   color?: 1 | 2 | 3 | 4;
   dash?: boolean;
   fill?: boolean;
@@ -31,18 +32,21 @@ interface Props {
   rules?: Rule[];
   write: (n: number | null | undefined) => string;
   loading?: boolean;
-  /** Seconds shown. */
-  seconds: number;
   height?: number;
-  /** What the ticks of the axis may be apart: whole numbers, powers of two for bytes, or anything. */
-  unit?: 'whole' | 'bytes';
+  /** What the ticks of the axis may be apart: whole numbers, powers of two for bytes, times that people use, or anything. */
+  unit?: 'whole' | 'bytes' | 'seconds';
   /** Said where nothing is to be drawn. */
   note?: string | undefined;
+  /** Shows the part between two times, in milliseconds since 1970. */
+  onZoom?: (from: number, to: number) => void;
+  /** Begins an alarm on what is drawn. */
+  onAlarm?: () => void;
 }
 
 const steps = {
   whole: Array.from({ length: 12 }, (_, i) => [1, 2, 5].map((n) => n * 10 ** i)).flat(),
   bytes: Array.from({ length: 50 }, (_, i) => 2 ** i),
+  seconds: [1, 2, 5, 10, 15, 30, ...[1, 2, 5, 10, 15, 30].map((n) => n * 60), ...[1, 2, 3, 6, 12].map((n) => n * 3600), ...[1, 2, 5, 10, 20, 50].map((n) => n * 86_400)],
 };
 
 // A value between gaps makes no line, so it is drawn as a point.
@@ -56,23 +60,24 @@ const alone: uPlot.Series.Points.Filter = (u, series) => {
 const dashes = (l: Line) => (l.dash ? [6, 4] : undefined);
 
 /** TimeChart shows what something was over time, as lines or as a table, for eyes, keys and ears. */
-export function TimeChart({ title, times, lines, rules = [], write, loading, seconds, height = 220, unit, note }: Props) {
+export function TimeChart({ title, times, lines, rules = [], write, loading, height = 220, unit, note, onZoom, onAlarm }: Props) {
   const t = useT();
   const { clock, moment } = useFormat();
-  const { dark } = usePreferences();
+  const locale = useLocale();
+  const { dark, preferences: { zone } } = usePreferences();
   const [table, setTable] = useState(false);
   const [at, setAt] = useState<number | null>(null);
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const known = lines.some((l) => l.values.some((v) => v !== null));
-  const shown = useRef({ times, lines });
-  shown.current = { times, lines };
+  const shown = useRef({ lines, onZoom });
+  shown.current = { lines, onZoom };
 
   const data = useMemo<uPlot.AlignedData>(
     () => [times.map((x) => x / 1000), ...lines.map((l) => l.values), ...rules.map((r) => times.map(() => r.at))],
     [times, lines, rules],
   );
-  const shape = JSON.stringify([lines.map((l) => [l.name, l.color, l.dash, l.fill]), rules.map((r) => r.name), known, dark, height]);
+  const shape = JSON.stringify([lines.map((l) => [l.name, l.color, l.dash, l.fill]), rules.map((r) => r.name), known, dark, height, locale, zone, !onZoom]);
 
   useEffect(() => {
     const root = place.current;
@@ -86,10 +91,11 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, sec
         width: root.clientWidth || 400,
         height,
         legend: { show: false },
-        cursor: { drag: { x: false, y: false }, points: { size: 7 } },
+        cursor: { drag: { x: !!onZoom, y: false, setScale: false }, points: { size: 7 } },
+        ...(zone === 'utc' ? { tzDate: (s: number) => uPlot.tzDate(new Date(s * 1000), 'Etc/UTC') } : {}),
         scales: { x: { time: true }, y: { range: (_u, _min, max) => [0, Math.max(1, max * 1.1)] } },
         axes: [
-          { ...axis, space: 70, size: 34, values: (_u, ticks) => ticks.map((s) => clock(s * 1000, seconds <= 900)) },
+          { ...axis, space: 70, size: 34, values: (_u, ticks, _axis, _space, apart) => ticks.map((s) => tick(s * 1000, apart, locale, zone)) },
           { ...axis, size: (_u, labels) => 18 + 7 * Math.max(4, ...(labels ?? []).map((l) => l.length)), space: 36, ...(unit ? { incrs: steps[unit] } : {}), values: (_u, ticks) => ticks.map((v) => write(v)) },
         ],
         series: [
@@ -101,7 +107,15 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, sec
           }),
           ...rules.map((r): uPlot.Series => ({ label: r.name, stroke: color('--bad'), width: 1.5, dash: [2, 3], points: { show: false } })),
         ],
-        hooks: { setCursor: [(u) => setAt(u.cursor.idx ?? null)] },
+        hooks: {
+          setCursor: [(u) => setAt(u.cursor.idx ?? null)],
+          setSelect: [(u) => {
+            const { left, width } = u.select;
+            if (width < 8) return; // a click
+            u.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+            shown.current.onZoom?.(u.posToVal(left, 'x') * 1000, u.posToVal(left + width, 'x') * 1000);
+          }],
+        },
       },
       data,
       root,
@@ -135,10 +149,11 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, sec
     move(step);
   };
 
-  const newest = (l: Line) => l.values.findLast((v) => v !== null) ?? null;
+  const said = (l: Line) => l.said ?? l.values;
+  const newest = (l: Line) => l.now ?? said(l).findLast((v) => v !== null) ?? null;
   const summary = t('chart.summary', {
     title,
-    series: lines.map((l) => t('chart.now', { name: l.name, now: write(newest(l)), max: write(l.values.reduce<number | null>((m, v) => (v === null ? m : Math.max(m ?? v, v)), null)) })).join('; '),
+    series: lines.map((l) => t('chart.now', { name: l.name, now: write(newest(l)), max: write(said(l).reduce<number | null>((m, v) => (v === null ? m : Math.max(m ?? v, v)), null)) })).join('; '),
   });
   const name = title.toLowerCase().replace(/\W+/g, '-');
   const save = () => download(name + '.csv', 'text/csv', csv([t('chart.time'), ...lines.map((l) => l.name)], times.map((x, i) => [new Date(x).toISOString(), ...lines.map((l) => l.values[i] ?? '')])));
@@ -179,6 +194,7 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, sec
           actions={
             known && (
               <SpaceBetween direction="horizontal" size="xxs">
+                {onAlarm && <Button variant="icon" iconName="notification" ariaLabel={`${t('chart.onthis')}: ${title}`} onClick={onAlarm} />}
                 {!table && <Button variant="icon" iconName="file" ariaLabel={`${t('chart.image')}: ${title}`} onClick={picture} />}
                 <Button variant="icon" iconName="download" ariaLabel={`${t('chart.export')}: ${title}`} onClick={save} />
                 <Button variant="icon" iconName={table ? 'view-full' : 'list-view'} ariaLabel={`${t(table ? 'chart.chart' : 'chart.table')}: ${title}`} onClick={() => setTable(!table)} />
@@ -196,7 +212,7 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, sec
           {lines.map((l, i) => (
             <li key={l.name}>
               <svg width="18" height="6" aria-hidden="true"><line x1="0" y1="3" x2="18" y2="3" stroke={`var(--s${l.color ?? i + 1})`} strokeWidth="3" strokeDasharray={l.dash ? '5 3' : undefined} /></svg>
-              {l.name} <b>{write(at === null ? newest(l) : l.values[at])}</b>
+              {l.name} <b>{write(at === null ? newest(l) : said(l)[at])}</b>
             </li>
           ))}
           {rules.map((r) => (
@@ -211,7 +227,7 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, sec
       {known && !table && (
         <>
           <div ref={place} className="chart" role="img" aria-label={summary} tabIndex={0} onKeyDown={keys} onBlur={() => setAt(null)} />
-          <span className="quiet" role="status">{at !== null && document.activeElement === place.current && times[at] !== undefined ? `${moment(times[at])}: ${lines.map((l) => `${l.name} ${write(l.values[at])}`).join(', ')}` : ''}</span>
+          <span className="quiet" role="status">{at !== null && document.activeElement === place.current && times[at] !== undefined ? `${moment(times[at])}: ${lines.map((l) => `${l.name} ${write(said(l)[at])}`).join(', ')}` : ''}</span>
         </>
       )}
       {known && table && (
@@ -221,8 +237,8 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, sec
               <tr><th scope="col">{t('chart.time')}</th>{lines.map((l) => <th scope="col" key={l.name}>{l.name}</th>)}</tr>
             </thead>
             <tbody>
-              {times.map((x, i) => ({ x, i })).reverse().filter(({ i }) => lines.some((l) => l.values[i] !== null)).map(({ x, i }) => (
-                <tr key={x}><th scope="row">{moment(x)}</th>{lines.map((l) => <td key={l.name}>{write(l.values[i])}</td>)}</tr>
+              {times.map((x, i) => ({ x, i })).reverse().filter(({ i }) => lines.some((l) => said(l)[i] !== null)).map(({ x, i }) => (
+                <tr key={x}><th scope="row">{moment(x)}</th>{lines.map((l) => <td key={l.name}>{write(said(l)[i])}</td>)}</tr>
               ))}
             </tbody>
           </table>

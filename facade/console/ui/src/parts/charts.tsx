@@ -1,58 +1,19 @@
-import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import { useQuery } from '@tanstack/react-query';
-import { useMemo } from 'react';
-import { useSearchParams } from 'react-router';
+import { lazy, Suspense, useMemo, useState } from 'react';
 import { rates } from '../api/figures';
-import { listAlarms, showRange } from '../api/queries';
-import type { Alarm, Metrics, Series } from '../api/types';
-import { useProject } from '../app/session';
+import { neverDrained } from '../api/health';
+import { listAlarms, showLatest, showRange } from '../api/queries';
+import { times, total, type Values } from '../api/series';
+import type { Alarm, Queue, Series } from '../api/types';
+import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
-import { useLocale, useT } from '../i18n';
+import { useT } from '../i18n';
 import { useLive } from '../live/live';
 import { TimeChart, type Rule } from './chart';
+import { renewal, useRange } from './range';
 import { Failure } from './states';
 
-const ranges: [string, number][] = [['15m', 900], ['1h', 3600], ['6h', 21_600], ['24h', 86_400], ['3d', 259_200]];
-
-/** useRange keeps the range in the address, so that a link shows the same. */
-export function useRange(): [number, React.ReactNode] {
-  const t = useT();
-  const locale = useLocale();
-  const [params, setParams] = useSearchParams();
-  const id = params.get('range') ?? '1h';
-  const seconds = ranges.find(([r]) => r === id)?.[1] ?? 3600;
-  return [
-    seconds,
-    <SegmentedControl
-      key="range"
-      label={t('chart.range')}
-      selectedId={ranges.some(([r]) => r === id) ? id : '1h'}
-      options={ranges.map(([r]) => ({ id: r, text: locale === 'fr' ? r.replace('d', 'j').replace('m', 'min') : r.replace('m', 'min') }))}
-      onChange={(e) => setParams((p) => (p.set('range', e.detail.selectedId), p), { replace: true })}
-    />,
-  ];
-}
-
-type Values = (number | null)[];
-
-/** total adds up the series of a metric; with highest, it takes the largest. */
-export function total(m: Metrics | undefined, metric: string, highest = false, map: (s: Series) => Values = (s) => s.points.map((p) => p.value)): Values {
-  let sum: Values = [];
-  for (const s of m?.series ?? []) {
-    if (s.metric !== metric) continue;
-    const v = map(s);
-    sum = sum.length === 0 ? v : sum.map((x, i) => {
-      const y = v[i] ?? null;
-      return x === null ? y : y === null ? x : highest ? Math.max(x, y) : x + y;
-    });
-  }
-  return sum;
-}
-
-export function times(m: Metrics | undefined): number[] {
-  const first = m?.series[0];
-  return first ? first.points.map((p) => p.timestamp) : [];
-}
+const AlarmForm = lazy(async () => ({ default: (await import('./alarmform')).AlarmForm }));
 
 function alarmRules(alarms: Alarm[] | undefined, metric: string, queue: string, name: (a: Alarm) => string, group?: string): Rule[] {
   return (alarms ?? [])
@@ -61,26 +22,24 @@ function alarmRules(alarms: Alarm[] | undefined, metric: string, queue: string, 
 }
 
 interface Props {
-  queue: string;
+  queue: Queue;
   group?: string;
-  /** Seconds that messages are kept. */
-  retention?: number;
 }
 
-const never = 2_592_000; // what time_to_drain is while a backlog does not shrink
-
 /** Charts are those of a queue, or of one of its groups. */
-export function Charts({ queue, group, retention }: Props) {
+export function Charts({ queue, group }: Props) {
   const t = useT();
   const f = useFormat();
-  const project = useProject();
+  const { can, project } = useWho();
   const live = useLive();
-  const [seconds, picker] = useRange();
-  const where = { queue, seconds, ...(group ? { group } : {}) };
-  const every = seconds <= 3600 ? 10_000 : 60_000;
-  const groups = useQuery({ ...showRange(project, { ...where, metrics: ['available_messages', 'in_flight_messages', 'oldest_message_age', 'time_to_drain', 'dead_avail_messages', 'delivered_messages', 'consumed_messages', 'failed_messages'] }), refetchInterval: live.every(every) });
-  const own = useQuery({ ...showRange(project, { queue, seconds, metrics: ['produced_messages', 'stored_bytes'] }), refetchInterval: live.every(every) });
-  const alarms = useQuery(listAlarms(project));
+  const { span, picker, zoom } = useRange();
+  const [alarm, setAlarm] = useState('');
+  const where = { queue: queue.id, ...span, ...(group ? { group } : {}) };
+  const again = { refetchInterval: renewal(span, live) };
+  const groups = useQuery({ ...showRange(project.id, { ...where, metrics: ['available_messages', 'in_flight_messages', 'oldest_message_age', 'time_to_drain', 'dead_avail_messages', 'delivered_messages', 'consumed_messages', 'failed_messages'] }), ...again });
+  const own = useQuery({ ...showRange(project.id, { queue: queue.id, ...span, metrics: ['produced_messages', 'stored_bytes'] }), ...again });
+  const alarms = useQuery(listAlarms(project.id));
+  const latest = useQuery({ ...showLatest(project.id, queue.id), enabled: span.to === undefined });
 
   const g = groups.data;
   const q = own.data;
@@ -90,7 +49,7 @@ export function Charts({ queue, group, retention }: Props) {
       waiting: total(g, 'available_messages'),
       flying: total(g, 'in_flight_messages'),
       oldest: total(g, 'oldest_message_age', true),
-      drain: total(g, 'time_to_drain', true).map((v) => (v !== null && v >= never ? null : v)),
+      drain: total(g, 'time_to_drain', true),
       dead: total(g, 'dead_avail_messages'),
       delivered: total(g, 'delivered_messages', false, rate),
       consumed: total(g, 'consumed_messages', false, rate),
@@ -101,28 +60,39 @@ export function Charts({ queue, group, retention }: Props) {
     [g, q],
   );
   const name = (a: Alarm) => t('chart.alarm', { name: a.name });
-  const rules = (metric: string) => alarmRules(alarms.data?.alarms, metric, queue, name, group);
+  const rules = (metric: string) => alarmRules(alarms.data?.alarms, metric, queue.id, name, group);
   const at = times(g).length > 0 ? times(g) : times(q);
   const fit = (v: Values) => (v.length === at.length ? v : at.map((_, i) => v[i] ?? null));
-  const growing = total(g, 'time_to_drain', true).some((v) => v !== null && v >= never);
-  const common = { times: at, seconds, loading: groups.isPending };
+  const drain = fit(lines.drain);
+  const growing = drain.some((v) => v !== null && v >= neverDrained);
+  const retention = queue.reservation * 60;
+  const common = { times: at, loading: groups.isPending, onZoom: zoom };
+  const on = (metric: string) => (can('manage') ? { onAlarm: () => setAlarm(metric) } : {});
+  // At the end of a range that goes on, the legend has what the tiles above have.
+  const figures = span.to === undefined ? latest.data?.queues.get(queue.id) : undefined;
+  const now = group ? figures?.groups.get(group) : figures;
   if (groups.error && !g) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   return (
     <>
-      <div className="range">{picker}</div>
+      {picker}
       <div className="charts">
-        <TimeChart {...common} title={t('chart.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={[{ name: t('chart.waiting'), values: fit(lines.waiting), fill: true }, { name: t('chart.inflight'), values: fit(lines.flying), dash: true }]} />
+        <TimeChart {...common} {...on('available_messages')} title={t('chart.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={[{ name: t('chart.waiting'), values: fit(lines.waiting), now: now?.available, fill: true }, { name: t('chart.inflight'), values: fit(lines.flying), now: now?.inFlight, dash: true }]} />
         <TimeChart {...common} title={t('chart.throughput')} write={f.short} lines={[
           ...(group ? [] : [{ name: t('chart.sent'), values: fit(lines.sent), color: 2 as const }]),
           { name: t('chart.delivered'), values: fit(lines.delivered), color: 1 as const },
           { name: t('chart.consumed'), values: fit(lines.consumed), color: 3 as const },
           { name: t('chart.failed'), values: fit(lines.failed), color: 4 as const, dash: true },
         ]} />
-        <TimeChart {...common} title={t('chart.age')} write={f.duration} rules={[...rules('oldest_message_age'), ...(retention && lines.oldest.some((v) => v !== null && v > retention * 0.4) ? [{ name: t('chart.retention'), at: retention }] : [])]} lines={[{ name: t('chart.oldest'), values: fit(lines.oldest), fill: true }]} />
-        <TimeChart {...common} title={t('chart.dead')} unit="whole" write={f.short} rules={rules('dead_avail_messages')} lines={[{ name: t('chart.dead'), values: fit(lines.dead), color: 4, fill: true }]} />
-        <TimeChart {...common} title={t('chart.drain')} note={growing ? t('chart.growing') : undefined} write={f.duration} lines={[{ name: t('chart.drain'), values: fit(lines.drain), color: 3 }]} />
-        {!group && <TimeChart {...common} title={t('chart.stored')} unit="bytes" write={f.bytes} lines={[{ name: t('chart.stored'), values: fit(lines.stored), color: 2, fill: true }]} />}
+        <TimeChart {...common} {...on('oldest_message_age')} title={t('chart.age')} unit="seconds" write={f.duration} rules={[...rules('oldest_message_age'), ...(lines.oldest.some((v) => v !== null && v > retention * 0.4) ? [{ name: t('chart.retention'), at: retention }] : [])]} lines={[{ name: t('chart.oldest'), values: fit(lines.oldest), now: now?.oldest, fill: true }]} />
+        <TimeChart {...common} {...on('dead_avail_messages')} title={t('chart.dead')} unit="whole" write={f.short} rules={rules('dead_avail_messages')} lines={[{ name: t('chart.dead'), values: fit(lines.dead), now: now?.dead, color: 4, fill: true }]} />
+        <TimeChart {...common} {...on('time_to_drain')} title={t('chart.drain')} unit="seconds" note={growing ? t('groups.growing') : undefined} write={(v) => ((v ?? 0) >= neverDrained ? t('groups.growing') : f.duration(v))} lines={[{ name: t('chart.drain'), values: drain.map((v) => (v !== null && v >= neverDrained ? null : v)), said: drain, now: now?.drain, color: 3 }]} />
+        {!group && <TimeChart {...common} {...on('stored_bytes')} title={t('chart.stored')} unit="bytes" write={f.bytes} lines={[{ name: t('chart.stored'), values: fit(lines.stored), color: 2, fill: true }]} />}
       </div>
+      {alarm && (
+        <Suspense fallback={null}>
+          <AlarmForm alarm={null} draft={{ metric: alarm, ...(group ? { group_id: group } : {}) }} queue={queue} onClose={() => setAlarm('')} />
+        </Suspense>
+      )}
     </>
   );
 }

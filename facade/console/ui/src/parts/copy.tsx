@@ -1,25 +1,36 @@
-import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
+import { useEffect, useState } from 'react';
 import { useT } from '../i18n';
+import { Button } from '../plain';
 
 interface Props {
   text: string;
   label: string;
   variant?: 'icon' | 'button' | 'inline';
-  /** What stands before the button of the variant inline. */
-  shown?: string;
 }
 
-export function Copy({ text, label, variant = 'icon', shown }: Props) {
+/** Copy puts a text into the clipboard, and says whether it did. */
+export function Copy({ text, label, variant = 'icon' }: Props) {
   const t = useT();
+  const [said, say] = useState('');
+  useEffect(() => {
+    if (!said) return undefined;
+    const timer = setTimeout(() => say(''), 2000);
+    return () => clearTimeout(timer);
+  }, [said]);
+  // Over plain HTTP browsers offer no clipboard.
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(text);
+      say(t('state.copied'));
+    } catch {
+      say(t('state.copyfailed'));
+    }
+  };
   return (
-    <CopyToClipboard
-      variant={variant}
-      textToCopy={text}
-      copyButtonAriaLabel={label}
-      {...(variant === 'button' ? { copyButtonText: label } : {})}
-      {...(variant === 'inline' ? { textToDisplay: shown ?? text } : {})}
-      copySuccessText={t('state.copied')}
-      copyErrorText={t('state.copyfailed')}
-    />
+    <span className={`copy copy-${variant}`}>
+      {variant === 'button' ? <Button iconName="copy" onClick={() => void copy()}>{label}</Button> : <Button variant="icon" iconName="copy" ariaLabel={label} onClick={() => void copy()} />}
+      {variant === 'inline' && <span>{text}</span>}
+      <span className="copy-said" role="status">{said}</span>
+    </span>
   );
 }

@@ -1,12 +1,9 @@
-import Alert from '@cloudscape-design/components/alert';
-import Box from '@cloudscape-design/components/box';
-import Button from '@cloudscape-design/components/button';
-import SpaceBetween from '@cloudscape-design/components/space-between';
 import { Component, type ReactNode } from 'react';
 import { ApiError } from '../api/http';
 import { useWho, type Permission } from '../app/session';
 import { sentence } from '../app/words';
 import { useT, type Key } from '../i18n';
+import { Alert, Button, SpaceBetween } from '../plain';
 import { Copy } from './copy';
 
 /** Skeleton stands where something is being loaded. */
@@ -35,7 +32,7 @@ export function Failure({ error, retry }: { error: unknown; retry?: () => void }
   if (error instanceof ApiError && error.status === 403) {
     return (
       <Alert type="warning" header={t('state.nopermission')}>
-        {t('error.403')} <Box variant="span" color="text-body-secondary">{t('top.roles', { roles: who.project.roles.join(', ') })}</Box>
+        {t('error.403')} <span className="muted">{t('top.roles', { roles: who.project.roles.join(', ') })}</span>
       </Alert>
     );
   }
@@ -88,15 +85,11 @@ interface EmptyProps {
 
 export function Empty({ title, text, good, children }: EmptyProps) {
   return (
-    <Box textAlign="center" padding={{ vertical: 'l' }} color="inherit">
-      <SpaceBetween size="s" alignItems="center">
-        <Box variant="strong" color={good ? 'text-status-success' : 'inherit'}>
-          {title}
-        </Box>
-        {text && <Box color="text-body-secondary">{text}</Box>}
-        {children}
-      </SpaceBetween>
-    </Box>
+    <div className="empty">
+      <strong className={good ? 'good' : undefined}>{title}</strong>
+      {text && <div className="muted">{text}</div>}
+      {children}
+    </div>
   );
 }
 

@@ -1,7 +1,5 @@
-import Link from '@cloudscape-design/components/link';
 import { useMemo, type ReactNode } from 'react';
-import { useNavigate } from 'react-router';
-import { base } from '../app/nav';
+import { useFollow } from '../app/nav';
 import { useFormat } from '../app/words';
 import { oneLine, pieces } from '../lib/visible';
 
@@ -29,21 +27,8 @@ export function Ago({ at }: { at: string }) {
 }
 
 /** To is a link inside the console. */
-export function To({ path, children, variant, label }: { path: string; children: ReactNode; variant?: 'primary' | 'secondary'; label?: string }) {
-  const go = useNavigate();
-  return (
-    <Link
-      href={base + path}
-      {...(variant ? { variant } : {})}
-      {...(label ? { ariaLabel: label } : {})}
-      onFollow={(e) => {
-        e.preventDefault();
-        void go(path);
-      }}
-    >
-      {children}
-    </Link>
-  );
+export function To({ path, children, label }: { path: string; children: ReactNode; label?: string }) {
+  return <a className="to" {...useFollow()(path)} aria-label={label}>{children}</a>;
 }
 
 /** Line is the beginning of a body, in one line that ends where the column does. */

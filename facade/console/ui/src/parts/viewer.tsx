@@ -2,7 +2,6 @@ import Badge from '@cloudscape-design/components/badge';
 import Button from '@cloudscape-design/components/button';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import SplitPanel from '@cloudscape-design/components/split-panel';
 import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
 import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
@@ -10,9 +9,10 @@ import { useEffect, useMemo, type ReactNode } from 'react';
 import { history, lookRequest } from '../api/messages';
 import type { Message } from '../api/types';
 import { useFlash } from '../app/flash';
+import { Panel } from '../app/panel';
 import { usePreferences } from '../app/preferences';
 import { useProject } from '../app/session';
-import { typing } from '../app/Shortcuts';
+import { typing } from '../app/shortcuts';
 import { useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
 import { curl } from '../lib/code';
@@ -105,12 +105,10 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, onAgain, a
       : []),
   ];
   return (
-    <SplitPanel
+    <Panel
       header={t('viewer.title', { n: f.count(message.sequence) })}
-      closeBehavior="hide"
-      i18nStrings={{ preferencesTitle: t('viewer.prefs'), closeButtonAriaLabel: t('action.close'), openButtonAriaLabel: t('viewer.panel'), resizeHandleAriaLabel: t('viewer.resize'), preferencesConfirm: t('action.apply'), preferencesCancel: t('action.cancel'), preferencesPositionLabel: t('viewer.panel'), preferencesPositionDescription: '', preferencesPositionSide: '', preferencesPositionBottom: '' }}
-      hidePreferencesButton
-      headerActions={
+      onClose={onClose}
+      actions={
         <SpaceBetween direction="horizontal" size="xxs" alignItems="center">
           {onStep && <Button variant="icon" iconName="angle-up" ariaLabel={t('viewer.previous')} onClick={() => onStep(-1)} />}
           {onStep && <Button variant="icon" iconName="angle-down" ariaLabel={t('viewer.next')} onClick={() => onStep(1)} />}
@@ -129,6 +127,7 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, onAgain, a
         <Body
           key={message.sequence}
           body={message.body}
+          queue={queue}
           extra={[
             { id: 'attributes', label: t('viewer.attributes'), content: message.attributes ? <Text text={message.attributes} label={t('viewer.attributes')} /> : t('viewer.noattributes') },
             ...(ownHistory ? [{ id: 'diff', label: t('viewer.diff'), content: <Difference queue={queue} message={message} /> }] : []),
@@ -137,6 +136,6 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, onAgain, a
         />
         <KeyValuePairs columns={3} minColumnWidth={150} items={pairs} />
       </SpaceBetween>
-    </SplitPanel>
+    </Panel>
   );
 }

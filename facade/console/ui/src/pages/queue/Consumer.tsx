@@ -149,7 +149,7 @@ function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; 
       </div>
       {row.error !== undefined && <Alert type="error">{sentence(t, row.error)}</Alert>}
       <ExpandableSection headerText={<span className="cell"><Visible text={oneLine(row.body, 100)} /></span>}>
-        <Body body={row.body} />
+        <Body body={row.body} queue={queue} />
       </ExpandableSection>
     </li>
   );

@@ -9,7 +9,7 @@ import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useNavigate } from 'react-router';
 import { json, send } from '../../api/http';
-import { judge } from '../../api/health';
+import { judge, neverDrained } from '../../api/health';
 import { listGroups, showLatest } from '../../api/queries';
 import type { Group, Queue } from '../../api/types';
 import { useFlash } from '../../app/flash';
@@ -25,8 +25,6 @@ import { HealthMark } from '../../parts/health';
 import { Empty, Failure } from '../../parts/states';
 import { Num, To } from '../../parts/text';
 import type { TabProps } from './Queue';
-
-export const never = 2_592_000;
 
 export default function Groups({ queue }: TabProps) {
   const t = useT();
@@ -65,7 +63,7 @@ export default function Groups({ queue }: TabProps) {
           { id: 'available', header: t('groups.available'), cell: (g) => <Num>{f.count(g.available_messages)}</Num> },
           { id: 'inflight', header: t('groups.inflight'), cell: (g) => <Num>{f.count(figures(g)?.inFlight)}</Num> },
           { id: 'oldest', header: t('groups.oldest'), cell: (g) => <Num>{f.duration(figures(g)?.oldest)}</Num> },
-          { id: 'drain', header: t('groups.drain'), cell: (g) => <Num>{(figures(g)?.drain ?? 0) >= never ? t('groups.growing') : f.duration(figures(g)?.drain)}</Num> },
+          { id: 'drain', header: t('groups.drain'), cell: (g) => <Num>{(figures(g)?.drain ?? 0) >= neverDrained ? t('groups.growing') : f.duration(figures(g)?.drain)}</Num> },
           { id: 'consumed', header: t('groups.consumed'), cell: (g) => <Num>{f.count(g.consumed_messages)}</Num> },
           { id: 'dead', header: t('groups.dead'), cell: (g) => <Num bad={dead && (g.available_deadletters ?? 0) > 0}>{dead ? f.count(g.available_deadletters) : '–'}</Num> },
           {

@@ -7,15 +7,14 @@ import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
 import Select from '@cloudscape-design/components/select';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table from '@cloudscape-design/components/table';
+import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { useCallback, useEffect, useMemo, useState } from 'react';
 import { useNavigate, useParams, useSearchParams } from 'react-router';
 import { lookRequest, peek, type Look } from '../../api/messages';
 import { listGroups } from '../../api/queries';
 import type { Message } from '../../api/types';
-import { usePanel } from '../../app/panel';
-import { usePreferences } from '../../app/preferences';
+import { useNarrow, usePreferences } from '../../app/preferences';
 import { useProject, useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
@@ -48,6 +47,7 @@ function Browse({ queue }: TabProps) {
   const project = useProject();
   const { can } = useWho();
   const { preferences } = usePreferences();
+  const narrow = useNarrow();
   const { sequence } = useParams();
   const [params, setParams] = useSearchParams();
   const [following, setFollowing] = useState(false);
@@ -116,11 +116,9 @@ function Browse({ queue }: TabProps) {
     [list, shown, show],
   );
   const again = useCallback((m: Message) => void go(`/queues/${queue.id}?tab=test`, { state: { body: m.body, attributes: m.attributes, labels: m.labels } }), [go, queue.id]);
-  usePanel(
-    useMemo(
-      () => shown && <Viewer queue={queue.id} message={shown} ownHistory={source !== 'delayed'} onStep={step} onClose={close} {...(can('produce') ? { onAgain: again } : {})} />,
-      [shown, queue.id, source, step, close, again, can],
-    ),
+  const viewer = useMemo(
+    () => shown && <Viewer queue={queue.id} message={shown} ownHistory={source !== 'delayed'} onStep={step} onClose={close} {...(can('produce') ? { onAgain: again } : {})} />,
+    [shown, queue.id, source, step, close, again, can],
   );
 
   const apply = () => {
@@ -136,116 +134,121 @@ function Browse({ queue }: TabProps) {
       download(name + '.csv', 'text/csv', csv(['sequence', 'id', 'sent', 'size', 'labels', 'attributes', 'body'], some.map((m) => [m.sequence, m.id ?? '', m.sent, m.size, m.labels.join(' '), m.attributes ?? '', m.body])));
     } else download(name + '.ndjson', 'application/x-ndjson', ndjson(some));
   };
+  const body: TableProps.ColumnDefinition<Message> = { id: 'body', header: t('peek.body'), cell: (m) => <Line text={m.body} />, minWidth: narrow ? 170 : 260 };
   const groupOptions = (groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }));
   return (
-    <SpaceBetween size="m">
-      <form className="toolbar" onSubmit={(e) => (e.preventDefault(), apply())}>
-        <FormField label={t('peek.source')}>
-          <Select
-            selectedOption={{ value: source, label: t(`peek.${source}`) }}
-            options={sources.map((s) => ({ value: s, label: t(`peek.${s}`) }))}
-            onChange={(e) => {
-              setSource(e.detail.selectedOption.value as (typeof sources)[number]);
+    <>
+      {viewer}
+      <SpaceBetween size="m">
+        <form className="toolbar" onSubmit={(e) => (e.preventDefault(), apply())}>
+          <FormField label={t('peek.source')}>
+            <Select
+              selectedOption={{ value: source, label: t(`peek.${source}`) }}
+              options={sources.map((s) => ({ value: s, label: t(`peek.${s}`) }))}
+              onChange={(e) => {
+                setSource(e.detail.selectedOption.value as (typeof sources)[number]);
+                setGroup((g) => g || (groupOptions[0]?.value ?? ''));
+                setOwn(null);
+              }}
+            />
+          </FormField>
+          {ofGroup && (
+            <FormField label={t('peek.group')}>
+              <Select selectedOption={groupOptions.find((o) => o.value === group) ?? null} placeholder={t('peek.choosegroup')} options={groupOptions} onChange={(e) => setGroup(e.detail.selectedOption.value ?? '')} />
+            </FormField>
+          )}
+          <FormField label={t('peek.order')}>
+            <Select
+              selectedOption={{ value: order, label: t(`peek.${order}`) }}
+              options={(['newest', 'oldest'] as const).map((o) => ({ value: o, label: t(`peek.${o}`) }))}
+              onChange={(e) => setOrder(e.detail.selectedOption.value as 'newest' | 'oldest')}
+            />
+          </FormField>
+          <FormField label={t('peek.by')}>
+            <Select selectedOption={{ value: by, label: t(words[by]) }} options={searches.map((s) => ({ value: s, label: t(words[s]) }))} onChange={(e) => setBy(e.detail.selectedOption.value as Search)} />
+          </FormField>
+          <div className="grow" data-filter>
+            <FormField label={t('peek.search')} stretch>
+              <Input type="search" value={text} placeholder={samples[by]} clearAriaLabel={t('action.clear')} spellcheck={false} onChange={(e) => { setText(e.detail.value); if (e.detail.value === '') setApplied({}); }} />
+            </FormField>
+          </div>
+          <Button iconName="search" formAction="submit">{t('peek.look')}</Button>
+          <SavedMenu
+            kind="messages"
+            label={t('saved.filters')}
+            value={text.trim() ? { by, text: text.trim(), source, order } : undefined}
+            onUse={(s) => {
+              setBy(s.by);
+              setText(s.text);
+              setOrder(s.order);
+              setSource(s.source);
               setGroup((g) => g || (groupOptions[0]?.value ?? ''));
-              setOwn(null);
+              setApplied({ [s.by]: s.text });
             }}
           />
-        </FormField>
-        {ofGroup && (
-          <FormField label={t('peek.group')}>
-            <Select selectedOption={groupOptions.find((o) => o.value === group) ?? null} placeholder={t('peek.choosegroup')} options={groupOptions} onChange={(e) => setGroup(e.detail.selectedOption.value ?? '')} />
-          </FormField>
-        )}
-        <FormField label={t('peek.order')}>
-          <Select
-            selectedOption={{ value: order, label: t(`peek.${order}`) }}
-            options={(['newest', 'oldest'] as const).map((o) => ({ value: o, label: t(`peek.${o}`) }))}
-            onChange={(e) => setOrder(e.detail.selectedOption.value as 'newest' | 'oldest')}
-          />
-        </FormField>
-        <FormField label={t('peek.by')}>
-          <Select selectedOption={{ value: by, label: t(words[by]) }} options={searches.map((s) => ({ value: s, label: t(words[s]) }))} onChange={(e) => setBy(e.detail.selectedOption.value as Search)} />
-        </FormField>
-        <div className="grow" data-filter>
-          <FormField label={t('peek.search')} stretch>
-            <Input type="search" value={text} placeholder={samples[by]} clearAriaLabel={t('action.clear')} spellcheck={false} onChange={(e) => { setText(e.detail.value); if (e.detail.value === '') setApplied({}); }} />
-          </FormField>
-        </div>
-        <Button iconName="search" formAction="submit">{t('peek.look')}</Button>
-        <SavedMenu
-          kind="messages"
-          label={t('saved.filters')}
-          value={text.trim() ? { by, text: text.trim(), source, order } : undefined}
-          onUse={(s) => {
-            setBy(s.by);
-            setText(s.text);
-            setOrder(s.order);
-            setSource(s.source);
-            setGroup((g) => g || (groupOptions[0]?.value ?? ''));
-            setApplied({ [s.by]: s.text });
-          }}
+        </form>
+        {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}
+        {wanted !== undefined && direct.isSuccess && direct.data?.sequence !== wanted && <Empty title={t('state.notfound')} text={t('error.10240411')} />}
+        <Table
+          variant="container"
+          items={list}
+          trackBy={(m) => String(m.sequence)}
+          loading={found.isPending && found.fetchStatus !== 'idle'}
+          loadingText={t('state.loading')}
+          contentDensity={preferences.density}
+          ariaLabels={{ tableLabel: t('queue.messages'), selectionGroupLabel: t('queue.messages'), allItemsSelectionLabel: () => t('dead.selectall'), itemSelectionLabel: (_, m) => t('dead.select', { n: m.sequence }) }}
+          selectionType="multi"
+          selectedItems={picked}
+          onSelectionChange={(e) => setChosen(e.detail.selectedItems)}
+          onRowClick={(e) => show(e.detail.item)}
+          enableKeyboardNavigation
+          wrapLines
+          header={
+            <Header
+              description={!narrow && t('peek.lead')}
+              counter={list.length > 0 ? `(${f.count(list.length)}${found.hasNextPage ? '+' : ''})` : ''}
+              actions={
+                <SpaceBetween direction="horizontal" size="xs" alignItems="center">
+                  {newest !== undefined && (
+                    <Button iconName={following ? 'status-in-progress' : 'play'} onClick={() => setFollowing(!following)} ariaExpanded={following}>{t(following ? 'peek.following' : 'peek.follow')}</Button>
+                  )}
+                  {fresh > 0 && !following && <Button iconName="refresh" onClick={() => void found.refetch()}>{t('peek.newer', { n: fresh })}</Button>}
+                  <AsCode request={lookRequest(queue.id, look)} />
+                  <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void found.refetch()} />
+                  <ButtonDropdown disabled={list.length === 0} items={[{ id: 'ndjson', text: t('peek.exportnd') }, { id: 'csv', text: t('peek.exportcsv') }]} onItemClick={(e) => save(e.detail.id)}>{picked.length > 0 ? t('peek.exportsome', { n: picked.length }) : t('action.export')}</ButtonDropdown>
+                </SpaceBetween>
+              }
+            >
+              {t('queue.messages')}
+            </Header>
+          }
+          columnDefinitions={[
+            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === shown?.sequence || undefined}><Button variant="inline-link" ariaLabel={t('viewer.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
+            ...(narrow ? [body] : []),
+            { id: 'sent', header: t('viewer.sent'), cell: (m) => <span className="number"><Time at={m.sent} /></span>, width: 190 },
+            { id: 'size', header: t('viewer.size'), cell: (m) => <Num>{f.bytes(m.size)}</Num>, width: 100 },
+            ...(ofGroup ? [{ id: 'state', header: t('viewer.state'), cell: (m: Message) => (m.state ? <MessageState state={m.state} /> : '–'), width: 130 }] : []),
+            ...(source === 'delayed' ? [{ id: 'due', header: t('viewer.due'), cell: (m: Message) => <Time at={m.due} />, width: 190 }] : []),
+            { id: 'labels', header: t('viewer.labels'), cell: (m) => (m.labels.length > 0 ? <SpaceBetween direction="horizontal" size="xxs">{m.labels.map((l) => <Badge key={l}>{l}</Badge>)}</SpaceBetween> : '–'), width: 140 },
+            ...(narrow ? [] : [body]),
+          ]}
+          empty={
+            ofGroup && !group ? <Empty title={t('peek.choosegroup')} />
+            : Object.keys(applied).length > 0 ? <Empty title={t('peek.none')} text={t('peek.nomatch', { n: scanned })} />
+            : <Empty title={t('peek.none')} text={source === 'queue' ? t('peek.nonetext') : ''} />
+          }
+          footer={
+            found.hasNextPage && (
+              <Box textAlign="center">
+                <SpaceBetween size="xs" alignItems="center">
+                  <Button loading={found.isFetchingNextPage} onClick={() => void found.fetchNextPage()}>{t('action.more')}</Button>
+                  <Box color="text-body-secondary">{t('peek.shown', { shown: f.count(list.length), scanned: f.count(scanned) })}</Box>
+                </SpaceBetween>
+              </Box>
+            )
+          }
         />
-      </form>
-      {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}
-      {wanted !== undefined && direct.isSuccess && direct.data?.sequence !== wanted && <Empty title={t('state.notfound')} text={t('error.10240411')} />}
-      <Table
-        variant="container"
-        items={list}
-        trackBy={(m) => String(m.sequence)}
-        loading={found.isPending && found.fetchStatus !== 'idle'}
-        loadingText={t('state.loading')}
-        contentDensity={preferences.density}
-        ariaLabels={{ tableLabel: t('queue.messages'), selectionGroupLabel: t('queue.messages'), allItemsSelectionLabel: () => t('dead.selectall'), itemSelectionLabel: (_, m) => t('dead.select', { n: m.sequence }) }}
-        selectionType="multi"
-        selectedItems={picked}
-        onSelectionChange={(e) => setChosen(e.detail.selectedItems)}
-        onRowClick={(e) => show(e.detail.item)}
-        enableKeyboardNavigation
-        wrapLines
-        header={
-          <Header
-            description={t('peek.lead')}
-            counter={list.length > 0 ? `(${f.count(list.length)}${found.hasNextPage ? '+' : ''})` : ''}
-            actions={
-              <SpaceBetween direction="horizontal" size="xs" alignItems="center">
-                {newest !== undefined && (
-                  <Button iconName={following ? 'status-in-progress' : 'play'} onClick={() => setFollowing(!following)} ariaExpanded={following}>{t(following ? 'peek.following' : 'peek.follow')}</Button>
-                )}
-                {fresh > 0 && !following && <Button iconName="refresh" onClick={() => void found.refetch()}>{t('peek.newer', { n: fresh })}</Button>}
-                <AsCode request={lookRequest(queue.id, look)} />
-                <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void found.refetch()} />
-                <ButtonDropdown disabled={list.length === 0} items={[{ id: 'ndjson', text: t('peek.exportnd') }, { id: 'csv', text: t('peek.exportcsv') }]} onItemClick={(e) => save(e.detail.id)}>{picked.length > 0 ? t('peek.exportsome', { n: picked.length }) : t('action.export')}</ButtonDropdown>
-              </SpaceBetween>
-            }
-          >
-            {t('queue.messages')}
-          </Header>
-        }
-        columnDefinitions={[
-          { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: 110, cell: (m) => <span className="number" data-shown={m.sequence === shown?.sequence || undefined}><Button variant="inline-link" ariaLabel={t('viewer.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
-          { id: 'sent', header: t('viewer.sent'), cell: (m) => <span className="number"><Time at={m.sent} /></span>, width: 190 },
-          { id: 'size', header: t('viewer.size'), cell: (m) => <Num>{f.bytes(m.size)}</Num>, width: 100 },
-          ...(ofGroup ? [{ id: 'state', header: t('viewer.state'), cell: (m: Message) => (m.state ? <MessageState state={m.state} /> : '–'), width: 130 }] : []),
-          ...(source === 'delayed' ? [{ id: 'due', header: t('viewer.due'), cell: (m: Message) => <Time at={m.due} />, width: 190 }] : []),
-          { id: 'labels', header: t('viewer.labels'), cell: (m) => (m.labels.length > 0 ? <SpaceBetween direction="horizontal" size="xxs">{m.labels.map((l) => <Badge key={l}>{l}</Badge>)}</SpaceBetween> : '–'), width: 140 },
-          { id: 'body', header: t('peek.body'), cell: (m) => <Line text={m.body} />, minWidth: 260 },
-        ]}
-        empty={
-          ofGroup && !group ? <Empty title={t('peek.choosegroup')} />
-          : Object.keys(applied).length > 0 ? <Empty title={t('peek.none')} text={t('peek.nomatch', { n: scanned })} />
-          : <Empty title={t('peek.none')} text={source === 'queue' ? t('peek.nonetext') : ''} />
-        }
-        footer={
-          found.hasNextPage && (
-            <Box textAlign="center">
-              <SpaceBetween size="xs" alignItems="center">
-                <Button loading={found.isFetchingNextPage} onClick={() => void found.fetchNextPage()}>{t('action.more')}</Button>
-                <Box color="text-body-secondary">{t('peek.shown', { shown: f.count(list.length), scanned: f.count(scanned) })}</Box>
-              </SpaceBetween>
-            </Box>
-          )
-        }
-      />
-    </SpaceBetween>
+      </SpaceBetween>
+    </>
   );
 }

@@ -2,5 +2,5 @@ import { Charts } from '../../parts/charts';
 import type { TabProps } from './Queue';
 
 export default function Monitoring({ queue }: TabProps) {
-  return <Charts queue={queue.id} retention={queue.reservation * 60} />;
+  return <Charts queue={queue} />;
 }

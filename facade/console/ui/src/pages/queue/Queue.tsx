@@ -9,7 +9,7 @@ import { useFailure } from '../../api/failure';
 import { showLatest, showQueue } from '../../api/queries';
 import type { Queue } from '../../api/types';
 import { PageHeader } from '../../app/page';
-import { useProject } from '../../app/session';
+import { useProject, useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
 import { useLive } from '../../live/live';
@@ -37,6 +37,8 @@ export default function QueuePage() {
   const f = useFormat();
   const live = useLive();
   const project = useProject();
+  const { can } = useWho();
+  const tests = can('produce') || can('consume');
   const { queue: id = '', sequence } = useParams();
   const [params, setParams] = useSearchParams();
   const tab = params.get('tab') ?? (sequence || params.has('at') ? 'messages' : 'monitoring');
@@ -67,7 +69,7 @@ export default function QueuePage() {
             <Copy variant="inline" text={queue.id} label={t('queue.copyid')} /> · {t('queues.created')} <Time at={queue.created} />
           </>
         }
-        actions={<Button variant="primary" onClick={() => open('test')}>{t('queue.test')}</Button>}
+        actions={tests && <Button variant="primary" onClick={() => open('test')}>{t('queue.test')}</Button>}
       />
       <Tiles
         items={[
@@ -82,8 +84,9 @@ export default function QueuePage() {
       <Tabs
         activeTabId={tab}
         ariaLabel={queue.name}
+        keyboardActivationMode="manual" // a tab that is passed asks for nothing, and takes no focus when it comes late
         onChange={(e) => open(e.detail.activeTabId)}
-        tabs={tabs.map(([tabId, key, Content]) => ({
+        tabs={tabs.filter(([tabId]) => tabId !== 'test' || tests || tab === 'test').map(([tabId, key, Content]) => ({
           id: tabId,
           label: t(key),
           content: tab === tabId && (

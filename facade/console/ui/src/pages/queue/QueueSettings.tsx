@@ -21,6 +21,7 @@ import { AsCode } from '../../parts/code';
 import { Dialog } from '../../parts/dialog';
 import { Failure } from '../../parts/states';
 import { Visible } from '../../parts/text';
+import { wrongDescription, wrongNumber } from '../../parts/wrong';
 import { DeleteQueues } from '../DeleteQueues';
 import { Tags } from './Tags';
 import type { TabProps } from './Queue';
@@ -45,7 +46,7 @@ export default function QueueSettings({ queue }: TabProps) {
         <Container header={<Header variant="h2" description={t('settings.deletetext')} actions={<Button disabled={!can('manage')} onClick={() => setDeleting(true)}>{t('action.delete')}…</Button>}>{t('settings.delete')}</Header>} />
       </div>
       {purging && <Purge queue={queue} onClose={() => setPurging(false)} />}
-      {deleting && <DeleteQueues rows={[{ queue, figures: null, health: 'ok' }]} onClose={() => setDeleting(false)} onDeleted={() => void go('/queues')} />}
+      {deleting && <DeleteQueues rows={[{ queue, figures: null, health: 'ok', tags: [] }]} onClose={() => setDeleting(false)} onDeleted={() => void go('/queues')} />}
     </SpaceBetween>
   );
 }
@@ -64,9 +65,9 @@ function General({ queue }: TabProps) {
   const h = Number(hours);
   const m = Number(max);
   const errors = {
-    description: description.length > 160 || /[<>]/.test(description) ? t('create.deschint') : '',
-    hours: Number.isInteger(h) && h >= 1 && h <= 336 ? '' : t('settings.retentionhint'),
-    max: !keep || (Number.isInteger(m) && m >= 1 && m <= 100) ? '' : t('create.maxhint'),
+    description: wrongDescription(t, description),
+    hours: wrongNumber(t, hours, 1, 336),
+    max: keep ? wrongNumber(t, max, 1, 100) : '',
   };
   const change: QueueChange = {
     ...(description !== (queue.description ?? '') ? { description } : {}),
@@ -98,23 +99,23 @@ function General({ queue }: TabProps) {
         header={<Header variant="h2" actions={<AsCode request={request} terraform={hcl} />}>{t('settings.general')}</Header>}
         footer={<Button variant="primary" loading={busy} disabled={!ready || !can('manage')}>{t('action.save')}</Button>}
       >
-        <SpaceBetween size="m">
-          <FormField label={t('create.description')} errorText={errors.description} constraintText={t('create.deschint')}>
+        <div className="fields">
+          <FormField label={t('create.description')} errorText={errors.description} constraintText={errors.description ? '' : t('create.deschint')}>
             <Input value={description} disabled={!can('manage')} onChange={(e) => setDescription(e.detail.value)} />
           </FormField>
-          <FormField label={t('settings.retention')} errorText={errors.hours} constraintText={t('settings.retentionhint')}>
+          <FormField label={t('settings.retention')} errorText={errors.hours} constraintText={errors.hours ? '' : t('settings.retentionhint')}>
             <Input type="number" inputMode="numeric" value={hours} disabled={!can('manage')} onChange={(e) => setHours(e.detail.value)} />
           </FormField>
           <FormField label={t('create.dead')}>
             <Checkbox checked={keep} disabled={!can('manage')} onChange={(e) => setKeep(e.detail.checked)}>{t('create.keep')}</Checkbox>
           </FormField>
           {keep && (
-            <FormField label={t('create.max')} errorText={errors.max} constraintText={t('create.maxhint')}>
+            <FormField label={t('create.max')} errorText={errors.max} constraintText={errors.max ? '' : t('create.maxhint')}>
               <Input type="number" inputMode="numeric" value={max} disabled={!can('manage')} onChange={(e) => setMax(e.detail.value)} />
             </FormField>
           )}
           {error !== null && <Failure error={error} retry={() => void save()} />}
-        </SpaceBetween>
+        </div>
       </Container>
     </form>
   );

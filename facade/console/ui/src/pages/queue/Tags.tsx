@@ -5,7 +5,7 @@ import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import TokenGroup from '@cloudscape-design/components/token-group';
-import { useQuery } from '@tanstack/react-query';
+import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { send } from '../../api/http';
 import { queueTags } from '../../api/queries';
@@ -17,6 +17,7 @@ import { Failure } from '../../parts/states';
 export function Tags({ queue }: { queue: string }) {
   const t = useT();
   const { can, project } = useWho();
+  const client = useQueryClient();
   const tags = useQuery(queueTags(project.id, queue));
   const [key, setKey] = useState('');
   const [value, setValue] = useState('');
@@ -26,7 +27,7 @@ export function Tags({ queue }: { queue: string }) {
     setError(null);
     try {
       await run();
-      await tags.refetch();
+      await client.invalidateQueries({ queryKey: ['tags'] });
     } catch (err) {
       setError(err);
     }

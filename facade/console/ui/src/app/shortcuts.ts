@@ -1,9 +1,6 @@
-import Modal from '@cloudscape-design/components/modal';
-import Alert from '@cloudscape-design/components/alert';
 import { useQueryClient } from '@tanstack/react-query';
 import { useEffect, useRef } from 'react';
 import { useNavigate } from 'react-router';
-import { useT, type Key } from '../i18n';
 import { useLive } from '../live/live';
 import { places } from './nav';
 import { usePreferences } from './preferences';
@@ -66,29 +63,4 @@ export function useShortcuts(actions: Actions): void {
     document.addEventListener('keydown', down);
     return () => document.removeEventListener('keydown', down);
   }, [go, client, pause, operator, shortcuts]);
-}
-
-const rows: [string[], Key][] = [
-  [['Ctrl', 'K'], 'keys.palette'], [['?'], 'keys.help'], [['/'], 'keys.filter'], [['c'], 'keys.create'], [['r'], 'keys.refresh'], [['p'], 'keys.pause'],
-  [['['], 'keys.previous'], [[']'], 'keys.nextmessage'], [['y'], 'keys.copy'], [['Shift', 'Y'], 'keys.copycurl'], [['Esc'], 'keys.close'],
-];
-
-export function ShortcutHelp({ onClose }: { onClose: () => void }) {
-  const t = useT();
-  const { operator } = useWho();
-  const { shortcuts } = usePreferences().preferences;
-  const all = [...rows, ...places.filter((p) => p.letter && (!p.operator || operator)).map((p): [string[], Key] => [['g', p.letter!], p.key])];
-  return (
-    <Modal visible header={t('keys.title')} closeAriaLabel={t('action.close')} onDismiss={onClose}>
-      {!shortcuts && <Alert type="info">{t('keys.off')}</Alert>}
-      <dl className="keys">
-        {all.map(([keys, key]) => (
-          <div key={keys.join() + key}>
-            <dt>{keys.map((k) => <kbd key={k}>{k}</kbd>)}</dt>
-            <dd>{t(key)}</dd>
-          </div>
-        ))}
-      </dl>
-    </Modal>
-  );
 }

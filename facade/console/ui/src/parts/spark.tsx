@@ -1,0 +1,33 @@
+import { useQuery } from '@tanstack/react-query';
+import { useDeferredValue } from 'react';
+import { lastHour } from '../api/hour';
+import { useProject } from '../app/session';
+import { useFormat } from '../app/words';
+import { useT } from '../i18n';
+import { useLive } from '../live/live';
+import { sparkLines } from '../lib/spark';
+
+const width = 56;
+const height = 18;
+
+/** Hour draws what waited in a queue during the last hour, after everything that is more urgent. */
+export function Hour({ queue }: { queue: string }) {
+  return useDeferredValue(true, false) && <Drawn queue={queue} />;
+}
+
+function Drawn({ queue }: { queue: string }) {
+  const t = useT();
+  const f = useFormat();
+  const live = useLive();
+  const found = useQuery({ ...lastHour(useProject(), queue), refetchInterval: live.every(60_000) });
+  const values = found.data ?? [];
+  const known = values.filter((v) => v !== null);
+  if (known.length === 0) return null;
+  const words = t('queues.hourwords', { now: f.short(known.at(-1)), most: f.short(Math.max(...known)) });
+  return (
+    <svg className="spark" width={width} height={height} viewBox={`0 -2 ${width} ${height + 4}`} role="img" aria-label={words}>
+      <title>{words}</title>
+      {sparkLines(values, width, height).map((points) => <polyline key={points} points={points} fill="none" stroke="var(--s1)" strokeWidth="1.5" />)}
+    </svg>
+  );
+}
