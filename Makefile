@@ -16,8 +16,12 @@ SEED ?= 0
 P ?= 4
 
 # SOAK are the packages whose tests take minutes each, or measure.
-SOAK := dms/deploy/bench dms/deploy/outage dms/mapping/modeltest dms/e2e/chaos dms/e2e/faults dms/e2e/upgrade dms/e2e/celery dms/e2e/balancer dms/e2e/release
+SOAK := dms/deploy/bench dms/deploy/outage dms/mapping/modeltest dms/e2e/chaos dms/e2e/faults dms/e2e/upgrade dms/e2e/celery dms/e2e/balancer dms/e2e/release dms/e2e/scale
 GOTEST := go test -vet=off -shuffle=on -timeout 15m
+# RACE has the race detector watch all code but the engine's, which has a harmless race: see deploy/engine/DESIGN.md.
+# Without intrinsics the detector still hears of the engine's atomic operations, and reports nothing that they order.
+# Nothing is inlined into it (-l), since crypto/subtle panics where it has no intrinsics.
+RACE := -race -gcflags='github.com/nats-io/nats-server/v2/server=-race=false -d=ssa/intrinsics/off -l'
 
 LDFLAGS := -s -w
 # The end-to-end tests are a module of their own, in a folder that may be absent.
@@ -68,21 +72,24 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 .PHONY: test
 test: packages ## Check and test everything a change can break
 	@$(MAKE) --no-print-directory -j2 console vet
-	@$(MAKE) --no-print-directory -kj5 $(MODULES:%=test@%) sample staticcheck console-test
+	@$(MAKE) --no-print-directory -kj5 $(MODULES:%=test@%) sample overlays staticcheck console-test
 
-.PHONY: sample $(MODULES:%=test@%)
+.PHONY: sample overlays $(MODULES:%=test@%)
 $(MODULES:%=test@%): test@%:
 	@cd $* && $(GOTEST) -p $(P) $$(go list ./... | grep -vxF $(addprefix -e ,$(SOAK)))
 sample:
 	$(GOTEST) ./mapping/modeltest -run 'FollowsTheReference$$' -model.n 500
+# The long suites plant faults into copies of the source, at places that must still be there.
+overlays:
+	$(if $(wildcard e2e/go.mod),cd e2e && DMS_CI_ROOT= $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos)
 
 # One package at a time, since some tests measure rates and pauses.
 .PHONY: soak
 soak: packages tools ## Test all of it with the race detector, and at length: nodes, disks and networks fail, releases are upgraded
-	@failed=0; for m in $(MODULES); do (cd $$m && $(GOTEST) -race -p 1 ./...) || failed=1; done; exit $$failed
+	@failed=0; for m in $(MODULES); do (cd $$m && $(GOTEST) $(RACE) -p 1 ./...) || failed=1; done; exit $$failed
 
 .PHONY: check
-check: vet staticcheck ## Format, vet, staticcheck, and the rules of the house
+check: vet staticcheck overlays ## Format, vet, staticcheck, and the rules of the house
 	go test -count=1 -run 'Imports?|Layers|Doc' ./deploy
 
 .PHONY: vet
@@ -98,10 +105,10 @@ staticcheck: tools
 .PHONY: e2e
 e2e: tools ## Test as a customer does: three nodes, HTTP only, faults included
 	@[ -f e2e/go.mod ] || { echo "there is no e2e module"; exit 1; }
-	cd e2e && go test -race -shuffle=on -count=1 -timeout 30m ./...
+	cd e2e && go test $(RACE) -shuffle=on -count=1 -timeout 30m ./...
 
 .PHONY: rehearsal
-rehearsal: packages tools ## Install a package on three machines by the manual, back up, destroy and restore them, as root
+rehearsal: packages tools ## Do what the manual says, as root: install, grow to five nodes, back up, destroy and restore
 	cd e2e && DMS_CI_ROOT=1 go test -count=1 -v -run AReleaseIsAllThatIsNeeded ./release
 
 .PHONY: fuzz
@@ -137,10 +144,18 @@ bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="se
 
 QUEUES ?= 1000
 AWAKE ?= 100
+NODES ?= 3
+OLD ?= 0
+SLEEP ?= 24h
+MESSAGES ?= 1000000
 
 .PHONY: scale
 scale: tools ## Measure what many queues cost, and their pause when a node dies (make scale QUEUES=10000 AWAKE=1000)
-	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE)
+	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -sleep $(SLEEP)
+
+.PHONY: backlog
+backlog: tools ## Measure what waiting messages cost (make backlog MESSAGES=10000000 QUEUES=1000)
+	cd e2e && go run ./scale -queues $(QUEUES) -nodes $(NODES) -backlog $(MESSAGES)
 
 .PHONY: microbench
 microbench: tools ## Run the benchmarks of single functions, ten times each, for benchstat
@@ -177,7 +192,7 @@ console-test: packages console ## Test the code of the console
 console-soak: packages console ## Test what the console has to do, with Chromium, and that two builds are the same to the bit
 	cd $(CONSOLE) && node e2e/reproducible.mjs
 	$(MAKE) --no-print-directory build
-	cd $(CONSOLE) && node e2e/run.mjs acceptance.test
+	cd $(CONSOLE) && node e2e/run.mjs acceptance.test figures.test
 
 .PHONY: e2e-console
 e2e-console: packages console ## Drive the console with Chromium against the real binary, all of it

@@ -72,12 +72,7 @@ func (b backups) Settings(ctx context.Context, id tenancy.ProjectID) (all []back
 
 func (b backups) BeginRestore(ctx context.Context, p backup.Project) error {
 	if _, err := b.tenants.registry.Project(p.ID); err == nil {
-		a, done, err := b.account(ctx, p.ID)
-		if err != nil {
-			return err
-		}
-		defer done()
-		queues, err := a.Names(ctx, layout.QueuePrefixSubject)
+		queues, err := b.broker.Queues(ctx, p.ID)
 		if err != nil {
 			return err
 		}

@@ -86,6 +86,12 @@ tenants:
   # that such keys need not end.
   access_key_life: 0s
 
+queues:
+  # A new queue costs nothing but its record until it is used. So does one that has had no message for so
+  # long, and that nobody uses, 1s to 8760h; with 0s all queues always cost the same. Once one has slept,
+  # versions before 0.3.0 cannot run any more.
+  sleep_after: 24h
+
 # What callers may take of this node; 0 means no limit. Who takes more is answered 429.
 limits:
   requests_per_second: 20000 # of one project; as many at once

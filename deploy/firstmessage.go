@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"dms/mapping"
 	"dms/mapping/control"
 	"dms/mapping/dms"
 )
@@ -21,21 +20,16 @@ func (n *Node) tellFirstMessages(context.Context) (stop, error) {
 // firstMessage returns the first sequence in this node's replica of a queue, 0 if the replica is
 // empty, and nil if the node has none. It asks the member itself, because any replica may answer a read, and one may be damaged.
 func (n *Node) firstMessage(_ context.Context, queue dms.QueueRef) (first *uint64, err error) {
-	for _, m := range n.storage.Members() {
-		all, err := m.Replicas()
-		if err != nil {
-			return nil, err
+	all, err := n.replicasOf(queue)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range all {
+		if first == nil {
+			first = new(uint64)
 		}
-		for _, r := range all {
-			if r.Name != string(queue.Project) || r.Stream != mapping.LogName(queue.Queue) {
-				continue
-			}
-			if first == nil {
-				first = new(uint64)
-			}
-			if r.Messages > 0 && (*first == 0 || r.First < *first) {
-				*first = r.First
-			}
+		if r.Messages > 0 && (*first == 0 || r.First < *first) {
+			*first = r.First
 		}
 	}
 	if first == nil && n.apiNodes == replicas {

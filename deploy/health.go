@@ -19,6 +19,8 @@ const (
 	// election takes 4 to 9 s, and requests wait for it. If the nodes were not ready meanwhile,
 	// load balancers would have no node left.
 	leaderless = 12 * time.Second
+	// aloneFor is how long it may be without routes. A broken one is dialled again after a second.
+	aloneFor = 2 * time.Second
 )
 
 // health knows whether the node can store. It reports a cause that lasts, and no election. The zero
@@ -55,7 +57,11 @@ func (h *health) trouble(now time.Time) error {
 			return h.why
 		}
 	}
-	if now.Sub(h.since) < leaderless {
+	patience := leaderless
+	if errors.Is(h.why, engine.ErrAlone) {
+		patience = aloneFor
+	}
+	if now.Sub(h.since) < patience {
 		return nil
 	}
 	return h.why
@@ -113,6 +119,11 @@ func (n *Node) starting() string {
 		return "starting"
 	}
 	return "starting: there is no connection to " + strings.Join(missing, " and ")
+}
+
+// withoutDisk reports whether the storage is lost, and cannot be started again since the disk takes no writes.
+func (n *Node) withoutDisk() bool {
+	return errors.Is(n.health.trouble(time.Now()), engine.ErrStopped) && n.disk.Broken() != nil
 }
 
 // notReady says why the node should get no requests, or "".

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"strings"
 	"syscall"
@@ -28,6 +29,7 @@ func TestAnElectionIsNoTroubleAndLostStorageIsAtOnce(t *testing.T) {
 		{0, nil, false}, {1, leaderless, false}, {9, leaderless, false}, {10, nil, false},
 		{20, leaderless, false}, {31, leaderless, false}, {32, leaderless, true}, {60, leaderless, true}, {61, nil, false},
 		{70, lost, true}, {71, leaderless, false}, {82, leaderless, true}, {83, nil, false},
+		{90, engine.ErrAlone, false}, {91, nil, false}, {92, engine.ErrAlone, false}, {94, engine.ErrAlone, true}, {95, nil, false},
 	} {
 		h.look(step.why, at(step.second))
 		if err := h.trouble(at(step.second)); (err != nil) != step.want {
@@ -98,11 +100,20 @@ func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 	for end := time.Now().Add(time.Minute); ; {
 		why := n.notReady()
 		if strings.Contains(why, disk.ErrBroken.Error()) && strings.Contains(why, syscall.EIO.Error()) {
-			return
+			break
 		}
 		if time.Now().After(end) {
 			t.Fatalf("the node says %q", why)
 		}
 		runtime.Gosched()
+	}
+	// While its storage runs, it serves who asks all the same. Without, nobody is kept waiting.
+	for storage, want := range map[error]int{nil: http.StatusNotFound, engine.ErrStopped: http.StatusServiceUnavailable} {
+		n.health.look(storage, time.Now())
+		answer := httptest.NewRecorder()
+		n.serveAPI(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v2/p/queues", nil))
+		if answer.Code != want {
+			t.Errorf("when its storage says %v it answers %d, want %d", storage, answer.Code, want)
+		}
 	}
 }

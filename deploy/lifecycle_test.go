@@ -23,6 +23,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/keys"
+	"dms/deploy/porttest"
 	"dms/tenancy"
 
 	"go.uber.org/goleak"
@@ -48,12 +49,7 @@ func loneNode(t *testing.T) Config {
 	c.API.Listen, c.Admin.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	c.Disk.Limit = 1 << 30
 	for _, name := range []string{"n1", "n2", "n3"} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		c.Cluster.Peers = append(c.Cluster.Peers, Peer{Name: name, Address: l.Addr().String()})
+		c.Cluster.Peers = append(c.Cluster.Peers, Peer{Name: name, Address: porttest.Address(t)})
 	}
 	c.Cluster.Listen = c.Cluster.Peers[0].Address
 	if err := keys.Init(c.KeysFolder); err != nil {

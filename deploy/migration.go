@@ -59,7 +59,7 @@ func (n *Node) beginWithHomes(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := n.control.RaiseFormat(ctx, engine.Format); err != nil {
+	if err := n.control.RaiseFormat(ctx, engine.FormatSleep); err != nil {
 		return err
 	}
 	return (&migration{store: n.control}).done(ctx)
@@ -189,7 +189,7 @@ func (m *migration) attempt(ctx context.Context) (bool, error) {
 // prepareHomes keeps versions from starting that do not know homes, and makes room for what homes
 // store.
 func (n *Node) prepareHomes(ctx context.Context) error {
-	if err := n.control.RaiseFormat(ctx, engine.Format); err != nil {
+	if err := n.control.RaiseFormat(ctx, engine.FormatHomes); err != nil {
 		return err
 	}
 	if err := n.tenants.registry.ShutOut(ctx); err != nil {

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -21,6 +20,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
+	"dms/deploy/porttest"
 	"dms/tenancy"
 
 	metricspb "go.opentelemetry.io/proto/otlp/collector/metrics/v1"
@@ -37,14 +37,7 @@ func process(t *testing.T, name string, args func(address string) []string) stri
 	if err != nil {
 		t.Fatalf("%s is missing (Debian: apt-get install prometheus prometheus-alertmanager)", name)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	address := porttest.Address(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd := exec.CommandContext(ctx, path, args(address)...)
 	var said bytes.Buffer

@@ -100,11 +100,13 @@ type Node struct {
 	fresh    bool // nothing was ever stored here
 	homes    bool // groups were served by homes when the node started
 	draining atomic.Bool
-	joining  atomic.Pointer[engine.Supervisor] // while the start waits for other nodes
-	health   health
-	clock    clock
-	rotation keyRotation
-	traffic  sample.Traffic
+	// sleepKnown: no version runs that does not find queues that sleep.
+	sleepKnown atomic.Bool
+	joining    atomic.Pointer[engine.Supervisor] // while the start waits for other nodes
+	health     health
+	clock      clock
+	rotation   keyRotation
+	traffic    sample.Traffic
 	// suspects tells that a reader has found a replica that looks damaged.
 	suspects chan struct{}
 	// unreadable are the stored records that this node cannot read.

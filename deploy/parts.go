@@ -63,10 +63,14 @@ func (n *Node) parts() (first, others []part) {
 		// What answers other nodes.
 		{"live figures", n.tellLiveFigures},
 		{"first messages", n.tellFirstMessages},
+		{"rest", n.tellRest},
 		{"quota usage", n.tellQuotaUsage},
 		{"consumers", n.tellConsumers},
 		{"settled messages", n.hearSettled},
 		{"group migration of others", n.followMigration},
+
+		{"sleeping queues", n.sleepQueues},
+		{"queues that begin asleep", n.awaitSleep},
 
 		{"console", n.makeConsole},
 		{"backups", n.answerBackups},

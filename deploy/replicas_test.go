@@ -120,7 +120,7 @@ func storesAreCurrentOnThreeMembers(t *testing.T, c *deploytest.Cluster) {
 	for _, mode := range []string{"NORMAL", "FIFO"} {
 		var q deploytest.Created
 		node.Must(201, "POST", "/queues", `{"name":"q-`+mode+`","queue_mode":"`+mode+`","redrive_policy":"enable","max_consume_count":1}`, &q)
-		want["q_"+strings.ReplaceAll(q.ID, "-", "")] = 2
+		want["q_"+strings.ReplaceAll(q.ID, "-", "")+"_1"] = 2 // the first one, which the queue gets when it is used
 		queue := "/queues/" + q.ID
 		var g struct{ Groups []deploytest.Created }
 		node.Must(201, "POST", queue+"/groups", `{"groups":[{"name":"g"}]}`, &g)

@@ -125,9 +125,6 @@ func encodeReport(s *scrub.Scrubber, about string) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if one != nil {
-		all.Replicas = nil
-	}
 	parts := []scrubReport{{Suspect: slices.Collect(maps.Keys(all.Suspect))}}
 	for chunk := range slices.Chunk(all.Replicas, replicasOfPart) {
 		parts = append(parts, scrubReport{Replicas: chunk})

@@ -104,7 +104,10 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 		if err := n.control.CheckFormat(ctx, engine.Format, engine.Version); err != nil {
 			return err
 		}
-		return n.beginWithHomes(ctx)
+		if err := n.beginWithHomes(ctx); err != nil {
+			return err
+		}
+		return n.learnSleep(ctx, false)
 	})
 }
 

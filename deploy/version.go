@@ -19,7 +19,7 @@ func release() string {
 
 // BuildInfo says what this binary is made of.
 type BuildInfo struct {
-	Version  string `json:"version"`  // such as 0.2.0
+	Version  string `json:"version"`  // such as 0.3.0
 	Revision string `json:"revision"` // commit, with "+dirty" when files were changed
 	Go       string `json:"go"`
 	Storage  string `json:"storage"` // version of the embedded nats-server

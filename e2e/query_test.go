@@ -117,6 +117,15 @@ func TestSQSInItsOlderProtocol(t *testing.T) {
 	want("RequestId", nil, path, "PurgeQueue")
 	q.awaitCounts("0", "0", "0")
 
+	for range 10 {
+		dead.send("x")
+	}
+	task := want("TaskHandle", nil, "/", "StartMessageMoveTask", "SourceArn", arn, "DestinationArn", q.attributes("QueueArn")["QueueArn"], "MaxNumberOfMessagesPerSecond", "1")
+	if len(want("ApproximateNumberOfMessagesMoved", nil, "/", "CancelMessageMoveTask", "TaskHandle", strings.Join(task, ""))) != 1 {
+		t.Error("a task that is cancelled does not say what it has moved")
+	}
+	want("Name", []string{"SenderId"}, at(dead), "ReceiveMessage", "AttributeName.1", "SenderId", "MessageSystemAttributeName.1", "All") // the older list counts
+
 	// A message that asks for no delay has that of its FIFO queue. The SDKs for Go cannot send the 0.
 	late := newSQSQueue(t, "late.fifo", "FifoQueue", "true", "ContentBasedDeduplication", "true", "DelaySeconds", "5")
 	want("MessageId", nil, at(late), "SendMessage", "MessageBody", "x", "MessageGroupId", "g", "DelaySeconds", "0")
@@ -125,6 +134,7 @@ func TestSQSInItsOlderProtocol(t *testing.T) {
 
 	want("Code", []string{"AWS.SimpleQueueService.NonExistentQueue"}, path+"x", "ReceiveMessage")
 	want("Code", []string{"InvalidAction"}, path, "ListQueues")
+	want("Code", []string{"InvalidAction"}, path, "CreateQueue", "QueueName", "query")
 	want("Code", []string{"InvalidAction"}, "/", "Nonsense")
 	want("RequestId", nil, path, "DeleteQueue")
 	want("Code", []string{"AWS.SimpleQueueService.NonExistentQueue"}, "/", "GetQueueUrl", "QueueName", "query")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -250,7 +251,7 @@ func TestSQSVisibilityIsExact(t *testing.T) {
 	q.must(q.hide(m, 30)) // nobody else has it
 	q.awaitCounts("0", "1", "0")
 	q.must(q.remove(m)) // its handle outlives its time
-	q.send("later", func(in *sqs.SendMessageInput) { in.DelaySeconds = 1 })
+	q.send("later", func(in *sqs.SendMessageInput) { in.DelaySeconds = 3 })
 	q.awaitCounts("0", "0", "1")
 	q.wantBodies(q.receive(10, 30), "later")
 }
@@ -269,7 +270,7 @@ func TestSQSFIFOQueuesKeepTheOrderOfGroups(t *testing.T) {
 	q.must(q.hide(all[1], 0))
 	q.wantBodies(q.receive(0, 30)) // still
 	q.must(q.hide(all[0], 0))
-	again := q.wantBodies(q.receive(0, 1), "1", "2") // up to the first that is in flight
+	again := q.wantBodies(q.receive(0, 3), "1", "2") // up to the first that is in flight
 	if got := again[0].Attributes["ApproximateReceiveCount"]; got != "2" {
 		t.Errorf("the message was received %s times, want 2", got)
 	}
@@ -288,7 +289,7 @@ func TestSQSFIFOQueuesGoOnWhereTheOldestMessageIsBack(t *testing.T) {
 	for _, body := range []string{"1", "2", "3"} {
 		q.send(body, inGroup("g"), func(in *sqs.SendMessageInput) { in.MessageDeduplicationId = &body })
 	}
-	all := q.wantBodies(q.receive(1, 1), "1", "2", "3")
+	all := q.wantBodies(q.receive(1, 3), "1", "2", "3")
 	if got := all[1].Attributes; got["MessageGroupId"] != "g" || got["MessageDeduplicationId"] != "2" || got["SequenceNumber"] <= all[0].Attributes["SequenceNumber"] {
 		t.Errorf("the attributes are %v", got)
 	}
@@ -297,7 +298,39 @@ func TestSQSFIFOQueuesGoOnWhereTheOldestMessageIsBack(t *testing.T) {
 	q.wantBodies(q.receive(10, 1), "1") // 2 is still out
 	q.must(q.hide(all[1], 0))
 	q.awaitCounts("3", "0", "0")
-	q.wantBodies(q.receive(0, 1), "1", "2", "3")
+	all = q.wantBodies(q.receive(0, 1), "1", "2", "3")
+	q.awaitCounts("3", "0", "0")
+	wantCode(t, q.remove(all[0]), "InvalidParameterValue") // its time is over, though nobody else has it
+}
+
+func TestSQSFIFOQueuesWaitForAllThatIsOut(t *testing.T) {
+	t.Parallel()
+	q := newSQSQueue(t, "sqs-out.fifo", "FifoQueue", "true", "ContentBasedDeduplication", "true")
+	for _, body := range []string{"a1", "b1", "a2", "b2"} {
+		q.send(body, inGroup(body[:1]))
+	}
+	all := q.wantBodies(q.receive(1, 30), "a1", "a2", "b1", "b2") // one group after the other
+	q.send("a3", inGroup("a"))
+	q.must(q.remove(all[0]))
+	q.wantBodies(q.receive(0, 30)) // a2 is in flight
+	q.must(q.remove(all[1]))
+	q.wantBodies(q.receive(1, 30), "a3")
+}
+
+func TestSQSFIFOQueuesGoOnAfterDeadLetters(t *testing.T) {
+	t.Parallel()
+	dead := newSQSQueue(t, "sqs-dead.fifo", "FifoQueue", "true")
+	q := newSQSQueue(t, "sqs-dying.fifo", "FifoQueue", "true", "VisibilityTimeout", "0",
+		"RedrivePolicy", fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":1}`, dead.attributes("QueueArn")["QueueArn"]))
+	id := func(in *sqs.SendMessageInput) { in.MessageDeduplicationId = in.MessageBody }
+	q.send("1", inGroup("g"), id)
+	q.wantBodies(q.receive(10, 0), "1")
+	q.send("2", inGroup("g"), id)
+	q.wantBodies(q.receive(10, 30), "2")
+	m := dead.wantBodies(dead.receive(10, 30), "1")[0]
+	if m.Attributes["MessageGroupId"] != "g" || m.Attributes["MessageDeduplicationId"] != "1" {
+		t.Errorf("the dead letter has the attributes %v", m.Attributes)
+	}
 }
 
 func TestSQSPurgesWhatIsInFlightAndDelayed(t *testing.T) {
@@ -339,14 +372,15 @@ func TestSQSFIFOQueuesTakeAMessageOnce(t *testing.T) {
 	}
 	q.wantBodies(q.receive(1, 30), "x")
 
-	each := newSQSQueue(t, "sqs-once-each.fifo", "FifoQueue", "true", "ContentBasedDeduplication", "true", "DeduplicationScope", "messageGroup", "DelaySeconds", "1")
+	each := newSQSQueue(t, "sqs-once-each.fifo", "FifoQueue", "true", "ContentBasedDeduplication", "true", "DeduplicationScope", "messageGroup", "DelaySeconds", "3")
+	each.wantBodies(each.receive(0, 30)) // which wakes it
 	began := time.Now()
 	each.send("x", inGroup("g"))
 	each.send("x", inGroup("h"))
 	each.wantBodies(each.receive(0, 30))
 	each.wantBodies(append(each.receive(10, 30), each.receive(1, 30)...), "x", "x")
-	if took := time.Since(began); took < time.Second {
-		t.Errorf("a queue that delays messages by a second gave them after %v", took)
+	if took := time.Since(began); took < 3*time.Second {
+		t.Errorf("a queue that delays messages by three seconds gave them after %v", took)
 	}
 	_, err = each.c.SetQueueAttributes(t.Context(), &sqs.SetQueueAttributesInput{QueueUrl: each.url, Attributes: map[string]string{"DeduplicationScope": "queue"}})
 	each.must(err)
@@ -395,6 +429,7 @@ func TestSQSQueuesForDeadLetters(t *testing.T) {
 		dead.send("x")
 	}
 	other := newSQSQueue(t, "sqs-moved")
+	other.wantBodies(other.receive(0, 30)) // which wakes it
 	task, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn, DestinationArn: aws.String(other.attributes("QueueArn")["QueueArn"]), MaxNumberOfMessagesPerSecond: aws.Int32(1)})
 	q.must(err)
 	_, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn})
@@ -519,6 +554,11 @@ func TestSQSQueuesAreManaged(t *testing.T) {
 	if d := cmp.Diff([]string{*q.url}, list.QueueUrls); d != "" || list.NextToken != nil {
 		t.Errorf("other queues are listed (-want +got):\n%s", d)
 	}
+	found, err := q.c.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: aws.String(name)})
+	q.must(err)
+	if *found.QueueUrl != *q.url {
+		t.Errorf("the queue is at %s, want %s", *found.QueueUrl, *q.url)
+	}
 	second := newSQSQueue(t, name+"-2")
 	list, err = q.c.ListQueues(ctx, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(name), MaxResults: aws.Int32(1)})
 	q.must(err)
@@ -604,8 +644,9 @@ func TestSQSClientsMaySendToTheURLOfAQueue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if answer.Body.Close(); answer.StatusCode != http.StatusNotFound {
-		t.Errorf("the URL in a browser has the status %d, want 404", answer.StatusCode)
+	defer answer.Body.Close()
+	if text, err := io.ReadAll(answer.Body); err != nil || answer.StatusCode != http.StatusNotFound || string(text) != "<UnknownOperationException/>" {
+		t.Errorf("the URL in a browser is answered with status %d and %s, %v", answer.StatusCode, text, err)
 	}
 }
 

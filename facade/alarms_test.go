@@ -3,6 +3,8 @@ package facade_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -265,7 +267,11 @@ func TestMetricsAreListedAndAsked(t *testing.T) {
 	if len(m.query.Metrics) != 2 || m.query.Key != (sample.Key{Queue: queueID, Group: groupID}) {
 		t.Errorf("asked %+v", m.query)
 	}
-	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages", ""); got.status != 200 || m.query.Step != 30*time.Second || m.query.To.Sub(m.query.From) != time.Hour {
+	const another = "00000000-0000-4000-8000-000000000000"
+	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages&queues="+queueID+","+another, ""); got.status != 200 || !maps.Equal(m.query.Queues, map[dms.QueueID]bool{queueID: true, another: true}) {
+		t.Errorf("two queues: %d, asked %+v", got.status, m.query)
+	}
+	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages", ""); got.status != 200 || m.query.Queues != nil || m.query.Step != 30*time.Second || m.query.To.Sub(m.query.From) != time.Hour {
 		t.Errorf("by default %v in steps of %v are asked for (%d)", m.query.To.Sub(m.query.From), m.query.Step, got.status)
 	}
 	for query, says := range map[string]string{
@@ -278,6 +284,8 @@ func TestMetricsAreListedAndAsked(t *testing.T) {
 		"metric=queued_messages&to=1":                                          "",
 		"metric=queued_messages&from=0":                                        "72 hours",
 		"metric=queued_messages&queue=x":                                       "queue ID",
+		"metric=queued_messages&queues=" + queueID + ",":                       "queue ID",
+		"metric=queued_messages&queues=" + manyQueues():                        "100 queues",
 		"metric=queued_messages&group=x":                                       "group ID",
 		"metric=queued_messages&step=5&step=":                                  "step",
 		"metric=" + strings.Repeat("queued_messages,", 11) + "queued_messages": "metric",
@@ -291,6 +299,15 @@ func TestMetricsAreListedAndAsked(t *testing.T) {
 	if got := s.do(http.MethodGet, base+"/metrics?metric=queued_messages", ""); got.status != http.StatusServiceUnavailable || strings.Contains(got.body, "secret") {
 		t.Errorf("a failing store answers %d %s", got.status, got.body)
 	}
+}
+
+// manyQueues names one queue too many for a question about metrics.
+func manyQueues() string {
+	ids := make([]string, 101)
+	for i := range ids {
+		ids[i] = fmt.Sprintf("00000000-0000-4000-8000-%012d", i)
+	}
+	return strings.Join(ids, ",")
 }
 
 func TestServicesWithoutMonitoringHaveNoAlarms(t *testing.T) {

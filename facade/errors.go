@@ -161,8 +161,12 @@ const retryAfter = "1"
 // write answers with an error. The body has five members, and all are strings: the official client
 // cannot read other types there.
 func (t errorTable) write(w http.ResponseWriter, r *http.Request, err error) {
-	row, sentence := t.lookup(err)
 	ev := eventOf(r.Context())
+	if ev.sqs {
+		t.writeSQS(w, r, err)
+		return
+	}
+	row, sentence := t.lookup(err)
 	ev.code, ev.cause = row.text(), cause(err)
 	ev.gone = r.Context().Err() != nil
 	setErrorHeaders(w.Header(), row.status)

@@ -14,6 +14,7 @@ import (
 // Limits of a question about metrics.
 const (
 	mostMetrics = 10
+	mostQueues  = 100
 	leastStep   = time.Second
 	mostStep    = 24 * time.Hour
 	// defaultPoints is about how many points there are without a step in the question.
@@ -87,6 +88,17 @@ func (c *call) metricQuery(now time.Time) (q history.Query, err error) {
 	if v := p.single("queue"); v != "" {
 		q.Key.Queue, err = c.queueID(v)
 		p.refuse(err)
+	}
+	if v := p.single("queues"); v != "" {
+		q.Queues = make(map[dms.QueueID]bool)
+		for text := range strings.SplitSeq(v, ",") {
+			id, err := c.queueID(text)
+			p.refuse(err)
+			q.Queues[id] = true
+		}
+		if len(q.Queues) > mostQueues {
+			p.refuse(dms.Errorf(dms.BadParameters, "queues must name at most %d queues", mostQueues))
+		}
 	}
 	if v := p.single("group"); v != "" {
 		q.Key.Group, err = dms.ParseGroupID(v)

@@ -28,6 +28,7 @@ type event struct {
 	cause     error  // why, for operators
 	gone      bool   // the client went away before there was an answer
 	keystone  bool   // errors are in the shape of OpenStack's identity service
+	sqs       bool   // the client is one of Amazon SQS
 	guessed   bool   // the credential was refused, though the status is not 401
 	received  int64
 
@@ -95,7 +96,7 @@ func Unavailable(w http.ResponseWriter, r *http.Request, why string) {
 
 // Refuse answers a request with an error as the API does. It is for requests that do not reach the API.
 func Refuse(w http.ResponseWriter, r *http.Request, err error) {
-	ev := &event{requestID: requestID(r.Header.Get("X-Request-Id")), keystone: strings.HasPrefix(r.URL.Path+"/", "/v3/")}
+	ev := &event{requestID: requestID(r.Header.Get("X-Request-Id")), keystone: strings.HasPrefix(r.URL.Path+"/", "/v3/"), sqs: isSQS(r)}
 	setHeaders(w.Header(), ev.requestID)
 	newErrorTable().write(w, r.WithContext(context.WithValue(r.Context(), eventKey{}, ev)), err)
 }

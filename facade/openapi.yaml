@@ -2067,6 +2067,10 @@ paths:
           description: Only this queue.
           schema:
             $ref: '#/components/schemas/QueueID'
+        - name: queues
+          in: query
+          description: Only these queues, at most 100, with commas between their ids.
+          schema: {type: string}
         - name: group
           in: query
           description: Only this consumer group.

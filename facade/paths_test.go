@@ -143,4 +143,15 @@ func TestWhatIsNotThereYetAnswersLikeTheAPI(t *testing.T) {
 			t.Errorf("%s: %d %s, %v", path, got.status, got.body, got.header)
 		}
 	}
+
+	// Clients of SQS repeat requests only after errors that they can read.
+	s.client = http.DefaultClient
+	for kind, want := range map[string]string{
+		"application/x-amz-json-1.0": `"__type":"com.amazonaws.sqs#ServiceUnavailable"`, "application/x-www-form-urlencoded": "<Code>ServiceUnavailable</Code>",
+	} {
+		got := s.do(http.MethodPost, "/", "", "Content-Type", kind)
+		if got.status != 503 || got.header.Get("X-Amzn-Requestid") == "" || !strings.Contains(got.body, want) {
+			t.Errorf("%s: %d %s, %v", kind, got.status, got.body, got.header)
+		}
+	}
 }

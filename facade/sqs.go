@@ -63,26 +63,26 @@ const sqsBody = 3<<20 + 64<<10
 var sqsQueuePath = regexp.MustCompile(`^/[0-9]{12}/[^/]+/?$`)
 
 // isSQS reports whether a request comes from an SQS client: no other route has these URLs.
-func (a *API) isSQS(r *http.Request) bool {
-	return a.o.SQS != nil && (sqsQueuePath.MatchString(r.URL.Path) || r.URL.Path == "/" && (r.Method == http.MethodPost || r.URL.Query().Has("Action")))
+func isSQS(r *http.Request) bool {
+	return sqsQueuePath.MatchString(r.URL.Path) || r.URL.Path == "/" && (r.Method == http.MethodPost || r.URL.Query().Has("Action"))
 }
 
 // passSQS is the middleware that takes these requests out.
 func (a *API) passSQS(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !a.isSQS(r) {
+		if a.o.SQS == nil || !isSQS(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
 		ev := eventOf(r.Context())
-		w.Header().Set("X-Amzn-Requestid", ev.requestID)
+		ev.sqs = true
 		if ev.route = "/"; r.URL.Path != "/" {
 			ev.route = "/{account}/{queue}"
 		}
 		c := &call{route: route{method: http.MethodPost, pattern: ev.route, body: sqsBody}, w: w, r: r, sqs: sqs.Request{JSON: sqs.IsJSON(r)}}
 		if err := a.runSQS(c); err != nil {
 			c.shortenReadTime()
-			a.writeSQSError(c, err)
+			a.errors.write(w, r, err)
 		}
 	})
 }
@@ -215,23 +215,32 @@ func (a *API) findSQSQueue(c *call, name string, sure bool) error {
 	return nil
 }
 
-// writeSQSError answers with an error as SQS clients read it.
-func (a *API) writeSQSError(c *call, err error) {
-	row, sentence := a.errors.lookup(err)
-	own, ok := errors.AsType[*sqs.Error](err)
-	if !ok {
-		own = &sqs.Error{Kind: sqsKind(row.code, err), Message: sentence}
-	}
-	ev := eventOf(c.ctx())
-	ev.code, ev.cause, ev.gone = own.Code, cause(err), c.ctx().Err() != nil
+// writeSQS answers with an error as SQS clients read it.
+func (t errorTable) writeSQS(w http.ResponseWriter, r *http.Request, err error) {
+	own, ev := t.forSQS(err), eventOf(r.Context())
+	row, _ := t.lookup(err)
+	ev.code, ev.cause, ev.gone = own.Code, cause(err), r.Context().Err() != nil
 	ev.guessed = row.status == http.StatusUnauthorized
 	if own.Status == http.StatusServiceUnavailable {
-		setErrorHeaders(c.w.Header(), own.Status)
+		setErrorHeaders(w.Header(), own.Status)
 	}
-	_ = c.sqs.WriteError(c.w, own, ev.requestID) // the client may be gone
+	_ = sqs.Request{JSON: sqs.IsJSON(r), Action: ev.action}.WriteError(w, own, ev.requestID) // the client may be gone
 }
 
-// sqsKind is how SQS clients know an error of the service.
+// forSQS is an error as SQS clients know it.
+func (t errorTable) forSQS(err error) *sqs.Error {
+	if own, ok := errors.AsType[*sqs.Error](err); ok {
+		return own
+	}
+	row, sentence := t.lookup(err)
+	kind := sqsKind(row.code, err)
+	if kind == sqs.QueueDoesNotExist {
+		return sqs.ErrNoQueue
+	}
+	return &sqs.Error{Kind: kind, Message: sentence}
+}
+
+// sqsKind is the kind of an error of the service.
 func sqsKind(code dms.Code, err error) sqs.Kind {
 	switch code {
 	case dms.QueueNotFound, dms.GroupNotFound:

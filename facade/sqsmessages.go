@@ -1,7 +1,6 @@
 package facade
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -96,7 +95,7 @@ func (a *API) sendSQSBatch(c *call, in sqs.SendBatch) (any, error) {
 	for _, e := range in.Entries {
 		out, err := a.prepareSQS(c, q, own, e)
 		if err != nil {
-			answer.Failed = append(answer.Failed, a.failSQS(e.ID, sqs.InBatch(err)))
+			answer.Failed = append(answer.Failed, a.errors.forSQS(sqs.InBatch(err)).Fail(e.ID))
 			continue
 		}
 		good = append(good, out)
@@ -108,21 +107,12 @@ func (a *API) sendSQSBatch(c *call, in sqs.SendBatch) (any, error) {
 	}
 	for _, out := range good {
 		if out.err != nil {
-			answer.Failed = append(answer.Failed, a.failSQS(out.answer.ID, out.err))
+			answer.Failed = append(answer.Failed, a.errors.forSQS(out.err).Fail(out.answer.ID))
 			continue
 		}
 		answer.Successful = append(answer.Successful, out.answer)
 	}
 	return answer, nil
-}
-
-// failSQS is the answer for an entry of a batch that had no effect.
-func (a *API) failSQS(id string, err error) sqs.Failed {
-	if own, ok := errors.AsType[*sqs.Error](err); ok {
-		return own.Fail(id)
-	}
-	row, sentence := a.errors.lookup(err)
-	return (&sqs.Error{Kind: sqsKind(row.code, err), Message: sentence}).Fail(id)
 }
 
 func (a *API) receiveSQS(c *call, in sqs.ReceiveInput) (any, error) {
@@ -172,7 +162,7 @@ func (a *API) receivedSQS(c *call, in sqs.ReceiveInput, d dms.Delivery) (m sqs.R
 	m.MessageAttributes = content.Attributes.Select(in.MessageAttributeNames)
 	m.MD5OfMessageAttributes = m.MessageAttributes.MD5()
 	names := in.MessageSystemAttributeNames
-	if len(names) == 0 {
+	if len(names) == 0 || !c.sqs.JSON && len(in.AttributeNames) > 0 { // the older protocol goes by the older list
 		names = in.AttributeNames
 	}
 	if len(names) == 0 {
@@ -282,7 +272,7 @@ func (a *API) useSQSBatch(c *call, in sqs.BatchInput[sqs.HandleInput], remove bo
 	}
 	for i, e := range in.Entries {
 		if refused[i] != nil {
-			failed = append(failed, a.failSQS(e.ID, refused[i]))
+			failed = append(failed, a.errors.forSQS(refused[i]).Fail(e.ID))
 		} else {
 			done = append(done, sqs.Done{ID: e.ID})
 		}

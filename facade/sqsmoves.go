@@ -7,6 +7,7 @@ import (
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy"
 )
 
 // How SQS clients move messages out of the queues for dead letters.
@@ -37,8 +38,13 @@ func (a *API) startSQSMove(c *call, in sqs.MoveInput) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(queues, func(q dms.Queue) bool { return q.SQS[dms.SQSDeadQueue] == string(c.queue.Queue) }) {
+	sources := slices.DeleteFunc(queues, func(q dms.Queue) bool { return q.SQS[dms.SQSDeadQueue] != string(c.queue.Queue) })
+	if len(sources) == 0 {
 		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
+	}
+	forbidden := func(q dms.Queue) bool { return !c.caller().CanOn(tenancy.Manage, c.project.ID, string(q.Ref.Queue)) }
+	if in.DestinationArn == "" && slices.ContainsFunc(sources, forbidden) { // the messages go back there
+		return nil, &dms.Error{Code: dms.AccessDenied}
 	}
 	tasks, err := a.sqsMoves(c)
 	if err != nil {

@@ -51,6 +51,11 @@ func (a *API) createSQSQueue(c *call, in sqs.CreateQueueInput) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(in.Tags) > 0 { // before there is a queue
+		if err := in.Tags.Check(); err != nil {
+			return nil, err
+		}
+	}
 	answer := sqs.QueueURL{QueueUrl: a.sqsQueueURL(c, in.QueueName)}
 	if found, err := a.sameSQSQueue(c, in); found || err != nil {
 		return answer, err
@@ -126,6 +131,9 @@ func (a *API) setDeadQueue(c *call, attributes sqs.Attributes, name string, fifo
 		return refuse("Dead letter target owned by another account, or no queue.")
 	}
 	ref, err := a.o.SQS.QueueNamed(c.ctx(), c.project.ID, target, true)
+	if err == nil {
+		_, err = c.queueID(string(ref.Queue)) // the policy stores messages there
+	}
 	if isCode(err, dms.QueueNotFound) {
 		return refuse("Dead letter target does not exist.")
 	}

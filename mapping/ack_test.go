@@ -155,6 +155,7 @@ func TestEachDeadLetterCountsByItself(t *testing.T) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "a", "b", "c", "d")
 		kill(t, f.b, f.group, 4)
+		comeTo(t, f.b, f.group, dms.Counters{Produced: 4, Consumed: 4, DeadProduced: 4, DeadAvailable: 4})
 		ds := receive(t, f.b, f.group, dead(4, 10*time.Second))
 		as := acks(ds)
 		each(t, f.b, f.group, dms.Dead, as[2], fail(as[0]))

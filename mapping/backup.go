@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -83,6 +84,9 @@ func (c *copying) run(ctx context.Context) ([]BackedUp, error) {
 			return nil, err
 		}
 		all, err := c.round(ctx)
+		if errors.Is(err, errSleepChanged) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +98,7 @@ func (c *copying) run(ctx context.Context) ([]BackedUp, error) {
 			return all, nil
 		}
 	}
-	return nil, dms.Wrap(dms.Unavailable, errors.New("redrives are started all the time"))
+	return nil, dms.Wrap(dms.Unavailable, errors.New("redrives are started all the time, or queues fall asleep"))
 }
 
 // round reads all streams, each before those into which its messages may move.
@@ -143,7 +147,32 @@ func (c *copying) round(ctx context.Context) (all []BackedUp, err error) {
 		found[name] = len(all)
 		all = append(all, one)
 	}
-	return all, nil
+	return all, c.checkSleep(ctx, names)
+}
+
+// errSleepChanged says that a queue has fallen asleep or woken since the records were read, which say which stream it has.
+var errSleepChanged = errors.New("a queue has another stream")
+
+func (c *copying) checkSleep(ctx context.Context, names []string) error {
+	now, err := c.Names(ctx, layout.QueuePrefixSubject)
+	if err != nil {
+		return err
+	}
+	for _, name := range now {
+		if _, number, _ := layout.ParseNumberedStream(name); number > 0 && !slices.Contains(names, name) {
+			return errSleepChanged
+		}
+	}
+	for _, name := range names {
+		id, isQueue := layout.ParseStreamName(name)
+		if !isQueue || slices.Contains(now, name) {
+			continue
+		}
+		if _, _, err := c.ReadQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id}); !project.Has(err, dms.QueueNotFound) {
+			return cmp.Or(err, errSleepChanged)
+		}
+	}
+	return nil
 }
 
 // sourcesFirst puts each queue before the one that takes its dead letters.
@@ -159,7 +188,7 @@ func (c *copying) sourcesFirst(ctx context.Context, names []string) []string {
 		id, _ := layout.ParseStreamName(name)
 		if q, err := c.Queue(ctx, id); err == nil {
 			if target := q.DeadQueue(); target != "" {
-				visit(layout.StreamName(target))
+				visit(c.PresentStream(target))
 			}
 		}
 		ordered = append(ordered, name)

@@ -57,7 +57,7 @@ func TestABatchWhoseTimeIsOverIsNotHandedOut(t *testing.T) {
 	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
 	req := live(1, 300*time.Millisecond)
-	req.AckWait = time.Millisecond // less than a write takes
+	req.AckWait = time.Microsecond // less than a write takes
 	if got := receive(t, f.b, f.group, req); len(got) > 0 {
 		t.Errorf("got %v, whose handles have expired", bodies(got))
 	}

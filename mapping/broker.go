@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -57,6 +58,14 @@ type Options struct {
 	// Full, if set, reports whether this node carries as many replicated streams and
 	// consumers as it may.
 	Full func() bool
+	// Crowded, if set, reports whether it carries so many that the rest is for queues that wake.
+	Crowded func() bool
+	// Node is the name of this node, the same after each start.
+	Node string
+	// Rest asks all nodes whether a queue can sleep, each with Broker.Rest. Without it, no queue does.
+	Rest func(context.Context, RestQuestion) ([]Rest, error)
+	// MadeAsleep, if set, reports whether a new queue has no stream until it is used. All nodes must know queues that sleep.
+	MadeAsleep func() bool
 }
 
 // Broker carries out the operations of all projects on one node.
@@ -69,6 +78,9 @@ type Broker struct {
 	idleClose   time.Duration
 	attendance  Attendance
 	consumers   *consumers.Memory
+	askRest     func(context.Context, RestQuestion) ([]Rest, error)
+	crowded     func() bool
+	madeAsleep  func() bool
 
 	stop       context.CancelCauseFunc // ends everything sessions do by themselves
 	base       context.Context
@@ -103,6 +115,9 @@ func New(o Options) (*Broker, error) {
 		idleClose:   o.IdleClose,
 		attendance:  o.Attendance,
 		consumers:   consumers.New(),
+		askRest:     o.Rest,
+		crowded:     o.Crowded,
+		madeAsleep:  o.MadeAsleep,
 		sessions:    make(map[tenancy.ProjectID]*session),
 	}
 	if b.maxSessions <= 0 {
@@ -115,6 +130,7 @@ func New(o Options) (*Broker, error) {
 	if b.Node, err = home.NewNode(b.base, o.Between); err != nil {
 		return nil, err
 	}
+	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
 	if !o.Later {
 		b.ServeGroups()
 	}

@@ -260,3 +260,24 @@ func TestSingleDeadLettersAreThrownAway(t *testing.T) {
 		}
 	}
 }
+
+func TestDeadLettersStayWhereTheirQueueIsGone(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{Name: "orders"})
+	target, _ := newQueue(t, f.b, f.p, dms.NewQueue{Name: "dead"})
+	most := 1
+	err := f.b.ChangeSQS(t.Context(), f.queue, func(map[string]string) (dms.SQSChange, error) {
+		return dms.SQSChange{Attributes: map[string]string{dms.SQSDeadQueue: string(target.Queue)}, MaxConsumeCount: &most}, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.b.DeleteQueue(t.Context(), target); err != nil {
+		t.Fatal(err)
+	}
+	send(t, f.b, f.queue, "a")
+	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
+	if got := bodies(receive(t, f.b, f.group, dead(1, 20*time.Second))); !slices.Equal(got, []string{"a"}) {
+		t.Errorf("the dead letters of the group are %v, want a", got)
+	}
+}

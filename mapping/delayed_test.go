@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/accounts"
+	"dms/tenancy/seal"
 	"dms/tenancy/streams"
 
 	"github.com/google/go-cmp/cmp"
@@ -138,6 +141,58 @@ func TestPurgedDelayedMessagesDoNotCome(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff([]string{"b"}, bodies(receive(t, f.b, f.group, live(10, 20*time.Second)))); d != "" {
+		t.Errorf("messages (-want +got):\n%s", d)
+	}
+}
+
+// Nodes notice one after the other that homes have taken over from an earlier version. Until then they tell no home of what
+// they delay.
+func TestWhatANodeDelaysJustBeforeItServesGroupsComes(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	f := fixture{b: newBroker(t, p, 0, 2), p: p}
+	f.queue, f.group = newQueue(t, f.b, p, dms.NewQueue{})
+	receive(t, f.b, f.group, live(1, time.Second)) // the home has looked for delayed messages
+	slow, err := New(Options{
+		Later: true, Nodes: 2, Between: cluster.ConnVia(t, 1, accounts.Control), Tenants: tenants{cluster.AccountsVia(1), p},
+		SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slow.Close(context.WithoutCancel(t.Context())) //nolint:errcheck // it ends with the test
+	if _, err := slow.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("a"), Delay: time.Second}}}); err != nil {
+		t.Fatal(err)
+	}
+	slow.ServeGroups()
+	if d := cmp.Diff([]string{"a"}, bodies(receive(t, f.b, f.group, live(1, 2*time.Minute)))); d != "" {
+		t.Errorf("messages (-want +got):\n%s", d)
+	}
+}
+
+// A node may die when it has stored delayed messages, before it has told their home.
+func TestDelayedMessagesComeOfWhichTheHomeWasNotTold(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	f := fixture{b: newBroker(t, p, 0, 2), p: p}
+	f.queue, f.group = newQueue(t, f.b, p, dms.NewQueue{Mode: dms.FIFO})
+	receive(t, f.b, f.group, live(1, time.Second)) // the home has looked for delayed messages
+	s, _ := f.opened(t)
+	now := time.Now()
+	leave(t, s, "00000000-0000-4000-8000-000000000000", now.Add(-59*time.Minute), "of-a-deleted-queue")
+	leave(t, s, f.queue.Queue, now.Add(time.Hour), "in-an-hour")
+	leave(t, s, f.queue.Queue, now.Add(-2*time.Minute), "second")
+	leave(t, s, f.queue.Queue, now.Add(-58*time.Minute), "first")
+
+	(&fixture{b: newBroker(t, p, 1, 2), p: p, queue: f.queue}).opened(t) // it is back
+	emptied(t, s, 2)
+	var got []string
+	for range 2 {
+		ds := receiveExactly(t, f.b, f.group, 1)
+		got = append(got, bodies(ds)...)
+		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+	}
+	if d := cmp.Diff([]string{"first", "second"}, got); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
 	}
 }

@@ -63,6 +63,7 @@ func codeRows() map[string]codeRow {
 		"CodeDuplicateInWork": {streams.CodeDuplicateInWork, server.JSStreamDuplicateMessageConflict, dms.Unavailable, true},
 		"CodeWrongSequence2":  {streams.CodeWrongSequence2, server.JSStreamWrongLastSequenceConstantErr, dms.Internal, false},
 		"CodeTooManyRequests": {streams.CodeTooManyRequests, server.JSStreamTooManyRequests, dms.Unavailable, true},
+		"CodeNoBatches":       {streams.CodeNoBatches, server.JSAtomicPublishDisabledErr, dms.Internal, false},
 		"CodeBatchIncomplete": {streams.CodeBatchIncomplete, server.JSAtomicPublishIncompleteBatchErr, dms.Unavailable, true},
 		"CodeBatchDuplicate":  {streams.CodeBatchDuplicate, server.JSAtomicPublishContainsDuplicateMessageErr, dms.Internal, false},
 		"CodeBatchesInFlight": {streams.CodeBatchesInFlight, server.JSAtomicPublishTooManyInflight, dms.Unavailable, true},

@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -20,6 +21,8 @@ const (
 	// figuresRound is after how many passes all figures have been read again, a part in each pass, in case this node was
 	// not told of a change.
 	figuresRound = 6
+	// asleepRound is the same for queues that sleep. Most change only when they wake, which their streams tell.
+	asleepRound = 60
 	// maxAgeReads bounds how many messages one pass reads to learn how old they are.
 	maxAgeReads = 200
 )
@@ -48,8 +51,11 @@ type figures struct {
 	counted  map[dms.GroupID]labelledCount
 	unserved map[dms.QueueID]*home.Unserved
 
-	mu    sync.Mutex
-	dirty map[string]bool // keys of groups whose dead letters have changed
+	slept []dms.QueueID // that have slept, and may have no stream
+
+	mu        sync.Mutex
+	dirty     map[string]bool // keys of groups whose dead letters have changed
+	moreSlept bool
 }
 
 // deadFigures count the dead letters of a group, and its redriven ones.
@@ -86,6 +92,52 @@ func (f *figures) deadChanged(_, group string) {
 	f.dirty[group] = true
 }
 
+// sleptChanged notes that another queue has slept.
+func (f *figures) sleptChanged() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.moreSlept = true
+}
+
+// addSleeping adds the streams of queues that sleep, as they would be, and returns their names.
+func (f *figures) addSleeping(ctx context.Context, logs map[string]*LogFigures, again bool) (asleep map[string]bool, err error) {
+	if again || f.passes%figuresRound == 1 {
+		if f.slept, err = f.s.Slept(ctx); err != nil {
+			return nil, err
+		}
+	}
+	asleep = make(map[string]bool)
+	awake := make(map[dms.QueueID]bool, len(logs))
+	for name := range logs {
+		if id, number, ok := layout.ParseNumberedStream(name); ok {
+			awake[id] = true
+			f.s.LearnStream(id, number)
+		}
+	}
+	for _, id := range f.slept {
+		if awake[id] {
+			continue
+		}
+		q, err := f.s.Queue(ctx, id)
+		var r *layout.Record
+		if err == nil {
+			r, err = f.s.RecordOf(ctx, q)
+		}
+		if project.Has(err, dms.QueueNotFound) || project.Unreadable(err) {
+			continue // the others have figures
+		}
+		if err != nil {
+			return nil, err
+		}
+		if first := q.NextSequence(); r.Stream.Asleep() && first > 0 {
+			name := f.s.PresentStream(id)
+			asleep[name] = true
+			logs[name] = &LogFigures{Name: name, Led: true, First: first, Last: first - 1}
+		}
+	}
+	return asleep, nil
+}
+
 func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.QueueFigures, error) {
 	f.passing.Lock()
 	defer f.passing.Unlock()
@@ -94,22 +146,24 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.
 	f.mu.Lock()
 	dirty := f.dirty
 	f.dirty = make(map[string]bool)
+	slept := f.moreSlept
+	f.moreSlept = false
 	f.mu.Unlock()
+	asleep, err := f.addSleeping(ctx, logs, slept)
+	if err != nil {
+		return nil, project.ToError(err)
+	}
 	deadLog := logs[layout.DeadStream]
 	if deadLog != nil && deadLog.Led && deadLog.First != f.deadAt {
 		f.deadAt = deadLog.First // some have expired, of unknown groups
 		clear(f.dead)
 	}
-	names := make([]string, 0, len(logs))
-	for name := range logs {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(logs))
 	live := make(map[dms.GroupID]bool)
 	var all []dms.QueueFigures
 	for i, name := range names {
 		id, ok := layout.ParseStreamName(name)
-		if !ok {
+		if !ok || name != f.s.PresentStream(id) { // an earlier one is just being deleted
 			continue
 		}
 		if !logs[name].Led {
@@ -127,7 +181,11 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.
 		if err != nil {
 			return nil, err
 		}
-		refresh := i%figuresRound == f.passes%figuresRound
+		round := figuresRound
+		if asleep[name] {
+			round = asleepRound
+		}
+		refresh := i%round == f.passes%round
 		one, err := f.queue(ctx, q, logs[name], dirty, deadLog != nil, refresh)
 		if project.Unreadable(err) {
 			all = append(all, dms.QueueFigures{Ref: q.Ref, Unknown: true})
@@ -148,6 +206,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.
 			delete(f.counted, id)
 		}
 	}
+	maps.DeleteFunc(f.unserved, func(id dms.QueueID, _ *home.Unserved) bool { return logs[f.s.PresentStream(id)] == nil })
 	return all, nil
 }
 

@@ -14,15 +14,16 @@ import (
 // readLogs asks every member what it stores of the project.
 func readLogs(t testing.TB, project tenancy.ProjectID) (all []LogFigures) {
 	t.Helper()
+	account, err := cluster.Accounts().ID(project)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, m := range cluster.Members() {
-		info, err := m.Jsz(&server.JSzOptions{Accounts: true, Streams: true, Limit: 1 << 20})
+		info, err := m.Jsz(&server.JSzOptions{Account: account, Streams: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, a := range info.AccountDetails {
-			if a.Name != string(project) {
-				continue
-			}
 			for _, s := range a.Streams {
 				l := LogFigures{Project: project, Name: s.Name, First: s.State.FirstSeq}
 				if s.Cluster != nil && s.Cluster.Leader == m.Name() {
@@ -194,5 +195,30 @@ func TestTracesTravelWithMessages(t *testing.T) {
 				t.Errorf("%d messages with a trace and %d without, want 2 and 1", with, without)
 			}
 		})
+	}
+}
+
+// A journal is read whole by who does not serve the queue, while its home writes.
+func TestAJournalIsReadWhileItsHomeWrites(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	s, q := f.opened(t)
+	done := make(chan struct{})
+	go func() { // ends by itself
+		defer close(done)
+		for range 40 {
+			send(t, f.b, f.queue, "a")
+			acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+		}
+	}()
+	for reading := true; reading; {
+		select {
+		case <-done:
+			reading = false
+		default:
+		}
+		if _, err := s.Homes.ReadUnserved(t.Context(), q, nil); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -30,8 +30,14 @@ func OfQuota(stream string) bool {
 	return stream != layout.AuditStream && stream != layout.GroupsStream
 }
 
-// LogName is the name of a queue's stream, as in LogFigures.
+// LogName is the name of the stream that a queue was made with, as in LogFigures.
 func LogName(id dms.QueueID) string { return layout.StreamName(id) }
+
+// QueueOfLog is the queue that has a stream, "" for streams of projects.
+func QueueOfLog(name string) dms.QueueID {
+	id, _ := layout.ParseStreamName(name)
+	return id
+}
 
 // mergeLogs combines the figures of all nodes. Those of a stream come from its leader, and those of its groups from the
 // home of the queue. If a stream has no leader, Led is false.
@@ -59,7 +65,7 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 		if here[of] == nil {
 			here[of] = make(map[string]*home.Home)
 		}
-		here[of][layout.StreamName(h.Q.Ref.Queue)] = h
+		here[of][h.StreamName()] = h
 	}
 	for i := range logs {
 		l := &logs[i]

@@ -3,7 +3,9 @@ package mapping
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
@@ -63,8 +65,9 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 	if nodes > 1 {
 		between = cluster.ConnVia(t, member, accounts.Control)
 	}
+	node := fmt.Sprintf("n%d", member+1)
 	b, err := New(Options{
-		Between: between,
+		Between: between, Node: node, Rest: askServing(cluster, p.ID),
 		Held: func(id tenancy.ProjectID) (int64, error) {
 			account, err := cluster.AccountsVia(member).ID(id)
 			if err != nil {
@@ -96,6 +99,8 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 	if err != nil {
 		t.Fatal(err)
 	}
+	all, _ := serving.LoadOrStore(p.ID, new(sync.Map))
+	all.(*sync.Map).Store(member, b)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
@@ -104,6 +109,27 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 		}
 	})
 	return b
+}
+
+// serving has for each project a map of the brokers that serve it, by their members.
+var serving sync.Map
+
+// askServing asks all brokers of a project, and all members, whether a queue can sleep.
+func askServing(cluster *enginetest.Cluster, id tenancy.ProjectID) func(context.Context, RestQuestion) ([]Rest, error) {
+	return func(_ context.Context, q RestQuestion) ([]Rest, error) {
+		brokers, _ := serving.Load(id)
+		var answers []Rest
+		for _, b := range brokers.(*sync.Map).Range {
+			answers = append(answers, b.(*Broker).Rest(q))
+		}
+		held, err := cluster.Replicas(id)
+		for _, r := range held {
+			if QueueOfLog(r.Stream) == q.Queue.Queue {
+				answers[0].Replicas = append(answers[0].Replicas, Replica{r.Messages, r.Last})
+			}
+		}
+		return answers, err
+	}
 }
 
 // fixture is a project with one queue and one group on one node.

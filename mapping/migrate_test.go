@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/mapping/layout"
@@ -101,16 +102,10 @@ func leaveConsumer(t *testing.T, s *session, group dms.GroupRef) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	handed, err := c.Fetch(5, jetstream.FetchMaxWait(20*time.Second))
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := 0
-	for m := range handed.Messages() {
-		if n++; n%2 == 0 {
-			if err := m.DoubleAck(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+	handed := enginetest.Fetch(t, c, 5)
+	for _, m := range []jetstream.Msg{handed[1], handed[3]} {
+		if err := m.DoubleAck(t.Context()); err != nil {
+			t.Fatal(err)
 		}
 	}
 	for seq, record := range map[uint64]string{1: `{"charged":[1,2],"reason":"no stock","first":1769860800000}`, 3: `{"charged":[1]}`} {

@@ -2,7 +2,6 @@ package mapping
 
 import (
 	"context"
-	"slices"
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
@@ -27,7 +26,7 @@ func (b *Broker) MoveGroup(ctx context.Context, ref dms.GroupRef, to dms.Positio
 		return dms.Move{}, err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref.QueueRef)
+	q, err := s.AwakeQueue(ctx, ref.QueueRef)
 	if err != nil {
 		return dms.Move{}, err
 	}
@@ -54,7 +53,7 @@ func (s *session) move(ctx context.Context, q *project.Queue, ref dms.GroupRef, 
 
 // sequenceOf is the sequence of the first message to read.
 func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Position) (uint64, error) {
-	info, err := s.Info(ctx, layout.StreamName(q.Ref.Queue), nil)
+	info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -76,7 +75,7 @@ func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Posit
 
 // previewMove counts how many messages a move would skip and repeat.
 func (s *session) previewMove(ctx context.Context, q *project.Queue, g layout.Group, place uint64) (dms.Move, error) {
-	info, err := s.Info(ctx, layout.StreamName(q.Ref.Queue), nil)
+	info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
 	if err != nil {
 		return dms.Move{}, err
 	}
@@ -145,14 +144,8 @@ func (s *session) forgetDeletedGroups(id dms.QueueID) {
 		ctx, cancel := context.WithTimeout(s.Base, streams.HoldFor)
 		defer cancel()
 		// If this fails, the next request reads the record, too.
-		r, err := s.FreshRecord(ctx, q)
-		if err != nil {
-			return
-		}
-		if missing := h.GroupsNotIn(r); len(missing) > 0 {
-			if r, err = s.LatestRecord(ctx, q); err == nil {
-				h.ForgetGroups(slices.DeleteFunc(missing, func(id dms.GroupID) bool { return r.Find(id) != nil }))
-			}
+		if r, err := s.FreshRecord(ctx, q); err == nil {
+			_ = h.ForgetDeleted(ctx, r)
 		}
 	})
 }

@@ -126,7 +126,7 @@ func (r *redrive) moveOne(ctx context.Context, d dms.Delivery) error {
 			return err
 		}
 	}
-	target, err := r.s.ExistingQueue(ctx, ref)
+	target, err := r.s.AwakeQueue(ctx, ref)
 	if err != nil {
 		return err
 	}

@@ -342,3 +342,29 @@ func TestAFailedFIFOHandleStaysFailedOnceOthersHaveSettledTheMessage(t *testing.
 	}
 	acknowledge(t, b, group, dms.Live, acks(ds), 2)
 }
+
+func TestAPollOfAQueueThatIsDeletedIsToldSo(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	nodes := []*Broker{newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)}
+	for _, c := range []struct{ polls, home, deletes int }{{0, 0, 0}, {0, 0, 1}, {1, 0, 0}, {1, 0, 1}} {
+		queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "q"})
+		receive(t, nodes[c.home], group, live(1, 0))
+		ended := make(chan error, 1)
+		go func() { // ends with the queue
+			_, err := nodes[c.polls].Receive(t.Context(), group, live(1, 30*time.Second))
+			ended <- err
+		}()
+		for waiting := false; !waiting; {
+			all, err := nodes[c.home].Figures(t.Context(), p.ID, nodes[c.home].TellGroups([]LogFigures{{Project: p.ID, Name: LogName(queue.Queue), Led: true}}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			waiting = len(all) > 0 && len(all[0].Groups) > 0 && all[0].Groups[0].Waiting > 0
+		}
+		if err := nodes[c.deletes].DeleteQueue(t.Context(), queue); err != nil {
+			t.Fatal(err)
+		}
+		wantCode(t, <-ended, dms.QueueNotFound)
+	}
+}

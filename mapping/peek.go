@@ -2,7 +2,6 @@ package mapping
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"time"
 
@@ -81,7 +80,7 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 	}
 	if v.stream != layout.StreamName(q.Ref.Queue) {
 		// These streams stay when a queue is deleted through another node.
-		if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
+		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 			return nil, err
 		}
 	}
@@ -93,14 +92,14 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 		}
 	}
 	info, err := s.Info(ctx, v.stream, nil)
-	if streams.Code(err) == streams.CodeNoStream && v.stream != layout.StreamName(q.Ref.Queue) {
+	if streams.NoStream(err) && v.stream != layout.StreamName(q.Ref.Queue) {
 		v.low, v.high = 1, 0 // there has never been anything
 		return v, nil
 	}
+	if streams.NoStream(err) { // it may sleep
+		info, err = s.PresentInfo(ctx, q.Ref.Queue)
+	}
 	if err != nil {
-		if streams.Code(err) == streams.CodeNoStream {
-			s.Drop(q.Ref.Queue)
-		}
 		return nil, err
 	}
 	v.low, v.high = max(info.State.FirstSeq, 1), info.State.LastSeq
@@ -269,107 +268,6 @@ func filterable(m dms.Peeked) filter.Message {
 		f.Reason = m.Dead.Reason
 	}
 	return f
-}
-
-// walk goes through a view and counts what it costs. The view's ends are always around
-// what has not been looked at.
-type walk struct {
-	*view
-	ends            time.Time
-	messages, bytes int
-	window          uint64 // places passed over when looking backwards
-	begun, done     bool
-}
-
-func (w *walk) over() bool {
-	return w.done || w.low > w.high || w.messages >= peekMessages || w.bytes >= peekBytes ||
-		w.begun && time.Now().After(w.ends)
-}
-
-// looked moves an end of the view past a message.
-func (w *walk) looked(f streams.Message, newest bool) {
-	w.messages++
-	w.bytes += len(f.Payload)
-	if newest {
-		w.high = f.Seq - 1
-	} else {
-		w.low = f.Seq + 1
-	}
-}
-
-// next reads the next messages of the walk. When a stretch holds none it moves on.
-func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]streams.Message, error) {
-	w.begun = true
-	if !all {
-		most = peekBatch
-	}
-	most = min(most, peekBatch)
-	if newest {
-		return w.back(ctx, most)
-	}
-	batch, err := w.read(ctx, w.low, most)
-	if len(batch) == 0 {
-		w.low = w.high + 1
-	}
-	return batch, err
-}
-
-// read reads messages from the sequence on up to the view's end. A replica may be behind, so if it has none, the leader is
-// asked.
-func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Message, error) {
-	batch, err := w.s.Scan(ctx, w.stream, w.filter, from, most, peekRead)
-	if streams.NoStream(err) {
-		return nil, nil // deleted a moment ago
-	}
-	if err != nil {
-		return nil, err
-	}
-	if len(batch) == 0 {
-		f, err := w.s.Next(ctx, w.stream, w.filter, from)
-		if err != nil || f == nil {
-			return nil, err
-		}
-		batch = append(batch, *f)
-	}
-	return slices.DeleteFunc(batch, func(f streams.Message) bool { return f.Seq > w.high }), nil
-}
-
-// back reads the messages before the view's end, latest first. JetStream reads forwards only. So back reads all messages
-// of a window before the end, and takes a wider window when it has found few.
-func (w *walk) back(ctx context.Context, most int) ([]streams.Message, error) {
-	if w.window == 0 {
-		w.window = min(uint64(most), narrowWindow)
-	}
-	from := w.low
-	if w.high-w.low >= w.window {
-		from = w.high - w.window + 1
-	}
-	var batch []streams.Message
-	for at := from; at <= w.high; {
-		part, err := w.read(ctx, at, peekBatch)
-		if err != nil {
-			return nil, err
-		}
-		if len(part) == 0 {
-			break
-		}
-		batch = append(batch, part...)
-		at = part[len(part)-1].Seq + 1
-		if len(batch) > 4*peekBatch {
-			// The window was too wide. What was read of it is its older part, which cannot
-			// be shown yet.
-			w.window = max(w.window/8, 1)
-			return nil, nil
-		}
-	}
-	if len(batch) == 0 {
-		w.high = from - 1
-	}
-	if len(batch) < most/2 {
-		w.window = min(2*w.window, widestWindow)
-	}
-	slices.Reverse(batch)
-	return batch, nil
 }
 
 // sequenceAt is the sequence of the first message that was stored at the time or later, or the one after the last message

@@ -35,7 +35,7 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 		return 0, err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
+	q, err := s.AwakeQueue(ctx, ref)
 	if err != nil {
 		return 0, err
 	}

@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// CreateQueue makes the queue's stream. When it returns, every node can use it.
+// CreateQueue makes a queue. When it returns, every node can use it.
 func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
 	if err := q.Validate(); err != nil {
 		return dms.Queue{}, err
@@ -30,12 +31,22 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	if err != nil {
 		return dms.Queue{}, project.ToError(err)
 	}
-	existing, err := s.CheckNameFree(ctx, q.Name)
+	// Whoever makes a queue again hears that it exists, whatever else is in the way.
+	refuse := func(err error) (dms.Queue, error) { return dms.Queue{}, cmp.Or(s.CheckNameFree(ctx, q.Name), err) }
+	asleep := b.madeAsleep != nil && b.madeAsleep()
+	existing, done, err := s.countBeforeMaking(ctx, limits.Limits.Queues, asleep)
 	if err != nil {
 		return dms.Queue{}, err
 	}
+	defer done()
+	if !asleep { // JetStream limits the number of streams, and takes long to make one
+		done()
+	}
 	if existing >= limits.Limits.Queues {
-		return dms.Queue{}, dms.Errorf(dms.QuotaExceeded, "the project may have at most %d queues", limits.Limits.Queues)
+		return refuse(dms.Errorf(dms.QuotaExceeded, "the project may have at most %d queues", limits.Limits.Queues))
+	}
+	if b.crowded != nil && b.crowded() {
+		return refuse(project.ErrNoRoom)
 	}
 	if err := s.prepareHomes(ctx, existing); err != nil {
 		return dms.Queue{}, project.ToError(err)
@@ -46,31 +57,48 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 			return dms.Queue{}, project.ToError(err)
 		}
 	}
-	// The id and the creation time are chosen once: a repeated request makes the same
-	// stream, and only a stream of the same name but another id is in the way.
-	ref := dms.QueueRef{Project: id, Queue: dms.NewQueueID()}
-	created := time.Now().Truncate(time.Millisecond)
-	config := layout.QueueConfig(ref.Queue, q, created)
+	// The id and the creation time are chosen once: a repeated request of ours makes the same queue, and only one of the same
+	// name but another id is in the way.
+	made := dms.Queue{
+		NewQueue: q, Ref: dms.QueueRef{Project: id, Queue: dms.NewQueueID()},
+		Created: time.Now().Truncate(time.Millisecond), Retention: cmp.Or(q.KeepFor, dms.Retention),
+	}
+	config := layout.QueueConfig(made.Ref.Queue, q, made.Created)
+	if asleep {
+		err = s.MakeAsleep(ctx, made, config)
+	} else {
+		err = s.makeAwake(ctx, q.Name, config)
+	}
+	if err != nil {
+		return dms.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
+	}
+	return made, nil
+}
+
+// makeAwake makes a queue with its stream.
+func (s *session) makeAwake(ctx context.Context, name string, config jetstream.StreamConfig) error {
 	for end := time.Now().Add(nameSettles); ; {
+		if err := s.CheckNameFree(ctx, name); err != nil {
+			return err
+		}
 		err := s.Create(ctx, config)
 		switch {
 		case err == nil:
-			s.AwaitListed(ctx, config.Name, layout.NameSubject(q.Name), true)
-			return dms.Queue{NewQueue: q, Ref: ref, Created: created, Retention: dms.Retention}, nil
+			s.AwaitListed(ctx, config.Name, layout.NameSubject(name), true)
+			// A queue of this name may have fallen asleep meanwhile, and left it to the new stream.
+			if owner, err := s.OwnerOfName(ctx, name); err != nil || owner != "" {
+				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.DeleteStream(ctx, config.Name))
+			}
+			return nil
 		case streams.Code(err) != streams.CodeSubjectsOverlap:
-			return dms.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", ref.Queue, err))
+			return err
 		case time.Now().After(end):
-			return dms.Queue{}, project.NameTaken(q.Name)
+			return project.NameTaken(name)
 		}
 		// The name is in use. If no stream in the list has it, one is just being made or deleted, and the list will show
 		// in a moment which of the two.
-		if _, err := s.CheckNameFree(ctx, q.Name); err != nil {
-			return dms.Queue{}, err
-		}
-		select {
-		case <-time.After(streams.FirstPause):
-		case <-ctx.Done():
-			return dms.Queue{}, project.ToError(context.Cause(ctx))
+		if !streams.Sleep(ctx, streams.FirstPause) {
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -97,27 +125,17 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue,
 		return nil, err
 	}
 	defer release()
-	queues, err := s.ListQueues(ctx)
+	all, err := s.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for i := range queues {
-		q, err := s.Queue(ctx, queues[i].Ref.Queue)
-		if project.Has(err, dms.QueueNotFound) {
-			continue // deleted since it was listed; it stands as it was
+	queues := make([]dms.Queue, len(all))
+	for i, q := range all {
+		queues[i] = q.Queue
+		if q.Record != nil { // otherwise it stands as it was made, so that it can be deleted
+			queues[i].Groups = len(q.Record.Groups)
+			q.Record.Attributes.Apply(&queues[i])
 		}
-		if err != nil {
-			return nil, err
-		}
-		r, err := s.FreshRecord(ctx, q)
-		if project.Unreadable(err) {
-			continue // it stands as it was made, so that it can be deleted
-		}
-		if err != nil {
-			return nil, err
-		}
-		queues[i].Groups = len(r.Groups)
-		r.Attributes.Apply(&queues[i])
 	}
 	return queues, nil
 }
@@ -154,22 +172,25 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	}
 	defer release()
 	found, _, err := s.ReadQueue(ctx, ref)
+	if project.Unreadable(err) { // all that matters here is its name, which is free when there is no queue that has it
+		found, err = dms.Queue{Ref: ref}, nil
+	}
 	if err != nil {
 		return err
 	}
-	err = streams.Hold(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, layout.StreamName(ref.Queue)) })
-	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
+	endHome := func() {
+		s.EndHome(ctx, &project.Queue{Queue: found})
+		s.Drop(ref.Queue)
+	}
+	if err := s.EndStreams(ctx, ref.Queue, endHome); err != nil {
 		return project.ToError(fmt.Errorf("delete queue %s: %w", ref.Queue, err))
 	}
-	s.EndHome(ctx, &project.Queue{Queue: found})
-	s.Drop(ref.Queue)
 	_ = s.Host.Unreadable.Note("queue "+string(ref.Queue), nil) // whatever its record was
-	s.AwaitListed(ctx, layout.StreamName(ref.Queue), layout.NameSubject(found.Name), false)
-	s.AwaitDeleted(ctx, layout.StreamName(ref.Queue))
 	// The queue is gone; what is left of it cannot be reached by anyone, since ids
 	// are never used again. Failing to remove it costs space, not correctness.
 	err = errors.Join(
 		s.Records.Purge(ctx, layout.QueueCtlKeys(ref.Queue)...),
+		s.ReleaseName(ctx, found.Name, ref.Queue),
 		s.Purge(ctx, layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(ref.Queue), 0),
 		s.Purge(ctx, layout.DeadStream, layout.DeadQueueFilter(ref.Queue), 0),
 		s.Purge(ctx, layout.DeadStream, layout.RedrivenQueueFilter(ref.Queue), 0),

@@ -36,7 +36,7 @@ func (b *Broker) Redrive(ctx context.Context, ref dms.GroupRef, req dms.Redrive)
 		return dms.Job{}, err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref.QueueRef)
+	q, err := s.AwakeQueue(ctx, ref.QueueRef)
 	if err != nil {
 		return dms.Job{}, err
 	}
@@ -45,7 +45,7 @@ func (b *Broker) Redrive(ctx context.Context, ref dms.GroupRef, req dms.Redrive)
 	}
 	if req.Target == dms.ToOther {
 		other := dms.QueueRef{Project: ref.Project, Queue: req.Other}
-		if _, err := s.ExistingQueue(ctx, other); err != nil {
+		if _, err := s.AwakeQueue(ctx, other); err != nil {
 			return dms.Job{}, err
 		}
 	}
@@ -116,7 +116,7 @@ const redriveBatch = 250
 // prepare finds the queue, the group and the target of the job. The job fails if one of them was deleted.
 func (r *redrive) prepare(ctx context.Context) (err error) {
 	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
-	if r.q, err = r.s.ExistingQueue(ctx, r.ref.QueueRef); err != nil {
+	if r.q, err = r.s.AwakeQueue(ctx, r.ref.QueueRef); err != nil {
 		return err
 	}
 	if _, err = r.s.Group(ctx, r.q, r.Group); err != nil {
@@ -131,7 +131,7 @@ func (r *redrive) prepare(ctx context.Context) (err error) {
 	case dms.ToQueue:
 		r.target = r.q
 	case dms.ToOther:
-		r.target, err = r.s.ExistingQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: r.Request.Other})
+		r.target, err = r.s.AwakeQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: r.Request.Other})
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/semaphore"
 )
 
 // session is a project that this node has connected to, with the homes of its queues that are here, and its jobs.
@@ -32,13 +33,16 @@ type session struct {
 
 	figures *figures
 	jobs    *jobs
+	making  *semaphore.Weighted // of those who make queues
+
+	queueCount recentCount
 
 	queueNames sync.Map // ids of queues by their names, as SQS clients ask for them
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
 	s := &session{Homes: home.New(b.Node, project.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
-	s.jobs = newJobs(s)
+	s.jobs, s.making = newJobs(s), semaphore.NewWeighted(madeAtOnce)
 	return s
 }
 
@@ -121,6 +125,9 @@ func (s *session) ctlChanged(tokens []string) {
 			s.Forget(id)
 			s.forgetDeletedGroups(id)
 		}
+	case "slept":
+		s.figures.sleptChanged()
+		s.queueCount.hear()
 	case "job":
 		if id, err := dms.ParseJobID(layout.Hyphenate(tokens[1])); err == nil {
 			s.jobs.changed(id)

@@ -42,6 +42,14 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 			return dms.QueueRef{Project: id, Queue: queue}, nil
 		}
 	}
+	owner, err := s.OwnerOfName(ctx, name)
+	if err != nil {
+		return dms.QueueRef{}, project.ToError(err)
+	}
+	if owner != "" {
+		s.queueNames.Store(name, owner)
+		return dms.QueueRef{Project: id, Queue: owner}, nil
+	}
 	return dms.QueueRef{}, &dms.Error{Code: dms.QueueNotFound}
 }
 

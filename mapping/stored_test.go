@@ -31,12 +31,22 @@ func TestWhatALaterVersionAddedToRecordsIsKept(t *testing.T) {
 }
 
 func TestARecordThatCannotBeReadStopsItsQueueAlone(t *testing.T) {
+	for _, state := range []string{"awake", "asleep", "woken by another node"} {
+		t.Run(state, func(t *testing.T) { stopsItsQueueAlone(t, state != "awake", state == "woken by another node") })
+	}
+}
+
+func stopsItsQueueAlone(t *testing.T, asleep, woken bool) {
 	t.Parallel()
 	p := newProject(t)
 	b := newBroker(t, p, 0, 2)
+	b.madeAsleep = func() bool { return asleep }
 	b.Unreadable = stored.NewUnreadable(testLog(t))
 	whole, group := newQueue(t, b, p, dms.NewQueue{})
 	bad, _ := newQueue(t, b, p, dms.NewQueue{Name: "bad"})
+	if woken {
+		send(t, newBroker(t, p, 1, 2), bad, "a")
+	}
 	s, release, err := b.session(t.Context(), p.ID)
 	if err != nil {
 		t.Fatal(err)
@@ -76,6 +86,9 @@ func TestARecordThatCannotBeReadStopsItsQueueAlone(t *testing.T) {
 	}
 	if err := b.DeleteQueue(t.Context(), bad); err != nil {
 		t.Errorf("it cannot be given up: %v", err)
+	}
+	if left := streamsOf(t, b, bad); len(left) > 0 {
+		t.Errorf("%v stay behind", left)
 	}
 	if got := b.Unreadable.Records(); len(got) > 0 {
 		t.Errorf("still named are %v", got)

@@ -7,7 +7,6 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/mapping/project"
 	"dms/tenancy"
 )
 
@@ -93,20 +92,16 @@ func (b *Broker) FindQueues(ctx context.Context, id tenancy.ProjectID, query dms
 		return nil, err
 	}
 	defer release()
-	queues, err := s.ListQueues(ctx)
+	queues, err := s.List(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var found []dms.TaggedQueue
 	for _, q := range queues {
-		r, _, err := s.Records.Of(ctx, q.Ref.Queue)
-		if project.Unreadable(err) {
+		if q.Record == nil {
 			continue // nobody knows its tags
 		}
-		if err != nil {
-			return nil, project.ToError(err)
-		}
-		if tags := r.AllTags(); query.Matches(q.Name, tags) {
+		if tags := q.Record.AllTags(); query.Matches(q.Name, tags) {
 			found = append(found, dms.TaggedQueue{Queue: q.Ref.Queue, Name: q.Name, Tags: tags})
 		}
 	}

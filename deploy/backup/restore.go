@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -156,6 +157,9 @@ func (r *restoring) write(ctx context.Context, w io.Writer, s *Stream) error {
 				return nil
 			}
 			last = h.Sequence
+			if s.Config.Name == layout.CtlStream {
+				data = withoutUsers(&h, data)
+			}
 			return writeEntry(out, h, data)
 		})
 		if err != nil {
@@ -166,6 +170,19 @@ func (r *restoring) write(ctx context.Context, w io.Writer, s *Stream) error {
 		return err
 	}
 	return zip.Close()
+}
+
+// withoutUsers takes out of the record of a queue which processes may use it. None of them is in the new cluster, and the queue
+// could never sleep.
+func withoutUsers(h *archive.Header, data []byte) []byte {
+	var r layout.Record
+	if !strings.HasPrefix(h.Name, layout.CtlPrefix+layout.RecordPrefix) || json.Unmarshal(data[h.HeaderSize:], &r) != nil || len(r.Stream.Users) == 0 {
+		return data
+	}
+	r.Stream.Users = nil
+	record := streams.JSON(r)
+	h.PayloadSize = int64(len(record))
+	return slices.Concat(data[:h.HeaderSize], record)
 }
 
 var idHeader = regexp.MustCompile(`\r\nNats-Msg-Id: ([^\r]*)\r\n`)

@@ -94,12 +94,14 @@ func (s *service) quietKeys(ctx context.Context, backlog int) ([]time.Duration, 
 		if at.Sub(begun) < s.options.length { // the backlog is still being read
 			continue
 		}
-		if got, ok := came[name]; ok {
-			waits = append(waits, max(got.Sub(at), 0))
+		got, ok := came[name]
+		if !ok { // it waits still
+			got, _ = ctx.Deadline()
 		}
+		waits = append(waits, max(got.Sub(at), 0))
 	}
 	if len(waits) == 0 {
-		return nil, fmt.Errorf("no message of a quiet key came")
+		return nil, fmt.Errorf("no message of a quiet key was stored")
 	}
 	slices.Sort(waits)
 	return waits, nil

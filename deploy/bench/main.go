@@ -76,6 +76,11 @@ func run(ctx context.Context, o options) error {
 	if o.encrypted {
 		return runEncrypted(ctx, s)
 	}
+	if o.only == "" || o.only == "parked" { // first: the memory that other rows have used is given back bit by bit
+		if err := parked(ctx, s); err != nil {
+			return fmt.Errorf("parked: %w", err)
+		}
+	}
 	if err := o.show(ctx, s, "raw", "REST", pairs()); err != nil {
 		return err
 	}
@@ -90,11 +95,6 @@ func run(ctx context.Context, o options) error {
 	if o.only == "" || o.only == "fair" {
 		if err := fair(ctx, s); err != nil {
 			return fmt.Errorf("fair: %w", err)
-		}
-	}
-	if o.only == "" || o.only == "parked" {
-		if err := parked(ctx, s); err != nil {
-			return fmt.Errorf("parked: %w", err)
 		}
 	}
 	return nil

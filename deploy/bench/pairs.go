@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"dms/tenancy/streams"
+
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -322,11 +324,16 @@ func rawCursor(ctx context.Context, s *service) (float64, error) {
 			}
 			defer sub.Unsubscribe() //nolint:errcheck // the connection is closed at the end
 			put := func() error {
-				ack, err := s.js.PublishMsg(ctx, &nats.Msg{Subject: subject, Data: value}, jetstream.WithExpectLastSequencePerSubject(rev))
-				if err == nil {
-					rev = ack.Sequence
+				for {
+					ack, err := s.js.PublishMsg(ctx, &nats.Msg{Subject: subject, Data: value}, jetstream.WithExpectLastSequencePerSubject(rev))
+					if err == nil {
+						rev = ack.Sequence
+					}
+					// The leader may have answered the write before, and still have it in work.
+					if streams.Code(err) != streams.CodeWrongSequence2 {
+						return err
+					}
 				}
-				return err
 			}
 			if err := put(); err != nil {
 				return 0, err

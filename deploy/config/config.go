@@ -24,6 +24,7 @@ type Config struct {
 	Disk    DiskOptions     `yaml:"disk"`
 	Scrub   ScrubOptions    `yaml:"scrub"`
 	Tenants TenantOptions   `yaml:"tenants"`
+	Queues  QueueOptions    `yaml:"queues"`
 	Limits  RequestLimits   `yaml:"limits"`
 	Audit   AuditOptions    `yaml:"audit"`
 	Stop    ShutdownOptions `yaml:"stop"`
@@ -113,6 +114,14 @@ type ScrubOptions struct {
 	Every          time.Duration `yaml:"every"`            // counts and sequences, 1s to 1h
 	ReadEvery      time.Duration `yaml:"read_every"`       // all messages, 1s to 720h
 	BytesPerSecond Bytes         `yaml:"bytes_per_second"` // of reading, at least 64 KiB
+}
+
+// QueueOptions are for the queues of all projects.
+type QueueOptions struct {
+	// SleepAfter is after which time a queue without messages that nobody uses gives up its stream, which costs memory and
+	// processor time on three nodes. The next use brings it back, and a new queue has none until it is used. 0 means that all
+	// queues always have one; else 1s to 8760h.
+	SleepAfter time.Duration `yaml:"sleep_after"`
 }
 
 // TenantOptions say which projects exist and what they may use.
@@ -232,6 +241,7 @@ func Default() Config {
 			Queues:         limits.Queues,
 			GroupsPerQueue: limits.GroupsPerQueue,
 		}},
+		Queues: QueueOptions{SleepAfter: 24 * time.Hour},
 		Limits: RequestLimits{
 			RequestsPerSecond: 20_000, BytesPerSecond: 512 << 20, FailuresPerSecond: 10,
 			ConnectionsPerSource: 10_000, PollsPerSource: 4096, UploadsPerSource: 128 << 20, StreamsPerSource: 64,

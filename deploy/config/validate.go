@@ -50,6 +50,9 @@ func (c Config) validateNode() error {
 	if c.Stop.Drain < 0 || c.Stop.Drain > 5*time.Minute {
 		errs = append(errs, fmt.Errorf("stop.drain: %s, want 0s to 5m", c.Stop.Drain))
 	}
+	if s := c.Queues.SleepAfter; s != 0 && (s < time.Second || s > 8760*time.Hour) {
+		errs = append(errs, fmt.Errorf("queues.sleep_after: %s, want 1s to 8760h, or 0s for never", s))
+	}
 	if s := c.Scrub.AtStart; s < 0 || s > 10*time.Minute {
 		errs = append(errs, fmt.Errorf("scrub.at_start: %s, want 0s to 10m", s))
 	}

@@ -7,11 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	mathrand "math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -19,6 +16,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/engine"
 	"dms/deploy/keys"
+	"dms/deploy/porttest"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/token"
@@ -32,9 +30,6 @@ const (
 	stopLimit  = 30 * time.Second
 	// diskLimit is per member. The files are sparse, so it costs no disk.
 	diskLimit = 1 << 30
-	// portAttempts bounds how often a start is repeated because another process took
-	// one of the ports that the nodes were to use between themselves.
-	portAttempts = 5
 )
 
 // Cluster is three nodes or more over one set of keys, and two projects with an access key each.
@@ -79,16 +74,11 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*deploy.Conf
 	if c.keys, err = keys.Load(keysFolder); err != nil {
 		t.Fatal(err)
 	}
-	for attempt := 1; ; attempt++ {
-		if err = c.configure(keysFolder, options); err == nil {
-			err = c.startAll(t)
-		}
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, engine.ErrPortTaken) || attempt == portAttempts {
-			t.Fatal(err)
-		}
+	if err := c.configure(keysFolder, porttest.Addresses(t, size), options); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.startAll(t); err != nil {
+		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		if err := c.stopAll(); err != nil {
@@ -98,12 +88,8 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*deploy.Conf
 	return c
 }
 
-// configure makes the configuration of every node, on ports that are free at the moment.
-func (c *Cluster) configure(keysFolder string, options []func(*deploy.Config)) error {
-	addresses, err := freeAddresses(len(c.configs))
-	if err != nil {
-		return err
-	}
+// configure makes the configuration of every node.
+func (c *Cluster) configure(keysFolder string, addresses []string, options []func(*deploy.Config)) error {
 	var peers []deploy.Peer
 	for i, a := range addresses {
 		peers = append(peers, deploy.Peer{Name: fmt.Sprintf("n%d", i+1), Address: a})
@@ -159,26 +145,6 @@ func randomHex(n int) string {
 	b := make([]byte, n)
 	rand.Read(b) // never fails: crypto/rand ends the process instead
 	return hex.EncodeToString(b)
-}
-
-// freeAddresses picks ports below the range from which the system takes ports for
-// outgoing connections, so that a node that restarts finds its port free.
-func freeAddresses(n int) ([]string, error) {
-	var out []string
-	var last error
-	for range 100 {
-		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(12_000+mathrand.IntN(20_000)))
-		l, err := net.Listen("tcp", address)
-		if err != nil {
-			last = err
-			continue
-		}
-		defer l.Close() // only at the end, so that no port is given twice
-		if out = append(out, address); len(out) == n {
-			return out, nil
-		}
-	}
-	return nil, fmt.Errorf("find free ports: %w", last)
 }
 
 // startAll starts all nodes at once, since none is ready without another.

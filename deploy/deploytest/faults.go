@@ -9,6 +9,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/engine"
+	"dms/deploy/porttest"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -78,10 +79,7 @@ func (c *Cluster) Lose(t testing.TB, i int) {
 // which is stopped. Restart starts it. The others learn of it when it comes.
 func (c *Cluster) Replace(t testing.TB, i int, name string) {
 	t.Helper()
-	addresses, err := freeAddresses(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := porttest.Address(t)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.nodes[i] != nil {
@@ -89,18 +87,15 @@ func (c *Cluster) Replace(t testing.TB, i int, name string) {
 	}
 	o := &c.configs[i]
 	o.Node, o.DataFolder = name, filepath.Join(c.dir, name)
-	o.Cluster.Listen = addresses[0]
+	o.Cluster.Listen = address
 	o.Cluster.Peers = slices.Clone(o.Cluster.Peers)
-	o.Cluster.Peers[i] = deploy.Peer{Name: name, Address: addresses[0]}
+	o.Cluster.Peers[i] = deploy.Peer{Name: name, Address: address}
 }
 
 // Grow makes three nodes of a cluster of one machine, which is stopped. StartAll starts them.
 func (c *Cluster) Grow(t testing.TB) {
 	t.Helper()
-	addresses, err := freeAddresses(Size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	addresses := porttest.Addresses(t, Size)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	one := c.configs[0]
@@ -127,16 +122,13 @@ func (c *Cluster) Grow(t testing.TB) {
 // Restart starts it. The others learn of it when it comes.
 func (c *Cluster) Add(t testing.TB, name string) int {
 	t.Helper()
-	addresses, err := freeAddresses(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := porttest.Address(t)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := c.configs[0]
 	o.Node, o.DataFolder = name, filepath.Join(c.dir, name)
-	o.Cluster.Listen = addresses[0]
-	o.Cluster.Peers = append(slices.Clone(o.Cluster.Peers), deploy.Peer{Name: name, Address: addresses[0]})
+	o.Cluster.Listen = address
+	o.Cluster.Peers = append(slices.Clone(o.Cluster.Peers), deploy.Peer{Name: name, Address: address})
 	c.configs, c.nodes = append(c.configs, o), append(c.nodes, nil)
 	return len(c.nodes) - 1
 }

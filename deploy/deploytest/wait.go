@@ -1,8 +1,12 @@
 package deploytest
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
+
+	"dms/mapping"
 )
 
 // Recovery is how long tests wait for nodes that are started anew, replaced or repaired:
@@ -27,4 +31,24 @@ func WaitWithin(t testing.TB, most time.Duration, what string, condition func() 
 		case <-tick.C:
 		}
 	}
+}
+
+// WaitAsleep waits until no member has a stream of the queue, which is a path.
+func (c *Cluster) WaitAsleep(t testing.TB, queue string) {
+	t.Helper()
+	WaitWithin(t, Recovery, "the queue to sleep", func() (string, bool) {
+		var has []string
+		for _, m := range c.Running() {
+			all, err := m.Replicas()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range all {
+				if id := mapping.QueueOfLog(r.Stream); id != "" && strings.HasSuffix(queue, string(id)) {
+					has = append(has, fmt.Sprintf("%s has %s with %d messages", m.Name(), r.Stream, r.Messages))
+				}
+			}
+		}
+		return strings.Join(has, ", "), len(has) == 0
+	})
 }

@@ -21,6 +21,7 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/keys"
+	"dms/deploy/porttest"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 
@@ -88,16 +89,9 @@ type threeSeats struct {
 
 func takeSeats(t *testing.T) *threeSeats {
 	t.Helper()
-	s := seat{Dir: t.TempDir()}
+	s := seat{Dir: t.TempDir(), Addrs: porttest.Addresses(t, 3)}
 	if err := keys.Init(filepath.Join(s.Dir, "keys")); err != nil {
 		t.Fatal(err)
-	}
-	for range 3 {
-		addr, err := engine.FreeAddr(s.Addrs)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.Addrs = append(s.Addrs, addr)
 	}
 	c := &threeSeats{}
 	s.I = 2

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// FreeAddr is freeAddr.
-var FreeAddr = freeAddr
-
 // Suspect has the member take others for dead for a time, although they are not.
 func (m *Member) Suspect(ctx context.Context, names []string, d time.Duration) error {
 	nodes, err := raftNodesOf(m.server)

@@ -11,8 +11,14 @@ import (
 // Format is the newest format of stored data that this build reads. The format in use is written
 // beside the data and into the service's own records. A build that stores what older ones would
 // misread has a higher Format. But it writes the new number only when no node runs an older build
-// any more. In format 2 the home of a queue serves its groups.
-const Format = 2
+// any more. In format 3 there are queues without a stream.
+const Format = 3
+
+// FormatHomes is the format from which on the home of a queue serves its groups.
+const FormatHomes = 2
+
+// FormatSleep is the format from which on queues sleep.
+const FormatSleep = 3
 
 // Version is the version of the embedded server.
 const Version = server.VERSION

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/keys"
+	"dms/deploy/porttest"
 )
 
 const within = 60 * time.Second
@@ -68,14 +69,7 @@ func wait(t *testing.T, condition func() string) {
 // lone returns options of a member whose peers do not run.
 func lone(t *testing.T) Options {
 	t.Helper()
-	var addrs []string
-	for range replicas {
-		addr, err := freeAddr(addrs)
-		if err != nil {
-			t.Fatal(err)
-		}
-		addrs = append(addrs, addr)
-	}
+	addrs := porttest.Addresses(t, replicas)
 	return Options{
 		Name: "dms-1", Dir: filepath.Join(t.TempDir(), "data"), Keys: newKeys(t),
 		RouteAddr: addrs[0], Routes: addrs, MaxStore: 1 << 30,

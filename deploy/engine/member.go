@@ -20,9 +20,6 @@ const (
 	// shutLimit is how long a server may take to end after it has handed over its leads. Its
 	// storage takes seconds. If it takes longer, it waits for itself.
 	shutLimit = 30 * time.Second
-	// partLimit is the limit for a server that is known to hang. It is long enough to ask other
-	// members to take the leads.
-	partLimit = 2 * time.Second
 )
 
 // Member is one running member of the cluster.
@@ -148,6 +145,7 @@ func (m *Member) run(so *server.Options) error {
 	m.watcher.Go(func() { m.watch(ctx) })
 	m.watcher.Go(func() { m.succeed(ctx) })
 	m.watcher.Go(func() { m.reunite(ctx) })
+	m.watcher.Go(func() { m.beat(ctx) })
 	return nil
 }
 
@@ -253,11 +251,7 @@ func (m *Member) shut(also <-chan struct{}) error {
 			<-also
 		}
 	}()
-	within := cmp.Or(m.opts.shutWithin, shutLimit)
-	if errors.Is(m.failure(), ErrStuck) {
-		within = min(within, partLimit)
-	}
-	limit := time.NewTimer(within)
+	limit := time.NewTimer(cmp.Or(m.opts.shutWithin, shutLimit))
 	defer limit.Stop()
 	select {
 	case <-done:

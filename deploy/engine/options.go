@@ -25,6 +25,9 @@ const (
 	consumersPerStream = 320
 	maxAckPending      = 20_000
 	syncAccounts       = 10 * time.Second
+	// syncStores is how often the files of each stream are synced and tidied, used or not. What is confirmed does not wait for that: it
+	// is in the synced Raft log, until the stream's own files are synced.
+	syncStores = time.Minute
 	// zoneTag begins the tag of a member that names its zone.
 	zoneTag = "zone:"
 )
@@ -128,7 +131,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 		JetStream: true, StoreDir: o.storeDir(),
 		JetStreamMaxMemory: 64 << 20, // explicit, for 0 means three quarters of the machine
 		JetStreamMaxStore:  budget,
-		SyncAlways:         true, SyncInterval: 10 * time.Second,
+		SyncAlways:         true, SyncInterval: syncStores,
 		JetStreamKey: storeKey, JetStreamCipher: server.AES, // no key, no encryption
 		JetStreamLimits: server.JSLimitOpts{
 			MaxHAAssets: cmp.Or(o.MaxAssets, defaultAssets), MaxAckPending: maxAckPending, MaxRequestBatch: 1000, Duplicates: 10 * time.Minute,

@@ -4,8 +4,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -43,17 +46,31 @@ func (n raftNodes) followed() map[string]server.RaftNode {
 	return some
 }
 
+// led lists those in which the member leads, in the order of the groups' names.
+func (n raftNodes) led() (some []server.RaftNode) {
+	n.lock.RLock()
+	defer n.lock.RUnlock()
+	for _, group := range slices.Sorted(maps.Keys(*n.all)) {
+		if node := (*n.all)[group]; node.Leader() {
+			some = append(some, node)
+		}
+	}
+	return some
+}
+
 // raftNode is the member's part in one Raft group. What it knows is read, and votes are asked for,
 // as the server does it itself and under its lock. That may be held for as long as a disk hangs,
 // so it is tried only.
-// Source: nats-server v2.15.2, server/raft.go, raft, lps, campaign and resetElect.
+// Source: nats-server v2.15.2, server/raft.go, raft, campaign and resetElect.
 type raftNode struct {
 	raftLock
-	state        func() server.RaftState
+	node         server.RaftNode
+	beating      atomic.Bool
 	elect        **time.Timer // has the node ask for votes
 	term         *uint64
 	leader, vote *string
-	peers        reflect.Value // by Raft ID, with when each was heard from
+	peers        reflect.Value // by Raft ID
+	log          raftLog
 }
 
 type raftLock interface {
@@ -70,24 +87,47 @@ func openRaftNode(n server.RaftNode) (*raftNode, error) {
 		return nil, fmt.Errorf("%T is no struct with a lock", n)
 	}
 	v = v.Elem()
-	r := &raftNode{raftLock: lock, state: n.State, peers: v.FieldByName("peers")}
-	var errs [5]error
+	r := &raftNode{raftLock: lock, node: n, peers: v.FieldByName("peers")}
+	var errs [6]error
 	r.elect, errs[0] = fieldOf[*time.Timer](v, "elect")
 	r.term, errs[1] = fieldOf[uint64](v, "term")
 	r.leader, errs[2] = fieldOf[string](v, "leader")
 	r.vote, errs[3] = fieldOf[string](v, "vote")
-	if !r.peers.IsValid() || !isPeers(r.peers.Type()) {
-		errs[4] = fmt.Errorf("%v has no peers with a time ts", v.Type())
+	if r.peers.Kind() != reflect.Map || r.peers.Type().Key() != reflect.TypeFor[string]() {
+		errs[4] = fmt.Errorf("%v has no peers by name", v.Type())
 	}
+	r.log, errs[5] = openRaftLog(v)
 	return r, errors.Join(errs[:]...)
 }
 
-func isPeers(t reflect.Type) bool {
-	if t.Kind() != reflect.Map || t.Key() != reflect.TypeFor[string]() || t.Elem().Kind() != reflect.Pointer || t.Elem().Elem().Kind() != reflect.Struct {
-		return false
+// raftLog is the state of a node's Raft log. A log in files has the same names for it as one in memory.
+// Source: nats-server v2.15.3, server/filestore.go, fileStore, and server/memstore.go, memStore.
+type raftLog struct {
+	lock  *sync.RWMutex
+	state *server.StreamState
+}
+
+func openRaftLog(node reflect.Value) (raftLog, error) {
+	wal, err := fieldOf[server.WAL](node, "wal")
+	if err != nil {
+		return raftLog{}, err
 	}
-	ts, ok := t.Elem().Elem().FieldByName("ts")
-	return ok && ts.Type == reflect.TypeFor[time.Time]()
+	v := reflect.ValueOf(*wal)
+	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
+		return raftLog{}, fmt.Errorf("%T is no struct", *wal)
+	}
+	lock, noLock := fieldOf[sync.RWMutex](v.Elem(), "mu")
+	state, none := fieldOf[server.StreamState](v.Elem(), "state")
+	return raftLog{lock, state}, errors.Join(noLock, none)
+}
+
+// wrote returns when the log got its last entry, which is now while it is being written.
+func (l raftLog) wrote(now time.Time) time.Time {
+	if !l.lock.TryRLock() {
+		return now
+	}
+	defer l.lock.RUnlock()
+	return l.state.LastTime
 }
 
 // fieldOf points to a field that the server does not export.
@@ -106,7 +146,9 @@ type raftView struct {
 	vote   string // in this term; "" is nobody
 	role   server.RaftState
 	peers  []string  // all members of the group
-	heard  time.Time // when the leader was heard from
+	wrote  time.Time // when the Raft log got its last entry
+	// The member is elected, but serves nobody until a quorum has confirmed its first entry.
+	unconfirmed bool
 }
 
 // look reports false while the node is busy.
@@ -115,13 +157,10 @@ func (n *raftNode) look() (v raftView, ok bool) {
 		return v, false
 	}
 	defer n.RUnlock()
-	v = raftView{term: *n.term, leader: *n.leader, vote: *n.vote, role: n.state()}
+	v = raftView{term: *n.term, leader: *n.leader, vote: *n.vote, role: n.node.State(), wrote: n.log.wrote(time.Now())}
+	v.unconfirmed = v.role == server.Leader && !n.node.Leader()
 	for each := n.peers.MapRange(); each.Next(); {
-		id := each.Key().String()
-		v.peers = append(v.peers, id)
-		if id == v.leader {
-			v.heard = *(*time.Time)(each.Value().Elem().FieldByName("ts").Addr().UnsafePointer())
-		}
+		v.peers = append(v.peers, each.Key().String())
 	}
 	return v, true
 }
@@ -137,10 +176,22 @@ func (n *raftNode) campaign() bool {
 		return false
 	}
 	defer n.Unlock()
-	if state := n.state(); state == server.Follower || state == server.Candidate {
+	if state := n.node.State(); state == server.Follower || state == server.Candidate {
 		(*n.elect).Reset(votesAfter)
 	}
 	return true
+}
+
+// heartbeat has the followers confirm what they have. One that was behind gets the first entry of a new leader by catching up,
+// which does not count for the quorum, and the server's own heartbeat comes a second later.
+// Source: nats-server v2.15.3, server/raft.go, switchToLeader and the end of processAppendEntry.
+func (n *raftNode) heartbeat() {
+	if n.beating.CompareAndSwap(false, true) {
+		go func() { // it waits for the node's lock, as long as a disk hangs
+			defer n.beating.Store(false)
+			n.node.SendHeartbeat()
+		}()
+	}
 }
 
 // raftID is what the server calls a member in its Raft groups.

@@ -21,16 +21,7 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 		if got, want := raftID(m.Name()), m.server.Node(); got != want {
 			t.Errorf("%s is %s in Raft groups, and is taken for %s", m.Name(), want, got)
 		}
-		nodes, err := raftNodesOf(m.server)
-		if err != nil {
-			t.Fatal(err)
-		}
-		nodes.lock.RLock()
-		node := (*nodes.all)[clusterGroup]
-		nodes.lock.RUnlock()
-		if node == nil {
-			t.Fatalf("%s has no group %s", m.Name(), clusterGroup)
-		}
+		node := clusterNode(t, m)
 		r, err := openRaftNode(node)
 		if err != nil {
 			t.Fatal(err)
@@ -43,8 +34,8 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 			if !ok || v.term != node.Term() || v.leader != node.GroupLeader() || v.role != node.State() || !slices.Equal(v.peers, peers) {
 				return "its view of the group is another one"
 			}
-			if v.vote == "" || v.role == server.Follower && v.heard.IsZero() {
-				return "it has not voted, or not heard of its leader"
+			if v.vote == "" || v.wrote.Before(node.Created()) || time.Since(v.wrote) < votesAfter {
+				return "it has not voted, or does not say when its log was written"
 			}
 			return ""
 		})
@@ -63,6 +54,22 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 		time.Sleep(10 * votesAfter)
 		return next.Name() + " does not lead although it is told to ask for votes"
 	})
+}
+
+// clusterNode returns the member's part in the group of the cluster.
+func clusterNode(t *testing.T, m *Member) server.RaftNode {
+	t.Helper()
+	nodes, err := raftNodesOf(m.server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodes.lock.RLock()
+	defer nodes.lock.RUnlock()
+	node := (*nodes.all)[clusterGroup]
+	if node == nil {
+		t.Fatalf("%s has no group %s", m.Name(), clusterGroup)
+	}
+	return node
 }
 
 func TestAFieldThatIsGoneIsNamed(t *testing.T) {

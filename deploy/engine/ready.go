@@ -88,6 +88,9 @@ func (m *Member) Serving() error {
 	if m.silent.Load() {
 		return errors.New("storage: it does not answer")
 	}
+	if len(m.routes()) == 0 { // the server itself goes on to believe in its leader for up to 10 s
+		return fmt.Errorf("cluster: %w", ErrAlone)
+	}
 	if h := m.server.Healthz(&server.HealthzOptions{JSMetaOnly: true}); h.Status != "ok" {
 		return fmt.Errorf("cluster: %s", h.Error)
 	}

@@ -21,6 +21,9 @@ var (
 	ErrFailed         = errors.New("the embedded server failed")
 )
 
+// ErrAlone says that a member is cut off, or all others are down.
+var ErrAlone = errors.New("no other member can be reached")
+
 func refuse(reason error, format string, args ...any) error {
 	return fmt.Errorf("%w: %s", reason, fmt.Sprintf(format, args...))
 }

@@ -17,6 +17,7 @@ type Replica struct {
 	First   uint64
 	FirstAt int64 // when the first message was stored, as Made; 0 when there is none
 	Last    uint64
+	LastAt  int64         // when the last message was stored, as Made; it may be 0 when there is none
 	Keep    time.Duration // for how long a message is kept; 0 is for ever
 	// Messages and Bytes are what the member can read.
 	Messages, Bytes uint64
@@ -26,7 +27,17 @@ type Replica struct {
 
 // Replicas lists what the member stores of replicated streams, from memory.
 func (m *Member) Replicas() ([]Replica, error) {
-	found, err := m.replicas(server.JSzOptions{Accounts: true, Config: true})
+	return m.replicasWith(server.JSzOptions{Accounts: true})
+}
+
+// ReplicasOf is Replicas for one account, by its public key.
+func (m *Member) ReplicasOf(account string) ([]Replica, error) {
+	return m.replicasWith(server.JSzOptions{Account: account})
+}
+
+func (m *Member) replicasWith(o server.JSzOptions) ([]Replica, error) {
+	o.Config = true
+	found, err := m.replicas(o)
 	all := make([]Replica, len(found))
 	for i, s := range found {
 		all[i] = Replica{
@@ -39,6 +50,9 @@ func (m *Member) Replicas() ([]Replica, error) {
 		}
 		if s.State.Msgs > 0 {
 			all[i].FirstAt = s.State.FirstTime.UnixNano()
+		}
+		if s.State.LastTime.Unix() > 0 {
+			all[i].LastAt = s.State.LastTime.UnixNano()
 		}
 		if s.Config != nil {
 			all[i].Keep = s.Config.MaxAge

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -31,6 +33,22 @@ const waitsInVain = "catchup aborted, no leader"
 // errBadMsg.
 var cannotRead = regexp.MustCompile(`^Received an error looking up message .*for consumer '\S+ > (\S+) > \S+': malformed or corrupt message`)
 
+// cannotWrite is in the line with which a stream or Raft group gives up for good, while the server runs on. It does not hand over
+// what it has led, and stays away when the disk is well again.
+// Source: nats-server v2.15.3, server/raft.go and server/filestore.go, setWriteErrLocked and setWriteErr.
+const cannotWrite = "Critical write error: "
+
+// ofTheMachine reports whether an argument of such a line is a fault of the disk or the process, and not of one file. A file that cannot
+// be read would end each member that is started after this one. A full disk has the server switch its storage off by itself.
+func ofTheMachine(arg any) bool {
+	err, _ := arg.(error)
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "read" {
+		return false
+	}
+	code, ok := errors.AsType[syscall.Errno](err)
+	return ok && slices.Contains([]syscall.Errno{syscall.EIO, syscall.EROFS, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE}, code)
+}
+
 func (b bridge) Noticef(format string, v ...any) {
 	b.write(slog.LevelInfo, format, v)
 	if b.raftLogs != nil {
@@ -42,6 +60,9 @@ func (b bridge) Warnf(format string, v ...any) { b.write(slog.LevelWarn, format,
 func (b bridge) Errorf(format string, v ...any) {
 	b.write(slog.LevelError, format, v)
 	text := fmt.Sprintf(format, v...)
+	if strings.Contains(format, cannotWrite) && slices.ContainsFunc(v, ofTheMachine) {
+		b.fatal(refuse(ErrStorageLost, "%s", text))
+	}
 	if b.stall != nil && strings.Contains(text, waitsInVain) {
 		b.stall()
 	}

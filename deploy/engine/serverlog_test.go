@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"strings"
@@ -48,6 +49,30 @@ func TestDamagedMessagesAreToldByTheirStream(t *testing.T) {
 	b.Errorf("Something else about '%s > %s > %s': %v", "tenant", "q_4", "g_1", damaged)
 	if want := []string{"q_1", "q_2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAMemberFailsWhenItsDiskTakesNoWrites(t *testing.T) {
+	failed := func(op string, code syscall.Errno) error { return &fs.PathError{Op: op, Path: "1.blk", Err: code} }
+	for _, row := range []struct {
+		line string
+		arg  error
+		want error
+	}{
+		{cannotWrite, failed("write", syscall.EIO), ErrStorageLost},
+		{cannotWrite, fmt.Errorf("flush: %w", failed("sync", syscall.EIO)), ErrStorageLost},
+		{cannotWrite, failed("open", syscall.EROFS), ErrStorageLost},
+		{cannotWrite, failed("open", syscall.EMFILE), ErrStorageLost},
+		{cannotWrite, failed("read", syscall.EIO), nil},
+		{cannotWrite, failed("write", syscall.ENOSPC), nil},
+		{cannotWrite, errors.New("malformed or corrupt message"), nil},
+		{"Something else: ", failed("write", syscall.EIO), nil},
+	} {
+		var got error
+		bridge{log: discard(), fatal: func(err error) { got = err }}.Errorf("RAFT [a - b] "+row.line+"%v", row.arg)
+		if !errors.Is(got, row.want) {
+			t.Errorf("after %s%v the member fails with %v, want %v", row.line, row.arg, got, row.want)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
@@ -47,7 +48,7 @@ func TestStartRefusesWithAReason(t *testing.T) {
 			return write(o, identityFile, `{"cluster":"`+o.Keys.ClusterID().String()+`","name":"`+o.Name+`","encrypted":true}`)
 		}, ErrEncrypted},
 		{"a newer format", func(o *Options) error {
-			return write(o, identityFile, `{"cluster":"`+o.Keys.ClusterID().String()+`","name":"`+o.Name+`","format":3}`)
+			return write(o, identityFile, `{"cluster":"`+o.Keys.ClusterID().String()+`","name":"`+o.Name+`","format":`+strconv.Itoa(Format+1)+`}`)
 		}, ErrNewerData},
 		{"a much newer engine", func(o *Options) error {
 			return write(o, identityFile, `{"cluster":"`+o.Keys.ClusterID().String()+`","name":"`+o.Name+`","engine":"3.0.0"}`)

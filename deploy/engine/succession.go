@@ -79,6 +79,7 @@ func (m *Member) routes() (all []route) {
 type voter interface {
 	look() (raftView, bool)
 	campaign() bool
+	heartbeat()
 }
 
 // succession is the way of Raft groups to new leaders.
@@ -86,7 +87,9 @@ type succession struct {
 	self     string // Raft ID of the member
 	log      *slog.Logger
 	groups   func() (map[string]voter, error) // in which the member does not lead
-	died     time.Time                        // when a member died last
+	died     time.Time                        // when a member died last, or a majority came back
+	had      bool                             // a majority, once
+	alone    bool                             // it has none since
 	searched time.Time
 	vacant   map[string]*vacancy // by group
 	since    time.Time           // when there was none before
@@ -96,9 +99,11 @@ type succession struct {
 // look has the member ask for votes where it is its turn.
 func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, majority, died bool) {
 	if !majority {
-		s.vacant = nil
+		s.vacant, s.alone = nil, s.had
 		return
 	}
+	died = died || s.alone // without a majority nobody could lead
+	s.had, s.alone = true, false
 	if died {
 		s.died = now
 	}
@@ -114,6 +119,8 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 		switch {
 		case !v.update(now, near):
 			delete(s.vacant, group)
+		case v.unconfirmed:
+			v.node.heartbeat()
 		case v.isTurn(s.self, now):
 			due = append(due, v)
 		case now.Sub(v.asked) < turnFor:
@@ -178,7 +185,7 @@ type vacancy struct {
 	seen  bool      // the group was looked at
 	of    string    // who led it and has died; "" is nobody
 	life  string    // in which that was
-	busy  time.Time // when that one was heard from for the last time
+	busy  time.Time // when that one wrote for the last time
 	heirs []string  // who may lead, in the order in which they ask
 	moved time.Time // when the term or the leader last changed
 	asked time.Time // when the member last asked for votes
@@ -198,13 +205,15 @@ func (v *vacancy) update(now time.Time, near *neighbours) bool {
 	switch {
 	case v.role == server.Closed:
 		return false
+	case v.role == server.Leader:
+		return v.unconfirmed
 	case v.leader == "" && v.of == "" && v.late:
 		return false // a new group, or one that has just begun to run here
 	case v.leader != "":
 		life, dead := near.dead(v.leader)
 		switch {
 		case dead && moved:
-			v.of, v.life, v.busy = v.leader, life, v.heard
+			v.of, v.life, v.busy = v.leader, life, v.wrote
 		case dead:
 		case moved || life == v.life:
 			return false // it leads, or was not dead after all

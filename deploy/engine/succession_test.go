@@ -20,7 +20,11 @@ type ballot struct {
 	elect time.Time // when it asks for votes
 	told  []time.Time
 	votes int
+	// A follower with a shorter log has caught up then, and confirms the next heartbeat.
+	caughtUp time.Time
 }
+
+func (b *ballot) heartbeat() { b.unconfirmed = b.unconfirmed && b.now().Before(b.caughtUp) }
 
 func (b *ballot) look() (raftView, bool) { return b.raftView, true }
 
@@ -102,6 +106,10 @@ func (e *election) ask(from, to *ballot, term uint64) {
 			return
 		}
 		from.role, from.leader = server.Leader, from.id
+		if to.log < from.log {
+			from.unconfirmed, from.caughtUp = true, clock.Add(e.delay())
+			e.mail = append(e.mail, mail{clock.Add(beatEvery), from.heartbeat})
+		}
 		for _, other := range e.all {
 			if other != from {
 				e.send(func() {
@@ -174,12 +182,15 @@ func TestEachGroupOfADeadMemberHasALeaderSoon(t *testing.T) {
 				}},
 			})
 		}
-		led := make(map[*election]time.Duration)
-		for end := died.Add(8 * time.Second); clock.Before(end) && len(led) < len(groups); clock = clock.Add(time.Millisecond) {
+		led, served := make(map[*election]time.Duration), make(map[*election]time.Duration)
+		for end := died.Add(8 * time.Second); clock.Before(end) && len(served) < len(groups); clock = clock.Add(time.Millisecond) {
 			for _, e := range groups {
 				e.step()
 				if e.leader() != nil && led[e] == 0 {
 					led[e] = clock.Sub(died)
+				}
+				if b := e.leader(); b != nil && !b.unconfirmed && served[e] == 0 {
+					served[e] = clock.Sub(died)
 				}
 			}
 			for i, m := range members {
@@ -207,6 +218,9 @@ func TestEachGroupOfADeadMemberHasALeaderSoon(t *testing.T) {
 			if led[e] == 0 || led[e] > limit {
 				t.Errorf("%s has a leader after %v, want %v", e.group, led[e], limit)
 			}
+			if wait := served[e] - led[e]; served[e] == 0 || earlier >= len(names) && wait > 2*routesEvery {
+				t.Errorf("the leader of %s serves %v after it was elected", e.group, wait)
+			}
 			b, c := e.all[0], e.all[1]
 			if len(b.told) > 0 && len(c.told) > 0 && b.log == c.log && !late[e] && b.told[0].Sub(c.told[0]).Abs() < turnPause {
 				t.Errorf("%s: both ask for votes, after %v and %v", e.group, b.told[0].Sub(died), c.told[0].Sub(died))
@@ -220,8 +234,8 @@ func TestBusyGroupsHaveANewLeaderFirst(t *testing.T) {
 	self, other, dead := raftID("b"), raftID("c"), raftID("a")
 	now := time.Now()
 	all := make(map[string]voter)
-	add := func(group string, heard time.Duration) {
-		all[group] = &ballot{raftView: raftView{term: 3, leader: dead, vote: dead, peers: []string{dead, self, other}, heard: now.Add(-heard)}, id: self}
+	add := func(group string, wrote time.Duration) {
+		all[group] = &ballot{raftView: raftView{term: 3, leader: dead, vote: dead, peers: []string{dead, self, other}, wrote: now.Add(-wrote)}, id: self}
 	}
 	add(clusterGroup, time.Second)
 	for i := range 10 * mostElections {
@@ -252,9 +266,9 @@ func TestBusyGroupsHaveANewLeaderFirst(t *testing.T) {
 			t.Error("the cluster's own group waits")
 		case group == clusterGroup:
 		case len(b.told) > 0:
-			asked = append(asked, b.heard)
+			asked = append(asked, b.wrote)
 		default:
-			idle = append(idle, b.heard)
+			idle = append(idle, b.wrote)
 		}
 	}
 	if share := float64(mine) / float64(len(all)); share < 0.4 || share > 0.6 {
@@ -307,5 +321,31 @@ func TestNobodyAsksForWhatOthersLead(t *testing.T) {
 				t.Errorf("the member asks for votes: %t", got)
 			}
 		})
+	}
+}
+
+// What nobody could lead without a majority has a leader soon after there is one again. A member that has just
+// started asks for nothing: the others lead.
+func TestAMajorityThatComesBackElectsSoon(t *testing.T) {
+	self, other, dead := raftID("b"), raftID("c"), raftID("a")
+	for _, started := range []bool{false, true} {
+		node := &ballot{id: self, raftView: raftView{term: 5, role: server.Candidate, vote: self, peers: []string{dead, self, other}}}
+		near := neighbours{size: 3}
+		s := succession{self: self, log: discard(), groups: func() (map[string]voter, error) { return map[string]voter{"S-R3F-1": node}, nil }}
+		clock = time.Now()
+		look := func(during time.Duration, routes ...route) {
+			for end := clock.Add(during); clock.Before(end); clock = clock.Add(routesEvery) {
+				died, majority := near.look(clock, routes)
+				s.look(t.Context(), clock, &near, majority, len(died) > 0)
+			}
+		}
+		if !started {
+			look(settleFor+time.Second, route{"a", "a"}, route{"c", "c"})
+		}
+		look(time.Minute)
+		look(settleFor+time.Duration(len(node.peers)+1)*turnFor, route{"c", "c2"})
+		if asked := len(node.told) > 0; asked == started {
+			t.Errorf("it has just started: %t, and asks for votes: %t", started, asked)
+		}
 	}
 }

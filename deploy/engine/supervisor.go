@@ -94,7 +94,10 @@ func (s *Supervisor) keep(ctx context.Context) {
 		case err := <-m.Failed():
 			s.log.LogAttrs(ctx, slog.LevelError, "the member failed and is started again when it can run", slog.Any("err", err))
 			s.leave(err)
-			if err := m.Abort(); err != nil {
+			if !errors.Is(err, ErrStuck) {
+				err = m.Abort()
+			}
+			if errors.Is(err, ErrStuck) {
 				s.giveUp(ctx, err)
 				return
 			}

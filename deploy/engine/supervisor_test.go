@@ -9,56 +9,34 @@ import (
 	"testing"
 	"time"
 
+	"dms/deploy/porttest"
+
 	"github.com/nats-io/nats.go"
 )
 
 // supervised runs three members that are kept running, until the test's end.
 func supervised(t *testing.T) [replicas]*Supervisor {
 	t.Helper()
-	set, dir := newKeys(t), t.TempDir()
-	var last error
-	for range portAttempts {
-		var all [replicas]*Supervisor
-		var addrs []string
-		for range replicas {
-			addr, err := freeAddr(addrs)
-			if err != nil {
-				t.Fatal(err)
-			}
-			addrs = append(addrs, addr)
+	set, dir, addrs := newKeys(t), t.TempDir(), porttest.Addresses(t, replicas)
+	var all [replicas]*Supervisor
+	for i := range all {
+		s, err := Supervise(Options{
+			Name: LocalName(i), Dir: filepath.Join(dir, LocalName(i)), Keys: set,
+			RouteAddr: addrs[i], Routes: addrs, MaxStore: 1 << 30,
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		last = nil
-		for i := range all {
-			all[i], last = Supervise(Options{
-				Name: LocalName(i), Dir: filepath.Join(dir, LocalName(i)), Keys: set,
-				RouteAddr: addrs[i], Routes: addrs, MaxStore: 1 << 30,
-			})
-			if last != nil {
-				break
-			}
-		}
-		stop := func() {
+		all[i] = s
+		t.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), within)
 			defer cancel()
-			for _, s := range all {
-				if s != nil {
-					if err := s.Stop(ctx); err != nil {
-						t.Errorf("stop: %v", err)
-					}
-				}
+			if err := s.Stop(ctx); err != nil {
+				t.Errorf("stop: %v", err)
 			}
-		}
-		if last == nil {
-			t.Cleanup(stop)
-			return all
-		}
-		stop()
-		if !errors.Is(last, ErrPortTaken) {
-			break
-		}
+		})
 	}
-	t.Fatal(last)
-	return [replicas]*Supervisor{}
+	return all
 }
 
 func waitSupervised(t *testing.T, s *Supervisor) {

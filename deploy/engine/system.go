@@ -76,12 +76,15 @@ func (m *Member) Varz() (*server.Varz, error) {
 }
 
 // Full reports whether the member has as many replicated streams and consumers as it may have.
-func (m *Member) Full() bool {
+func (m *Member) Full() bool { return m.Fuller(100) }
+
+// Fuller reports whether it has as many percent of them.
+func (m *Member) Fuller(percent int) bool {
 	v, err := m.Varz()
 	if err != nil || v.JetStream.Stats == nil || v.JetStream.Limits == nil {
 		return false
 	}
-	return v.JetStream.Stats.HAAssets-1 >= v.JetStream.Limits.MaxHAAssets // the cluster's own Raft group is counted, and free
+	return 100*(v.JetStream.Stats.HAAssets-1) >= percent*v.JetStream.Limits.MaxHAAssets // the cluster's own Raft group is counted, and free
 }
 
 // Raftz describes the Raft groups of the account on this member, by account and name. The account

@@ -66,6 +66,14 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 		"serverlog.go": {
 			{"consumer.go", `s.Errorf("Received an error looking up message for consumer '%s > %s > %s': %v"`},
 			{"filestore.go", `"malformed or corrupt message in %s"`},
+			{"filestore.go", `fs.error("` + cannotWrite + `%v", err)`},
+			{"raft.go", `n.error("` + cannotWrite + `%v", err)`},
+			{"raft.go", "n.s.Errorf(nf, args...)"},
+		},
+		"options.go": { // a stream's own files are synced before its Raft log gives up what they have
+			{"stream.go", "if fsCfg.SyncAlways && config.Replicas > 1 {\n\t\tfsCfg.SyncOnFlush = true"},
+			{"filestore.go", "if fs.syncOnFlush.Load() {\n\t\tfs.mu.Unlock()\n\t\tfs.syncBlocks()"},
+			{"jetstream_cluster.go", "// Make sure all pending data is flushed before allowing snapshots."},
 		},
 		"synced.go": {
 			{"dirstore.go", "os.WriteFile(path, []byte(theJWT), defaultFilePerms)"},
@@ -81,6 +89,14 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 		"undatedaccounts.go": {
 			{"dirstore.go", "existingJWT.IssuedAt > newJWT.IssuedAt"},
 		},
+		"../../Makefile": {
+			{"monitor.go", "id := name\n\tif acc.nameTag != _EMPTY_ {"},
+		},
+		"heartbeats.go": {
+			{"raft.go", "case <-hb.C:\n\t\t\tif n.notActive() {\n\t\t\t\tn.sendHeartbeat()"},
+			{"raft.go", "return time.Since(n.active) > hbInterval"},
+			{"raft.go", "so contact can be nearly two intervals apart"},
+		},
 		"raftnodes.go": { // its fields are looked for by TestTheServerHasWhatIsReachedInIt
 			{"raft.go", "if n.State() == Leader {\n\t\treturn errAlreadyLeader\n\t}\n\tn.resetElect(et)\n\treturn nil"},
 			{"raft.go", "minElectionTimeoutDefault       = 4 * time.Second"},
@@ -93,7 +109,7 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"jetstream_cluster.go", "s.bootstrapRaftNode(cfg, peers, false)"},
 		},
 	} {
-		t.Run(file, func(t *testing.T) {
+		t.Run(filepath.Base(file), func(t *testing.T) {
 			if _, err := os.Stat(file); err != nil {
 				t.Error(err)
 			}

@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/deploytest"
 	"dms/tenancy"
@@ -97,10 +99,13 @@ func produced(via *deploytest.Caller, queue string) int {
 
 func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := deploytest.Start(t, func(c *deploy.Config) { c.Queues.SleepAfter = time.Second })
 	via := c.Manager(t, 0)
 	queue, group := via.MakeQueue()
 	refunds, done := makeRefunds(t, via)
+	var unused deploytest.Created
+	via.Must(201, "POST", "/queues", `{"name":"unused"}`, &unused)
+	c.WaitAsleep(t, unused.ID)
 	via.Must(201, "POST", "/access-keys", `{"roles":["producer"],"description":"till"}`, nil)
 	via.Must(201, "POST", "/alarms", `{"name":"backlog","metric":"available_messages","comparison":">","threshold":100}`, nil)
 
@@ -135,6 +140,8 @@ func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 
 	via = c.Manager(t, 1)
 	refunds.check(t, via, done)
+	via.Must(200, "GET", "/queues/"+unused.ID, "", nil)
+	store(via, "/queues/"+unused.ID, 1, 2)
 	kept := produced(via, queue)
 	if kept < before || kept > sent {
 		t.Errorf("%d messages are there; %d were sent before the backup, and %d in all", kept, before, sent)

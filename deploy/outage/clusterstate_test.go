@@ -13,6 +13,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
+	"dms/deploy/engine"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 )
@@ -77,7 +78,7 @@ func TestTheClusterSaysHowManyNodesItCanLose(t *testing.T) {
 	waitVerdict(t, c, 0, "0 of 3, nothing is stored") // it is up, and has nobody to agree with
 	deploytest.WaitWithin(t, deploytest.Recovery, "the last node not to be ready", func() (string, bool) {
 		status, body := readyz(t, c, 0)
-		return fmt.Sprintf("%d %s", status, body), status == http.StatusServiceUnavailable
+		return fmt.Sprintf("%d %s", status, body), status == http.StatusServiceUnavailable && strings.Contains(body, engine.ErrAlone.Error())
 	})
 	c.Restart(t, 1)
 	deploytest.WaitWithin(t, deploytest.Recovery, "the node to be ready again", func() (string, bool) {

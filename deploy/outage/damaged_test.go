@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"dms/deploy"
@@ -14,14 +15,21 @@ import (
 // readLate leaves damage alone that was done before a start: nothing is read for a day.
 func readLate(c *deploy.Config) { c.Scrub.AtStart = 0 }
 
-// firstBlock is the first file of a node's replica.
+// firstBlock is the first file of a node's replica. A stream that begins at a certain message has no 1.blk.
 func firstBlock(t *testing.T, c *deploytest.Cluster, node int, stream string) string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(c.DataFolder(node), "member", "store", "jetstream", "*", "streams", stream, "msgs", "1.blk"))
-	if err != nil || len(files) != 1 {
-		t.Fatalf("the first block is %v, %v", files, err)
+	folder := filepath.Join(c.DataFolder(node), "member", "store", "jetstream", "*", "streams", stream, "msgs")
+	for n := 1; n <= 2; n++ {
+		files, err := filepath.Glob(filepath.Join(folder, strconv.Itoa(n)+".blk"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(files) == 1 {
+			return files[0]
+		}
 	}
-	return files[0]
+	t.Fatalf("%s has no first block", folder)
+	return ""
 }
 
 // Places of a message's record whose damage is found when the file is read: a byte of its
@@ -227,5 +235,38 @@ func TestDamageOfANodeThatWasDownIsRepairedAtOnce(t *testing.T) {
 				return fmt.Sprintf("%+v", s), false
 			})
 		})
+	}
+}
+
+// A message that the leader cannot read has not expired.
+func TestWhatADamagedLeaderLacksBecomesADeadLetter(t *testing.T) {
+	t.Parallel() // it waits more than it works
+	c := deploytest.Start(t, readLate)
+	var q deploytest.Created
+	var g struct{ Groups []deploytest.Created }
+	via := c.Manager(t, 0)
+	via.Must(201, "POST", "/queues", `{"name":"orders","redrive_policy":"enable","max_consume_count":1}`, &q)
+	queue := "/queues/" + q.ID
+	via.Must(201, "POST", queue+"/groups", `{"groups":[{"name":"billing"}]}`, &g)
+	group := queue + "/groups/" + g.Groups[0].ID
+	storeSized(via, queue, 0, 400, 40_000) // enough for a second file: what is missing at the end of the last one is fetched
+	node, stream := leaderOf(t, c)
+	via = c.Manager(t, (node+1)%deploytest.Size)
+	var held, dead []struct {
+		Handler string
+		Message struct{ Body struct{ N int } }
+	}
+	if via.Must(200, "GET", group+"/messages?max_msgs=10&ack_wait=600", "", &held); len(held) != 10 {
+		t.Fatalf("%d messages were handed out, want 10", len(held))
+	}
+	damageMessage(t, c, node, stream, 6, inLength)
+	makeLead(t, c, node, stream)
+	via.Must(200, "POST", group+"/ack", fmt.Sprintf(`{"message":[{"handler":%q,"status":"fail"}]}`, held[5].Handler), nil)
+	deploytest.WaitWithin(t, deploytest.Recovery, "the dead letter", func() (string, bool) {
+		via.Must(200, "GET", group+"/deadletters?time_wait=3", "", &dead)
+		return "there is none", len(dead) > 0
+	})
+	if dead[0].Message != held[5].Message {
+		t.Errorf("the dead letter is %+v, want %+v", dead[0].Message, held[5].Message)
 	}
 }

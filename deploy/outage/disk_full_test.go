@@ -38,11 +38,30 @@ func smallDisk(t *testing.T, size int64) (dir string) {
 		}
 	}
 	t.Cleanup(func() {
-		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
+		noOpenFiles(t, dir)
+		// With an open file that is deleted, the file system goes when the process ends.
+		if out, err := exec.Command("umount", "--lazy", dir).CombinedOutput(); err != nil {
 			t.Errorf("umount: %v\n%s", err, out)
 		}
 	})
 	return dir
+}
+
+// noOpenFiles fails if the process has a file below a folder open. The engine leaves one open, which is deleted, for each
+// stream that it could not make on a full disk: the first block.
+func noOpenFiles(t *testing.T, dir string) {
+	t.Helper()
+	const open = "/proc/self/fd"
+	entries, err := os.ReadDir(open)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		file, err := os.Readlink(filepath.Join(open, e.Name()))
+		if err == nil && strings.HasPrefix(file, dir+"/") && !strings.HasSuffix(file, "/1.blk (deleted)") {
+			t.Errorf("%s is open after all nodes have stopped", file)
+		}
+	}
 }
 
 // fillDisk lets another program, so to say, take all of a disk but so many bytes.

@@ -90,6 +90,21 @@ func holders(t *testing.T, c *deploytest.Cluster) map[string][]string {
 	return all
 }
 
+// awaitReplicas returns when all queues have been used and have three replicas.
+func (q *queues) awaitReplicas(t *testing.T, c *deploytest.Cluster) {
+	t.Helper()
+	deploytest.WaitWithin(t, deploytest.Recovery, "three replicas of each queue", func() (string, bool) {
+		all := holders(t, c)
+		whole := 0
+		for _, members := range all {
+			if len(members) == 3 {
+				whole++
+			}
+		}
+		return fmt.Sprint(all), whole == len(q.paths)
+	})
+}
+
 func TestFiveNodesInThreeZonesAreOneService(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	zones := map[string]string{"n1": "a", "n2": "a", "n3": "b", "n4": "b", "n5": "c"}
@@ -101,6 +116,7 @@ func TestFiveNodesInThreeZonesAreOneService(t *testing.T) {
 	waitVerdict(t, c, 0, "5 of 5, can lose 1")
 	q := makeQueues(c.Manager(t, 0), 8)
 	end := q.load(c.Manager(t, 1))
+	q.awaitReplicas(t, c)
 	for stream, members := range holders(t, c) {
 		in := make(map[string]bool)
 		for _, name := range members {
@@ -129,6 +145,7 @@ func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 	c := deploytest.Start(t)
 	q := makeQueues(c.Manager(t, 1), 12)
 	end := q.load(c.Manager(t, 1))
+	q.awaitReplicas(t, c)
 	added := c.Add(t, "n4")
 	c.Restart(t, added)
 	deploytest.WaitWithin(t, deploytest.Recovery, "replicas on the new node", func() (string, bool) {

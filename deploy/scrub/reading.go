@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"time"
 )
@@ -66,13 +64,10 @@ func (s *Scrubber) readAll(ctx context.Context) error {
 	p := &throttle{bytesPerSecond: s.o.BytesPerSecond}
 	there := make(map[Key]bool)
 	var failed error
-	for _, r := range own {
-		if !r.Whole || s.o.Unreadable {
-			continue
-		}
-		there[r.Key] = true
-		if _, err := s.sumUp(ctx, r, p); err != nil {
-			failed = err
+	if !s.o.Unreadable {
+		_, failed = s.sumUpEach(ctx, own, p, func(Replica, string) error { return nil })
+		for _, r := range own {
+			there[r.Key] = r.Whole
 		}
 	}
 	s.mu.Lock()
@@ -92,22 +87,6 @@ func (s *Scrubber) readAll(ctx context.Context) error {
 	return failed
 }
 
-// sumUp reads the files of one stream and keeps the sums. It returns what cannot be read.
-func (s *Scrubber) sumUp(ctx context.Context, r Replica, p *throttle) (bad string, err error) {
-	sums, err := s.readOne(ctx, r, p)
-	if err != nil {
-		return "", err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.sums[r.Key] = sums
-	s.counts.Bytes += int64(r.Bytes)
-	if i := slices.IndexFunc(sums, func(one Sum) bool { return one.Bad != "" }); i >= 0 {
-		bad = sums[i].Bad
-	}
-	return bad, nil
-}
-
 // readAtStart reads as many streams as it has time for. The checksums in the files show damage
 // without the other nodes. Then they are asked, too.
 func (s *Scrubber) readAtStart(ctx context.Context) error {
@@ -121,22 +100,8 @@ func (s *Scrubber) readAtStart(ctx context.Context) error {
 	slices.SortFunc(own, func(a, b Replica) int { return cmp.Compare(a.Bytes, b.Bytes) })
 	limited, cancel := context.WithTimeout(ctx, s.o.AtStart)
 	defer cancel()
-	var failed error
-	streams, began, p := 0, time.Now(), &throttle{bytesPerSecond: rateAtStart}
-	for _, r := range own {
-		if !r.Whole {
-			continue
-		}
-		bad, err := s.sumUp(limited, r, p)
-		if limited.Err() != nil {
-			break
-		}
-		if err == nil && bad != "" {
-			err = s.confirm(ctx, r, bad)
-		}
-		failed = errors.Join(failed, err)
-		streams++
-	}
+	began := time.Now()
+	streams, failed := s.sumUpEach(limited, own, &throttle{bytesPerSecond: rateAtStart}, func(r Replica, bad string) error { return s.confirm(ctx, r, bad) })
 	select {
 	case <-s.first:
 		s.o.Log.LogAttrs(ctx, slog.LevelInfo, "replicas were read and compared after the start", slog.Int("read", streams), slog.Duration("took", time.Since(began)))
@@ -228,36 +193,6 @@ func (s *Scrubber) readWanted(ctx context.Context, k Key) error {
 	return nil
 }
 
-// readOne reads the files of one stream, without messages that have expired meanwhile. If the
-// member has started again meanwhile, it returns nothing, because the member has written the newest
-// files again.
-func (s *Scrubber) readOne(ctx context.Context, r Replica, p *throttle) ([]Sum, error) {
-	sums, err := readSums(ctx, r.Stream, filepath.Join(StreamFolder(s.o.Store, r.Key), "msgs"), r.First, r.Last, p)
-	if err != nil {
-		return nil, fmt.Errorf("read stream %s: %w", r.Stream, err)
-	}
-	now, err := s.o.Replicas()
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range now {
-		if n.Key != r.Key || n.Made != r.Made {
-			continue
-		}
-		if n.Last < r.Last {
-			return nil, nil
-		}
-		if n.First == r.First {
-			return sums, nil
-		}
-		for len(sums) > 0 && sums[0].From < n.First {
-			sums = sums[1:]
-		}
-		return sums, nil
-	}
-	return nil, nil // it was deleted
-}
-
 // compareSums finds ranges that differ from both others. It reads the files again before it
 // believes that.
 func (s *Scrubber) compareSums(ctx context.Context, own []Replica, p *throttle) error {
@@ -276,13 +211,9 @@ func (s *Scrubber) compareSums(ctx context.Context, own []Replica, p *throttle) 
 		if err := sleep(ctx, settle); err != nil {
 			return err
 		}
-		sums, err := s.readOne(ctx, r, p)
-		if err != nil {
+		if _, err := s.sumUp(ctx, r, p); err != nil {
 			return err
 		}
-		s.mu.Lock()
-		s.sums[r.Key] = sums
-		s.mu.Unlock()
 		if what, err = s.differs(ctx, r.Key); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -89,6 +90,35 @@ func TestAStreamIsReadWhenAnotherNodeWantsIt(t *testing.T) {
 		if diff := cmp.Diff(sumsOf(t, dir, 1, 100), w.Sums); diff != "" {
 			t.Errorf("sums (-want +got):\n%s", diff)
 		}
+	})
+}
+
+// A list of all replicas takes as long as there are many, so none is made for each of them.
+func TestManyStreamsAreReadAndAskedForWithFewLists(t *testing.T) {
+	g := &stage{store: t.TempDir()}
+	for i := range 200 {
+		r := whole(1, 3)
+		r.Account = fmt.Sprint("account", i)
+		dir := filepath.Join(StreamFolder(g.store, r.Key), "msgs")
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		writeBlocks(t, dir, 1, 3, 60)
+		g.own = append(g.own, r)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s := g.start(t)
+		pass(5 * time.Second)
+		for _, r := range g.own {
+			if w, err := s.Words(&Question{Key: r.Key}); err != nil || len(w.Sums) == 0 {
+				t.Fatalf("of %s it says %+v, %v", r.Account, w, err)
+			}
+		}
+		g.do(func() {
+			if g.lists > 20 {
+				t.Errorf("%d lists were made of %d replicas", g.lists, len(g.own))
+			}
+		})
 	})
 }
 

@@ -19,6 +19,7 @@ type stage struct {
 	mu       sync.Mutex // of all that follows, once the scrubber runs
 	own      []Replica
 	others   []Words
+	lists    int // how often all replicas were listed
 	removals int
 	asides   int
 	remove   func() error // what removing does; nil restores the replica at once
@@ -49,7 +50,7 @@ func (g *stage) start(t *testing.T) *Scrubber {
 	s, err := Start(Options{
 		Store: store, Nodes: 2, AtStart: atStart, Unreadable: g.sealed,
 		Replicas: func() (all []Replica, err error) {
-			g.do(func() { all = append(all, g.own...) })
+			g.do(func() { all, g.lists = append(all, g.own...), g.lists+1 })
 			return all, nil
 		},
 		Others: func(_ context.Context, q *Question) (all []Words, err error) {

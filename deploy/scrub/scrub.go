@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Words is what a node reports of its replicas: what it stores, and the sums of one stream, if the
-// question was about one.
+// Words is what a node reports of its replicas: what it stores or, if the question was about one
+// stream, the sums of that.
 type Words struct {
 	Replicas []Replica
 	Sums     []Sum // nil when it was asked about none, or has not read it
@@ -180,18 +180,20 @@ func (s *Scrubber) LookInto(stream string) {
 	offer(s.torn, stream)
 }
 
-// Words returns the report of this node, with the sums of a stream unless about is nil.
+// Words returns the report of this node, about one stream unless about is nil.
 func (s *Scrubber) Words(about *Question) (Words, error) {
 	if about != nil && about.Read {
 		offer(s.wants, about.Key) // if there are too many, it is asked for again
 	}
-	replicas, err := s.o.Replicas()
-	if err != nil {
-		return Words{}, err
+	w := Words{Suspect: make(map[Key]bool)}
+	if about == nil {
+		var err error
+		if w.Replicas, err = s.o.Replicas(); err != nil {
+			return Words{}, err
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	w := Words{Replicas: replicas, Suspect: make(map[Key]bool)}
 	if about != nil {
 		w.Sums = s.sums[about.Key] // never changed in place
 	}

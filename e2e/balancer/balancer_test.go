@@ -3,7 +3,6 @@ package balancer
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,17 +23,12 @@ import (
 
 const network = "127.79.0"
 
+var launched atomic.Int32
+
 // launch starts a load balancer with a configuration of ours, in which it replaces the addresses. It ends with the test.
 func launch(t *testing.T, file, frame string, replace []string, command func(path string) []string) (url string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	address := fmt.Sprintf("%s.%d:8000", network, 100+launched.Add(1))
 	text, err := os.ReadFile(filepath.Join("../../deploy/balancers", file))
 	if err != nil {
 		t.Fatal(err)

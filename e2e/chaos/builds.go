@@ -21,7 +21,7 @@ func changes(name string) []overlay.Change {
 	switch name {
 	case unsynced: // what the product has no option for, and the check that notices
 		return []overlay.Change{
-			{File: "deploy/engine/options.go", Old: "true, SyncInterval: 10 * time.Second", New: "false, SyncInterval: 2 * time.Minute"},
+			{File: "deploy/engine/options.go", Old: "true, SyncInterval: syncStores", New: "false, SyncInterval: 2 * time.Minute"},
 			{File: "deploy/engine/member.go", Old: "if !info.Config.SyncAlways {", New: "if false {"},
 		}
 	case skewed: // what the storage asks is this clock too; monotonic times stay right

@@ -132,6 +132,7 @@ func TestChaos(t *testing.T) {
 			if p != nil {
 				sum.Strikes = append(sum.Strikes, p.Strikes...)
 			}
+			sum.For -= max(time.Until(end), 0).Round(time.Minute) // it ends early
 			break
 		}
 		if err := sum.add(p); err != nil {

@@ -133,6 +133,7 @@ func (c *cluster) configure(n *node) error {
 		// The clients are one address, and call what is not theirs on purpose.
 		"limits":      object{"failures_per_second": 0},
 		"scrub":       scrub,
+		"queues":      object{"sleep_after": sleepAfter.String()},
 		"access_keys": access,
 		"stop":        object{"drain": "1s"},   // no load balancer has to notice
 		"log":         object{"level": "info"}, // tells who leads

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"dms/e2e/overlay"
@@ -44,6 +45,16 @@ func crashAt(points []string) func(context.Context, *field) error {
 			return err
 		}
 		began := time.Now()
+		if point == "dead" { // which only the home of a queue comes to, and it stays on its node while that lives
+			for _, other := range f.others(n) {
+				if err := other.stop(ctx); err != nil {
+					f.complain("stop of %s: %.600v", other.name, err)
+				}
+				if err := errors.Join(other.start(), other.awaitReady(ctx)); err != nil {
+					return err
+				}
+			}
+		}
 		timer := time.NewTimer(crashWithin)
 		defer timer.Stop()
 		select {

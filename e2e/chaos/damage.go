@@ -15,7 +15,7 @@ import (
 	"dms/e2e/workload"
 )
 
-// stream is how the storage calls a queue.
+// stream begins the name of a queue's stream, which ends in a number.
 func stream(queue string) string { return "q_" + strings.ReplaceAll(queue, "-", "") }
 
 // files lists the files below a folder that a condition picks, in a fixed order. While a
@@ -38,10 +38,14 @@ func files(folder string, pick func(path string, size int64) bool) ([]string, er
 	return all, err
 }
 
-// streamOf is the stream that a file belongs to; "" is none.
+// streamOf is the stream that a file belongs to, without the number of a queue's; "" is none.
 func streamOf(path string) string {
 	parts := strings.Split(path, "/")
 	if i := slices.Index(parts, "streams"); i >= 0 && i+1 < len(parts) {
+		if id, ok := strings.CutPrefix(parts[i+1], "q_"); ok {
+			id, _, _ = strings.Cut(id, "_")
+			return "q_" + id
+		}
 		return parts[i+1]
 	}
 	return ""

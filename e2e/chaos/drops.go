@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 )
 
 const (
@@ -11,6 +12,8 @@ const (
 	// spareFiles is how many more files a node may have open afterwards: other clients
 	// come and go meanwhile.
 	spareFiles = 100
+	// closedWithin is how long the node has for that: the clients do not wait until it has read what they wrote.
+	closedWithin = 5 * time.Second
 )
 
 // breakOff lets clients break off in the middle of requests.
@@ -26,13 +29,18 @@ func breakOff(ctx context.Context, f *field) error {
 	if err := f.whole(ctx); err != nil {
 		return err
 	}
-	after, err := n.openFiles()
-	if err != nil {
+	ctx, cancel := context.WithTimeout(ctx, closedWithin)
+	defer cancel()
+	after := 0
+	err = await(ctx, "connections to be closed", func() (err error) {
+		if after, err = n.openFiles(); err == nil && after > before+spareFiles {
+			err = fmt.Errorf("%s keeps %d files open after clients broke off, before that %d", n.name, after, before)
+		}
 		return err
-	}
+	})
 	f.note("%s: %d requests broken off, %d files open before, %d after", n.name, halves, before, after)
-	if after > before+spareFiles {
-		f.complain("%s keeps %d files open after clients broke off, before that %d", n.name, after, before)
+	if err != nil {
+		f.complain("%v", err)
 	}
 	return nil
 }

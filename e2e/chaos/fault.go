@@ -55,6 +55,7 @@ func faults() []fault {
 		{name: "N27", title: "clients that break off in a request", strike: breakOff},
 		{name: "N32", title: "a node of another name takes a lost one's place", damages: true, strike: replaceMember},
 		{name: "N34", title: "queues made and deleted under one name", strike: storm},
+		{name: "N39", title: "queues fall asleep and wake", strike: doze},
 		{name: "5x", title: "five times the load of the peak", floods: true, strike: overload},
 	}
 	if size > 3 {

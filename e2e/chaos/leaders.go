@@ -12,8 +12,9 @@ import (
 // they say of damage. It is late by as much as the log is.
 type leaders struct {
 	mu     sync.Mutex
-	of     map[string]int // node by stream, or metaGroup
-	health map[int]health // by node
+	of     map[string]int  // node by stream without its number, or metaGroup
+	woken  map[string]bool // streams of queues that have slept
+	health map[int]health  // by node
 	// bad are lines of a program that broke down.
 	bad []string
 }
@@ -29,12 +30,14 @@ type health struct {
 }
 
 func newLeaders() *leaders {
-	return &leaders{of: make(map[string]int), health: make(map[int]health)}
+	return &leaders{of: make(map[string]int), woken: make(map[string]bool), health: make(map[int]health)}
 }
 
 var (
-	newStreamLeader = regexp.MustCompile(`new stream leader for '\S+ > ([^\s']+)'`)
-	newMetaLeader   = []byte("Self is new JetStream cluster metadata leader")
+	newStreamLeader = regexp.MustCompile(`new stream leader for '\S+ > (q_[^\s'_]+|[^\s']+?)(_\d{1,10})?'`)
+	// firstStream ends the name of the stream that a queue gets when it is first used.
+	firstStream   = "_1"
+	newMetaLeader = []byte("Self is new JetStream cluster metadata leader")
 
 	wasRead    = []byte(`"replicas were read and compared after the start"`)
 	isDamaged  = []byte(`"a replica is damaged: it is kept from leading and rebuilt"`)
@@ -61,7 +64,7 @@ func (l *leaders) read(node int, line []byte) {
 		l.bad = append(l.bad, fmt.Sprintf("n%d: %s", node+1, line))
 		return
 	}
-	who := ""
+	who, woken := "", false
 	switch {
 	case bytes.Contains(line, wasRead):
 		l.note(node, health{readings: 1})
@@ -70,12 +73,12 @@ func (l *leaders) read(node int, line []byte) {
 	case bytes.Contains(line, wasRebuilt):
 		l.note(node, health{made: 1})
 	case bytes.Contains(line, isReplaced):
-		l.note(node, health{again: 1})
+		l.restarted(node)
 	case bytes.Contains(line, newMetaLeader):
 		who = metaGroup
 	case bytes.Contains(line, []byte(" leader for ")):
 		if m := newStreamLeader.FindSubmatch(line); m != nil {
-			who = string(m[1])
+			who, woken = string(m[1]), len(m[2]) > 0 && string(m[2]) != firstStream
 		}
 	}
 	if who == "" {
@@ -84,6 +87,16 @@ func (l *leaders) read(node int, line []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.of[who] = node
+	if woken {
+		l.woken[who] = true
+	}
+}
+
+// woke reports whether a queue's stream is one that it got after it had slept.
+func (l *leaders) woke(stream string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.woken[stream]
 }
 
 func (l *leaders) note(node int, more health) {
@@ -91,6 +104,17 @@ func (l *leaders) note(node int, more health) {
 	defer l.mu.Unlock()
 	h := l.health[node]
 	l.health[node] = health{h.readings + more.readings, h.found + more.found, h.made + more.made, h.again + more.again}
+}
+
+// restarted notes that a node has put another process in its own place. That one reads all replicas anew, so what was to be
+// rebuilt counts no more.
+func (l *leaders) restarted(node int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.health[node]
+	h.again++
+	h.made = h.found
+	l.health[node] = h
 }
 
 // said tells what a node has said of its replicas so far.

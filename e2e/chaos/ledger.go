@@ -107,9 +107,11 @@ func (t *tally) enter(ledger string, b build, day time.Time) (string, error) {
 // summedUp makes rows of the ledger's sums, as addUp reads them: a run without a violation,
 // in which all faults struck, and one with the rest.
 func summedUp(totals string) (runs, faults string, err error) {
+	const faultCells = 5 + 2 // with what is before and after the row
 	var all, good sums
 	for cells := range rowsOf(totals, errorsOfFault-2) {
-		if _, err := named(cells[1]); err == nil {
+		// A fault is told by its row, since some are only known with five nodes.
+		if _, err := strconv.Atoi(cells[3]); err == nil && len(cells) == faultCells {
 			faults += row("good", "", cells[1], cells[2], cells[3], cells[4], cells[5], "")
 		}
 		into, ok := map[string]*sums{"all runs": &all, "runs without a violation": &good}[cells[1]]

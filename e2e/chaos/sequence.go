@@ -17,6 +17,7 @@ import (
 
 const (
 	oldMessages = 40
+	mostMade    = 12 // queues, until the victim has one
 
 	recordHead = 22              // bytes: length, sequence, time and length of the subject
 	lookLimit  = 2 * time.Second // of a look at messages; a node that is stuck answers none
@@ -34,19 +35,24 @@ func loseSequence(ctx context.Context, f *field) error {
 	// A queue of its own has nobody who keeps its messages in memory.
 	q := namesake{cluster: f.cluster, token: token, project: f.cluster.keys[0].project, name: "sequence"}
 	var queue struct{ ID string }
-	q.insist(ctx, http.MethodPost, "/queues", `{"name":"sequence"}`, &queue)
-	for range oldMessages / 10 {
-		q.insist(ctx, http.MethodPost, "/queues/"+queue.ID+"/messages", `{"messages":[`+strings.Repeat(`{"body":"old"},`, 9)+`{"body":"old"}]}`, nil)
+	var made, all []string
+	// Of more than three nodes the victim may get no copy. Then the queue stays, so that the next one goes elsewhere.
+	for i := 0; len(all) == 0 && i < mostMade; i++ {
+		q.insist(ctx, http.MethodPost, "/queues", fmt.Sprintf(`{"name":"sequence-%d"}`, i), &queue)
+		made = append(made, queue.ID)
+		for range oldMessages / 10 {
+			q.insist(ctx, http.MethodPost, "/queues/"+queue.ID+"/messages", `{"messages":[`+strings.Repeat(`{"body":"old"},`, 9)+`{"body":"old"}]}`, nil)
+		}
+		if err := n.stop(ctx); err != nil {
+			f.complain("stop of %s: %.600v", n.name, err)
+		}
+		if err := f.back(ctx, n); err != nil {
+			return err
+		}
+		all, err = files(n.data(), func(path string, size int64) bool {
+			return size > 0 && streamOf(path) == stream(queue.ID) && strings.HasSuffix(path, ".blk")
+		})
 	}
-	if err := n.stop(ctx); err != nil {
-		f.complain("stop of %s: %.600v", n.name, err)
-	}
-	if err := f.back(ctx, n); err != nil {
-		return err
-	}
-	all, err := files(n.data(), func(path string, size int64) bool {
-		return size > 0 && strings.HasSuffix(path, stream(queue.ID)+"/msgs/1.blk")
-	})
 	if len(all) != 1 {
 		return errors.Join(fmt.Errorf("there are %d files to damage, want 1", len(all)), err)
 	}
@@ -90,7 +96,9 @@ func loseSequence(ctx context.Context, f *field) error {
 			f.complain("%s has %d of %d messages: %v, %v", o.name, len(got.Messages), oldMessages, a, err)
 		}
 	}
-	q.insist(ctx, http.MethodDelete, "/queues/"+queue.ID, "", nil)
+	for _, id := range made {
+		q.insist(ctx, http.MethodDelete, "/queues/"+id, "", nil)
+	}
 	f.complaints = append(f.complaints, q.ghosts...)
 	return nil
 }

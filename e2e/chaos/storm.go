@@ -20,35 +20,40 @@ const (
 // storm makes and deletes queues under the same few names while a leader is killed. What
 // was in a deleted queue must not be in the next one of its name.
 func storm(ctx context.Context, f *field) error {
-	token, err := f.cluster.token(ctx, 0)
-	if err != nil {
-		return err
-	}
-	begun, cancel := context.WithTimeout(ctx, stormFor)
-	defer cancel()
-	all := make([]namesake, stormNames)
-	var wg sync.WaitGroup
-	for i := range all {
-		all[i] = namesake{cluster: f.cluster, token: token, project: f.cluster.keys[0].project, name: fmt.Sprintf("storm-%d", i)}
-		wg.Go(func() {
-			for begun.Err() == nil {
-				all[i].live(ctx) // a life that has begun is brought to its end
-			}
-		})
-	}
-	f.hold(begun, time.Second, stormFor/2)
-	err = f.kill(ctx, f.leader())
-	wg.Wait()
-	lives := 0
-	for _, n := range all {
-		lives += n.lives
-		f.complaints = append(f.complaints, n.ghosts...)
-	}
+	lives, err := f.liveAndKill(ctx, "storm", stormNames, stormFor, func(n *namesake) { n.live(ctx) })
 	f.note("%d queues lived under %d names", lives, stormNames)
 	if lives == 0 {
 		f.complain("no queue could be made and deleted")
 	}
 	return err
+}
+
+// liveAndKill has queues live under some names, and kills a leader meanwhile. It returns how many there were.
+func (f *field) liveAndKill(ctx context.Context, name string, names int, during time.Duration, live func(*namesake)) (lives int, err error) {
+	token, err := f.cluster.token(ctx, 0)
+	if err != nil {
+		return 0, err
+	}
+	begun, cancel := context.WithTimeout(ctx, during)
+	defer cancel()
+	all := make([]namesake, names)
+	var wg sync.WaitGroup
+	for i := range all {
+		all[i] = namesake{cluster: f.cluster, token: token, project: f.cluster.keys[0].project, name: fmt.Sprintf("%s-%d", name, i)}
+		wg.Go(func() {
+			for begun.Err() == nil {
+				live(&all[i]) // a life that has begun is brought to its end
+			}
+		})
+	}
+	f.hold(begun, time.Second, during/2)
+	err = f.kill(ctx, f.leader())
+	wg.Wait()
+	for _, n := range all {
+		lives += n.lives
+		f.complaints = append(f.complaints, n.ghosts...)
+	}
+	return lives, err
 }
 
 // namesake is a name for queues that live one after the other.
@@ -105,14 +110,14 @@ func (n *namesake) find(ctx context.Context) string {
 
 // insist makes a call until something is known of it, at one node after the other. It
 // decodes a good answer and returns the status, which is 0 when nothing became known.
-func (n *namesake) insist(ctx context.Context, method, path, body string, into any) int {
+func (n *namesake) insist(ctx context.Context, method, path, body string, into any, header ...string) int {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for ctx.Err() == nil {
 		n.calls++
 		node := n.cluster.nodes[n.calls%size]
 		call, end := context.WithTimeout(ctx, callLimit)
-		a, err := e2e.NewClient(node.url(), n.token, probes).Do(call, method, "/v2/"+n.project+path, body)
+		a, err := e2e.NewClient(node.url(), n.token, probes).Do(call, method, "/v2/"+n.project+path, body, header...)
 		end()
 		if err == nil && a.Status < 500 && a.Status != http.StatusTooManyRequests {
 			if into != nil && a.Status/100 == 2 {

@@ -22,20 +22,23 @@ func TestLeadersAreReadFromTheLog(t *testing.T) {
 	var kept strings.Builder
 	first, second := l.follow(0, &kept), l.follow(1, &kept)
 	for _, part := range []string{
-		`{"level":"INFO","msg":"engine","text":"JetStream cluster new stream leader for 'AAX > q_12'"}` + "\n" + `{"text":"Self is new JetStream cluster meta`,
+		`{"level":"INFO","msg":"engine","text":"JetStream cluster new stream leader for 'AAX > q_12_1'"}` + "\n" + `{"text":"Self is new JetStream cluster meta`,
 		`data leader"}` + "\n",
 	} {
 		if _, err := first.Write([]byte(part)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := second.Write([]byte(`{"text":"JetStream cluster new stream leader for 'AAX > q_34'"}` + "\npanic: no\n")); err != nil {
+	if _, err := second.Write([]byte(`{"text":"JetStream cluster new stream leader for 'AAX > q_34_2'"}` + "\npanic: no\n")); err != nil {
 		t.Fatal(err)
 	}
 	for what, want := range map[string]int{"q_12": 0, metaGroup: 0, "q_34": 1} {
 		if got, ok := l.leads(what); !ok || got != want {
 			t.Errorf("%s is led by %d (%t), want %d", what, got, ok, want)
 		}
+	}
+	if l.woke("q_12") || !l.woke("q_34") {
+		t.Errorf("q_12 and q_34 woke: %t, %t", l.woke("q_12"), l.woke("q_34"))
 	}
 	if got, ok := l.leads("q_99"); ok {
 		t.Errorf("a queue that no line names is led by %d", got)

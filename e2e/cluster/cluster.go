@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -11,12 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"dms/e2e"
 )
 
-// Size is how many nodes there are.
+// Size is how many nodes there are, unless the options say otherwise.
 const Size = 3
 
 const (
@@ -30,16 +32,23 @@ const (
 type Options struct {
 	Folder   string // for the data, which then stay; "" is one that is removed in the end
 	Network  string // of the addresses, such as 127.77.0
+	Nodes    int    // 0 is Size
 	Projects int
 	Queues   int           // that each project may have
+	Stored   int           // bytes that each project may have stored; 0 is 64 MiB
 	Drain    time.Duration // for which a stopping node still serves
+	// SleepAfter is after which time queues sleep that nobody uses; 0 is never.
+	SleepAfter time.Duration
+	// First has the nodes run the first release, until Upgrade.
+	First bool
 }
 
-// Cluster is three processes on addresses of the loopback network.
+// Cluster is processes on addresses of the loopback network.
 type Cluster struct {
-	Nodes    [Size]*Node
+	Nodes    []*Node
 	Projects []Project
 	Secret   string // of all access keys
+	options  Options
 	folder   string
 	build    string
 	client   *http.Transport
@@ -59,20 +68,28 @@ type Project struct{ ID, Key, Token string }
 
 // Start starts a cluster. The caller closes it.
 func Start(ctx context.Context, o Options) (c *Cluster, err error) {
-	c = &Cluster{folder: o.Folder, client: &http.Transport{MaxIdleConnsPerHost: 512}}
+	c = &Cluster{options: o, Nodes: make([]*Node, cmp.Or(o.Nodes, Size)), folder: o.Folder, client: &http.Transport{MaxIdleConnsPerHost: 512}}
 	if c.folder == "" {
 		if c.folder, err = os.MkdirTemp("", "dms-cluster-"); err != nil {
 			return nil, err
 		}
 		c.temp = true
 	}
-	if c.build, err = e2e.Build(ctx, c.folder); err != nil {
+	if o.First {
+		c.build, err = e2e.BuildRelease(ctx, e2e.FirstRelease)
+	} else {
+		c.build, err = e2e.Build(ctx, c.folder)
+	}
+	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	secret := make([]byte, 32)
 	rand.Read(secret) // never fails: crypto/rand ends the process instead
 	c.Secret = hex.EncodeToString(secret)
-	if err := c.configure(o); err != nil {
+	if err := c.makeKeys(); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	if err := c.configure(); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	if _, err := c.Run(ctx); err != nil {
@@ -86,19 +103,38 @@ func Start(ctx context.Context, o Options) (c *Cluster, err error) {
 	return c, nil
 }
 
-// configure makes keys, projects and the configurations of the nodes.
-func (c *Cluster) configure(o Options) error {
-	type object = map[string]any
+// Upgrade stops the nodes, and starts them as this version. It returns how long it took until all were ready.
+func (c *Cluster) Upgrade(ctx context.Context) (took time.Duration, err error) {
+	if c.build, err = e2e.Build(ctx, c.folder); err != nil {
+		return 0, err
+	}
+	if err := c.StopAll(ctx); err != nil {
+		return 0, err
+	}
+	c.options.First = false
+	if err := c.configure(); err != nil {
+		return 0, err
+	}
+	return c.Run(ctx)
+}
+
+// makeKeys makes the keys of the cluster, and projects that have one each.
+func (c *Cluster) makeKeys() error {
 	if out, err := exec.Command(c.build, "keys", "init", "--dir", filepath.Join(c.folder, "keys")).CombinedOutput(); err != nil {
 		return fmt.Errorf("make keys: %w: %s", err, out)
 	}
-	if err := os.WriteFile(filepath.Join(c.folder, "secret"), []byte(c.Secret), 0o600); err != nil {
-		return err
+	for i := range c.options.Projects {
+		c.Projects = append(c.Projects, Project{ID: fmt.Sprintf("%032x", i+1), Key: fmt.Sprintf("TESTKEY%d", i+1)})
 	}
+	return os.WriteFile(filepath.Join(c.folder, "secret"), []byte(c.Secret), 0o600)
+}
+
+// configure writes the configurations of the nodes, which are down.
+func (c *Cluster) configure() error {
+	type object = map[string]any
+	o := c.options
 	var access, peers []object
-	for i := range o.Projects {
-		p := Project{ID: fmt.Sprintf("%032x", i+1), Key: fmt.Sprintf("TESTKEY%d", i+1)}
-		c.Projects = append(c.Projects, p)
+	for _, p := range c.Projects {
 		access = append(access, object{"id": p.Key, "secret_file": "secret", "project": p.ID, "roles": []string{"manager"}})
 	}
 	for i := range c.Nodes {
@@ -111,15 +147,18 @@ func (c *Cluster) configure(o Options) error {
 		at := func(address string) object { return object{"listen": address} }
 		members := at(n.routes)
 		members["peers"] = peers
-		text, err := json.Marshal(object{ // which is YAML
+		config := object{
 			"node": n.name, "data_folder": n.name, "keys_folder": "keys",
 			"api": at(n.Address), "admin": at(n.admin), "cluster": members, "access_keys": access,
 			"disk":    object{"limit": 64 << 30, "keep_free": 64 << 20, "reserve": 1 << 20}, // sparse
-			"tenants": object{"limits": object{"queues": o.Queues, "stored": 64 << 20}},
+			"tenants": object{"limits": object{"queues": o.Queues, "stored": cmp.Or(o.Stored, 64<<20)}},
 			"limits":  object{"requests_per_second": 0},
-			"stop":    object{"drain": o.Drain.String()},
 			"log":     object{"level": "warn"},
-		})
+		}
+		if !o.First { // it refuses settings that it does not know
+			config["queues"], config["stop"] = object{"sleep_after": o.SleepAfter.String()}, object{"drain": o.Drain.String()}
+		}
+		text, err := json.Marshal(config) // which is YAML
 		if err != nil {
 			return err
 		}
@@ -130,6 +169,9 @@ func (c *Cluster) configure(o Options) error {
 	}
 	return nil
 }
+
+// AdminURL is where the node tells its metrics.
+func (n *Node) AdminURL() string { return "http://" + n.admin }
 
 // Run starts the nodes that are down, and returns how long it took until all were ready.
 func (c *Cluster) Run(ctx context.Context) (took time.Duration, err error) {
@@ -170,6 +212,20 @@ func (c *Cluster) RestartAll(ctx context.Context) (time.Duration, error) {
 		n.Process = nil
 	}
 	return c.Run(ctx)
+}
+
+// StopAll ends all nodes as an operator does.
+func (c *Cluster) StopAll(ctx context.Context) error {
+	errs := make([]error, len(c.Nodes))
+	var all sync.WaitGroup
+	for i, n := range c.Nodes {
+		all.Go(func() { errs[i] = n.Process.Stop(ctx) })
+	}
+	all.Wait()
+	for _, n := range c.Nodes {
+		n.Process = nil
+	}
+	return errors.Join(errs...)
 }
 
 // Close ends the cluster.

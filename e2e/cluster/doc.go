@@ -1,2 +1,2 @@
-// Package cluster runs three real nodes on addresses of the loopback network, for programs and tests that need one.
+// Package cluster runs real nodes on addresses of the loopback network, for programs and tests that need one.
 package cluster

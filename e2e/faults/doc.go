@@ -4,7 +4,7 @@
 //
 // A run of ten minutes, whose history and node logs are kept:
 //
-//	go test -race -run HistoryUnderFaults -timeout 30m -v . -faults.for=10m -faults.keep=/tmp/run
+//	go test -run HistoryUnderFaults -timeout 30m -v . -faults.for=10m -faults.keep=/tmp/run
 //
 // The seed that a run prints repeats its choices, though not its timing. Nodes are in one
 // process here and the disk is whole: lost writes, partitions and stopped clocks are for

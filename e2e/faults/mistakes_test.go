@@ -8,7 +8,7 @@ func mistakes() []overlay.Change {
 		// A send is answered before it is stored.
 		overlay.Before("mapping/project/store.go", "	var err error\n	switch {\n	case o.placed:\n",
 			`if planted.Now("answer-early") { o.Stored = true; return }`),
-		overlay.Before("mapping/project/atomicbatch.go", "	return t.call.Committed(ctx, nil)\n",
+		overlay.Before("mapping/project/atomicbatch.go", "	return t.call.Committed(ctx, ",
 			`if planted.Now("answer-early") { return nil }`),
 		// A message of a batch is left out.
 		overlay.Before("mapping/project/atomicbatch.go", "	if err := t.call.PutTogether(all)",
@@ -20,7 +20,7 @@ func mistakes() []overlay.Change {
 		overlay.Before("mapping/home/settle.go", "	g := h.group(w.Group)\n",
 			`if planted.Unlucky("ack-unawaited") { answer(verdicts{Settled: len(w.All), Refused: make([]refused, len(w.All))}, nil); return }`),
 		// A message is settled and does not become a dead letter.
-		overlay.Before("mapping/home/deadletters.go", "	f, err := g.h.s.Get(ctx, v.stream, seq)\n",
+		overlay.Before("mapping/home/deadletters.go", "	got, err := g.readDying(ctx, v, seq)\n",
 			`if planted.Unlucky("settle-first") { return nil }`),
 		// Deadline and use of a handle are not looked at.
 		overlay.Before("mapping/ack.go", "now.After(r.Deadline.Add(home.ClocksApart))",

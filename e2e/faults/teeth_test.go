@@ -44,11 +44,25 @@ func bites() []bite {
 	}
 }
 
-func TestCheckersCatchPlantedFaults(t *testing.T) {
+// plantedFlags are the compiler's flags for a build with all mistakes.
+func plantedFlags(t *testing.T) []string {
+	t.Helper()
 	flags, err := overlay.Flags(t.Context(), t.TempDir(), mistakes())
 	if err != nil {
 		t.Fatal(err)
 	}
+	return flags
+}
+
+// This one is quick, so that whoever changes a place where a fault is planted hears of it from "make check".
+func TestChangedBuildsDifferFromTheProduct(t *testing.T) {
+	if len(plantedFlags(t)) == 0 {
+		t.Error("no fault is planted")
+	}
+}
+
+func TestCheckersCatchPlantedFaults(t *testing.T) {
+	flags := plantedFlags(t)
 	binary := filepath.Join(t.TempDir(), "planted.test")
 	build := exec.CommandContext(t.Context(), "go", append([]string{"test", "-c", "-vet=off", "-o", binary}, flags...)...)
 	if out, err := build.CombinedOutput(); err != nil {

@@ -20,33 +20,33 @@ type scaled struct{ *cluster.Cluster }
 
 // makeQueue makes the queue with a group, and returns its path.
 func (c scaled) makeQueue(ctx context.Context, i int) (string, error) {
-	p := i / perProject
+	p := i % len(c.Projects)
 	var q struct{ ID string }
 	path := "/v2/" + c.Projects[p].ID + "/queues"
-	if err := c.Do(ctx, i%cluster.Size, p, http.MethodPost, path, fmt.Sprintf(`{"name":"q%d"}`, i), http.StatusCreated, &q); err != nil {
+	if err := c.Do(ctx, i%len(c.Nodes), p, http.MethodPost, path, fmt.Sprintf(`{"name":"q%d"}`, i), http.StatusCreated, &q); err != nil {
 		return "", err
 	}
 	path += "/" + q.ID
-	return path, c.Do(ctx, i%cluster.Size, p, http.MethodPost, path+"/groups", `{"groups":[{"name":"g"}]}`, http.StatusCreated, nil)
+	return path, c.Do(ctx, i%len(c.Nodes), p, http.MethodPost, path+"/groups", `{"groups":[{"name":"g"}]}`, http.StatusCreated, nil)
 }
 
 func (c scaled) send(ctx context.Context, node, i int, queue string) error {
-	return c.Do(ctx, node, i/perProject, http.MethodPost, queue+"/messages", `{"messages":[{"body":"x"}]}`, http.StatusCreated, nil)
+	return c.Do(ctx, node, i%len(c.Projects), http.MethodPost, queue+"/messages", `{"messages":[{"body":"x"}]}`, http.StatusCreated, nil)
 }
 
 // tellIdle tells what the nodes take while nothing is done.
-func (c scaled) tellIdle(ctx context.Context, row func(what, format string, args ...any), what string, d time.Duration) {
+func (c scaled) tellIdle(ctx context.Context, what string, o options) {
 	rest := func(d time.Duration) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(d):
 		}
 	}
-	rest(10 * time.Second) // what was done before has to settle
+	rest(o.settle)
 	before, _ := c.usage()
-	rest(d)
+	rest(o.idle)
 	after, memory := c.usage()
-	row(what, "%.1f %% of a core for all nodes, %d MB a node", 100*(after-before).Seconds()/d.Seconds(), memory/cluster.Size>>20)
+	row(what, "%.1f %% of a core for all nodes, %d MB a node", 100*(after-before).Seconds()/o.idle.Seconds(), memory/int64(len(c.Nodes))>>20)
 }
 
 // usage is the processor time of all nodes so far, and the memory that they have now.

@@ -1,7 +1,12 @@
-// Command scale measures what many queues cost three nodes on one machine, and how long they pause when a node
+// Command scale measures what many queues cost nodes on one machine, and how long they pause when a node
 // dies:
 //
 //	make scale QUEUES=10000 AWAKE=1000
+//
+// also with five nodes (NODES=5), and where the first release has made some of the queues (OLD=500),
+// or what messages cost that wait, first a hundredth of them and then all:
+//
+//	make backlog MESSAGES=10000000 QUEUES=1000
 //
 // Queues are made with a group each. Some then get a message. Nodes are processes, whose processor time and memory
 // the kernel tells.

@@ -16,7 +16,8 @@ import (
 
 type options struct {
 	queues, awake, busy int
-	idle                time.Duration
+	backlog, nodes, old int
+	settle, idle, sleep time.Duration
 	folder              string
 }
 
@@ -25,43 +26,60 @@ func main() {
 	flag.IntVar(&o.queues, "queues", 1000, "how many queues there are")
 	flag.IntVar(&o.awake, "awake", 100, "how many of them get a message")
 	flag.IntVar(&o.busy, "busy", 100, "how many of these are sent to while a node dies")
+	flag.IntVar(&o.nodes, "nodes", 3, "how many nodes there are")
+	flag.IntVar(&o.old, "old", 0, "how many of the queues with a message the first release makes, whose data this version then takes over")
+	flag.IntVar(&o.backlog, "backlog", 0, "measure instead what so many waiting messages cost, spread over the queues")
 	flag.DurationVar(&o.idle, "idle", 30*time.Second, "how long nothing is done, to see what that costs")
+	flag.DurationVar(&o.settle, "settle", 4*time.Minute, "how long before that nothing is done either: the engine forgets ids and cuts its logs within three minutes")
+	flag.DurationVar(&o.sleep, "sleep", 24*time.Hour, "after which time queues sleep that nobody uses; 0 is never, also when they are new")
 	flag.StringVar(&o.folder, "folder", "", "keep the data in this folder")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := measure(ctx, o); err != nil {
+	f := measure
+	if o.backlog > 0 {
+		f = measureBacklog
+	}
+	if err := f(ctx, o); err != nil {
 		fmt.Fprintln(os.Stderr, "scale:", err)
 		os.Exit(1)
 	}
 }
 
 func measure(ctx context.Context, o options) (err error) {
-	nodes, err := cluster.Start(ctx, cluster.Options{Folder: o.folder, Network: "127.77.0", Projects: (o.queues + perProject - 1) / perProject, Queues: perProject})
+	if o.old > o.awake || o.awake > o.queues {
+		return fmt.Errorf("%d old queues are not among %d with a message, or these not among %d", o.old, o.awake, o.queues)
+	}
+	nodes, err := cluster.Start(ctx, cluster.Options{
+		Folder: o.folder, Nodes: o.nodes, Network: "127.77.0", Projects: (o.queues + perProject - 1) / perProject, Queues: perProject, SleepAfter: o.sleep, First: o.old > 0,
+	})
 	if err != nil {
 		return err
 	}
 	defer nodes.Close()
 	c := scaled{nodes}
-	row := func(what, format string, args ...any) { fmt.Printf("%-44s %s\n", what, fmt.Sprintf(format, args...)) }
 
 	queues := make([]string, o.queues)
-	took, err := each(ctx, o.queues, 64, func(ctx context.Context, i int) (err error) {
-		queues[i], err = c.makeQueue(ctx, i)
+	if o.old > 0 {
+		if err := c.takeOver(ctx, queues[:o.old]); err != nil {
+			return err
+		}
+	}
+	took, err := each(ctx, o.queues-o.old, 64, func(ctx context.Context, i int) (err error) {
+		queues[o.old+i], err = c.makeQueue(ctx, o.old+i)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	row("queues with a group are made", "%.0f a second", rate(o.queues, took))
-	c.tellIdle(ctx, row, fmt.Sprintf("%d queues without messages", o.queues), o.idle)
+	row("queues with a group are made", "%.0f a second", rate(o.queues-o.old, took))
 
 	awake := queues[:o.awake]
-	if took, err = each(ctx, len(awake), 64, func(ctx context.Context, i int) error { return c.send(ctx, 0, i, awake[i]) }); err != nil {
+	if took, err = each(ctx, o.awake-o.old, 64, func(ctx context.Context, i int) error { return c.send(ctx, 0, o.old+i, awake[o.old+i]) }); err != nil {
 		return err
 	}
-	row("queues get their first message", "%.0f a second", rate(len(awake), took))
-	c.tellIdle(ctx, row, fmt.Sprintf("%d of them with a message", len(awake)), o.idle)
+	row("queues get their first message", "%.0f a second", rate(o.awake-o.old, took))
+	c.tellIdle(ctx, fmt.Sprintf("at rest, %d of %d with a message", len(awake), o.queues), o)
 
 	pauses, err := c.killOne(ctx, awake[:min(o.busy, len(awake))])
 	if err != nil {
@@ -74,6 +92,10 @@ func measure(ctx context.Context, o options) (err error) {
 	}
 	row("all nodes are started again", "ready after %.1f s", took.Seconds())
 	return nil
+}
+
+func row(what, format string, args ...any) {
+	fmt.Printf("%-44s %s\n", what, fmt.Sprintf(format, args...))
 }
 
 func rate(n int, took time.Duration) float64 { return float64(n) / took.Seconds() }
@@ -103,7 +125,7 @@ func each(ctx context.Context, n, atOnce int, do func(context.Context, int) erro
 }
 
 // killOne ends a node while all queues are sent to through another one, and returns the longest pause of each
-// queue, the shortest first.
+// queue, the shortest first. A pause lasts from a request, or from the death if that came while the sender rested, to the stored message.
 func (c scaled) killOne(ctx context.Context, queues []string) ([]time.Duration, error) {
 	const (
 		before, after = 5 * time.Second, 15 * time.Second
@@ -112,22 +134,28 @@ func (c scaled) killOne(ctx context.Context, queues []string) ([]time.Duration, 
 	ctx, cancel := context.WithTimeout(ctx, before+after)
 	defer cancel()
 	pauses := make([]time.Duration, len(queues))
+	death := time.Now().Add(before)
 	var all sync.WaitGroup
 	for i, queue := range queues {
 		all.Go(func() {
-			for last := time.Now(); ctx.Err() == nil; {
-				if c.send(ctx, 0, i, queue) == nil {
-					pauses[i] = max(pauses[i], time.Since(last).Round(10*time.Millisecond))
-				}
-				last = time.Now()
+			for since := time.Now(); ctx.Err() == nil; {
+				err := c.send(ctx, 0, i, queue)
+				pauses[i] = max(pauses[i], time.Since(since).Round(10*time.Millisecond))
+				rested := time.Now()
 				select {
 				case <-ctx.Done():
 				case <-time.After(between):
 				}
+				if err != nil {
+					continue
+				}
+				if since = time.Now(); rested.Before(death) && since.After(death) {
+					since = death
+				}
 			}
 		})
 	}
-	time.Sleep(before)
+	time.Sleep(time.Until(death))
 	err := c.Nodes[2].Process.Kill()
 	all.Wait()
 	slices.Sort(pauses)

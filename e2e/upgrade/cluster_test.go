@@ -55,8 +55,8 @@ func newCluster(t *testing.T, build string, projects int) *cluster {
 	t.Helper()
 	dir := t.TempDir()
 	secrets := filepath.Join(dir, "keys")
-	if err := run(t.Context(), dir, build, "keys", "init", "--dir", secrets); err != nil {
-		t.Fatal(err)
+	if out, err := exec.CommandContext(t.Context(), build, "keys", "init", "--dir", secrets).CombinedOutput(); err != nil {
+		t.Fatalf("make keys: %v: %s", err, out)
 	}
 	c := &cluster{}
 	for i := range projects {

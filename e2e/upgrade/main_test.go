@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 func withPrograms(tests func() int) (code int, err error) {
 	ctx := context.Background()
 	for _, r := range releases() {
-		if released[r.name], err = r.binary(ctx); err != nil {
+		if released[r.name], err = e2e.BuildRelease(ctx, r.commit); err != nil {
 			return 1, err
 		}
 	}

@@ -19,8 +19,6 @@ import (
 )
 
 const (
-	size = 3 // nodes
-
 	// mostClients call one node at a time, at most. Fewer kept connections would have each
 	// of the others make one for every call.
 	mostClients = 2000
@@ -34,7 +32,7 @@ const (
 // directory is where the nodes are. A node that is down keeps its last place.
 type directory struct {
 	mu   sync.Mutex
-	urls [size]string
+	urls []string
 }
 
 func (d *directory) set(i int, url string) {
@@ -66,13 +64,13 @@ type caller struct {
 	name   string
 	tenant *tenant
 	rng    *rand.Rand
-	shun   [size]time.Time
+	shun   []time.Time
 	steady bool // no node goes away: none is asked whether it listens
 }
 
 func (w *World) caller(t *tenant, format string, args ...any) *caller {
 	name := fmt.Sprintf(format, args...)
-	return &caller{w: w, name: name, tenant: t, rng: w.Random(name)}
+	return &caller{w: w, name: name, tenant: t, rng: w.Random(name), shun: make([]time.Time, len(w.nodes.urls))}
 }
 
 // chance is true with a probability.
@@ -85,7 +83,8 @@ func (c *caller) node(ctx context.Context) int {
 	if c.w.plan.OneNode {
 		return 0
 	}
-	i, now := c.rng.IntN(size), time.Now()
+	size, now := len(c.shun), time.Now()
+	i := c.rng.IntN(size)
 	for k := range size {
 		j := (i + k) % size
 		if !now.After(c.shun[j]) {

@@ -76,9 +76,27 @@ func TestTheNodeThatFailedFirstIsAskedWhenAllFailed(t *testing.T) {
 	c := w.caller(&tenant{}, "c")
 	now := time.Now()
 	for range 20 { // which one is first in line is chance
-		c.shun = [size]time.Time{now.Add(time.Hour), now.Add(time.Minute), now.Add(2 * time.Hour)}
+		c.shun = []time.Time{now.Add(time.Hour), now.Add(time.Minute), now.Add(2 * time.Hour)}
 		if got := c.node(t.Context()); got != 1 {
 			t.Fatalf("node %d is asked, want 1", got)
 		}
+	}
+}
+
+func TestAllNodesAreCalled(t *testing.T) {
+	const nodes = 5
+	w, err := New(Plan{Nodes: nodes}, filepath.Join(t.TempDir(), "history"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	c := w.caller(&tenant{}, "c")
+	c.steady = true
+	called := make(map[int]bool)
+	for range 200 {
+		called[c.node(t.Context())] = true
+	}
+	if len(called) != nodes {
+		t.Errorf("the nodes %v are called, want %d", called, nodes)
 	}
 }

@@ -95,8 +95,8 @@ func (w *World) Gone(ctx context.Context) []string {
 // insist makes an unrecorded call at one node after the other until something is known.
 func (c *caller) insist(ctx context.Context, r request) (out outcome) {
 	r.limit = c.w.plan.CallLimit
-	for try := range 4 * size {
-		if out = c.do(ctx, try%size, r); known(out.status) {
+	for try := range 4 * len(c.shun) {
+		if out = c.do(ctx, try%len(c.shun), r); known(out.status) {
 			return out
 		}
 		Pause(ctx, 500*time.Millisecond)

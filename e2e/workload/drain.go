@@ -114,11 +114,11 @@ func (w *World) finalCounters(ctx context.Context) ([]history.Counters, error) {
 	var all []history.Counters
 	for _, g := range w.groups() {
 		c := w.caller(g.queue.tenant, "counters-%s", g.id)
-		for i := range size {
+		for i := range c.shun {
 			var figures history.Counters
 			var err error
 			for range finalTries {
-				for k := range size {
+				for k := range c.shun {
 					c.shun[k] = time.Time{}
 					if k != i && !w.plan.OneNode {
 						c.shun[k] = time.Now().Add(time.Hour)

@@ -22,7 +22,7 @@ func (c *consumer) misuse(ctx context.Context, d delivery) {
 	case 2:
 		e.misuse = history.ForeignTenant
 		other := another(c, c.w.tenants, c.tenant)
-		who = &caller{w: c.w, name: c.name + "-as-" + other.mark, tenant: other, rng: c.rng}
+		who = c.w.caller(other, "%s-as-%s", c.name, other.mark)
 		g = other.queues[c.rng.IntN(len(other.queues))].groups[0]
 	case 3:
 		e.misuse, s = history.WrongKind, !c.store

@@ -16,6 +16,8 @@ type Plan struct {
 	// MakeUp is for how long a producer that was held up offers what it owes afterwards.
 	MakeUp time.Duration
 
+	// Nodes is how many there are; 0 is three.
+	Nodes int
 	// OneNode sends all calls to the first node.
 	OneNode bool
 

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -106,7 +107,7 @@ func New(p Plan, path string) (*World, error) {
 		p.CallLimit = callLimit
 	}
 	return &World{
-		plan: p, path: path, file: file, rec: history.NewRecorder(file), refusals: make(map[string]int),
+		plan: p, path: path, file: file, nodes: directory{urls: make([]string, cmp.Or(p.Nodes, 3))}, rec: history.NewRecorder(file), refusals: make(map[string]int),
 		http: &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: mostClients, IdleConnTimeout: idleFor}},
 		mark: time.Now(), took: make(map[string]time.Duration),
 	}, nil

@@ -71,6 +71,7 @@ func encodeMap[V any](e *xml.Encoder, start xml.StartElement, all map[string]V, 
 
 // Write answers with the result of an action; nil is none.
 func (r Request) Write(w http.ResponseWriter, result any, requestID string) error {
+	w.Header().Set(requestHeader, requestID)
 	if r.JSON {
 		if result == nil {
 			result = struct{}{}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"dms/mapping/dms"
 )
 
 // The attributes of a queue are kept as they were set, since clients wait until they read what they have set.
@@ -66,8 +68,12 @@ func (a Attributes) Set(change Attributes, created bool) (Attributes, error) {
 	if change[kmsKey] != "" && strings.EqualFold(change[managedEncryption], "true") {
 		return nil, Errorf(InvalidAttributeName, "You can use one type of server-side encryption (SSE) at one time. You can either enable KMS SSE or SQS SSE.")
 	}
-	for name, value := range change {
-		value, err := checked(name, value, fifo, created)
+	if strings.EqualFold(change[managedEncryption], "true") { // a queue has one kind of encryption
+		delete(next, kmsKey)
+		delete(next, kmsReuse)
+	}
+	for _, name := range slices.Sorted(maps.Keys(change)) {
+		value, err := checked(name, change[name], fifo, created)
 		if err != nil {
 			return nil, err
 		}
@@ -222,6 +228,9 @@ func (t Tags) Check() error {
 	if len(t) == 0 {
 		return Errorf(MissingParameter, "The request must contain the parameter Tags.")
 	}
+	if len(t) > dms.MaxSQSTags {
+		return Errorf(InvalidParameterValue, "Too many tags: a queue may have at most %d.", dms.MaxSQSTags)
+	}
 	for key, value := range t {
 		if n := utf8.RuneCountInString(key); n < 1 || n > 128 || utf8.RuneCountInString(value) > 256 || !isText(key) || !isText(value) {
 			return Errorf(InvalidParameterValue, "Tag keys must be between 1 and 128 characters in length, and values have at most 256.")
@@ -256,7 +265,7 @@ func (a Attributes) Differs(wanted Attributes) error {
 	if err != nil {
 		return err
 	}
-	for name := range wanted {
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if have[name] != want[name] {
 			return Errorf(QueueNameExists, "A queue already exists with the same name and a different value for attribute %s", name)
 		}

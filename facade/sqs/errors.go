@@ -18,6 +18,8 @@ type Kind struct {
 }
 
 const (
+	requestHeader = "X-Amzn-Requestid"
+
 	prefix    = "AWS.SimpleQueueService."
 	namespace = "http://queue.amazonaws.com/doc/2012-11-05/"
 )
@@ -57,6 +59,7 @@ var (
 	RequestExpired                   = Kind{"RequestExpired", "RequestExpired", 403}
 	AccessDenied                     = Kind{"AccessDeniedException", "AccessDenied", 403}
 	ErrUnknownOperation        error = &Error{UnknownOperation, "The operation is not known."}
+	ErrNoQueue                       = &Error{QueueDoesNotExist, "The specified queue does not exist."}
 )
 
 // SignatureKind is the kind of an error about a signature. Whether a key exists is not told.
@@ -97,27 +100,30 @@ type xmlError struct {
 	Type      string   `xml:"Error>Type"`
 	Code      string   `xml:"Error>Code"`
 	Message   string   `xml:"Error>Message"`
-	Detail    string   `xml:"Error>Detail"`
+	Detail    *string  `xml:"Error>Detail"` // always empty
 	RequestID string   `xml:"RequestId"`
 }
 
 // WriteError answers with an error.
 func (r Request) WriteError(w http.ResponseWriter, e *Error, requestID string) error {
+	w.Header().Set(requestHeader, requestID)
 	if r.JSON {
 		// botocore, Go and JavaScript take the code from the header, and the type from the body.
 		w.Header().Set("x-amzn-query-error", e.Code+";"+e.fault())
 		return r.write(w, e.Status, map[string]string{"__type": "com.amazonaws.sqs#" + e.Shape, "message": e.Message})
 	}
 	if e.Kind == UnknownOperation {
-		return writeXML(w, http.StatusNotFound, struct {
-			XMLName xml.Name `xml:"UnknownOperationException"`
-		}{})
+		return send(w, http.StatusNotFound, "text/xml", []byte("<UnknownOperationException/>"))
 	}
 	text := e.Message
 	if e.Kind == QueueDoesNotExist {
 		text = "The specified queue does not exist for this wsdl version."
 	}
-	return writeXML(w, e.Status, xmlError{Namespace: namespace, Type: e.fault(), Code: e.Code, Message: text, RequestID: requestID})
+	answer := xmlError{Namespace: namespace, Type: e.fault(), Code: e.Code, Message: text, RequestID: requestID}
+	if r.Action != "DeleteMessageBatch" && r.Action != "ChangeMessageVisibilityBatch" { // whose errors lack it
+		answer.Detail = new(string)
+	}
+	return writeXML(w, e.Status, answer)
 }
 
 func (r Request) write(w http.ResponseWriter, status int, answer any) error {

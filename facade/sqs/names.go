@@ -50,7 +50,7 @@ func QueueOf(account, url string) (name string, err error) {
 		return "", Errorf(InvalidAddress, "The address %s is not valid for this endpoint.", url)
 	}
 	if len(parts) > 1 && parts[len(parts)-2] != account {
-		return "", Errorf(QueueDoesNotExist, "The specified queue does not exist.")
+		return "", ErrNoQueue
 	}
 	return name, nil
 }

@@ -118,6 +118,10 @@ func TestAttributesAreAnsweredAsTheyWereSet(t *testing.T) {
 	if a, err = a.Set(Attributes{RedrivePolicy: "", kmsKey: ""}, false); err != nil || a[RedrivePolicy] != "" || a[kmsKey] != "" || a[managedEncryption] != "false" {
 		t.Errorf("after they are taken back they are %v, %v", a, err)
 	}
+	a = Attributes{kmsKey: "k", kmsReuse: "60", managedEncryption: "false"}
+	if a, err = a.Set(Attributes{managedEncryption: "true"}, false); err != nil || len(a) != 1 {
+		t.Errorf("a queue with another kind of encryption has %v, %v", a, err)
+	}
 }
 
 func TestReceiversGetTheAttributesTheyName(t *testing.T) {
@@ -224,6 +228,8 @@ func TestMessagesAreChecked(t *testing.T) {
 	}{
 		{standard, SendInput{MessageBody: strings.Repeat("x", 1024)}, ""},
 		{standard, SendInput{MessageBody: strings.Repeat("x", 1025)}, InvalidParameterValue.Shape},
+		{standard, SendInput{MessageBody: strings.Repeat("x", 1016), MessageAttributes: MessageAttributes{"n": {DataType: "String", StringValue: text("x")}}}, ""}, // both count
+		{standard, SendInput{MessageBody: strings.Repeat("x", 1017), MessageAttributes: MessageAttributes{"n": {DataType: "String", StringValue: text("x")}}}, InvalidParameterValue.Shape},
 		{standard, SendInput{}, MissingParameter.Shape},
 		{standard, SendInput{MessageBody: "\x0b"}, InvalidMessageContents.Shape},
 		{standard, SendInput{MessageBody: "x", MessageGroupID: text("g")}, ""},
@@ -310,6 +316,18 @@ func TestErrorsHaveTheShapeOfTheProtocol(t *testing.T) {
 	for _, part := range []string{"<Type>Sender</Type>", "<Code>AWS.SimpleQueueService.NonExistentQueue</Code>", "for this wsdl version", "<RequestId>id</RequestId>"} {
 		if !strings.Contains(string(body), part) {
 			t.Errorf("the error lacks %s: %s", part, body)
+		}
+	}
+}
+
+func TestErrorsHaveDetailsAsClientsCompareThem(t *testing.T) {
+	for action, want := range map[string]bool{"SendMessageBatch": true, "DeleteMessageBatch": false, "ChangeMessageVisibilityBatch": false} {
+		w := httptest.NewRecorder()
+		if err := (Request{Action: action}).WriteError(w, Errorf(EmptyBatchRequest, "x"), "id"); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Contains(w.Body.String(), "<Detail></Detail>"); got != want {
+			t.Errorf("an error of %s has details: %v, want %v", action, got, want)
 		}
 	}
 }

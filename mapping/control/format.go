@@ -51,6 +51,16 @@ func (s *Store) CheckFormat(ctx context.Context, format int, engine string) erro
 	}
 }
 
+// Format is the format that the data has.
+func (s *Store) Format(ctx context.Context) (int, error) {
+	r, err := s.Get(ctx, formatKey)
+	n := firstNeeds()
+	if err == nil && r.Revision > 0 {
+		err = json.Unmarshal(r.Value, &n)
+	}
+	return n.Format, err
+}
+
 // RaiseFormat records that the data has this format. Older builds cannot run any more.
 func (s *Store) RaiseFormat(ctx context.Context, format int) error {
 	for {

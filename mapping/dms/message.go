@@ -49,7 +49,7 @@ type Send struct {
 	// Key makes the request repeatable. Within two minutes, messages with the same key and place
 	// get the same id and are stored once. Empty means no key.
 	Key string
-	// InOrder stores each message by itself, one after the other. They must not be delayed.
+	// InOrder stores the messages in their order, each with an outcome of its own. They must not be delayed.
 	InOrder bool
 }
 

@@ -23,7 +23,7 @@ func (n *Node) startAnswering(conn *nats.Conn) (err error) {
 	if conn == nil {
 		return nil
 	}
-	if n.otherNodes, err = streams.NewClient(conn, nodePrefix+n.Name()+".answers.", nil); err != nil {
+	if n.otherNodes, err = streams.NewClient(conn, nodePrefix+n.Name()+answersInfix, nil); err != nil {
 		return err
 	}
 	n.repeats = repeatedQuestions{publish: conn.PublishMsg, all: make(map[string]*question)}
@@ -44,17 +44,20 @@ func (n *Node) StopAnswering() {
 }
 
 // answerers has all topics that other nodes may ask about.
-var answerers = map[string]func(*Home, []byte, func(any, error)){
+var answerers = map[string]func(*Home, *nats.Msg, func(any, error)){
 	ToConsume.name: answerer(ToConsume), ToSettle.name: answerer(ToSettle), ToExtend.name: answerer(ToExtend), ToCancel.name: answerer(ToCancel),
 	toConfirmReached.name: answerer(toConfirmReached), ToMove.name: answerer(ToMove), ToTellProgress.name: answerer(ToTellProgress), ToHold.name: answerer(ToHold), toEnd.name: answerer(toEnd), ToUse.name: answerer(ToUse), ToDelay.name: answerer(ToDelay),
 }
 
-func answerer[Q, A any](t topic[Q, A]) func(*Home, []byte, func(any, error)) {
-	return func(h *Home, about []byte, answer func(any, error)) {
+func answerer[Q, A any](t topic[Q, A]) func(*Home, *nats.Msg, func(any, error)) {
+	return func(h *Home, m *nats.Msg, answer func(any, error)) {
 		var q Q
-		if err := json.Unmarshal(about, &q); err != nil {
+		if err := json.Unmarshal(m.Data, &q); err != nil {
 			answer(nil, err)
 			return
+		}
+		if poll, ok := any(&q).(*ConsumeRequest); ok {
+			poll.asker = h.s.n.lifeOfAsker(m)
 		}
 		t.do(h, q, func(a A, err error) { answer(a, err) })
 	}
@@ -80,7 +83,7 @@ func (n *Node) answer(m *nats.Msg) {
 		refuse(servedElsewhere, nothingDone)
 		return
 	}
-	f(h, m.Data, func(a any, err error) {
+	f(h, m, func(a any, err error) {
 		if err != nil {
 			refuse(refusalOf(err))
 			return

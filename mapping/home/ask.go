@@ -25,6 +25,9 @@ var errElsewhere = errors.New("the groups of the queue are served elsewhere")
 // errNotHome says the same, and that the question has had no effect.
 var errNotHome = fmt.Errorf("%w, and nothing was done", errElsewhere)
 
+// errNodeGone says that the home's node has ended, perhaps after it has carried out the question.
+var errNodeGone = fmt.Errorf("%w, since their node is gone", errElsewhere)
+
 // errNoAnswer says that the home has not answered, but is there.
 var errNoAnswer = errors.New("the question, or its answer, may be lost")
 
@@ -68,13 +71,26 @@ func (s *Homes) locateHome(ctx context.Context, q *project.Queue) (*Home, string
 	o.opensHere.Store(true)
 	defer o.opensHere.Store(false)
 	h, err := s.openHome(ctx, q, last, seq)
+	if err == nil {
+		err = s.register(h)
+	}
 	if err != nil {
 		return nil, "", err
 	}
-	s.mu.Lock()
-	s.all[q.Ref.Queue] = h
-	s.mu.Unlock()
 	return h, "", nil
+}
+
+// register lets requests find a home, unless it has ended while it was opened: nothing would remove it again.
+func (s *Homes) register(h *Home) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.endedBy != nil {
+		return h.endedBy
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all[h.Q.Ref.Queue] = h
+	return nil
 }
 
 // searchOf returns what is known of where a queue's home is.
@@ -117,7 +133,8 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, topic topic[
 	ctx, cancel := context.WithTimeoutCause(ctx, within, errNoHome)
 	defer cancel()
 	once := rand.Text()
-	for pause := streams.FirstPause; ; pause = min(2*pause, streams.LongestPause) {
+	// The pauses grow slowly, since the next home mostly serves within half a second.
+	for pause := streams.FirstPause; ; pause = min(pause+pause/4, streams.LongestPause) {
 		var h *Home
 		var node string
 		h, node, err = s.locateHome(ctx, q)
@@ -216,7 +233,8 @@ func askNode[Q, A any](ctx context.Context, s *Homes, q *project.Queue, node str
 	if topic.changes {
 		put.Header[askOnce] = []string{once}
 	}
-	m, err := s.awaitAnswer(ctx, node, q.Ref.Queue, put)
+	poll, _ := any(&question).(*ConsumeRequest)
+	m, err := s.awaitAnswer(ctx, node, q.Ref.Queue, put, poll)
 	why := ""
 	if err == nil {
 		why = m.Header.Get(askRefused)
@@ -246,27 +264,31 @@ func askNode[Q, A any](ctx context.Context, s *Homes, q *project.Queue, node str
 	return answer, decode(m.Data, &answer)
 }
 
-// awaitAnswer waits for an answer as long as the other node is the queue's home. A poll is asked again every few seconds,
+// awaitAnswer waits for an answer as long as the other node is the queue's home. A poll is checked every few seconds,
 // and the home answers at once that it still waits. Any other question should be answered soon. If it is not, the question
 // or its answer may be lost, as happens when the JetStream server of a node is started anew.
-func (s *Homes) awaitAnswer(ctx context.Context, node string, queue dms.QueueID, question *nats.Msg) (*nats.Msg, error) {
+func (s *Homes) awaitAnswer(ctx context.Context, node string, queue dms.QueueID, question *nats.Msg, poll *ConsumeRequest) (*nats.Msg, error) {
 	c, err := s.n.otherNodes.Start(question)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Forget()
-	polls, silent, within := question.Header.Get(askTopic) == ToConsume.name, false, answerWithin
+	polls, silent, within := poll != nil, false, answerWithin
 	if polls {
 		within = aliveWithin
 	}
 	for {
 		soon, cancel := context.WithTimeout(ctx, within)
+		stop := context.AfterFunc(s.n.lifeOf(node), cancel)
 		m, err := c.Hear(soon)
+		stop()
 		cancel()
 		switch {
 		case err == nil && m.Header.Get(askRefused) == stillWaiting:
 			silent = false
 			continue
+		case ctx.Err() == nil && errors.Is(err, context.Canceled):
+			return nil, errNodeGone
 		case err == nil || ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
 			return m, err
 		case silent || !polls && !s.answersAsHome(ctx, node, queue):
@@ -274,25 +296,36 @@ func (s *Homes) awaitAnswer(ctx context.Context, node string, queue dms.QueueID,
 		case !polls:
 			return nil, errNoAnswer
 		}
-		silent = true
+		silent, poll.Check = true, true
+		question.Data = streams.JSON(poll)
 		if err := c.Put(question); err != nil {
 			return nil, err
 		}
 	}
 }
 
-const nodePrefix = "node.home."
+// A node is asked under nodePrefix and its name. For answers to it, answersInfix and a token follow.
+const (
+	nodePrefix   = "node.home."
+	answersInfix = ".answers."
+)
 
-// answersAsHome reports whether a node answers that it is the home of the queue.
+// answersAsHome reports whether a node answers that it is the home of the queue. It asks again and again: a question is lost that is on its
+// way while the node ends, and only the next one hears that nobody listens.
 func (s *Homes) answersAsHome(ctx context.Context, node string, queue dms.QueueID) bool {
 	ctx, cancel := context.WithTimeout(ctx, aliveWithin)
 	defer cancel()
-	c, err := s.n.otherNodes.Start(s.questionTo(node, queue, "", nil))
-	if err != nil {
-		return false
+	c := s.n.otherNodes.Expect()
+	defer c.Forget()
+	for ctx.Err() == nil && c.Put(s.questionTo(node, queue, "", nil)) == nil {
+		soon, cancel := context.WithTimeout(ctx, probeEvery)
+		m, err := c.Hear(soon)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return err == nil && m.Header.Get(askRefused) == ""
+		}
 	}
-	m, err := c.Wait(ctx)
-	return err == nil && m.Header.Get(askRefused) == ""
+	return false
 }
 
 const (

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"dms/mapping/dms"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -53,7 +54,7 @@ func (n *Node) Balance() {
 			all[rand.IntN(len(all))].letGo(func(h *Home) bool { return h.hasPolls() })
 		}
 		for _, h := range all {
-			h.letGo(func(h *Home) bool { return time.Since(h.lastUsed) > unusedAfter && !h.hasPolls() && !h.anyOut() })
+			h.letGoUnused(unusedAfter)
 		}
 	}
 }
@@ -105,5 +106,17 @@ func (h *Home) letGo(may func(*Home) bool) {
 	defer h.mu.Unlock()
 	if h.endedBy == nil && may(h) {
 		h.stop(errElsewhere)
+	}
+}
+
+// letGoUnused ends a home that nobody has used for some time, unless somebody waits, or something is handed out or delayed.
+func (h *Home) letGoUnused(unused time.Duration) {
+	h.letGo(func(h *Home) bool { return time.Since(h.lastUsed) > unused && !h.hasPolls() && !h.anyOut() })
+}
+
+// LetGoUnused does that for the home of a queue, if it is on this node.
+func (n *Node) LetGoUnused(ref dms.QueueRef, unused time.Duration) {
+	if h := n.homeOf(ref.Project, ref.Queue); h != nil {
+		h.letGoUnused(unused)
 	}
 }

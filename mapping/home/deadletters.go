@@ -17,7 +17,7 @@ const buryAtOnce = 16
 
 // startBurying makes dead letters in the background of what has failed for the last time. The caller holds h.mu.
 func (g *servedGroup) startBurying(v *bufferedLine) {
-	if !v.burying && len(v.Dying()) > 0 {
+	if !v.burying && len(v.FirstDying(1)) > 0 {
 		v.burying = true
 		g.h.s.Spawn(func() { g.buryAll(v) })
 	}
@@ -31,12 +31,9 @@ func (g *servedGroup) buryAll(v *bufferedLine) {
 	defer h.mu.Unlock()
 	defer func() { v.burying = false }()
 	for pause := streams.FirstPause; ; pause = min(2*pause, streams.LongestPause) {
-		all := v.Dying()
+		all := v.FirstDying(buryAtOnce)
 		if h.endedBy != nil || len(all) == 0 {
 			return
-		}
-		if len(all) > buryAtOnce {
-			all = all[:buryAtOnce]
 		}
 		gen := v.Gen()
 		written := make(chan error, 1)
@@ -59,8 +56,10 @@ func (g *servedGroup) buryAll(v *bufferedLine) {
 		}
 		pause = streams.FirstPause
 		for _, d := range all {
-			v.Buried(d.Seq)
-			v.dropBody(d.Seq)
+			if v.Gen() == gen { // after a move the group gets the message anew
+				v.Buried(d.Seq)
+				v.dropBody(d.Seq)
+			}
 			for _, f := range v.whenBuried[d.Seq] {
 				f()
 			}
@@ -73,13 +72,11 @@ func (g *servedGroup) buryAll(v *bufferedLine) {
 
 // buryOne stores one dead letter, unless the message has expired.
 func (g *servedGroup) buryOne(ctx context.Context, v *bufferedLine, gen uint32, seq uint64, failures int, reason string) error {
-	f, err := g.h.s.Get(ctx, v.stream, seq)
-	if streams.Absent(err) {
-		return nil
-	}
-	if err != nil {
+	got, err := g.readDying(ctx, v, seq)
+	if err != nil || len(got) == 0 {
 		return err
 	}
+	f := got[0]
 	l := layout.Letter{At: layout.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: layout.IDOf(f), Sent: layout.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
 	if v.kind == dms.Redriven {
 		l.RedrivenSeq = seq
@@ -93,4 +90,22 @@ func (g *servedGroup) buryOne(ctx context.Context, v *bufferedLine, gen uint32, 
 		return nil
 	}
 	return g.h.s.Bury(ctx, l)
+}
+
+// readDying reads a message from whichever replica has it. It returns none if the message has expired or was purged.
+func (g *servedGroup) readDying(ctx context.Context, v *bufferedLine, seq uint64) ([]streams.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	defer cancel()
+	f, err := g.h.s.readOne(ctx, v.stream, seq)
+	switch {
+	case !streams.Absent(err):
+		return []streams.Message{f}, err
+	case v.kind != dms.Live:
+		return nil, nil
+	}
+	got, err := g.h.s.AddMissing(ctx, g.h.Q.Ref, []uint64{seq}, nil)
+	if project.Has(err, dms.QueueNotFound) {
+		return nil, nil
+	}
+	return got, err
 }

@@ -3,7 +3,6 @@ package home
 import (
 	"context"
 	"encoding/hex"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +30,8 @@ type Home struct {
 	endedBy     error                 // why the home has ended; nil is that it serves
 	lastUsed    time.Time             // when the last request came
 	lastWrite   time.Time             // when the latest successful write began: no other node was the home then
+	lastCheck   time.Time             // when it last read whether it was replaced
+	mustWrite   bool                  // those in awaitStored need a write, also without changes
 
 	removedUpTo atomic.Uint64 // messages up to it were removed from the stream
 	nextRemoval time.Time     // only write uses it
@@ -48,14 +49,19 @@ type Home struct {
 	writeBell chan struct{} // has write look for something to store
 	base      context.Context
 	stop      context.CancelCauseFunc
+
+	releaseStream func() // from when on the stream may go, if nobody else uses it
 }
 
 // storeWithin is after which time changes are stored that nobody waits for.
 const storeWithin = 100 * time.Millisecond
 
-// soleHomeFor is for how long after a write no other node can be the home. Others take over only when a home has been
-// silent for longer, or has no connection.
-const soleHomeFor = 250 * time.Millisecond
+// soleHomeFor is for how long after a write no other node serves the groups: whoever takes over waits for so long after its first
+// write.
+const soleHomeFor = 100 * time.Millisecond
+
+// isSole reports whether no other node can serve the groups now.
+func (h *Home) isSole(now time.Time) bool { return now.Sub(h.lastWrite) < soleHomeFor }
 
 // ClocksApart is how much more time deliveries get when another node becomes the home, whose clock may be ahead.
 const ClocksApart = 5 * time.Second
@@ -69,22 +75,36 @@ func (s *Homes) openHome(ctx context.Context, q *project.Queue, last page, seq u
 	if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
 		return nil, err // for a deleted queue it would begin a new journal
 	}
-	h := newHome(s, q)
-	pages, err := h.journal.takeOver(ctx, q.Ref.Queue, last, seq)
+	done, err := s.Use(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, err
 	}
-	if err := h.apply(pages); err != nil {
+	h := newHome(s, q)
+	h.releaseStream = sync.OnceFunc(done)
+	if err = h.open(ctx, last, seq); err != nil {
+		h.releaseStream()
 		return nil, err
 	}
-	h.base, h.stop = context.WithCancelCause(s.Base)
-	s.Spawn(func() { h.write(h.base) })
+	return h, nil
+}
+
+// open takes over the queue's groups, and begins to serve them.
+func (h *Home) open(ctx context.Context, last page, seq uint64) error {
+	pages, err := h.journal.takeOver(ctx, h.Q.Ref.Queue, last, seq)
+	if err != nil {
+		return err
+	}
+	if err := h.apply(pages); err != nil {
+		return err
+	}
+	h.base, h.stop = context.WithCancelCause(h.s.Base)
+	h.s.Spawn(func() { h.write(h.base) })
 	if err := h.readGroups(ctx); err != nil {
 		h.end(err)
-		return nil, err
+		return err
 	}
 	h.subscribeSent(h.base)
-	s.Spawn(h.lookForDelayed)
+	h.s.Spawn(h.lookForDelayed)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, g := range h.groups {
@@ -93,7 +113,7 @@ func (s *Homes) openHome(ctx context.Context, q *project.Queue, last page, seq u
 		}
 		g.serve()
 	}
-	return h, nil
+	return nil
 }
 
 func newHome(s *Homes, q *project.Queue) *Home {
@@ -123,8 +143,8 @@ func (h *Home) apply(pages []page) error {
 	return nil
 }
 
-// readGroups reads from the queue's record which groups have redriven messages or serve SQS clients, and takes over groups from earlier
-// versions.
+// readGroups reads from the queue's record which groups have redriven messages or serve SQS clients, takes over groups from earlier
+// versions, and drops those that were deleted while the queue had no home.
 func (h *Home) readGroups(ctx context.Context) error {
 	r, err := h.s.FreshRecord(ctx, h.Q)
 	if err != nil {
@@ -138,10 +158,12 @@ func (h *Home) readGroups(ctx context.Context) error {
 			h.group(g.ID).serveSQS()
 		}
 	}
-	if h.s.migrated.Load() {
-		return nil
+	if !h.s.migrated.Load() {
+		if err := h.migrateGroups(ctx, r); err != nil {
+			return err
+		}
 	}
-	return h.migrateGroups(ctx, r)
+	return h.ForgetDeleted(ctx, r)
 }
 
 // lineNamed returns the line with the name it has in the journal.
@@ -199,15 +221,15 @@ func (h *Home) write(ctx context.Context) {
 			h.endInOrder(context.Cause(ctx))
 			return
 		}
-		lines, waiting, out, snapshot := h.takeChanges(false)
+		lines, waiting, out, snapshot, due := h.takeChanges(false)
 		floor := h.allSettledUpTo()
 		begun := time.Now()
 		var err error
-		writes := len(lines) > 0 || out && !h.saidOut
+		writes := due || out && !h.saidOut
 		if writes {
 			// A node that stops finishes this write, and then stores what has come since.
 			more, cancel := extendContext(ctx, streams.AttemptFor)
-			err = h.journal.write(more, h.Q.Ref.Queue, lines, out, snapshot)
+			err = h.journal.write(more, h.Q.Ref.Queue, lines, page{Out: out, Snapshot: snapshot})
 			cancel()
 		}
 		if err != nil {
@@ -253,21 +275,21 @@ func (h *Home) endInOrder(cause error) {
 	}
 	h.refuseAll(cause)
 	h.mu.Unlock()
-	lines, waiting, out, snapshot := h.takeChanges(true)
+	lines, waiting, out, snapshot, due := h.takeChanges(true)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(h.s.Base), streams.AttemptFor)
 	defer cancel()
 	var err error
-	if len(lines) > 0 {
-		err = h.journal.write(ctx, h.Q.Ref.Queue, lines, out, snapshot)
+	if due {
+		err = h.journal.write(ctx, h.Q.Ref.Queue, lines, page{Out: out, Snapshot: snapshot, Ended: true})
 	}
 	for _, f := range waiting {
 		f(err)
 	}
 }
 
-// takeChanges returns the operations to store, and the functions to call then. When the home ends, it returns a snapshot
-// instead, if anything was stored since the last one.
-func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []func(error), out, snapshot bool) {
+// takeChanges returns the operations to store, the functions to call then, and whether a write is due. When the home ends, it returns
+// a snapshot instead, if anything was stored since the last one.
+func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []func(error), out, snapshot, due bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	lines = make(map[string][]line.Op, len(h.changed))
@@ -278,7 +300,8 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	}
 	clear(h.changed)
 	waiting, h.awaitStored = h.awaitStored, nil
-	snapshot = len(lines) > 0 && h.journal.wantsSnapshot() || last && h.journal.since > 0
+	due, h.mustWrite = h.mustWrite, false
+	snapshot = (due || len(lines) > 0) && h.journal.wantsSnapshot() || last && h.journal.since > 0
 	for _, g := range h.groups {
 		for _, v := range g.lines {
 			if snapshot {
@@ -286,7 +309,7 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 			}
 		}
 	}
-	return lines, waiting, h.anyOut(), snapshot
+	return lines, waiting, h.anyOut(), snapshot, due || len(lines) > 0
 }
 
 // anyOut reports whether messages are handed out, delayed, or have to become dead letters. The caller holds h.mu.
@@ -296,7 +319,7 @@ func (h *Home) anyOut() bool {
 	}
 	for _, g := range h.groups {
 		for _, v := range g.lines {
-			if v.Out() > 0 || len(v.Dying()) > 0 {
+			if v.Out() > 0 || len(v.FirstDying(1)) > 0 {
 				return true
 			}
 		}
@@ -328,6 +351,7 @@ func (h *Home) end(err error) {
 func (h *Home) refuseAll(err error) {
 	h.endedBy = err
 	h.stop(err)
+	h.releaseStream()
 	for _, g := range h.groups {
 		g.endPolls(err)
 	}
@@ -336,42 +360,4 @@ func (h *Home) refuseAll(err error) {
 		delete(h.s.all, h.Q.Ref.Queue)
 	}
 	h.s.mu.Unlock()
-}
-
-// GroupsNotIn returns the groups served here that the queue's record does not have. They were deleted, or made after the
-// record was read.
-func (h *Home) GroupsNotIn(r *layout.Record) (missing []dms.GroupID) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for id := range h.groups {
-		if r.Find(id) == nil {
-			missing = append(missing, id)
-		}
-	}
-	return missing
-}
-
-// ForgetGroups drops groups that were deleted.
-func (h *Home) ForgetGroups(deleted []dms.GroupID) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, id := range deleted {
-		if g := h.groups[id]; g != nil {
-			g.endPolls(dms.Errorf(dms.GroupNotFound, "the consumer group does not exist"))
-			delete(h.groups, id)
-		}
-	}
-}
-
-// EndHome ends the home of a deleted queue if it is on another node. If that node does not get the message, the home ends
-// with its next write.
-func (s *Homes) EndHome(ctx context.Context, q *project.Queue) {
-	last, _, err := s.latestPage(ctx, q.Ref.Queue)
-	node, _, _ := strings.Cut(last.Home, ".")
-	if err != nil || s.n.otherNodes == nil || node == "" || node == s.n.Name() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_, _ = askNode(ctx, s, q, node, toEnd, struct{}{}, "")
 }

@@ -22,30 +22,65 @@ func TestAReplacedHomeStoresNothing(t *testing.T) {
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 	a.send(t, "a", "b")
 	first := a.consume(t, 1, 5*time.Second)
-	func() { // as after a silence of the first
-		o := b.searchOf(b.q.Ref.Queue)
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		o.opensHere.Store(true)
-		defer o.opensHere.Store(false)
-		last, seq, err := b.latestPage(t.Context(), b.q.Ref.Queue)
-		if err != nil {
-			t.Fatal(err)
-		}
-		h, err := b.openHome(t.Context(), b.q, last, seq)
-		if err != nil {
-			t.Fatal(err)
-		}
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.all[b.q.Ref.Queue] = h
-	}()
+	b.takeOver(t)
 	a.settle(t, first, 0)
 	if a.HomeOf(a.q.Ref.Queue) != nil {
 		t.Error("the first node still takes itself for the home")
 	}
 	if got := a.consume(t, 10, 10*time.Second).bodies(); !slices.Equal(got, []string{"b"}) {
 		t.Errorf("then came %v", got)
+	}
+}
+
+// takeOver makes a node the home, as after a silence of the other one.
+func (s testNode) takeOver(t *testing.T) {
+	t.Helper()
+	o := s.searchOf(s.q.Ref.Queue)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.opensHere.Store(true)
+	defer o.opensHere.Store(false)
+	if err := s.register(s.open(t)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// open opens a home that requests do not find yet.
+func (s testNode) open(t *testing.T) *Home {
+	t.Helper()
+	last, seq, err := s.latestPage(t.Context(), s.q.Ref.Queue)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, err := s.openHome(t.Context(), s.q, last, seq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+func TestAHomeThatEndsWhileItOpensIsNotAsked(t *testing.T) {
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.send(t, "a")
+	h := a.open(t)
+	h.end(errReplaced)
+	if a.register(h) == nil || a.HomeOf(a.q.Ref.Queue) == h {
+		t.Fatal("requests find a home that has ended")
+	}
+	if got := a.consume(t, 1, 5*time.Second).bodies(); !slices.Equal(got, []string{"a"}) {
+		t.Errorf("then came %v", got)
+	}
+}
+
+// Others take over at once when nobody answers them under the name of the home. It may still reach the storage and its clients.
+func TestAHomeThatOthersDidNotFindHandsOutNothingThatIsSettled(t *testing.T) {
+	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.send(t, "a", "b", "c")
+	a.settle(t, a.consume(t, 1, 5*time.Second), 0) // it has just stored something
+	b.takeOver(t)
+	b.settle(t, b.consume(t, 2, 5*time.Second), 0)
+	if got := a.consume(t, 2, time.Second).bodies(); len(got) > 0 {
+		t.Errorf("%v came after it was settled", got)
 	}
 }
 
@@ -226,6 +261,34 @@ func TestWhatNobodyHeardIsAskedAgain(t *testing.T) {
 	}
 }
 
+// A node that ends while it is asked whether it is the home says nothing. Only who asks again hears that nobody listens.
+func TestAHomeIsAskedAgainWhetherItIsThere(t *testing.T) {
+	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	const node = "deaf-at-first"
+	conn, lost := a.n.otherNodes.Conn, false
+	sub, err := conn.Subscribe(nodePrefix+node, func(m *nats.Msg) {
+		if lost {
+			_ = m.Respond(nil) // or the test fails
+		}
+		lost = true
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	enginetest.Wait(t, func() string { // the other member has to hear of the subscription
+		if !b.answersAsHome(t.Context(), node, b.q.Ref.Queue) {
+			if n, _ := sub.Delivered(); n == 0 {
+				return "nobody listens"
+			}
+			t.Error("the question was not asked again")
+		}
+		return ""
+	})
+	if err := sub.Unsubscribe(); err != nil {
+		t.Error(err)
+	}
+}
+
 // A question whose answer is late or lost has the answer of the first time when it is asked again.
 func TestWhatIsAskedAgainIsDoneOnce(t *testing.T) {
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
@@ -354,34 +417,5 @@ func TestARequestThatNoHomeHasHeardIsNew(t *testing.T) {
 		if out, err := settle(first, second); err != nil || out.Refused[0] == notRefused {
 			t.Errorf("the handle that was used is taken again: %+v, %v", out, err)
 		}
-	}
-}
-
-// Messages that go when all groups have settled them stay for a group that begins just then.
-func TestWhatAGroupNeedsStaysWhenItHasJustBegun(t *testing.T) {
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
-	late := layout.NewGroup("late", time.Now())
-	if _, err := a.Change(t.Context(), a.q, func(r *layout.Record) error { return r.AddGroups([]layout.Group{late}, 2) }); err != nil {
-		t.Fatal(err)
-	}
-	a.send(t, "1", "2")
-	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
-	h := a.HomeOf(a.q.Ref.Queue)
-	settled := h.allSettledUpTo()
-	if settled != 2 {
-		t.Fatalf("the first group has settled up to %d", settled)
-	}
-	b := testNode{a.Homes, a.q, late.ID}
-	got := b.consume(t, 1, 5*time.Second).bodies()
-	if err := h.removeUpTo(t.Context(), settled); err != nil {
-		t.Fatal(err)
-	}
-	got = append(got, b.consume(t, 1, 5*time.Second).bodies()...)
-	if d := cmp.Diff([]string{"1", "2"}, got); d != "" {
-		t.Errorf("the second group gets (-want +got):\n%s", d)
-	}
-	state, err := a.Info(t.Context(), layout.StreamName(a.q.Ref.Queue), nil)
-	if err != nil || state.State.Msgs != 2 {
-		t.Errorf("%d messages are left: %v", state.State.Msgs, err)
 	}
 }

@@ -76,6 +76,9 @@ func (s *Homes) WakeHome(key string) {
 	}
 }
 
+// StreamName is the name of the queue's stream.
+func (h *Home) StreamName() string { return h.s.PresentStream(h.Q.Ref.Queue) }
+
 // Busy reports whether a home here has to go on without requests: messages are handed out or delayed.
 func (s *Homes) Busy() bool {
 	s.mu.Lock()

@@ -27,6 +27,10 @@ const (
 	// one lacks.
 	maxPage   = 400 << 10
 	pagesWait = 5 * time.Second
+	// mostRuns is how many runs of one operation go into a page.
+	mostRuns = 8000
+	// pageTakes is how much longer a write may take for each of its pages.
+	pageTakes = 50 * time.Millisecond
 	// pagesAtOnce and pagesBytes are how much of a journal is read at once.
 	pagesAtOnce = 250
 	pagesBytes  = 2 << 20
@@ -46,6 +50,7 @@ type page struct {
 	Snapshot bool   `json:"snapshot,omitempty"` // nothing before it is needed
 	From     uint64 `json:"from,omitempty"`     // sequence of the latest snapshot, in other pages
 	Out      bool   `json:"out,omitempty"`      // something is handed out, or to be made a dead letter
+	Ended    bool   `json:"ended,omitempty"`    // the home serves nobody any more
 
 	Lines map[string][]line.Op `json:"lines,omitempty"`
 }
@@ -88,12 +93,23 @@ func (s *Homes) latestPage(ctx context.Context, queue dms.QueueID) (p page, seq 
 }
 
 // takeOver writes a page, from when on no other node can write, and then returns all pages. To read them before would not be
-// enough, since the previous home could still write.
+// enough, since the previous home could still write. It waits as long as that one may hand out messages without a write: it may
+// well be there, and see neither this node nor that it was replaced.
 func (j *journal) takeOver(ctx context.Context, queue dms.QueueID, last page, seq uint64) ([]page, error) {
 	j.last, j.from = seq, last.snapshotSeq(seq)
 	if err := j.put(ctx, queue, []page{{Out: last.Out}}, false); err != nil {
 		return nil, err
 	}
+	stored := time.Now()
+	pages, err := j.awaitPages(ctx)
+	if err == nil && seq > 0 && !last.Ended && !streams.Sleep(ctx, soleHomeFor-time.Since(stored)) {
+		err = context.Cause(ctx)
+	}
+	return pages, err
+}
+
+// awaitPages is readAll, and asks again while the replica that answers is behind.
+func (j *journal) awaitPages(ctx context.Context) ([]page, error) {
 	for end := time.Now().Add(pagesWait); ; {
 		pages, err := j.readAll(ctx)
 		if err == nil || !errors.Is(err, errMissingPage) {
@@ -111,10 +127,11 @@ func (j *journal) takeOver(ctx context.Context, queue dms.QueueID, last page, se
 
 var errMissingPage = errors.New("a page of the journal is missing")
 
-// readAll reads the pages from the latest snapshot to the last. Any replica may answer, and one that is behind lacks the
+// readAll reads the pages from the latest snapshot to the last, and counts their bytes. Any replica may answer, and one that is behind lacks the
 // last pages, which is an error.
 func (j *journal) readAll(ctx context.Context) (pages []page, err error) {
 	at, before := max(j.from, 1), uint64(0)
+	j.size, j.since = 0, 0
 	for before < j.last {
 		batch, err := j.s.Scan(ctx, layout.GroupsStream, j.subject, at, pagesAtOnce, pagesBytes)
 		if err != nil {
@@ -133,7 +150,12 @@ func (j *journal) readAll(ctx context.Context) (pages []page, err error) {
 				return nil, fmt.Errorf("%w: %d comes after %d, not after %d", errMissingPage, f.Seq, p.After, before)
 			}
 			if p.Snapshot && p.Part == 0 {
-				pages = nil
+				pages, j.size, j.since = nil, 0, 0
+			}
+			if p.Snapshot {
+				j.size += len(f.Payload)
+			} else {
+				j.since += len(f.Payload)
 			}
 			pages = append(pages, p)
 			before, at = f.Seq, f.Seq+1
@@ -143,26 +165,34 @@ func (j *journal) readAll(ctx context.Context) (pages []page, err error) {
 }
 
 // write stores operations of lines. With snapshot they replace all pages before them.
-func (j *journal) write(ctx context.Context, queue dms.QueueID, lines map[string][]line.Op, out, snapshot bool) error {
-	return j.put(ctx, queue, splitPages(lines, page{Out: out, Snapshot: snapshot}), snapshot)
+func (j *journal) write(ctx context.Context, queue dms.QueueID, lines map[string][]line.Op, like page) error {
+	return j.put(ctx, queue, splitPages(lines, like), like.Snapshot)
 }
 
 // splitPages divides operations into pages that can be stored.
 func splitPages(lines map[string][]line.Op, like page) []page {
 	pages, size := []page{like}, 0
+	add := func(name string, o line.Op) {
+		n := 200 + 24*(len(o.Seqs)+len(o.Keys)+2*len(o.Runs)+2*len(o.Longer))
+		if o.Reason != "" {
+			n += len(streams.JSON(o.Reason))
+		}
+		if size += n; size > maxPage {
+			like.Part++
+			pages, size = append(pages, like), n
+		}
+		p := &pages[len(pages)-1]
+		if p.Lines == nil {
+			p.Lines = make(map[string][]line.Op)
+		}
+		p.Lines[name] = append(p.Lines[name], o)
+	}
 	for name, ops := range lines {
 		for _, o := range ops {
-			n := 200 + 24*(len(o.Seqs)+len(o.Keys)+2*len(o.Runs)) + 6*len(o.Reason)
-			p := &pages[len(pages)-1]
-			if size += n; size > maxPage {
-				pages, size = append(pages, like), n
-				p = &pages[len(pages)-1]
-				p.Part = len(pages) - 1
+			for ; len(o.Runs) > mostRuns; o.Runs = o.Runs[mostRuns:] {
+				add(name, line.Op{Do: o.Do, Runs: o.Runs[:mostRuns]})
 			}
-			if p.Lines == nil {
-				p.Lines = make(map[string][]line.Op)
-			}
-			p.Lines[name] = append(p.Lines[name], o)
+			add(name, o)
 		}
 	}
 	return pages
@@ -207,17 +237,7 @@ func (j *journal) store(ctx context.Context, queue dms.QueueID, all []*nats.Msg)
 	c := j.s.Calls.Expect()
 	defer c.Forget()
 	for {
-		var ack streams.Ack
-		err := j.s.Paces.Writes.Hold(ctx, func(ctx context.Context) error {
-			err := c.Put(all[0])
-			if len(all) > 1 {
-				err = c.PutTogether(all)
-			}
-			if err != nil {
-				return err
-			}
-			return c.Committed(ctx, &ack)
-		})
+		ack, err := j.publish(ctx, c, all)
 		switch {
 		case err == nil:
 			return ack.Sequence, nil
@@ -245,6 +265,28 @@ func (j *journal) store(ctx context.Context, queue dms.QueueID, all []*nats.Msg)
 			return 0, context.Cause(ctx)
 		}
 	}
+}
+
+// publish publishes pages, and waits for the answer to this or an earlier attempt.
+func (j *journal) publish(ctx context.Context, c *streams.Call, all []*nats.Msg) (ack streams.Ack, err error) {
+	if len(all) > 1 { // they take far longer than other writes, and to repeat them early would make that worse
+		ctx, cancel := context.WithTimeout(ctx, streams.AttemptFor+time.Duration(len(all))*pageTakes)
+		defer cancel()
+		if err = c.PutTogether(all); err == nil {
+			err = c.Committed(ctx, &ack)
+		}
+		if err != nil {
+			streams.Sleep(ctx, streams.LongestPause)
+		}
+		return ack, err
+	}
+	err = j.s.Paces.Writes.Hold(ctx, func(ctx context.Context) error {
+		if err := c.Put(all[0]); err != nil {
+			return err
+		}
+		return c.Committed(ctx, &ack)
+	})
+	return ack, err
 }
 
 // wantsSnapshot reports whether much has been written since the last one.

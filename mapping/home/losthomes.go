@@ -15,7 +15,7 @@ import (
 // delayed messages have to come.
 
 // ResumeHomes looks for queues without a home where messages are handed out or delayed, and makes this node their home.
-// Before that, it takes over groups that an earlier version has served.
+// It also tells homes of delayed messages that are overdue. Before that, it takes over groups that an earlier version has served.
 func (s *Homes) ResumeHomes(ctx context.Context) {
 	select {
 	case <-s.n.served:
@@ -34,11 +34,14 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 			return
 		}
 	}
-	quiet := uint64(0)
+	quiet, overdue := uint64(0), overdueSearch{s: s}
 	for {
 		var err error
 		if quiet, err = s.openLostHomes(ctx, quiet); err != nil && ctx.Err() == nil {
 			s.LimitedLog.Warn(ctx, "cannot look for groups that nobody serves", project.ErrAttr(err))
+		}
+		if err := overdue.advance(ctx); err != nil && ctx.Err() == nil {
+			s.LimitedLog.Warn(ctx, "cannot look for delayed messages that are overdue", project.ErrAttr(err))
 		}
 		if !streams.Sleep(ctx, lostHomesEvery) {
 			return
@@ -62,6 +65,9 @@ func (s *Homes) openLostHomes(ctx context.Context, quiet uint64) (uint64, error)
 			continue
 		}
 		last, _, err := s.latestPage(ctx, id)
+		if err != nil && !project.Unreadable(err) {
+			return 0, err
+		}
 		if err != nil || !last.Out {
 			continue
 		}

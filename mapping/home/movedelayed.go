@@ -45,6 +45,8 @@ const (
 type DelayRequest struct {
 	Due    int64 `json:"due,omitempty"`    // when the first is due, epoch milliseconds
 	Purged bool  `json:"purged,omitempty"` // all delayed messages were purged
+	// Scheduled says that JetStream has made some due, as earlier versions ask it to.
+	Scheduled bool `json:"scheduled,omitempty"`
 }
 
 // delay has the home look for delayed messages, and answers when the journal says that there are some.
@@ -59,6 +61,7 @@ func (h *Home) delay(d DelayRequest, answer func(struct{}, error)) {
 		from = time.UnixMilli(d.Due)
 	}
 	h.purged = h.purged || d.Purged
+	h.scheduled = h.scheduled || d.Scheduled
 	h.dueUntil = time.Now().Add(dueLonger)
 	h.moveFrom(from)
 	h.whenStored(func(err error) { answer(struct{}{}, err) })
@@ -194,11 +197,6 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 // load reads the messages that are due up to a time. An hour that is over, or has few messages, is read at once.
 func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 	queue := t.h.Q.Ref.Queue
-	if t.scheduled || now.Before(t.scheduledUntil) {
-		if _, err := t.readAll(ctx, layout.DueFilter(queue), 1, true); err != nil {
-			return err
-		}
-	}
 	maps.DeleteFunc(t.hours, func(hour time.Time, _ uint64) bool { return hour.Add(2 * layout.SlotHour).Before(now) })
 	for at := t.from; at.Before(until); {
 		hour := at.Truncate(layout.SlotHour)
@@ -223,6 +221,12 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 		}
 		at = at.Add(length)
 	}
+	// After the slots, so that a message is found that JetStream moves meanwhile.
+	if t.scheduled || now.Before(t.scheduledUntil) {
+		if _, err := t.readAll(ctx, layout.DueFilter(queue), 1, true); err != nil {
+			return err
+		}
+	}
 	slices.SortFunc(t.waiting, func(a, b *layout.DueMessage) int { return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Seq, b.Seq)) })
 	t.waiting = slices.CompactFunc(t.waiting, func(a, b *layout.DueMessage) bool { return a.Seq == b.Seq })
 	return nil
@@ -237,42 +241,19 @@ func (t *timetable) readsWholeHour(ctx context.Context, hour, now time.Time) (bo
 	return n <= dueWhole, err
 }
 
-// readAll adds the messages that match, from a sequence on, and returns the last sequence. With sure it asks the leader
-// whether there are more.
+// readAll adds the messages that readDelayed finds.
 func (t *timetable) readAll(ctx context.Context, filter string, from uint64, sure bool) (last uint64, err error) {
-	s := t.h.s
-	for last = from - 1; ; {
-		got, err := s.Scan(ctx, layout.DelayStream, filter, last+1, dueAtOnce, dueRead)
-		if streams.NoStream(err) {
-			return last, nil
+	return t.h.s.readDelayed(ctx, filter, from, sure, func(d *layout.DueMessage) {
+		if len(d.Header[layout.ScheduleAt]) > 0 && strings.HasPrefix(d.Subject, "dly.") { // JetStream moves it; if not, the home does a little later
+			d.Due = d.Due.Add(scheduledFor)
+			t.scheduledUntil = later(t.scheduledUntil, d.Due.Add(scheduledFor))
 		}
-		if err == nil && len(got) == 0 && sure { // the replica may be behind
-			var f *streams.Message
-			if f, err = s.Next(ctx, layout.DelayStream, filter, last+1); f != nil {
-				got = []streams.Message{*f}
-			}
+		if t.size += len(d.Payload); t.size > dueAhead {
+			t.size -= len(d.Payload)
+			d.Payload = nil
 		}
-		if err != nil || len(got) == 0 {
-			return last, err
-		}
-		for _, f := range got {
-			last = f.Seq
-			d, err := layout.NewDueMessage(f)
-			if err != nil {
-				s.LimitedLog.Warn(ctx, "a delayed message cannot be read", project.ErrAttr(err))
-				continue
-			}
-			if len(f.Header[layout.ScheduleAt]) > 0 && strings.HasPrefix(f.Subject, "dly.") { // JetStream moves it; if not, the home does a little later
-				d.Due = d.Due.Add(scheduledFor)
-				t.scheduledUntil = later(t.scheduledUntil, d.Due.Add(scheduledFor))
-			}
-			if t.size += len(f.Payload); t.size > dueAhead {
-				t.size -= len(f.Payload)
-				d.Payload = nil
-			}
-			t.waiting = append(t.waiting, d)
-		}
-	}
+		t.waiting = append(t.waiting, d)
+	})
 }
 
 // store stores messages in the queue, and then removes them from the stream of delayed messages. They keep their ids. So a
@@ -343,10 +324,13 @@ func (h *Home) lookForDelayed() {
 		if err == nil {
 			if first != nil {
 				h.mu.Lock()
-				h.scheduled = len(first.Header[layout.ScheduleAt]) > 0
+				h.scheduled = h.scheduled || len(first.Header[layout.ScheduleAt]) > 0
 				h.moveFrom(first.Stored.Add(-clockSkew).Truncate(layout.SlotHour)) // nothing is due long before it was stored
 				h.mu.Unlock()
 			}
+			return
+		}
+		if ctx.Err() != nil {
 			return
 		}
 		h.s.LimitedLog.Warn(ctx, "cannot look for delayed messages", project.ErrAttr(err))

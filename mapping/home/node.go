@@ -29,12 +29,14 @@ type Node struct {
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*Homes // that are open
 	others   map[string]homeCount         // nodes, by their keys
+	lives    map[string]*life             // of nodes that this one deals with, by their names
 }
 
 // NewNode returns a node that answers questions about its homes. The connection leads to the other nodes; nil is that there
 // are none.
 func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]homeCount)}
+	n.lives = make(map[string]*life)
 	rand.Read(n.Key[:])
 	return n, n.startAnswering(toNodes)
 }

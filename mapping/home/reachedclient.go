@@ -103,19 +103,27 @@ func (r *reachTracker) tellHomes() {
 			r.mu.Unlock()
 			return
 		}
-		for id, one := range r.all {
+		for _, one := range r.all {
 			if now.Before(one.at) {
 				continue
 			}
-			delete(r.all, id)
 			due[one.q.Ref.Queue] = append(due[one.q.Ref.Queue], one.b)
 			queues[one.q.Ref.Queue] = one.q
 		}
 		r.mu.Unlock()
 		for id, all := range due {
-			if _, err := Ask(r.s.Base, r.s, queues[id], toConfirmReached, all); err != nil {
+			_, err := Ask(r.s.Base, r.s, queues[id], toConfirmReached, all)
+			if r.s.Base.Err() != nil {
+				return // the rest is left to tellAll, or to the home here
+			}
+			if err != nil && !project.Has(err, dms.QueueNotFound) {
 				r.s.LimitedLog.Warn(r.s.Base, "deliveries may be charged to nobody", project.ErrAttr(err))
 			}
+			r.mu.Lock()
+			for _, b := range all {
+				delete(r.all, string(b.Batch))
+			}
+			r.mu.Unlock()
 		}
 	}
 }

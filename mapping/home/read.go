@@ -25,6 +25,8 @@ const (
 	// mostAhead is about how many bytes of messages are kept for each group. Others are read again when they are
 	// handed out.
 	mostAhead = 4 << 20
+	// searchReads is how many reads in a row look for other keys behind a backlog. The next poll has the search go on.
+	searchReads = 100
 	// nearby is how far apart the sequences of messages may be that are read with one request.
 	nearby = 100
 )
@@ -52,8 +54,8 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 			g.serve()
 		}
 	}()
-	for {
-		lacking, from := append([]uint64(nil), v.withoutBody...), v.ReadFrom()
+	for reads := 1; ; reads++ {
+		lacking, from, backlog := append([]uint64(nil), v.withoutBody...), v.ReadFrom(), v.HasBacklog()
 		if h.endedBy != nil || len(lacking) == 0 && !v.wantsMore && (from > v.upTo || !v.endSeen.IsZero()) {
 			return
 		}
@@ -62,10 +64,11 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 		begun := time.Now()
 		var got []streams.Message
 		var err error
-		if len(lacking) > 0 {
-			got, err = g.readBySeq(ctx, v, lacking)
-		} else {
+		var first uint64
+		if len(lacking) == 0 {
 			got, err = h.s.readFrom(ctx, h.Q.Ref, v, from)
+		} else if got, err = g.readBySeq(ctx, v, lacking); err == nil && backlog && lacksFirst(got, lacking) {
+			first, err = h.s.FirstSeq(ctx, h.Q.Ref)
 		}
 		cancel()
 		h.mu.Lock()
@@ -75,16 +78,14 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 			g.failPolls(v, cannotRead(err))
 			return
 		}
+		if v.ReadFrom() < from { // the group has moved back, and would take all before these messages for expired
+			continue
+		}
 		v.lastRead = begun
 		v.readLittle = len(lacking) == 0 && len(got) < readAhead && sizeOf(got) < dms.MaxMessageSize/2
 		for _, f := range got {
 			if len(lacking) == 0 {
-				wanted := v.kind != dms.Live || wantsLabels(v, f)
-				if delay := h.Q.Delay.Load(); delay > 0 && v.kind == dms.Live {
-					v.ReadDelayed(f.Seq, v.keyOf(f), wanted, f.Stored.Add(time.Duration(delay)).UnixMilli())
-				} else {
-					v.Read(f.Seq, v.keyOf(f), wanted)
-				}
+				v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f), v.dueOf(f, begun))
 			}
 			if v.Waits(f.Seq) && (len(lacking) > 0 || v.size < mostAhead) {
 				v.keepBody(f)
@@ -95,13 +96,35 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 				v.Expired(seq)
 			}
 		}
+		if first > 0 { // to find a backlog expired batch by batch would take hours
+			v.Purged(first - 1)
+			v.forgetRead()
+		}
 		if len(lacking) == 0 && len(got) == 0 {
 			v.noteEnd(begun)
 		}
 		h.noteChange(v)
 		v.withoutBody, v.wantsMore = nil, false
 		g.serve()
+		if v.takesTurns() && reads < searchReads && v.endSeen.IsZero() && !v.Full() && len(v.whenIdle) == 0 {
+			v.wantsMore = true
+		}
 	}
+}
+
+// lacksFirst reports whether the first of the wanted messages was not found.
+func lacksFirst(got []streams.Message, wanted []uint64) bool {
+	first := slices.Min(wanted)
+	return !slices.ContainsFunc(got, func(f streams.Message) bool { return f.Seq == first })
+}
+
+// dueOf is until when the queue delays a message, in epoch milliseconds; 0 if that has passed.
+func (v *bufferedLine) dueOf(f streams.Message, now time.Time) int64 {
+	delay := time.Duration(v.q.Delay.Load())
+	if due := f.Stored.Add(delay); delay > 0 && v.kind == dms.Live && due.After(now) {
+		return due.UnixMilli()
+	}
+	return 0
 }
 
 func sizeOf(all []streams.Message) (n int) {
@@ -189,7 +212,7 @@ func (s *Homes) readMessages(ctx context.Context, log, filter string, seqs []uin
 	left := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return has[seq] })
 	single := make([]streams.Message, len(left))
 	err = runEach(len(left), true, func(i int) (err error) {
-		if single[i], err = s.Get(ctx, log, left[i]); streams.Absent(err) {
+		if single[i], err = s.readOne(ctx, log, left[i]); streams.Absent(err) {
 			return nil
 		}
 		return err
@@ -200,6 +223,19 @@ func (s *Homes) readMessages(ctx context.Context, log, filter string, seqs []uin
 		}
 	}
 	return got, err
+}
+
+// readOne reads a message from the nearest replica. The leader is asked only if that lacks it: it answers in JSON, with workers that all
+// projects share.
+func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (streams.Message, error) {
+	got, err := s.Scan(ctx, stream, ">", seq, 1, 1)
+	switch {
+	case err != nil:
+		return streams.Message{}, err
+	case len(got) == 1 && got[0].Seq == seq:
+		return got[0], nil
+	}
+	return s.Get(ctx, stream, seq)
 }
 
 // readFrom reads the next messages of a line. Only the leader can say that there are none.

@@ -38,7 +38,8 @@ func (h *Home) consume(want ConsumeRequest, answer func(Granted, error)) {
 		g.serveSQS()
 	}
 	if i := slices.IndexFunc(g.polls[want.Kind], func(p *poll) bool { return bytes.Equal(p.want.Batch, want.Batch) }); i >= 0 {
-		g.polls[want.Kind][i].answer = answer // nobody may wait for the earlier one any more
+		p := g.polls[want.Kind][i]
+		p.answer, p.want.asker = answer, want.asker // nobody may wait for the earlier one any more
 		answer(Granted{}, errStillWaiting)
 		return
 	}
@@ -60,6 +61,10 @@ func (h *Home) consume(want ConsumeRequest, answer func(Granted, error)) {
 			answer(Granted{Late: true}, nil)
 			return
 		}
+	}
+	if want.Check {
+		answer(Granted{}, errNotHome)
+		return
 	}
 	if v := g.line(dms.Live); want.Kind == dms.Live {
 		switch have := v.Chosen().Chosen; {
@@ -183,6 +188,7 @@ func (h *Home) extend(x ExtendRequest, answer func(verdicts, error)) {
 		h.changed[v.name] = v.Line
 		g.startBurying(v)
 	}
+	h.proveIfRefused(out)
 	h.whenStored(func(err error) { answer(out, err) })
 	g.setTimer(time.Now())
 }
@@ -313,6 +319,7 @@ func (h *Home) progress(l ProgressRequest, answer func(Progress, error)) {
 		return
 	}
 	defer h.mu.Unlock()
+	h.letGoIfReplaced()
 	g := h.group(l.Group)
 	v := g.line(l.Kind)
 	tell := func() {
@@ -336,12 +343,4 @@ func (h *Home) progress(l ProgressRequest, answer func(Progress, error)) {
 	v.upTo = v.LastKnown()
 	v.whenIdle = append(v.whenIdle, tell)
 	g.startReading(v)
-}
-
-var errQueueGone = dms.Errorf(dms.QueueNotFound, "the queue does not exist")
-
-// deleted ends the home, because its queue is deleted.
-func (h *Home) deleted(_ struct{}, answer func(struct{}, error)) {
-	h.end(errQueueGone)
-	answer(struct{}{}, nil)
 }

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -10,7 +11,6 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/tenancy/streams"
 )
 
@@ -54,7 +54,18 @@ type ConsumeRequest struct {
 	Redriven bool          `json:"lane,omitempty"`  // the group has redriven dead letters
 	SQS      bool          `json:"sqs,omitempty"`   // SQS clients receive from the group
 	Start    uint64        `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
+	// Check asks only what has become of the poll. It must not begin anew: its answer may be on the way, and nobody would wait for another.
+	Check bool `json:"check,omitempty"`
+
+	until time.Time       // on the node that asks: when the poll ends
+	asker context.Context // at the home: ends when the node that asks is gone; nil is this node
 }
+
+// asked notes when the poll began.
+func (c ConsumeRequest) asked(at time.Time) ConsumeRequest { c.until = at.Add(c.Wait); return c }
+
+// again returns the poll to repeat, which waits for the rest of its time.
+func (c ConsumeRequest) again(bool) ConsumeRequest { c.Wait = max(time.Until(c.until), 0); return c }
 
 func (c ConsumeRequest) waits() time.Duration { return c.Wait }
 
@@ -76,31 +87,6 @@ type Granted struct {
 type grantedMessage struct {
 	line.Delivery
 	Found streams.Message
-}
-
-// bufferedLine is a line with the messages that this home has read for it.
-type bufferedLine struct {
-	*line.Line
-	q      *project.Queue
-	name   string // in the journal
-	kind   dms.Kind
-	stream string
-	filter string
-
-	bodies      map[uint64]streams.Message
-	size        int       // in bytes, of their payloads
-	withoutBody []uint64  // messages that have to be read before they can be handed out next
-	wantsMore   bool      // new messages have to be read
-	upTo        uint64    // read at least up to this sequence
-	endSeen     time.Time // when the end of the stream was reached; zero is that there may be more
-	toldOfNew   time.Time // when the home was last told of new messages
-	lastRead    time.Time // when the latest successful read began
-	reading     bool
-	readFailed  bool     // the last read has failed
-	readLittle  bool     // the last read has brought few messages
-	whenIdle    []func() // called when reading ends
-	burying     bool
-	whenBuried  map[uint64][]func() // called when the message is a dead letter
 }
 
 func journalName(id dms.GroupID, kind dms.Kind) string {
@@ -182,6 +168,8 @@ func (g *servedGroup) serve() {
 		var left []*poll
 		for _, p := range polls {
 			switch {
+			case p.want.asker != nil && p.want.asker.Err() != nil:
+				p.answer(Granted{}, errNotHome) // should the node be there after all, it asks again
 			case len(left) == 0 && g.giveMessages(p, now): // in the order they came
 			case now.Before(p.until) || g.awaitsRead(p):
 				left = append(left, p)
@@ -214,7 +202,7 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 		deadline := now.Add(p.want.AckWait).UnixMilli()
 		v.Lease(p.want.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p.want.id(), deadline)
-		if v.kind == dms.Live && g.h.Q.Mode == dms.Normal && now.Sub(g.h.lastWrite) < soleHomeFor && g.h.s.Conn.IsConnected() {
+		if v.kind == dms.Live && g.h.Q.Mode == dms.Normal && g.h.isSole(now) {
 			g.h.noteChange(v) // should it be lost, the messages come again
 			p.answer(out, nil)
 		} else {
@@ -233,33 +221,12 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 	return false
 }
 
-// wantsReadAhead reports whether more messages should be read before a poll has to wait for them.
-func (v *bufferedLine) wantsReadAhead() bool {
-	switch {
-	case !v.Keyed():
-		return len(v.bodies) < readAhead/2
-	case v.kind == dms.Live && v.q.Mode == dms.Normal:
-		return true // a key that has few messages may lie behind one that has many
-	}
-	return len(v.bodies) < keyedAhead && v.size < mostAhead
-}
-
 // awaitsRead reports whether a read is on its way, and none has succeeded since the poll came, or messages are read that it
 // could get. The poll must wait for it: while the stream cannot be read, nobody knows that there are no messages.
 func (g *servedGroup) awaitsRead(p *poll) bool {
 	return slices.ContainsFunc(g.linesFor(p), func(v *bufferedLine) bool {
 		return v.reading && (v.lastRead.Before(p.came) || len(v.withoutBody) > 0)
 	})
-}
-
-// inMemory returns the messages up to the first that has to be read.
-func (v *bufferedLine) inMemory(seqs []uint64) []uint64 {
-	for i, seq := range seqs {
-		if _, has := v.bodies[seq]; !has {
-			return seqs[:i]
-		}
-	}
-	return seqs
 }
 
 // hasOverduePoll reports whether a poll has waited for longer than it asked to.
@@ -279,8 +246,9 @@ func (g *servedGroup) whyNothing(p *poll) error {
 		switch {
 		case v.readFailed:
 			return dms.Errorf(dms.Unavailable, "the consumer group cannot be read at the moment: repeat the request")
+		case v.Ordered() && !v.Keyed(): // nothing could come before the outstanding batch is settled, however many wait
 		case v.Full():
-			return dms.Errorf(dms.ConsumeFailed, "the consumer group has %d messages in hand, the most it may: acknowledge some, or let their time pass", line.MaxKnown)
+			return dms.Errorf(dms.ConsumeFailed, "the consumer group has as many messages in hand, or behind those, as it may (%d): acknowledge some, or let their time pass", line.MaxKnown)
 		}
 	}
 	return nil
@@ -294,38 +262,6 @@ func (g *servedGroup) otherLineHasOut(v *bufferedLine) bool {
 		}
 	}
 	return false
-}
-
-// keptFor is the retention of the line's messages.
-func (v *bufferedLine) keptFor() time.Duration {
-	if v.kind != dms.Live {
-		return dms.Retention
-	}
-	return time.Duration(v.q.KeptFor.Load())
-}
-
-// nextToHandOut returns the messages to hand out now. With wait some of them have to be read first.
-func (v *bufferedLine) nextToHandOut(now time.Time, most int) (seqs []uint64, wait bool) {
-	v.withoutBody, v.wantsMore = v.withoutBody[:0], false
-	if v.Held(now.UnixMilli()) {
-		return nil, false
-	}
-	seqs = v.Next(now.UnixMilli(), most)
-	size := 0
-	for i, seq := range seqs {
-		f, has := v.bodies[seq]
-		if !has || now.Sub(f.Stored) > v.keptFor() { // it may have expired since it was read
-			v.dropBody(seq)
-			v.withoutBody = append(v.withoutBody, seq)
-			continue
-		}
-		if size += len(f.Payload); i > 0 && size > dms.MaxMessageSize {
-			return seqs[:i], len(v.withoutBody) > 0
-		}
-	}
-	v.wantsMore = len(seqs) < most && v.endSeen.IsZero() && !v.Full()
-	// At the end of the queue a poll gets what there is, and does not wait for more.
-	return seqs, len(v.withoutBody) > 0 || v.wantsMore && !(v.readLittle && len(seqs) > 0)
 }
 
 // grantBatch returns the answer for a batch that was handed out, and drops its messages from memory.
@@ -397,13 +333,6 @@ func (g *servedGroup) newMessages() {
 
 // hasPolls reports whether polls wait.
 func (g *servedGroup) hasPolls() bool { return len(g.polls[dms.Live])+len(g.polls[dms.Dead]) > 0 }
-
-// noteEnd notes that a read has found no more messages. It does not count if the home was told of new ones meanwhile.
-func (v *bufferedLine) noteEnd(begun time.Time) {
-	if begun.After(v.toldOfNew) {
-		v.endSeen = begun
-	}
-}
 
 // endPolls answers all polls with an error.
 func (g *servedGroup) endPolls(err error) {

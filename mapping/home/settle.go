@@ -136,6 +136,7 @@ func (h *Home) settle(w SettleRequest, answer func(verdicts, error)) {
 		held[i], out.Refused[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
 		good = good && (out.Refused[i] == notRefused || w.Again && failed(w.All[:i+1]) && out.Refused[i].byFailure())
 	}
+	h.proveIfRefused(out)
 	if w.Again && good && !w.Each {
 		clear(out.Refused)
 	}
@@ -253,12 +254,10 @@ func (v *bufferedLine) settleInOrder(w SettleRequest, held []bool) (n int) {
 func (h *Home) answerBuried(v *bufferedLine, w SettleRequest, answer func(error)) {
 	left := 0
 	done := make(chan struct{}, len(w.All))
-	for _, d := range v.Dying() {
-		for _, o := range w.All {
-			if !o.Success && o.Seq == d.Seq {
-				left++
-				v.whenBuried[d.Seq] = append(v.whenBuried[d.Seq], func() { done <- struct{}{} })
-			}
+	for _, o := range w.All {
+		if !o.Success && v.IsDying(o.Seq) {
+			left++
+			v.whenBuried[o.Seq] = append(v.whenBuried[o.Seq], func() { done <- struct{}{} })
 		}
 	}
 	h.whenStored(func(err error) {

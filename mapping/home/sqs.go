@@ -41,6 +41,7 @@ func (h *Home) use(w UseRequest, answer func(verdicts, error)) {
 	}
 	h.changed[v.name] = v.Line
 	g.startBurying(v)
+	h.proveIfRefused(out)
 	h.whenStored(func(err error) { answer(out, err) })
 	g.serve()
 }

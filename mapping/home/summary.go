@@ -2,9 +2,12 @@ package home
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/streams"
 )
 
 // GroupSummary is how far a group is with the messages of its queue, its dead letters, and its redriven ones.
@@ -28,6 +31,7 @@ type LineSummary struct {
 func (h *Home) Summaries(first uint64) (all []GroupSummary) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.letGoIfReplaced()
 	for id, g := range h.groups {
 		one := GroupSummary{ID: id, Waiting: len(g.polls[dms.Live])}
 		for kind, to := range map[dms.Kind]*LineSummary{dms.Live: &one.Live, dms.Dead: &one.Dead, dms.Redriven: &one.Redriven} {
@@ -54,8 +58,17 @@ type Unserved struct {
 }
 
 // ReadUnserved reads the journal of a queue that has no home. If nothing was written since known was read, it returns
-// that.
+// that. It begins again if a new home writes meanwhile, or a replica is behind.
 func (s *Homes) ReadUnserved(ctx context.Context, q *project.Queue, known *Unserved) (*Unserved, error) {
+	for end := time.Now().Add(pagesWait); ; {
+		found, err := s.readUnserved(ctx, q, known)
+		if !errors.Is(err, errMissingPage) || time.Now().After(end) || !streams.Sleep(ctx, streams.FirstPause) {
+			return found, err
+		}
+	}
+}
+
+func (s *Homes) readUnserved(ctx context.Context, q *project.Queue, known *Unserved) (*Unserved, error) {
 	last, seq, err := s.latestPage(ctx, q.Ref.Queue)
 	if err != nil || known != nil && known.seq == seq {
 		return known, err

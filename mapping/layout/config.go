@@ -137,6 +137,7 @@ func CtlConfig() jetstream.StreamConfig {
 	c.AllowRollup = true
 	c.DenyDelete = true
 	c.AllowMsgTTL = true
+	c.AllowAtomicPublish = true // which those of earlier versions get when it is needed
 	c.RePublish = &jetstream.RePublish{Source: CtlPrefix + ">", Destination: WakeCtl + ">"}
 	return c
 }

@@ -55,6 +55,7 @@ func Schedule(queue dms.QueueID, id dms.MessageID, m *nats.Msg) {
 // DueMessage is a message on its way from the stream of delayed messages to its queue.
 type DueMessage struct {
 	streams.Message
+	Queue dms.QueueID
 	Due   time.Time
 	Moved bool
 }
@@ -64,10 +65,11 @@ func NewDueMessage(f streams.Message) (*DueMessage, error) {
 	if err != nil {
 		return nil, fmt.Errorf("delayed message %d: due time: %w", f.Seq, err)
 	}
-	if _, ok := QueueOfSubject(f.Header.Get(HeaderSubject)); !ok {
+	queue, ok := QueueOfSubject(f.Header.Get(HeaderSubject))
+	if !ok {
 		return nil, fmt.Errorf("delayed message %d is for the unknown subject %s", f.Seq, f.Header.Get(HeaderSubject))
 	}
-	return &DueMessage{Message: f, Due: time.UnixMilli(at)}, nil
+	return &DueMessage{Message: f, Queue: queue, Due: time.UnixMilli(at)}, nil
 }
 
 // InQueue is the message as the queue stores it.

@@ -40,3 +40,13 @@ func (j *Job) UnmarshalJSON(b []byte) error {
 	return stored.Read(b, (*plainJobRecord)(j), &j.Members)
 }
 func (j Job) MarshalJSON() ([]byte, error) { return stored.Write(plainJobRecord(j), j.Members) }
+
+type plainStream Stream
+
+func (s *Stream) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainStream)(s), &s.Members) }
+func (s Stream) MarshalJSON() ([]byte, error)  { return stored.Write(plainStream(s), s.Members) }
+
+type plainUser User
+
+func (u *User) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainUser)(u), &u.Members) }
+func (u User) MarshalJSON() ([]byte, error)  { return stored.Write(plainUser(u), u.Members) }

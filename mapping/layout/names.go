@@ -56,16 +56,39 @@ func Hyphenate(key string) string {
 	return key[:8] + "-" + key[8:12] + "-" + key[12:16] + "-" + key[16:20] + "-" + key[20:]
 }
 
+// StreamName is the name of the stream that a queue is made with. A project takes it for the present one.
 func StreamName(id dms.QueueID) string { return queuePrefix + QueueToken(id) }
 
-// ParseStreamName is the inverse of StreamName; other streams give false.
+// NumberedStream is the name of a queue's stream. That which it is made with has the number 0, and each time it wakes it gets
+// the next one.
+func NumberedStream(id dms.QueueID, number uint32) string {
+	if number == 0 {
+		return StreamName(id)
+	}
+	return StreamName(id) + "_" + strconv.FormatUint(uint64(number), 10)
+}
+
+// ParseStreamName returns the queue that a stream belongs to; other streams give false.
 func ParseStreamName(s string) (dms.QueueID, bool) {
+	id, _, ok := ParseNumberedStream(s)
+	return id, ok
+}
+
+// ParseNumberedStream is the inverse of NumberedStream.
+func ParseNumberedStream(s string) (id dms.QueueID, number uint32, ok bool) {
 	key, ok := strings.CutPrefix(s, queuePrefix)
+	key, suffix, numbered := strings.Cut(key, "_")
 	if !ok || len(key) != 32 {
-		return "", false
+		return "", 0, false
+	}
+	if numbered {
+		n, err := strconv.ParseUint(suffix, 10, 32)
+		if number = uint32(n); err != nil || strconv.FormatUint(n, 10) != suffix || number == 0 {
+			return "", 0, false
+		}
 	}
 	id, err := dms.ParseQueueID(Hyphenate(key))
-	return id, err == nil
+	return id, number, err == nil
 }
 
 // GroupGeneration is a group between two moves of its position. A move ends all deliveries, and
@@ -84,9 +107,11 @@ func generation(mark string, gen uint32) string {
 
 // NameSubject is a subject of the queue's stream that nobody publishes to. JetStream refuses two streams
 // that share a subject. So of two nodes that create queues with one name, one is refused.
-func NameSubject(name string) string {
+func NameSubject(name string) string { return "n." + nameHash(name) }
+
+func nameHash(name string) string {
 	sum := sha256.Sum256([]byte(name))
-	return "n." + hex.EncodeToString(sum[:16])
+	return hex.EncodeToString(sum[:16])
 }
 
 func QueueSubjects(id dms.QueueID) string { return "q." + QueueToken(id) + ".>" }
@@ -187,10 +212,33 @@ func MatchesLabels(filter []string, match dms.Match, labels []string) bool {
 
 // Keys of the control bucket.
 
-func RecordKey(id dms.QueueID) string { return "queue." + QueueToken(id) }
+// RecordPrefix begins the keys of the records of queues.
+const RecordPrefix = "queue."
 
-// QueueCtlKeys match every record of the queue.
-func QueueCtlKeys(id dms.QueueID) []string { return append(EarlierKeys(id), RecordKey(id)) }
+func RecordKey(id dms.QueueID) string { return RecordPrefix + QueueToken(id) }
+
+// NameKey is the key of the record that says which queue has a name. A queue has one since it slept for the first time.
+func NameKey(name string) string { return "name." + nameHash(name) }
+
+// SleptPrefix begins the keys of records that only queues have that have slept. So those can be listed that have no stream.
+const SleptPrefix = "slept."
+
+func SleptKey(id dms.QueueID) string { return SleptPrefix + QueueToken(id) }
+
+// ParseSleptSubject returns the queue that such a record is about.
+func ParseSleptSubject(subject string) (dms.QueueID, bool) {
+	key, ok := strings.CutPrefix(subject, CtlPrefix+SleptPrefix)
+	if !ok || len(key) != 32 {
+		return "", false
+	}
+	id, err := dms.ParseQueueID(Hyphenate(key))
+	return id, err == nil
+}
+
+// QueueCtlKeys match every record of the queue, but that of its name.
+func QueueCtlKeys(id dms.QueueID) []string {
+	return append(EarlierKeys(id), RecordKey(id), SleptKey(id))
+}
 
 // Subjects of dead and delayed messages.
 
@@ -247,9 +295,22 @@ func DelaySubject(id dms.QueueID, msg dms.MessageID, due time.Time) string {
 
 // DelaySlot matches what of the queue is due within the same SlotLength as the time.
 func DelaySlot(id dms.QueueID, due time.Time) string {
-	within := due.Sub(due.Truncate(SlotHour))
-	return delayHours(due) + strconv.Itoa(int(within/SlotLength)) + "." + QueueToken(id) + ".>"
+	return delaySlots(due) + QueueToken(id) + ".>"
 }
+
+func delaySlots(due time.Time) string {
+	within := due.Sub(due.Truncate(SlotHour))
+	return delayHours(due) + strconv.Itoa(int(within/SlotLength)) + "."
+}
+
+// AllOfSlot is DelaySlot for all queues.
+func AllOfSlot(due time.Time) string { return delaySlots(due) + ">" }
+
+// AllOfHour is DelayHour for all queues.
+func AllOfHour(due time.Time) string { return delayHours(due) + ">" }
+
+// AllDue is DueFilter for all queues.
+const AllDue = "due.>"
 
 // DelayHour matches what of the queue is due within the same hour as the time.
 func DelayHour(id dms.QueueID, due time.Time) string {

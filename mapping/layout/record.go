@@ -16,6 +16,7 @@ type Record struct {
 	Tags   []tagRecord `json:"tags,omitempty"`
 	// What was changed of the attributes the queue was made with.
 	Attributes Attributes `json:"attributes,omitzero"`
+	Stream     Stream     `json:"stream,omitzero"`
 
 	stored.Members `json:"-"`
 }

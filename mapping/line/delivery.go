@@ -9,9 +9,20 @@ func (l *Line) Next(now int64, most int) (seqs []uint64) {
 	if l.Held(now) {
 		return nil
 	}
-	if !l.ordered {
-		return l.nextByTurns(now, most)
+	next := l.nextByTurns
+	if l.ordered {
+		next = l.nextInOrder
 	}
+	l.drawOnBacklogs(most)
+	seqs = next(now, most)
+	for len(seqs) < most && l.drawOnBacklogs(most) { // fewer have waited than it seemed
+		seqs = next(now, most)
+	}
+	return seqs
+}
+
+// nextInOrder is Next for an ordered line.
+func (l *Line) nextInOrder(now int64, most int) (seqs []uint64) {
 	var back []uint64
 	for len(seqs) < most && len(l.ready) > 0 {
 		seq := l.ready.pop()

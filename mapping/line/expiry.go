@@ -1,7 +1,13 @@
 package line
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Tick ends the deliveries whose time is over, with the reason given, and offers messages whose delay is over.
 func (l *Line) Tick(now int64, reason string) {
+	l.pruneMoments()
 	for len(l.moments) > 0 && l.moments[0].at <= now {
 		m := l.moments.pop()
 		if !m.batch {
@@ -26,6 +32,19 @@ func (l *Line) Tick(now int64, reason string) {
 			l.moments.push(moment{b.nextMoment(), b.id, true})
 		}
 	}
+}
+
+// spareMoments is how many moments are not worth pruning.
+const spareMoments = 1000
+
+// pruneMoments drops the moments of settled batches, which may be twelve hours away, whenever there are twice as many as before.
+func (l *Line) pruneMoments() {
+	if len(l.moments) < 2*l.keptMoments+spareMoments {
+		return
+	}
+	l.moments = slices.DeleteFunc(l.moments, func(m moment) bool { return m.batch && l.batches[m.of] == nil })
+	slices.SortFunc(l.moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) }) // which makes it a heap again
+	l.keptMoments = len(l.moments)
 }
 
 // Wakes is when Tick has something to do next; 0 is never.
@@ -99,13 +118,28 @@ func (l *Line) chargedWhenOver(b *batch, over uint16) uint16 {
 
 // Dying returns the messages that have failed as often as they may. They are not handed out any more. The home
 // makes dead letters of them, and then calls Buried.
-func (l *Line) Dying() (all []Dying) {
+func (l *Line) Dying() []Dying { return l.FirstDying(len(l.dying)) }
+
+// FirstDying returns the first of them, at most so many.
+func (l *Line) FirstDying(most int) (all []Dying) {
+	for len(l.dying) > 0 && !l.IsDying(l.dying[0]) {
+		l.dying = l.dying[1:]
+	}
 	for _, seq := range l.dying {
-		if m := l.known[seq]; m != nil && m.in == nil && l.dies(m) {
+		if len(all) == most {
+			break
+		}
+		if m := l.known[seq]; l.IsDying(seq) {
 			all = append(all, Dying{m.seq, m.failures, m.reason})
 		}
 	}
 	return all
+}
+
+// IsDying reports whether a message is one of them.
+func (l *Line) IsDying(seq uint64) bool {
+	m := l.known[seq]
+	return m != nil && m.in == nil && l.dies(m)
 }
 
 // Dying is a message that is to become a dead letter.

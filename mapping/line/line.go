@@ -6,7 +6,7 @@ import (
 )
 
 // MaxKnown is how many messages a line remembers at most that are not done: those that are handed out, have
-// failed, or wait behind others of their group key.
+// failed, or wait behind others of their group key. Those that follow each other in a backlog count as one.
 const MaxKnown = 120_000
 
 // keepEnded is for how many milliseconds after its time a batch is remembered if part of it was not settled.
@@ -23,9 +23,12 @@ type Line struct {
 	begun   bool
 	pause   Pause
 
+	crowding crowding
+	backlogs backlogs
+
 	floor       uint64 // everything up to it is done
 	done        Runs   // above the floor
-	read        uint64 // everything up to it is done or in known
+	read        uint64 // everything up to it is done, known or in a backlog
 	ahead       []uint64
 	known       map[uint64]*message
 	orderedKeys map[uint64]*orderedKey // of an ordered line, by key
@@ -37,6 +40,7 @@ type Line struct {
 	dying       []uint64
 	batches     map[uint64]*batch
 	moments     momentHeap
+	keptMoments int // how many were left when they were pruned last
 	out         int
 
 	skipped Runs // done since the group does not want them, and not among the operations yet
@@ -85,7 +89,7 @@ type batch struct {
 // New returns the line of a group that has read nothing yet. An ordered line hands out no message of a group
 // key while an earlier one of that key is handed out or has to be offered again.
 func New(ordered bool) *Line {
-	l := &Line{ordered: ordered}
+	l := &Line{ordered: ordered, crowding: crowding{known: MaxKnown / 2, perKey: 200}}
 	l.empty()
 	return l
 }
@@ -201,8 +205,9 @@ func (l *Line) GiveMoreTime(now, more int64) {
 // KnownFrom is how many messages the line remembers from the sequence on, and how many of them are handed out.
 func (l *Line) KnownFrom(first uint64) (known, out int) {
 	if first <= l.floor+1 {
-		return len(l.known), l.out
+		return len(l.known) + int(l.backlogs.messages), l.out
 	}
+	known = int(l.backlogs.from(first))
 	for seq, m := range l.known {
 		if seq < first {
 			continue
@@ -229,7 +234,9 @@ func (l *Line) Hidden(now int64) (n int) {
 func (l *Line) Keyed() bool { return l.keyed }
 
 // Full reports whether the line remembers as many messages as it may.
-func (l *Line) Full() bool { return len(l.known) >= MaxKnown }
+func (l *Line) Full() bool {
+	return len(l.known)+l.backlogs.runs >= MaxKnown || l.backlogs.messages >= MaxBacklog
+}
 
 // View is what others may know of a message that is not done.
 type View struct {
@@ -328,6 +335,23 @@ func (l *Line) canFollow(k *orderedKey, seq uint64) bool {
 	return len(k.out) == 0 || l.each && seq < k.out[0]
 }
 
+// waitingBefore is how many messages of the key wait that come before the sequence.
+func (k *orderedKey) waitingBefore(seq uint64) int {
+	n, _ := slices.BinarySearch(k.waiting, seq)
+	return n
+}
+
+// stopWaiting notes that a message of the key does not wait any more. That is mostly the first of very many, which are not moved.
+func (k *orderedKey) stopWaiting(seq uint64) {
+	switch i, waits := slices.BinarySearch(k.waiting, seq); {
+	case !waits:
+	case i == 0:
+		k.waiting = k.waiting[1:]
+	default:
+		k.waiting = slices.Delete(k.waiting, i, i+1)
+	}
+}
+
 // giveBack notes that a message of the key is not handed out any more.
 func (k *orderedKey) giveBack(seq uint64) {
 	if i, is := slices.BinarySearch(k.out, seq); is {
@@ -343,13 +367,13 @@ func (l *Line) leaveKey(m *message) {
 	k := l.orderedKey(m.key)
 	if m.in != nil {
 		k.giveBack(m.seq)
-	} else if i, waits := slices.BinarySearch(k.waiting, m.seq); waits {
-		k.waiting = slices.Delete(k.waiting, i, i+1)
+	} else {
+		k.stopWaiting(m.seq)
 	}
 	l.offer(m.key, k)
 }
 
-// Waits reports whether the message is neither done nor handed out.
+// Waits reports whether the message is known, and not handed out.
 func (l *Line) Waits(seq uint64) bool {
 	m := l.known[seq]
 	return m != nil && m.in == nil

@@ -40,18 +40,22 @@ type handle struct {
 // what is settled or dead does not come again, everything else does, and the operations or a
 // snapshot make the same line again.
 func TestALineKeepsItsPromises(t *testing.T) {
-	for seed := range uint64(100) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, rand.New(rand.NewPCG(seed, 1)), seed%2 == 1, seed%4 > 1) })
+	for seed := range uint64(200) {
+		newLine := line.New
+		if seed >= 100 {
+			newLine = line.NewCrowded
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, rand.New(rand.NewPCG(seed, 1)), newLine, seed%2 == 1, seed%4 > 1) })
 	}
 }
 
-func play(t *testing.T, r *rand.Rand, ordered, each bool) {
+func play(t *testing.T, r *rand.Rand, newLine func(bool) *line.Line, ordered, each bool) {
 	const limit = 3
 	messages := make(store, 60)
 	for i := range messages {
 		messages[i] = r.Uint64N(4)
 	}
-	l := line.New(ordered)
+	l := newLine(ordered)
 	if each {
 		l.CountEach()
 	}
@@ -67,6 +71,15 @@ func play(t *testing.T, r *rand.Rand, ordered, each bool) {
 	}
 	grant := func() int {
 		messages.feed(l, r.IntN(20))
+		left := 0
+		for seq := uint64(1); seq <= uint64(len(messages)); seq++ {
+			if !l.Done(seq) && (seq < l.ReadFrom() || l.Waits(seq) || out(seq)) {
+				left++
+			}
+		}
+		if known, _ := l.KnownFrom(0); known != left {
+			t.Fatalf("the line counts %d messages, and has %d", known, left)
+		}
 		seqs := l.Next(now, 1+r.IntN(10))
 		if len(seqs) == 0 {
 			return 0
@@ -136,7 +149,7 @@ func play(t *testing.T, r *rand.Rand, ordered, each bool) {
 			}
 		case 4:
 			ops = append(ops, l.Unsaved()...)
-			again := line.New(ordered)
+			again := newLine(ordered)
 			again.SetLimit(limit)
 			for _, o := range copied(t, ops) {
 				again.Apply(o)

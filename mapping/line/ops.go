@@ -60,6 +60,10 @@ func (o Op) Known() bool {
 
 func (l *Line) do(o Op) {
 	l.Apply(o)
+	if last := len(l.ops) - 1; o.Do == settle && last >= 0 && l.ops[last].Do == settle && l.ops[last].Batch == o.Batch {
+		l.ops[last].Places |= o.Places
+		return
+	}
 	l.ops = append(l.ops, o)
 }
 
@@ -88,7 +92,8 @@ func (l *Line) withoutSettled(ops []Op) []Op {
 	}
 	whole := make(map[uint64]bool)
 	return slices.DeleteFunc(ops, func(o Op) bool {
-		if o.Do == lease && settled[o.Batch] {
+		// A batch is also forgotten when the group moves, and some time after it has ended.
+		if o.Do == lease && settled[o.Batch] && !slices.ContainsFunc(o.Seqs, func(seq uint64) bool { return !l.Done(seq) }) {
 			whole[o.Batch] = true
 			for _, seq := range o.Seqs {
 				l.skipped.Add(seq, seq)
@@ -102,7 +107,7 @@ func (l *Line) withoutSettled(ops []Op) []Op {
 func (l *Line) Apply(o Op) {
 	switch o.Do {
 	case begin:
-		*l = Line{ordered: l.ordered, each: l.each, limit: l.limit, begun: true, labels: l.labels, pause: l.pause, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor}
+		*l = Line{ordered: l.ordered, each: l.each, limit: l.limit, begun: true, labels: l.labels, pause: l.pause, crowding: l.crowding, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor}
 		l.empty()
 	case choose:
 		l.labels = *o.Labels
@@ -143,6 +148,7 @@ func (l *Line) applyFinish(r Run) {
 			l.forget(seq)
 		}
 	}
+	l.backlogs.remove(r)
 	l.finish(r[0], r[1])
 }
 
@@ -156,7 +162,9 @@ func (l *Line) knownIn(r Run) []uint64 {
 		}
 		return some
 	}
-	return slices.DeleteFunc(slices.Collect(maps.Keys(l.known)), func(seq uint64) bool { return seq < r[0] || seq > r[1] })
+	some := slices.DeleteFunc(slices.Collect(maps.Keys(l.known)), func(seq uint64) bool { return seq < r[0] || seq > r[1] })
+	slices.Sort(some)
+	return some
 }
 
 // forget drops a message that is done.
@@ -193,9 +201,7 @@ func (l *Line) applyLease(o Op, out uint16) *batch {
 		m := l.remember(seq, keyAt(o, i))
 		if l.ordered {
 			k := l.orderedKey(m.key)
-			if i, waits := slices.BinarySearch(k.waiting, seq); waits {
-				k.waiting = slices.Delete(k.waiting, i, i+1)
-			}
+			k.stopWaiting(seq)
 			at, _ := slices.BinarySearch(k.out, seq)
 			k.out = slices.Insert(k.out, at, seq)
 		} else {
@@ -292,12 +298,12 @@ func (b *batch) extend(places uint16, until int64) {
 
 // Snapshot returns operations that make the line as it is.
 func (l *Line) Snapshot() []Op {
-	ops := []Op{{Do: choose, Labels: &l.labels}}
+	ops := []Op{{Do: choose, Labels: new(l.labels)}}
 	if l.begun {
 		ops = append(ops, Op{Do: begin, Gen: l.gen, Floor: l.floor})
 	}
 	if l.pause != (Pause{}) {
-		ops = append(ops, Op{Do: hold, Pause: &l.pause})
+		ops = append(ops, Op{Do: hold, Pause: new(l.pause)})
 	}
 	if len(l.done) > 0 {
 		ops = append(ops, Op{Do: finish, Runs: slices.Clone(l.done)})

@@ -1,5 +1,10 @@
 package line
 
+import (
+	"cmp"
+	"slices"
+)
+
 // ReadFrom is the sequence from which the home has to read next.
 func (l *Line) ReadFrom() uint64 {
 	next := max(l.read, l.floor) + 1
@@ -11,7 +16,10 @@ func (l *Line) ReadFrom() uint64 {
 
 // Read takes the next message of the stream. Those between it and the one before have expired, or are not for
 // the group.
-func (l *Line) Read(seq, key uint64, wanted bool) {
+func (l *Line) Read(seq, key uint64, wanted bool) { l.ReadDelayed(seq, key, wanted, 0) }
+
+// ReadDelayed is Read for a message of an ordered line that is not handed out before a time; 0 is at once.
+func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	if seq <= l.read {
 		return
 	}
@@ -22,15 +30,12 @@ func (l *Line) Read(seq, key uint64, wanted bool) {
 	case l.Done(seq):
 	case !wanted:
 		l.skip(seq, seq)
+	case due == 0 && l.joinsBacklog(key): // which has no room for a time
+		l.backlogs.add(key, seq)
 	default:
 		l.makeAvailable(l.remember(seq, key))
 	}
-}
-
-// ReadDelayed is Read for a message of an ordered line that is not handed out before a time.
-func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
-	l.Read(seq, key, wanted)
-	if m := l.known[seq]; m != nil {
+	if m := l.known[seq]; m != nil && due > 0 {
 		m.due = due
 	}
 }
@@ -78,10 +83,12 @@ func (l *Line) finish(from, to uint64) {
 	if from = max(from, l.floor+1); from > to {
 		return
 	}
-	l.done.Add(from, to)
-	if l.done[0][0] == l.floor+1 {
-		l.floor = l.done[0][1]
-		l.done = l.done[1:]
+	if from > l.floor+1 {
+		l.done.Add(from, to)
+		return
+	}
+	for l.floor = to; len(l.done) > 0 && l.done[0][0] <= l.floor+1; l.done = l.done[1:] {
+		l.floor = max(l.floor, l.done[0][1])
 	}
 }
 
@@ -102,13 +109,16 @@ func (l *Line) Finish(all Runs) {
 // Purged says that the stream has nothing left up to the sequence. What is handed out can still be settled.
 func (l *Line) Purged(last uint64) {
 	l.ReadTo(last)
-	var all Runs
+	gone := l.backlogs.upTo(last)
 	for seq, m := range l.known {
 		if seq <= last && m.in == nil {
-			all.Add(seq, seq)
+			gone = append(gone, Run{seq, seq})
 		}
 	}
-	if len(all) > 0 {
-		l.do(Op{Do: finish, Runs: all})
+	slices.SortFunc(gone, func(a, b Run) int { return cmp.Compare(a[0], b[0]) })
+	var all Runs
+	for _, r := range gone {
+		all.Add(r[0], r[1])
 	}
+	l.Finish(all)
 }

@@ -36,6 +36,32 @@ func (r *Runs) Add(from, to uint64) {
 	*r = slices.Replace(all, i, j, Run{from, to})
 }
 
+// remove removes a range, and returns how many of its sequences were in the runs.
+func (r *Runs) remove(gone Run) (n uint64) {
+	all := *r
+	i := all.after(gone[0])
+	j := i
+	for ; j < len(all) && all[j][0] <= gone[1]; j++ {
+		n += min(all[j][1], gone[1]) - max(all[j][0], gone[0]) + 1
+	}
+	if n == 0 {
+		return 0
+	}
+	left := make([]Run, 0, 2)
+	if all[i][0] < gone[0] {
+		left = append(left, Run{all[i][0], gone[0] - 1})
+	}
+	if all[j-1][1] > gone[1] {
+		left = append(left, Run{gone[1] + 1, all[j-1][1]})
+	}
+	if i == 0 && len(left) == 0 {
+		*r = all[j:] // without moving the rest
+	} else {
+		*r = slices.Replace(all, i, j, left...)
+	}
+	return n
+}
+
 // Count is how many sequences from the given one on are in the runs.
 func (r Runs) Count(first uint64) (n uint64) {
 	for _, run := range r[r.after(first):] {

@@ -85,7 +85,7 @@ func (t tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, e
 	return t.project, nil
 }
 
-func newBroker(p tenancy.Project, member, nodes int, log io.Writer) (*mapping.Broker, error) {
+func newBroker(p tenancy.Project, member, nodes int, askRest func(context.Context, mapping.RestQuestion) ([]mapping.Rest, error), log io.Writer) (*mapping.Broker, error) {
 	between, err := control(member)
 	if err != nil {
 		return nil, err
@@ -95,6 +95,9 @@ func newBroker(p tenancy.Project, member, nodes int, log io.Writer) (*mapping.Br
 		Tenants:     tenants{cluster.AccountsVia(member), p},
 		SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1, 2, 3}}},
 		Nodes:       nodes,
+		Node:        strconv.Itoa(member),
+		Rest:        askRest,
+		MadeAsleep:  func() bool { return true },
 		Log:         slog.New(slog.NewTextHandler(log, nil)),
 	})
 }

@@ -28,7 +28,9 @@ func TestTheServiceFollowsTheReference(t *testing.T) {
 					w := newWorld(t, rt, "", &done)
 					defer w.close()
 					w.run(rt, false)
-					sequences.Add(1)
+					if n := sequences.Add(1); n%100 == 0 {
+						t.Logf("%d sequences have ended", n)
+					}
 					if errors.Is(w.err, errUndecided) {
 						undecided.Add(1)
 						t.Logf("%v", w.err)

@@ -85,11 +85,12 @@ type delivery struct {
 	kind            dms.Kind
 	batch, place    int
 	m               *refMessage
+	handed          time.Time
 	lo, hi          time.Time
 	settled, failed bool
 	told            bool // its failure was told, and may be told again where handles count by themselves
 	node            int  // that handed it out
-	lost            bool // its node died before its time, so that it may be charged to nobody
+	lost            bool // its node died before its time, or stopped right after the home, so that it may be charged to nobody
 }
 
 // item is one entry of an acknowledgement; a forged handle has no delivery. What is released is no
@@ -225,7 +226,7 @@ func (g *refGroup) delivered(req dms.Receive, got []dms.Delivery, bodies []strin
 	for i, one := range got {
 		ds[i] = &delivery{
 			handle: one.Handle, g: g, kind: req.Kind, batch: g.r.batch, place: i,
-			lo: from.Add(req.AckWait - spareTime), hi: until.Add(req.AckWait),
+			handed: until, lo: from.Add(req.AckWait - spareTime), hi: until.Add(req.AckWait),
 		}
 		for _, m := range g.q.messages {
 			if m.body == bodies[i] {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping"
 	"dms/mapping/dms"
 
 	"pgregory.net/rapid"
@@ -174,10 +175,19 @@ func (w *world) restartNode(t *rapid.T) {
 	if w.nodes[i] == nil {
 		t.SkipNow()
 	}
+	// A node that stops tells the home that it knows what has reached a client, and looks for no other.
+	// The other node's stop may have ended that home, while this one had not told it yet.
+	for _, d := range w.handed {
+		d.lost = d.lost || d.node == i && w.stopped[1-i].After(d.handed) && time.Since(d.handed) < toldWithin
+	}
 	w.stop(i)
+	w.stopped[i] = time.Now()
 	w.start(i)
 	w.note("node %d: restarted", i)
 }
+
+// toldWithin is by when a node has told the home of a delivery, also if it has to find a new one.
+const toldWithin = 5 * time.Second
 
 // member takes a member down with its node, as a crash does, or brings it back.
 func (w *world) member(t *rapid.T) {
@@ -318,4 +328,32 @@ func (q *refQueue) sameOrder() error {
 // delaying reports whether messages of the queue may still be on their way into it.
 func (q *refQueue) delaying(now time.Time) bool {
 	return slices.ContainsFunc(q.messages, func(m *refMessage) bool { return m.delay > 0 && now.Before(m.until) })
+}
+
+// sleep lets a queue sleep that has never had a message, or none since it woke, if nobody uses it.
+func (w *world) sleep(t *rapid.T) {
+	q := w.queue(t)
+	node, i := w.node(t)
+	asleep, err := node.Sleep(w.ctx, q.Ref, 0)
+	w.note("node %d: sleep %s -> %t %v", i, q.Name, asleep, err)
+	if w.codeOf(err) != "" {
+		w.deviate("sleep: %v", err)
+	}
+}
+
+// askRest asks all nodes and members whether a queue can sleep.
+func (w *world) askRest(_ context.Context, q mapping.RestQuestion) ([]mapping.Rest, error) {
+	var answers []mapping.Rest
+	for _, b := range w.nodes {
+		if b != nil {
+			answers = append(answers, b.Rest(q))
+		}
+	}
+	held, err := cluster.Replicas(w.project.ID)
+	for _, r := range held {
+		if mapping.QueueOfLog(r.Stream) == q.Queue.Queue {
+			answers = append(answers, mapping.Rest{Replicas: []mapping.Replica{{Messages: r.Messages, Last: r.Last}}})
+		}
+	}
+	return answers, err
 }

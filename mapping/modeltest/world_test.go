@@ -31,7 +31,8 @@ type world struct {
 	handed  []*delivery // all handles, oldest first
 	gone    []*refGroup // deleted, with their queue or alone
 	unheard map[dms.QueueID]time.Time
-	down    int // the member that is down, or -1
+	down    int          // the member that is down, or -1
+	stopped [2]time.Time // when each node was last stopped in order
 	shaky   bool
 	long    time.Duration // how long to wait for what must come; a node that stops may lose a delivery
 	serial  int
@@ -81,7 +82,7 @@ func bareWorld(tb testing.TB, w wrong, done *atomic.Int64) *world {
 }
 
 func (w *world) start(i int) {
-	b, err := newBroker(w.project, i, len(w.nodes), logLine{w, i})
+	b, err := newBroker(w.project, i, len(w.nodes), w.askRest, logLine{w, i})
 	if err != nil {
 		w.tb.Fatalf("node %d: %v", i, err)
 	}
@@ -249,6 +250,7 @@ func (w *world) run(t *rapid.T, restarts bool) {
 	add(1, "delete", w.delete)
 	add(1, "knock", w.knock)
 	add(2, "look", w.look)
+	add(1, "sleep", w.sleep)
 	add(1, "move", w.move)
 	add(1, "purge", w.purge)
 	if w.looked != nil {

@@ -26,7 +26,7 @@ func (t *atomicBatch) store(ctx context.Context) {
 	if t.out[0].Stored || t.out[0].Err != nil {
 		return
 	}
-	err := t.publish(ctx)
+	err := t.publish(ctx, nil)
 	switch {
 	case err == nil:
 		for _, o := range t.out {
@@ -37,7 +37,7 @@ func (t *atomicBatch) store(ctx context.Context) {
 		// one that was not part of the earlier batch is stored now.
 		t.oneByOne = true
 		t.storeOneByOne(ctx)
-	case streams.Passing(err):
+	case mayBeStored(ctx, err), isOutdated(err):
 		for _, o := range t.out {
 			o.Last = err
 		}
@@ -62,8 +62,9 @@ func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 	t.s.StoreEach(ctx, t.out)
 }
 
-// publish publishes the batch, for the first time or again, and waits for an answer to any of these attempts.
-func (t *atomicBatch) publish(ctx context.Context) error {
+// publish publishes the batch, for the first time or again, and waits for an answer to any of these attempts. The answer,
+// which is about the last message, is decoded unless into is nil.
+func (t *atomicBatch) publish(ctx context.Context, into any) error {
 	if t.call == nil {
 		t.call = t.s.Calls.Expect()
 	}
@@ -74,7 +75,7 @@ func (t *atomicBatch) publish(ctx context.Context) error {
 	if err := t.call.PutTogether(all); err != nil {
 		return err
 	}
-	return t.call.Committed(ctx, nil)
+	return t.call.Committed(ctx, into)
 }
 
 // forget stops waiting for an answer.

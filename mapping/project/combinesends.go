@@ -106,7 +106,7 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	} else {
 		t := &atomicBatch{s: s, out: all}
 		defer t.forget()
-		if t.publish(ctx) != nil {
+		if t.publish(ctx, nil) != nil {
 			return
 		}
 		for _, o := range all {

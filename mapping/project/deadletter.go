@@ -14,8 +14,13 @@ import (
 
 // BuryIn stores a message as a dead letter in another queue. If that does not exist any more, the group keeps the letter.
 func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l layout.Letter, f streams.Message) error {
-	m, id := l.InQueue(target, from, f)
-	err := s.publishLetter(ctx, m, id)
+	done, err := s.Use(ctx, target)
+	if err == nil {
+		defer done()
+		m, id := l.InQueue(target, from, f)
+		s.forPresent(target, m)
+		err = s.publishLetter(ctx, m, id)
+	}
 	if err != nil && Has(s.CheckExists(ctx, target), dms.QueueNotFound) {
 		return s.Bury(ctx, l)
 	}

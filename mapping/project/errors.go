@@ -51,8 +51,8 @@ func ToError(err error) error {
 	return dms.Wrap(dms.Internal, err)
 }
 
-// errNoRoom refuses what needs one more replicated stream or consumer than JetStream may have.
-var errNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster carries as many queues as it can: delete some, or ask its operator for room")
+// ErrNoRoom refuses what needs one more replicated stream or consumer than JetStream may have.
+var ErrNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster carries as many queues as it can: delete some, or ask its operator for room")
 
 // Has reports whether the error has the code, whatever it says besides.
 func Has(err error, c dms.Code) bool {

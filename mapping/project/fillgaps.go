@@ -41,7 +41,7 @@ func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, 
 		if i > 0 {
 			return got[:i], nil
 		}
-		front, err := s.firstSeq(ctx, queue)
+		front, err := s.FirstSeq(ctx, queue)
 		if err != nil {
 			return nil, err
 		}
@@ -76,7 +76,7 @@ func (s *Project) AddMissing(ctx context.Context, queue dms.QueueRef, wanted []u
 	if len(missing) == 0 {
 		return got, nil
 	}
-	front, err := s.firstSeq(ctx, queue)
+	front, err := s.FirstSeq(ctx, queue)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +159,7 @@ func (s *Project) gather(ctx context.Context, queue dms.QueueRef, from, to uint6
 	if len(gone) == 0 {
 		return 0, nil
 	}
-	front, err := s.firstSeq(ctx, queue) // it may take seconds, and is nearly never asked for
+	front, err := s.FirstSeq(ctx, queue) // it may take seconds, and is nearly never asked for
 	if err != nil {
 		return 0, err
 	}

@@ -21,10 +21,10 @@ const (
 
 var errTooFewReplicas = dms.Wrap(dms.Unavailable, errors.New("too few replicas tell where the queue begins"))
 
-// firstSeq is the sequence of the first message of a queue. A leader that has lost its first messages would say that
+// FirstSeq is the sequence of the first message of a queue. A leader that has lost its first messages would say that
 // they have expired. So all replicas are asked, and the lowest sequence counts, if it is still there a moment later.
-func (s *Project) firstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
-	info, err := s.Info(ctx, layout.StreamName(queue.Queue), nil)
+func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
+	info, err := s.StreamInfo(ctx, queue.Queue, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -63,6 +63,11 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 			now = append(now, o)
 		}
 	}
+	done, err := s.useFor(ctx, q, now)
+	if err != nil {
+		return err
+	}
+	defer done()
 	t := &atomicBatch{s: s, out: now}
 	defer t.forget()
 	storeNow := t.store

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/bits"
 	"sync"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -15,7 +16,16 @@ import (
 type labelSets struct {
 	mu    sync.Mutex
 	known map[string]struct{}
+	asked time.Time // when the stream was asked which it has
+	spare int       // how many new ones this node may add before it asks again
 }
+
+const (
+	// The stream answers with all of its sets. So a node takes one part in labelShares of the room that is left without asking again, for
+	// labelsFresh.
+	labelShares = 16
+	labelsFresh = time.Second
+)
 
 // CheckLabels refuses a set of labels the queue has not seen when it has seen the
 // most it may. Sends at the same moment through other nodes may pass it by a few.
@@ -29,12 +39,14 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 	if _, ok := q.labels.known[subject]; ok {
 		return nil
 	}
+	if q.labels.spare > 0 && time.Since(q.labels.asked) < labelsFresh {
+		q.labels.spare--
+		q.labels.known[subject] = struct{}{}
+		return nil
+	}
 	request := streams.JSON(map[string]string{"subjects_filter": layout.QueueSubjects(q.Ref.Queue)})
-	info, err := s.Info(ctx, layout.StreamName(q.Ref.Queue), request)
+	info, err := s.StreamInfo(ctx, q.Ref.Queue, request)
 	if err != nil {
-		if streams.Code(err) == streams.CodeNoStream {
-			s.Drop(q.Ref.Queue)
-		}
 		return ToError(err)
 	}
 	known := make(map[string]struct{}, len(info.State.Subjects)+1)
@@ -46,7 +58,7 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 		return dms.Errorf(dms.BadLabel, "the queue holds messages with %d different sets of tags, which is the most it may", len(known))
 	}
 	known[subject] = struct{}{}
-	q.labels.known = known
+	q.labels.known, q.labels.asked, q.labels.spare = known, time.Now(), (layout.MaxLabelSets-len(known))/labelShares
 	return nil
 }
 

@@ -25,7 +25,7 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 }
 
 // open makes a project with a queue.
-func open(t *testing.T, q dms.NewQueue) (*Project, *Queue) {
+func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
 	t.Helper()
 	p := enginetest.NewProject()
 	if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
@@ -55,11 +55,14 @@ func open(t *testing.T, q dms.NewQueue) (*Project, *Queue) {
 // bodies are those of the messages that the queue stores.
 func bodies(t *testing.T, s *Project, q *Queue) (all []string) {
 	t.Helper()
-	got, err := s.Scan(t.Context(), layout.StreamName(q.Ref.Queue), ">", 1, 100, dms.MaxMessageSize)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range got {
+	for seq := uint64(1); ; seq++ {
+		m, err := s.Next(t.Context(), layout.StreamName(q.Ref.Queue), ">", seq) // other replicas than the leader may be behind
+		if err != nil {
+			t.Fatal(err)
+		}
+		if m == nil {
+			break
+		}
 		all = append(all, string(m.Payload))
 	}
 	return all

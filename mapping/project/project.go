@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -38,6 +39,11 @@ type Host struct {
 	Held       func(tenancy.ProjectID) (int64, error)
 	Fullest    func(context.Context, tenancy.ProjectID) (int64, error)
 	Full       func() bool
+	Node       string // its name, the same after each start
+	Process    string // another one after each start
+
+	began time.Time
+	uses  *streamUses
 }
 
 // NewHost fills in what is not given.
@@ -54,6 +60,8 @@ func NewHost(h Host) *Host {
 	if h.Full == nil {
 		h.Full = func() bool { return false }
 	}
+	h.began = time.Now()
+	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
 	return &h
 }
 
@@ -86,6 +94,10 @@ type Project struct {
 
 	queuesMu sync.Mutex
 	queues   map[dms.QueueID]*Queue
+
+	numbers  sync.Map    // of the present streams of queues that have slept, by their ids
+	numbered atomic.Bool // there are some
+	firsts   sync.Map    // numbers of the first streams of queues that this process uses, by their ids
 }
 
 // New returns a project that is not connected yet.
@@ -110,9 +122,11 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 			conn.Close()
 		}
 	}()
-	if s.Account, err = streams.Open(conn, layout.StreamOf, layout.OwnSubject); err != nil {
+	streamOf := func(subject string) string { return s.present(layout.StreamOf(subject)) }
+	if s.Account, err = streams.Open(conn, streamOf, layout.OwnSubject); err != nil {
 		return err
 	}
+	s.Account.Present = s.present
 	if s.JS, err = jetstream.New(conn, jetstream.WithDefaultTimeout(streams.AttemptFor)); err != nil {
 		return err
 	}
@@ -147,23 +161,21 @@ func (s *Project) Finish() {
 	s.work.Wait()
 }
 
-// ensure makes a stream of the project if it is not there yet.
+// ensure makes a stream of the project if it is not there yet. It returns when the cluster's leader knows the stream, also if
+// another node has made it: until then it tells whoever reads from the stream that there is none.
 func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 	err := streams.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.Stream(ctx, c.Name)
 		return err
 	})
-	if !errors.Is(err, jetstream.ErrStreamNotFound) {
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		err = s.Create(ctx, c)
+	}
+	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		return err
 	}
-	err = s.Create(ctx, c)
-	if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-		return nil // another node was faster
-	}
-	if err == nil {
-		s.AwaitListed(ctx, c.Name, c.Subjects[0], true)
-	}
-	return err
+	s.AwaitListed(ctx, c.Name, c.Subjects[0], true)
+	return nil
 }
 
 // Create makes a stream, or finds the one that an earlier attempt made. First it waits until no member would refuse its
@@ -179,7 +191,7 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 			return fmt.Errorf("%w: %v", jetstream.ErrNoStreamResponse, err)
 		}
 		if streams.Code(err) == streams.CodeNoPeers && s.Host.Full() {
-			return errNoRoom // otherwise members have not heard of each other, and will
+			return ErrNoRoom // otherwise members have not heard of each other, and will
 		}
 		return err
 	})

@@ -9,7 +9,6 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
 )
 
 // Queue is what a node remembers of a queue. Its record is read again when another node has changed it, or when a
@@ -17,11 +16,13 @@ import (
 type Queue struct {
 	dms.Queue // as it was made, without counters
 	labels    labelSets
-	most      atomic.Int64 // failures that make a dead letter; 0: there are none
-	KeptFor   atomic.Int64 // how long messages are stored, in nanoseconds
-	Trims     atomic.Bool  // they go when all groups have settled them
-	Delay     atomic.Int64 // of all messages of a FIFO queue, in nanoseconds
-	deadQueue atomic.Value // a dms.QueueID: the queue that gets the dead letters; "" is the store of each group
+	most      atomic.Int64  // failures that make a dead letter; 0: there are none
+	KeptFor   atomic.Int64  // how long messages are stored, in nanoseconds
+	Trims     atomic.Bool   // they go when all groups have settled them
+	Delay     atomic.Int64  // of all messages of a FIFO queue, in nanoseconds
+	deadQueue atomic.Value  // a dms.QueueID: the queue that gets the dead letters; "" is the store of each group
+	slept     atomic.Bool   // when its record was read last
+	next      atomic.Uint64 // see NextSequence
 	combiner  sendCombiner
 
 	mu     sync.Mutex
@@ -44,15 +45,19 @@ func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
 	if err != nil {
 		return nil, err
 	}
+	return s.remember(found, &layout.Record{}), nil
+}
+
+func (s *Project) remember(found dms.Queue, r *layout.Record) *Queue {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
-	if q, ok := s.queues[id]; ok {
-		return q, nil
+	if q, ok := s.queues[found.Ref.Queue]; ok {
+		return q
 	}
-	q = &Queue{Queue: found}
-	q.Learn(&layout.Record{})
-	s.queues[id] = q
-	return q, nil
+	q := &Queue{Queue: found}
+	q.Learn(r)
+	s.queues[found.Ref.Queue] = q
+	return q
 }
 
 // KnownQueue returns what is remembered of a queue, if anything is.
@@ -77,6 +82,11 @@ func (q *Queue) Learn(r *layout.Record) {
 	q.most.Store(int64(now.MaxConsumeCount))
 	q.KeptFor.Store(int64(now.Retention))
 	q.Trims.Store(now.Keep == dms.KeepUnread)
+	q.slept.Store(r.Stream.Asleep())
+	if r.Stream.Asleep() {
+		config, _ := r.Stream.NextConfig() // of one that cannot be read the sequence is not known
+		q.next.Store(config.FirstSeq)
+	}
 	q.deadQueue.Store(dms.QueueID(now.SQS[dms.SQSDeadQueue]))
 	if seconds, err := strconv.Atoi(now.SQS[dms.SQSDelay]); err == nil && now.Mode == dms.FIFO {
 		q.Delay.Store(int64(time.Duration(seconds) * time.Second))
@@ -85,6 +95,9 @@ func (q *Queue) Learn(r *layout.Record) {
 
 // DeadQueue is the queue that gets the dead letters, "" if each group stores its own.
 func (q *Queue) DeadQueue() dms.QueueID { return q.deadQueue.Load().(dms.QueueID) }
+
+// NextSequence is with which sequence the queue goes on, if it slept when its record was read last; 0 is not known.
+func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 
 // Forget has the queue's record read again when it is needed next.
 func (s *Project) Forget(id dms.QueueID) {
@@ -108,16 +121,6 @@ func (s *Project) Drop(id dms.QueueID) {
 	delete(s.queues, id)
 	s.queuesMu.Unlock()
 	s.Dropped(id)
-}
-
-// CheckExists asks JetStream whether the queue is still there. Callers use it when the queue's stream does not answer:
-// the queue was deleted, perhaps through another node, or the stream has no leader at the moment.
-func (s *Project) CheckExists(ctx context.Context, id dms.QueueID) error {
-	_, err := s.Info(ctx, layout.StreamName(id), nil)
-	if streams.Code(err) == streams.CodeNoStream {
-		s.Drop(id)
-	}
-	return ToError(err)
 }
 
 // FreshRecord reads the record from its leader. One that was replaced a moment ago may answer with an old record.
@@ -202,8 +205,16 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) e
 	return r, nil
 }
 
-// ExistingQueue returns the queue if JetStream says that it still exists.
+// ExistingQueue returns the queue if JetStream says that it still exists. One that sleeps goes on sleeping.
 func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
+	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
+		return nil, ToError(err)
+	}
+	return s.Queue(ctx, ref.Queue)
+}
+
+// AwakeQueue is ExistingQueue for who needs the queue's stream.
+func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return nil, err
 	}

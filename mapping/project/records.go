@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 )
 
 // records is the project's bucket of records. The leader answers reads, so they are never old. A write names the
@@ -48,9 +49,7 @@ func (c *records) Put(ctx context.Context, key string, value []byte, revision ui
 	if err := c.bucket.Ensure(ctx); err != nil {
 		return 0, err
 	}
-	m := nats.NewMsg(layout.CtlPrefix + key)
-	m.Data = value
-	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(revision, 10))
+	m := write{key, value, revision}.message()
 	if ttl > 0 {
 		m.Header.Set(jetstream.MsgTTLHeader, strconv.FormatInt(int64((ttl+time.Second-1)/time.Second), 10)+"s")
 	}
@@ -59,6 +58,57 @@ func (c *records) Put(ctx context.Context, key string, value []byte, revision ui
 		return 0, ErrConflict
 	}
 	return ack.Sequence, err
+}
+
+// write replaces the record at the revision; 0 is for a new one.
+type write struct {
+	key      string
+	value    []byte
+	revision uint64
+}
+
+func (w write) message() *nats.Msg {
+	m := nats.NewMsg(layout.CtlPrefix + w.key)
+	m.Data = w.value
+	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(w.revision, 10))
+	return m
+}
+
+// putTogether makes all writes, or none and returns ErrConflict.
+func (c *records) putTogether(ctx context.Context, writes ...write) error {
+	if err := c.bucket.Ensure(ctx); err != nil {
+		return err
+	}
+	all := make([]*nats.Msg, len(writes))
+	for i, w := range writes {
+		all[i] = w.message()
+		all[i].Header.Set(jetstream.MsgIDHeader, uuid.NewString())
+	}
+	for {
+		err := c.s.PublishTogether(ctx, all)
+		if streams.Code(err) == streams.CodeNoBatches {
+			if err := c.allowBatches(ctx); err != nil {
+				return err
+			}
+			if streams.Sleep(ctx, streams.FirstPause) { // its leader has yet to hear of that
+				continue
+			}
+		}
+		if streams.WrongSequence(err) {
+			return ErrConflict
+		}
+		return err
+	}
+}
+
+// allowBatches changes a bucket that an earlier version has made.
+func (c *records) allowBatches(ctx context.Context) error {
+	info, err := c.s.Info(ctx, layout.CtlStream, nil)
+	if err != nil || info.Config.AllowAtomicPublish {
+		return err
+	}
+	info.Config.AllowAtomicPublish = true
+	return c.s.updateStream(ctx, info.Config)
 }
 
 // Purge removes all records whose keys match.
@@ -96,6 +146,13 @@ func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Rec
 	}
 }
 
+// noRecord says as much as if there were none.
+const noRecord = "{}"
+
+func isNone(r *layout.Record, revision uint64) bool {
+	return revision == 0 || string(streams.JSON(r)) == noRecord
+}
+
 // latest returns the record of a queue as it is now. A leader that was replaced, and has not noticed, answers with an old
 // one. So the record is written back, which JetStream refuses if there is a later one.
 func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
@@ -105,8 +162,8 @@ func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, u
 			return nil, 0, err
 		}
 		ttl := time.Duration(0)
-		if revision == 0 { // the queue may be deleted
-			value, ttl = []byte("{}"), time.Minute
+		if revision == 0 || string(value) == noRecord { // the queue may be deleted
+			value, ttl = []byte(noRecord), time.Minute
 		}
 		revision, err = c.Put(ctx, layout.RecordKey(id), value, revision, ttl)
 		if errors.Is(err, ErrConflict) && streams.Sleep(ctx, streams.FirstPause) {
@@ -120,6 +177,26 @@ func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, u
 	}
 }
 
+// readAtOnce is how many records are read at the same time.
+const readAtOnce = 64
+
+// OfEach reads the records of many queues. One that cannot be read is nil.
+func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Record, error) {
+	all := make([]*layout.Record, len(ids))
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(readAtOnce)
+	for i, id := range ids {
+		readers.Go(func() (err error) {
+			if all[i], _, err = c.Of(ctx, id); Unreadable(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	return all, readers.Wait()
+}
+
+// Of returns the record of a queue, which is empty if there is none, and its revision.
 func (c *records) Of(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
 	value, revision, err := c.Get(ctx, layout.RecordKey(id))
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"dms/mapping/dms"
-	"dms/mapping/layout"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -20,10 +19,10 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 			return err
 		}
 		want, changed := r.Attributes.KeptFor()
-		if !changed {
-			return nil // as it was made
+		if !changed || r.Stream.Asleep() {
+			return nil // as it was made, or to be applied when the queue wakes
 		}
-		info, err := s.Info(ctx, layout.StreamName(q.Ref.Queue), nil)
+		info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
 		if err != nil {
 			return err
 		}

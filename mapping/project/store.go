@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"dms/mapping/dms"
@@ -46,6 +45,11 @@ func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) err
 // Store stores messages: those of now in the queue, and those of later in the stream of delayed messages. It repeats what
 // is not answered until that is stored or refused, or the time for a request is over.
 func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) error {
+	done, err := s.useFor(ctx, q, now)
+	if err != nil {
+		return err
+	}
+	defer done()
 	if len(later) == 0 && len(now) > 0 && len(now) <= dms.MaxBatch && q.combiner.store(ctx, s, now) {
 		return nil
 	}
@@ -66,27 +70,16 @@ func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) e
 	})
 }
 
-// StoreInOrder stores messages one after the other, and notes the place of each. One that fails does not keep the next one
-// back. It returns an error if the queue does not exist.
-func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) error {
-	for _, o := range out {
-		one := []*Outgoing{o}
-		o.placed = true
-		err := s.holdSend(ctx, q, func(ctx context.Context) error {
-			s.StoreEach(ctx, one)
-			return Unknown(one)
-		})
-		Forget(one)
-		if Has(err, dms.QueueNotFound) {
-			return err
-		}
-		if err != nil {
-			o.Err = err
-		} else if strings.HasPrefix(o.Message.Header.Get(jetstream.MsgIDHeader), layout.OncePrefix) {
-			o.ID = layout.SequenceID(q.Ref.Queue, o.Sequence)
-		}
+// useFor keeps the queue's stream from going while messages are on their way, which no other one takes.
+func (s *Project) useFor(ctx context.Context, q *Queue, out []*Outgoing) (done func(), err error) {
+	done, err = s.Use(ctx, q.Ref.Queue)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	for _, o := range out {
+		s.forPresent(q.Ref.Queue, o.Message)
+	}
+	return done, nil
 }
 
 // holdSend repeats an attempt until it succeeds, fails for good, or the time for a request is over.
@@ -145,17 +138,23 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 	default:
 		err = s.awaitIdempotent(ctx, o)
 	}
-	if err = s.takeLarger(ctx, o.Message.Subject, err); errors.Is(err, errGrown) {
+	if err = s.takeLarger(ctx, o.Message.Subject, err); errors.Is(err, errGrown) || !o.isQuestion && isOutdated(err) {
 		err = streams.MayPass(err)
 	}
 	switch {
 	case err == nil, o.isQuestion && streams.Code(err) == streams.CodeOtherStream:
 		o.Stored = true
-	case streams.Passing(err):
+	case mayBeStored(ctx, err):
 		o.Last = err
 	default:
 		o.Err = ToError(err)
 	}
+}
+
+// mayBeStored reports whether an error leaves open what has become of a message. That it has failed may only be said of one that was
+// refused, and not when the wait for its answer has ended, as when the node stops.
+func mayBeStored(ctx context.Context, err error) bool {
+	return streams.Passing(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 }
 
 var errGrown = errors.New("the stream takes the message now")

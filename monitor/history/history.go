@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"dms/mapping/dms"
 	"dms/monitor/sample"
 	"dms/tenancy"
 )
@@ -90,7 +91,8 @@ func (h *History) Last(ctx context.Context, project tenancy.ProjectID) (sample.F
 // Query selects values of metrics between two times. There is one point for each step.
 type Query struct {
 	Metrics  []sample.Metric
-	Key      sample.Key // an empty queue or group selects all
+	Key      sample.Key           // an empty queue or group selects all
+	Queues   map[dms.QueueID]bool // selects only these, unless it is nil
 	From, To time.Time
 	Step     time.Duration
 }
@@ -141,7 +143,7 @@ func (h *History) Query(ctx context.Context, project tenancy.ProjectID, q Query,
 		}
 		// A damaged sample is a gap in the series.
 		_ = decode(value, func(r sample.Row) {
-			if q.Key.Queue != "" && r.Queue != q.Key.Queue || q.Key.Group != "" && r.Group != q.Key.Group {
+			if q.Key.Queue != "" && r.Queue != q.Key.Queue || q.Key.Group != "" && r.Group != q.Key.Group || q.Queues != nil && !q.Queues[r.Queue] {
 				return
 			}
 			for m, metric := range q.Metrics {

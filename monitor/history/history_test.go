@@ -133,7 +133,16 @@ func TestSamplesThatAreMissingAreGapsAndNotZero(t *testing.T) {
 	if n := len(rough.entries); n != 1 {
 		t.Errorf("%d samples of one minute are kept for days, want 1", n)
 	}
-	q.Key.Queue = "00000000-0000-0000-0000-000000000000"
+	const another = "00000000-0000-0000-0000-000000000000"
+	q.Queues = map[dms.QueueID]bool{another: true}
+	if got, err = h.Query(t.Context(), project, q, now); err != nil || len(got) != 0 {
+		t.Errorf("among other queues there are %d series (%v), want none", len(got), err)
+	}
+	q.Queues[queueID] = true
+	if got, err = h.Query(t.Context(), project, q, now); err != nil || len(got) != 3 {
+		t.Errorf("among two queues there are %d series (%v), want 3", len(got), err)
+	}
+	q.Key.Queue = another
 	if got, err = h.Query(t.Context(), project, q, now); err != nil || len(got) != 0 {
 		t.Errorf("another queue has %d series (%v), want none", len(got), err)
 	}

@@ -72,7 +72,8 @@ func TestNothingKnownIsNotZero(t *testing.T) {
 
 func TestOneNodeAtATimeWatches(t *testing.T) {
 	w := newWorld(t)
-	nodes := []*Watch{w.node("n1", nil), w.node("n2", nil), w.node("n3", nil)}
+	long := func(o *Options) { o.LeaseEvery = 20 * every } // on a busy machine a short lease may end before its node does
+	nodes := []*Watch{w.node("n1", long), w.node("n2", long), w.node("n3", long)}
 	w.alarm(nodes[0], nil)
 	w.backlog.Store(11)
 	w.await("firing")

@@ -5,10 +5,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
+	"time"
+
+	"dms/mapping/dms"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 )
 
 // The subjects of JetStream's API. The name of a stream follows, except after accountInfo.
@@ -31,6 +36,15 @@ type Account struct {
 	// subjectOf returns a subject that only this stream uses. With it, Account can check the answer
 	// of a member that a stream does not exist; see confirmMissing. If it is empty, the answer counts.
 	subjectOf func(stream string) string
+	// Present, if set, returns the name that a stream has at present. All methods take the others, too.
+	Present func(stream string) string
+}
+
+func (a *Account) present(stream string) string {
+	if a.Present == nil {
+		return stream
+	}
+	return a.Present(stream)
 }
 
 // Open returns the account of a connection. streamOf returns the stream that stores the messages of
@@ -44,19 +58,6 @@ func Open(conn *nats.Conn, streamOf, subjectOf func(string) string) (*Account, e
 		return nil, err
 	}
 	return &Account{Conn: conn, Calls: calls, subjectOf: subjectOf}, nil
-}
-
-// request sends a request, again while it may pass, and decodes the answer.
-func request[T any](ctx context.Context, ask func(context.Context, string, []byte) (*nats.Msg, error), subject string, data []byte) (answer T, err error) {
-	err = Hold(ctx, func(ctx context.Context) error {
-		m, err := ask(ctx, subject, data)
-		if err != nil {
-			return err
-		}
-		answer = *new(T)
-		return Reply(m, &answer)
-	})
-	return answer, err
 }
 
 // askEach sends n requests at once, then calls f with each reply or error. It leaves out a request that
@@ -90,7 +91,7 @@ func (a *Account) Names(ctx context.Context, subject string) (names []string, er
 		Streams []string `json:"streams"`
 	}
 	for {
-		p, err := request[page](ctx, a.Calls.ask, "$JS.API.STREAM.NAMES", JSON(map[string]any{"offset": len(names), "subject": subject}))
+		p, err := readAs[page](ctx, a.Calls, "$JS.API.STREAM.NAMES", JSON(map[string]any{"offset": len(names), "subject": subject}))
 		if err != nil {
 			return nil, err
 		}
@@ -101,38 +102,30 @@ func (a *Account) Names(ctx context.Context, subject string) (names []string, er
 	}
 }
 
-// Infos asks the leaders of many streams at once. The info of a stream that does not exist any more
-// is empty.
-func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.StreamInfo, error) {
-	infos := make([]*jetstream.StreamInfo, len(names))
-	return infos, Hold(ctx, func(ctx context.Context) error { return a.fillInfos(ctx, names, infos) })
-}
+// infosAtOnce is how many requests of one call of Infos wait in the members' queues, ahead of those of other projects.
+const infosAtOnce = 32
 
-// fillInfos asks for the infos that are still nil.
-func (a *Account) fillInfos(ctx context.Context, names []string, infos []*jetstream.StreamInfo) error {
-	return a.askEach(ctx, len(names), func(i int) *nats.Msg {
-		if infos[i] != nil {
-			return nil
-		}
-		return &nats.Msg{Subject: infoPrefix + names[i]}
-	}, func(i int, m *nats.Msg, err error) error {
-		info := &jetstream.StreamInfo{}
-		if err == nil {
-			err = Reply(m, info)
-		}
-		if Code(err) == CodeNoStream {
-			if err = a.confirmMissing(ctx, names[i], err); Code(err) == CodeNoStream {
-				info, err = &jetstream.StreamInfo{}, nil
+// Infos asks the leaders of many streams. The info of a stream that does not exist any more is empty.
+func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.StreamInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, HoldFor)
+	defer cancel()
+	infos := make([]*jetstream.StreamInfo, len(names))
+	var all errgroup.Group
+	all.SetLimit(infosAtOnce)
+	for i, name := range names {
+		all.Go(func() error {
+			if ctx.Err() != nil {
+				return dms.Wrap(dms.Unavailable, context.Cause(ctx))
 			}
-		}
-		if err == nil {
-			err = checkLeader(info)
-		}
-		if err == nil {
-			infos[i] = info
-		}
-		return err
-	})
+			info, err := a.Info(ctx, name, nil)
+			if err != nil && !NoStream(err) {
+				return err
+			}
+			infos[i] = &info
+			return nil
+		})
+	}
+	return infos, all.Wait()
 }
 
 // errLeaderless says that a member has answered that knows no leader of the stream. It tells what it has itself, which may
@@ -148,13 +141,11 @@ func checkLeader(info *jetstream.StreamInfo) error {
 
 // Info asks the stream's leader; request may be nil.
 func (a *Account) Info(ctx context.Context, stream string, request []byte) (info jetstream.StreamInfo, err error) {
-	err = Hold(ctx, func(ctx context.Context) error {
-		m, err := a.Calls.askLeader(ctx, infoPrefix+stream, request)
-		if err != nil {
-			return err
-		}
+	stream = a.present(stream)
+	err = a.Calls.read(ctx, infoPrefix+stream, request, func(ctx context.Context, m *nats.Msg) error {
 		info = jetstream.StreamInfo{}
-		if err = Reply(m, &info); Code(err) == CodeNoStream {
+		err := Reply(m, &info)
+		if NoStream(err) {
 			return a.confirmMissing(ctx, stream, err)
 		}
 		return cmp.Or(err, checkLeader(&info))
@@ -192,34 +183,63 @@ type Ack struct {
 func (a *Account) Publish(ctx context.Context, m *nats.Msg, id string) (Ack, error) {
 	m.Header.Set(jetstream.MsgIDHeader, id)
 	var ack Ack
+	err := a.publish(ctx, func(c *Call) error { return c.Put(m) }, &ack)
+	return ack, err
+}
+
+// PublishTogether is Publish for messages that have their ids, and are stored all together or not at all.
+func (a *Account) PublishTogether(ctx context.Context, all []*nats.Msg) error {
+	err := a.publish(ctx, func(c *Call) error { return c.PutTogether(all) }, nil)
+	if Code(err) == CodeBatchDuplicate { // they are stored, and the answer to that was lost
+		return nil
+	}
+	return err
+}
+
+func (a *Account) publish(ctx context.Context, put func(*Call) error, into any) error {
 	c := a.Calls.Expect()
 	defer c.Forget()
-	err := a.Paces.Writes.Hold(ctx, func(ctx context.Context) error {
-		if err := c.Put(m); err != nil {
+	return a.Paces.Writes.Hold(ctx, func(ctx context.Context) error {
+		if err := put(c); err != nil {
 			return err
 		}
-		return c.Committed(ctx, &ack)
+		return c.Committed(ctx, into)
 	})
-	return ack, err
 }
 
 // Purge removes messages of a stream. An empty filter matches all subjects; before 0 means up to the
 // end. It is no error if the stream does not exist.
 func (a *Account) Purge(ctx context.Context, stream, filter string, before uint64) error {
-	_, err := request[struct{}](ctx, a.Calls.ask, purgePrefix+stream, JSON(struct {
+	subject, request := purgePrefix+a.present(stream), JSON(struct {
 		Filter string `json:"filter,omitempty"`
 		Before uint64 `json:"seq,omitempty"`
-	}{filter, before}))
+	}{filter, before})
+	// Only the reply to the last attempt counts: one that is still on its way might remove what the caller stores next.
+	err := Hold(ctx, func(ctx context.Context) error {
+		m, err := a.Calls.ask(ctx, subject, request)
+		if err != nil {
+			return err
+		}
+		return Reply(m, nil)
+	})
 	if NoStream(err) {
 		return nil
 	}
 	return err
 }
 
+// removalTakes is how long a busy leader may need for each message. To ask again before it is through would add to its work.
+const removalTakes = 12 * time.Millisecond
+
 // Remove removes messages by their sequences. It is no error if one does not exist any more.
 func (a *Account) Remove(ctx context.Context, stream string, places []uint64) error {
+	stream = a.present(stream)
 	gone := make([]bool, len(places))
-	return Hold(ctx, func(ctx context.Context) error {
+	var from, next uint64 // the leader has no message from the one up to the other
+	limit := func(number int, left time.Duration) time.Duration {
+		return max(attemptLimit(number, left), min(time.Duration(len(places))*removalTakes, AttemptFor, left))
+	}
+	return holdWith(ctx, limit, func(ctx context.Context) error {
 		return a.askEach(ctx, len(places), func(i int) *nats.Msg {
 			if gone[i] {
 				return nil
@@ -231,12 +251,23 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 			}
 			if Code(err) == CodeDeleteFailed {
 				// JetStream gives this answer when the message does not exist, and for other reasons,
-				// too. So the leader is asked whether it still has the message.
-				if _, absence := a.Get(ctx, stream, places[i]); Absent(absence) {
-					err = nil
-				} else {
-					err = fmt.Errorf("%w: %v", nats.ErrTimeout, err) // which may pass
+				// too. So the leader is asked which message it still has. One question mostly does for
+				// all places. With one for each, a repeated call would not end on a busy machine.
+				if places[i] < from || places[i] >= next {
+					found, failed := a.Next(ctx, stream, ">", places[i])
+					switch {
+					case failed != nil:
+						return failed
+					case found == nil:
+						from, next = places[i], math.MaxUint64
+					default:
+						from, next = places[i], found.Seq
+					}
 				}
+				if places[i] >= next {
+					return MayPass(err)
+				}
+				err = nil
 			}
 			if gone[i] = err == nil || Code(err) == CodeNoSequence; gone[i] {
 				return nil
@@ -248,18 +279,18 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 
 // Usage tells what the account stores.
 func (a *Account) Usage(ctx context.Context) (jetstream.AccountInfo, error) {
-	return request[jetstream.AccountInfo](ctx, a.Calls.ask, accountInfo, nil)
+	return readAs[jetstream.AccountInfo](ctx, a.Calls, accountInfo, nil)
 }
 
 // StepDown makes the leader of a stream hand over to another member.
 func (a *Account) StepDown(ctx context.Context, stream string) error {
-	_, err := a.Calls.ask(ctx, stepDownPrefix+stream, nil)
+	_, err := a.Calls.ask(ctx, stepDownPrefix+a.present(stream), nil)
 	return err
 }
 
 // ConsumerInfo asks the leader of a consumer.
 func (a *Account) ConsumerInfo(ctx context.Context, stream, consumer string) (jetstream.ConsumerInfo, error) {
-	return request[jetstream.ConsumerInfo](ctx, a.Calls.askLeader, consumerInfoPrefix+stream+"."+consumer, nil)
+	return readAs[jetstream.ConsumerInfo](ctx, a.Calls, consumerInfoPrefix+stream+"."+consumer, nil)
 }
 
 // JSON encodes a request or a record of the service. It panics if that is impossible, which is a

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -210,45 +209,6 @@ func (w *Client) ask(ctx context.Context, subject string, data []byte) (*nats.Ms
 		return nil, err
 	}
 	return c.Wait(ctx)
-}
-
-// How long askLeader waits before it sends the request again: at first, and at most.
-const (
-	repeatFirst = 100 * time.Millisecond
-	repeatEvery = 500 * time.Millisecond
-)
-
-// askLeader is ask for requests that change nothing and that only a leader answers. Other members
-// drop them and send no reply. So the request is sent again and again until a reply comes, which may
-// be a late one to an earlier attempt.
-func (w *Client) askLeader(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
-	question := &nats.Msg{Subject: subject, Data: data}
-	c, err := w.Start(question)
-	if err != nil {
-		return nil, err
-	}
-	defer c.Forget()
-	every := repeatFirst
-	again := time.NewTimer(every)
-	defer again.Stop()
-	for {
-		select {
-		case m := <-c.reply:
-			return checkServed(m)
-		case <-c.newLeader:
-			c.newLeader = nil // until the next Put, which comes soon: a new leader needs a moment to answer
-			every = FirstPause
-			again.Reset(every)
-		case <-again.C:
-			if err := c.Put(question); err != nil {
-				return nil, err
-			}
-			every = min(2*every, repeatEvery)
-			again.Reset(every)
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-	}
 }
 
 const statusHeader = "Status"

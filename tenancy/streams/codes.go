@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,6 +41,7 @@ const (
 	CodeDuplicateInWork = 10158
 	CodeWrongSequence2  = 10164
 	CodeTooManyRequests = 10167
+	CodeNoBatches       = 10174
 	CodeBatchIncomplete = 10176
 	CodeBatchDuplicate  = 10201
 	CodeBatchesInFlight = 10210
@@ -98,6 +100,9 @@ func Absent(err error) bool { return Code(err) == CodeNoMessage || Code(err) == 
 
 // Reply decodes a JSON answer of JetStream; an error in it is returned as such.
 func Reply(m *nats.Msg, into any) error {
+	if into != nil && !bytes.Contains(m.Data, []byte(`"error"`)) { // it may have megabytes
+		return json.Unmarshal(m.Data, into)
+	}
 	var failed struct {
 		Error *jetstream.APIError `json:"error"`
 	}

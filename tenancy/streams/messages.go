@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -44,62 +45,79 @@ func (m Message) StoredHeader() []byte {
 // Scan reads up to batch messages that match the filter, beginning with the sequence from. It stops
 // after most bytes, but always reads one message. Any replica may answer; it can be behind the leader.
 func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, batch, most int) (got []Message, err error) {
+	stream = a.present(stream)
 	request := JSON(map[string]any{"seq": from, "next_by_subj": filter, "batch": batch, "max_bytes": most})
-	err = Hold(ctx, func(ctx context.Context) error {
-		got = nil
-		return a.readBatch(ctx, stream, request, batch, func(m *nats.Msg) error {
-			seq, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
-			if err != nil {
-				return fmt.Errorf("read %s: sequence: %w", stream, err)
-			}
-			sent, err := time.Parse(time.RFC3339Nano, m.Header.Get(jetstream.TimeStampHeaer))
-			if err != nil {
-				return fmt.Errorf("read %s: time: %w", stream, err)
-			}
-			got = append(got, Message{Seq: seq, Subject: m.Header.Get(jetstream.SubjectHeader), Header: m.Header, Stored: sent, Payload: m.Data})
-			return nil
-		})
-	})
+	replies, err := a.readBatch(ctx, stream, request)
+	got = slices.Grow(got, len(replies))
+	for _, m := range replies {
+		seq, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: sequence: %w", stream, err)
+		}
+		sent, err := time.Parse(time.RFC3339Nano, m.Header.Get(jetstream.TimeStampHeaer))
+		if err != nil {
+			return nil, fmt.Errorf("read %s: time: %w", stream, err)
+		}
+		got = append(got, Message{Seq: seq, Subject: m.Header.Get(jetstream.SubjectHeader), Header: m.Header, Stored: sent, Payload: m.Data})
+	}
 	return got, err
 }
 
-// readBatch requests several messages and passes each to f, until JetStream says that it has sent
-// all.
-func (a *Account) readBatch(ctx context.Context, stream string, request []byte, batch int, f func(*nats.Msg) error) error {
-	answers := make(chan *nats.Msg, batch+1)
-	inbox, forget := a.Calls.expect(func(m *nats.Msg) {
+// batchReply is all that a replica sends for one request: messages, and then a status.
+type batchReply struct {
+	messages []*nats.Msg
+	status   nats.Header
+}
+
+// expectBatch collects the replies to the returned subject, and sends them to whole when their status has come.
+func (w *Client) expectBatch(whole chan<- batchReply) (reply string, forget func()) {
+	var messages []*nats.Msg
+	return w.expect(func(m *nats.Msg) {
+		if m.Header.Get(statusHeader) == "" {
+			messages = append(messages, m)
+			return
+		}
 		select {
-		case answers <- m:
-		default: // more than was asked for
+		case whole <- batchReply{messages, m.Header}:
+		default: // another attempt was answered first
 		}
 	})
-	defer forget()
-	if err := a.Conn.PublishMsg(&nats.Msg{Subject: directPrefix + stream, Reply: inbox, Data: request}); err != nil {
-		return err
-	}
-	for {
+}
+
+// readBatch requests several messages from any replica. The first whole reply counts, also if it is a late one to an earlier attempt.
+func (a *Account) readBatch(ctx context.Context, stream string, request []byte) (got []*nats.Msg, err error) {
+	whole := make(chan batchReply, 1)
+	var attempts []func()
+	defer func() {
+		for _, forget := range attempts {
+			forget()
+		}
+	}()
+	err = Hold(ctx, func(ctx context.Context) error {
+		if len(whole) == 0 {
+			inbox, forget := a.Calls.expectBatch(whole)
+			attempts = append(attempts, forget)
+			if err := a.Conn.PublishMsg(&nats.Msg{Subject: directPrefix + stream, Reply: inbox, Data: request}); err != nil {
+				return err
+			}
+		}
 		select {
-		case m := <-answers:
-			switch m.Header.Get(statusHeader) {
-			case "":
-				if err := f(m); err != nil {
-					return err
-				}
+		case r := <-whole:
+			switch status := r.status.Get(statusHeader); status {
 			case "204", "404":
+				got = r.messages
 				return nil
-			case "503":
-				// No replica serves the stream: is it there at all?
-				if _, err := a.Info(ctx, stream, nil); err != nil {
-					return err
-				}
-				return nats.ErrNoResponders
+			case "503": // no replica serves the stream: is it there at all?
+				_, err := a.Info(ctx, stream, nil)
+				return cmp.Or(err, nats.ErrNoResponders)
 			default:
-				return fmt.Errorf("read %s: %s %s", stream, m.Header.Get(statusHeader), m.Header.Get("Description"))
+				return fmt.Errorf("read %s: %s %s", stream, status, r.status.Get("Description"))
 			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-	}
+	})
+	return got, err
 }
 
 // Next reads from the leader the first message that matches the filter, beginning with the sequence
@@ -119,12 +137,7 @@ func (a *Account) Get(ctx context.Context, stream string, seq uint64) (Message, 
 
 // Find reads one message from the leader of the stream. The request is that of JetStream's API.
 func (a *Account) Find(ctx context.Context, stream string, request map[string]any) (f Message, err error) {
-	body := JSON(request)
-	err = Hold(ctx, func(ctx context.Context) error {
-		answer, err := a.Calls.askLeader(ctx, msgGetPrefix+stream, body)
-		if err != nil {
-			return err
-		}
+	err = a.Calls.read(ctx, msgGetPrefix+a.present(stream), JSON(request), func(_ context.Context, answer *nats.Msg) (err error) {
 		var m struct {
 			Message struct {
 				Subject string    `json:"subject"`
@@ -150,17 +163,15 @@ func (a *Account) Find(ctx context.Context, stream string, request map[string]an
 
 // Count is how many messages from the sequence on match the filter.
 func (a *Account) Count(ctx context.Context, stream, filter string, from uint64) (n uint64, err error) {
+	stream = a.present(stream)
 	request := JSON(map[string]any{"seq": max(from, 1), "next_by_subj": filter, "batch": 1, "max_bytes": 1})
-	err = Hold(ctx, func(ctx context.Context) error {
-		n = 0
-		return a.readBatch(ctx, stream, request, 1, func(m *nats.Msg) error {
-			pending, err := strconv.ParseUint(m.Header.Get("Nats-Num-Pending"), 10, 64)
-			n = pending + 1
-			return err
-		})
-	})
-	if Code(err) == CodeNoStream {
+	replies, err := a.readBatch(ctx, stream, request)
+	if NoStream(err) {
 		return 0, nil
 	}
-	return n, err
+	if len(replies) == 0 {
+		return 0, err
+	}
+	pending, err := strconv.ParseUint(replies[0].Header.Get("Nats-Num-Pending"), 10, 64)
+	return pending + 1, err
 }

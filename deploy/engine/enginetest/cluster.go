@@ -183,6 +183,22 @@ func (c *Cluster) Trio() *engine.LocalCluster { return c.local }
 // Members returns the members that run.
 func (c *Cluster) Members() []*engine.Member { return c.local.Members() }
 
+// Replicas returns what all members store of the project's streams.
+func (c *Cluster) Replicas(id tenancy.ProjectID) (all []engine.Replica, err error) {
+	account, err := c.Accounts().ID(id)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range c.Members() {
+		held, err := m.ReplicasOf(account)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, held...)
+	}
+	return all, nil
+}
+
 // Accounts returns the accounts as the node of the first member sees them.
 func (c *Cluster) Accounts() *accounts.Accounts { return c.accounts[0] }
 

@@ -256,15 +256,7 @@ func TestAMemberWithDamagedConsumersComesBack(t *testing.T) {
 	}
 	const messages, settled = 50, 20
 	publish(t, js, messages)
-	got, err := reader.Fetch(settled + 10)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := 0
-	for m := range got.Messages() {
-		if n++; n > settled {
-			continue
-		}
+	for _, m := range Fetch(t, reader, settled+10)[:settled] {
 		if err := m.DoubleAck(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -2,18 +2,14 @@ package trail
 
 import (
 	"context"
-	"crypto/hmac"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/streams"
 
-	"github.com/google/uuid"
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -24,12 +20,16 @@ type projectTrail struct {
 	chain   *audit.Chain
 	lock    chan struct{} // holds one value while nobody uses the fields at the end
 
-	users   int       // guarded by Trail.mu
-	lastUse time.Time // guarded by Trail.mu
+	users   int              // guarded by Trail.mu
+	lastUse time.Time        // guarded by Trail.mu
+	writing []*pendingRecord // of the calls of Write that have not returned; guarded by Trail.mu
 
 	// The fields below belong to whoever has taken the value out of lock.
 	account    *streams.Account // nil without a connection
 	streamMade bool             // the stream is known to exist
+	batches    bool             // it takes several records at once
+	refreshed  time.Time        // when the latest successful read of the end began
+	writeTook  time.Duration    // the latest one that succeeded
 	endKnown   bool             // end is up to date, unless another node has written since
 	end        chainEnd
 }
@@ -38,20 +38,6 @@ type projectTrail struct {
 type chainEnd struct {
 	sequence uint64
 	hash     []byte // nil if the record has expired, or there never was one
-}
-
-// pendingRecord is a record that is to be added to the chain.
-type pendingRecord struct {
-	record audit.Record
-	sealed *sealedRecord // set when it was sent and may be stored or not
-}
-
-// sealedRecord is a record that was sealed for one place of the chain.
-type sealedRecord struct {
-	id       string
-	sequence uint64
-	data     []byte
-	hash     []byte
 }
 
 func newProjectTrail(t *Trail, project tenancy.ProjectID) (*projectTrail, error) {
@@ -100,20 +86,36 @@ func (l *projectTrail) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := js.Stream(ctx, streamName); errors.Is(err, jetstream.ErrStreamNotFound) {
+	stream, err := js.Stream(ctx, streamName)
+	switch {
+	case errors.Is(err, jetstream.ErrStreamNotFound):
 		_, err = js.CreateStream(ctx, streamConfig(l.t.o.Keep))
 		if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 			return fmt.Errorf("make the stream: %w", err)
 		}
-	} else if err != nil {
+		l.batches = err == nil
+	case err != nil:
 		return fmt.Errorf("find the stream: %w", err)
+	default:
+		l.batches = allowBatches(ctx, js, stream.CachedInfo().Config)
 	}
 	l.streamMade = true
 	return nil
 }
 
+// allowBatches changes a stream of a version up to 0.2.0. If that fails, records are stored one by one.
+func allowBatches(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) bool {
+	if c.AllowAtomicPublish {
+		return true
+	}
+	c.AllowAtomicPublish = true
+	_, err := js.UpdateStream(ctx, c)
+	return err == nil
+}
+
 // refresh reads the end of the chain from the leader of the stream.
 func (l *projectTrail) refresh(ctx context.Context) error {
+	begun := time.Now()
 	l.endKnown = false
 	if err := l.open(ctx); err != nil {
 		return err
@@ -125,15 +127,21 @@ func (l *projectTrail) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.end, l.endKnown = end, true
+	l.end, l.endKnown, l.refreshed = end, true, begun
 	return nil
 }
 
 func (l *projectTrail) readEnd(ctx context.Context) (chainEnd, error) {
 	m, err := l.account.Find(ctx, streamName, map[string]any{"last_by_subj": subject})
 	if streams.Code(err) == streams.CodeNoMessage { // nothing was written yet, or all has expired
-		_, last, err := bounds(ctx, l.account)
-		return chainEnd{sequence: last}, err
+		var last uint64
+		if _, last, err = bounds(ctx, l.account); err != nil || last == 0 {
+			return chainEnd{}, err
+		}
+		// Another node may have written the last record between the two questions.
+		if m, err = l.account.Get(ctx, streamName, last); streams.Code(err) == streams.CodeNoMessage {
+			return chainEnd{sequence: last}, nil
+		}
 	}
 	if err != nil {
 		return chainEnd{}, err
@@ -145,78 +153,4 @@ func (l *projectTrail) readEnd(ctx context.Context) (chainEnd, error) {
 		return chainEnd{sequence: m.Seq}, nil
 	}
 	return chainEnd{sequence: m.Seq, hash: e.Hash}, nil
-}
-
-// append stores the record once, at the end of the chain.
-func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
-	return retry(ctx, func(ctx context.Context) error {
-		for {
-			err := l.tryAppend(ctx, p)
-			if !streams.WrongSequence(err) {
-				return err
-			}
-			// Another node has just written. The end of the chain is read again.
-		}
-	})
-}
-
-func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
-	if !l.endKnown || !l.connected() {
-		if err := l.refresh(ctx); err != nil {
-			return err
-		}
-	}
-	if stored, err := l.alreadyStored(ctx, p); stored || err != nil {
-		return err
-	}
-	if p.sealed == nil {
-		next := l.end.sequence + 1
-		data, hash, err := l.chain.Seal(next, l.end.hash, p.record)
-		if err != nil {
-			return err
-		}
-		p.sealed = &sealedRecord{id: uuid.NewString(), sequence: next, data: data, hash: hash}
-	}
-	l.endKnown = false // until JetStream has confirmed the record
-	if err := publish(ctx, l.account, p.sealed); err != nil {
-		return err
-	}
-	l.end, l.endKnown = chainEnd{sequence: p.sealed.sequence, hash: p.sealed.hash}, true
-	return nil
-}
-
-// alreadyStored reports whether an earlier attempt has stored the record although it failed.
-// If another record has taken its place, the record must be sealed again for a new place. If
-// the place is free, the same sealed record is sent again.
-func (l *projectTrail) alreadyStored(ctx context.Context, p *pendingRecord) (bool, error) {
-	if p.sealed == nil || l.end.sequence < p.sealed.sequence {
-		return false, nil
-	}
-	m, err := l.account.Get(ctx, streamName, p.sealed.sequence)
-	if err != nil && streams.Code(err) != streams.CodeNoMessage {
-		return false, err
-	}
-	if err == nil {
-		if there, _, err := l.chain.Open(m.Seq, m.Payload); err == nil && hmac.Equal(there.Hash, p.sealed.hash) {
-			return true, nil
-		}
-	}
-	p.sealed = nil
-	return false, nil
-}
-
-// publish stores a record if the stream ends just before the record's place.
-func publish(ctx context.Context, a *streams.Account, r *sealedRecord) error {
-	m := nats.NewMsg(subject)
-	m.Data = r.data
-	m.Header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(r.sequence-1, 10))
-	m.Header.Set(jetstream.ExpectedStreamHeader, streamName)
-	ack, err := a.Publish(ctx, m, r.id)
-	if err != nil {
-		return err
-	}
-	if ack.Sequence != r.sequence {
-		return fmt.Errorf("the record was stored at %d instead of %d", ack.Sequence, r.sequence)
-	}
-	return nil
 }

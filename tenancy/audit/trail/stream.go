@@ -24,23 +24,24 @@ const (
 // oldest ones are removed when they are too old, or when the stream is full.
 func streamConfig(keep time.Duration) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
-		Name:              streamName,
-		Description:       "who did what",
-		Subjects:          []string{subject},
-		Retention:         jetstream.LimitsPolicy,
-		Storage:           jetstream.FileStorage,
-		Replicas:          3,
-		MaxAge:            keep,
-		MaxBytes:          tenancy.AuditBytes,
-		MaxMsgs:           -1,
-		MaxMsgSize:        maxRecord,
-		MaxMsgsPerSubject: -1,
-		MaxConsumers:      -1,
-		Discard:           jetstream.DiscardOld,
-		Duplicates:        2 * time.Minute,
-		DenyDelete:        true,
-		DenyPurge:         true,
-		AllowDirect:       true, // any replica may answer when many records are read at once
+		Name:               streamName,
+		Description:        "who did what",
+		Subjects:           []string{subject},
+		Retention:          jetstream.LimitsPolicy,
+		Storage:            jetstream.FileStorage,
+		Replicas:           3,
+		MaxAge:             keep,
+		MaxBytes:           tenancy.AuditBytes,
+		MaxMsgs:            -1,
+		MaxMsgSize:         maxRecord,
+		MaxMsgsPerSubject:  -1,
+		MaxConsumers:       -1,
+		Discard:            jetstream.DiscardOld,
+		Duplicates:         2 * time.Minute,
+		DenyDelete:         true,
+		AllowAtomicPublish: true,
+		DenyPurge:          true,
+		AllowDirect:        true, // any replica may answer when many records are read at once
 	}
 }
 

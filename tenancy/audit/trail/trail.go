@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -123,7 +124,11 @@ func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 	if full {
 		return fmt.Errorf("%w: %d audit records wait to be written", tenancy.ErrUnavailable, maxPending)
 	}
+	asked := time.Now()
 	err := t.with(ctx, project, func(ctx context.Context, l *projectTrail) error {
+		if l.refreshed.After(asked) { // for another call, while this one waited
+			return nil
+		}
 		return retry(ctx, l.refresh)
 	})
 	if err != nil {
@@ -137,7 +142,7 @@ func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 func (t *Trail) Write(ctx context.Context, project tenancy.ProjectID, r audit.Record) error {
 	r.Node = t.o.Node
 	e := &pendingRecord{record: r}
-	err := t.with(ctx, project, func(ctx context.Context, l *projectTrail) error { return l.append(ctx, e) })
+	err := t.store(ctx, project, e)
 	if err == nil {
 		return nil
 	}
@@ -145,6 +150,24 @@ func (t *Trail) Write(ctx context.Context, project tenancy.ProjectID, r audit.Re
 		t.writeLater(project, e)
 	}
 	return fmt.Errorf("write audit record of %s: %w", project, err)
+}
+
+// store appends a record, unless a call that came before has taken it along.
+func (t *Trail) store(ctx context.Context, project tenancy.ProjectID, p *pendingRecord) error {
+	l, err := t.acquire(project)
+	if err != nil {
+		return err
+	}
+	defer t.release(l)
+	t.mu.Lock()
+	l.writing = append(l.writing, p)
+	t.mu.Unlock()
+	defer func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		l.writing = slices.DeleteFunc(l.writing, func(other *pendingRecord) bool { return other == p })
+	}()
+	return t.with(ctx, project, func(ctx context.Context, l *projectTrail) error { return l.append(ctx, p) })
 }
 
 // Note counts a call without waiting.

@@ -141,13 +141,18 @@ func TestAnAttemptThatWasStoredAfterAllIsNotRepeated(t *testing.T) {
 		}
 		l.endKnown = false
 		for range 3 { // as if no answer had come
+			e.sealed.stored = false
 			if err := l.append(ctx, e); err != nil {
 				return err
 			}
 		}
 		other := &pendingRecord{record: change(2)}
-		stale := &pendingRecord{record: change(3), sealed: &sealedRecord{id: "x", sequence: 2, data: []byte("{}"), hash: []byte("x")}}
-		return errors.Join(l.append(ctx, other), l.append(ctx, stale), l.append(ctx, e), l.append(ctx, other))
+		stale := &pendingRecord{record: change(3), sealed: &sealedBatch{id: "x", after: 1, records: [][]byte{[]byte("{}")}, end: chainEnd{2, []byte("x")}}}
+		if err := errors.Join(l.append(ctx, other), l.append(ctx, stale)); err != nil {
+			return err
+		}
+		e.sealed.stored, other.sealed.stored = false, false
+		return errors.Join(l.append(ctx, e), l.append(ctx, other))
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,93 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+const (
+	// beatEvery is how often the server itself sends a heartbeat.
+	beatEvery = time.Second
+	// beatLate is how much later ours may come before the server sends its own.
+	beatLate = beatEvery / 5
+	// mostBeats is how many groups get theirs at once, so that others need not wait for the processor.
+	mostBeats = 200
+	// Of more than manyLed groups, those that were not written to for restsAfter get every other one. The server itself leaves out one
+	// at times, and bears with that. But a member that is late for a new group, or for an entry, waits for the next.
+	manyLed    = 50
+	restsAfter = 10 * time.Second
+)
+
+// beat sends the heartbeats of all idle Raft groups that the member leads together. The server sends each when it is due, with
+// a system call and a wakeup at both ends; those that come together share them. If this ends, the server's own go on.
+func (m *Member) beat(ctx context.Context) {
+	nodes, err := raftNodesOf(m.server)
+	if err != nil {
+		m.log.LogAttrs(ctx, slog.LevelWarn, "idle queues will cost more: the engine is another one", slog.Any("err", err))
+		return
+	}
+	t := time.NewTicker(beatEvery)
+	defer t.Stop()
+	var beating atomic.Bool
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		if beating.CompareAndSwap(false, true) {
+			go func() { // ends when the server does; it may wait as long as a disk hangs
+				defer beating.Store(false)
+				beatAll(ctx, nodes.led())
+			}()
+		}
+	}
+}
+
+// beatAll sends the heartbeats of groups, within half the time to the next.
+func beatAll(ctx context.Context, led []server.RaftNode) {
+	pause := beatEvery / 2 / time.Duration(len(led)/mostBeats+1)
+	for i, n := range led {
+		if i > 0 && i%mostBeats == 0 {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pause):
+			}
+		}
+		if holdHeartbeat(n, time.Now(), len(led) > manyLed) {
+			n.SendHeartbeat()
+		}
+	}
+}
+
+// holdHeartbeat keeps the server from sending a heartbeat of a group itself until our next one is late. It reports false if none is
+// due, as something was written or the last one holds, and while the node is busy.
+// Source: nats-server v2.15.3, server/raft.go, notActive.
+func holdHeartbeat(n server.RaftNode, now time.Time, many bool) bool {
+	lock, ok := n.(raftLock)
+	v := reflect.ValueOf(n)
+	if !ok || v.Kind() != reflect.Pointer || !lock.TryLock() {
+		return false
+	}
+	defer lock.Unlock()
+	active, err := fieldOf[time.Time](v.Elem(), "active")
+	if err != nil || now.Sub(*active) < beatEvery/2 {
+		return false
+	}
+	*active = now.Add(beatLate)
+	if many && rests(v.Elem(), now) {
+		*active = active.Add(beatEvery)
+	}
+	return true
+}
+
+func rests(node reflect.Value, now time.Time) bool {
+	log, err := openRaftLog(node)
+	return err == nil && now.Sub(log.wrote(now)) > restsAfter
+}

@@ -1,0 +1,98 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// keepEvery is for how long streams are read before their sums are kept. That takes a list of all replicas.
+const keepEvery = time.Second
+
+// summed is a replica as it was before its files were read, and their sums.
+type summed struct {
+	Replica
+	sums []Sum
+}
+
+// bad says what cannot be read.
+func (r summed) bad() string {
+	if i := slices.IndexFunc(r.sums, func(one Sum) bool { return one.Bad != "" }); i >= 0 {
+		return r.sums[i].Bad
+	}
+	return ""
+}
+
+// sumUp reads the files of one stream and keeps the sums. It returns what cannot be read.
+func (s *Scrubber) sumUp(ctx context.Context, r Replica, p *throttle) (bad string, err error) {
+	_, err = s.sumUpEach(ctx, []Replica{r}, p, func(_ Replica, what string) error { bad = what; return nil })
+	return bad, errors.Join(err, context.Cause(ctx))
+}
+
+// sumUpEach reads the files of the streams that have all their messages, until the context ends, and keeps the sums. It tells damaged
+// what cannot be read, and returns how many streams it has read.
+func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, damaged func(Replica, string) error) (streams int, failed error) {
+	var read []summed
+	kept := time.Now()
+	keep := func() {
+		err := s.keep(read)
+		for _, r := range read {
+			if err == nil && r.bad() != "" {
+				failed = errors.Join(failed, damaged(r.Replica, r.bad()))
+			}
+		}
+		streams, failed, read, kept = streams+len(read), errors.Join(failed, err), nil, time.Now()
+	}
+	for _, r := range own {
+		if !r.Whole {
+			continue
+		}
+		sums, err := readSums(ctx, r.Stream, filepath.Join(StreamFolder(s.o.Store, r.Key), "msgs"), r.First, r.Last, p)
+		if ctx.Err() != nil {
+			break
+		}
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("read stream %s: %w", r.Stream, err))
+			continue
+		}
+		one := summed{r, sums}
+		if read = append(read, one); one.bad() != "" || time.Since(kept) > keepEvery {
+			keep()
+		}
+	}
+	if len(read) > 0 {
+		keep()
+	}
+	return streams, failed
+}
+
+// keep keeps sums, without those of messages that have expired since they were read. Of a stream that was deleted it keeps none, nor
+// if the member has started again, because it has written the newest files again then.
+func (s *Scrubber) keep(read []summed) error {
+	all, err := s.o.Replicas()
+	if err != nil {
+		return err
+	}
+	present := make(map[Key]Replica, len(all))
+	for _, r := range all {
+		present[r.Key] = r
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range read {
+		r := &read[i]
+		now, there := present[r.Key]
+		if !there || now.Made != r.Made || now.Last < r.Last {
+			r.sums = nil
+		}
+		for now.First != r.First && len(r.sums) > 0 && r.sums[0].From < now.First {
+			r.sums = r.sums[1:]
+		}
+		s.sums[r.Key] = r.sums
+		s.counts.Bytes += int64(r.Bytes)
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package home
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/line"
+	"dms/mapping/project"
+)
+
+// sendKeyed stores n messages whose body is their key.
+func (s testNode) sendKeyed(t *testing.T, key string, n int) {
+	t.Helper()
+	out := make([]*project.Outgoing, n)
+	for i := range out {
+		out[i] = project.NewOutgoing(s.q, dms.Message{Payload: []byte(key), GroupKey: key}, project.MessageID(s.q.Ref, "", 0))
+	}
+	for some := range slices.Chunk(out, 100) {
+		if err := s.Store(t.Context(), s.q, some, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.TellSent(s.q.Ref.Queue)
+}
+
+func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.sendKeyed(t, "noisy", 10*readAhead)
+	a.sendKeyed(t, "quiet", 1)
+	a.consume(t, 1, 10*time.Second)
+	h := a.HomeOf(a.q.Ref.Queue)
+	enginetest.Wait(t, func() string { // the consumer works on its message
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.groups[a.group].line(dms.Live).reading {
+			return "the home reads"
+		}
+		return ""
+	})
+	if got := a.consume(t, 2, 10*time.Second).bodies(); !slices.Contains(got, "quiet") {
+		t.Errorf("the next messages are %v", got)
+	}
+}
+
+// withLine calls f with the group's line at this node, which is its home.
+func (s testNode) withLine(f func(*bufferedLine)) {
+	h := s.HomeOf(s.q.Ref.Queue)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f(h.group(s.group).line(dms.Live))
+}
+
+// room is how many more messages a line may know after crowd.
+const room = 1000
+
+// crowd has a line know nearly as many messages as it may. They lie far ahead, so that they need not be stored.
+func crowd(v *bufferedLine) {
+	for i := range uint64(line.MaxKnown - room) {
+		v.Apply(line.Failures(1<<40+i, 0, 0, ""))
+	}
+}
+
+// blocked returns the nodes of a FIFO queue that has a batch outstanding, and behind it more messages of its key than there is room for.
+func blocked(t *testing.T, key string) (a, b testNode, held taken) {
+	t.Helper()
+	a, b = twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a.sendKeyed(t, key, 1)
+	held = a.await(t, 1)
+	a.withLine(crowd)
+	a.sendKeyed(t, key, 2*room)
+	return a, b, held
+}
+
+// await polls until messages come.
+func (s testNode) await(t *testing.T, most int) (got taken) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); len(got.Messages) == 0; {
+		if got = s.consume(t, most, time.Second); t.Failed() || time.Now().After(end) {
+			t.Fatal("no message comes")
+		}
+	}
+	return got
+}
+
+func TestAKeyIsFoundBehindMoreMessagesThanALineKnows(t *testing.T) {
+	a, b, _ := blocked(t, "noisy")
+	finds := func(home testNode) {
+		home.sendKeyed(t, "quiet", 1)
+		got := home.await(t, 10)
+		if !slices.Equal(got.bodies(), []string{"quiet"}) {
+			t.Fatalf("%v came", got.bodies())
+		}
+		home.settle(t, got, 0)
+	}
+	finds(a)
+	b.takeOver(t)
+	b.withLine(crowd)
+	finds(b)
+}
+
+func TestABacklogThatHasExpiredIsPassedAtOnce(t *testing.T) {
+	a, _, held := blocked(t, "noisy")
+	a.sendKeyed(t, "quiet", 1)
+	a.await(t, 1)
+	const first = 2 * room
+	if err := a.Purge(t.Context(), layout.StreamName(a.q.Ref.Queue), "", first); err != nil { // the home is not told
+		t.Fatal(err)
+	}
+	enginetest.Wait(t, func() string {
+		all, err := cluster.Replicas(a.ID)
+		for _, r := range all {
+			if r.Stream == layout.StreamName(a.q.Ref.Queue) && r.First != first {
+				return fmt.Sprint("a replica begins at ", r.First)
+			}
+		}
+		if err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	a.withLine((*bufferedLine).forgetRead)
+	a.settle(t, held, 0)
+	sent := a.Conn.Stats().OutMsgs
+	if got := a.await(t, 1); got.Messages[0].Seq != first {
+		t.Errorf("message %d came, want %d", got.Messages[0].Seq, first)
+	}
+	if n := a.Conn.Stats().OutMsgs - sent; n > room {
+		t.Errorf("that took %d requests", n)
+	}
+}
+
+// Nothing could come before the batch is settled, so it is no fault that the line has read as far as it may.
+func TestASecondConsumerOfALongFIFOQueueJustWaits(t *testing.T) {
+	a, _, _ := blocked(t, "")
+	enginetest.Wait(t, func() (why string) {
+		a.withLine(func(v *bufferedLine) {
+			if !v.Full() {
+				why = "the line has room"
+			}
+		})
+		if got := a.consume(t, 1, 100*time.Millisecond); len(got.Messages) > 0 {
+			t.Errorf("message %d came", got.Messages[0].Seq)
+		}
+		return why
+	})
+}

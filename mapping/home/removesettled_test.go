@@ -1,0 +1,67 @@
+package home
+
+import (
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// addGroup returns the node with a second group.
+func (s testNode) addGroup(t *testing.T) testNode {
+	t.Helper()
+	g := layout.NewGroup("second", time.Now())
+	if _, err := s.Change(t.Context(), s.q, func(r *layout.Record) error { return r.AddGroups([]layout.Group{g}, 2) }); err != nil {
+		t.Fatal(err)
+	}
+	return testNode{s.Homes, s.q, g.ID}
+}
+
+// Messages that go when all groups have settled them stay for a group that begins just then.
+func TestWhatAGroupNeedsStaysWhenItHasJustBegun(t *testing.T) {
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
+	b := a.addGroup(t)
+	a.send(t, "1", "2")
+	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
+	h := a.HomeOf(a.q.Ref.Queue)
+	settled := h.allSettledUpTo()
+	if settled != 2 {
+		t.Fatalf("the first group has settled up to %d", settled)
+	}
+	got := b.consume(t, 1, 5*time.Second).bodies()
+	if err := h.removeUpTo(t.Context(), settled); err != nil {
+		t.Fatal(err)
+	}
+	got = append(got, b.consume(t, 1, 5*time.Second).bodies()...)
+	if d := cmp.Diff([]string{"1", "2"}, got); d != "" {
+		t.Errorf("the second group gets (-want +got):\n%s", d)
+	}
+	state, err := a.Info(t.Context(), layout.StreamName(a.q.Ref.Queue), nil)
+	if err != nil || state.State.Msgs != 2 {
+		t.Errorf("%d messages are left: %v", state.State.Msgs, err)
+	}
+}
+
+// The journal still has a group that was deleted while the queue had no home.
+func TestADeletedGroupKeepsNoMessages(t *testing.T) {
+	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
+	deleted := a.addGroup(t)
+	a.send(t, "1")
+	deleted.consume(t, 1, 5*time.Second)
+	a.end()
+	if _, err := b.Change(t.Context(), b.q, func(r *layout.Record) error { return r.RemoveGroup(deleted.group) }); err != nil {
+		t.Fatal(err)
+	}
+	b.settle(t, b.consume(t, 1, 5*time.Second), 0)
+	enginetest.Wait(t, func() string {
+		info, err := b.Info(t.Context(), layout.StreamName(b.q.Ref.Queue), nil)
+		if err != nil {
+			return err.Error()
+		}
+		return cmp.Diff(uint64(0), info.State.Msgs)
+	})
+}

@@ -1,0 +1,181 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// The names of queues. Two queues of a project never have the same.
+
+// CheckNameFree returns an error if a queue has the name, or is just being made with it.
+func (s *Project) CheckNameFree(ctx context.Context, name string) error {
+	if err := s.CheckNoStreamHas(ctx, name); err != nil {
+		return err
+	}
+	return s.checkUnclaimed(ctx, name)
+}
+
+// checkUnclaimed is CheckNameFree for queues that have ever slept.
+func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
+	owner, err := s.OwnerOfName(ctx, name)
+	if err != nil || owner == "" {
+		return ToError(err)
+	}
+	return cmp.Or(ToError(s.ensureListed(ctx, owner)), NameTaken(name))
+}
+
+// CheckNoStreamHas is CheckNameFree for queues that were made with a stream and have not slept yet.
+func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
+	for end := time.Now().Add(listedWithin); ; {
+		taken, err := s.Names(ctx, layout.NameSubject(name))
+		if err != nil || len(taken) == 0 {
+			return ToError(err)
+		}
+		// A project that was deleted and made again may be one whose leader is behind, and
+		// that lists a queue nobody has.
+		asked, cancel := context.WithTimeout(ctx, streams.AttemptFor)
+		_, err = s.Info(asked, taken[0], nil)
+		cancel()
+		if err == nil || time.Now().After(end) {
+			return NameTaken(name)
+		}
+		if !streams.Sleep(ctx, streams.FirstPause) {
+			return ToError(context.Cause(ctx))
+		}
+	}
+}
+
+// CountQueues returns how many queues there are at most.
+func (s *Project) CountQueues(ctx context.Context) (int, error) {
+	queues, err := s.Names(ctx, layout.QueuePrefixSubject)
+	if err != nil {
+		return 0, ToError(err)
+	}
+	slept, err := s.Slept(ctx)
+	all := make(map[dms.QueueID]bool, len(queues)+len(slept))
+	for _, stream := range queues {
+		id, _ := layout.ParseStreamName(stream)
+		all[id] = true
+	}
+	for _, id := range slept {
+		all[id] = true
+	}
+	return len(all), ToError(err)
+}
+
+// OwnerOfName is the queue with a name, if it has ever slept; otherwise it is "", and a stream may have the name.
+func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, error) {
+	owner, _, err := s.claimOf(ctx, name)
+	if err != nil || owner == "" {
+		return "", err
+	}
+	if _, _, err = s.ReadQueue(ctx, dms.QueueRef{Project: s.ID, Queue: owner}); Has(err, dms.QueueNotFound) {
+		return "", nil // it was deleted
+	}
+	return owner, err
+}
+
+// claimOf reads which queue has claimed a name. That may be deleted.
+func (s *Project) claimOf(ctx context.Context, name string) (owner dms.QueueID, revision uint64, err error) {
+	value, revision, err := s.Records.Get(ctx, layout.NameKey(name))
+	if err == nil && revision > 0 {
+		err = s.Read("owner of the name "+name, value, &owner)
+	}
+	return owner, revision, err
+}
+
+// ReleaseName gives back the name of a deleted queue, if it had slept.
+func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) error {
+	claimed, revision, err := s.claimOf(ctx, name)
+	if err != nil || claimed != id {
+		return err
+	}
+	// It is no purge, which would take away the name from a queue that has claimed it meanwhile.
+	_, err = s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, time.Minute)
+	if errors.Is(err, ErrConflict) {
+		return nil
+	}
+	return err
+}
+
+// MakeAsleep makes a queue that has no stream until it is used.
+func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
+	id, name := q.Ref.Queue, q.Name
+	if err := s.CheckNoStreamHas(ctx, name); err != nil {
+		return err
+	}
+	r := layout.Record{Stream: layout.Unused(id, first)}
+	own, listed := write{layout.RecordKey(id), streams.JSON(r), 0}, write{layout.SleptKey(id), []byte("{}"), 0}
+	err := s.claimName(ctx, name, id, func(claim write) error { return s.Records.putTogether(ctx, own, claim, listed) })
+	if err != nil {
+		return err
+	}
+	taken, err := s.Names(ctx, layout.NameSubject(name))
+	if len(taken) > 0 { // by a queue that was made with a stream
+		return errors.Join(NameTaken(name), s.Records.Purge(ctx, layout.RecordKey(id), layout.SleptKey(id)), s.ReleaseName(ctx, name, id))
+	}
+	if err == nil {
+		s.remember(q, &r)
+	}
+	return err
+}
+
+// ListSlept has Slept return a queue.
+func (s *Project) ListSlept(ctx context.Context, id dms.QueueID) error {
+	_, err := s.Records.Put(ctx, layout.SleptKey(id), []byte("{}"), 0, 0)
+	if errors.Is(err, ErrConflict) {
+		return nil // it does already
+	}
+	return err
+}
+
+// ensureListed lists a queue whose making was interrupted. Whoever makes it again hears that it exists, and must find it.
+func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
+	_, revision, err := s.Records.Get(ctx, layout.SleptKey(id))
+	if err != nil || revision > 0 {
+		return err
+	}
+	return s.ListSlept(ctx, id)
+}
+
+// ClaimName gives a name to a queue that is going to have no stream.
+func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) error {
+	return s.claimName(ctx, name, id, func(w write) error {
+		_, err := s.Records.Put(ctx, w.key, w.value, w.revision, 0)
+		return err
+	})
+}
+
+// claimName has put write that a queue has a name, unless another queue has it.
+func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, put func(write) error) error {
+	for revision := uint64(0); ; { // most names are new
+		if err := put(write{layout.NameKey(name), streams.JSON(id), revision}); !errors.Is(err, ErrConflict) {
+			return err
+		}
+		claimed, now, err := s.claimOf(ctx, name)
+		if err != nil || claimed == id {
+			return err
+		}
+		if claimed != "" {
+			if err := s.checkUnclaimed(ctx, name); err != nil {
+				return err
+			}
+		}
+		if now == revision && !streams.Sleep(ctx, streams.FirstPause) { // somebody else is just claiming it
+			return context.Cause(ctx)
+		}
+		revision = now
+	}
+}
+
+func NameTaken(name string) error {
+	return dms.Errorf(dms.QueueExists, "a queue with the name %s exists already", name)
+}

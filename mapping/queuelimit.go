@@ -1,0 +1,100 @@
+package mapping
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+)
+
+// A queue that is being made is not counted yet. So the less room a project has left, the fewer queues a node makes at the same time.
+// Requests through other nodes at the same moment may pass the limit by a few.
+
+const (
+	madeAtOnce = 16                  // queues of a project with much room, on one node
+	turnWithin = 2 * streams.HoldFor // those ahead may have to make the project's own streams
+	// countLasts is how long a count of queues is carried on with what the node hears, in case it misses something.
+	countLasts = 2 * time.Second
+)
+
+// recentCount spares a project that makes many queues without streams a list of all for each.
+type recentCount struct {
+	mu      sync.Mutex
+	heard   int       // queues that any node has made, or put to sleep for the first time, since the session began
+	counted int       // how many queues there were
+	then    int       // heard, before they were counted
+	at      time.Time // when that was
+}
+
+func (c *recentCount) hear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.heard++
+}
+
+// take returns how many queues there are at most, or 0 if that is not known. It counts one more, which the caller is going to make.
+func (c *recentCount) take() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.at) > countLasts {
+		return 0
+	}
+	n := c.counted + c.heard - c.then
+	c.counted++ // it may be heard of late
+	return n
+}
+
+// begin is called before queues are counted, and its result with their number.
+func (c *recentCount) begin() (end func(counted int)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	then, at := c.heard, time.Now()
+	return func(counted int) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.counted, c.then, c.at = counted, then, at
+	}
+}
+
+// countBeforeMaking waits for the turn to make a queue, and returns how many there are. The turn lasts until done is first called.
+func (s *session) countBeforeMaking(ctx context.Context, limit int, asleep bool) (existing int, done func(), err error) {
+	waiting, cancel := context.WithTimeout(ctx, turnWithin)
+	defer cancel()
+	for weight := int64(1); ; {
+		if err := s.making.Acquire(waiting, weight); err != nil {
+			return 0, nil, project.ToError(err)
+		}
+		done = sync.OnceFunc(func() { s.making.Release(weight) })
+		if existing, err = s.countQueues(ctx, limit, asleep); err != nil {
+			done()
+			return 0, nil, err
+		}
+		share := int64(max((limit-existing)/max(s.Host.Nodes, 1), 1)) // of this node in the room that is left
+		needed := (madeAtOnce + share - 1) / share
+		if needed <= weight || existing >= limit {
+			return existing, done, nil
+		}
+		done()
+		weight = needed
+	}
+}
+
+// countQueues returns how many queues there are at most. At the limit it leaves out what remains of deleted ones.
+// While queues are made asleep, each node hears of each, and a recent count does where there is much room.
+func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int, error) {
+	if n := s.queueCount.take(); asleep && n > 0 && limit-n >= 2*madeAtOnce*max(s.Host.Nodes, 1) {
+		return n, nil
+	}
+	counted := s.queueCount.begin()
+	n, err := s.CountQueues(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if counted(n); n < limit {
+		return n, nil
+	}
+	all, err := s.ListQueues(ctx)
+	return len(all), err
+}

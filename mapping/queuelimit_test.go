@@ -1,0 +1,76 @@
+package mapping
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+func TestQueuesThatAreMadeAtOnceKeepToTheLimit(t *testing.T) {
+	p := newProject(t)
+	p.Limits.Queues = 5
+	b := newBroker(t, p, 0, 1)
+	b.madeAsleep = func() bool { return true }
+	var makers sync.WaitGroup
+	for i := range 20 {
+		makers.Go(func() {
+			if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal}); err != nil {
+				wantCode(t, err, dms.QuotaExceeded)
+			}
+		})
+	}
+	makers.Wait()
+	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) != 5 {
+		t.Errorf("there are %d queues, want 5: %v", len(all), err)
+	}
+}
+
+// A node that has counted a moment ago knows of the queues that another has made since.
+func TestQueuesOfAnotherNodeCountForTheLimit(t *testing.T) {
+	p := newProject(t)
+	p.Limits.Queues = 4*madeAtOnce + 4
+	slow, fast := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
+	slow.madeAsleep, fast.madeAsleep = func() bool { return true }, func() bool { return true }
+	create := func(b *Broker, i int) error {
+		_, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal})
+		return err
+	}
+	for i := range p.Limits.Queues {
+		b := fast
+		if i < 2 {
+			b = slow
+		}
+		if err := create(b, i); err != nil {
+			t.Fatalf("queue %d: %v", i, err)
+		}
+	}
+	wantCode(t, create(slow, p.Limits.Queues), dms.QuotaExceeded)
+	wantCode(t, create(fast, p.Limits.Queues), dms.QuotaExceeded)
+}
+
+func TestARecentCountOfQueuesOnlyGrowsAndEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c recentCount
+		want := func(n int) {
+			t.Helper()
+			if got := c.take(); got != n {
+				t.Errorf("at most %d queues, want %d", got, n)
+			}
+		}
+		c.hear()
+		want(0)
+		counted := c.begin()
+		c.hear() // the count may have missed it
+		counted(7)
+		want(8)
+		want(9)
+		c.hear()
+		want(11)
+		time.Sleep(countLasts + time.Millisecond)
+		want(0)
+	})
+}

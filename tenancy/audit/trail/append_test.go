@@ -1,0 +1,107 @@
+package trail
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/tenancy"
+)
+
+// wantEachOnce fails unless the chain holds, and has the first n changes and nothing else.
+func wantEachOnce(t *testing.T, tr *Trail, project tenancy.ProjectID, n int) {
+	t.Helper()
+	entries, times := all(t, tr, project), make(map[string]int)
+	for _, e := range entries {
+		times[e.Record.RequestID]++
+	}
+	if len(entries) != n || len(times) != n {
+		t.Errorf("%d records tell of %d changes, want %d", len(entries), len(times), n)
+	}
+}
+
+func TestRecordsThatWaitAreStoredTogether(t *testing.T) {
+	for name, batches := range map[string]bool{"a new stream": true, "a stream of 0.2.0": false} {
+		t.Run(name, func(t *testing.T) {
+			project, tr := newProject(t), trailOf(t, 0, nil)
+			config := streamConfig(DefaultKeep)
+			config.AllowAtomicPublish = batches
+			if _, err := enginetest.JetStream(t, cluster.Conn(t, project)).CreateStream(t.Context(), config); err != nil {
+				t.Fatal(err)
+			}
+			enginetest.Wait(t, func() string {
+				if held, _ := cluster.Replicas(project); len(held) < 3 {
+					return "not all members have the stream"
+				}
+				return ""
+			})
+			records := make([]*pendingRecord, mostTogether+20)
+			var writers sync.WaitGroup
+			err := tr.with(t.Context(), project, func(_ context.Context, l *projectTrail) error {
+				for i := range records {
+					records[i] = &pendingRecord{record: change(i)}
+					writers.Go(func() {
+						if err := tr.store(t.Context(), project, records[i]); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				enginetest.Wait(t, func() string {
+					tr.mu.Lock()
+					defer tr.mu.Unlock()
+					if len(l.writing) < len(records) {
+						return "not all wait"
+					}
+					return ""
+				})
+				return nil
+			})
+			writers.Wait()
+			writes := make(map[*sealedBatch]bool)
+			for _, p := range records {
+				writes[p.sealed] = true
+			}
+			if err != nil || len(writes) != 2 {
+				t.Errorf("%d writes were made, want 2: %v", len(writes), err)
+			}
+			wantEachOnce(t, tr, project, len(records))
+		})
+	}
+}
+
+// Three nodes write at once, and callers leave at any moment: while they wait, and while their batch is on its way.
+func TestRecordsOfCallersThatLeaveAreStoredOnce(t *testing.T) {
+	const callers, each = 24, 15
+	project := newProject(t)
+	trails := []*Trail{trailOf(t, 0, nil), trailOf(t, 1, nil), trailOf(t, 2, nil)}
+	for _, tr := range trails {
+		if err := tr.Ready(t.Context(), project); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var writers sync.WaitGroup
+	for caller := range callers {
+		writers.Go(func() {
+			random := rand.New(rand.NewPCG(uint64(caller), 1))
+			for i := range each {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond<<random.IntN(8))
+				_ = trails[caller%len(trails)].Write(ctx, project, change(caller*each+i)) // or it is written later
+				cancel()
+			}
+		})
+	}
+	writers.Wait()
+	for _, tr := range trails {
+		enginetest.Wait(t, func() string {
+			if left := tr.flush(t.Context(), false); left > 0 {
+				return fmt.Sprint(left, " records are left")
+			}
+			return ""
+		})
+	}
+	wantEachOnce(t, trails[0], project, callers*each)
+}
