@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 )
 
 func sealer(t testing.TB, ids ...byte) *Sealer {
@@ -76,8 +77,13 @@ func TestKeysMustBeGivenDistinctAndSecret(t *testing.T) {
 func TestKeysDoNotPrintThemselves(t *testing.T) {
 	k := Key{ID: 7, Secret: [32]byte([]byte("top-secret-top-secret-top-secret"))}
 	var log bytes.Buffer
-	slog.New(slog.NewTextHandler(&log, nil)).Info("key", "key", k)
-	slog.New(slog.NewJSONHandler(&log, nil)).Info("key", "key", k)
+	record := slog.NewRecord(time.Time{}, slog.LevelInfo, "key", 0) // without a time, whose digits could be the secret's
+	record.Add("key", k)
+	for _, h := range []slog.Handler{slog.NewTextHandler(&log, nil), slog.NewJSONHandler(&log, nil)} {
+		if err := h.Handle(t.Context(), record); err != nil {
+			t.Fatal(err)
+		}
+	}
 	fmt.Fprintf(&log, "%v %+v %#v %s", k, k, k, k)
 	for _, leak := range []string{"top-secret", "116", "0x74", "746f"} {
 		if strings.Contains(log.String(), leak) {
