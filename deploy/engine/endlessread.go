@@ -6,30 +6,45 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/metrics"
+	"runtime/pprof"
 )
 
 const (
 	// readingFor is how often in a row, a second apart, the same file must be seen being read into
 	// the same memory. Usually reading takes a tenth of a second.
 	readingFor = 3
+	// readingAloneFor is the same while the storage answers, which makes it likelier that the machine is just busy.
+	readingAloneFor = 5
+	// heapStep is how far the heap has to pass its largest size so far before goroutines are looked at.
+	heapStep   = 64 << 20
 	mostStacks = 64 << 20 // bytes
 )
 
 // endlessRead notices that the server has read a damaged sequence. The server goes over all
 // sequences up to the one in a record before it checks the record's checksum. If one bit high up is
-// flipped, this lasts until no memory is left.
+// flipped, this lasts until no memory is left. The storage answers meanwhile, until somebody
+// writes to that stream, which may take a minute. So the growth of the heap counts as a sign too.
 // Source: nats-server v2.15.2, server/filestore.go, indexCacheBuf.
 type endlessRead struct {
 	reading map[string]int // files that are being read, and at how many looks in a row
+	largest uint64         // heap at which goroutines were looked at
 }
 
 // look reports whether a file has been read for too long. It sees that in the stacks of all
-// goroutines.
-func (r *endlessRead) look(stacks []byte) bool {
+// goroutines, which it takes only when there is a sign, since that stops them all.
+func (r *endlessRead) look(silent bool, heap uint64) bool {
+	grown := heap >= r.largest+heapStep
+	if grown {
+		r.largest = heap
+	}
+	if !silent && len(r.reading) == 0 && !(grown && anyFileIsRead()) {
+		return false
+	}
 	now := make(map[string]int)
-	for _, call := range filesRead(stacks) {
+	for _, call := range filesRead(stacks()) {
 		now[call] = r.reading[call] + 1
-		if now[call] >= readingFor {
+		if now[call] >= readingAloneFor || silent && now[call] >= readingFor {
 			return true
 		}
 	}
@@ -37,13 +52,27 @@ func (r *endlessRead) look(stacks []byte) bool {
 	return false
 }
 
+// heapSize returns the bytes of all objects, also of those that wait to be collected.
+func heapSize() uint64 {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(heap)
+	return heap[0].Value.Uint64()
+}
+
 // indexes is in the stack of a goroutine that makes an index of a file which it has read.
-var indexes = []byte("(*msgBlock).indexCacheBuf(")
+const indexes = "(*msgBlock).indexCacheBuf"
+
+// anyFileIsRead reports whether a goroutine makes an index. All go on meanwhile.
+func anyFileIsRead() bool {
+	var profile bytes.Buffer
+	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a buffer takes all
+	return bytes.Contains(profile.Bytes(), []byte(indexes))
+}
 
 // filesRead returns the goroutines that make an index, each with the place of the file in memory.
 func filesRead(stacks []byte) (calls []string) {
 	for stack := range bytes.SplitSeq(stacks, []byte("\n\n")) {
-		_, call, found := bytes.Cut(stack, indexes)
+		_, call, found := bytes.Cut(stack, []byte(indexes+"("))
 		if !found {
 			continue
 		}
@@ -68,8 +97,12 @@ func stacks() []byte {
 // Before the next start all files are checked.
 const searchFile = "search"
 
-func (o Options) wantSearch() error {
-	return os.WriteFile(filepath.Join(o.Dir, searchFile), []byte("a file in the store has a damaged sequence\n"), 0o600)
+// wantSearch marks the folders of all members in the process: a goroutine does not tell whose it is.
+func (o Options) wantSearch() (err error) {
+	for _, dir := range append([]string{o.Dir}, o.beside...) {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, searchFile), []byte("a file in the store may have a damaged sequence\n"), 0o600))
+	}
+	return err
 }
 
 // prepare calls Prepare and removes the mark.

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"errors"
+	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -17,36 +19,98 @@ func (mb *msgBlock) indexCacheBuf(buf []byte) error {
 	return errors.New(string(buf))
 }
 
-func TestAFileThatIsReadForEverIsNoticed(t *testing.T) {
-	var r endlessRead
-	if len(filesRead(stacks())) != 0 {
+// readFile has a goroutine read a file until end is called.
+func readFile(t *testing.T) (end func()) {
+	t.Helper()
+	if len(filesRead(stacks())) != 0 || anyFileIsRead() {
 		t.Fatal("files are read before any is")
 	}
-	read := func() (end func()) {
-		mb := &msgBlock{make(chan struct{})}
-		var wg sync.WaitGroup
-		wg.Go(func() { _ = mb.indexCacheBuf([]byte("x")) })
-		for end := time.Now().Add(within); len(filesRead(stacks())) != 1; {
-			if time.Now().After(end) {
-				t.Fatalf("it is not seen that a file is read:\n%s", stacks())
-			}
+	mb := &msgBlock{make(chan struct{})}
+	var wg sync.WaitGroup
+	wg.Go(func() { _ = mb.indexCacheBuf([]byte("x")) })
+	for end := time.Now().Add(within); len(filesRead(stacks())) != 1; {
+		if time.Now().After(end) {
+			t.Fatalf("it is not seen that a file is read:\n%s", stacks())
 		}
-		return func() { close(mb.read); wg.Wait() }
 	}
-	for range 2 * readingFor { // one after the other is work
-		end := read()
-		if r.look(stacks()) {
-			t.Fatal("a server that reads many files is taken for one that reads one for ever")
+	return func() { close(mb.read); wg.Wait() }
+}
+
+func TestAFileThatIsReadForEverIsNoticed(t *testing.T) {
+	const largest = 10 * heapStep
+	for _, tt := range []struct {
+		name   string
+		silent bool
+		heap   uint64
+		at     int // the look that notices it; 0 is none
+	}{
+		{"the storage is silent", true, 0, readingFor},
+		{"the heap is larger than ever", false, largest + heapStep, readingAloneFor},
+		{"without a sign nobody looks", false, largest + heapStep - 1, 0},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var r endlessRead
+			if r.look(false, largest) {
+				t.Fatal("a large heap is taken for a file that is read")
+			}
+			defer readFile(t)()
+			at := 0
+			for look := 1; at == 0 && look <= 2*readingAloneFor; look++ {
+				if r.look(tt.silent, tt.heap) {
+					at = look
+				}
+			}
+			if at != tt.at {
+				t.Errorf("it is noticed at look %d, want %d", at, tt.at)
+			}
+		})
+	}
+}
+
+func TestFilesThatAreReadOneAfterTheOtherAreWork(t *testing.T) {
+	var r endlessRead
+	for i := range uint64(2 * readingAloneFor) {
+		end := readFile(t)
+		if r.look(true, i*heapStep) {
+			t.Error("a server that reads many files is taken for one that reads one for ever")
 		}
 		end()
 	}
-	defer read()()
-	var got []bool
-	for range readingFor {
-		got = append(got, r.look(stacks()))
+}
+
+func TestTheSizeOfTheHeapIsKnown(t *testing.T) {
+	held := make([]byte, heapStep)
+	if got := heapSize(); got < heapStep {
+		t.Errorf("the heap has %d bytes, want at least %d", got, heapStep)
 	}
-	if want := append(make([]bool, readingFor-1), true); !slices.Equal(got, want) {
-		t.Errorf("at looks at one that reads one file for ever it is %v, want %v", got, want)
+	runtime.KeepAlive(held)
+}
+
+func TestAllStoresOfAProcessAreSearched(t *testing.T) {
+	var searched []string
+	c := LocalCluster{opts: LocalClusterOptions{Dir: t.TempDir(), Prepare: func(store string, thorough bool) error {
+		if thorough {
+			searched = append(searched, store)
+		}
+		return nil
+	}}}
+	var want []string
+	for i := range replicas {
+		if err := os.Mkdir(c.options(i).Dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		want = append(want, c.options(i).storeDir())
+	}
+	if err := c.options(1).wantSearch(); err != nil {
+		t.Fatal(err)
+	}
+	for i := range replicas {
+		if err := c.options(i).prepare(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !slices.Equal(searched, want) {
+		t.Errorf("searched are %q, want %q", searched, want)
 	}
 }
 

@@ -91,11 +91,17 @@ func (c *LocalCluster) choosePorts() (err error) {
 
 func (c *LocalCluster) options(i int) Options {
 	name := LocalName(i)
+	var beside []string
+	for other := range replicas {
+		if other != i {
+			beside = append(beside, filepath.Join(c.opts.Dir, LocalName(other)))
+		}
+	}
 	return Options{
 		Name: name, Dir: filepath.Join(c.opts.Dir, name), Keys: c.opts.Keys,
 		RouteAddr: c.addrs[i], Routes: append([]string(nil), c.addrs[:]...),
 		MaxStore: c.opts.MaxStore, MinStore: c.opts.MinStore, MaxAssets: c.opts.MaxAssets, SharedBy: replicas, Accounts: c.opts.Accounts, Encrypted: c.opts.Encrypted, Prepare: c.opts.Prepare, Log: c.opts.Log,
-		onFail: c.fail,
+		beside: beside, onFail: c.fail,
 	}
 }
 

@@ -63,6 +63,7 @@ type Options struct {
 
 	Log *slog.Logger // nil discards
 
+	beside       []string            // data folders of the other members in this process
 	onFail       func(error)         // besides Failed; must not block
 	onUnreadable func(stream string) // as bridge's; must not block
 	onShut       func()              // before the server is ended

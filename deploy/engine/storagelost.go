@@ -31,11 +31,7 @@ func (m *Member) watch(ctx context.Context) {
 		if silent == silentFor {
 			m.log.LogAttrs(ctx, slog.LevelWarn, "the storage does not answer")
 		}
-		if silent < silentFor {
-			reads = endlessRead{}
-			continue
-		}
-		if reads.look(stacks()) {
+		if reads.look(silent >= silentFor, heapSize()) {
 			err := refuse(ErrStuck, "it goes over all sequences up to one that is damaged")
 			m.fail(errors.Join(err, m.opts.wantSearch()))
 			return
