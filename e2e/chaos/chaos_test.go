@@ -117,15 +117,17 @@ func TestChaos(t *testing.T) {
 	sum := newTally(s, *loadFor, flags())
 	defer func() { t.Logf("\n%v", sum) }()
 	end := time.Now().Add(*loadFor)
+	rng := rand.New(rand.NewPCG(s, 0))
+	var deck []fault // a round goes on where the one before has ended, so that each fault has its turn
 	for number := 1; time.Now().Before(end); number++ {
 		r := round{
 			number: number, seed: s + uint64(number), rate: *rate, section: *section, until: earlier(end, time.Now().Add(roundLimit)),
 			victim: int(s % uint64(size)), file: filepath.Join(dir, fmt.Sprintf("round%d.jsonl", number)),
 		}
-		rng := rand.New(rand.NewPCG(r.seed, 0))
-		for time.Duration(len(r.deck))*r.section < roundLimit { // more than a round has time for
-			r.deck = append(r.deck, shuffled(all, rng)...)
+		for more := true; more; more = time.Duration(len(deck))*r.section < roundLimit { // all kinds, and more than a round has time for
+			deck = append(deck, shuffled(all, rng)...)
 		}
+		r.deck = deck
 		p, err := c.play(t.Context(), r, t.Logf)
 		if err != nil {
 			sum.Complaints = append(sum.Complaints, fmt.Sprintf("round %d: %v", number, err))
@@ -135,6 +137,7 @@ func TestChaos(t *testing.T) {
 			sum.For -= max(time.Until(end), 0).Round(time.Minute) // it ends early
 			break
 		}
+		deck = deck[len(p.Strikes):]
 		if err := sum.add(p); err != nil {
 			t.Fatal(err)
 		}
