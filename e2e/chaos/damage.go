@@ -148,8 +148,29 @@ func (f *field) blocks(path string, size int64) bool {
 	return strings.HasSuffix(path, ".blk") && strings.HasSuffix(filepath.Dir(path), "/msgs") && size > 0 && f.ours(path)
 }
 
+// shareLimit is how long a node that is new among more than three may be without a replica of a queue.
+const shareLimit = 3 * time.Minute
+
+// awaitBlocks returns the victim's files with messages of queues, as soon as it has some.
+func (f *field) awaitBlocks(ctx context.Context) (all []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, shareLimit)
+	defer cancel()
+	err = await(ctx, f.victim.name+" to get a replica of a queue", func() (err error) {
+		if all, err = files(f.victim.data(), f.blocks); err == nil && len(all) == 0 {
+			return errors.New("there is no file to damage")
+		}
+		return err
+	})
+	return all, err
+}
+
 // flipBit flips one bit in what a replica of a queue has stored.
-func flipBit(ctx context.Context, f *field) error { return f.damage(ctx, f.blocks, f.flip) }
+func flipBit(ctx context.Context, f *field) error {
+	if _, err := f.awaitBlocks(ctx); err != nil {
+		return err
+	}
+	return f.damage(ctx, f.blocks, f.flip)
+}
 
 // flip flips one bit of a file.
 func (f *field) flip(path string) error {

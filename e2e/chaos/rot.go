@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,9 +20,9 @@ const rotReadEvery = 20 * time.Second
 // rot flips one bit in what a replica of a queue has stored while its node runs. Nothing
 // tells the node: it comes to the place by itself, or reads all its messages in time.
 func rot(ctx context.Context, f *field) error {
-	all, err := files(f.victim.data(), f.blocks)
-	if err != nil || len(all) == 0 {
-		return errors.Join(errors.New("there is no file to damage"), err)
+	all, err := f.awaitBlocks(ctx)
+	if err != nil {
+		return err
 	}
 	begin, before := time.Now(), f.cluster.leaders.said(f.victim.index)
 	was, err := f.victim.readings(ctx)
