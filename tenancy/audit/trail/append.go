@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
@@ -55,7 +54,7 @@ func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
 		for !p.isStored() {
 			err := l.tryAppend(ctx, p)
 			if streams.WrongSequence(err) {
-				err = l.yield(ctx)
+				err = l.yield(ctx, p.sealed.after)
 			}
 			if err != nil {
 				return err
@@ -65,13 +64,11 @@ func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
 	})
 }
 
-// yield waits for up to the time of a write, after another node has taken the end of the chain. Until its records are stored they
-// cannot be read, and every attempt would be refused again.
-func (l *projectTrail) yield(ctx context.Context) error {
-	if !streams.Sleep(ctx, rand.N(min(l.writeTook+time.Millisecond, longestYield))) {
-		return context.Cause(ctx)
-	}
-	return nil
+// yield waits for the records of another node that has taken the place behind a sequence. Until they are stored they cannot be
+// read, and every attempt would be refused again. If they are not announced, the end has to be read.
+func (l *projectTrail) yield(ctx context.Context, after uint64) error {
+	l.endKnown = l.announced.await(ctx, after, min(2*l.writeTook+streams.FirstPause, longestYield))
+	return context.Cause(ctx)
 }
 
 func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
@@ -80,6 +77,7 @@ func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
 			return err
 		}
 	}
+	l.followAnnouncements()
 	if !p.needsPlace() {
 		if err := l.learnOutcome(ctx, p.sealed); err != nil || p.isStored() {
 			return err

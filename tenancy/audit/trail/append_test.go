@@ -73,6 +73,76 @@ func TestRecordsThatWaitAreStoredTogether(t *testing.T) {
 	}
 }
 
+func TestNodesThatWriteInTurnNeedNotReadTheEnd(t *testing.T) {
+	for name, announces := range map[string]bool{"a new stream": true, "a stream that did not announce": false} {
+		t.Run(name, func(t *testing.T) {
+			project, trails := newProject(t), []*Trail{trailOf(t, 0, nil), trailOf(t, 1, nil)}
+			config := streamConfig(DefaultKeep)
+			if !announces {
+				config.RePublish = nil
+			}
+			if _, err := enginetest.JetStream(t, cluster.Conn(t, project)).CreateStream(t.Context(), config); err != nil {
+				t.Fatal(err)
+			}
+			written := 0
+			enginetest.Wait(t, func() string { // the leader may have yet to hear that a node listens
+				before := []time.Time{lastRefresh(t, trails[0], project), lastRefresh(t, trails[1], project)}
+				for range 4 {
+					if err := trails[written%2].Write(t.Context(), project, change(written)); err != nil {
+						t.Fatal(err)
+					}
+					written++
+				}
+				for i, tr := range trails {
+					if !lastRefresh(t, tr, project).Equal(before[i]) {
+						return fmt.Sprint("node ", i, " has read the end")
+					}
+				}
+				return ""
+			})
+			wantEachOnce(t, trails[0], project, written)
+		})
+	}
+}
+
+func lastRefresh(t *testing.T, tr *Trail, project tenancy.ProjectID) (at time.Time) {
+	t.Helper()
+	if err := tr.with(t.Context(), project, func(_ context.Context, l *projectTrail) error { at = l.refreshed; return nil }); err != nil {
+		t.Fatal(err)
+	}
+	return at
+}
+
+func TestTheChainHoldsWhateverIsAnnounced(t *testing.T) {
+	project, other := newProject(t), trailOf(t, 1, nil)
+	var written int
+	write := func(tr *Trail) {
+		t.Helper()
+		if err := tr.Write(t.Context(), project, change(written)); err != nil {
+			t.Fatal(err)
+		}
+		written++
+	}
+	for _, heard := range []announcement{{}, {sequence: 1}, {sequence: 1000}} { // nothing, something old, a stream that was another one
+		tr := trailOf(t, 0, nil)
+		write(tr)
+		write(other)
+		err := tr.with(t.Context(), project, func(_ context.Context, l *projectTrail) error {
+			l.announced = &announcements{} // which hears nothing more
+			l.announced.last.Store(&heard)
+			return nil
+		})
+		if err == nil && heard.sequence > uint64(written) { // each change begins with that
+			err = tr.Ready(t.Context(), project)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(tr)
+	}
+	wantEachOnce(t, other, project, written)
+}
+
 // Three nodes write at once, and callers leave at any moment: while they wait, and while their batch is on its way.
 func TestRecordsOfCallersThatLeaveAreStoredOnce(t *testing.T) {
 	const callers, each = 24, 15

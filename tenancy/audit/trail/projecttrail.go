@@ -26,6 +26,7 @@ type projectTrail struct {
 
 	// The fields below belong to whoever has taken the value out of lock.
 	account    *streams.Account // nil without a connection
+	announced  *announcements   // to that connection
 	streamMade bool             // the stream is known to exist
 	batches    bool             // it takes several records at once
 	refreshed  time.Time        // when the latest successful read of the end began
@@ -74,7 +75,10 @@ func (l *projectTrail) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if l.account, err = openAccount(conn); err != nil {
+		if l.announced, err = listen(conn); err == nil {
+			l.account, err = openAccount(conn)
+		}
+		if err != nil {
 			conn.Close()
 			return err
 		}
@@ -97,20 +101,21 @@ func (l *projectTrail) open(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("find the stream: %w", err)
 	default:
-		l.batches = allowBatches(ctx, js, stream.CachedInfo().Config)
+		l.batches = upgrade(ctx, js, stream.CachedInfo().Config)
 	}
 	l.streamMade = true
 	return nil
 }
 
-// allowBatches changes a stream of a version up to 0.2.0. If that fails, records are stored one by one.
-func allowBatches(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) bool {
-	if c.AllowAtomicPublish {
+// upgrade has a stream of an earlier version take batches and announce records, and reports whether it takes batches. It works without both.
+func upgrade(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) bool {
+	batches := c.AllowAtomicPublish
+	if batches && c.RePublish != nil {
 		return true
 	}
-	c.AllowAtomicPublish = true
+	c.AllowAtomicPublish, c.RePublish = true, streamConfig(c.MaxAge).RePublish
 	_, err := js.UpdateStream(ctx, c)
-	return err == nil
+	return batches || err == nil
 }
 
 // refresh reads the end of the chain from the leader of the stream.
@@ -120,6 +125,7 @@ func (l *projectTrail) refresh(ctx context.Context) error {
 	if err := l.open(ctx); err != nil {
 		return err
 	}
+	l.announced.forget() // the stream may be another one by now
 	end, err := l.readEnd(ctx)
 	if streams.NoStream(err) {
 		l.streamMade = false // the account was deleted and made again
@@ -146,11 +152,12 @@ func (l *projectTrail) readEnd(ctx context.Context) (chainEnd, error) {
 	if err != nil {
 		return chainEnd{}, err
 	}
-	e, _, err := l.chain.Open(m.Seq, m.Payload)
-	if err != nil {
-		// Somebody else has written into the stream. The next record then has no predecessor,
-		// and Verify reports that. Refusing all changes from now on would help nobody.
-		return chainEnd{sequence: m.Seq}, nil
-	}
-	return chainEnd{sequence: m.Seq, hash: e.Hash}, nil
+	return l.endAt(m.Seq, m.Payload), nil
+}
+
+// endAt is the end of the chain if this record is the last. If somebody else has written it into the stream, the next record has no
+// predecessor, and Verify reports that. Refusing all changes from then on would help nobody.
+func (l *projectTrail) endAt(sequence uint64, data []byte) chainEnd {
+	e, _, _ := l.chain.Open(sequence, data) // empty if it is broken
+	return chainEnd{sequence, e.Hash}
 }

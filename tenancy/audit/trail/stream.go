@@ -41,6 +41,7 @@ func streamConfig(keep time.Duration) jetstream.StreamConfig {
 		DenyDelete:         true,
 		AllowAtomicPublish: true,
 		DenyPurge:          true,
+		RePublish:          &jetstream.RePublish{Source: subject, Destination: announcedTo},
 		AllowDirect:        true, // any replica may answer when many records are read at once
 	}
 }

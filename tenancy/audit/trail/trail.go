@@ -126,7 +126,7 @@ func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 	}
 	asked := time.Now()
 	err := t.with(ctx, project, func(ctx context.Context, l *projectTrail) error {
-		if l.refreshed.After(asked) { // for another call, while this one waited
+		if l.justStored() || l.refreshed.After(asked) { // for another call, while this one waited
 			return nil
 		}
 		return retry(ctx, l.refresh)

@@ -1,0 +1,81 @@
+package trail
+
+import (
+	"context"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// The leader of the stream announces each record that it has stored. That spares nodes that write in turn the reading of the end.
+// Nothing depends on it: an announcement may be lost, and a write behind an end that is not the last one is refused.
+
+const (
+	// announcedTo is among the subjects that accounts of all versions may listen to, and that only the engine can write to.
+	announcedTo = "_INBOX.audit"
+	// announcementHolds is for how long a stored record shows that another one can be stored.
+	announcementHolds = 100 * time.Millisecond
+)
+
+type announcement struct {
+	sequence uint64
+	data     []byte
+	heard    time.Time
+}
+
+// announcements are those that one connection hears.
+type announcements struct {
+	last atomic.Pointer[announcement]
+	more chan struct{} // holds a value when last has changed
+}
+
+// listen listens until the connection is closed.
+func listen(conn *nats.Conn) (*announcements, error) {
+	a := &announcements{more: make(chan struct{}, 1)}
+	a.forget()
+	_, err := conn.Subscribe(announcedTo, a.hear)
+	return a, err
+}
+
+func (a *announcements) forget() { a.last.Store(&announcement{}) }
+
+func (a *announcements) hear(m *nats.Msg) {
+	sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
+	if err != nil {
+		return
+	}
+	a.last.Store(&announcement{sequence, m.Data, time.Now()})
+	select {
+	case a.more <- struct{}{}:
+	default:
+	}
+}
+
+// await reports whether a record behind a sequence is announced in time.
+func (a *announcements) await(ctx context.Context, after uint64, within time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	for a.last.Load().sequence <= after {
+		select {
+		case <-a.more:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// justStored reports whether any node has stored a record a moment ago.
+func (l *projectTrail) justStored() bool {
+	return l.connected() && time.Since(l.announced.last.Load().heard) < announcementHolds
+}
+
+// followAnnouncements moves the end to the record that was announced last.
+func (l *projectTrail) followAnnouncements() {
+	if last := l.announced.last.Load(); last.sequence > l.end.sequence {
+		l.end = l.endAt(last.sequence, last.data)
+	}
+}
