@@ -64,13 +64,13 @@ func (s *Scrubber) pass(ctx context.Context) error {
 		}
 		silent = cmp.Or(silent, err)
 		still := make(map[Key]suspicion)
-		now := time.Now()
+		now, trusted := time.Now(), trustedReplicas(others)
 		for _, r := range own {
 			if look > 1 && seen[r.Key].what == "" {
 				continue
 			}
-			theirs, ok := of(r.Key, others)
-			if !ok {
+			theirs := trusted[r.Key]
+			if len(theirs) != otherReplicas {
 				continue
 			}
 			suspect, wrong := suspect(r, theirs, now, s.o.Slack)
@@ -128,15 +128,15 @@ func (s *Scrubber) others(ctx context.Context, about *Question) ([]Words, error)
 // otherReplicas is how many replicas of a stream there are beside the own one.
 const otherReplicas = 2
 
-// of returns the other replicas, if all of them are known and trusted.
-func of(k Key, others []Words) ([]Replica, bool) {
-	var all []Replica
+// trustedReplicas returns the replicas of other nodes that these do not suspect.
+func trustedReplicas(others []Words) map[Key][]Replica {
+	all := make(map[Key][]Replica)
 	for _, w := range others {
 		for _, r := range w.Replicas {
-			if r.Key == k && !w.Suspect[k] {
-				all = append(all, r)
+			if !w.Suspect[r.Key] {
+				all[r.Key] = append(all[r.Key], r)
 			}
 		}
 	}
-	return all, len(all) == otherReplicas
+	return all
 }

@@ -142,8 +142,8 @@ func (s *Scrubber) theirs(ctx context.Context, k Key) ([]Replica, error) {
 	if err != nil && !errors.Is(err, errSilent) {
 		return nil, err
 	}
-	theirs, ok := of(k, others)
-	if !ok {
+	theirs := trustedReplicas(others)[k]
+	if len(theirs) != otherReplicas {
 		return nil, errors.Join(fmt.Errorf("%w: not all others have it and trust it", errHealthy), err)
 	}
 	return theirs, nil
