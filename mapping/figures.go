@@ -17,15 +17,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-const (
-	// figuresRound is after how many passes all figures have been read again, a part in each pass, in case this node was
-	// not told of a change.
-	figuresRound = 6
-	// asleepRound is the same for queues that sleep. Most change only when they wake, which their streams tell.
-	asleepRound = 60
-	// maxAgeReads bounds how many messages one pass reads to learn how old they are.
-	maxAgeReads = 200
-)
+// maxAgeReads bounds how many messages one pass reads to learn how old they are.
+const maxAgeReads = 200
 
 // Figures combines what the members say of a project's streams with the records of its queues. It reads only what has
 // changed since the last call, so an idle queue costs no request.
@@ -43,7 +36,7 @@ type figures struct {
 	s *session
 
 	passing  sync.Mutex // one pass at a time; guards all but dirty
-	passes   int
+	rounds   rounds
 	ageReads int // how many messages this pass may still read for their age
 	deadAt   uint64
 	dead     map[dms.GroupID]deadFigures
@@ -101,7 +94,7 @@ func (f *figures) sleptChanged() {
 
 // addSleeping adds the streams of queues that sleep, as they would be, and returns their names.
 func (f *figures) addSleeping(ctx context.Context, logs map[string]*LogFigures, again bool) (asleep map[string]bool, err error) {
-	if again || f.passes%figuresRound == 1 {
+	if again || f.rounds.listsSlept() {
 		if f.slept, err = f.s.Slept(ctx); err != nil {
 			return nil, err
 		}
@@ -138,10 +131,15 @@ func (f *figures) addSleeping(ctx context.Context, logs map[string]*LogFigures, 
 	return asleep, nil
 }
 
-func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.QueueFigures, error) {
+func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []dms.QueueFigures, err error) {
 	f.passing.Lock()
 	defer f.passing.Unlock()
-	f.passes++
+	defer func() {
+		if err != nil {
+			f.rounds.repeat()
+		}
+	}()
+	f.rounds.begin(ctx, f.s, logs)
 	f.ageReads = maxAgeReads
 	f.mu.Lock()
 	dirty := f.dirty
@@ -160,8 +158,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.
 	}
 	names := slices.Sorted(maps.Keys(logs))
 	live := make(map[dms.GroupID]bool)
-	var all []dms.QueueFigures
-	for i, name := range names {
+	for _, name := range names {
 		id, ok := layout.ParseStreamName(name)
 		if !ok || name != f.s.PresentStream(id) { // an earlier one is just being deleted
 			continue
@@ -181,12 +178,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.
 		if err != nil {
 			return nil, err
 		}
-		round := figuresRound
-		if asleep[name] {
-			round = asleepRound
-		}
-		refresh := i%round == f.passes%round
-		one, err := f.queue(ctx, q, logs[name], dirty, deadLog != nil, refresh)
+		one, err := f.queue(ctx, q, logs[name], dirty, deadLog != nil, f.rounds.of(id, asleep[name]))
 		if project.Unreadable(err) {
 			all = append(all, dms.QueueFigures{Ref: q.Ref, Unknown: true})
 			continue
@@ -210,12 +202,12 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) ([]dms.
 	return all, nil
 }
 
-func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, dirty map[string]bool, buried, refresh bool) (dms.QueueFigures, error) {
+func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, dirty map[string]bool, buried bool, again rereads) (dms.QueueFigures, error) {
 	out := dms.QueueFigures{
 		Ref: q.Ref, Name: q.Name, Mode: q.Mode, Complete: true,
 		Messages: int64(log.Messages), Bytes: int64(log.Bytes), First: log.First, Last: log.Last,
 	}
-	if refresh {
+	if again.record {
 		q.Forget()
 	}
 	r, err := f.s.RecordOf(ctx, q)
@@ -234,7 +226,7 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 		delete(f.unserved, q.Ref.Queue)
 	} else {
 		var err error
-		if standings, err = f.withoutHome(ctx, q, log.First, refresh); err != nil {
+		if standings, err = f.withoutHome(ctx, q, log.First, again.journal); err != nil {
 			return out, project.ToError(err)
 		}
 	}
@@ -249,7 +241,7 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 		}
 		if buried && (q.DeadLetters() || g.Redriven) {
 			have, ok := f.dead[g.ID]
-			if !ok || refresh || dirty[layout.GroupToken(g.ID)] || have.at != [2]home.LineSummary{at.Dead, at.Redriven} {
+			if !ok || again.dead || dirty[layout.GroupToken(g.ID)] || have.at != [2]home.LineSummary{at.Dead, at.Redriven} {
 				if have, err = f.deadLetters(ctx, q, g, at); err != nil {
 					return out, project.ToError(err)
 				}

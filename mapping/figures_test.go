@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/tenancy"
 
@@ -219,6 +220,79 @@ func TestAJournalIsReadWhileItsHomeWrites(t *testing.T) {
 		}
 		if _, err := s.Homes.ReadUnserved(t.Context(), q, nil); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestFiguresReadAgainOnlyWhatHasChanged(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	for i := range 2 * figuresRound {
+		newQueue(t, f.b, f.p, dms.NewQueue{Name: fmt.Sprint("idle", i)})
+	}
+	send(t, f.b, f.queue, "a", "b")
+	// Another node makes the passes, and is not told how far the groups are.
+	watching := fixture{b: newBroker(t, f.p, 1, 1), p: f.p, queue: f.queue}
+	s, _ := watching.opened(t)
+	round := func() (available int64, requests uint64) {
+		before := s.Conn.Stats().OutMsgs
+		for range figuresRound {
+			queues, err := watching.b.Figures(t.Context(), f.p.ID, readLogs(t, f.p.ID))
+			if err != nil {
+				t.Fatal(err)
+			}
+			available = 0
+			for _, q := range queues {
+				for _, g := range q.Groups {
+					available += g.Available
+				}
+			}
+		}
+		return available, s.Conn.Stats().OutMsgs - before
+	}
+	awaitRest := func(want int64) {
+		t.Helper()
+		enginetest.Wait(t, func() string {
+			if available, requests := round(); available != want || requests > figuresRound {
+				return fmt.Sprintf("%d are available after %d requests, want %d after one a pass", available, requests, want)
+			}
+			return ""
+		})
+	}
+	awaitRest(2)
+	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 2)), 2)
+	awaitRest(0)
+}
+
+func TestEachQueueIsReadAgainAfterAChange(t *testing.T) {
+	t.Parallel()
+	for _, asleep := range []bool{false, true} {
+		id, log := dms.NewQueueID(), LogFigures{Led: true, Last: 1}
+		var r rounds
+		reads := func(passes int) (n int) {
+			for range passes {
+				r.pass++
+				if r.records.look(r.pass, &log); r.of(id, asleep).record {
+					n++
+				}
+			}
+			return n
+		}
+		const after = asleepRound + figuresRound
+		for _, step := range []struct {
+			name   string
+			change func()
+		}{
+			{"the start", func() {}},
+			{"a write", func() { log.Last++ }},
+			{"a removal", func() { log.Messages-- }},
+			{"a pass that failed", r.repeat},
+			{"a long quiet", func() { reads(quietFor - 2*after) }},
+		} {
+			step.change()
+			if first, later := reads(after), reads(after); first == 0 || later > 0 {
+				t.Errorf("asleep %t: after %s it is read %d times, and later %d times", asleep, step.name, first, later)
+			}
 		}
 	}
 }
