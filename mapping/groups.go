@@ -41,7 +41,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 	if err != nil {
 		return nil, project.ToError(err)
 	}
-	q, err := s.ExistingQueue(ctx, ref)
+	q, err := s.Queue(ctx, ref.Queue)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 		}
 		groups[i] = dms.Group{Ref: dms.GroupRef{QueueRef: ref, Group: made[i].ID}, Name: w.Name}
 	}
-	_, err = s.Change(ctx, q, func(r *layout.Record) error { return r.AddGroups(made, limits.Limits.GroupsPerQueue) })
+	_, err = s.ChangeExisting(ctx, q, func(r *layout.Record) error { return r.AddGroups(made, limits.Limits.GroupsPerQueue) })
 	if err != nil {
 		return nil, err
 	}

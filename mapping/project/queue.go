@@ -205,6 +205,25 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) e
 	return r, nil
 }
 
+// ChangeExisting is Change of a queue that may have been deleted. The record of one that sleeps shows that it exists, so
+// JetStream is not asked for that one.
+func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
+	asked := !q.slept.Load()
+	if asked {
+		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
+			return nil, err
+		}
+	}
+	return s.Change(ctx, q, func(r *layout.Record) error {
+		if !asked && !r.Stream.Asleep() {
+			if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
+				return err
+			}
+		}
+		return f(r)
+	})
+}
+
 // ExistingQueue returns the queue if JetStream says that it still exists. One that sleeps goes on sleeping.
 func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
 	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
