@@ -252,6 +252,23 @@ func TestWhatADeadMemberLedTakesWritesSoon(t *testing.T) {
 	}
 }
 
+func TestAMemberOverhearsWhichStreamsAreAskedForThroughOthers(t *testing.T) {
+	c := takeSeats(t)
+	c.create(t, 3)
+	overheard := c.members[1].Overhear(t.Context())
+	for i, question := range []string{"$JS.API.STREAM.INFO.", "$JS.API.STREAM.MSG.GET."} {
+		enginetest.Wait(t, func() string {
+			if _, err := c.js.Conn().Request(question+streamName(i), nil, time.Second); err != nil || !overheard(c.account, streamName(i)) {
+				return fmt.Sprintf("%s is not overheard: %v", question, err)
+			}
+			return ""
+		})
+	}
+	if overheard(c.account, streamName(2)) {
+		t.Error("a stream is awaited that nobody has asked for")
+	}
+}
+
 // A leader that the others take for dead goes on, and later learns that it is none any more.
 func TestASuspectedLeaderLosesNoConfirmedMessage(t *testing.T) {
 	const streams = 8

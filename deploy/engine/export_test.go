@@ -6,6 +6,12 @@ import (
 	"time"
 )
 
+// Overhear collects the streams that are asked for, until ctx ends. The function reports whether one is among them.
+func (m *Member) Overhear(ctx context.Context) func(account, stream string) bool {
+	a := m.overhear(ctx)
+	return func(account, stream string) bool { return a.has(m.groupsOfStreams()[[2]string{account, stream}]) }
+}
+
 // Suspect has the member take others for dead for a time, although they are not.
 func (m *Member) Suspect(ctx context.Context, names []string, d time.Duration) error {
 	nodes, err := raftNodesOf(m.server)

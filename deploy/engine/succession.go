@@ -23,6 +23,9 @@ const (
 	// mostElections is for how many Raft groups a member asks at a time, so that the busy ones
 	// need not share the disks with the others.
 	mostElections = 32
+	// restingElections is the same for groups that nobody needs, while more than mostElections are vacant. An election
+	// writes to the disks of its members several times, and so holds up all that is in use.
+	restingElections = 8
 	// After a death the groups of the dead member are searched for several times: what it has sent
 	// last may not have been read the first time.
 	searchEvery = time.Second
@@ -56,6 +59,13 @@ func (m *Member) succeed(ctx context.Context) {
 			m.log.LogAttrs(ctx, slog.LevelInfo, "another member has ended or cannot be reached", slog.String("gone", name))
 		}
 		s.look(ctx, now, &near, majority, len(died) > 0)
+		switch {
+		case s.crowded() && s.awaited == nil:
+			s.awaited = m.overhear(ctx)
+		case len(s.vacant) == 0 && s.awaited != nil:
+			s.awaited.stop()
+			s.awaited = nil
+		}
 	}
 }
 
@@ -92,6 +102,7 @@ type succession struct {
 	alone    bool                             // it has none since
 	searched time.Time
 	vacant   map[string]*vacancy // by group
+	awaited  *awaited            // nil unless many are
 	since    time.Time           // when there was none before
 	asked    int                 // for how many groups since then
 }
@@ -114,11 +125,15 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 		return
 	}
 	var due []*vacancy
-	under := 0
+	under, needed := 0, false
 	for group, v := range s.vacant {
-		switch {
-		case !v.update(now, near):
+		if !v.update(now, near) {
 			delete(s.vacant, group)
+			continue
+		}
+		v.resting = s.rests(v)
+		needed = needed || !v.resting
+		switch {
 		case v.unconfirmed:
 			v.node.heartbeat()
 		case v.isTurn(s.self, now):
@@ -129,7 +144,7 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 	}
 	slices.SortFunc(due, func(a, b *vacancy) int { return a.compare(b) })
 	for _, v := range due {
-		if under >= mostElections && !v.denied() {
+		if under >= s.atOnce(v, now, needed) && !v.denied() {
 			break
 		}
 		if now.Sub(v.asked) >= askAgain && v.node.campaign() {
@@ -143,6 +158,25 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 	if len(s.vacant) == 0 && s.asked > 0 {
 		s.log.LogAttrs(ctx, slog.LevelInfo, "what it led has other leaders", slog.Int("asked_for", s.asked), slog.Duration("after", now.Sub(s.since)))
 	}
+}
+
+func (s *succession) crowded() bool { return len(s.vacant) > mostElections }
+
+// rests reports whether a group had nothing to do for some time before the death, and nobody has asked for it since.
+func (s *succession) rests(v *vacancy) bool {
+	return v.group != clusterGroup && s.died.Sub(v.busy) > restsAfter && (s.awaited == nil || !s.awaited.has(v.group))
+}
+
+// atOnce is how many elections may be under way when that of a group begins. Groups that rest wait while others are
+// needed, and then go a few at a time. Both ends, since an election may never succeed.
+func (s *succession) atOnce(v *vacancy, now time.Time, needed bool) int {
+	switch {
+	case !v.resting || !s.crowded() || now.Sub(s.died) >= searchFor:
+		return mostElections
+	case needed && now.Sub(s.died) < turnFor/2:
+		return 0
+	}
+	return restingElections
 }
 
 // search takes all groups in which the member does not lead for vacant, until each is looked at.
@@ -189,6 +223,8 @@ type vacancy struct {
 	heirs []string  // who may lead, in the order in which they ask
 	moved time.Time // when the term or the leader last changed
 	asked time.Time // when the member last asked for votes
+
+	resting bool // nobody needs it
 }
 
 // update looks at the group, and reports whether it has no leader still.
@@ -261,8 +297,8 @@ func (v *vacancy) denied() bool {
 	return v.role == server.Follower && v.leader == "" && v.vote == "" && v.term > 0
 }
 
-// compare orders groups by when they have to have a leader: the cluster's own first, and then
-// those that had something to do last.
+// compare orders groups by when they have to have a leader: the cluster's own first, those that rest
+// last, and otherwise first what had something to do last.
 func (v *vacancy) compare(other *vacancy) int {
 	first := func(v *vacancy) int {
 		switch {
@@ -270,8 +306,10 @@ func (v *vacancy) compare(other *vacancy) int {
 			return 0
 		case v.group == clusterGroup:
 			return 1
+		case !v.resting:
+			return 2
 		}
-		return 2
+		return 3
 	}
 	return cmp.Or(cmp.Compare(first(v), first(other)), other.busy.Compare(v.busy), cmp.Compare(v.group, other.group))
 }

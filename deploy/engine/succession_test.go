@@ -283,6 +283,44 @@ func TestBusyGroupsHaveANewLeaderFirst(t *testing.T) {
 	}
 }
 
+func TestGroupsThatRestLeaveTheDisksToOthers(t *testing.T) {
+	self, other, dead := raftID("b"), raftID("c"), raftID("a")
+	near := neighbours{size: 3}
+	clock = acquaint(&near, time.Now(), []route{{"a", "a"}, {"c", "c"}})
+	all := make(map[string]voter)
+	var mine []string // for which the member asks first
+	for i := range 10 * mostElections {
+		v := vacancy{group: fmt.Sprintf("S-R3F-%03d", i)}
+		all[v.group] = &ballot{raftView: raftView{term: 3, leader: dead, vote: dead, peers: []string{dead, self, other}, wrote: clock.Add(-time.Hour)}, id: self}
+		if v.rank(self) < v.rank(other) {
+			mine = append(mine, v.group)
+		}
+	}
+	busy, awaitedOne := mine[len(mine)-1], mine[len(mine)-2]
+	all[busy].(*ballot).wrote = clock
+	s := succession{self: self, log: discard(), groups: func() (map[string]voter, error) { return all, nil }, awaited: &awaited{}}
+	for range goneFor - 1 {
+		near.look(clock, []route{{"c", "c"}})
+	}
+	death := clock
+	wantAsked := func(after time.Duration, want ...string) {
+		t.Helper()
+		died, _ := near.look(death.Add(after), []route{{"c", "c"}})
+		s.look(t.Context(), death.Add(after), &near, true, len(died) > 0)
+		asked := slices.DeleteFunc(slices.Clone(mine), func(group string) bool { return len(all[group].(*ballot).told) == 0 })
+		if slices.Sort(want); !slices.Equal(asked, want) {
+			t.Errorf("after %v it has asked for %v, want %v", after, asked, want)
+		}
+	}
+	// None of these elections succeeds.
+	wantAsked(0, busy)
+	s.awaited.groups.Store(awaitedOne, nil)
+	wantAsked(routesEvery, busy, awaitedOne)
+	wantAsked(turnFor/2, slices.Concat(mine[:restingElections-2], []string{busy, awaitedOne})...)
+	wantAsked(2*turnFor, slices.Concat(mine[:restingElections-2], []string{busy, awaitedOne})...)
+	wantAsked(4*turnFor, slices.Concat(mine[:mostElections-2], []string{busy, awaitedOne})...)
+}
+
 // The leader of a group that has not died keeps it.
 func TestNobodyAsksForWhatOthersLead(t *testing.T) {
 	a, b, c := raftID("a"), raftID("b"), raftID("c")
