@@ -67,7 +67,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	if asleep {
 		err = s.MakeAsleep(ctx, made, config)
 	} else {
-		err = s.makeAwake(ctx, q.Name, config)
+		err = s.makeAwake(ctx, made.Ref.Queue, q.Name, config)
 	}
 	if err != nil {
 		return dms.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
@@ -76,7 +76,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 }
 
 // makeAwake makes a queue with its stream.
-func (s *session) makeAwake(ctx context.Context, name string, config jetstream.StreamConfig) error {
+func (s *session) makeAwake(ctx context.Context, id dms.QueueID, name string, config jetstream.StreamConfig) error {
 	for end := time.Now().Add(nameSettles); ; {
 		if err := s.CheckNameFree(ctx, name); err != nil {
 			return err
@@ -87,7 +87,7 @@ func (s *session) makeAwake(ctx context.Context, name string, config jetstream.S
 			s.AwaitListed(ctx, config.Name, layout.NameSubject(name), true)
 			// A queue of this name may have fallen asleep meanwhile, and left it to the new stream.
 			if owner, err := s.OwnerOfName(ctx, name); err != nil || owner != "" {
-				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.DeleteStream(ctx, config.Name))
+				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.EndStream(ctx, id, config.Name))
 			}
 			return nil
 		case streams.Code(err) != streams.CodeSubjectsOverlap:

@@ -180,7 +180,7 @@ func (s *Project) wake(ctx context.Context, id dms.QueueID, r *layout.Record) (*
 		return s.admitThis(r)
 	})
 	if Has(err, dms.QueueNotFound) { // deleted meanwhile
-		return nil, errors.Join(err, s.DeleteStream(ctx, config.Name))
+		return nil, errors.Join(err, s.EndStream(ctx, id, config.Name))
 	}
 	if err != nil {
 		return nil, err
