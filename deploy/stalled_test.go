@@ -6,8 +6,11 @@ import (
 	"dms/deploy/engine"
 )
 
-func TestOnlyWhatIsStalledEverywhereGoesOn(t *testing.T) {
-	k := stall{"A", "q_1"}
+func TestAStalledReplicaGoesOnOnlyIfNobodyHasWhatItLacks(t *testing.T) {
+	own := engine.Stalled{Account: "A", Stream: "q_1", Last: 7, Snapshot: 100}
+	whole := func(first, last uint64) stallReport {
+		return stallReport{Whole: []engine.Whole{{Account: "B", Stream: "q_1", First: 1, Last: 99}, {Account: "A", Stream: "q_1", First: first, Last: last}}}
+	}
 	at := func(last uint64) stallReport {
 		return stallReport{Stalled: []engine.Stalled{
 			{Account: "B", Stream: "q_1", Last: 99, Snapshot: 100}, {Account: "A", Stream: "q_1", Last: last, Snapshot: 100},
@@ -17,14 +20,20 @@ func TestOnlyWhatIsStalledEverywhereGoesOn(t *testing.T) {
 		all  map[string]stallReport
 		want bool
 	}{
-		"all hold as much":         {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": at(7)}, true},
-		"others hold less":         {map[string]stallReport{"n1": at(7), "n2": at(0), "n3": at(6)}, true},
-		"one holds more":           {map[string]stallReport{"n1": at(7), "n2": at(8), "n3": at(7)}, false},
-		"one does not answer":      {map[string]stallReport{"n1": at(7), "n2": at(7)}, false},
-		"one is not stalled":       {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {}}, false},
-		"another stream is, there": {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {Stalled: []engine.Stalled{{Account: "B", Stream: "q_1"}}}}, false},
+		"all hold as much":              {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": at(7)}, true},
+		"others hold less":              {map[string]stallReport{"n1": at(7), "n2": at(0), "n3": at(6)}, true},
+		"one holds more":                {map[string]stallReport{"n1": at(7), "n2": at(8), "n3": at(7)}, false},
+		"one does not answer":           {map[string]stallReport{"n1": at(7), "n2": at(7)}, false},
+		"a whole one is behind the gap": {map[string]stallReport{"n1": at(7), "n2": at(6), "n3": whole(101, 200)}, true},
+		"a whole one is before it":      {map[string]stallReport{"n1": at(7), "n2": at(6), "n3": whole(1, 7)}, true},
+		"a whole one is empty":          {map[string]stallReport{"n1": at(7), "n2": at(6), "n3": whole(51, 50)}, true},
+		"a whole one has its first":     {map[string]stallReport{"n1": at(7), "n2": at(6), "n3": whole(1, 8)}, false},
+		"a whole one has its last":      {map[string]stallReport{"n1": at(7), "n2": at(6), "n3": whole(100, 200)}, false},
+		"one is listed twice":           {map[string]stallReport{"n1": at(7), "n2": {Stalled: at(7).Stalled, Whole: whole(101, 100).Whole}}, false},
+		"one has a leader":              {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {}}, false},
+		"another stream is, there":      {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {Stalled: []engine.Stalled{{Account: "B", Stream: "q_1"}}}}, false},
 	} {
-		if got := furthest(c.all, k, 7); got != c.want {
+		if got := mayGoOn(c.all, own); got != c.want {
 			t.Errorf("%s: it goes on is %t", name, got)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"dms/deploy/engine"
@@ -23,7 +24,7 @@ const (
 	forwardedFor = 10 * time.Minute
 )
 
-// stalls lets streams go on if all their replicas are stalled, which a power cut of all nodes can
+// stalls lets streams go on that nobody can lead since replicas are stalled, which a power cut of all nodes can
 // cause. The nodes ask each other in the system account, because the streams of the service itself
 // may be stalled too.
 type stalls struct {
@@ -47,10 +48,11 @@ type looks struct {
 	forwarded time.Time
 }
 
-// stallReport is what a node tells of its stalled replicas.
+// stallReport is what a node tells of its stalled replicas. It asks others with its own.
 type stallReport struct {
 	Node    string           `json:"node"`
 	Stalled []engine.Stalled `json:"stalled"`
+	Whole   []engine.Whole   `json:"whole,omitempty"` // of the streams that the question names
 }
 
 // watchStalledStreams watches the members of this node. It does nothing in dms dev.
@@ -140,8 +142,28 @@ func (s *stalls) report() stallReport {
 	return w
 }
 
+// wholeOf lists the replicas of this node that are not stalled, of streams that have no leader and are stalled elsewhere.
+func (s *stalls) wholeOf(question []byte) []engine.Whole {
+	var other stallReport
+	m := s.supervisor.Member()
+	if m == nil || json.Unmarshal(question, &other) != nil { // earlier versions name none
+		return nil
+	}
+	_, whole, err := m.Leaderless()
+	if err != nil {
+		s.log.Debug("cannot look for streams without a leader", "err", err)
+	}
+	asked := make(map[stall]bool)
+	for _, one := range other.Stalled {
+		asked[stall{one.Account, one.Stream}] = true
+	}
+	return slices.DeleteFunc(whole, func(one engine.Whole) bool { return !asked[stall{one.Account, one.Stream}] })
+}
+
 func (s *stalls) answer(m *nats.Msg) {
-	text, err := json.Marshal(s.report())
+	w := s.report()
+	w.Whole = s.wholeOf(m.Data)
+	text, err := json.Marshal(w)
 	if err == nil {
 		err = m.Respond(text)
 	}
@@ -150,8 +172,8 @@ func (s *stalls) answer(m *nats.Msg) {
 	}
 }
 
-// compare asks all nodes. If all replicas of a stream are stalled, the node that holds most of it lets
-// it go on.
+// compare asks all nodes. Of the stalled replicas of a stream the one that holds most goes on, unless another one has
+// some of what it lacks.
 func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 	all, err := s.ask(ctx, asked)
 	if err != nil {
@@ -163,7 +185,7 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 		if own.times < stalledLooks || !own.forwarded.IsZero() {
 			continue
 		}
-		if furthest(all, k, own.Last) {
+		if mayGoOn(all, own.Stalled) {
 			onward = append(onward, own.Stalled)
 			own.forwarded = time.Now()
 			s.seen[k] = own
@@ -177,21 +199,28 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 	}
 }
 
-// furthest reports whether all replicas of a stream are stalled, and none of them has messages after
-// last.
-func furthest(all map[string]stallReport, k stall, last uint64) bool {
-	stalled := 0
-	for _, w := range all {
+// mayGoOn reports whether all replicas of a stream are known, and none has a message that the own one would skip.
+func mayGoOn(all map[string]stallReport, own engine.Stalled) bool {
+	k, known := stall{own.Account, own.Stream}, make(map[string]bool) // by node: one that has gone on is listed twice
+	for node, w := range all {
 		for _, one := range w.Stalled {
-			if one.Account == k.account && one.Stream == k.stream {
-				if one.Last > last {
+			if (stall{one.Account, one.Stream}) == k {
+				if one.Last > own.Last {
 					return false
 				}
-				stalled++
+				known[node] = true
+			}
+		}
+		for _, one := range w.Whole {
+			if (stall{one.Account, one.Stream}) == k && !known[node] {
+				if max(one.First, own.Last+1) <= min(one.Last, own.Snapshot) {
+					return false
+				}
+				known[node] = true
 			}
 		}
 	}
-	return stalled == replicas
+	return len(known) >= replicas
 }
 
 // ask collects the reports that come in time, by node. Meanwhile it answers others, which may ask
@@ -204,7 +233,11 @@ func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]st
 		return nil, err
 	}
 	defer sub.Unsubscribe() //nolint:errcheck // it ends with the connection at the latest
-	if err := s.conn.PublishRequest(stallsSubject, inbox, nil); err != nil {
+	question, err := json.Marshal(s.report())
+	if err == nil {
+		err = s.conn.PublishRequest(stallsSubject, inbox, question)
+	}
+	if err != nil {
 		return nil, err
 	}
 	timer := time.NewTimer(stallsAnswers)

@@ -32,24 +32,40 @@ func (m *Member) Stalled() ([]Stalled, error) {
 	if time.Since(time.Unix(0, m.waited.Load())) > waitedLately {
 		return nil, nil
 	}
+	stalled, _, err := m.Leaderless()
+	return stalled, err
+}
+
+// Whole is a replica that has all that its snapshot says, of a stream without a leader. It cannot be elected while those that
+// are stalled have longer Raft logs.
+type Whole struct {
+	Account string `json:"account"`
+	Stream  string `json:"stream"`
+	First   uint64 `json:"first"` // sequence of its oldest message; it has none if that is after Last
+	Last    uint64 `json:"last"`
+}
+
+// Leaderless lists the replicas of the member that know no leader. It reads their snapshots.
+func (m *Member) Leaderless() (stalled []Stalled, whole []Whole, err error) {
 	found, err := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var all []Stalled
 	for _, s := range found {
 		if s.Cluster.Leader != "" {
 			continue
 		}
 		last, err := m.opts.snapshotLast(s.RaftGroup)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if last > s.State.LastSeq {
-			all = append(all, Stalled{Account: s.account, Stream: s.Name, Last: s.State.LastSeq, Snapshot: last})
+			stalled = append(stalled, Stalled{Account: s.account, Stream: s.Name, Last: s.State.LastSeq, Snapshot: last})
+		} else {
+			whole = append(whole, Whole{Account: s.account, Stream: s.Name, First: s.State.FirstSeq, Last: s.State.LastSeq})
 		}
 	}
-	return all, nil
+	return stalled, whole, nil
 }
 
 // snapshotLast returns the last sequence in the newest snapshot of a stream's Raft log, 0 if there
@@ -90,7 +106,7 @@ func (o Options) snapshotLast(group string) (uint64, error) {
 }
 
 // Forward lets stalled replicas go on after their snapshots. What they lack up to there counts as
-// removed. So it is only for replicas of which no other member has more. The member stops for that
+// removed. So it is only for replicas of which no other member has any of that. The member stops for that
 // and runs again.
 func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 	return s.Work(ctx, func(store string) error {

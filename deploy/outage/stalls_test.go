@@ -4,23 +4,47 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"dms/deploy/deploytest"
+	"dms/deploy/engine"
 )
 
 // After a power cut of all nodes none may hold what the snapshots of a stream say,
 // since files were removed whose successors were not synced. No member could lead it then.
 func TestAStreamThatNoMemberCouldLeadGoesOn(t *testing.T) {
 	t.Parallel() // it waits more than it works
+	stallAndGoOn(t, deploytest.Size)
+}
+
+// Two that are stalled do not vote for a third one whose Raft log is shorter.
+func TestAStreamGoesOnWhoseOnlyWholeReplicaIsBehind(t *testing.T) {
+	t.Parallel()
+	stallAndGoOn(t, deploytest.Size-1)
+}
+
+// stallAndGoOn takes their messages from the first replicas of a queue. The others have stopped before these were sent.
+func stallAndGoOn(t *testing.T, stalled int) {
+	t.Helper()
 	c := deploytest.Start(t)
 	via := func(i int) *deploytest.Caller { return c.Manager(t, i) }
 	queue, group := via(0).MakeQueue()
+	for i := stalled; i < deploytest.Size; i++ {
+		store(via(0), queue, 0, 1) // so that there is a stream
+		via(0).Must(200, "POST", queue+"/purge", `{"source":"queue"}`, nil)
+		deploytest.WaitWithin(t, deploytest.Recovery, "an empty replica", func() (string, bool) {
+			all, err := c.Member(t, i).Replicas()
+			return fmt.Sprint(all, err), slices.ContainsFunc(all, func(r engine.Replica) bool { return strings.HasPrefix(r.Stream, "q_") && r.First == 2 })
+		})
+		c.Stop(t, i)
+	}
 	store(via(0), queue, 0, 50)
 	drain(t, via(0), group, 50)
 	c.StopAll(t)
 	emptied := 0
-	for i := range deploytest.Size {
+	for i := range stalled {
 		folders, err := filepath.Glob(filepath.Join(c.DataFolder(i), "member", "store", "jetstream", "*", "streams", "q_*", "msgs"))
 		if err != nil {
 			t.Fatal(err)
@@ -38,8 +62,8 @@ func TestAStreamThatNoMemberCouldLeadGoesOn(t *testing.T) {
 			emptied++
 		}
 	}
-	if emptied != deploytest.Size {
-		t.Fatalf("%d replicas are emptied, want %d", emptied, deploytest.Size)
+	if emptied != stalled {
+		t.Fatalf("%d replicas are emptied, want %d", emptied, stalled)
 	}
 	c.StartAll(t)
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
