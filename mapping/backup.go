@@ -141,6 +141,9 @@ func (c *copying) round(ctx context.Context) (all []BackedUp, err error) {
 			continue // it was deleted
 		}
 		if at, again := found[name]; again {
+			if before := all[at]; before.Messages > 0 { // what a redrive has removed since may have reached its queue too late
+				one.First = min(one.First, before.First)
+			}
 			all[at] = one
 			continue
 		}

@@ -3,11 +3,13 @@ package mapping
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/streams"
@@ -105,5 +107,33 @@ func TestABackupMissesNothingThatMoves(t *testing.T) {
 		if missing > 0 {
 			t.Errorf("backup %d lacks %d of %d messages", round, missing, n)
 		}
+	}
+}
+
+// A redrive that runs removes dead letters between their two readings. Their new messages may come after the queue was read.
+func TestABackupKeepsDeadLettersThatGoWhileItReads(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
+	send(t, f.b, f.queue, "a")
+	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
+	s, _ := f.opened(t)
+	enginetest.Wait(t, func() string {
+		if info, err := s.Info(t.Context(), layout.DeadStream, nil); err != nil || info.State.Msgs != 1 {
+			return fmt.Sprint("no dead letter yet: ", err)
+		}
+		return ""
+	})
+	b := make(taken)
+	all, err := f.b.Backup(t.Context(), f.p.ID, nil, func(stream string, anew bool, some []streams.Message) error {
+		if stream == layout.DeadStream && len(some) > 0 {
+			if err := s.Remove(t.Context(), stream, []uint64{some[0].Seq}); err != nil {
+				return err
+			}
+		}
+		return b.take(stream, anew, some)
+	})
+	dead := slices.DeleteFunc(all, func(one BackedUp) bool { return one.Config.Name != layout.DeadStream })
+	if got := b.bodies(dead)[string(payload("a"))]; err != nil || got != 1 {
+		t.Errorf("the backup has the dead letter %d times: %v", got, err)
 	}
 }
