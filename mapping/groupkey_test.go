@@ -209,9 +209,8 @@ func TestTheTimeToAcknowledgeIsKept(t *testing.T) {
 	second.AckWait = time.Second
 	begin := time.Now()
 	receive(t, f.b, f.group, second)
-	got := time.Now() // its time began between the two
 	receiveExactly(t, f.b, f.group, 1)
-	if most, least := time.Since(begin)-second.AckWait, time.Since(got)-second.AckWait; most < 0 || least > 500*time.Millisecond {
-		t.Errorf("it came again %v to %v after its time", least, most)
+	if took := time.Since(begin) - second.AckWait; took < 0 || took > 500*time.Millisecond {
+		t.Errorf("it came again %v after its time", took)
 	}
 }
