@@ -25,13 +25,14 @@ func (m *Member) reunite(ctx context.Context) {
 	defer system.Close()
 	t := time.NewTicker(reunionEvery)
 	defer t.Stop()
+	routes := routeList{server: m.server}
 	var newest, asked time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case now := <-t.C:
-			if made := m.newestRoute(); made.After(newest) {
+			if made := routes.newest(now); made.After(newest) {
 				newest, asked = made, now
 			}
 			if now.Sub(asked) > askFor {
@@ -42,17 +43,4 @@ func (m *Member) reunite(ctx context.Context) {
 			_ = system.Publish("$SYS.REQ.SERVER.PING", nil)
 		}
 	}
-}
-
-func (m *Member) newestRoute() (made time.Time) {
-	info, err := m.server.Routez(nil)
-	if err != nil {
-		return made
-	}
-	for _, r := range info.Routes {
-		if r.Start.After(made) {
-			made = r.Start
-		}
-	}
-	return made
 }

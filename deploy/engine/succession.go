@@ -45,6 +45,7 @@ func (m *Member) succeed(ctx context.Context) {
 	}
 	near := neighbours{size: len(m.opts.Routes)}
 	s := succession{self: m.server.Node(), log: m.log, groups: nodes.open}
+	routes := routeList{server: m.server}
 	t := time.NewTicker(routesEvery)
 	defer t.Stop()
 	for {
@@ -54,7 +55,7 @@ func (m *Member) succeed(ctx context.Context) {
 		case <-t.C:
 		}
 		now := time.Now()
-		died, majority := near.look(now, m.routes())
+		died, majority := near.look(now, routes.members(now))
 		for _, name := range died {
 			m.log.LogAttrs(ctx, slog.LevelInfo, "another member has ended or cannot be reached", slog.String("gone", name))
 		}
@@ -67,22 +68,6 @@ func (m *Member) succeed(ctx context.Context) {
 			s.awaited = nil
 		}
 	}
-}
-
-// routes lists the other members that are connected, each once.
-func (m *Member) routes() (all []route) {
-	info, err := m.server.Routez(nil)
-	if err != nil {
-		return nil
-	}
-	// Those to an earlier life may still be there.
-	slices.SortFunc(info.Routes, func(a, b *server.RouteInfo) int { return b.Start.Compare(a.Start) })
-	for _, r := range info.Routes {
-		if r.RemoteName != "" && !slices.ContainsFunc(all, func(other route) bool { return other.name == r.RemoteName }) {
-			all = append(all, route{r.RemoteName, r.RemoteID})
-		}
-	}
-	return all
 }
 
 // voter is a raftNode.
