@@ -31,6 +31,12 @@ func (m *Member) beat(ctx context.Context) {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "idle queues will cost more: the engine is another one", slog.Any("err", err))
 		return
 	}
+	calls, err := m.openRollCalls(nodes)
+	if err != nil {
+		m.log.LogAttrs(ctx, slog.LevelWarn, "idle queues will cost more", slog.Any("err", err))
+		return
+	}
+	defer calls.conn.Close()
 	t := time.NewTicker(beatEvery)
 	defer t.Stop()
 	var beating atomic.Bool
@@ -43,16 +49,26 @@ func (m *Member) beat(ctx context.Context) {
 		if beating.CompareAndSwap(false, true) {
 			go func() { // ends when the server does; it may wait as long as a disk hangs
 				defer beating.Store(false)
-				beatAll(ctx, nodes.led())
+				beatAll(ctx, nodes.led(), calls.call)
 			}()
 		}
 	}
 }
 
-// beatAll sends the heartbeats of groups, within half the time to the next.
-func beatAll(ctx context.Context, led []server.RaftNode) {
-	pause := beatEvery / 2 / time.Duration(len(led)/mostBeats+1)
-	for i, n := range led {
+// beatAll makes a roll call for the groups that rest, and sends the heartbeats of the others within half the time to the next.
+func beatAll(ctx context.Context, led []server.RaftNode, rollCall func(context.Context, []server.RaftNode) (left []server.RaftNode)) {
+	var due, resting []server.RaftNode
+	for _, n := range led {
+		switch held, rests := holdHeartbeat(n, time.Now(), len(led) > manyLed); {
+		case rests:
+			resting = append(resting, n)
+		case held:
+			due = append(due, n)
+		}
+	}
+	due = append(due, rollCall(ctx, resting)...)
+	pause := beatEvery / 2 / time.Duration(len(due)/mostBeats+1)
+	for i, n := range due {
 		if i > 0 && i%mostBeats == 0 {
 			select {
 			case <-ctx.Done():
@@ -60,31 +76,29 @@ func beatAll(ctx context.Context, led []server.RaftNode) {
 			case <-time.After(pause):
 			}
 		}
-		if holdHeartbeat(n, time.Now(), len(led) > manyLed) {
-			n.SendHeartbeat()
-		}
+		n.SendHeartbeat()
 	}
 }
 
-// holdHeartbeat keeps the server from sending a heartbeat of a group itself until our next one is late. It reports false if none is
-// due, as something was written or the last one holds, and while the node is busy.
+// holdHeartbeat keeps the server from sending a heartbeat of a group itself until our next one is late. It does not if none is
+// due, as something was written or the last one holds, nor while the node is busy. For one of many that rests, it holds twice as long.
 // Source: nats-server v2.15.3, server/raft.go, notActive.
-func holdHeartbeat(n server.RaftNode, now time.Time, many bool) bool {
+func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, resting bool) {
 	lock, ok := n.(raftLock)
 	v := reflect.ValueOf(n)
 	if !ok || v.Kind() != reflect.Pointer || !lock.TryLock() {
-		return false
+		return false, false
 	}
 	defer lock.Unlock()
 	active, err := fieldOf[time.Time](v.Elem(), "active")
 	if err != nil || now.Sub(*active) < beatEvery/2 {
-		return false
+		return false, false
 	}
 	*active = now.Add(beatLate)
-	if many && rests(v.Elem(), now) {
+	if resting = many && rests(v.Elem(), now); resting {
 		*active = active.Add(beatEvery)
 	}
-	return true
+	return true, resting
 }
 
 func rests(node reflect.Value, now time.Time) bool {

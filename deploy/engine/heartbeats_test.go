@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"reflect"
 	"sync"
 	"testing"
@@ -81,6 +82,8 @@ type idleLog struct {
 
 func (g *idleGroup) SendHeartbeat() { g.beats++ }
 
+func unanswered(_ context.Context, resting []server.RaftNode) []server.RaftNode { return resting }
+
 func TestManyGroupsThatRestGetEveryOtherHeartbeat(t *testing.T) {
 	const rounds = 8
 	for _, c := range []struct {
@@ -96,7 +99,7 @@ func TestManyGroupsThatRestGetEveryOtherHeartbeat(t *testing.T) {
 			tick := time.NewTicker(beatEvery)
 			defer tick.Stop()
 			for range rounds {
-				beatAll(t.Context(), led)
+				beatAll(t.Context(), led, unanswered)
 				<-tick.C
 				for _, n := range led {
 					if time.Since(n.(*idleGroup).active) > beatEvery {

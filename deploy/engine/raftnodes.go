@@ -4,9 +4,9 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +33,13 @@ func raftNodesOf(s *server.Server) (raftNodes, error) {
 	return raftNodes{lock, all}, errors.Join(noLock, none)
 }
 
+// of returns the member's part in a group, or nil.
+func (n raftNodes) of(group string) server.RaftNode {
+	n.lock.RLock()
+	defer n.lock.RUnlock()
+	return (*n.all)[group]
+}
+
 // followed lists those in which another member leads, or nobody, by group.
 func (n raftNodes) followed() map[string]server.RaftNode {
 	n.lock.RLock()
@@ -50,11 +57,12 @@ func (n raftNodes) followed() map[string]server.RaftNode {
 func (n raftNodes) led() (some []server.RaftNode) {
 	n.lock.RLock()
 	defer n.lock.RUnlock()
-	for _, group := range slices.Sorted(maps.Keys(*n.all)) {
-		if node := (*n.all)[group]; node.Leader() {
+	for _, node := range *n.all {
+		if node.Leader() {
 			some = append(some, node)
 		}
 	}
+	slices.SortFunc(some, func(a, b server.RaftNode) int { return strings.Compare(a.Group(), b.Group()) })
 	return some
 }
 
@@ -132,11 +140,31 @@ func (l raftLog) wrote(now time.Time) time.Time {
 
 // fieldOf points to a field that the server does not export.
 func fieldOf[T any](of reflect.Value, name string) (*T, error) {
-	f := of.FieldByName(name)
+	f := fieldNamed(of, name)
 	if !f.IsValid() || f.Type() != reflect.TypeFor[T]() {
 		return nil, fmt.Errorf("%v has no %s of type %v", of.Type(), name, reflect.TypeFor[T]())
 	}
 	return (*T)(f.Addr().UnsafePointer()), nil
+}
+
+// fieldPlaces has the indexes of the fields that were looked for. A Raft node has some ninety, and FieldByName goes through them.
+var fieldPlaces sync.Map
+
+// fieldNamed is FieldByName.
+func fieldNamed(of reflect.Value, name string) reflect.Value {
+	key := struct {
+		reflect.Type
+		name string
+	}{of.Type(), name}
+	place, known := fieldPlaces.Load(key)
+	if !known {
+		f, ok := of.Type().FieldByName(name)
+		if !ok {
+			return reflect.Value{}
+		}
+		place, _ = fieldPlaces.LoadOrStore(key, f.Index)
+	}
+	return of.FieldByIndex(place.([]int))
 }
 
 // raftView is what a member knows of a Raft group. Members are named by their Raft IDs.

@@ -97,6 +97,12 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"raft.go", "return time.Since(n.active) > hbInterval"},
 			{"raft.go", "so contact can be nearly two intervals apart"},
 		},
+		"standing.go": { // its fields are looked for by TestOnlyNodesOfOneStandingAreTakenForHeard
+			{"raft.go", "if !n.lxfer {\n\t\tn.resetElectionTimeout()"},
+			{"raft.go", "if ps := n.peers[ae.leader]; ps != nil {\n\t\t\tps.ts = time.Now()"},
+			{"raft.go", "if ps := n.peers[peer]; ps != nil {\n\t\tps.ts = time.Now()"},
+			{"raft.go", "maxElectionTimeoutDefault       = 9 * time.Second"},
+		},
 		"raftnodes.go": { // its fields are looked for by TestTheServerHasWhatIsReachedInIt
 			{"raft.go", "if n.State() == Leader {\n\t\treturn errAlreadyLeader\n\t}\n\tn.resetElect(et)\n\treturn nil"},
 			{"raft.go", "minElectionTimeoutDefault       = 4 * time.Second"},

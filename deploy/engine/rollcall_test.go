@@ -1,0 +1,101 @@
+package engine_test
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"dms/deploy/engine"
+	"dms/deploy/engine/enginetest"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+)
+
+func TestGroupsThatRestNeedNoHeartbeatsWhileAllMembersAnswer(t *testing.T) {
+	t.Parallel()
+	const streams = 60
+	c := takeSeats(t)
+	c.create(t, streams)
+	system, err := c.members[0].SystemConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer system.Close()
+	var beats atomic.Int64
+	if _, err := system.Subscribe("$NRG.AE.*", func(m *nats.Msg) {
+		if strings.HasPrefix(m.Subject, "$NRG.AE.S-") {
+			beats.Add(1)
+		}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	// Each would have had five in that time, and without any another leader. On a busy machine some roll calls are answered late.
+	const longer = 11 * time.Second
+	since, before := time.Now(), int64(0)
+	enginetest.Wait(t, func() string {
+		if now := beats.Load(); now-before > 3*streams {
+			since, before = time.Now(), now
+		}
+		if time.Since(since) < longer {
+			return "the groups send heartbeats"
+		}
+		return ""
+	})
+	for i := range streams {
+		enginetest.Wait(t, func() string {
+			s, err := c.js.Stream(t.Context(), streamName(i))
+			if err != nil {
+				return err.Error()
+			}
+			at := s.CachedInfo().Cluster
+			if at.Leader != engine.LocalName(2) || len(at.Replicas) != 2 || !at.Replicas[0].Current || !at.Replicas[1].Current {
+				return fmt.Sprintf("stream %d: %q leads, or a replica is not current", i, at.Leader)
+			}
+			return ""
+		})
+	}
+
+	// Nobody answers for a member that has stopped.
+	if err := c.members[1].Abort(); err != nil {
+		t.Fatal(err)
+	}
+	before = beats.Load()
+	enginetest.Wait(t, func() string {
+		s, err := c.js.Stream(t.Context(), streamName(0))
+		if err != nil {
+			return err.Error()
+		}
+		for _, r := range s.CachedInfo().Cluster.Replicas {
+			if gone := r.Name == c.members[1].Name(); gone != (r.Active > 3*time.Second) {
+				return fmt.Sprintf("%s was heard %v ago", r.Name, r.Active)
+			}
+		}
+		if beats.Load()-before < streams {
+			return "no heartbeats are sent to find the member that is missing"
+		}
+		return ""
+	})
+
+	// Nor does a follower go on to believe in a leader that is silent.
+	if err := c.process.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.Wait(t, func() string {
+		info, err := c.members[0].Jsz(&server.JSzOptions{Accounts: true, Streams: true})
+		if err != nil {
+			return err.Error()
+		}
+		for _, a := range info.AccountDetails {
+			for _, s := range a.Streams {
+				if s.Cluster.Leader != "" {
+					return s.Name + " still has a leader"
+				}
+			}
+		}
+		return ""
+	})
+}
