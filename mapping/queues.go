@@ -84,7 +84,6 @@ func (s *session) makeAwake(ctx context.Context, id dms.QueueID, name string, co
 		err := s.Create(ctx, config)
 		switch {
 		case err == nil:
-			s.AwaitListed(ctx, config.Name, layout.NameSubject(name), true)
 			// A queue of this name may have fallen asleep meanwhile, and left it to the new stream.
 			if owner, err := s.OwnerOfName(ctx, name); err != nil || owner != "" {
 				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.EndStream(ctx, id, config.Name))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/semaphore"
 )
 
 // Tenants opens a project's own account. It is the only way to a project's data.
@@ -44,6 +45,9 @@ type Host struct {
 
 	began time.Time
 	uses  *streamUses
+
+	turns     *semaphore.Weighted // to make streams
+	creations *streams.ResponseTimes
 }
 
 // NewHost fills in what is not given.
@@ -62,6 +66,7 @@ func NewHost(h Host) *Host {
 	}
 	h.began = time.Now()
 	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
+	h.turns, h.creations = semaphore.NewWeighted(nodeTurns), &streams.ResponseTimes{}
 	return &h
 }
 
@@ -87,6 +92,8 @@ type Project struct {
 	Stop context.CancelCauseFunc
 	work sync.WaitGroup // every goroutine
 
+	turns *semaphore.Weighted // to make streams
+
 	closing struct {
 		sync.Mutex
 		begun bool
@@ -105,6 +112,7 @@ func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) 
 	log = log.With("project", string(id))
 	s := &Project{
 		Host: h, ID: id, Log: log, LimitedLog: newLimitedLog(log), queues: make(map[dms.QueueID]*Queue),
+		turns: semaphore.NewWeighted(projectTurns),
 	}
 	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, layout.DeadConfig), newLazyStream(s, layout.DelayConfig), newLazyStream(s, layout.GroupsConfig)
 	s.Base, s.Stop = context.WithCancelCause(base)
@@ -159,64 +167,4 @@ func (s *Project) Finish() {
 	s.closing.begun = true
 	s.closing.Unlock()
 	s.work.Wait()
-}
-
-// ensure makes a stream of the project if it is not there yet. It returns when the cluster's leader knows the stream, also if
-// another node has made it: until then it tells whoever reads from the stream that there is none.
-func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
-	err := streams.Hold(ctx, func(ctx context.Context) error {
-		_, err := s.JS.Stream(ctx, c.Name)
-		return err
-	})
-	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		err = s.Create(ctx, c)
-	}
-	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-		return err
-	}
-	s.AwaitListed(ctx, c.Name, c.Subjects[0], true)
-	return nil
-}
-
-// Create makes a stream, or finds the one that an earlier attempt made. First it waits until no member would refuse its
-// replica. Otherwise JetStream would delete the stream again, with the messages it has by then.
-func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
-	if err := s.Host.Tenants.Settle(ctx, s.ID); err != nil {
-		return unavailableUnlessDeleted(err)
-	}
-	return streams.Hold(ctx, func(ctx context.Context) error {
-		_, err := s.JS.CreateStream(ctx, c)
-		if streams.Code(err) == streams.CodeNoStream {
-			// An earlier attempt is still being carried out; see confirmMissing in tenancy/streams.
-			return fmt.Errorf("%w: %v", jetstream.ErrNoStreamResponse, err)
-		}
-		if streams.Code(err) == streams.CodeNoPeers && s.Host.Full() {
-			return ErrNoRoom // otherwise members have not heard of each other, and will
-		}
-		return err
-	})
-}
-
-// lazyStream is a stream of the project that is made when it is first needed.
-type lazyStream struct {
-	s      *Project
-	config func() jetstream.StreamConfig
-
-	mu   sync.Mutex
-	done bool
-}
-
-func newLazyStream(s *Project, config func() jetstream.StreamConfig) *lazyStream {
-	return &lazyStream{s: s, config: config}
-}
-
-func (n *lazyStream) Ensure(ctx context.Context) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.done {
-		return nil
-	}
-	err := n.s.ensure(ctx, n.config())
-	n.done = err == nil
-	return err
 }

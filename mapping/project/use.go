@@ -169,7 +169,6 @@ func (s *Project) wake(ctx context.Context, id dms.QueueID, r *layout.Record) (*
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		return nil, err
 	}
-	s.AwaitListed(ctx, config.Name, layout.QueueSubjects(id), true)
 	r, err = s.Records.change(ctx, id, func(r *layout.Record) error {
 		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Asleep() {
 			return dms.Errorf(dms.QueueNotFound, "the queue does not exist")

@@ -32,7 +32,7 @@ const (
 type Account struct {
 	Conn  *nats.Conn
 	Calls *Client // requests and their single replies
-	Paces struct{ Sends, Writes responseTimes }
+	Paces struct{ Sends, Writes ResponseTimes }
 	// subjectOf returns a subject that only this stream uses. With it, Account can check the answer
 	// of a member that a stream does not exist; see confirmMissing. If it is empty, the answer counts.
 	subjectOf func(stream string) string

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// responseTimes measures how long JetStream takes to confirm what it stores, for one project and one
+// ResponseTimes measures how long JetStream takes to confirm what it stores, for one project and one
 // kind of work on this node. Under load that takes long, and repeating requests too early would make
 // it worse. The estimate is the one that RFC 6298 has for retransmissions: a smoothed mean and a
 // smoothed deviation.
-type responseTimes struct {
+type ResponseTimes struct {
 	mu           sync.Mutex
 	mean, spread time.Duration
 	running      int // calls
 }
 
 // Hold is like the function Hold, but gives each attempt as much time as most requests took lately.
-func (p *responseTimes) Hold(ctx context.Context, f func(context.Context) error) error {
+func (p *ResponseTimes) Hold(ctx context.Context, f func(context.Context) error) error {
 	begin := time.Now()
 	p.addRunning(1)
 	defer p.addRunning(-1)
@@ -29,11 +29,11 @@ func (p *responseTimes) Hold(ctx context.Context, f func(context.Context) error)
 }
 
 // Limit returns the time limit of an attempt. It is that of attemptLimit, or longer.
-func (p *responseTimes) Limit(number int, left time.Duration) time.Duration {
+func (p *ResponseTimes) Limit(number int, left time.Duration) time.Duration {
 	return max(attemptLimit(number, left), min(p.usualMost(), left-lastAttempt))
 }
 
-func (p *responseTimes) addRunning(n int) {
+func (p *ResponseTimes) addRunning(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.running += n
@@ -43,7 +43,7 @@ func (p *responseTimes) addRunning(n int) {
 // storage. Calls that ran at the same time count together as much as one call, because their times
 // depend on each other.
 // Source: RFC 7323, appendix G.
-func (p *responseTimes) Note(took time.Duration) {
+func (p *ResponseTimes) Note(took time.Duration) {
 	took = min(took, longestAttempt)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,7 +58,7 @@ func (p *responseTimes) Note(took time.Duration) {
 
 // usualMost returns the time within which nearly all replies come. After that a reply is probably
 // lost.
-func (p *responseTimes) usualMost() time.Duration {
+func (p *ResponseTimes) usualMost() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return min(p.mean+4*p.spread, longestAttempt)

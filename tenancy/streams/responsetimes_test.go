@@ -27,7 +27,7 @@ func slow(took time.Duration, calls *int) func(context.Context) error {
 func TestSlowStorageIsNotAskedAgain(t *testing.T) {
 	for _, took := range []time.Duration{time.Millisecond, 250 * time.Millisecond, 700 * time.Millisecond, 1400 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
-			var p responseTimes
+			var p ResponseTimes
 			last := 0
 			for range 30 {
 				calls := 0
@@ -47,7 +47,7 @@ func TestSlowStorageIsNotAskedAgain(t *testing.T) {
 // others, however many they are.
 func TestWhatIsConfirmedFirstDoesNotHurryTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var p responseTimes
+		var p ResponseTimes
 		var again atomic.Int64
 		var all sync.WaitGroup
 		end := time.Now().Add(30 * time.Second)
@@ -78,7 +78,7 @@ func TestWhatIsConfirmedFirstDoesNotHurryTheOthers(t *testing.T) {
 // A lost answer is noticed soon again when a time of slow storage, or without a leader, is
 // over.
 func TestThePaceIsForgotten(t *testing.T) {
-	var p responseTimes
+	var p ResponseTimes
 	for range 100 {
 		p.Note(5 * time.Second)
 	}
@@ -95,7 +95,7 @@ func TestThePaceIsForgotten(t *testing.T) {
 }
 
 func TestThePaceLeavesTimeForTheLastAttempt(t *testing.T) {
-	var fresh, tired responseTimes
+	var fresh, tired ResponseTimes
 	for range 100 {
 		tired.Note(time.Minute)
 	}

@@ -1,0 +1,71 @@
+package project
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy/streams"
+
+	"golang.org/x/sync/semaphore"
+)
+
+func TestProjectsThatWakeManyQueuesLeaveTurnsToOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const takes, crowds = 100 * time.Millisecond, 4
+		node := semaphore.NewWeighted(nodeTurns)
+		var all sync.WaitGroup
+		for range crowds {
+			project := semaphore.NewWeighted(projectTurns)
+			for range 100 {
+				all.Go(func() {
+					done, err := awaitTurn(t.Context(), project, node)
+					if err != nil {
+						t.Error(err)
+						return
+					}
+					defer done()
+					time.Sleep(takes)
+				})
+			}
+		}
+		synctest.Wait()
+		begin := time.Now()
+		done, err := awaitTurn(t.Context(), semaphore.NewWeighted(projectTurns), node)
+		if waited := time.Since(begin); err != nil || waited > crowds*projectTurns/nodeTurns*takes {
+			t.Fatalf("another project has its turn after %v: %v", waited, err)
+		}
+		done()
+		all.Wait()
+		if took := time.Since(begin); took < crowds*100/nodeTurns*takes {
+			t.Errorf("all had their turn within %v, so more than %d at a time", took, nodeTurns)
+		}
+	})
+}
+
+func TestTurnsAndTheWaitForOneEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		project, node := semaphore.NewWeighted(projectTurns), semaphore.NewWeighted(nodeTurns)
+		errs := make([]error, 100)
+		begin := time.Now()
+		var all sync.WaitGroup
+		for i := range errs {
+			all.Go(func() { _, errs[i] = awaitTurn(t.Context(), project, node) }) // none of them is ever done
+		}
+		all.Wait()
+		refused := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+		if had := 100 - len(refused); had < projectTurns*int(streams.HoldFor/longestTurn) || len(refused) == 0 || time.Since(begin) > streams.HoldFor {
+			t.Fatalf("%d had a turn, and the others have waited for %v", had, time.Since(begin))
+		}
+		if !Has(refused[0], dms.Unavailable) {
+			t.Errorf("who gets no turn hears %v", refused[0])
+		}
+		time.Sleep(2 * longestTurn)
+		if !project.TryAcquire(projectTurns) || !node.TryAcquire(nodeTurns) {
+			t.Error("turns are lost")
+		}
+	})
+}
