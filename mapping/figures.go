@@ -35,20 +35,26 @@ func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []
 type figures struct {
 	s *session
 
-	passing  sync.Mutex // one pass at a time; guards all but dirty
+	passing  sync.Mutex // one pass at a time; guards all but dirty and rounds.heard
 	rounds   rounds
 	ageReads int // how many messages this pass may still read for their age
 	deadAt   uint64
 	dead     map[dms.GroupID]deadFigures
 	firsts   map[dms.GroupID]firstUnsettled
 	counted  map[dms.GroupID]labelledCount
-	unserved map[dms.QueueID]*home.Unserved
+	unserved map[dms.QueueID]unserved
 
 	slept []dms.QueueID // that have slept, and may have no stream
 
 	mu        sync.Mutex
 	dirty     map[string]bool // keys of groups whose dead letters have changed
 	moreSlept bool
+}
+
+// unserved is the journal of a queue without a home, and the record that the queue had when it was read.
+type unserved struct {
+	journal *home.Unserved
+	record  *layout.Record
 }
 
 // deadFigures count the dead letters of a group, and its redriven ones.
@@ -74,7 +80,7 @@ type firstUnsettled struct {
 func newFigures(s *session) *figures {
 	return &figures{
 		s: s, dead: make(map[dms.GroupID]deadFigures), firsts: make(map[dms.GroupID]firstUnsettled), counted: make(map[dms.GroupID]labelledCount),
-		unserved: make(map[dms.QueueID]*home.Unserved), dirty: make(map[string]bool),
+		unserved: make(map[dms.QueueID]unserved), dirty: make(map[string]bool),
 	}
 }
 
@@ -111,11 +117,7 @@ func (f *figures) addSleeping(ctx context.Context, logs map[string]*LogFigures, 
 		if awake[id] {
 			continue
 		}
-		q, err := f.s.Queue(ctx, id)
-		var r *layout.Record
-		if err == nil {
-			r, err = f.s.RecordOf(ctx, q)
-		}
+		q, r, err := f.s.SleptQueue(ctx, id)
 		if project.Has(err, dms.QueueNotFound) || project.Unreadable(err) {
 			continue // the others have figures
 		}
@@ -198,7 +200,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 			delete(f.counted, id)
 		}
 	}
-	maps.DeleteFunc(f.unserved, func(id dms.QueueID, _ *home.Unserved) bool { return logs[f.s.PresentStream(id)] == nil })
+	maps.DeleteFunc(f.unserved, func(id dms.QueueID, _ unserved) bool { return logs[f.s.PresentStream(id)] == nil })
 	return all, nil
 }
 
@@ -226,7 +228,7 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 		delete(f.unserved, q.Ref.Queue)
 	} else {
 		var err error
-		if standings, err = f.withoutHome(ctx, q, log.First, again.journal); err != nil {
+		if standings, err = f.withoutHome(ctx, q, r, log.First, again.journal); err != nil {
 			return out, project.ToError(err)
 		}
 	}
@@ -257,16 +259,20 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 
 // withoutHome returns how far the groups of a queue are that has no home. Nobody uses them, so the journal is read again
 // only now and then.
-func (f *figures) withoutHome(ctx context.Context, q *project.Queue, first uint64, refresh bool) ([]home.GroupSummary, error) {
+func (f *figures) withoutHome(ctx context.Context, q *project.Queue, r *layout.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
+	if r.Stream.NeverWoken() {
+		return nil, nil
+	}
 	known := f.unserved[q.Ref.Queue]
-	if known == nil || refresh {
-		var err error
-		if known, err = f.s.ReadUnserved(ctx, q, known); err != nil {
+	if known.journal == nil || refresh || r.Stream.Asleep() && r != known.record {
+		journal, err := f.s.ReadUnserved(ctx, q, known.journal)
+		if err != nil {
 			return nil, err
 		}
+		known = unserved{journal, r}
 		f.unserved[q.Ref.Queue] = known
 	}
-	return known.Summaries(first), nil
+	return known.journal.Summaries(first), nil
 }
 
 // group returns the figures of one group.

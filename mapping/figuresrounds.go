@@ -24,6 +24,10 @@ const (
 type rounds struct {
 	pass                    int
 	records, journals, dead change
+
+	heard heardRecords
+	// toldFrom is from which pass on the announcements of records do for queues that sleep; 0 is never.
+	toldFrom int
 }
 
 // change is the last one that was seen of a stream.
@@ -38,7 +42,7 @@ type rereads struct{ record, journal, dead bool }
 // begin begins the next pass.
 func (r *rounds) begin(ctx context.Context, s *session, logs map[string]*LogFigures) {
 	r.pass++
-	r.records.look(r.pass, logs[layout.CtlStream])
+	r.lookAtRecords(logs[layout.CtlStream])
 	r.dead.look(r.pass, logs[layout.DeadStream])
 	// The members do not tell of the journals. Asking pays where it saves more than one read.
 	var journals *LogFigures
@@ -51,6 +55,20 @@ func (r *rounds) begin(ctx context.Context, s *session, logs map[string]*LogFigu
 	r.journals.look(r.pass, journals)
 }
 
+// lookAtRecords has queues that sleep read again only if this node may have missed an announcement, and once in quietFor passes.
+func (r *rounds) lookAtRecords(log *LogFigures) {
+	r.records.look(r.pass, log)
+	switch {
+	case log == nil && r.toldFrom == 0: // there is no record yet
+	case log == nil || !log.Led || r.heard.missed(log.Last) || r.pass-r.toldFrom >= quietFor && r.toldFrom > 0:
+		r.doubtRecords()
+	case r.toldFrom == 0:
+		r.toldFrom = r.pass
+	}
+}
+
+func (r *rounds) doubtRecords() { r.records.pass, r.toldFrom = r.pass, r.pass+asleepRound+figuresRound }
+
 // look takes a stream for changed unless its leader says the same as before.
 func (c *change) look(pass int, log *LogFigures) {
 	switch {
@@ -62,7 +80,12 @@ func (c *change) look(pass int, log *LogFigures) {
 }
 
 // repeat has everything read again, after a pass that has failed.
-func (r *rounds) repeat() { r.records.pass, r.journals.pass, r.dead.pass = r.pass, r.pass, r.pass }
+func (r *rounds) repeat() {
+	r.records.pass, r.journals.pass, r.dead.pass = r.pass, r.pass, r.pass
+	if r.toldFrom > 0 {
+		r.doubtRecords()
+	}
+}
 
 // due reports whether it is the turn of a part after a change. Queues that are awake have two, as a replica may be behind.
 func (r *rounds) due(c change, part, round int) bool {
@@ -77,5 +100,10 @@ func (r *rounds) of(id dms.QueueID, asleep bool) rereads {
 	if asleep {
 		round = asleepRound
 	}
-	return rereads{r.due(r.records, part, round), r.due(r.journals, part, round), r.due(r.dead, part, round)}
+	again := rereads{r.due(r.records, part, round), r.due(r.journals, part, round), r.due(r.dead, part, round)}
+	if asleep { // its journal changes only while it is awake, and so with its record
+		again.record = again.record && (r.toldFrom == 0 || r.pass < r.toldFrom)
+		again.journal = false
+	}
+	return again
 }

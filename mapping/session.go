@@ -3,6 +3,7 @@ package mapping
 import (
 	"context"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
 )
 
@@ -101,6 +103,9 @@ func (s *session) wake(m *nats.Msg) {
 		key, _, _ := strings.Cut(m.Subject[len(layout.WakeQueue):], ".")
 		s.WakeHome(key)
 	case strings.HasPrefix(m.Subject, layout.WakeCtl):
+		if sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64); err == nil {
+			s.figures.rounds.heard.hear(sequence)
+		}
 		s.ctlChanged(strings.Split(m.Subject[len(layout.WakeCtl):], "."))
 	case strings.HasPrefix(m.Subject, layout.WakeDead):
 		switch t := strings.Split(m.Subject[len(layout.WakeDead):], "."); len(t) {

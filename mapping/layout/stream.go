@@ -38,6 +38,9 @@ type User struct {
 // Asleep reports whether the queue sleeps.
 func (s *Stream) Asleep() bool { return len(s.Next) > 0 }
 
+// NeverWoken reports whether the queue was made without a stream and has had none since, nor a home or a journal.
+func (s *Stream) NeverWoken() bool { return s.Asleep() && s.Number < s.First }
+
 // Admit adds a user. The earlier process of its node has ended.
 func (s *Stream) Admit(u User) {
 	s.Closing = ""

@@ -48,6 +48,24 @@ func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
 	return s.remember(found, &layout.Record{}), nil
 }
 
+// SleptQueue is Queue and RecordOf for a queue that probably sleeps. Then its record tells all, and JetStream need not search for its stream.
+func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layout.Record, error) {
+	if _, known := s.KnownQueue(id); !known {
+		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {
+			info, err := infoAsleep(r)
+			if found, _, unparsed := parseInfo(dms.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
+				s.remember(found, r)
+			}
+		}
+	}
+	q, err := s.Queue(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := s.RecordOf(ctx, q) // a change that came before the queue was known has not been noted
+	return q, r, err
+}
+
 func (s *Project) remember(found dms.Queue, r *layout.Record) *Queue {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
