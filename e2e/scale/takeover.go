@@ -9,12 +9,15 @@ import (
 // the nodes, and each group has to get the one that waits.
 func (c scaled) takeOver(ctx context.Context, queues []string) error {
 	const atOnce = 8 // the first release bears no more
-	if _, err := each(ctx, len(queues), atOnce, func(ctx context.Context, i int) (err error) {
-		if queues[i], err = c.makeQueue(ctx, i); err != nil {
-			return err
-		}
-		return c.send(ctx, 0, i, queues[i])
-	}); err != nil {
+	took, err := each(ctx, len(queues), atOnce, func(ctx context.Context, i int) (err error) {
+		queues[i], err = c.makeQueue(ctx, i)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	row("the first release makes queues with a group", "%.0f a second, each with its stream", rate(len(queues), took))
+	if _, err := each(ctx, len(queues), atOnce, func(ctx context.Context, i int) error { return c.send(ctx, 0, i, queues[i]) }); err != nil {
 		return err
 	}
 	groups, err := c.groupsOf(ctx, queues)
@@ -36,8 +39,7 @@ func (c scaled) takeOver(ctx context.Context, queues []string) error {
 	}); err != nil {
 		return err
 	}
-	took, err := c.Upgrade(ctx)
-	if err != nil {
+	if took, err = c.Upgrade(ctx); err != nil {
 		return err
 	}
 	row(fmt.Sprintf("%d queues of the first release", len(queues)), "ready after %.1f s", took.Seconds())
