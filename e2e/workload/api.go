@@ -136,9 +136,12 @@ func (c *caller) record(ctx context.Context, call history.Call, r request, parse
 	call.Client, call.Tenant, call.Node = c.name, c.tenant.id, fmt.Sprintf("n%d", at+1)
 	pending := c.w.rec.Begin(call)
 	out := c.do(ctx, at, r)
-	for r.again != nil && r.again(out) {
-		at = c.node(ctx)
-		out = c.do(ctx, at, r)
+	for last := out; r.again != nil && r.again(last); {
+		next := c.node(ctx)
+		// To refuse a repetition says nothing of an attempt that may have been carried out.
+		if last = c.do(ctx, next, r); history.ResultOf(last.status) != history.Fail || history.ResultOf(out.status) == history.Fail {
+			at, out = next, last
+		}
 	}
 	answer := history.Answer{Status: out.status, Code: out.code()}
 	if out.status/100 != 2 || call.Op == history.Read {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -64,6 +65,34 @@ func TestANodeIsLeftAloneWhenItFailed(t *testing.T) {
 				t.Errorf("left alone: %t", alone)
 			}
 		})
+	}
+}
+
+func TestARepeatedCallHasFailedOnlyIfEachAttemptHas(t *testing.T) {
+	for _, row := range []struct {
+		answers []int
+		want    history.Result
+	}{
+		{[]int{429, 429}, history.Fail},
+		{[]int{429, 503}, history.Unknown},
+		{[]int{503, 429, 429}, history.Unknown},
+		{[]int{503, 429, 201}, history.OK},
+	} {
+		answers := make(chan int, len(row.answers))
+		for _, status := range row.answers {
+			answers <- status
+		}
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(<-answers) }))
+		defer server.Close()
+		var seen []int
+		again := func(o outcome) bool {
+			seen = append(seen, o.status)
+			return len(answers) > 0
+		}
+		out := worldAt(t, server.URL).caller(&tenant{}, "c").record(t.Context(), history.Call{Op: history.Read}, request{method: http.MethodGet, limit: time.Minute, again: again}, nil)
+		if got := history.ResultOf(out.status); got != row.want || !slices.Equal(seen, row.answers) {
+			t.Errorf("after %v, of which the client saw %v, the call counts as %v, want %v", row.answers, seen, got, row.want)
+		}
 	}
 }
 
