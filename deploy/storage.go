@@ -21,7 +21,7 @@ import (
 // three if the cluster has only one machine.
 type storage interface {
 	// Joined waits until the members take part in the cluster. Ready waits until they also have all
-	// that they should store.
+	// that they should store, as far as there is a leader to give it to them.
 	Joined(context.Context) error
 	Ready(context.Context) error
 	// Restore gives the members accounts that they have lost. The tokens are by public key.
@@ -70,6 +70,11 @@ func there(c Config, name string) bool {
 
 // oneMember is the storage of a node of a cluster.
 type oneMember struct{ *engine.Supervisor }
+
+// leadersWithin is how long a start waits for streams that nobody leads. Those that are stalled go on sooner.
+const leadersWithin = 45 * time.Second
+
+func (m oneMember) Ready(ctx context.Context) error { return m.ReadyToServe(ctx, leadersWithin) }
 
 func startMember(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
 	if there(c, engine.LocalName(0)) && !there(c, memberFolder) {

@@ -129,33 +129,40 @@ func takeSeats(t *testing.T) *threeSeats {
 			t.Fatal(err)
 		}
 	}
+	c.js, c.account = s.connect(t, c.members[0])
+	return c
+}
+
+// connect connects to the account of the project.
+func (s seat) connect(t *testing.T, m *engine.Member) (js jetstream.JetStream, account string) {
+	t.Helper()
 	set, err := keys.Load(filepath.Join(s.Dir, "keys"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	system, err := c.members[0].SystemConn()
+	system, err := m.SystemConn()
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(system.Close)
 	a, err := accounts.New(accounts.Options{
-		System: system, Signing: set.OperatorSigning(), Master: set.Master(), Nodes: 3, Node: "n1", Dial: c.members[0].Conn,
+		System: system, Signing: set.OperatorSigning(), Master: set.Master(), Nodes: len(s.Addrs), Node: "n1", Dial: m.Conn,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.Close)
-	if c.account, err = a.ID(project().ID); err != nil {
+	if account, err = a.ID(project().ID); err != nil {
 		t.Fatal(err)
 	}
-	nc, err := a.Connect(ctx, project().ID)
+	nc, err := a.Connect(t.Context(), project().ID)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.js, err = jetstream.New(nc); err != nil {
+	if js, err = jetstream.New(nc); err != nil {
 		t.Fatal(err)
 	}
-	return c
+	return js, account
 }
 
 func streamName(i int) string { return "q_" + strconv.Itoa(i) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -12,6 +13,24 @@ import (
 // Ready waits until the cluster has a leader and the member's replicas are up to date. It checks
 // all that the member stores, so call it at the start and not for each request.
 func (m *Member) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
+
+// ReadyToServe is Ready, but after some time it does not wait for streams that nobody leads. Their other replicas may be gone for
+// days, and the member can serve all others.
+func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error {
+	due := time.Now().Add(patience)
+	return m.await(ctx, func() error {
+		err := m.healthy()
+		if err == nil || time.Now().Before(due) {
+			return err
+		}
+		due = time.Now().Add(lookEvery)
+		unled, err := m.healthyWhereLed()
+		if err == nil && unled > 0 {
+			m.log.LogAttrs(ctx, slog.LevelWarn, "the node serves although some of its streams have no leader", slog.Int("streams", unled))
+		}
+		return err
+	})
+}
 
 // Joined waits until the member takes part in the cluster. Its replicas may still be behind.
 func (m *Member) Joined(ctx context.Context) error { return m.await(ctx, m.joined) }
@@ -74,6 +93,33 @@ func (m *Member) healthy() error {
 		return fmt.Errorf("replicas: %s", h.Error)
 	}
 	return nil
+}
+
+// healthyWhereLed is healthy for the streams that have a leader. It returns how many have none.
+func (m *Member) healthyWhereLed() (int, error) {
+	if err := m.joined(); err != nil {
+		return 0, err
+	}
+	h := m.server.Healthz(&server.HealthzOptions{Details: true})
+	if h.Error != "" {
+		return 0, fmt.Errorf("replicas: %s", h.Error)
+	}
+	all, err := m.replicas(server.JSzOptions{Accounts: true})
+	if err != nil {
+		return 0, err
+	}
+	unled := make(map[[2]string]bool)
+	for _, r := range all {
+		if r.Cluster.Leader == "" {
+			unled[[2]string{r.account, r.Name}] = true
+		}
+	}
+	for _, e := range h.Errors {
+		if !unled[[2]string{e.Account, e.Stream}] {
+			return 0, fmt.Errorf("replicas: %s", e.Error)
+		}
+	}
+	return len(unled), nil
 }
 
 // Serving returns why nothing can be stored through the member now, or nil. It is cheap. During an

@@ -250,6 +250,11 @@ func (s *Supervisor) Serving() error {
 // Ready waits until the member is ready, also if another one has taken its place meanwhile.
 func (s *Supervisor) Ready(ctx context.Context) error { return s.await(ctx, (*Member).Ready) }
 
+// ReadyToServe is Ready for Member.ReadyToServe.
+func (s *Supervisor) ReadyToServe(ctx context.Context, patience time.Duration) error {
+	return s.await(ctx, func(m *Member, ctx context.Context) error { return m.ReadyToServe(ctx, patience) })
+}
+
 // Joined is Ready for Member.Joined.
 func (s *Supervisor) Joined(ctx context.Context) error { return s.await(ctx, (*Member).Joined) }
 
