@@ -80,6 +80,23 @@ func TestMain(m *testing.M) {
 	}
 }
 
+// logIfFailed keeps what the members log, and shows it below the reason why the test failed.
+func logIfFailed(t *testing.T) io.Writer {
+	t.Helper()
+	f, err := os.OpenFile(filepath.Join(t.TempDir(), "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		f.Close()
+		if t.Failed() {
+			text, err := os.ReadFile(f.Name())
+			t.Logf("the members logged:\n%s%s", text, problem(err))
+		}
+	})
+	return f
+}
+
 type threeSeats struct {
 	members [2]*engine.Member
 	process *exec.Cmd // of the third
@@ -101,7 +118,8 @@ func takeSeats(t *testing.T) *threeSeats {
 	}
 	c.process = exec.Command(os.Args[0])
 	c.process.Env = append(os.Environ(), seatVariable+"="+string(text))
-	c.process.Stdout, c.process.Stderr = t.Output(), t.Output()
+	log := logIfFailed(t)
+	c.process.Stdout, c.process.Stderr = log, log
 	input, err := c.process.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -117,7 +135,7 @@ func takeSeats(t *testing.T) *threeSeats {
 	})
 	for i := range c.members {
 		s.I = i
-		if c.members[i], err = s.start(t.Output()); err != nil {
+		if c.members[i], err = s.start(log); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = c.members[i].Abort() })
@@ -167,13 +185,17 @@ func (s seat) connect(t *testing.T, m *engine.Member) (js jetstream.JetStream, a
 
 func streamName(i int) string { return "q_" + strconv.Itoa(i) }
 
+func streamConfig(i int) jetstream.StreamConfig {
+	return jetstream.StreamConfig{Name: streamName(i), Subjects: []string{fmt.Sprintf("q.%d.>", i)}, Replicas: 3}
+}
+
 // create makes streams that the third member leads.
 func (c *threeSeats) create(t *testing.T, streams int) {
 	t.Helper()
 	last := engine.LocalName(2)
 	each(streams, func(i int) {
 		enginetest.Wait(t, func() string {
-			s, err := c.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: streamName(i), Subjects: []string{fmt.Sprintf("q.%d.>", i)}, Replicas: 3})
+			s, err := c.js.CreateStream(t.Context(), streamConfig(i))
 			if err != nil {
 				return err.Error()
 			}
@@ -261,7 +283,16 @@ func TestWhatADeadMemberLedTakesWritesSoon(t *testing.T) {
 
 func TestAMemberOverhearsWhichStreamsAreAskedForThroughOthers(t *testing.T) {
 	c := takeSeats(t)
-	c.create(t, 3)
+	// Not by create: it asks for each stream, and a busy member hears such a question long after it is answered.
+	for i := range 3 {
+		enginetest.Wait(t, func() string {
+			_, err := c.js.CreateStream(t.Context(), streamConfig(i))
+			if err == nil && c.members[1].GroupOf(c.account, streamName(i)) == "" {
+				return "the member has no replica of " + streamName(i)
+			}
+			return problem(err)
+		})
+	}
 	overheard := c.members[1].Overhear(t.Context())
 	for i, question := range []string{"$JS.API.STREAM.INFO.", "$JS.API.STREAM.MSG.GET."} {
 		enginetest.Wait(t, func() string {

@@ -9,7 +9,12 @@ import (
 // Overhear collects the streams that are asked for, until ctx ends. The function reports whether one is among them.
 func (m *Member) Overhear(ctx context.Context) func(account, stream string) bool {
 	a := m.overhear(ctx)
-	return func(account, stream string) bool { return a.has(m.groupsOfStreams()[[2]string{account, stream}]) }
+	return func(account, stream string) bool { return a.has(m.GroupOf(account, stream)) }
+}
+
+// GroupOf names the Raft group of a stream, if the member has a replica of it.
+func (m *Member) GroupOf(account, stream string) string {
+	return m.groupsOfStreams()[[2]string{account, stream}]
 }
 
 // Suspect has the member take others for dead for a time, although they are not.

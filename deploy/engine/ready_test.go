@@ -24,9 +24,10 @@ func TestAMemberServesAlthoughAStreamHasLostTwoReplicas(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
+	log := logIfFailed(t)
 	run := func(i int) *engine.Member {
 		s.I = i
-		m, err := s.start(t.Output())
+		m, err := s.start(log)
 		if err != nil {
 			t.Fatal(err)
 		}
