@@ -146,6 +146,7 @@ func (m *Member) run(so *server.Options) error {
 	m.watcher.Go(func() { m.succeed(ctx) })
 	m.watcher.Go(func() { m.reunite(ctx) })
 	m.watcher.Go(func() { m.beat(ctx) })
+	m.watcher.Go(func() { m.spareBusyRoutes(ctx) })
 	return nil
 }
 
