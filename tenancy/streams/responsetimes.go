@@ -39,14 +39,21 @@ func (p *ResponseTimes) addRunning(n int) {
 	p.running += n
 }
 
-// Note adds a measured time. Times are capped, because a wait for a new leader says little about
-// storage. Calls that ran at the same time count together as much as one call, because their times
+// longestTurn is how long storage that is overloaded may need for each call that is ahead of another one.
+const longestTurn = 100 * time.Millisecond
+
+// longest is the longest time that storage itself explains. More than that is a wait for a new leader.
+func (p *ResponseTimes) longest() time.Duration {
+	return max(longestAttempt, time.Duration(p.running)*longestTurn)
+}
+
+// Note adds a measured time. Calls that ran at the same time count together as much as one call, because their times
 // depend on each other.
 // Source: RFC 7323, appendix G.
 func (p *ResponseTimes) Note(took time.Duration) {
-	took = min(took, longestAttempt)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	took = min(took, p.longest())
 	if p.mean == 0 {
 		p.mean, p.spread = took, took/2
 		return
@@ -61,5 +68,5 @@ func (p *ResponseTimes) Note(took time.Duration) {
 func (p *ResponseTimes) usualMost() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return min(p.mean+4*p.spread, longestAttempt)
+	return min(p.mean+4*p.spread, p.longest())
 }

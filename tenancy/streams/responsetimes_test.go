@@ -75,6 +75,38 @@ func TestWhatIsConfirmedFirstDoesNotHurryTheOthers(t *testing.T) {
 	})
 }
 
+// Storage that has seconds of work waiting would get each message many times, and fall behind ever more.
+func TestCallsThatWaitBehindManyOthersAreNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p ResponseTimes
+		var again atomic.Int64
+		var all sync.WaitGroup
+		settled := time.Now().Add(3 * HoldFor)
+		for i := range 80 {
+			all.Go(func() {
+				time.Sleep(time.Duration(i) * 40 * time.Millisecond)
+				for time.Since(settled) < HoldFor {
+					begun, calls := time.Now(), 0
+					answered := begun.Add(3*time.Second + time.Duration(i%3)*time.Second)
+					if err := p.Hold(t.Context(), func(ctx context.Context) error { return slow(time.Until(answered), &calls)(ctx) }); err != nil {
+						t.Error(err)
+					}
+					if begun.After(settled) {
+						again.Add(int64(calls - 1))
+					}
+				}
+			})
+		}
+		all.Wait()
+		if n := again.Load(); n > 0 {
+			t.Errorf("%d messages were put again", n)
+		}
+		if got := p.usualMost(); got > longestAttempt {
+			t.Errorf("a call that is alone after that waits for %v, want no more than %v", got, longestAttempt)
+		}
+	})
+}
+
 // A lost answer is noticed soon again when a time of slow storage, or without a leader, is
 // over.
 func TestThePaceIsForgotten(t *testing.T) {
