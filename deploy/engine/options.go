@@ -135,7 +135,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 		SyncAlways:         true, SyncInterval: syncStores,
 		JetStreamKey: storeKey, JetStreamCipher: server.AES, // no key, no encryption
 		JetStreamLimits: server.JSLimitOpts{
-			MaxHAAssets: cmp.Or(o.MaxAssets, defaultAssets), MaxAckPending: maxAckPending, MaxRequestBatch: 1000, Duplicates: 10 * time.Minute,
+			MaxHAAssets: o.mostAssets(), MaxAckPending: maxAckPending, MaxRequestBatch: 1000, Duplicates: 10 * time.Minute,
 			DefaultMaxConsumers: consumersPerStream, MaxBatchInflightPerStream: 500, MaxBatchInflightTotal: 5000,
 			MaxBatchTimeout: 5 * time.Second,
 		},
@@ -154,3 +154,5 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 		AccountResolver:  resolver,
 	}, nil
 }
+
+func (o Options) mostAssets() int { return cmp.Or(o.MaxAssets, defaultAssets) }

@@ -40,6 +40,12 @@ func (n raftNodes) of(group string) server.RaftNode {
 	return (*n.all)[group]
 }
 
+func (n raftNodes) count() int {
+	n.lock.RLock()
+	defer n.lock.RUnlock()
+	return len(*n.all)
+}
+
 // followed lists those in which another member leads, or nobody, by group.
 func (n raftNodes) followed() map[string]server.RaftNode {
 	n.lock.RLock()

@@ -80,11 +80,11 @@ func (m *Member) Full() bool { return m.Fuller(100) }
 
 // Fuller reports whether it has as many percent of them.
 func (m *Member) Fuller(percent int) bool {
-	v, err := m.Varz()
-	if err != nil || v.JetStream.Stats == nil || v.JetStream.Limits == nil {
+	nodes, err := raftNodesOf(m.server) // Varz tells that too, but reads much else
+	if err != nil || m.storage() != nil {
 		return false
 	}
-	return 100*(v.JetStream.Stats.HAAssets-1) >= percent*v.JetStream.Limits.MaxHAAssets // the cluster's own Raft group is counted, and free
+	return 100*(nodes.count()-1) >= percent*m.opts.mostAssets() // the cluster's own Raft group is counted, and free
 }
 
 // Raftz describes the Raft groups of the account on this member, by account and name. The account

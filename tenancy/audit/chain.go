@@ -80,6 +80,15 @@ func (c *Chain) Open(sequence uint64, data []byte) (e Entry, previous []byte, er
 	return e, s.Previous, nil
 }
 
+// HashOf returns the hash of the record that was stored at the sequence, or nil if it is not one of this chain. It is quicker than Open.
+func (c *Chain) HashOf(sequence uint64, data []byte) []byte {
+	var s sealed
+	if json.Unmarshal(data, &s) != nil || !hmac.Equal(s.Hash, c.hash(sequence, s.Previous, s.Record)) {
+		return nil
+	}
+	return s.Hash
+}
+
 // genesis returns the hash that the first record has for the record before.
 func (c *Chain) genesis() []byte {
 	m := hmac.New(sha256.New, c.key)

@@ -153,8 +153,7 @@ func (l *projectTrail) hashAt(ctx context.Context, sequence uint64) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	e, _, _ := l.chain.Open(m.Seq, m.Payload) // empty if it is broken
-	return e.Hash, nil
+	return l.chain.HashOf(m.Seq, m.Payload), nil
 }
 
 // publish stores a batch if the stream ends just before its place.

@@ -158,6 +158,5 @@ func (l *projectTrail) readEnd(ctx context.Context) (chainEnd, error) {
 // endAt is the end of the chain if this record is the last. If somebody else has written it into the stream, the next record has no
 // predecessor, and Verify reports that. Refusing all changes from then on would help nobody.
 func (l *projectTrail) endAt(sequence uint64, data []byte) chainEnd {
-	e, _, _ := l.chain.Open(sequence, data) // empty if it is broken
-	return chainEnd{sequence, e.Hash}
+	return chainEnd{sequence, l.chain.HashOf(sequence, data)}
 }
