@@ -103,10 +103,11 @@ func (s *session) wake(m *nats.Msg) {
 		key, _, _ := strings.Cut(m.Subject[len(layout.WakeQueue):], ".")
 		s.WakeHome(key)
 	case strings.HasPrefix(m.Subject, layout.WakeCtl):
-		if sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64); err == nil {
+		sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
+		if err == nil {
 			s.figures.rounds.heard.hear(sequence)
 		}
-		s.ctlChanged(strings.Split(m.Subject[len(layout.WakeCtl):], "."))
+		s.ctlChanged(strings.Split(m.Subject[len(layout.WakeCtl):], "."), m.Data, sequence)
 	case strings.HasPrefix(m.Subject, layout.WakeDead):
 		switch t := strings.Split(m.Subject[len(layout.WakeDead):], "."); len(t) {
 		case 3:
@@ -119,15 +120,15 @@ func (s *session) wake(m *nats.Msg) {
 	}
 }
 
-// ctlChanged is called when a record has changed. It gets the tokens of the record's key.
-func (s *session) ctlChanged(tokens []string) {
+// ctlChanged is called when a record has changed. It gets the tokens of the record's key, and what is stored under it now.
+func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	if len(tokens) != 2 || len(tokens[1]) != 32 {
 		return
 	}
 	switch tokens[0] {
 	case "queue":
 		if id, err := dms.ParseQueueID(layout.Hyphenate(tokens[1])); err == nil {
-			s.Forget(id)
+			s.RecordChanged(id, value, revision)
 			s.forgetDeletedGroups(id)
 		}
 	case "slept":

@@ -68,6 +68,7 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 	for _, id := range slept {
 		all[id] = true
 	}
+	s.namesClaimed.Store(err == nil && len(all) == len(slept))
 	return len(all), ToError(err)
 }
 
@@ -109,8 +110,10 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) 
 // MakeAsleep makes a queue that has no stream until it is used.
 func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
-	if err := s.CheckNoStreamHas(ctx, name); err != nil {
-		return err
+	if !s.namesClaimed.Load() { // otherwise it does to look afterwards, for a stream that was made meanwhile
+		if err := s.CheckNoStreamHas(ctx, name); err != nil {
+			return err
+		}
 	}
 	r := layout.Record{Stream: layout.Unused(id, first)}
 	own, listed := write{layout.RecordKey(id), streams.JSON(r), 0}, write{layout.SleptKey(id), []byte("{}"), 0}

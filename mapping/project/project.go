@@ -102,6 +102,8 @@ type Project struct {
 	queuesMu sync.Mutex
 	queues   map[dms.QueueID]*Queue
 
+	namesClaimed atomic.Bool // when the queues were counted last, each had a record for its name
+
 	numbers  sync.Map    // of the present streams of queues that have slept, by their ids
 	numbered atomic.Bool // there are some
 	firsts   sync.Map    // numbers of the first streams of queues that this process uses, by their ids

@@ -51,10 +51,13 @@ func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
 // SleptQueue is Queue and RecordOf for a queue that probably sleeps. Then its record tells all, and JetStream need not search for its stream.
 func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layout.Record, error) {
 	if _, known := s.KnownQueue(id); !known {
-		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {
+		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
 			info, err := infoAsleep(r)
 			if found, _, unparsed := parseInfo(dms.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
-				s.remember(found, r)
+				// A change that came before the queue was known has not been noted in it.
+				if q := s.remember(found, r); !s.Records.heard.changedAfter(id, revision) {
+					q.keep(r, 0)
+				}
 			}
 		}
 	}
@@ -62,7 +65,7 @@ func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layo
 	if err != nil {
 		return nil, nil, err
 	}
-	r, err := s.RecordOf(ctx, q) // a change that came before the queue was known has not been noted
+	r, err := s.RecordOf(ctx, q)
 	return q, r, err
 }
 
@@ -117,6 +120,12 @@ func (q *Queue) DeadQueue() dms.QueueID { return q.deadQueue.Load().(dms.QueueID
 // NextSequence is with which sequence the queue goes on, if it slept when its record was read last; 0 is not known.
 func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 
+// RecordChanged takes the leader's announcement that a queue has another record.
+func (s *Project) RecordChanged(id dms.QueueID, value []byte, revision uint64) {
+	s.Records.heard.hear(id, value, revision)
+	s.Forget(id)
+}
+
 // Forget has the queue's record read again when it is needed next.
 func (s *Project) Forget(id dms.QueueID) {
 	s.queuesMu.Lock()
@@ -150,13 +159,18 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, er
 	if err != nil {
 		return nil, ToError(err)
 	}
+	q.keep(r, version)
+	return r, nil
+}
+
+// keep remembers a record, unless it has changed since the version.
+func (q *Queue) keep(r *layout.Record, version uint64) {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	if q.version == version {
 		q.record = r
 		q.Learn(r)
 	}
-	q.mu.Unlock()
-	return r, nil
 }
 
 // RecordOf returns what is remembered of the record, or reads it.

@@ -2,6 +2,7 @@ package project
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"strconv"
 	"time"
@@ -25,6 +26,7 @@ type records struct {
 	s      *Project
 	bucket *lazyStream
 	find   func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) // asks the leader
+	heard  announced
 }
 
 func newRecords(s *Project) *records {
@@ -124,6 +126,13 @@ func (c *records) Purge(ctx context.Context, keys ...string) error {
 // change reads the record of a queue, has f change it, and writes it. If another node has changed the record meanwhile,
 // it begins again with the new one. Only of the latest record does it count that f refuses it.
 func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Record) error) (*layout.Record, error) {
+	if r, revision, ok := c.announced(id); ok && f(r) == nil {
+		if _, err := c.Put(ctx, layout.RecordKey(id), streams.JSON(r), revision, 0); err == nil {
+			return r, nil
+		} else if !errors.Is(err, ErrConflict) {
+			return nil, err
+		}
+	}
 	for read, latest := c.Of, false; ; {
 		r, revision, err := read(ctx, id)
 		if err != nil {
@@ -194,6 +203,21 @@ func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Reco
 		})
 	}
 	return all, readers.Wait()
+}
+
+// announced returns the record of a queue if it was announced lately, and can be read.
+func (c *records) announced(id dms.QueueID) (r *layout.Record, revision uint64, ok bool) {
+	last, ok := c.heard.of(id)
+	r = &layout.Record{}
+	return r, last.revision, ok && json.Unmarshal(last.value, r) == nil
+}
+
+// recent is Of for who can do with an announced record.
+func (c *records) recent(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
+	if r, revision, ok := c.announced(id); ok {
+		return r, revision, nil
+	}
+	return c.Of(ctx, id)
 }
 
 // Of returns the record of a queue, which is empty if there is none, and its revision.

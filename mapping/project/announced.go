@@ -1,0 +1,60 @@
+package project
+
+import (
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+// The leader announces each record that it has stored, with its value. That spares the reading of one that has just changed. An
+// announcement may be lost, so what was heard may be old: a write names its revision, and is refused then.
+
+const (
+	mostAnnounced = 1024 // records of a project
+	announcedFor  = time.Minute
+)
+
+// announced are the records of queues that have changed lately.
+type announced struct {
+	mu      sync.Mutex
+	last    map[dms.QueueID]announcement
+	newest  uint64 // revision that was heard
+	dropped uint64 // no announcement that had to make room is newer
+}
+
+type announcement struct {
+	value    []byte
+	revision uint64
+	heard    time.Time
+}
+
+func (a *announced) hear(id dms.QueueID, value []byte, revision uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if revision <= a.last[id].revision {
+		return
+	}
+	if a.last == nil || len(a.last) >= mostAnnounced {
+		a.last, a.dropped = make(map[dms.QueueID]announcement), a.newest
+	}
+	a.last[id], a.newest = announcement{value, revision, time.Now()}, max(a.newest, revision)
+}
+
+// of returns the record of a queue if it was announced lately.
+func (a *announced) of(id dms.QueueID) (last announcement, ok bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	last, ok = a.last[id]
+	return last, ok && time.Since(last.heard) < announcedFor
+}
+
+// changedAfter reports whether a later revision of a queue's record may have been announced.
+func (a *announced) changedAfter(id dms.QueueID, revision uint64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if last, ok := a.last[id]; ok {
+		return last.revision > revision
+	}
+	return a.dropped > revision
+}

@@ -1,0 +1,94 @@
+package project
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+)
+
+// announce tells the project the record that a queue has now, and counts the records that are read from then on.
+func announce(t *testing.T, s *Project, id dms.QueueID) (reads *int) {
+	t.Helper()
+	value, revision, err := s.Records.Get(t.Context(), layout.RecordKey(id))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.RecordChanged(id, value, revision)
+	reads = new(int)
+	s.Records.find = func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) {
+		*reads++
+		return s.Find(ctx, stream, request)
+	}
+	return reads
+}
+
+func makeAsleep(t *testing.T, s *Project, name string) (dms.QueueID, error) {
+	t.Helper()
+	q := dms.Queue{NewQueue: dms.NewQueue{Name: name, Mode: dms.Normal}, Ref: dms.QueueRef{Project: s.ID, Queue: dms.NewQueueID()}}
+	return q.Ref.Queue, s.MakeAsleep(t.Context(), q, layout.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
+}
+
+func TestAnAnnouncedRecordIsNotReadAndUndoesNoLaterChange(t *testing.T) {
+	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
+	s.Dropped = func(dms.QueueID) {}
+	id, err := makeAsleep(t, s, "asleep")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Drop(id) // as on another node
+	reads := announce(t, s, id)
+	q, _, err := s.SleptQueue(t.Context(), id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	add := func(name string) (*layout.Record, error) {
+		return s.ChangeExisting(t.Context(), q, func(r *layout.Record) error {
+			return r.AddGroups([]layout.Group{layout.NewGroup(name, time.Now())}, 3)
+		})
+	}
+	if _, err := add("first"); err != nil || *reads > 0 {
+		t.Errorf("%d records are read, want none: %v", *reads, err)
+	}
+	// Nothing is announced from here on.
+	if r, err := add("second"); err != nil || len(r.Groups) != 2 {
+		t.Errorf("the record is %+v, %v; want both groups", r, err)
+	}
+	announce(t, s, id)
+	if err := s.Records.Purge(t.Context(), layout.QueueCtlKeys(id)...); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := add("third"); !Has(err, dms.QueueNotFound) {
+		t.Errorf("a deleted queue gets a group: %v", err)
+	}
+}
+
+func TestAnAnnouncementThatMadeRoomStillCountsAsAChange(t *testing.T) {
+	var a announced
+	id := dms.NewQueueID()
+	a.hear(id, []byte("new"), 7)
+	a.hear(id, []byte("late"), 5)
+	if last, ok := a.of(id); !ok || string(last.value) != "new" || !a.changedAfter(id, 6) || a.changedAfter(id, 7) {
+		t.Errorf("the last announcement is %+v, %v; want that of revision 7", last, ok)
+	}
+	for i := range uint64(mostAnnounced) {
+		a.hear(dms.NewQueueID(), nil, 8+i)
+	}
+	if _, ok := a.of(id); ok || !a.changedAfter(id, 6) {
+		t.Errorf("kept: %v, changed: %v; want it dropped, and changed", ok, a.changedAfter(id, 6))
+	}
+}
+
+func TestAStreamThatWasMadeSinceTheLastCountKeepsItsName(t *testing.T) {
+	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
+	s.namesClaimed.Store(true)
+	if _, err := makeAsleep(t, s, "orders"); !Has(err, dms.QueueExists) {
+		t.Errorf("a second queue gets the name: %v", err)
+	}
+	if n, err := s.CountQueues(t.Context()); err != nil || n != 1 || s.namesClaimed.Load() {
+		t.Errorf("%d queues, %v, names claimed: %v; want the one with its stream", n, err, s.namesClaimed.Load())
+	}
+}
