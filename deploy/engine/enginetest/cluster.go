@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -139,15 +140,33 @@ func (c *Cluster) awaitPlacement(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for {
+	if err := repeat(ctx, func(ctx context.Context) error {
 		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "placed", Subjects: []string{"q.placed"}, Replicas: 3})
+		return err
+	}); err != nil {
+		return fmt.Errorf("wait until three replicas can be placed: %w", err)
+	}
+	return repeat(ctx, func(ctx context.Context) error {
+		if err := js.DeleteStream(ctx, "placed"); !errors.Is(err, jetstream.ErrStreamNotFound) {
+			return err
+		}
+		return nil
+	})
+}
+
+// repeat asks until that succeeds. A request may be lost while new members drop the routes that they have twice.
+func repeat(ctx context.Context, ask func(context.Context) error) error {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
+		err := ask(attempt)
+		cancel()
 		if err == nil {
-			return js.DeleteStream(ctx, "placed")
+			return nil
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("wait until three replicas can be placed: %w", err)
+			return err
 		}
 	}
 }
