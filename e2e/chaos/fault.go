@@ -13,7 +13,8 @@ import (
 type fault struct {
 	name  string
 	title string
-	cuts  int // nodes that lose their power
+	cuts  int  // nodes that lose their power
+	death bool // one node dies, and nothing else happens
 	// weight is how often it comes in a deck; 0 is once.
 	weight int
 	// damages tells that a replica's files are changed behind the node's back.
@@ -28,13 +29,13 @@ type fault struct {
 // faults lists all of them.
 func faults() []fault {
 	all := []fault{
-		{name: "N01", title: "kill -9 of a follower", strike: killFollower},
-		{name: "N02", title: "kill -9 of a queue's leader", weight: 6, strike: killLeader},
-		{name: "N03", title: "kill -9 of the cluster's leader", strike: killMetaLeader},
+		{name: "N01", title: "kill -9 of a follower", death: true, strike: killFollower},
+		{name: "N02", title: "kill -9 of a queue's leader", weight: 6, death: true, strike: killLeader},
+		{name: "N03", title: "kill -9 of the cluster's leader", death: true, strike: killMetaLeader},
 		{name: "N04", title: "kill -9 of all nodes", strike: killAll},
 		{name: "N05", title: "rolling restart", weight: 2, strike: rollingRestart},
 		{name: "N06", title: "power cut of all nodes", weight: 4, cuts: size, strike: cutAll},
-		{name: "N07", title: "power cut of one node", cuts: 1, strike: cutOne},
+		{name: "N07", title: "power cut of one node", cuts: 1, death: true, strike: cutOne},
 		{name: "N10", title: "pause of a queue's leader", strike: pauseLeader},
 		{name: "N11", title: "partition", strike: partition},
 		{name: "N12", title: "a node that hears and is not heard", strike: muteNode},

@@ -9,10 +9,13 @@ import (
 	"dms/e2e/workload"
 )
 
+// deathGap is the longest gap that the death of one node should cause.
+const deathGap = time.Second
+
 // gap is the longest time within a strike in which clients waited for a queue and none of
 // them succeeded, be it to send or to acknowledge. One request that has bad luck while
-// others of its kind succeed is a long wait, but no gap.
-func gap(s *strike, operations []workload.Operation) (longest time.Duration) {
+// others of its kind succeed is a long wait, but no gap. It also returns the operation that has ended it.
+func gap(s *strike, operations []workload.Operation) (longest time.Duration, last workload.Operation) {
 	type service struct {
 		queue string
 		op    history.Op
@@ -35,11 +38,13 @@ func gap(s *strike, operations []workload.Operation) (longest time.Duration) {
 		}
 		served := s.From
 		for i, o := range all {
-			longest = max(longest, o.End-max(served, since[i]))
+			if silent := o.End - max(served, since[i]); silent > longest {
+				longest, last = silent, o
+			}
 			if o.Status/100 == 2 {
 				served = o.End
 			}
 		}
 	}
-	return longest
+	return longest, last
 }

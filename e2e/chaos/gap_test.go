@@ -32,8 +32,19 @@ func TestAGapIsWhenNobodyIsServedWhoWaits(t *testing.T) {
 		{"it was over before the fault", []workload.Operation{ok("q", history.Send, 5*s, 9*s)}, 0},
 		{"nobody is served any more", []workload.Operation{{Op: history.Send, Queue: "q", Start: 12 * s, End: 72 * s}}, 60 * s},
 	} {
-		if got := gap(&strike{From: 10 * s, Whole: 20 * s}, row.all); got != row.want {
+		if got, _ := gap(&strike{From: 10 * s, Whole: 20 * s}, row.all); got != row.want {
 			t.Errorf("%s: a gap of %v, want %v", row.name, got, row.want)
 		}
+	}
+}
+
+func TestDeathsWithTooLongAGapAreCounted(t *testing.T) {
+	deck, err := named("N02", "N07", "N06")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := tally{Strikes: []strike{{Fault: deck[0], Gap: 2 * time.Second}, {Fault: deck[1], Gap: time.Second}, {Fault: deck[2], Gap: time.Minute}}}
+	if all, late, longest := sum.deaths(); all != 2 || late != 1 || longest != 2*time.Second {
+		t.Errorf("%d deaths, %d late, the longest gap %v; want 2, 1 and 2s", all, late, longest)
 	}
 }

@@ -38,9 +38,10 @@ type strike struct {
 	Complaints  []string
 	Worst       time.Duration // longest wait of an operation that was under way meanwhile
 	Longest     workload.Operation
-	Gap         time.Duration // longest time that a queue served nobody who waited
-	Errors      int           // sends without an answer in the end
-	Sends, Acks int           // that succeeded meanwhile
+	Gap         time.Duration      // longest time that a queue served nobody who waited
+	AfterGap    workload.Operation // which has ended that
+	Errors      int                // sends without an answer in the end
+	Sends, Acks int                // that succeeded meanwhile
 }
 
 // round is one history: its faults come one after the other under load.
@@ -145,6 +146,11 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 			s.From.Seconds(), s.Fault.name, s.Longest.Op, s.Longest.Queue, s.Longest.Start.Seconds(), s.Longest.End.Seconds(), s.Longest.Tries, s.Longest.Status)
 		log("%7.1fs %s: %d sends and %d acknowledgements succeeded meanwhile, and no queue was silent for more than %.1fs",
 			s.From.Seconds(), s.Fault.name, s.Sends, s.Acks, s.Gap.Seconds())
+		if s.Fault.death && s.Gap > deathGap {
+			end := time.Now().Add(s.AfterGap.End - w.Now()) // as in the nodes' logs
+			log("%7.1fs %s: too long for a death: no %s to %s succeeded for %.2fs, until %s",
+				s.From.Seconds(), s.Fault.name, s.AfterGap.Op, s.AfterGap.Queue, s.Gap.Seconds(), end.Format("15:04:05.000"))
+		}
 		if s.Fault.acks && s.Acks == 0 {
 			s.Complaints = append(s.Complaints, "nobody could acknowledge meanwhile")
 		}
@@ -193,7 +199,7 @@ func failed(o workload.Operation) bool { return !o.Known && o.Op == history.Send
 func weigh(strikes []strike, operations []workload.Operation) {
 	for i := range strikes {
 		s := &strikes[i]
-		s.Gap = gap(s, operations)
+		s.Gap, s.AfterGap = gap(s, operations)
 		for _, o := range operations {
 			if o.End < s.From || o.Start > s.Whole {
 				continue

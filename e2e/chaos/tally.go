@@ -104,6 +104,20 @@ func (t *tally) gaps(name string) []time.Duration {
 	return t.sorted(name, func(s strike) time.Duration { return s.Gap })
 }
 
+// deaths counts the deaths of one node, and those whose gap was too long.
+func (t *tally) deaths() (all, late int, longest time.Duration) {
+	for _, s := range t.Strikes {
+		if !s.Fault.death {
+			continue
+		}
+		all, longest = all+1, max(longest, s.Gap)
+		if s.Gap > deathGap {
+			late++
+		}
+	}
+	return all, late, longest
+}
+
 func (t *tally) sorted(name string, value func(strike) time.Duration) []time.Duration {
 	var all []time.Duration
 	for _, s := range t.Strikes {
@@ -136,6 +150,9 @@ func (t *tally) String() string {
 	for _, f := range t.kinds() {
 		w := t.waits(f.name)
 		fmt.Fprintf(&s, "%-8s %-40s %3d times, waited %s s, gaps %s s\n", f.name, f.title, len(w), spread(w), spread(t.gaps(f.name)))
+	}
+	if all, late, longest := t.deaths(); all > 0 {
+		fmt.Fprintf(&s, "%d deaths of one node, %d with a gap above %v, the longest %.2f s\n", all, late, deathGap, longest.Seconds())
 	}
 	fmt.Fprintf(&s, "%d violations %v, %d groups not read to their end\n", t.Violations, t.Violated, t.Left)
 	for _, c := range t.Complaints {
