@@ -82,6 +82,7 @@ type raftNode struct {
 	beating      atomic.Bool
 	elect        **time.Timer // has the node ask for votes
 	term         *uint64
+	last, commit *uint64 // entries of the Raft log
 	leader, vote *string
 	peers        reflect.Value // by Raft ID
 	log          raftLog
@@ -102,7 +103,7 @@ func openRaftNode(n server.RaftNode) (*raftNode, error) {
 	}
 	v = v.Elem()
 	r := &raftNode{raftLock: lock, node: n, peers: v.FieldByName("peers")}
-	var errs [6]error
+	var errs [8]error
 	r.elect, errs[0] = fieldOf[*time.Timer](v, "elect")
 	r.term, errs[1] = fieldOf[uint64](v, "term")
 	r.leader, errs[2] = fieldOf[string](v, "leader")
@@ -111,6 +112,8 @@ func openRaftNode(n server.RaftNode) (*raftNode, error) {
 		errs[4] = fmt.Errorf("%v has no peers by name", v.Type())
 	}
 	r.log, errs[5] = openRaftLog(v)
+	r.last, errs[6] = fieldOf[uint64](v, "pindex")
+	r.commit, errs[7] = fieldOf[uint64](v, "commit")
 	return r, errors.Join(errs[:]...)
 }
 
@@ -183,6 +186,7 @@ type raftView struct {
 	wrote  time.Time // when the Raft log got its last entry
 	// The member is elected, but serves nobody until a quorum has confirmed its first entry.
 	unconfirmed bool
+	waitsFor    uint64 // the first entry for which it lacks a quorum, if it leads; 0 is none
 }
 
 // look reports false while the node is busy.
@@ -193,6 +197,9 @@ func (n *raftNode) look() (v raftView, ok bool) {
 	defer n.RUnlock()
 	v = raftView{term: *n.term, leader: *n.leader, vote: *n.vote, role: n.node.State(), wrote: n.log.wrote(time.Now())}
 	v.unconfirmed = v.role == server.Leader && !n.node.Leader()
+	if v.role == server.Leader && *n.last > *n.commit {
+		v.waitsFor = *n.commit + 1
+	}
 	for each := n.peers.MapRange(); each.Next(); {
 		v.peers = append(v.peers, each.Key().String())
 	}
@@ -211,8 +218,26 @@ func (n *raftNode) campaign() bool {
 	}
 	defer n.Unlock()
 	if state := n.node.State(); state == server.Follower || state == server.Candidate {
+		n.stallCatchup()
 		(*n.elect).Reset(votesAfter)
 	}
+	return true
+}
+
+// stallCatchup has a node that catches up take that for stalled, as it would 2 s after the death of its leader. Until then it asks
+// for no votes. It reports whether it has done so. The caller holds the lock.
+// Source: nats-server v2.15.3, server/raft.go, runAsFollower and catchupStalled.
+func (n *raftNode) stallCatchup() bool {
+	catchup := fieldNamed(reflect.ValueOf(n.node).Elem(), "catchup")
+	if catchup.Kind() != reflect.Pointer || catchup.Elem().Kind() != reflect.Struct {
+		return false
+	}
+	index, noIndex := fieldOf[uint64](catchup.Elem(), "pindex")
+	active, noTime := fieldOf[time.Time](catchup.Elem(), "active")
+	if noIndex != nil || noTime != nil {
+		return false
+	}
+	*index, *active = *n.last, time.Time{}
 	return true
 }
 

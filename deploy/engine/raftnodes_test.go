@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -46,6 +47,7 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 	if next == nil {
 		t.Fatal("all lead")
 	}
+	wantCatchupStalled(t, follower)
 	wait(t, func() string {
 		if next.IsClusterLeader() {
 			return ""
@@ -54,6 +56,20 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 		time.Sleep(10 * votesAfter)
 		return next.Name() + " does not lead although it is told to ask for votes"
 	})
+}
+
+// wantCatchupStalled gives a node a catchup, which it does not get to see.
+func wantCatchupStalled(t *testing.T, n *raftNode) {
+	t.Helper()
+	n.node.(sync.Locker).Lock()
+	defer n.Unlock()
+	field := fieldNamed(reflect.ValueOf(n.node).Elem(), "catchup")
+	field = reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
+	defer field.Set(reflect.ValueOf(field.Interface()))
+	field.Set(reflect.New(field.Type().Elem()))
+	if !n.stallCatchup() || field.Elem().FieldByName("pindex").Uint() != *n.last {
+		t.Error("a node that catches up with a dead leader would ask for no votes")
+	}
 }
 
 // clusterNode returns the member's part in the group of the cluster.

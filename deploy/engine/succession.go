@@ -45,6 +45,7 @@ func (m *Member) succeed(ctx context.Context) {
 	}
 	near := neighbours{size: len(m.opts.Routes)}
 	s := succession{self: m.server.Node(), log: m.log, groups: nodes.open}
+	quorums := quorumWatch{groups: nodes.openLed}
 	routes := routeList{server: m.server}
 	t := time.NewTicker(routesEvery)
 	defer t.Stop()
@@ -60,6 +61,7 @@ func (m *Member) succeed(ctx context.Context) {
 			m.log.LogAttrs(ctx, slog.LevelInfo, "another member has ended or cannot be reached", slog.String("gone", name))
 		}
 		s.look(ctx, now, &near, majority, len(died) > 0)
+		quorums.look(now, len(died) > 0)
 		switch {
 		case s.crowded() && s.awaited == nil:
 			s.awaited = m.overhear(ctx)

@@ -92,6 +92,10 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 		"../../Makefile": {
 			{"monitor.go", "id := name\n\tif acc.nameTag != _EMPTY_ {"},
 		},
+		"quorum.go": {
+			{"raft.go", "// Ignore new while catching up or replaying."},
+			{"raft.go", "// Only new entries are allowed to provide quorum"},
+		},
 		"heartbeats.go": {
 			{"raft.go", "case <-hb.C:\n\t\t\tif n.notActive() {\n\t\t\t\tn.sendHeartbeat()"},
 			{"raft.go", "return time.Since(n.active) > hbInterval"},
@@ -107,6 +111,8 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"raft.go", "if n.State() == Leader {\n\t\treturn errAlreadyLeader\n\t}\n\tn.resetElect(et)\n\treturn nil"},
 			{"raft.go", "minElectionTimeoutDefault       = 4 * time.Second"},
 			{"raft.go", "return n.campaign(randCampaignTimeout())"},
+			{"raft.go", "if n.catchup.pindex == n.pindex {\n\t\treturn time.Since(n.catchup.active) > 2*time.Second"},
+			{"raft.go", "if n.catchupStalled() {\n\t\t\t\t\tn.cancelCatchup()"},
 		},
 		"succession.go": { // who has denied its vote has none on record
 			{"raft.go", "n.vote == noVote && n.State() != Candidate {\n"},
