@@ -22,11 +22,12 @@ const (
 func (w *Client) read(ctx context.Context, subject string, data []byte, f func(context.Context, *nats.Msg) error) error {
 	untilAnswered := func(_ int, left time.Duration) time.Duration { return left }
 	return holdWith(ctx, untilAnswered, func(ctx context.Context) error {
+		newLeader := w.leaders.nextChange(subject)
 		m, err := w.askLeader(ctx, subject, data)
-		if err != nil {
-			return err
+		if err == nil {
+			err = f(ctx, m)
 		}
-		return f(ctx, m)
+		return untilLed(err, newLeader)
 	})
 }
 

@@ -188,7 +188,7 @@ func (c *Call) Committed(ctx context.Context, into any) error {
 			err = Reply(m, into)
 		}
 		if Code(err) != CodeDuplicateInWork || c.answers.Load() >= c.puts && len(c.reply) == 0 {
-			return err
+			return untilLed(err, c.newLeader)
 		}
 	}
 }

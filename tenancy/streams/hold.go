@@ -2,6 +2,7 @@ package streams
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"dms/mapping/dms"
@@ -63,9 +64,12 @@ func holdWith(ctx context.Context, limit func(number int, left time.Duration) ti
 		if err == nil || !Passing(err) {
 			return err
 		}
+		stream, _ := errors.AsType[unled](err)
 		select {
 		case <-ctx.Done():
 			return dms.Wrap(dms.Unavailable, err)
+		case <-stream.newLeader:
+			pause = FirstPause // it may need a moment
 		case <-time.After(min(pause, time.Until(end))):
 			pause = min(2*pause, LongestPause)
 		}

@@ -19,6 +19,23 @@ const LedPrefix = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED."
 // errNewLeader ends the wait for a reply of the former leader.
 var errNewLeader = errors.New("another member leads since then")
 
+// unled is an error that the next leader of a stream may end. Hold does not pause for longer than until then.
+type unled struct {
+	error
+	newLeader <-chan struct{}
+}
+
+// Unwrap returns the error as it was before.
+func (e unled) Unwrap() error { return e.error }
+
+// untilLed marks an error as unled if it may pass.
+func untilLed(err error, newLeader <-chan struct{}) error {
+	if err == nil || newLeader == nil || !Passing(err) {
+		return err
+	}
+	return unled{err, newLeader}
+}
+
 // mostWatchedStreams limits the memory for streams, some of which may not exist any more.
 const mostWatchedStreams = 100_000
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dms/deploy/engine/enginetest"
@@ -89,6 +90,28 @@ func TestAnAnswerIsNotAwaitedFromWhoLeadsNoMore(t *testing.T) {
 	if !Passing(errNewLeader) {
 		t.Error("what another leader may store is given up")
 	}
+}
+
+func TestAPauseBetweenAttemptsEndsWithTheElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const election = 600 * time.Millisecond
+		w, begin := deafClient(), time.Now()
+		time.AfterFunc(election, func() { w.leaders.leaderElected(&nats.Msg{Subject: LedPrefix + "q"}) })
+		c := w.Expect()
+		defer c.Forget()
+		err := Hold(t.Context(), func(ctx context.Context) error {
+			c.newLeader = w.leaders.nextChange("q.1")
+			if time.Since(begin) < election {
+				w.answer(c, isRefused)
+			} else {
+				w.answer(c, isStored)
+			}
+			return c.Committed(ctx, nil)
+		})
+		if took := time.Since(begin); err != nil || took != election {
+			t.Errorf("stored after %v, want %v: %v", took, election, err)
+		}
+	})
 }
 
 func TestTheEngineTellsWhoLeads(t *testing.T) {
