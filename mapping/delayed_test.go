@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -173,6 +174,12 @@ func TestWhatANodeDelaysJustBeforeItServesGroupsComes(t *testing.T) {
 // A node may die when it has stored delayed messages, before it has told their home.
 func TestDelayedMessagesComeOfWhichTheHomeWasNotTold(t *testing.T) {
 	t.Parallel()
+	t.Run("among few", func(t *testing.T) { untoldMessagesCome(t, 1) })
+	t.Run("among too many to read them all", func(t *testing.T) { untoldMessagesCome(t, 501) })
+}
+
+func untoldMessagesCome(t *testing.T, later int) {
+	t.Parallel()
 	p := newProject(t)
 	f := fixture{b: newBroker(t, p, 0, 2), p: p}
 	f.queue, f.group = newQueue(t, f.b, p, dms.NewQueue{Mode: dms.FIFO})
@@ -180,12 +187,14 @@ func TestDelayedMessagesComeOfWhichTheHomeWasNotTold(t *testing.T) {
 	s, _ := f.opened(t)
 	now := time.Now()
 	leave(t, s, "00000000-0000-4000-8000-000000000000", now.Add(-59*time.Minute), "of-a-deleted-queue")
-	leave(t, s, f.queue.Queue, now.Add(time.Hour), "in-an-hour")
+	for i := range later {
+		leave(t, s, f.queue.Queue, now.Add(time.Hour), fmt.Sprint("in-an-hour-", i))
+	}
 	leave(t, s, f.queue.Queue, now.Add(-2*time.Minute), "second")
 	leave(t, s, f.queue.Queue, now.Add(-58*time.Minute), "first")
 
 	(&fixture{b: newBroker(t, p, 1, 2), p: p, queue: f.queue}).opened(t) // it is back
-	emptied(t, s, 2)
+	emptied(t, s, uint64(1+later))
 	var got []string
 	for range 2 {
 		ds := receiveExactly(t, f.b, f.group, 1)

@@ -15,8 +15,12 @@ import (
 const (
 	madeAtOnce = 16                  // queues of a project with much room, on one node
 	turnWithin = 2 * streams.HoldFor // those ahead may have to make the project's own streams
-	// countLasts is how long a count of queues is carried on with what the node hears, in case it misses something.
+	// countLasts is how long a count of queues holds after the node has heard of a record, which shows that it has missed none.
+	// After countEnds it holds no more: a node that makes queues with their streams announces nothing.
 	countLasts = 2 * time.Second
+	countEnds  = 30 * time.Second
+	// countedRoom is how many queues for each node must have room by such a count, since announcements may be on their way.
+	countedRoom = 4
 )
 
 // recentCount spares a project that makes many queues without streams a list of all for each.
@@ -26,6 +30,20 @@ type recentCount struct {
 	counted int       // how many queues there were
 	then    int       // heard, before they were counted
 	at      time.Time // when that was
+
+	sequence       uint64    // of the last record that was announced
+	announced      time.Time // when that was
+	gaps, gapsThen int       // in the announcements: so far, and before the queues were counted
+}
+
+// follow takes the sequence of each record that is announced.
+func (c *recentCount) follow(sequence uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if sequence != c.sequence+1 {
+		c.gaps++
+	}
+	c.sequence, c.announced = sequence, time.Now()
 }
 
 func (c *recentCount) hear() {
@@ -38,7 +56,7 @@ func (c *recentCount) hear() {
 func (c *recentCount) take() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.at) > countLasts {
+	if age := time.Since(c.at); c.gaps != c.gapsThen || age > countEnds || min(age, time.Since(c.announced)) > countLasts {
 		return 0
 	}
 	n := c.counted + c.heard - c.then
@@ -50,11 +68,11 @@ func (c *recentCount) take() int {
 func (c *recentCount) begin() (end func(counted int)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	then, at := c.heard, time.Now()
+	then, gaps, at := c.heard, c.gaps, time.Now()
 	return func(counted int) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.counted, c.then, c.at = counted, then, at
+		c.counted, c.then, c.gapsThen, c.at = counted, then, gaps, at
 	}
 }
 
@@ -82,9 +100,9 @@ func (s *session) countBeforeMaking(ctx context.Context, limit int, asleep bool)
 }
 
 // countQueues returns how many queues there are at most. At the limit it leaves out what remains of deleted ones.
-// While queues are made asleep, each node hears of each, and a recent count does where there is much room.
+// While queues are made asleep, each node hears of each, and a recent count does for all but the last ones.
 func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int, error) {
-	if n := s.queueCount.take(); asleep && n > 0 && limit-n >= 2*madeAtOnce*max(s.Host.Nodes, 1) {
+	if n := s.queueCount.take(); asleep && n > 0 && limit-n >= countedRoom*max(s.Host.Nodes, 1) {
 		return n, nil
 	}
 	counted := s.queueCount.begin()

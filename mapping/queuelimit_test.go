@@ -74,3 +74,27 @@ func TestARecentCountOfQueuesOnlyGrowsAndEnds(t *testing.T) {
 		want(0)
 	})
 }
+
+func TestACountOfQueuesHoldsWhileNoAnnouncementIsMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c recentCount
+		c.begin()(7)
+		begin := time.Now()
+		for c.take() > 0 && time.Since(begin) < 2*countEnds {
+			time.Sleep(time.Second)
+			c.follow(c.sequence + 1)
+		}
+		if held := time.Since(begin) - time.Second; held != countEnds {
+			t.Errorf("the count has held for %v, want %v", held, countEnds)
+		}
+		c.begin()(7)
+		if c.follow(c.sequence + 2); c.take() != 0 {
+			t.Error("it holds after an announcement was missed")
+		}
+		counted := c.begin()
+		c.follow(c.sequence + 2)
+		if counted(7); c.take() != 0 {
+			t.Error("it holds although an announcement was missed while the queues were counted")
+		}
+	})
+}

@@ -106,15 +106,16 @@ func (s *session) wake(m *nats.Msg) {
 		sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
 		if err == nil {
 			s.figures.rounds.heard.hear(sequence)
+			s.queueCount.follow(sequence)
 		}
 		s.ctlChanged(strings.Split(m.Subject[len(layout.WakeCtl):], "."), m.Data, sequence)
 	case strings.HasPrefix(m.Subject, layout.WakeDead):
 		switch t := strings.Split(m.Subject[len(layout.WakeDead):], "."); len(t) {
 		case 3:
-			s.WakeHome(t[0])
+			s.WakeGroup(t[0], t[1], dms.Dead)
 			s.figures.deadChanged(t[0], t[1])
 		case 4: // it was given back to its group
-			s.WakeHome(t[1])
+			s.WakeGroup(t[1], t[2], dms.Redriven)
 			s.figures.deadChanged(t[1], t[2])
 		}
 	}

@@ -73,11 +73,15 @@ func (n *Node) answer(m *nats.Msg) {
 	refuse := func(why, say string) {
 		n.repeats.answer(m, &nats.Msg{Data: []byte(say), Header: nats.Header{askRefused: {why}}}, false)
 	}
+	opening := n.isOpening(project, queue) // before the home is looked for, which may open meanwhile
 	h := n.homeOf(project, queue)
 	f := answerers[topic]
 	switch {
-	case topic == "" && (h != nil || n.isOpening(project, queue)):
+	case topic == "" && (h != nil || opening):
 		n.repeats.answer(m, &nats.Msg{}, true)
+		return
+	case h == nil && opening:
+		n.repeats.answer(m, &nats.Msg{Data: []byte(nothingDone), Header: nats.Header{askRefused: {servedElsewhere}, askOpening: {"1"}}}, false)
 		return
 	case h == nil || f == nil:
 		refuse(servedElsewhere, nothingDone)
@@ -121,7 +125,13 @@ func (n *Node) homeOf(project tenancy.ProjectID, queue dms.QueueID) *Home {
 // isOpening reports whether this node is just becoming the home of a queue.
 func (n *Node) isOpening(project tenancy.ProjectID, queue dms.QueueID) bool {
 	s := n.homesOfProject(project)
-	return s != nil && s.searchOf(queue).opensHere.Load()
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := s.searches[queue]
+	return o != nil && o.opensHere.Load()
 }
 
 func (n *Node) homesOfProject(project tenancy.ProjectID) *Homes {
@@ -148,7 +158,7 @@ func (h *Home) newMessages() {
 	defer h.mu.Unlock()
 	if h.endedBy == nil {
 		for _, g := range h.groups {
-			g.newMessages()
+			g.newMessages(dms.Live)
 		}
 	}
 }

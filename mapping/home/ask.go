@@ -214,6 +214,7 @@ const (
 	askTopic   = "Topic"
 	askOnce    = "Once"    // the id of a question that changes something; it stays the same when it is asked again
 	askRefused = "Refused" // one of the constants below, or an error code, with its message as data
+	askOpening = "Opening" // beside servedElsewhere: the node is just becoming the home, so none has to be looked for
 )
 
 const (
@@ -242,6 +243,8 @@ func askNode[Q, A any](ctx context.Context, s *Homes, q *project.Queue, node str
 	switch {
 	case errors.Is(err, errNoAnswer):
 		return answer, err
+	case why == servedElsewhere && m.Header.Get(askOpening) != "":
+		return answer, errNotHome
 	case err != nil || why == servedElsewhere:
 		o := s.searchOf(q.Ref.Queue)
 		o.mu.Lock()

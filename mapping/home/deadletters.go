@@ -66,6 +66,7 @@ func (g *servedGroup) buryAll(v *bufferedLine) {
 			delete(v.whenBuried, d.Seq)
 		}
 		h.noteChange(v)
+		g.newMessages(dms.Dead)
 		g.serve()
 	}
 }

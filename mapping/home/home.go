@@ -12,6 +12,8 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Home serves all groups of one queue. Every node can be the home of any queue. There is one at a time: the node that
@@ -69,11 +71,13 @@ const ClocksApart = 5 * time.Second
 // openHome makes this node the home of the queue. It fails if another node has written into the journal since the last
 // page that the caller has read.
 func (s *Homes) openHome(ctx context.Context, q *project.Queue, last page, seq uint64) (*Home, error) {
-	if err := s.GroupsStore.Ensure(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
-		return nil, err // for a deleted queue it would begin a new journal
+	if seq == 0 {
+		if err := s.GroupsStore.Ensure(ctx); err != nil {
+			return nil, err
+		}
+		if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
+			return nil, err // for a deleted queue it would begin a new journal
+		}
 	}
 	done, err := s.Use(ctx, q.Ref.Queue)
 	if err != nil {
@@ -90,8 +94,25 @@ func (s *Homes) openHome(ctx context.Context, q *project.Queue, last page, seq u
 
 // open takes over the queue's groups, and begins to serve them.
 func (h *Home) open(ctx context.Context, last page, seq uint64) error {
-	pages, err := h.journal.takeOver(ctx, h.Q.Ref.Queue, last, seq)
-	if err != nil {
+	// After the death of a node each of the three streams may lack a leader, so they are waited for together.
+	var pages []page
+	var record *layout.Record
+	all, asking := errgroup.WithContext(ctx)
+	if seq > 0 {
+		all.Go(func() error { return h.s.CheckExists(asking, h.Q.Ref.Queue) })
+	}
+	all.Go(func() (err error) {
+		if err := h.journal.claim(asking, h.Q.Ref.Queue, last, seq); err != nil {
+			return err
+		}
+		all.Go(func() (err error) { // not before: it must have each group that the journal has
+			record, err = h.s.FreshRecord(asking, h.Q)
+			return err
+		})
+		pages, err = h.journal.takeOver(asking, seq > 0 && !last.Ended)
+		return err
+	})
+	if err := all.Wait(); err != nil {
 		return err
 	}
 	if err := h.apply(pages); err != nil {
@@ -99,7 +120,7 @@ func (h *Home) open(ctx context.Context, last page, seq uint64) error {
 	}
 	h.base, h.stop = context.WithCancelCause(h.s.Base)
 	h.s.Spawn(func() { h.write(h.base) })
-	if err := h.readGroups(ctx); err != nil {
+	if err := h.readGroups(ctx, record); err != nil {
 		h.end(err)
 		return err
 	}
@@ -145,11 +166,7 @@ func (h *Home) apply(pages []page) error {
 
 // readGroups reads from the queue's record which groups have redriven messages or serve SQS clients, takes over groups from earlier
 // versions, and drops those that were deleted while the queue had no home.
-func (h *Home) readGroups(ctx context.Context) error {
-	r, err := h.s.FreshRecord(ctx, h.Q)
-	if err != nil {
-		return err
-	}
+func (h *Home) readGroups(ctx context.Context, r *layout.Record) error {
 	for _, g := range r.Groups {
 		if g.Redriven {
 			h.group(g.ID).hasRedriven = true

@@ -76,6 +76,23 @@ func (s *Homes) WakeHome(key string) {
 	}
 }
 
+// WakeGroup has a group read its new dead letters, or those that were given back to it, if its home is here. It takes the tokens that
+// queue and group have in subjects.
+func (s *Homes) WakeGroup(queue, group string, kind dms.Kind) {
+	if len(queue) != 32 || len(group) != 32 {
+		return
+	}
+	h := s.HomeOf(dms.QueueID(layout.Hyphenate(queue)))
+	if h == nil {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if g := h.groups[dms.GroupID("g-"+layout.Hyphenate(group))]; g != nil {
+		g.newMessages(kind)
+	}
+}
+
 // StreamName is the name of the queue's stream.
 func (h *Home) StreamName() string { return h.s.PresentStream(h.Q.Ref.Queue) }
 

@@ -35,7 +35,8 @@ const (
 	pagesAtOnce = 250
 	pagesBytes  = 2 << 20
 	// A snapshot is written when so many bytes have been written since the last one, and four times as many as that has.
-	leastSince = 256 << 10
+	// The next home has to read them all, while its groups wait.
+	leastSince = 32 << 10
 	// maxSpread is how many sequences the pages of a queue may be spread over, among those of other queues. Then a snapshot
 	// is written, since JetStream keeps a file as long as one message in it is needed.
 	maxSpread = 50_000
@@ -92,17 +93,19 @@ func (s *Homes) latestPage(ctx context.Context, queue dms.QueueID) (p page, seq 
 	return p, m.Seq, err
 }
 
-// takeOver writes a page, from when on no other node can write, and then returns all pages. To read them before would not be
-// enough, since the previous home could still write. It waits as long as that one may hand out messages without a write: it may
-// well be there, and see neither this node nor that it was replaced.
-func (j *journal) takeOver(ctx context.Context, queue dms.QueueID, last page, seq uint64) ([]page, error) {
+// claim writes a page, from when on no other node can write.
+func (j *journal) claim(ctx context.Context, queue dms.QueueID, last page, seq uint64) error {
 	j.last, j.from = seq, last.snapshotSeq(seq)
-	if err := j.put(ctx, queue, []page{{Out: last.Out}}, false); err != nil {
-		return nil, err
-	}
+	return j.put(ctx, queue, []page{{Out: last.Out}}, false)
+}
+
+// takeOver returns all pages, after claim. To read them before would not be enough, since the previous home could still write.
+// If that has not ended, it waits as long as that may hand out messages without a write: it may well be there, and see neither this node
+// nor that it was replaced.
+func (j *journal) takeOver(ctx context.Context, mayServe bool) ([]page, error) {
 	stored := time.Now()
 	pages, err := j.awaitPages(ctx)
-	if err == nil && seq > 0 && !last.Ended && !streams.Sleep(ctx, soleHomeFor-time.Since(stored)) {
+	if err == nil && mayServe && !streams.Sleep(ctx, soleHomeFor-time.Since(stored)) {
 		err = context.Cause(ctx)
 	}
 	return pages, err
@@ -236,7 +239,7 @@ func (j *journal) put(ctx context.Context, queue dms.QueueID, pages []page, snap
 func (j *journal) store(ctx context.Context, queue dms.QueueID, all []*nats.Msg) (uint64, error) {
 	c := j.s.Calls.Expect()
 	defer c.Forget()
-	for {
+	for pause := streams.FirstPause / 4; ; pause = min(2*pause, 2*streams.FirstPause) { // each attempt is more work for storage that is slow
 		ack, err := j.publish(ctx, c, all)
 		switch {
 		case err == nil:
@@ -261,7 +264,7 @@ func (j *journal) store(ctx context.Context, queue dms.QueueID, all []*nats.Msg)
 				}
 			}
 		}
-		if !streams.Sleep(ctx, streams.FirstPause/4) {
+		if !streams.Sleep(ctx, pause) {
 			return 0, context.Cause(ctx)
 		}
 	}

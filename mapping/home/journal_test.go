@@ -82,7 +82,10 @@ func TestTheNextHomeKnowsHowMuchTheJournalHasGrown(t *testing.T) {
 		j := &journal{s: a.Homes, subject: layout.JournalPrefix + layout.QueueToken(queue), home: "n1.a"}
 		last, seq, err := a.latestPage(ctx, queue)
 		if err == nil {
-			_, err = j.takeOver(ctx, queue, last, seq)
+			err = j.claim(ctx, queue, last, seq)
+		}
+		if err == nil {
+			_, err = j.takeOver(ctx, seq > 0)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -51,7 +51,8 @@ func (n *Node) lifeOfAsker(question *nats.Msg) context.Context {
 }
 
 func (n *Node) watch(node string, end func()) {
-	for streams.Sleep(n.base, probeEvery) {
+	for asked := time.Now(); streams.Sleep(n.base, probeEvery-time.Since(asked)); { // at once after a question that was lost
+		asked = time.Now()
 		gone := n.isGone(node)
 		n.mu.Lock()
 		over := gone || time.Since(n.lives[node].needed) > probeFor

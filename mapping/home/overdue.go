@@ -33,11 +33,17 @@ func (o *overdueSearch) advance(ctx context.Context) error {
 		o.from = until
 		return nil
 	}
-	last, err := o.tellHomes(ctx, layout.AllDue, o.lastDue)
+	last, err := o.tellHomes(ctx, layout.AllDue, o.lastDue, time.Time{})
 	if err != nil {
 		return err
 	}
 	o.lastDue = last
+	if o.from.IsZero() && info.State.Msgs <= dueWhole && info.State.Bytes <= dueRead { // less work than hundreds of slots
+		if _, err = o.tellHomes(ctx, layout.AllDelayed, 0, until); err == nil {
+			o.from = until
+		}
+		return err
+	}
 	if o.from.IsZero() {
 		o.from = info.State.FirstTime.Add(-clockSkew).Truncate(layout.SlotHour) // nothing is due long before it was stored
 	}
@@ -46,7 +52,7 @@ func (o *overdueSearch) advance(ctx context.Context) error {
 		if o.from.Equal(o.from.Truncate(layout.SlotHour)) && until.Sub(o.from) >= layout.SlotHour {
 			length, filter = layout.SlotHour, layout.AllOfHour(o.from)
 		}
-		if _, err := o.tellHomes(ctx, filter, 0); err != nil {
+		if _, err := o.tellHomes(ctx, filter, 0, time.Time{}); err != nil {
 			return err
 		}
 		o.from = o.from.Add(length)
@@ -54,10 +60,14 @@ func (o *overdueSearch) advance(ctx context.Context) error {
 	return nil
 }
 
-// tellHomes tells of the messages that match, after a sequence, and returns the last sequence.
-func (o *overdueSearch) tellHomes(ctx context.Context, filter string, after uint64) (uint64, error) {
+// tellHomes tells of the messages that match, after a sequence, and returns the last sequence. Unless before is zero, they
+// have to be due before it.
+func (o *overdueSearch) tellHomes(ctx context.Context, filter string, after uint64, before time.Time) (uint64, error) {
 	first := make(map[dms.QueueID]time.Time)
 	last, err := o.s.readDelayed(ctx, filter, after+1, true, func(d *layout.DueMessage) {
+		if !before.IsZero() && !d.Due.Before(before) {
+			return
+		}
 		if due, ok := first[d.Queue]; !ok || d.Due.Before(due) {
 			first[d.Queue] = d.Due
 		}

@@ -266,7 +266,7 @@ func (h *Home) hold(w HoldRequest, answer func(bool, error)) {
 	h.changed[v.name] = v.Line
 	h.whenStored(func(err error) { answer(held, err) })
 	g.hasRedriven = g.hasRedriven || w.Redriven
-	g.newMessages()
+	g.newMessages(dms.Live, dms.Dead, dms.Redriven)
 }
 
 // ProgressRequest asks how far a group is with one kind of messages.

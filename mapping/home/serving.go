@@ -321,10 +321,15 @@ func (g *servedGroup) recheck() {
 	g.serve()
 }
 
-// newMessages notes that there are new messages.
-func (g *servedGroup) newMessages() {
-	for _, v := range g.lines {
-		v.endSeen, v.toldOfNew = time.Time{}, time.Now()
+// newMessages notes that there are new messages of some kinds. It keeps the timer from running out, so it rechecks the others.
+func (g *servedGroup) newMessages(kinds ...dms.Kind) {
+	now := time.Now()
+	for kind, v := range g.lines {
+		if slices.Contains(kinds, kind) {
+			v.endSeen, v.toldOfNew = time.Time{}, now
+		} else if now.Sub(v.endSeen) >= recheck {
+			v.endSeen = time.Time{}
+		}
 	}
 	if g.hasPolls() {
 		g.serve()

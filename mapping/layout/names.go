@@ -309,6 +309,9 @@ func AllOfSlot(due time.Time) string { return delaySlots(due) + ">" }
 // AllOfHour is DelayHour for all queues.
 func AllOfHour(due time.Time) string { return delayHours(due) + ">" }
 
+// AllDelayed is DelayFilter for all queues.
+const AllDelayed = "dly.>"
+
 // AllDue is DueFilter for all queues.
 const AllDue = "due.>"
 
