@@ -66,6 +66,7 @@ type Options struct {
 	beside       []string            // data folders of the other members in this process
 	onFail       func(error)         // besides Failed; must not block
 	onUnreadable func(stream string) // as bridge's; must not block
+	unopened     chan unopened       // as bridge's
 	onShut       func()              // before the server is ended
 	shutWithin   time.Duration       // 0 is shutLimit
 	failed       chan error          // of Supervisor.Failed; nil makes one

@@ -20,8 +20,9 @@ type bridge struct {
 	stall func() // when a replica waits in vain for a leader; nil is nobody
 	// unreadable is told that a consumer cannot read a message of a stream; nil is nobody.
 	unreadable func(stream string)
-	raftLogs   *raftLogGuard  // nil is nobody
-	refused    *refusedRoutes // nil is nobody
+	unopened   chan<- unopened // nil is nobody
+	raftLogs   *raftLogGuard   // nil is nobody
+	refused    *refusedRoutes  // nil is nobody
 }
 
 // waitsInVain is in the line that the server logs every 5 s for a stalled replica.
@@ -56,7 +57,16 @@ func (b bridge) Noticef(format string, v ...any) {
 	}
 }
 
-func (b bridge) Warnf(format string, v ...any) { b.write(slog.LevelWarn, format, v) }
+func (b bridge) Warnf(format string, v ...any) {
+	b.write(slog.LevelWarn, format, v)
+	if m := cannotOpen.FindStringSubmatch(fmt.Sprintf(format, v...)); m != nil {
+		select {
+		case b.unopened <- unopened{m[1], m[2]}:
+		default: // the next member says it again
+		}
+	}
+}
+
 func (b bridge) Errorf(format string, v ...any) {
 	b.write(slog.LevelError, format, v)
 	text := fmt.Sprintf(format, v...)

@@ -68,6 +68,7 @@ func Supervise(o Options) (*Supervisor, error) {
 		default: // it is said again
 		}
 	}
+	o.unopened = make(chan unopened, mostUnreadable)
 	m, err := Start(o)
 	if err != nil {
 		return nil, err
@@ -78,6 +79,7 @@ func Supervise(o Options) (*Supervisor, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Supervisor{opts: o, log: m.log, stop: cancel, jobs: make(chan job), member: m, unreadable: unreadable, failed: o.failed}
 	s.work.Go(func() { s.keep(ctx) })
+	s.work.Go(func() { s.reopen(ctx, o.unopened) })
 	return s, nil
 }
 

@@ -92,6 +92,11 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 		"../../Makefile": {
 			{"monitor.go", "id := name\n\tif acc.nameTag != _EMPTY_ {"},
 		},
+		"unopened.go": {
+			{"jetstream_cluster.go", `s.Warnf("Stream create failed for '%s > %s': %v"`},
+			{"filestore.go", `errors.New("corrupt state file")`},
+			{"filestore.go", `streamStreamStateFile = "index.db"`},
+		},
 		"quorum.go": {
 			{"raft.go", "// Ignore new while catching up or replaying."},
 			{"raft.go", "// Only new entries are allowed to provide quorum"},

@@ -21,7 +21,8 @@ const farAway = 1 << 24
 // may use the store. Before the server checks the checksum of a record, it goes over all sequences
 // up to that of the record. If one bit high up in a sequence is flipped, this lasts for ever.
 // Defuse takes away the length of such a record. So the server takes the file to end there, and the
-// rest is rebuilt. Defuse reads the files that were written last first, until the time is over.
+// rest is rebuilt. It also mends damaged lengths of headers.
+// Defuse reads the files that were written last first, until the time is over.
 // Source: nats-server v2.15.2, server/filestore.go, indexCacheBuf.
 func Defuse(store string, within time.Duration, log *slog.Logger) error {
 	end := time.Now().Add(within)
@@ -44,59 +45,59 @@ func Defuse(store string, within time.Duration, log *slog.Logger) error {
 		if time.Now().After(end) {
 			break
 		}
-		at, err := farRecord(path)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && at < 0 {
-			continue
-		}
-		if err == nil {
-			log.LogAttrs(context.Background(), slog.LevelError, "a damaged sequence would stop the storage; its file is cut there", slog.String("file", path), slog.Int("at", at))
-			err = clearLength(path, at)
-		}
-		if err != nil {
+		if err := defuseFile(path, log); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("look for damaged sequences: %w", err)
 		}
 	}
 	return nil
 }
 
-// farRecord returns where the first record begins that is far ahead and has a wrong checksum, -1 if
-// there is none.
-func farRecord(path string) (int, error) {
+// defuseFile cuts a file at the first record that is far ahead and has a wrong checksum, and mends the lengths of headers before it.
+func defuseFile(path string, log *slog.Logger) error {
 	var number uint64
 	if _, err := fmt.Sscanf(filepath.Base(path), "%d.blk", &number); err != nil {
-		return -1, nil // no block
+		return nil // no block
 	}
 	check, err := checksums(filepath.Base(filepath.Dir(filepath.Dir(path))), number)
 	if err != nil {
-		return -1, err
+		return err
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return -1, err
+		return err
 	}
 	last := uint64(0)
 	for at := 0; at < len(data); {
 		r, err := recordAt(data, at, nil)
 		if err != nil {
-			return -1, nil // the server ends there by itself
+			return nil // the server ends there by itself
 		}
 		if last > 0 && r.seq > last+farAway {
 			if _, err := recordAt(data, at, check); err != nil {
-				return at, nil
+				log.LogAttrs(context.Background(), slog.LevelError, "a damaged sequence would stop the storage; its file is cut there", slog.String("file", path), slog.Int("at", at))
+				return writeLength(path, at, 0)
+			}
+		}
+		if field, right, wrong := r.wrongHeaderLength(); wrong {
+			if _, err := recordAt(data, at, check); err == nil { // all else is whole
+				log.LogAttrs(context.Background(), slog.LevelError, "a record has a damaged length, which is mended", slog.String("file", path), slog.Int("at", at))
+				if err := writeLength(path, at+field, right); err != nil {
+					return err
+				}
 			}
 		}
 		last, at = max(last, r.seq), r.next
 	}
-	return -1, nil
+	return nil
 }
 
-func clearLength(path string, at int) (err error) {
+func writeLength(path string, at int, length uint32) (err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if _, err := f.WriteAt(binary.LittleEndian.AppendUint32(nil, 0), int64(at)); err != nil {
+	if _, err := f.WriteAt(binary.LittleEndian.AppendUint32(nil, length), int64(at)); err != nil {
 		return err
 	}
 	return f.Sync()

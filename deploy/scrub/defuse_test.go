@@ -105,3 +105,28 @@ func TestADamagedSequenceEndsALogToo(t *testing.T) {
 		t.Errorf("the records end at %d (%v), want %d, which is the damaged one", end, cut, len(good))
 	}
 }
+
+func TestEachFlippedBitInTheLengthOfHeadersIsMended(t *testing.T) {
+	store := t.TempDir()
+	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	const headers, payload = "NATS/1.0\r\nId: 1\r\n\r\n", "{\r\n\r\n}"
+	path, whole := filepath.Join(dir, "1.blk"), appendRecord(appendRecord(nil, 1, 1, "a", "", payload), 1, 2, "a", headers, payload)
+	field := len(whole) + headLength + len("a")
+	whole = appendRecord(whole, 1, 3, "a", headers, payload)
+	for bit := range 32 {
+		damaged := bytes.Clone(whole)
+		damaged[field+bit/8] ^= 1 << (bit % 8)
+		if err := os.WriteFile(path, damaged, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := Defuse(store, time.Minute, slog.New(slog.DiscardHandler)); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, whole) {
+			t.Errorf("bit %d: the file is %q, %v", bit, got, err)
+		}
+	}
+}
