@@ -162,21 +162,20 @@ func TestQueuesAreWatchedThroughTheDeathOfANode(t *testing.T) {
 
 	// The node that watches dies, and somebody else takes over.
 	leader := -1
-	within(t, "one node watches", func() (string, bool) {
+	within(t, "one node watches and exports groups", func() (string, bool) {
 		var watching []int
+		exports := false
 		for i := range deploytest.Size {
-			if gauge(t, c, i, "dms_monitor_watching") == "1" {
-				watching = append(watching, i)
+			// One scrape tells both: on a busy machine so short a lease may end between two.
+			if text := scrapeNode(t, c.Node(t, i).AdminURL()); strings.Contains(text, "\ndms_monitor_watching 1\n") {
+				watching, exports = append(watching, i), strings.Contains(text, `dms_group_messages_available{`)
 			}
 		}
 		if len(watching) == 1 {
 			leader = watching[0]
 		}
-		return fmt.Sprint(watching), len(watching) == 1
+		return fmt.Sprintf("nodes %v watch, groups are exported: %t", watching, exports), len(watching) == 1 && exports
 	})
-	if text := scrapeNode(t, c.Node(t, leader).AdminURL()); !strings.Contains(text, `dms_group_messages_available{`) {
-		t.Errorf("the node that watches exports no groups:\n%s", text)
-	}
 	c.Member(t, leader).Abort()
 	c.Stop(t, leader)
 	other := (leader + 1) % deploytest.Size
@@ -248,15 +247,4 @@ func scrapeNode(t *testing.T, admin string) string {
 		t.Fatal(err)
 	}
 	return string(text)
-}
-
-// gauge is the value of a metric without labels at a node.
-func gauge(t *testing.T, c *deploytest.Cluster, node int, name string) string {
-	t.Helper()
-	for line := range strings.Lines(scrapeNode(t, c.Node(t, node).AdminURL())) {
-		if rest, ok := strings.CutPrefix(line, name+" "); ok {
-			return strings.TrimSpace(rest)
-		}
-	}
-	return ""
 }
