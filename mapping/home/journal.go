@@ -2,9 +2,7 @@ package home
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"strconv"
 	"time"
 
@@ -109,62 +107,6 @@ func (j *journal) takeOver(ctx context.Context, mayServe bool) ([]page, error) {
 		err = context.Cause(ctx)
 	}
 	return pages, err
-}
-
-// awaitPages is readAll, and asks again while the replica that answers is behind.
-func (j *journal) awaitPages(ctx context.Context) ([]page, error) {
-	for end := time.Now().Add(pagesWait); ; {
-		pages, err := j.readAll(ctx)
-		if err == nil || !errors.Is(err, errMissingPage) {
-			return pages, err
-		}
-		if time.Now().After(end) {
-			j.s.Host.Damaged()
-			return nil, dms.Wrap(dms.Unavailable, err)
-		}
-		if !streams.Sleep(ctx, streams.FirstPause) {
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
-var errMissingPage = errors.New("a page of the journal is missing")
-
-// readAll reads the pages from the latest snapshot to the last, and counts their bytes. Any replica may answer, and one that is behind lacks the
-// last pages, which is an error.
-func (j *journal) readAll(ctx context.Context) (pages []page, err error) {
-	at, before := max(j.from, 1), uint64(0)
-	j.size, j.since = 0, 0
-	for before < j.last {
-		batch, err := j.s.Scan(ctx, layout.GroupsStream, j.subject, at, pagesAtOnce, pagesBytes)
-		if err != nil {
-			return nil, err
-		}
-		if len(batch) == 0 {
-			return nil, fmt.Errorf("%w: after %d of %d", errMissingPage, before, j.last)
-		}
-		for _, f := range batch {
-			var p page
-			if err := json.Unmarshal(f.Payload, &p); err != nil {
-				return nil, fmt.Errorf("journal %s: page %d: %w", j.subject, f.Seq, err)
-			}
-			follows := p.After == before || p.Part > 0 && f.Seq == before+1 || p.Snapshot && p.Part == 0
-			if !follows || f.Seq > j.last {
-				return nil, fmt.Errorf("%w: %d comes after %d, not after %d", errMissingPage, f.Seq, p.After, before)
-			}
-			if p.Snapshot && p.Part == 0 {
-				pages, j.size, j.since = nil, 0, 0
-			}
-			if p.Snapshot {
-				j.size += len(f.Payload)
-			} else {
-				j.since += len(f.Payload)
-			}
-			pages = append(pages, p)
-			before, at = f.Seq, f.Seq+1
-		}
-	}
-	return pages, nil
 }
 
 // write stores operations of lines. With snapshot they replace all pages before them.

@@ -62,7 +62,8 @@ type Unserved struct {
 func (s *Homes) ReadUnserved(ctx context.Context, q *project.Queue, known *Unserved) (*Unserved, error) {
 	for end := time.Now().Add(pagesWait); ; {
 		found, err := s.readUnserved(ctx, q, known)
-		if !errors.Is(err, errMissingPage) || time.Now().After(end) || !streams.Sleep(ctx, streams.FirstPause) {
+		again := errors.Is(err, errMissingPage) || errors.Is(err, errReplaced)
+		if !again || time.Now().After(end) || !streams.Sleep(ctx, streams.FirstPause) {
 			return found, err
 		}
 	}
