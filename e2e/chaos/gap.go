@@ -12,6 +12,9 @@ import (
 // deathGap is the longest gap that the death of one node should cause.
 const deathGap = time.Second
 
+// late reports whether the strike is a death with a longer one.
+func (s strike) late() bool { return s.Fault.death && s.Gap > deathGap }
+
 // gap is the longest time within a strike in which clients waited for a queue and none of
 // them succeeded, be it to send or to acknowledge. One request that has bad luck while
 // others of its kind succeed is a long wait, but no gap. It also returns the operation that has ended it.

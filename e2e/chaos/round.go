@@ -146,7 +146,7 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 			s.From.Seconds(), s.Fault.name, s.Longest.Op, s.Longest.Queue, s.Longest.Start.Seconds(), s.Longest.End.Seconds(), s.Longest.Tries, s.Longest.Status)
 		log("%7.1fs %s: %d sends and %d acknowledgements succeeded meanwhile, and no queue was silent for more than %.1fs",
 			s.From.Seconds(), s.Fault.name, s.Sends, s.Acks, s.Gap.Seconds())
-		if s.Fault.death && s.Gap > deathGap {
+		if s.late() {
 			end := time.Now().Add(s.AfterGap.End - w.Now()) // as in the nodes' logs
 			log("%7.1fs %s: too long for a death: no %s to %s succeeded for %.2fs, until %s",
 				s.From.Seconds(), s.Fault.name, s.AfterGap.Op, s.AfterGap.Queue, s.Gap.Seconds(), end.Format("15:04:05.000"))

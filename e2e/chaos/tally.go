@@ -111,7 +111,7 @@ func (t *tally) deaths() (all, late int, longest time.Duration) {
 			continue
 		}
 		all, longest = all+1, max(longest, s.Gap)
-		if s.Gap > deathGap {
+		if s.late() {
 			late++
 		}
 	}
