@@ -24,7 +24,7 @@ func (m *Member) Suspect(ctx context.Context, names []string, d time.Duration) e
 		return err
 	}
 	near := neighbours{size: len(m.opts.Routes)}
-	s := succession{self: m.server.Node(), log: m.log, groups: nodes.open}
+	s := succession{self: m.server.Node(), log: m.log, groups: nodes.followers}
 	acquaint(&near, time.Now().Add(-settleFor-2*routesEvery), m.routes())
 	t := time.NewTicker(routesEvery)
 	defer t.Stop()

@@ -37,16 +37,3 @@ func (q *quorumWatch) look(now time.Time, died bool) {
 		q.waits[group] = view.waitsFor
 	}
 }
-
-// openLed lists the groups in which the member leads.
-func (n raftNodes) openLed() (map[string]voter, error) {
-	all := make(map[string]voter)
-	for _, node := range n.led() {
-		r, err := openRaftNode(node)
-		if err != nil {
-			return nil, err
-		}
-		all[node.Group()] = r
-	}
-	return all, nil
-}

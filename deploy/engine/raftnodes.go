@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -46,17 +47,28 @@ func (n raftNodes) count() int {
 	return len(*n.all)
 }
 
-// followed lists those in which another member leads, or nobody, by group.
-func (n raftNodes) followed() map[string]server.RaftNode {
+// followers opens those in which another member leads, or nobody, by group.
+func (n raftNodes) followers() (map[string]voter, error) { return n.open(false) }
+
+// leaders opens those in which the member leads, by group.
+func (n raftNodes) leaders() (map[string]voter, error) { return n.open(true) }
+
+func (n raftNodes) open(leading bool) (map[string]voter, error) {
 	n.lock.RLock()
-	defer n.lock.RUnlock()
-	some := make(map[string]server.RaftNode)
-	for group, node := range *n.all {
-		if !node.Leader() {
-			some[group] = node
+	all := maps.Clone(*n.all)
+	n.lock.RUnlock()
+	some := make(map[string]voter)
+	for group, node := range all {
+		if node.Leader() != leading {
+			continue
 		}
+		r, err := openRaftNode(node)
+		if err != nil {
+			return nil, err
+		}
+		some[group] = r
 	}
-	return some
+	return some, nil
 }
 
 // led lists those in which the member leads, in the order of the groups' names.
@@ -102,7 +114,7 @@ func openRaftNode(n server.RaftNode) (*raftNode, error) {
 		return nil, fmt.Errorf("%T is no struct with a lock", n)
 	}
 	v = v.Elem()
-	r := &raftNode{raftLock: lock, node: n, peers: v.FieldByName("peers")}
+	r := &raftNode{raftLock: lock, node: n, peers: fieldNamed(v, "peers")}
 	var errs [8]error
 	r.elect, errs[0] = fieldOf[*time.Timer](v, "elect")
 	r.term, errs[1] = fieldOf[uint64](v, "term")
@@ -145,35 +157,6 @@ func (l raftLog) wrote(now time.Time) time.Time {
 	}
 	defer l.lock.RUnlock()
 	return l.state.LastTime
-}
-
-// fieldOf points to a field that the server does not export.
-func fieldOf[T any](of reflect.Value, name string) (*T, error) {
-	f := fieldNamed(of, name)
-	if !f.IsValid() || f.Type() != reflect.TypeFor[T]() {
-		return nil, fmt.Errorf("%v has no %s of type %v", of.Type(), name, reflect.TypeFor[T]())
-	}
-	return (*T)(f.Addr().UnsafePointer()), nil
-}
-
-// fieldPlaces has the indexes of the fields that were looked for. A Raft node has some ninety, and FieldByName goes through them.
-var fieldPlaces sync.Map
-
-// fieldNamed is FieldByName.
-func fieldNamed(of reflect.Value, name string) reflect.Value {
-	key := struct {
-		reflect.Type
-		name string
-	}{of.Type(), name}
-	place, known := fieldPlaces.Load(key)
-	if !known {
-		f, ok := of.Type().FieldByName(name)
-		if !ok {
-			return reflect.Value{}
-		}
-		place, _ = fieldPlaces.LoadOrStore(key, f.Index)
-	}
-	return of.FieldByIndex(place.([]int))
 }
 
 // raftView is what a member knows of a Raft group. Members are named by their Raft IDs.

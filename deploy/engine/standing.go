@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -65,7 +66,7 @@ func lockSettled(n server.RaftNode, role server.RaftState) (s settledNode, err e
 	if n.State() != role || lastTerm != term || commit != index {
 		return s, errUnsettled
 	}
-	return settledNode{lock, v, index, fmt.Sprint(term, index)}, nil
+	return settledNode{lock, v, index, strconv.FormatUint(term, 10) + " " + strconv.FormatUint(index, 10)}, nil
 }
 
 // peer returns when the node has last heard of another one, and the last entry which that has confirmed.

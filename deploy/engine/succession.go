@@ -37,15 +37,15 @@ const (
 func (m *Member) succeed(ctx context.Context) {
 	nodes, err := raftNodesOf(m.server)
 	if err == nil {
-		_, err = nodes.open()
+		_, err = nodes.followers()
 	}
 	if err != nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "when a member dies, what it led will wait for seconds: the engine is another one", slog.Any("err", err))
 		return
 	}
 	near := neighbours{size: len(m.opts.Routes)}
-	s := succession{self: m.server.Node(), log: m.log, groups: nodes.open}
-	quorums := quorumWatch{groups: nodes.openLed}
+	s := succession{self: m.server.Node(), log: m.log, groups: nodes.followers}
+	quorums := quorumWatch{groups: nodes.leaders}
 	routes := routeList{server: m.server}
 	t := time.NewTicker(routesEvery)
 	defer t.Stop()
@@ -182,19 +182,6 @@ func (s *succession) search(ctx context.Context, now time.Time) {
 			s.vacant[group] = &vacancy{group: group, node: node, late: !now.Equal(s.died)}
 		}
 	}
-}
-
-// open lists the groups in which another member leads, or nobody.
-func (n raftNodes) open() (map[string]voter, error) {
-	all := make(map[string]voter)
-	for group, node := range n.followed() {
-		r, err := openRaftNode(node)
-		if err != nil {
-			return nil, err
-		}
-		all[group] = r
-	}
-	return all, nil
 }
 
 // vacancy is a Raft group whose leader has died, as one of its members sees it.
