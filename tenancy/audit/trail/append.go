@@ -24,7 +24,7 @@ const (
 	// largestTogether keeps a record that the stream may refuse from taking others with it.
 	largestTogether = maxRecord / 2
 	// longestYield bounds how long a node leaves the end of the chain to others.
-	longestYield = 100 * time.Millisecond
+	longestYield = 500 * time.Millisecond
 )
 
 // pendingRecord is a record that is to be added to the chain. It belongs to whoever has the lock of the project's trail.
