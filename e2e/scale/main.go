@@ -29,7 +29,7 @@ func main() {
 	flag.IntVar(&o.nodes, "nodes", 3, "how many nodes there are")
 	flag.IntVar(&o.old, "old", 0, "how many of the queues with a message the first release makes, whose data this version then takes over")
 	flag.IntVar(&o.backlog, "backlog", 0, "measure instead what so many waiting messages cost, spread over the queues")
-	flag.DurationVar(&o.idle, "idle", 30*time.Second, "how long nothing is done, to see what that costs")
+	flag.DurationVar(&o.idle, "idle", 2*time.Minute, "how long nothing is done, to see what that costs: garbage is collected once in two minutes")
 	flag.DurationVar(&o.settle, "settle", 4*time.Minute, "how long before that nothing is done either: the engine forgets ids and cuts its logs within three minutes")
 	flag.DurationVar(&o.sleep, "sleep", 24*time.Hour, "after which time queues sleep that nobody uses; 0 is never, also when they are new")
 	flag.StringVar(&o.folder, "folder", "", "keep the data in this folder")
@@ -65,17 +65,13 @@ func measure(ctx context.Context, o options) (err error) {
 			return err
 		}
 	}
-	took, err := each(ctx, o.queues-o.old, 64, func(ctx context.Context, i int) (err error) {
-		queues[o.old+i], err = c.makeQueue(ctx, o.old+i)
-		return err
-	})
-	if err != nil {
+	if err := c.makeQueues(ctx, queues, o.old); err != nil {
 		return err
 	}
-	row("queues with a group are made", "%.0f a second", rate(o.queues-o.old, took))
 
 	awake := queues[:o.awake]
-	if took, err = each(ctx, o.awake-o.old, 64, func(ctx context.Context, i int) error { return c.send(ctx, 0, o.old+i, awake[o.old+i]) }); err != nil {
+	took, err := each(ctx, o.awake-o.old, 64, func(ctx context.Context, i int) error { return c.send(ctx, 0, o.old+i, awake[o.old+i]) })
+	if err != nil {
 		return err
 	}
 	row("queues get their first message", "%.0f a second", rate(o.awake-o.old, took))
@@ -92,6 +88,30 @@ func measure(ctx context.Context, o options) (err error) {
 	}
 	row("all nodes are started again", "ready after %.1f s", took.Seconds())
 	return nil
+}
+
+// makeQueues makes the queues from a number on. Calls of one project share writes, so half are made in each of two orders.
+func (c scaled) makeQueues(ctx context.Context, queues []string, from int) error {
+	numbers := make([]int, len(queues)-from)
+	for i := range numbers {
+		numbers[i] = from + i
+	}
+	timed := func(what string, some []int) error {
+		took, err := each(ctx, len(some), 64, func(ctx context.Context, i int) (err error) {
+			queues[some[i]], err = c.makeQueue(ctx, some[i])
+			return err
+		})
+		if err == nil {
+			row(what, "%.0f a second", rate(len(some), took))
+		}
+		return err
+	}
+	spread, inTurn := numbers[:len(numbers)/2], numbers[len(numbers)/2:]
+	if err := timed("queues with a group are made in all projects", spread); err != nil {
+		return err
+	}
+	slices.SortStableFunc(inTurn, func(a, b int) int { return a%len(c.Projects) - b%len(c.Projects) })
+	return timed("  in one project after the other", inTurn)
 }
 
 func row(what, format string, args ...any) {
