@@ -17,6 +17,9 @@ P ?= 4
 
 # SOAK are the packages whose tests take minutes each, or measure.
 SOAK := dms/deploy/bench dms/deploy/outage dms/mapping/modeltest dms/e2e/chaos dms/e2e/faults dms/e2e/upgrade dms/e2e/celery dms/e2e/balancer dms/e2e/release dms/e2e/scale
+# LONG are those of the module at hand, and QUICK its others.
+LONG = $$(go list ./... | grep -xF $(addprefix -e ,$(SOAK)))
+QUICK = $$(go list ./... | grep -vxF $(addprefix -e ,$(SOAK)))
 GOTEST := go test -vet=off -shuffle=on -timeout 15m
 # RACE has the race detector watch all code but the engine's, which has a harmless race: see deploy/engine/DESIGN.md.
 # Without intrinsics the detector still hears of the engine's atomic operations, and reports nothing that they order.
@@ -76,17 +79,20 @@ test: packages ## Check and test everything a change can break
 
 .PHONY: sample overlays $(MODULES:%=test@%)
 $(MODULES:%=test@%): test@%:
-	@cd $* && $(GOTEST) -p $(P) $$(go list ./... | grep -vxF $(addprefix -e ,$(SOAK)))
+	@cd $* && $(GOTEST) -p $(P) $(QUICK)
 sample:
 	$(GOTEST) ./mapping/modeltest -run 'FollowsTheReference$$' -model.n 500
 # The long suites plant faults into copies of the source, at places that must still be there.
 overlays:
 	$(if $(wildcard e2e/go.mod),cd e2e && DMS_CI_ROOT= $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos)
 
-# One package at a time, since some tests measure rates and pauses.
+# Those of SOAK go one at a time, since they measure rates and pauses.
 .PHONY: soak
 soak: packages tools ## Test all of it with the race detector, and at length: nodes, disks and networks fail, releases are upgraded
-	@failed=0; for m in $(MODULES); do (cd $$m && $(GOTEST) $(RACE) -p 1 ./...) || failed=1; done; exit $$failed
+	@failed=0; for m in $(MODULES); do \
+		(cd $$m && $(GOTEST) $(RACE) -p 2 $(QUICK)) || failed=1; \
+		(cd $$m && $(GOTEST) $(RACE) -p 1 $(LONG)) || failed=1; \
+	done; exit $$failed
 
 .PHONY: check
 check: vet staticcheck overlays ## Format, vet, staticcheck, and the rules of the house
