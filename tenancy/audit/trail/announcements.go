@@ -28,13 +28,14 @@ type announcement struct {
 
 // announcements are those that one connection hears.
 type announcements struct {
+	conn *nats.Conn
 	last atomic.Pointer[announcement]
 	more chan struct{} // holds a value when last has changed
 }
 
 // listen listens until the connection is closed.
 func listen(conn *nats.Conn) (*announcements, error) {
-	a := &announcements{more: make(chan struct{}, 1)}
+	a := &announcements{conn: conn, more: make(chan struct{}, 1)}
 	a.forget()
 	_, err := conn.Subscribe(announcedTo, a.hear)
 	return a, err
@@ -68,14 +69,15 @@ func (a *announcements) await(ctx context.Context, after uint64, within time.Dur
 	return true
 }
 
-// justStored reports whether any node has stored a record a moment ago.
+// justStored reports whether any node has stored a record a moment ago. It needs no lock.
 func (l *projectTrail) justStored() bool {
-	return l.connected() && time.Since(l.announced.last.Load().heard) < announcementHolds
+	a := l.announced.Load()
+	return a != nil && !a.conn.IsClosed() && time.Since(a.last.Load().heard) < announcementHolds
 }
 
 // followAnnouncements moves the end to the record that was announced last.
 func (l *projectTrail) followAnnouncements() {
-	if last := l.announced.last.Load(); last.sequence > l.end.sequence {
+	if last := l.announced.Load().last.Load(); last.sequence > l.end.sequence {
 		l.end = l.endAt(last.sequence, last.data)
 	}
 }

@@ -67,7 +67,7 @@ func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
 // yield waits for the records of another node that has taken the place behind a sequence. Until they are stored they cannot be
 // read, and every attempt would be refused again. If they are not announced, the end has to be read.
 func (l *projectTrail) yield(ctx context.Context, after uint64) error {
-	l.endKnown = l.announced.await(ctx, after, min(2*l.writeTook+streams.FirstPause, longestYield))
+	l.endKnown = l.announced.Load().await(ctx, after, min(2*l.writeTook+streams.FirstPause, longestYield))
 	return context.Cause(ctx)
 }
 

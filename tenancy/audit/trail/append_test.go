@@ -2,6 +2,7 @@ package trail
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -128,8 +129,8 @@ func TestTheChainHoldsWhateverIsAnnounced(t *testing.T) {
 		write(tr)
 		write(other)
 		err := tr.with(t.Context(), project, func(_ context.Context, l *projectTrail) error {
-			l.announced = &announcements{} // which hears nothing more
-			l.announced.last.Store(&heard)
+			l.announced.Store(&announcements{conn: l.account.Conn}) // which hears nothing more
+			l.announced.Load().last.Store(&heard)
 			return nil
 		})
 		if err == nil && heard.sequence > uint64(written) { // each change begins with that
@@ -174,4 +175,28 @@ func TestRecordsOfCallersThatLeaveAreStoredOnce(t *testing.T) {
 		})
 	}
 	wantEachOnce(t, trails[0], project, callers*each)
+}
+
+func TestAChangeNeedNotWaitForTheRecordsOfOthers(t *testing.T) {
+	project, tr := newProject(t), trailOf(t, 0, nil)
+	if err := tr.Ready(t.Context(), project); err != nil {
+		t.Fatal(err)
+	}
+	over, cancel := context.WithCancel(t.Context())
+	cancel()
+	err := tr.with(t.Context(), project, func(ctx context.Context, l *projectTrail) error {
+		if tr.Ready(over, project) == nil {
+			t.Error("it may begin although no record was stored lately")
+		}
+		enginetest.Wait(t, func() string {
+			if err := errors.Join(l.append(ctx, &pendingRecord{record: change(0)}), tr.Ready(over, project)); err != nil {
+				return err.Error()
+			}
+			return ""
+		})
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"dms/tenancy"
@@ -24,9 +25,10 @@ type projectTrail struct {
 	lastUse time.Time        // guarded by Trail.mu
 	writing []*pendingRecord // of the calls of Write that have not returned; guarded by Trail.mu
 
+	announced atomic.Pointer[announcements] // to the latest connection
+
 	// The fields below belong to whoever has taken the value out of lock.
 	account    *streams.Account // nil without a connection
-	announced  *announcements   // to that connection
 	streamMade bool             // the stream is known to exist
 	batches    bool             // it takes several records at once
 	refreshed  time.Time        // when the latest successful read of the end began
@@ -75,7 +77,9 @@ func (l *projectTrail) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if l.announced, err = listen(conn); err == nil {
+		announced, err := listen(conn)
+		if err == nil {
+			l.announced.Store(announced)
 			l.account, err = openAccount(conn)
 		}
 		if err != nil {
@@ -125,7 +129,7 @@ func (l *projectTrail) refresh(ctx context.Context) error {
 	if err := l.open(ctx); err != nil {
 		return err
 	}
-	l.announced.forget() // the stream may be another one by now
+	l.announced.Load().forget() // the stream may be another one by now
 	end, err := l.readEnd(ctx)
 	if streams.NoStream(err) {
 		l.streamMade = false // the account was deleted and made again

@@ -119,10 +119,13 @@ func (t *Trail) Close(ctx context.Context) {
 // there is none.
 func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 	t.mu.Lock()
-	full := t.waiting >= maxPending
+	full, known := t.waiting >= maxPending, t.projects[project]
 	t.mu.Unlock()
 	if full {
 		return fmt.Errorf("%w: %d audit records wait to be written", tenancy.ErrUnavailable, maxPending)
+	}
+	if known != nil && known.justStored() { // it need not wait for the writes of other calls
+		return nil
 	}
 	asked := time.Now()
 	err := t.with(ctx, project, func(ctx context.Context, l *projectTrail) error {
