@@ -102,6 +102,13 @@ func (s *session) countBeforeMaking(ctx context.Context, limit int, asleep bool)
 // countQueues returns how many queues there are at most. At the limit it leaves out what remains of deleted ones.
 // While queues are made asleep, each node hears of each, and a recent count does for all but the last ones.
 func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int, error) {
+	if asleep { // calls that come together wait for the count of the first, unless that hangs
+		waiting, cancel := context.WithTimeout(ctx, streams.LongestPause)
+		defer cancel()
+		if s.counting.Acquire(waiting, 1) == nil {
+			defer s.counting.Release(1)
+		}
+	}
 	if n := s.queueCount.take(); asleep && n > 0 && limit-n >= countedRoom*max(s.Host.Nodes, 1) {
 		return n, nil
 	}

@@ -37,6 +37,7 @@ type session struct {
 	jobs    *jobs
 	making  *semaphore.Weighted // of those who make queues
 
+	counting   *semaphore.Weighted // of the one who counts them
 	queueCount recentCount
 
 	queueNames sync.Map // ids of queues by their names, as SQS clients ask for them
@@ -44,7 +45,7 @@ type session struct {
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
 	s := &session{Homes: home.New(b.Node, project.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
-	s.jobs, s.making = newJobs(s), semaphore.NewWeighted(madeAtOnce)
+	s.jobs, s.making, s.counting = newJobs(s), semaphore.NewWeighted(madeAtOnce), semaphore.NewWeighted(1)
 	return s
 }
 
