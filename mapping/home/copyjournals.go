@@ -94,8 +94,7 @@ func (c *chain) add(m streams.Message) error {
 	switch {
 	case p.Snapshot && p.Part == 0:
 		c.broken = false
-	case p.Part > 0 && m.Seq == c.last+1, p.Part == 0 && p.After == c.last:
-	default:
+	case !(page{After: p.After, Part: p.Part}).follows(m.Seq, c.last):
 		c.broken = true
 	}
 	c.last = m.Seq

@@ -62,6 +62,11 @@ func (p page) snapshotSeq(seq uint64) uint64 {
 	return p.From
 }
 
+// follows reports whether the page, with this sequence, is the next one after another sequence.
+func (p page) follows(seq, before uint64) bool {
+	return p.Part > 0 && seq == before+1 || p.Part == 0 && p.After == before
+}
+
 // journal writes for one home.
 type journal struct {
 	s       *Homes

@@ -92,7 +92,7 @@ func (r *pagesRead) add(batch ...streams.Message) error {
 		switch {
 		case p.Snapshot && p.Part == 0:
 			r.pages, j.size, j.since = nil, 0, 0
-		case p.Part == 0 && p.After != r.last, p.Part > 0 && m.Seq != r.last+1:
+		case !p.follows(m.Seq, r.last):
 			return fmt.Errorf("%w: %d does not follow %d", errMissingPage, m.Seq, r.last)
 		}
 		if p.Snapshot {
