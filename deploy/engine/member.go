@@ -219,6 +219,7 @@ func (m *Member) Stop(ctx context.Context) error {
 	done := make(chan struct{})
 	go func() { // ends with the server; awaited by shut
 		defer close(done)
+		m.finishAssignments()
 		m.server.LameDuckShutdown()
 	}()
 	var err error
@@ -246,6 +247,7 @@ func (m *Member) shut(also <-chan struct{}) error {
 		if m.opts.onShut != nil {
 			m.opts.onShut()
 		}
+		m.finishAssignments()
 		m.server.Shutdown()
 		m.server.WaitForShutdown()
 		if also != nil {

@@ -38,6 +38,10 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"jetstream_cluster.go", "if js != nil && js.isShuttingDown() {\n\t\ts.Debugf(\"Will not reset stream"},
 			{"stream.go", `errLastSeqMismatch   = errors.New("last sequence mismatch")`},
 		},
+		"assignments.go": { // its fields are needed by TestMembersThatStopWhileTheyOpenStreamsCloseAllRaftLogs
+			{"jetstream_cluster.go", "s.Debugf(\"Error creating raft group: %v\", err)\n\t\t\treturn nil, err"},
+			{"ipqueue.go", "atomic.AddInt64(&q.inprogress, int64(len(elts)))\n\tq.Unlock()"},
+		},
 		"endlessread.go": {
 			{"filestore.go", "func (mb *msgBlock) indexCacheBuf(buf []byte) error {"},
 			{"filestore.go", "for dseq := mbFirstSeq + uint64(len(idx)); dseq < seq; dseq++ {"},

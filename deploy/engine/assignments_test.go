@@ -1,0 +1,53 @@
+package engine_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"dms/deploy/engine/enginetest"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"go.uber.org/goleak"
+)
+
+// A Raft log that stays open has a goroutine, which goes on to write into its folder.
+func TestMembersThatStopWhileTheyOpenStreamsCloseAllRaftLogs(t *testing.T) {
+	before := goleak.IgnoreCurrent()
+	t.Cleanup(func() { goleak.VerifyNone(t, before) }) // after the cluster has stopped
+	c := enginetest.Start(t)
+	p := project()
+	if err := c.Accounts().Provision(t.Context(), p); err != nil {
+		t.Fatal(err)
+	}
+	js := enginetest.JetStream(t, c.ConnVia(t, 0, p.ID))
+	ctx, stop := context.WithCancel(t.Context())
+	var makers sync.WaitGroup
+	defer makers.Wait()
+	defer stop()
+	var asked, made atomic.Int64
+	for range 16 {
+		makers.Go(func() {
+			for ctx.Err() == nil {
+				name := fmt.Sprint("s", asked.Add(1))
+				if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Replicas: 3}); err != nil {
+					return
+				}
+				made.Add(1)
+			}
+		})
+	}
+	enginetest.Wait(t, func() string {
+		if n := made.Load(); n < 20 {
+			return fmt.Sprint(n, " streams are made")
+		}
+		return ""
+	})
+	var stops sync.WaitGroup
+	for i := range c.Members() {
+		stops.Go(func() { c.Kill(i) })
+	}
+	stops.Wait()
+}
