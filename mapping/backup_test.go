@@ -46,8 +46,8 @@ func (b taken) bodies(all []BackedUp) map[string]int {
 
 // Messages come after a delay, fail, become dead letters, and are redriven as new messages of their queue, which forgets what
 // is settled. Nobody ever consumes one. So each is somewhere at any time, and a backup has to find it.
+// It runs alone, since it takes all the processor time that it gets.
 func TestABackupMissesNothingThatMoves(t *testing.T) {
-	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1, Keep: dms.KeepUnread})
 	const n = 300
 	want := make(map[string]bool)

@@ -217,17 +217,24 @@ func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := bodies(receiveExactly(t, f.b, f.group, 1)); !slices.Equal(got, []string{"a"}) {
+	moved := receiveExactly(t, f.b, f.group, 1)
+	if got := bodies(moved); !slices.Equal(got, []string{"a"}) {
 		t.Fatalf("at the target are %v", got)
 	}
+	acknowledge(t, f.b, f.group, dms.Live, acks(moved), 1) // or it would become a dead letter anew
 	if ds := receive(t, f.b, f.group, dead(1, jobStep+2*time.Second)); len(ds) > 0 {
 		t.Errorf("%v came as a dead letter, too", bodies(ds))
 	}
 	if _, err := f.b.CancelJob(t.Context(), f.queue, job.ID); err != nil {
 		t.Fatal(err)
 	}
-	if ds := receive(t, f.b, f.group, dead(1, 3*jobStep)); len(ds) != 1 {
-		t.Error("the dead letter is not there when the job has given it up")
+	if j := finished(t, f.b, f.group, job.ID); j.Moved != 1 {
+		t.Errorf("the job is %+v, want 1 moved", j)
+	}
+	send(t, f.b, f.queue, "b")
+	kill(t, f.b, f.group, 1)
+	if got := bodies(receive(t, f.b, f.group, dead(10, 3*jobStep))); !slices.Equal(got, []string{"b"}) {
+		t.Errorf("when the job has given up, the dead letters are %v, want the one that it has not moved", got)
 	}
 }
 

@@ -108,6 +108,8 @@ type redrive struct {
 	wanted   *filter.Filter
 	target   *project.Queue // nil for dms.ToGroup
 	pause    time.Duration  // before the next try, after one that failed
+	// unremoved are dead letters that are at their target, and count as moved. Their removal may have failed only in part.
+	unremoved []uint64
 }
 
 // redriveBatch is how many messages are moved before the job's record is written.
@@ -239,20 +241,17 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 func (r *redrive) run(ctx context.Context) error {
 	for !r.Ended() {
 		began := time.Now()
-		before := r.Job
 		moved, err := r.step(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			// The whole step is repeated, with the same ids.
-			r.Job = before
 			r.failed(err)
 		} else {
 			if r.pause = 0; r.Failed == 0 {
 				r.Problem = "" // it was about a step that has been done since
 			}
-			if r.Through >= r.End && r.State == dms.JobRunning {
+			if r.through() && r.State == dms.JobRunning {
 				r.State = dms.JobDone
 			}
 		}

@@ -265,3 +265,36 @@ func waits(b *Broker, group dms.GroupRef) func() string {
 		return ""
 	}
 }
+
+// The dead letters go while the job has no answer to their removal, as when a busy leader is late with it.
+func TestAJobCountsWhatItMovedInAStepThatFailed(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	send(t, f.b, f.queue, "a", "b", "c")
+	kill(t, f.b, f.group, 3)
+	s, _ := f.opened(t)
+	store := layout.DeadConfig()
+	store.DenyDelete = true
+	if _, err := s.JS.UpdateStream(t.Context(), store); err != nil {
+		t.Fatal(err)
+	}
+	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue})
+	if err != nil {
+		t.Fatal(err)
+	}
+	enginetest.Wait(t, func() string {
+		if j, err := f.b.Job(t.Context(), f.queue, job.ID); err != nil || j.Problem == "" {
+			return fmt.Sprintf("no step has failed: %+v, %v", j, err)
+		}
+		return ""
+	})
+	if err := s.Purge(t.Context(), layout.DeadStream, layout.DeadFilter(f.group), 0); err != nil {
+		t.Fatal(err)
+	}
+	if j := finished(t, f.b, f.group, job.ID); j.State != dms.JobDone || j.Moved != 3 || j.Skipped != 0 || j.Problem != "" {
+		t.Errorf("the job is %+v, want it done with 3 moved", j)
+	}
+	if got := peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 10})); len(got) != 6 {
+		t.Errorf("the queue has %v, want each message twice: as sent, and as moved", got)
+	}
+}

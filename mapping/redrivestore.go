@@ -20,7 +20,7 @@ import (
 
 // How a redrive stores messages at their target, and then removes the dead letters.
 
-// step moves one batch.
+// step moves one batch. If it fails before the batch is at its target, the job is as it was, and the next step repeats it with the same ids.
 func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
@@ -33,19 +33,42 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 			return 0, err
 		}
 	}
-	if r.Through >= r.End {
+	if r.through() {
 		return 0, nil
 	}
 	release, err := r.holdDeadLetters(ctx)
 	if err != nil {
 		return 0, err
 	}
-	begun := false // some may be at their target, and dead letters still
+	begun := len(r.unremoved) > 0 // some may be at their target, and dead letters still
+	if !begun {
+		before := r.Job
+		if begun, err = r.storeBatch(ctx); err != nil {
+			r.Job = before
+		}
+		moved = len(r.unremoved)
+	}
 	var done line.Runs
-	defer func() { release(begun && err != nil, done) }()
+	for _, seq := range r.unremoved {
+		done.Add(seq, seq)
+	}
+	if len(done) > 0 {
+		if err = r.s.Remove(ctx, layout.DeadStream, r.unremoved); err == nil {
+			r.unremoved = nil
+		}
+	}
+	release(begun && err != nil, done)
+	return moved, err
+}
+
+// through reports whether nothing is left to do.
+func (r *redrive) through() bool { return r.Through >= r.End && len(r.unremoved) == 0 }
+
+// storeBatch stores the next dead letters at their target, and notes them for removal. It reports whether it has begun to store.
+func (r *redrive) storeBatch(ctx context.Context) (begun bool, err error) {
 	chosen, err := r.choose(ctx)
 	if err != nil || len(chosen) == 0 {
-		return 0, err
+		return false, err
 	}
 	out := make([]*project.Outgoing, len(chosen))
 	var size int64
@@ -55,21 +78,18 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	}
 	settle, err := r.s.Quota.Reserve(ctx, size)
 	if err != nil {
-		return 0, err
+		return false, err
 	}
 	defer settle()
-	begun = true
 	if err := r.store(ctx, out); err != nil {
-		return 0, err
+		return true, err
 	}
 	if r.target != nil {
 		r.s.TellSent(r.target.Ref.Queue)
 	}
-	places := make([]uint64, 0, len(chosen))
 	for i, o := range out {
 		if o.Stored {
-			places = append(places, chosen[i].Seq)
-			done.Add(chosen[i].Seq, chosen[i].Seq)
+			r.unremoved = append(r.unremoved, chosen[i].Seq)
 			continue
 		}
 		r.Moved--
@@ -82,7 +102,7 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 			r.State = dms.JobFailed
 		}
 	}
-	return len(places), r.s.Remove(ctx, layout.DeadStream, places)
+	return true, nil
 }
 
 // holdDeadLetters stops the group's dead letters from being handed out, and from being moved by other jobs, until release
