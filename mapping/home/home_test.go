@@ -362,6 +362,35 @@ func TestWhatWasSettledCannotFailWhenThatIsAskedForAgain(t *testing.T) {
 	}
 }
 
+// A failure that is asked for again is confirmed only if it has counted. A home that was replaced before it could store
+// its delivery has not stored the failure either.
+func TestAFailureThatNoHomeHasStoredIsNotConfirmed(t *testing.T) {
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.send(t, "fails")
+	got := a.consume(t, 1, 5*time.Second)
+	fail := func(batch []byte, count uint32) refused {
+		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Again: true, All: []Delivery{
+			{Batch: batch, Seq: got.Messages[0].Seq, Count: count, Gen: got.Gen, Until: got.Deadline},
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out.Refused[0]
+	}
+	unstored := RandomBatch()
+	if fail(unstored[:], 1) == notRefused {
+		t.Error("it is confirmed while somebody else has the message")
+	}
+	for range 2 {
+		if why := fail(got.batch, 1); why != notRefused {
+			t.Errorf("the failure that counts is refused: %v", why.Error())
+		}
+	}
+	if fail(unstored[:], 2) == notRefused {
+		t.Error("it is confirmed while the message waits")
+	}
+}
+
 // A home that does not know a delivery takes its handle, unless the message has failed since.
 func TestAFailureCountsAlsoWhereItsDeliveryIsNotKnown(t *testing.T) {
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})

@@ -134,7 +134,7 @@ func (h *Home) settle(w SettleRequest, answer func(verdicts, error)) {
 	good := true
 	for i, o := range w.All {
 		held[i], out.Refused[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
-		good = good && (out.Refused[i] == notRefused || w.Again && failed(w.All[:i+1]) && out.Refused[i].byFailure())
+		good = good && (out.Refused[i] == notRefused || w.Again && failed(w.All[:i+1]) && v.endedByFailure(o, out.Refused[i]))
 	}
 	h.proveIfRefused(out)
 	if w.Again && good && !w.Each {
@@ -166,8 +166,11 @@ func (h *Home) settle(w SettleRequest, answer func(verdicts, error)) {
 	g.serve()
 }
 
-// byFailure reports whether the reason may be that the client has failed this delivery, or one before it.
-func (r refused) byFailure() bool { return r == failedBefore || r == endedBefore || r == movedSince }
+// endedByFailure reports whether a delivery may be refused because the client has failed it, or one before it. The line
+// remembers a batch of which something has failed. One that it does not know was never stored, and so no failure of it was.
+func (v *bufferedLine) endedByFailure(o Delivery, why refused) bool {
+	return why == failedBefore || why == movedSince || why == endedBefore && v.Knows(batchNumber(o.Batch))
+}
 
 // failed reports whether the client has failed one of the deliveries. When the request is repeated, that one and all
 // behind it may have gone back already.
