@@ -29,6 +29,10 @@ type queue struct {
 	fifo       bool
 	maxConsume int // 0 is without dead letters
 	groups     []*group
+
+	// No counter tells of delayed messages before they are due.
+	mu      sync.Mutex
+	delayed map[string]bool // those that are stored, by nonce
 }
 
 type group struct {
@@ -36,42 +40,39 @@ type group struct {
 	id      string
 	drained atomic.Bool
 
-	// No counter tells of delayed messages before they are due.
 	mu  sync.Mutex
-	due map[string]bool // by nonce: whether it is stored and has not come yet
+	got map[string]bool // by nonce
 }
 
 // expect notes a delayed message that is stored.
 func (q *queue) expect(nonce string) {
-	for _, g := range q.groups {
-		g.mu.Lock()
-		if g.due == nil {
-			g.due = make(map[string]bool)
-		}
-		if _, known := g.due[nonce]; !known { // a copy may have come before the answer
-			g.due[nonce] = true
-		}
-		g.mu.Unlock()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.delayed == nil {
+		q.delayed = make(map[string]bool)
 	}
+	q.delayed[nonce] = true
 }
 
 // came notes a message that was delivered.
 func (g *group) came(nonce string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.due == nil {
-		g.due = make(map[string]bool)
+	if g.got == nil {
+		g.got = make(map[string]bool)
 	}
-	g.due[nonce] = false
+	g.got[nonce] = true
 }
 
-// awaited is how many delayed messages have not come yet.
+// awaited is how many delayed messages have not come yet, also of those that were sent before the group was made.
 func (g *group) awaited() int {
+	g.queue.mu.Lock()
+	defer g.queue.mu.Unlock()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n := 0
-	for _, missing := range g.due {
-		if missing {
+	for nonce := range g.queue.delayed {
+		if !g.got[nonce] {
 			n++
 		}
 	}
