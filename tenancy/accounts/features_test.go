@@ -60,8 +60,8 @@ func TestABucketStoresWatchesAndReadsByDirectGet(t *testing.T) {
 	}
 	t.Cleanup(func() {
 		// The watch makes its subscription anew when its consumer's leader changes, and
-		// has none in between.
-		if err := w.Stop(); err != nil && !errors.Is(err, nats.ErrBadSubscription) {
+		// has none in between. Nor need the consumer be found then, or right after it was made.
+		if err := w.Stop(); err != nil && !errors.Is(err, nats.ErrBadSubscription) && !errors.Is(err, nats.ErrConsumerNotFound) {
 			t.Errorf("stop watching: %v", err)
 		}
 	})
