@@ -37,3 +37,14 @@ func (m *Member) Suspect(ctx context.Context, names []string, d time.Duration) e
 	}
 	return nil
 }
+
+// TakeNoStreams has the member not act on what the cluster decides, until resume is called. It fails while the member leads the cluster.
+func (m *Member) TakeNoStreams() (resume func(), err error) {
+	nodes, err := raftNodesOf(m.server)
+	if err != nil {
+		return nil, err
+	}
+	node := nodes.of(clusterGroup)
+	_ = node.StepDown() // it fails for a follower
+	return node.ResumeApply, node.PauseApply()
+}

@@ -145,6 +145,7 @@ func (m *Member) run(so *server.Options) error {
 	m.watcher.Go(func() { m.watch(ctx) })
 	m.watcher.Go(func() { m.succeed(ctx) })
 	m.watcher.Go(func() { m.reunite(ctx) })
+	m.watcher.Go(func() { m.awaitLearners(ctx) })
 	m.watcher.Go(func() { m.beat(ctx) })
 	m.watcher.Go(func() { m.spareBusyRoutes(ctx) })
 	return nil

@@ -105,6 +105,11 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"raft.go", "// Ignore new while catching up or replaying."},
 			{"raft.go", "// Only new entries are allowed to provide quorum"},
 		},
+		"learners.go": { // its fields are needed by TestAStreamOutlivesItsLeaderWhileItMovesToASlowMember
+			{"jetstream_cluster.go", `"` + moveSubject + `"`},
+			{"jetstream_cluster.go", "if ts := n.LastHeardFromFollower(peer); online(peer) && withinLiveWindow(ts) {"},
+			{"jetstream_cluster.go", "live >= quorum {\n\t\treturn candidates[0], false"},
+		},
 		"heartbeats.go": {
 			{"raft.go", "case <-hb.C:\n\t\t\tif n.notActive() {\n\t\t\t\tn.sendHeartbeat()"},
 			{"raft.go", "return time.Since(n.active) > hbInterval"},

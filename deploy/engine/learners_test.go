@@ -1,0 +1,128 @@
+package engine_test
+
+import (
+	"context"
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"dms/deploy/engine"
+	"dms/deploy/engine/enginetest"
+	"dms/deploy/keys"
+	"dms/deploy/porttest"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+func TestAStreamOutlivesItsLeaderWhileItMovesToASlowMember(t *testing.T) {
+	members, s := startFour(t)
+	c := &threeSeats{}
+	js, _ := s.connect(t, members[0])
+	enginetest.Wait(t, func() string { _, err := js.CreateStream(t.Context(), streamConfig(0)); return problem(err) })
+	var leader, leaving, slow *engine.Member
+	enginetest.Wait(t, func() string {
+		at := placeOf(t, js)
+		if at.Leader == "" || len(at.Replicas) != 2 || !at.Replicas[0].Current || !at.Replicas[1].Current {
+			return "the stream has no three replicas"
+		}
+		for _, m := range members {
+			switch m.Name() {
+			case at.Leader:
+				leader = m
+			case at.Replicas[0].Name:
+				leaving = m
+			case at.Replicas[1].Name:
+				c.js, c.account = s.connect(t, m)
+			default:
+				slow = m
+			}
+		}
+		return ""
+	})
+	stores := func() string {
+		if _, ok := c.publish(t.Context(), 0, "a message"); !ok {
+			return "the stream takes no message"
+		}
+		return ""
+	}
+	enginetest.Wait(t, stores)
+
+	var resume func()
+	enginetest.Wait(t, func() (why string) {
+		var err error
+		resume, err = slow.TakeNoStreams()
+		return problem(err)
+	})
+	question, err := json.Marshal(map[string]string{"peer": leaving.Name()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	enginetest.Wait(t, func() string {
+		at := placeOf(t, c.js)
+		switch to := at.Desired; {
+		case to == nil && slices.ContainsFunc(at.Replicas, func(p *server.PeerInfo) bool { return p.Name == slow.Name() }):
+			t.Fatal("the stream has moved to a member that has nothing of it")
+		case to == nil:
+			_, err := c.js.Conn().Request("$JS.API.STREAM.PEER.EVACUATE."+streamName(0), question, time.Second)
+			return "the stream does not move: " + problem(err)
+		case to.Status == nil || to.Status.Type != server.MigrationStatusCatchup:
+			return "its leader does not wait for the slow member"
+		}
+		return ""
+	})
+	if err := leader.Abort(); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.Wait(t, stores)
+
+	resume()
+	enginetest.Wait(t, func() string {
+		have, err := slow.ReplicasOf(c.account)
+		if !slices.ContainsFunc(have, func(r engine.Replica) bool { return r.Messages >= 2 }) {
+			return "the slow member does not get the messages: " + problem(err)
+		}
+		return ""
+	})
+}
+
+func startFour(t *testing.T) (members [4]*engine.Member, s seat) {
+	t.Helper()
+	s = seat{Dir: t.TempDir(), Addrs: porttest.Addresses(t, len(members))}
+	if err := keys.Init(filepath.Join(s.Dir, "keys")); err != nil {
+		t.Fatal(err)
+	}
+	log := logIfFailed(t)
+	for s.I = range members {
+		m, err := s.start(log)
+		if err != nil {
+			t.Fatal(err)
+		}
+		members[s.I] = m
+		t.Cleanup(func() { _ = m.Abort() })
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for _, m := range members {
+		if err := m.Ready(ctx); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return members, s
+}
+
+// placeOf says where the first stream lies and where it moves to. It is empty without an answer.
+func placeOf(t *testing.T, js jetstream.JetStream) server.ClusterInfo {
+	t.Helper()
+	answer, err := js.Conn().Request("$JS.API.STREAM.INFO."+streamName(0), nil, time.Second)
+	if err != nil {
+		return server.ClusterInfo{}
+	}
+	var info struct{ Cluster server.ClusterInfo }
+	if err := json.Unmarshal(answer.Data, &info); err != nil {
+		t.Fatal(err)
+	}
+	return info.Cluster
+}
