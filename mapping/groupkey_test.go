@@ -207,10 +207,23 @@ func TestTheTimeToAcknowledgeIsKept(t *testing.T) {
 	}
 	second := live(1, 10*time.Second)
 	second.AckWait = time.Second
-	begin := time.Now()
-	receive(t, f.b, f.group, second)
-	receiveExactly(t, f.b, f.group, 1)
-	if took := time.Since(begin) - second.AckWait; took < 0 || took > 500*time.Millisecond {
-		t.Errorf("it came again %v after its time", took)
+	// A message is never early. The time also holds that of two calls, which a busy machine draws
+	// out, so only a lateness that every message has is the service's.
+	var late []time.Duration
+	for len(late) < 10 {
+		begin := time.Now()
+		receive(t, f.b, f.group, second)
+		again := receiveExactly(t, f.b, f.group, 1)
+		after := time.Since(begin) - second.AckWait
+		if after < 0 {
+			t.Fatalf("it came again %v before its time", -after)
+		}
+		if after <= 500*time.Millisecond {
+			return
+		}
+		late = append(late, after)
+		acknowledge(t, f.b, f.group, dms.Live, acks(again), 1)
+		send(t, f.b, f.queue, "a")
 	}
+	t.Errorf("the messages came again %v after their time", late)
 }
