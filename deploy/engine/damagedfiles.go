@@ -37,7 +37,7 @@ func (o Options) repair(engine string) error {
 	return o.prepare()
 }
 
-// damaged lists the files that the server could not start with.
+// damaged lists the files that the server could not start with, or not with all that it has stored.
 func (o Options) damaged() ([]string, error) {
 	// With a damaged snapshot the server does not run the Raft group, and the member is never
 	// ready. Without the snapshot, the Raft log begins empty and gets its content from the leader.
@@ -52,7 +52,15 @@ func (o Options) damaged() ([]string, error) {
 	consumers, err := o.unless(filepath.Join("*", "streams", "*", "obs", "*", "o.dat"), func(_ string, text []byte) (bool, error) {
 		return wholeConsumerState(text, o.Encrypted), nil
 	})
-	return append(snapshots, consumers...), err
+	if err != nil {
+		return nil, err
+	}
+	// Without the index of a stream or a Raft log, the server reads the blocks.
+	indexes, err := o.unless(filepath.Join("*", "*", "*", "msgs", "index.db"), func(path string, text []byte) (bool, error) {
+		hides, err := hidesRecords(path, text)
+		return !hides, err
+	})
+	return slices.Concat(snapshots, consumers, indexes), err
 }
 
 // unless lists the files of a pattern that are not whole. The pattern begins below the folder of

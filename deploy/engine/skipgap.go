@@ -24,16 +24,9 @@ const (
 // removed. It adds a block that contains only the removal of that sequence. The stream must not
 // run.
 func skipGap(folder, stream string, last uint64, at time.Time) error {
-	blocks, err := filepath.Glob(filepath.Join(folder, "msgs", "*.blk"))
+	index, err := lastBlock(filepath.Join(folder, "msgs"))
 	if err != nil {
 		return err
-	}
-	index := uint32(0)
-	for _, path := range blocks {
-		var n uint32
-		if _, err := fmt.Sscanf(filepath.Base(path), "%d.blk", &n); err == nil {
-			index = max(index, n)
-		}
 	}
 	index++
 	record := make([]byte, 0, tombstoneSize)

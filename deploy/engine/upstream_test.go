@@ -101,6 +101,10 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"filestore.go", `errors.New("corrupt state file")`},
 			{"filestore.go", `streamStreamStateFile = "index.db"`},
 		},
+		"staleindex.go": {
+			{"filestore.go", "if mb.rbytes < checksumSize {\n\t\treturn lchk[:]"},
+			{"filestore.go", "buf = binary.AppendUvarint(buf, uint64(lbi))\n\tbuf = append(buf, lchk[:]...)"},
+		},
 		"quorum.go": {
 			{"raft.go", "// Ignore new while catching up or replaying."},
 			{"raft.go", "// Only new entries are allowed to provide quorum"},
