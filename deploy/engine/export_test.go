@@ -3,7 +3,11 @@ package engine
 import (
 	"context"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
 )
 
 // Overhear collects the streams that are asked for, until ctx ends. The function reports whether one is among them.
@@ -47,4 +51,34 @@ func (m *Member) TakeNoStreams() (resume func(), err error) {
 	node := nodes.of(clusterGroup)
 	_ = node.StepDown() // it fails for a follower
 	return node.ResumeApply, node.PauseApply()
+}
+
+// AccountsDir is the folder of the member's accounts.
+func (m *Member) AccountsDir() string { return m.opts.accountsDir() }
+
+// LoadWhileToldOf has the member load an account. While it opens the streams, it learns of a
+// subscription in the account, as from a route. It reports whether the account was unknown then.
+func (m *Member) LoadWhileToldOf(account string) (unknown bool, err error) {
+	log := m.server.Logger()
+	defer m.server.SetLogger(log, false, false)
+	var told atomic.Bool
+	m.server.SetLogger(onOpening{log, func() {
+		if _, isNew := m.server.LookupOrRegisterAccount(account); isNew {
+			told.Store(true)
+		}
+	}}, false, false)
+	_, err = m.server.LookupAccount(account)
+	return told.Load(), err
+}
+
+// onOpening is a logger that calls a function when the server begins to open a stream.
+type onOpening struct {
+	server.Logger
+	call func()
+}
+
+func (l onOpening) Noticef(format string, v ...any) {
+	if strings.Contains(format, "Starting restore for stream") {
+		l.call()
+	}
 }

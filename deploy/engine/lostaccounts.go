@@ -50,12 +50,26 @@ func readable(public, token string) bool {
 	return err == nil && claims.Subject == public
 }
 
+// unowned lists the accounts that have streams in the store, and are not among those it had.
+func (o Options) unowned(had map[string]bool) (map[string]bool, error) {
+	folders, err := filepath.Glob(filepath.Join(o.storeDir(), "jetstream", "*", "streams"))
+	all := make(map[string]bool)
+	for _, streams := range folders {
+		if public := filepath.Base(filepath.Dir(streams)); !had[public] {
+			all[public] = true
+		}
+	}
+	return all, err
+}
+
 // findWithin is how long the streams of a restored account may take to appear.
 const findWithin = 3 * time.Second
 
 // restore stores accounts that the member did not have when it started. The tokens are by public
 // key. It reports whether the member must run anew: while a member recovers, it gives up the
-// streams of an account that it does not find.
+// streams of an account that it does not find. If it gets the account from others just as a route
+// tells of it, there are two of them, and the stored streams open in the one that no message reaches.
+// They look healthy, and may lead.
 func (m *Member) restore(ctx context.Context, tokens map[string]string) (again bool, err error) {
 	if err := m.storage(); err != nil {
 		return false, err
@@ -70,6 +84,7 @@ func (m *Member) restore(ctx context.Context, tokens map[string]string) (again b
 			continue
 		}
 		lost = append(lost, public)
+		again = again || m.unowned[public]
 		if have, err := r.LoadAcc(public); err == nil && readable(public, have) {
 			continue // a peer had it
 		}
@@ -77,6 +92,9 @@ func (m *Member) restore(ctx context.Context, tokens map[string]string) (again b
 		if err := r.Store(public, token); err != nil {
 			return false, fmt.Errorf("restore account: %w", err)
 		}
+	}
+	if again {
+		return true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, findWithin)
 	defer cancel()
@@ -103,8 +121,8 @@ func (m *Member) complete(account string) bool {
 	return h.Status == "ok" || h.StatusCode == 404 // nothing is stored in it
 }
 
-// Restore stores accounts that were lost in a power cut. If the member has not found their streams,
-// it runs anew.
+// Restore stores accounts that were lost in a power cut. If the member has stored streams of
+// them, or has not found those that it should have, it runs anew.
 func (s *Supervisor) Restore(ctx context.Context, tokens map[string]string) error {
 	m := s.Member()
 	if m == nil {
@@ -114,8 +132,33 @@ func (s *Supervisor) Restore(ctx context.Context, tokens map[string]string) erro
 	if err != nil || !again {
 		return err
 	}
+	return s.findStreams(ctx)
+}
+
+func (s *Supervisor) findStreams(ctx context.Context) error {
 	s.log.LogAttrs(ctx, slog.LevelWarn, "the member runs anew to find the streams of accounts that it had lost")
 	return s.Work(ctx, func(string) error { return nil })
+}
+
+// awaitAccounts runs a member anew when the others have given it an account whose streams it stores.
+// It is for members after the first of a process, for which nobody calls Restore.
+func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
+	t := time.NewTicker(lookEvery)
+	defer t.Stop()
+	for s.Member() == m {
+		for public := range m.unowned {
+			token, err := os.ReadFile(filepath.Join(s.opts.accountsDir(), public+tokenFile))
+			if err == nil && readable(public, string(token)) {
+				_ = s.findStreams(ctx) // it fails only when the supervisor ends
+				return
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+	}
 }
 
 // Restore is Supervisor.Restore for all members that run.

@@ -28,6 +28,7 @@ type Member struct {
 	log     *slog.Logger
 	server  *server.Server
 	had     map[string]bool // accounts, by public key, that were there at the start
+	unowned map[string]bool // accounts that were not, although they had streams here
 	failed  chan error
 	stop    context.CancelFunc
 	watcher sync.WaitGroup // owned by Stop and Abort
@@ -67,13 +68,18 @@ func Start(o Options) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
+	unowned, err := o.unowned(had)
+	if err != nil {
+		resolver.Close()
+		return nil, fmt.Errorf("look for the streams of lost accounts: %w", err)
+	}
 	so, err := o.serverOptions(budget, resolver, storeKey)
 	if err != nil {
 		resolver.Close()
 		return nil, err
 	}
 	m := &Member{
-		opts: o, had: had, failed: make(chan error, 1),
+		opts: o, had: had, unowned: unowned, failed: make(chan error, 1),
 		log: o.Log.With(slog.String("component", "engine"), slog.String("member", o.Name)),
 	}
 	if err := m.run(so); err != nil {

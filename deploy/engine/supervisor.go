@@ -183,6 +183,9 @@ func (s *Supervisor) fill(ctx context.Context, pause *time.Duration, atOnce bool
 			s.restarts++
 			s.mu.Unlock()
 			s.log.LogAttrs(ctx, slog.LevelWarn, "the member runs again")
+			if len(m.unowned) > 0 {
+				s.work.Go(func() { s.awaitAccounts(ctx, m) })
+			}
 			return true
 		}
 		s.leave(err)

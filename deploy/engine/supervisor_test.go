@@ -11,7 +11,9 @@ import (
 
 	"dms/deploy/porttest"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 )
 
 // supervised runs three members that are kept running, until the test's end.
@@ -214,5 +216,49 @@ func TestASupervisorFailsWhenItsMemberDoesNotEnd(t *testing.T) {
 				t.Errorf("another member runs beside it, after %d restarts", s.Restarts())
 			}
 		})
+	}
+}
+
+func TestAMemberThatRanAgainWithoutAnAccountRunsAnewWithIt(t *testing.T) {
+	t.Parallel()
+	o := lone(t)
+	s, err := Supervise(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Abort()
+	key, err := nkeys.CreateAccount()
+	if err != nil {
+		t.Fatal(err)
+	}
+	public, err := key.PublicKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	token, err := jwt.NewAccountClaims(public).Encode(o.Keys.OperatorSigning())
+	if err != nil {
+		t.Fatal(err)
+	}
+	waitRestarts := func(want int) {
+		t.Helper()
+		wait(t, func() string {
+			if got := s.Restarts(); got != want {
+				return fmt.Sprintf("%d restarts, want %d", got, want)
+			}
+			return ""
+		})
+	}
+	if err := s.Work(t.Context(), func(store string) error {
+		return os.MkdirAll(filepath.Join(store, "jetstream", public, "streams", "q_1"), 0o700)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	waitRestarts(1)
+	if err := s.Member().server.AccountResolver().Store(public, token); err != nil { // as when another member sends it
+		t.Fatal(err)
+	}
+	waitRestarts(2)
+	if left := s.Member().unowned; len(left) > 0 {
+		t.Errorf("the member still lacks the accounts %v", left)
 	}
 }
