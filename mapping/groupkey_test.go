@@ -194,8 +194,8 @@ func TestConsumedMessagesGoIfTheQueueSaysSo(t *testing.T) {
 }
 
 // The time to acknowledge may be anything from none to twelve hours.
+// The test runs alone, since it times two calls too, which the other tests would draw out.
 func TestTheTimeToAcknowledgeIsKept(t *testing.T) {
-	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	send(t, f.b, f.queue, "a")
 	none := live(1, 10*time.Second)
@@ -207,23 +207,10 @@ func TestTheTimeToAcknowledgeIsKept(t *testing.T) {
 	}
 	second := live(1, 10*time.Second)
 	second.AckWait = time.Second
-	// A message is never early. The time also holds that of two calls, which a busy machine draws
-	// out, so only a lateness that every message has is the service's.
-	var late []time.Duration
-	for len(late) < 10 {
-		begin := time.Now()
-		receive(t, f.b, f.group, second)
-		again := receiveExactly(t, f.b, f.group, 1)
-		after := time.Since(begin) - second.AckWait
-		if after < 0 {
-			t.Fatalf("it came again %v before its time", -after)
-		}
-		if after <= 500*time.Millisecond {
-			return
-		}
-		late = append(late, after)
-		acknowledge(t, f.b, f.group, dms.Live, acks(again), 1)
-		send(t, f.b, f.queue, "a")
+	begin := time.Now()
+	receive(t, f.b, f.group, second)
+	receiveExactly(t, f.b, f.group, 1)
+	if took := time.Since(begin) - second.AckWait; took < 0 || took > 500*time.Millisecond {
+		t.Errorf("it came again %v after its time", took)
 	}
-	t.Errorf("the messages came again %v after their time", late)
 }
