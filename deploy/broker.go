@@ -37,5 +37,8 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, s := range n.storage.Supervisors() {
+		s.BeforeWork(n.broker.WriteThrough)
+	}
 	return n.broker.Close, nil
 }

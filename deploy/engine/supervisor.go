@@ -28,6 +28,8 @@ const (
 	restartFree = 32 << 20
 	// handOver is how long a member may take to stop for work on its folder.
 	handOver = 10 * time.Second
+	// noticeFor is how long others may prepare for that.
+	noticeFor = 3 * time.Second
 	// lookEvery is the pause between checks whether a member could run again.
 	lookEvery = time.Second
 	// mostUnreadable is how many streams with unreadable messages can wait.
@@ -51,6 +53,7 @@ type Supervisor struct {
 	member   *Member // nil while it is down
 	down     error   // why it is down
 	restarts int
+	notice   func(context.Context) (end func()) // see BeforeWork
 }
 
 // job is work on the folder of a member that does not run.
@@ -289,6 +292,7 @@ func (s *Supervisor) await(ctx context.Context, condition func(*Member, context.
 // begun, f is not called. If it ends later, Work still waits for f, so that the caller holds its
 // lock long enough.
 func (s *Supervisor) Work(ctx context.Context, f func(store string) error) error {
+	defer s.giveNotice(ctx)()
 	j := job{f: f, done: make(chan error, 1)}
 	select {
 	case s.jobs <- j:
@@ -296,6 +300,26 @@ func (s *Supervisor) Work(ctx context.Context, f func(store string) error) error
 		return context.Cause(ctx)
 	}
 	return <-j.done // the keeper bounds the stopping, and f bounds itself
+}
+
+// BeforeWork has notice called whenever the member is about to be stopped for work on its folder. The member serves until
+// notice returns, which it must when its context ends. end is called after the work.
+func (s *Supervisor) BeforeWork(notice func(context.Context) (end func())) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.notice = notice
+}
+
+func (s *Supervisor) giveNotice(ctx context.Context) (end func()) {
+	s.mu.Lock()
+	notice := s.notice
+	s.mu.Unlock()
+	if notice == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithTimeout(ctx, noticeFor)
+	defer cancel()
+	return notice(ctx)
 }
 
 // Conn returns a connection inside the process. It connects again when a new member runs.
@@ -325,7 +349,7 @@ func (s *Supervisor) Abort() {
 }
 
 // Stop ends the supervisor and its member, as Member.Stop does. If a member is just starting, Stop
-// waits for it. That takes at most the two minutes of its recovery. If ctx ends first, the member
+// waits until it has read its store. If ctx ends first, the member
 // stops as soon as it runs.
 func (s *Supervisor) Stop(ctx context.Context) error {
 	s.stop()

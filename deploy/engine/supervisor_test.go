@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -120,7 +121,16 @@ func TestAFolderIsWorkedOnWhileNobodyUsesIt(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
 	broken := errors.New("broken")
+	var steps []string
+	s.BeforeWork(func(context.Context) func() {
+		if err := s.Serving(); err != nil {
+			t.Errorf("the notice comes too late: %v", err)
+		}
+		steps = append(steps, "notice")
+		return func() { steps = append(steps, "end") }
+	})
 	err := s.Work(ctx, func(store string) error {
+		steps = append(steps, "work")
 		if first.server.Running() || s.Member() != nil {
 			t.Error("the member runs while its folder is worked on")
 		}
@@ -131,6 +141,9 @@ func TestAFolderIsWorkedOnWhileNobodyUsesIt(t *testing.T) {
 	})
 	if !errors.Is(err, broken) {
 		t.Errorf("the work ends with %v", err)
+	}
+	if want := []string{"notice", "work", "end"}; !slices.Equal(steps, want) {
+		t.Errorf("the steps are %v, want %v", steps, want)
 	}
 	waitSupervised(t, s)
 	if s.Member() == first {

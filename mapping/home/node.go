@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dms/mapping/dms"
@@ -25,6 +26,8 @@ type Node struct {
 
 	serve  sync.Once
 	served chan struct{} // closed when groups are served
+
+	writeThrough atomic.Int32 // calls of WriteThrough that have not ended
 
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*Homes // that are open

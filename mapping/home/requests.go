@@ -139,6 +139,10 @@ func (h *Home) confirmReached(all []Batch, answer func(struct{}, error)) {
 	for _, b := range all {
 		h.confirmBatchReached(b)
 	}
+	if h.writesThrough() {
+		h.whenStored(func(err error) { answer(struct{}{}, err) })
+		return
+	}
 	answer(struct{}{}, nil)
 }
 

@@ -202,7 +202,7 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 		deadline := now.Add(p.want.AckWait).UnixMilli()
 		v.Lease(p.want.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p.want.id(), deadline)
-		if v.kind == dms.Live && g.h.Q.Mode == dms.Normal && g.h.isSole(now) {
+		if v.kind == dms.Live && g.h.Q.Mode == dms.Normal && g.h.isSole(now) && !g.h.writesThrough() {
 			g.h.noteChange(v) // should it be lost, the messages come again
 			p.answer(out, nil)
 		} else {
