@@ -117,6 +117,7 @@ type outcome struct {
 	status int
 	body   []byte
 	wait   time.Duration // that the service asks for
+	err    error         // why there is no answer
 }
 
 func (o outcome) code() string {
@@ -144,7 +145,9 @@ func (c *caller) record(ctx context.Context, call history.Call, r request, parse
 		}
 	}
 	answer := history.Answer{Status: out.status, Code: out.code()}
-	if out.status/100 != 2 || call.Op == history.Read {
+	if out.err != nil {
+		answer.Text = out.err.Error()
+	} else if out.status/100 != 2 || call.Op == history.Read {
 		answer.Text = string(out.body)
 	}
 	if parse != nil && out.status/100 == 2 {
@@ -184,7 +187,7 @@ func (o *once) Read(b []byte) (int, error) {
 // exchange makes the request. It does so on another connection if the node, or this process,
 // had closed the one before anything was written.
 func (c *caller) exchange(req *http.Request, body *once) (res *http.Response, err error) {
-	for range 3 {
+	for range mostClients { // all that were made in a rush are given up at about the same moment
 		res, err = c.w.http.Do(req)
 		failed, ok := errors.AsType[*net.OpError](err)
 		if err == nil || body.begun.Load() || req.Context().Err() != nil || ok && failed.Op == "dial" {
@@ -211,12 +214,12 @@ func (c *caller) do(ctx context.Context, at int, r request) outcome {
 	}
 	res, err := c.exchange(req, body)
 	if err != nil {
-		return outcome{}
+		return outcome{err: errors.Unwrap(err)} // without the URL
 	}
 	defer res.Body.Close()
 	answer, err := io.ReadAll(res.Body)
 	if err != nil {
-		return outcome{}
+		return outcome{err: err}
 	}
 	out := outcome{status: res.StatusCode, body: answer}
 	if seconds, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil {

@@ -2,7 +2,9 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
 	"sync"
 	"time"
 )
@@ -20,7 +22,9 @@ const idleFor = time.Minute
 // reads from it, and so hears of that.
 type spare struct {
 	net.Conn
-	use sync.Once
+
+	mu            sync.Mutex
+	used, givenUp bool // never both
 }
 
 // dial connects. A busy process may hear of that much later, when the connection is old.
@@ -39,8 +43,38 @@ func newSpare(c net.Conn, since time.Time) *spare {
 	return &spare{Conn: c}
 }
 
+// Read implements net.Conn. In a busy process a request may be written after the time is over, and before the reader has run.
+func (c *spare) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if errors.Is(err, os.ErrDeadlineExceeded) && !c.giveUp() {
+		return c.Conn.Read(b)
+	}
+	return n, err
+}
+
 // Write implements net.Conn.
 func (c *spare) Write(b []byte) (int, error) {
-	c.use.Do(func() { _ = c.SetReadDeadline(time.Time{}) })
+	if !c.use() {
+		return 0, os.ErrDeadlineExceeded
+	}
 	return c.Conn.Write(b)
+}
+
+// giveUp reports false if the connection is used.
+func (c *spare) giveUp() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.givenUp = !c.used
+	return c.givenUp
+}
+
+// use reports false if the connection is given up.
+func (c *spare) use() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.used && !c.givenUp {
+		c.used = true
+		_ = c.SetReadDeadline(time.Time{})
+	}
+	return c.used
 }

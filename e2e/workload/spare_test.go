@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -38,6 +39,43 @@ func TestAConnectionIsGivenUpUnlessItIsUsed(t *testing.T) {
 			_, err := c.Read(make([]byte, 1))
 			if given := errors.Is(err, os.ErrDeadlineExceeded); given == used || !used && time.Since(begin) != spareFor {
 				t.Errorf("used %v: reading ended after %v, %v", used, time.Since(begin), err)
+			}
+		})
+	}
+}
+
+// lateReader is a connection whose reader runs late when its time is over.
+type lateReader struct {
+	net.Conn
+	meanwhile func()
+}
+
+func (c lateReader) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.meanwhile()
+	}
+	return n, err
+}
+
+func TestARequestIsAnsweredOrNotWrittenWhenTheTimeOfItsConnectionEnds(t *testing.T) {
+	for _, readerFirst := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			defer near.Close()
+			go func() { _, _ = io.Copy(far, far) }() // ends with the connection
+			var c *spare
+			var notWritten error
+			write := func() { _, notWritten = c.Write([]byte{1}) }
+			meanwhile, then := write, func() {}
+			if readerFirst {
+				meanwhile, then = then, meanwhile
+			}
+			c = newSpare(lateReader{near, meanwhile}, time.Now())
+			_, notAnswered := c.Read(make([]byte, 1))
+			then()
+			if (notWritten != nil) != readerFirst || (notAnswered != nil) != readerFirst {
+				t.Errorf("the reader runs first: %t; write: %v; read: %v", readerFirst, notWritten, notAnswered)
 			}
 		})
 	}
