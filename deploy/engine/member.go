@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	startLimit = 2 * time.Minute // recovery of a large store comes before the listeners
-	pollEvery  = 10 * time.Millisecond
+	// listenLimit is how long a server may take to listen after it has read its store.
+	listenLimit = time.Minute
+	pollEvery   = 10 * time.Millisecond
 	// shutLimit is how long a server may take to end after it has handed over its leads. Its
 	// storage takes seconds. If it takes longer, it waits for itself.
 	shutLimit = 30 * time.Second
@@ -134,7 +135,7 @@ func (m *Member) run(so *server.Options) error {
 		defer close(started)
 		s.Start()
 	}()
-	err = m.awaitListeners()
+	err = m.awaitListeners(started)
 	if err == nil {
 		err = m.verify()
 	}
@@ -157,18 +158,26 @@ func (m *Member) run(so *server.Options) error {
 	return nil
 }
 
-func (m *Member) awaitListeners() error {
-	for end := time.Now().Add(startLimit); ; {
-		if m.server.ReadyForConnections(pollEvery) {
-			return m.failure()
-		}
-		if err := m.failure(); err != nil {
-			return err
-		}
-		if time.Now().After(end) {
-			return refuse(ErrFailed, "it does not listen after %v", startLimit)
+// awaitListeners waits for as long as the server reads its store. After a crash that takes minutes for hundreds of millions of
+// messages, and a start that gave up would have to begin anew.
+func (m *Member) awaitListeners(started <-chan struct{}) error {
+	begin, limit := time.Now(), cmp.Or(m.opts.listenWithin, listenLimit)
+	due := time.NewTicker(limit)
+	defer due.Stop()
+	for m.failure() == nil && !m.server.ReadyForConnections(pollEvery) {
+		select {
+		case <-started:
+			started = nil
+			due.Reset(limit)
+		case <-due.C:
+			if started == nil {
+				return refuse(ErrFailed, "it does not listen after %v", limit)
+			}
+			m.log.LogAttrs(context.Background(), slog.LevelWarn, "the member still reads what it has stored", slog.Duration("for", time.Since(begin).Round(time.Second)))
+		default:
 		}
 	}
+	return m.failure()
 }
 
 // verify refuses a server that would confirm writes before they are on disk.

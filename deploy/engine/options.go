@@ -68,6 +68,7 @@ type Options struct {
 	onUnreadable func(stream string) // as bridge's; must not block
 	unopened     chan unopened       // as bridge's
 	onShut       func()              // before the server is ended
+	listenWithin time.Duration       // 0 is listenLimit
 	shutWithin   time.Duration       // 0 is shutLimit
 	failed       chan error          // of Supervisor.Failed; nil makes one
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -210,5 +212,47 @@ func TestAnEncryptedFolderKeepsItsKey(t *testing.T) {
 	}
 	if key, err := (identity{}).storeKey(dir, all); key != "" || err != nil {
 		t.Errorf("a folder that is not encrypted gets a key, %v", err)
+	}
+}
+
+// logLines passes each line of a log to a function.
+type logLines struct {
+	slog.Handler
+	f func(line string)
+}
+
+func (l logLines) Enabled(context.Context, slog.Level) bool { return true }
+func (l logLines) WithAttrs([]slog.Attr) slog.Handler       { return l }
+
+func (l logLines) Handle(_ context.Context, r slog.Record) error {
+	line := r.Message
+	for a := range r.Attrs {
+		line += " " + a.String()
+	}
+	l.f(line)
+	return nil
+}
+
+func TestAStartWaitsForAStoreThatTakesLongToRead(t *testing.T) {
+	t.Parallel()
+	o := lone(t)
+	o.listenWithin = 5 * time.Second
+	reading, said := context.WithTimeout(t.Context(), within)
+	defer said()
+	o.Log = slog.New(logLines{slog.DiscardHandler, func(line string) {
+		switch {
+		case strings.HasSuffix(line, "Starting JetStream"):
+			<-reading.Done()
+		case strings.Contains(line, "still reads"):
+			said()
+		}
+	}})
+	m, err := Start(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Abort()
+	if !errors.Is(reading.Err(), context.Canceled) {
+		t.Error("the member has not said why it takes long")
 	}
 }
