@@ -35,10 +35,13 @@ func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error
 // Joined waits until the member takes part in the cluster. Its replicas may still be behind.
 func (m *Member) Joined(ctx context.Context) error { return m.await(ctx, m.joined) }
 
+// slowestPoll is the longest pause of await.
+const slowestPoll = 250 * time.Millisecond
+
+// await leaves nine tenths of the time to the replicas that it waits for: a look may go through all of them.
 func (m *Member) await(ctx context.Context, condition func() error) error {
-	t := time.NewTicker(pollEvery)
-	defer t.Stop()
 	for {
+		begin := time.Now()
 		last := condition()
 		if last == nil {
 			return nil
@@ -52,7 +55,7 @@ func (m *Member) await(ctx context.Context, condition func() error) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("member %s is not ready: %w: %w", m.opts.Name, context.Cause(ctx), last)
-		case <-t.C:
+		case <-time.After(min(max(pollEvery, 9*time.Since(begin)), slowestPoll)):
 		}
 	}
 }

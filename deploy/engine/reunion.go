@@ -8,12 +8,12 @@ import (
 
 const (
 	reunionEvery = 100 * time.Millisecond
-	// askFor is how long members are asked after a route was made. They may not have heard of each
+	// askFor is how long a member is asked after a route was made. The two may not have heard of each
 	// other's subscriptions at first.
 	askFor = time.Second
 )
 
-// reunite has all members say what they have room for whenever a route was made. The server forgets
+// reunite has the member say what it has room for whenever it has got a route. The server forgets
 // that with the route, and places no streams where it does not know it. By themselves members say it
 // every 10 s, and at once only to those that were started anew.
 func (m *Member) reunite(ctx context.Context) {
@@ -38,9 +38,9 @@ func (m *Member) reunite(ctx context.Context) {
 			if now.Sub(asked) > askFor {
 				continue
 			}
-			// Without a place for answers the members tell each other. If this one cannot ask now,
+			// Without a place for answers it tells all others. If it cannot be asked now,
 			// nothing is lost but time.
-			_ = system.Publish("$SYS.REQ.SERVER.PING", nil)
+			_ = system.Publish("$SYS.REQ.SERVER."+m.server.ID()+".STATSZ", nil)
 		}
 	}
 }
