@@ -5,6 +5,8 @@ import "time"
 const (
 	// routesEvery is the pause between two looks at the routes to other members.
 	routesEvery = 50 * time.Millisecond
+	// urgentEvery is that pause while a member may just have died, and while the first elections are under way.
+	urgentEvery = 15 * time.Millisecond
 	// goneFor is at how many looks in a row there has to be no route to a member before it counts as
 	// dead. Looks are counted, and not time, since the process itself may have been stopped.
 	goneFor = 3
@@ -87,6 +89,16 @@ func (n *neighbours) look(now time.Time, routes []route) (died []string, majorit
 		}
 	}
 	return died, true
+}
+
+// inDoubt reports whether a member has no route, and does not count as dead yet.
+func (n *neighbours) inDoubt() bool {
+	for _, b := range n.known {
+		if b.missed > 0 && b.missed < goneFor {
+			return true
+		}
+	}
+	return false
 }
 
 // dead reports whether the member counts as dead, and which of its lives it is in or, if it is

@@ -11,6 +11,7 @@ import "time"
 type quorumWatch struct {
 	groups func() (map[string]voter, error) // in which the member leads
 	died   time.Time
+	looked time.Time
 	led    map[string]voter
 	waits  map[string]uint64 // by group: for which entry at the last look
 }
@@ -26,6 +27,10 @@ func (q *quorumWatch) look(now time.Time, died bool) {
 	if now.Sub(q.died) >= quorumFor {
 		q.led, q.waits = nil, nil
 	}
+	if !died && now.Sub(q.looked) < routesEvery {
+		return // under load an entry takes that long
+	}
+	q.looked = now
 	for group, node := range q.led {
 		view, ok := node.look()
 		if !ok {

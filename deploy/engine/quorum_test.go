@@ -24,7 +24,7 @@ func TestALeaderWithoutAQuorumSendsHeartbeatsAfterADeath(t *testing.T) {
 		after time.Duration
 		died  bool
 		want  int
-	}{{0, false, 0}, {routesEvery, false, 0}, {routesEvery, true, 0}, {routesEvery, false, 1}, {routesEvery, false, 2}, {quorumFor, false, 2}} {
+	}{{0, false, 0}, {routesEvery, false, 0}, {routesEvery, true, 0}, {urgentEvery, false, 0}, {routesEvery, false, 1}, {routesEvery, false, 2}, {quorumFor, false, 2}} {
 		now = now.Add(step.after)
 		busy.waitsFor++
 		q.look(now, step.died)

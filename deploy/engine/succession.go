@@ -47,7 +47,7 @@ func (m *Member) succeed(ctx context.Context) {
 	s := succession{self: m.server.Node(), log: m.log, groups: nodes.followers}
 	quorums := quorumWatch{groups: nodes.leaders}
 	routes := routeList{server: m.server}
-	t := time.NewTicker(routesEvery)
+	t := time.NewTimer(routesEvery)
 	defer t.Stop()
 	for {
 		select {
@@ -62,6 +62,7 @@ func (m *Member) succeed(ctx context.Context) {
 		}
 		s.look(ctx, now, &near, majority, len(died) > 0)
 		quorums.look(now, len(died) > 0)
+		t.Reset(s.nextLook(now, &near) - time.Since(now))
 		switch {
 		case s.crowded() && s.awaited == nil:
 			s.awaited = m.overhear(ctx)
@@ -145,6 +146,15 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 	if len(s.vacant) == 0 && s.asked > 0 {
 		s.log.LogAttrs(ctx, slog.LevelInfo, "what it led has other leaders", slog.Int("asked_for", s.asked), slog.Duration("after", now.Sub(s.since)))
 	}
+}
+
+// nextLook is after which time it looks again. Queues wait for several looks in a row: for the death, a vote that is denied, and the
+// first heartbeat. Hundreds of elections are no sooner over for being looked at.
+func (s *succession) nextLook(now time.Time, near *neighbours) time.Duration {
+	if near.inDoubt() || len(s.vacant) > 0 && !s.crowded() && now.Sub(s.died) < turnFor {
+		return urgentEvery
+	}
+	return routesEvery
 }
 
 func (s *succession) crowded() bool { return len(s.vacant) > mostElections }

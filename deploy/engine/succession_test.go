@@ -157,9 +157,9 @@ func TestEachGroupOfADeadMemberHasALeaderSoon(t *testing.T) {
 			groups = append(groups, e)
 		}
 		type member struct {
-			near  neighbours
-			s     succession
-			phase time.Duration
+			near neighbours
+			s    succession
+			next time.Time // look
 		}
 		// One of them may be of an earlier version, and vote but never ask.
 		earlier := rapid.IntRange(1, 3*len(names)).Draw(t, "earlier")
@@ -167,8 +167,8 @@ func TestEachGroupOfADeadMemberHasALeaderSoon(t *testing.T) {
 		for _, name := range names[1:] {
 			id := raftID(name)
 			members = append(members, &member{
-				near:  neighbours{size: len(names)},
-				phase: time.Duration(rapid.IntRange(0, 49).Draw(t, "phase")) * time.Millisecond,
+				near: neighbours{size: len(names)},
+				next: clock.Add(time.Duration(rapid.IntRange(0, 49).Draw(t, "phase")) * time.Millisecond),
 				s: succession{self: id, log: discard(), groups: func() (map[string]voter, error) {
 					all := make(map[string]voter)
 					for _, e := range groups {
@@ -194,7 +194,7 @@ func TestEachGroupOfADeadMemberHasALeaderSoon(t *testing.T) {
 				}
 			}
 			for i, m := range members {
-				if i+1 == earlier || (clock.Sub(died)-m.phase)%routesEvery != 0 {
+				if i+1 == earlier || clock.Before(m.next) {
 					continue
 				}
 				var routes []route
@@ -205,10 +205,11 @@ func TestEachGroupOfADeadMemberHasALeaderSoon(t *testing.T) {
 				}
 				dead, majority := m.near.look(clock, routes)
 				m.s.look(t.Context(), clock, &m.near, majority, len(dead) > 0)
+				m.next = clock.Add(m.s.nextLook(clock, &m.near))
 			}
 		}
 		for _, e := range groups {
-			limit := 500 * time.Millisecond
+			limit := 220 * time.Millisecond
 			if earlier < len(names) {
 				limit = 2500 * time.Millisecond // its turn has to pass, and it asks late when it knows more
 			}
