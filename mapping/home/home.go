@@ -58,8 +58,8 @@ type Home struct {
 // storeWithin is after which time changes are stored that nobody waits for.
 const storeWithin = 100 * time.Millisecond
 
-// soleHomeFor is for how long after a write no other node serves the groups: whoever takes over waits for so long after its first
-// write.
+// soleHomeFor is for how long after a write no other node serves the groups: whoever takes over waits for so long after it has seen
+// the last page.
 const soleHomeFor = 100 * time.Millisecond
 
 // isSole reports whether no other node can serve the groups now.

@@ -72,6 +72,7 @@ type journal struct {
 	s       *Homes
 	subject string
 	home    string
+	claimed time.Time // when claim began
 
 	last   uint64 // sequence of the latest page
 	number uint64
@@ -98,17 +99,16 @@ func (s *Homes) latestPage(ctx context.Context, queue dms.QueueID) (p page, seq 
 
 // claim writes a page, from when on no other node can write.
 func (j *journal) claim(ctx context.Context, queue dms.QueueID, last page, seq uint64) error {
-	j.last, j.from = seq, last.snapshotSeq(seq)
+	j.last, j.from, j.claimed = seq, last.snapshotSeq(seq), time.Now()
 	return j.put(ctx, queue, []page{{Out: last.Out}}, false)
 }
 
 // takeOver returns all pages, after claim. To read them before would not be enough, since the previous home could still write.
 // If that has not ended, it waits as long as that may hand out messages without a write: it may well be there, and see neither this node
-// nor that it was replaced.
+// nor that it was replaced. Its last write had begun before the claim did, which follows that page.
 func (j *journal) takeOver(ctx context.Context, mayServe bool) ([]page, error) {
-	stored := time.Now()
 	pages, err := j.awaitPages(ctx)
-	if err == nil && mayServe && !streams.Sleep(ctx, soleHomeFor-time.Since(stored)) {
+	if err == nil && mayServe && !streams.Sleep(ctx, soleHomeFor-time.Since(j.claimed)) {
 		err = context.Cause(ctx)
 	}
 	return pages, err

@@ -63,7 +63,9 @@ func (h *Home) delay(d DelayRequest, answer func(struct{}, error)) {
 	h.purged = h.purged || d.Purged
 	h.scheduled = h.scheduled || d.Scheduled
 	h.dueUntil = time.Now().Add(dueLonger)
-	h.moveFrom(from)
+	if nothingNew := d == (DelayRequest{}); !nothingNew || !h.movesDelayed { // a look is several questions to all members
+		h.moveFrom(from)
+	}
 	h.whenStored(func(err error) { answer(struct{}{}, err) })
 }
 
