@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	warmFor    = 2 * time.Second // until all producers have connected
+	warmFor    = 2 * time.Second // at least, and until all producers have connected
 	rampFor    = 4 * time.Second // with each number of producers
 	rampFrom   = 16              // producers without a pause
 	rampTo     = 1024

@@ -3,8 +3,10 @@ package workload
 import (
 	"context"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dms/e2e/history"
@@ -57,26 +59,34 @@ func (s *Surge) note(mu *sync.Mutex, status int, took time.Duration) {
 }
 
 // Surge sends as fast as so many producers can, beside whatever else goes on. Who is
-// refused comes again with the same when the service says so. It is measured when all have
-// had time to connect, and until they are told to stop.
+// refused comes again with the same when the service says so. It is measured when the time to warm up is over and all have
+// connected, which takes this process seconds for thousands, and until they are told to stop.
 func (w *World) Surge(ctx context.Context, name string, producers int, warm, measured time.Duration) Surge {
 	var mu sync.Mutex
 	got := Surge{For: measured, Others: make(map[int]int)}
-	from := time.Now().Add(warm)
-	until := from.Add(measured)
-	load, stop := context.WithDeadline(ctx, until)
+	warmed := time.Now().Add(warm)
+	var until atomic.Pointer[time.Time] // nil until it is measured
+	load, stop := context.WithCancel(ctx)
 	defer stop()
-	var wg sync.WaitGroup
+	var wg, connecting sync.WaitGroup
+	connecting.Add(producers)
 	for i := range producers {
 		t := w.tenants[i%len(w.tenants)]
 		q := t.queues[i/len(w.tenants)%len(t.queues)]
 		p := &producer{caller: w.caller(t, "%s-%d", name, i), queue: q}
 		p.steady = true
 		wg.Go(func() {
+			connected := sync.OnceFunc(connecting.Done)
+			defer connected()
+			// A call that has begun is ended by its own limit.
+			calls := httptrace.WithClientTrace(context.WithoutCancel(ctx), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { connected() }})
 			Pause(load, time.Duration(p.rng.Int64N(int64(warm)/2)))
 			begin := time.Now()
 			again := func(out outcome) bool {
-				if now := time.Now(); now.After(from) && now.Before(until) {
+				connected() // or it cannot
+				// No wait for the others hides a send that is neither stored nor refused.
+				failed := out.status != http.StatusCreated && !refused(out.status)
+				if now, end := time.Now(), until.Load(); end != nil && now.Before(*end) || end == nil && failed {
 					got.note(&mu, out.status, now.Sub(begin))
 				}
 				if !refused(out.status) {
@@ -92,11 +102,15 @@ func (w *World) Surge(ctx context.Context, name string, producers int, warm, mea
 					batch[i] = p.next()
 				}
 				begin = time.Now()
-				// A call that has begun is ended by its own limit.
-				p.sendUntil(context.WithoutCancel(ctx), p.queue, "key-"+history.NewNonce(), batch, again)
+				p.sendUntil(calls, p.queue, "key-"+history.NewNonce(), batch, again)
 			}
 		})
 	}
+	connecting.Wait()
+	Pause(ctx, time.Until(warmed))
+	until.Store(new(time.Now().Add(measured)))
+	Pause(ctx, measured)
+	stop()
 	wg.Wait()
 	slices.Sort(got.Took)
 	return got
