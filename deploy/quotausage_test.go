@@ -16,9 +16,7 @@ import (
 func TestAMajorityTellsWhatTheFullestNodeStores(t *testing.T) {
 	c := enginetest.Start(t)
 	p := tenancy.Project{ID: accounts.Control, Limits: tenancy.Limits{Queues: 16, GroupsPerQueue: 1, StoredBytes: 64 << 20}}
-	if err := c.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	c.Provision(t, p)
 	store, err := control.Open(t.Context(), c.Conn(t, accounts.Control))
 	if err != nil {
 		t.Fatal(err)

@@ -155,9 +155,7 @@ func TestAFullProjectRefusesSendsAndStillConsumes(t *testing.T) {
 	t.Parallel()
 	p := enginetest.NewProject()
 	p.Limits.StoredBytes = 2 << 20
-	if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	cluster.Provision(t, p)
 	fillAuditTrail(t, p) // with more than the quota, of which it is no part
 	b := newBroker(t, p, 0, 1)
 	queue, group := newQueue(t, b, p, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})

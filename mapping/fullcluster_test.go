@@ -17,9 +17,7 @@ func TestAFullClusterSaysSo(t *testing.T) {
 	t.Parallel()
 	c := enginetest.StartCarrying(t, 8)
 	p := enginetest.NewProject()
-	if err := c.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	c.Provision(t, p)
 	b, err := New(Options{
 		Tenants: tenants{c.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t), Full: c.Members()[0].Full,
 	})

@@ -47,9 +47,7 @@ func testLog(t testing.TB) *slog.Logger {
 func newProject(t testing.TB) tenancy.Project {
 	t.Helper()
 	p := enginetest.NewProject()
-	if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatalf("provision: %v", err)
-	}
+	cluster.Provision(t, p)
 	return p
 }
 

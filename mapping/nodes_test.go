@@ -296,9 +296,7 @@ func TestAProjectMadeAgainIsEmptyAndUsable(t *testing.T) {
 	if err := cluster.Accounts().Delete(t.Context(), p.ID); err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	cluster.Provision(t, p)
 	queues, err := b.Queues(t.Context(), p.ID)
 	if err != nil || len(queues) != 0 {
 		t.Fatalf("queues of the new project: %v, %v", queues, err)

@@ -16,9 +16,7 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	own := enginetest.Start(t)
 	p := enginetest.NewProject()
 	p.Limits.StoredBytes = 6 << 20
-	if err := own.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	own.Provision(t, p)
 	b := newBrokerOf(t, own, p, 0, 1)
 	queue, _ := newQueue(t, b, p, dms.NewQueue{})
 	req := dms.Send{Messages: []dms.Message{{Payload: payload(strings.Repeat("x", 200_000))}}}

@@ -21,9 +21,7 @@ func TestWhatMustOutliveTheRetentionDoes(t *testing.T) {
 	const retention = 2 * time.Second
 	c := enginetest.Start(t)
 	p := enginetest.NewProject()
-	if err := c.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	c.Provision(t, p)
 	b, err := New(Options{Tenants: tenants{c.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t)})
 	if err != nil {
 		t.Fatal(err)

@@ -14,9 +14,7 @@ func TestAPollOfAGroupThatCannotBeReadIsToldSo(t *testing.T) {
 	t.Parallel()
 	c := enginetest.Start(t)
 	p := enginetest.NewProject()
-	if err := c.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	c.Provision(t, p)
 	b, err := New(Options{Tenants: tenants{c.AccountsVia(0), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t)})
 	if err != nil {
 		t.Fatal(err)

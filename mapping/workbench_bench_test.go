@@ -23,9 +23,7 @@ var (
 func BenchmarkPeek(b *testing.B) {
 	p := enginetest.NewProject()
 	p.Limits.StoredBytes = *storage
-	if err := cluster.Accounts().Provision(b.Context(), p); err != nil {
-		b.Fatal(err)
-	}
+	cluster.Provision(b, p)
 	f := fixture{b: newBroker(b, p, 0, 1), p: p}
 	f.queue, f.group = newQueue(b, f.b, p, dms.NewQueue{})
 	fill(b, f, *benched)

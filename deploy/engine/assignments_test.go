@@ -19,9 +19,7 @@ func TestMembersThatStopWhileTheyOpenStreamsCloseAllRaftLogs(t *testing.T) {
 	t.Cleanup(func() { goleak.VerifyNone(t, before) }) // after the cluster has stopped
 	c := enginetest.Start(t)
 	p := project()
-	if err := c.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	c.Provision(t, p)
 	js := enginetest.JetStream(t, c.ConnVia(t, 0, p.ID))
 	ctx, stop := context.WithCancel(t.Context())
 	var makers sync.WaitGroup

@@ -37,9 +37,7 @@ type testNode struct {
 func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
 	t.Helper()
 	p := enginetest.NewProject()
-	if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	cluster.Provision(t, p)
 	q.Name = "orders"
 	id, group := dms.NewQueueID(), layout.NewGroup("readers", time.Now())
 	var both [2]testNode

@@ -63,11 +63,10 @@ func control(member int) (*nats.Conn, error) {
 		return c, nil
 	}
 	p := tenancy.Project{ID: accounts.Control, Limits: tenancy.Limits{Queues: 16, GroupsPerQueue: 1, StoredBytes: 64 << 20}}
-	via := cluster.AccountsVia(member)
-	if err := via.Provision(context.Background(), p); err != nil {
+	if err := cluster.ProvisionVia(context.Background(), member, p); err != nil {
 		return nil, err
 	}
-	c, err := via.Connect(context.Background(), accounts.Control)
+	c, err := cluster.AccountsVia(member).Connect(context.Background(), accounts.Control)
 	if controls.conns == nil {
 		controls.conns = make(map[int]*nats.Conn)
 	}

@@ -71,9 +71,7 @@ func newWorld(tb testing.TB, t *rapid.T, w wrong, done *atomic.Int64) *world {
 // bareWorld makes a project that no node serves yet.
 func bareWorld(tb testing.TB, w wrong, done *atomic.Int64) *world {
 	p := enginetest.NewProject()
-	if err := cluster.Accounts().Provision(tb.Context(), p); err != nil {
-		tb.Fatalf("provision: %v", err)
-	}
+	cluster.Provision(tb, p)
 	return &world{
 		ctx: tb.Context(), tb: tb, project: p, down: -1, long: lostFor + 13*time.Second, begun: time.Now(), done: done,
 		ref:     &reference{wrong: w, ids: make(map[dms.MessageID]bool)},

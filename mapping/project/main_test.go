@@ -28,9 +28,7 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
 	t.Helper()
 	p := enginetest.NewProject()
-	if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	cluster.Provision(t, p)
 	s := New(context.Background(), NewHost(Host{Tenants: tenants{cluster.Accounts()}, Nodes: 1}), p.ID, slog.New(slog.DiscardHandler))
 	if err := s.Connect(t.Context()); err != nil {
 		t.Fatal(err)

@@ -129,9 +129,7 @@ func TestNobodyIsAskedForADeletedProject(t *testing.T) {
 	for range 6 {
 		p := enginetest.NewProject()
 		p.Limits.Queues = 400
-		if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
-			t.Fatal(err)
-		}
+		cluster.Provision(t, p)
 		account, err := cluster.Accounts().ID(p.ID)
 		if err != nil {
 			t.Fatal(err)

@@ -136,9 +136,7 @@ func TestAFullAccountRefusesWithoutDiscarding(t *testing.T) {
 	p := enginetest.NewProject()
 	p.Limits.StoredBytes = 1 << 20 // and the least reserve of 64 MiB
 	a := cluster.Accounts()
-	if err := a.Provision(t.Context(), p); err != nil {
-		t.Fatalf("provision: %v", err)
-	}
+	cluster.Provision(t, p)
 	nc, err := a.Connect(t.Context(), p.ID)
 	if err != nil {
 		t.Fatalf("connect: %v", err)
@@ -178,9 +176,7 @@ func TestAFullAccountRefusesWithoutDiscarding(t *testing.T) {
 	}
 	// A larger quota takes effect at once.
 	p.Limits.StoredBytes = 128 << 20
-	if err := a.Provision(t.Context(), p); err != nil {
-		t.Fatalf("provision again: %v", err)
-	}
+	cluster.Provision(t, p)
 	if _, err := js.Publish(t.Context(), "q.1.a", body, patient()...); err != nil {
 		t.Errorf("publish after the quota was raised: %v", err)
 	}

@@ -14,7 +14,7 @@ func TestProvisioningTwiceKeepsConnectionsAndData(t *testing.T) {
 	p, js := filled(t, cluster, "hello")
 	before := js.Conn().Stats().Reconnects
 	for range 3 {
-		if err := cluster.AccountsVia(1).Provision(t.Context(), p); err != nil {
+		if err := cluster.ProvisionVia(t.Context(), 1, p); err != nil {
 			t.Fatalf("provision: %v", err)
 		}
 	}
@@ -42,7 +42,7 @@ func TestAProjectJustMadeIsConnectedThroughEveryNode(t *testing.T) {
 	for range 20 {
 		wg.Go(func() {
 			p := enginetest.NewProject()
-			if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
+			if err := cluster.ProvisionVia(t.Context(), 0, p); err != nil {
 				t.Errorf("provision: %v", err)
 				return
 			}

@@ -29,9 +29,7 @@ func TestAProjectIsSettledWhenNoMemberRefusesToStoreForIt(t *testing.T) {
 	if err := os.Symlink("nowhere/at/all", obstacle); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	cluster.Provision(t, p)
 	short, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	if err := a.Settle(short, p.ID); !errors.Is(err, accounts.ErrUnavailable) {

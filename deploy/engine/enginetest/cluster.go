@@ -128,7 +128,7 @@ func open(o engine.LocalClusterOptions) (*Cluster, error) {
 // room for, which it tells the others a moment after it has joined.
 func (c *Cluster) awaitPlacement(ctx context.Context) error {
 	p := NewProject()
-	if err := c.accounts[0].Provision(ctx, p); err != nil {
+	if err := c.ProvisionVia(ctx, 0, p); err != nil {
 		return err
 	}
 	nc, err := c.accounts[0].Connect(ctx, p.ID)
@@ -256,7 +256,7 @@ func (c *Cluster) ConnVia(t testing.TB, i int, id tenancy.ProjectID) *nats.Conn 
 	p.ID = id
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
-	if err := c.accounts[i].Provision(ctx, p); err != nil {
+	if err := c.ProvisionVia(ctx, i, p); err != nil {
 		t.Fatalf("provision project: %v", err)
 	}
 	nc, err := c.accounts[i].Connect(ctx, id)

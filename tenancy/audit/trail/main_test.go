@@ -22,9 +22,7 @@ func TestMain(m *testing.M) { enginetest.Main(m, &cluster) }
 func newProject(t testing.TB) tenancy.ProjectID {
 	t.Helper()
 	p := enginetest.NewProject()
-	if err := cluster.Accounts().Provision(t.Context(), p); err != nil {
-		t.Fatal(err)
-	}
+	cluster.Provision(t, p)
 	return p.ID
 }
 
