@@ -1,6 +1,9 @@
 package deploy
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // part is a part of a node. Its start returns what stops it, or nil. It may return that beside an
 // error.
@@ -36,6 +39,7 @@ func (n *Node) parts() (first, others []part) {
 		// What the service itself stores, and the projects.
 		{"system connection", n.connectSystem},
 		{"accounts", n.openAccounts},
+		{"damaged records", n.yieldDamagedRecords},
 		{"own account", n.connectOwnAccount},
 		{"control records", n.openControl},
 		{"removed node", n.refuseIfLeft},
@@ -81,10 +85,15 @@ func (n *Node) parts() (first, others []part) {
 	return first, others
 }
 
+// slowPart is after how long the log says for which part a start waits.
+const slowPart = 30 * time.Second
+
 // start starts parts one after the other until one fails. Stop stops those that were started.
 func (n *Node) start(ctx context.Context, parts []part) error {
 	for _, p := range parts {
+		slow := time.AfterFunc(slowPart, func() { n.log.Warn("the start takes long", "part", p.name) })
 		stop, err := p.start(ctx)
+		slow.Stop()
 		if stop != nil {
 			n.stops.add(p.name, stop)
 		}

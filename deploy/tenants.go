@@ -173,7 +173,7 @@ func (n *Node) admitConfigured(ctx context.Context) error {
 	for id, only := range n.config.Tenants.BoundOnly {
 		_, err := reg.Project(id)
 		if errors.Is(err, tenancy.ErrNoProject) {
-			err = reg.Put(ctx, tenancy.Project{ID: id, Limits: limits})
+			err = createAbsent(ctx, reg, tenancy.Project{ID: id, Limits: limits})
 		}
 		if err == nil {
 			err = reg.SetBoundOnly(ctx, id, only)
@@ -191,13 +191,22 @@ func (n *Node) admitProjects(ctx context.Context, keys []accesskey.Key) error {
 	for _, k := range keys {
 		_, err := reg.Project(k.Project)
 		if errors.Is(err, tenancy.ErrNoProject) {
-			err = reg.Put(ctx, tenancy.Project{ID: k.Project, Name: k.ProjectName, Limits: limits})
+			err = createAbsent(ctx, reg, tenancy.Project{ID: k.Project, Name: k.ProjectName, Limits: limits})
 		}
 		if err != nil && !errors.Is(err, stored.ErrUnreadable) && !errors.Is(err, registry.ErrRestoring) { // which is for others no reason to wait
 			return fmt.Errorf("project of access key %s: %w", k.ID, err)
 		}
 	}
 	return nil
+}
+
+// createAbsent creates a project that this node does not know. If it is there after all, it is finished with the limits that it has.
+func createAbsent(ctx context.Context, reg *registry.Registry, p tenancy.Project) error {
+	err := reg.Create(ctx, p)
+	if errors.Is(err, tenancy.ErrExists) {
+		_, err = reg.Admit(ctx, p.ID, p.Name)
+	}
+	return err
 }
 
 // projectLimits are the limits of a new project.

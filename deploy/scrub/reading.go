@@ -67,7 +67,7 @@ func (s *Scrubber) readAll(ctx context.Context) error {
 	if !s.o.Unreadable {
 		_, failed = s.sumUpEach(ctx, own, p, func(Replica, string) error { return nil })
 		for _, r := range own {
-			there[r.Key] = r.Whole
+			there[r.Key] = true
 		}
 	}
 	s.mu.Lock()
@@ -101,7 +101,15 @@ func (s *Scrubber) readAtStart(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, s.o.AtStart)
 	defer cancel()
 	began := time.Now()
-	streams, failed := s.sumUpEach(limited, own, &throttle{bytesPerSecond: rateAtStart}, func(r Replica, bad string) error { return s.confirm(ctx, r, bad) })
+	var later []damage // those that fail a check do not lead, so they need not take the time of the reading
+	streams, failed := s.sumUpEach(limited, own, &throttle{bytesPerSecond: rateAtStart}, func(r Replica, bad string) error {
+		if r.Whole {
+			return s.confirmAll(ctx, damage{r, bad})
+		}
+		later = append(later, damage{r, bad})
+		return nil
+	})
+	failed = errors.Join(failed, s.confirmAll(ctx, later...))
 	select {
 	case <-s.first:
 		s.o.Log.LogAttrs(ctx, slog.LevelInfo, "replicas were read and compared after the start", slog.Int("read", streams), slog.Duration("took", time.Since(began)))
@@ -147,7 +155,24 @@ func (s *Scrubber) examine(ctx context.Context, stream string) error {
 	if err != nil || bad == "" {
 		return err
 	}
-	return s.confirm(ctx, r, bad)
+	return s.confirmAll(ctx, damage{r, bad})
+}
+
+// damage is a replica, and what cannot be read of it.
+type damage struct {
+	Replica
+	bad string
+}
+
+// confirmAll confirms all before it asks for their repair: nothing is compared while the member is down for that.
+func (s *Scrubber) confirmAll(ctx context.Context, all ...damage) (failed error) {
+	for _, d := range all {
+		failed = errors.Join(failed, s.confirm(ctx, d.Replica, d.bad))
+	}
+	if len(all) > 0 {
+		s.Now()
+	}
+	return failed
 }
 
 // confirm asks the others to read a stream that this node cannot read whole.
@@ -171,7 +196,6 @@ func (s *Scrubber) confirm(ctx context.Context, r Replica, bad string) error {
 		}
 		if what != "" {
 			s.found(r.Key, r.Project, what)
-			s.Now()
 			return nil
 		}
 	}
@@ -185,7 +209,7 @@ func (s *Scrubber) readWanted(ctx context.Context, k Key) error {
 		return err
 	}
 	for _, r := range own {
-		if r.Key == k && r.Whole {
+		if r.Key == k {
 			_, err := s.sumUp(ctx, r, &throttle{})
 			return err
 		}
@@ -197,8 +221,11 @@ func (s *Scrubber) readWanted(ctx context.Context, k Key) error {
 // believes that.
 func (s *Scrubber) compareSums(ctx context.Context, own []Replica, p *throttle) error {
 	for _, r := range own {
-		if !r.Whole {
-			continue
+		s.mu.Lock()
+		bad := firstBad(s.sums[r.Key])
+		s.mu.Unlock()
+		if !r.Whole && bad == "" {
+			continue // there is nothing to compare
 		}
 		what, err := s.differs(ctx, r.Key)
 		if err != nil {

@@ -281,6 +281,9 @@ func (s *Scrubber) keepAside(ctx context.Context) {
 				s.stepDown(f.Key)
 			}
 		}
+		for _, k := range s.failedChecks() {
+			s.stepDown(k)
+		}
 	}
 }
 

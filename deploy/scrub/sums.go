@@ -135,11 +135,11 @@ func (s *summing) block(ctx context.Context, path string, check hash.Hash, newes
 }
 
 // readBlock reads a file up to the first record that cannot be read, and says what is wrong with
-// it. In the newest file, that record may be just being written. Then it counts only if the file
-// does not change any more.
+// it. In the newest file, that record may be just being written. Then it counts only if it is still there when the
+// file is read again: cut off in a file that does not change any more, or damaged.
 func readBlock(ctx context.Context, path string, check hash.Hash, newest bool) (data []byte, cut, err error) {
 	data, err = os.ReadFile(path)
-	if err != nil {
+	if err != nil || isCompressed(data) {
 		return nil, nil, err
 	}
 	end, cut := lastRecord(data, check)
@@ -154,7 +154,7 @@ func readBlock(ctx context.Context, path string, check hash.Hash, newest bool) (
 		return nil, nil, err
 	}
 	end2, cut2 := lastRecord(again, check)
-	if newest && cut2 != nil && (end2 != end || len(again) != len(data)) {
+	if newest && cut2 != nil && (end2 != end || len(again) != len(data) && errors.Is(cut2, errCut)) {
 		cut2 = nil // it is being written
 	}
 	return again[:end2], cut2, nil

@@ -18,12 +18,21 @@ type summed struct {
 	sums []Sum
 }
 
-// bad says what cannot be read.
-func (r summed) bad() string {
-	if i := slices.IndexFunc(r.sums, func(one Sum) bool { return one.Bad != "" }); i >= 0 {
-		return r.sums[i].Bad
+// firstBad says what cannot be read.
+func firstBad(sums []Sum) string {
+	if i := slices.IndexFunc(sums, func(one Sum) bool { return one.Bad != "" }); i >= 0 {
+		return sums[i].Bad
 	}
 	return ""
+}
+
+// readFiles returns the sums of a replica.
+func (s *Scrubber) readFiles(ctx context.Context, r Replica, p *throttle) ([]Sum, error) {
+	dir := filepath.Join(StreamFolder(s.o.Store, r.Key), "msgs")
+	if !r.Whole {
+		return checkFiles(ctx, r.Stream, dir, p)
+	}
+	return readSums(ctx, r.Stream, dir, r.First, r.Last, p)
 }
 
 // sumUp reads the files of one stream and keeps the sums. It returns what cannot be read.
@@ -32,7 +41,7 @@ func (s *Scrubber) sumUp(ctx context.Context, r Replica, p *throttle) (bad strin
 	return bad, errors.Join(err, context.Cause(ctx))
 }
 
-// sumUpEach reads the files of the streams that have all their messages, until the context ends, and keeps the sums. It tells damaged
+// sumUpEach reads the files of the streams, until the context ends, and keeps the sums. It tells damaged
 // what cannot be read, and returns how many streams it has read.
 func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, damaged func(Replica, string) error) (streams int, failed error) {
 	var read []summed
@@ -40,17 +49,14 @@ func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, da
 	keep := func() {
 		err := s.keep(read)
 		for _, r := range read {
-			if err == nil && r.bad() != "" {
-				failed = errors.Join(failed, damaged(r.Replica, r.bad()))
+			if bad := firstBad(r.sums); err == nil && bad != "" {
+				failed = errors.Join(failed, damaged(r.Replica, bad))
 			}
 		}
 		streams, failed, read, kept = streams+len(read), errors.Join(failed, err), nil, time.Now()
 	}
 	for _, r := range own {
-		if !r.Whole {
-			continue
-		}
-		sums, err := readSums(ctx, r.Stream, filepath.Join(StreamFolder(s.o.Store, r.Key), "msgs"), r.First, r.Last, p)
+		sums, err := s.readFiles(ctx, r, p)
 		if ctx.Err() != nil {
 			break
 		}
@@ -58,8 +64,7 @@ func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, da
 			failed = errors.Join(failed, fmt.Errorf("read stream %s: %w", r.Stream, err))
 			continue
 		}
-		one := summed{r, sums}
-		if read = append(read, one); one.bad() != "" || time.Since(kept) > keepEvery {
+		if read = append(read, summed{r, sums}); firstBad(sums) != "" || time.Since(kept) > keepEvery {
 			keep()
 		}
 	}
@@ -88,7 +93,7 @@ func (s *Scrubber) keep(read []summed) error {
 		if !there || now.Made != r.Made || now.Last < r.Last {
 			r.sums = nil
 		}
-		for now.First != r.First && len(r.sums) > 0 && r.sums[0].From < now.First {
+		for r.Whole && now.First != r.First && len(r.sums) > 0 && r.sums[0].From < now.First {
 			r.sums = r.sums[1:]
 		}
 		s.sums[r.Key] = r.sums
