@@ -142,7 +142,7 @@ func TestChaos(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Logf("round %d\n%v", number, p.Outcome)
-		if *keep == "" || sum.ok() && !slices.ContainsFunc(p.Strikes, strike.late) {
+		if sum.ok() && !slices.ContainsFunc(p.Strikes, strike.late) {
 			if err := os.Remove(p.History); err != nil { // only what shows something is kept
 				t.Error(err)
 			}

@@ -81,11 +81,25 @@ func notRun(t *testing.T) bool {
 	return !demanded()
 }
 
-// folder is where a test keeps histories and logs.
+// folder is where a test keeps histories and logs. Those of a long run that has failed stay: nobody can repeat its timing.
 func folder(t *testing.T) string {
 	t.Helper()
-	if *keep == "" {
+	if *keep == "" && *loadFor == 0 {
 		return t.TempDir()
+	}
+	if *keep == "" {
+		dir, err := os.MkdirTemp("", "dms-chaos-run-")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if t.Failed() {
+				t.Logf("logs and histories are in %s", dir)
+			} else if err := os.RemoveAll(dir); err != nil {
+				t.Error(err)
+			}
+		})
+		return dir
 	}
 	if err := os.MkdirAll(*keep, 0o700); err != nil {
 		t.Fatal(err)
