@@ -2,9 +2,9 @@ package deploy
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"strings"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"dms/deploy/engine"
@@ -16,56 +16,49 @@ import (
 // compared only by nodes that have started. So until then a node keeps its damaged replicas of these from leading.
 
 const (
-	bucketPrefix = "KV_" // begins the names of streams of records
-	yieldEvery   = 500 * time.Millisecond
+	buckets    = "KV_*" // the names of streams of records
+	yieldEvery = 50 * time.Millisecond
+	yieldFor   = 10 * time.Minute // by then the scrubber reads all files
 )
 
-// yieldDamagedRecords reads the files of the service's own records, and gives up the lead of damaged ones until the scrubber runs.
+// yieldDamagedRecords reads the files of the service's own records while the cluster elects its leaders.
 func (n *Node) yieldDamagedRecords(ctx context.Context) (stop, error) {
 	if n.config.Disk.Encrypted {
 		return nil, nil
 	}
-	account, err := n.tenants.accounts.ID(accounts.Control)
+	account, _, err := accounts.Token(accountOptions(n.config, n.keys), controlProject(n.config, 0))
 	if err != nil {
 		return nil, err
 	}
 	for _, one := range n.storage.Supervisors() {
-		damaged, err := damagedBuckets(ctx, one, account)
-		if err != nil { // the scrubber tries again
-			n.log.LogAttrs(ctx, slog.LevelWarn, "the service's own records could not be checked", slog.Any("err", err))
+		folders, err := filepath.Glob(scrub.StreamFolder(one.Store(), scrub.Key{Account: account, Stream: buckets}))
+		if err != nil {
+			return nil, err
 		}
-		for _, stream := range damaged {
-			n.log.LogAttrs(ctx, slog.LevelWarn, "a replica of the service's own records is damaged, and kept from leading", slog.String("stream", stream))
-			n.background.start(func(ctx context.Context) {
-				for again := true; again && n.scrubbers() == nil; again = sleep(ctx, yieldEvery) {
-					if m := one.Member(); m != nil {
-						_ = m.StepAside(account, stream) // it is tried again
-					}
-				}
-			})
+		for _, folder := range folders {
+			k := scrub.Key{Account: account, Stream: filepath.Base(folder)}
+			switch bad, err := scrub.Check(ctx, one.Store(), k); {
+			case err != nil: // the scrubber tries again
+				n.log.LogAttrs(ctx, slog.LevelWarn, "the service's own records could not be checked", slog.String("stream", k.Stream), slog.Any("err", err))
+			case bad != "":
+				n.log.LogAttrs(ctx, slog.LevelWarn, "a replica of the service's own records is damaged, and kept from leading", slog.String("stream", k.Stream), slog.String("what", bad))
+				n.background.start(func(ctx context.Context) { n.yield(ctx, one, k) })
+			}
 		}
 	}
 	return nil, nil
 }
 
-// damagedBuckets returns the streams of records of an account in whose files the member has a damaged one.
-func damagedBuckets(ctx context.Context, one *engine.Supervisor, account string) (damaged []string, err error) {
-	m := one.Member()
-	if m == nil {
-		return nil, engine.ErrStopped
+// yield gives up the lead of a stream whenever the member has it, until the scrubber does that.
+func (n *Node) yield(ctx context.Context, one *engine.Supervisor, k scrub.Key) {
+	found := func(s memberScrub) bool {
+		return s.member == one.Name() && slices.ContainsFunc(s.Findings(), func(f scrub.Finding) bool { return f.Key == k })
 	}
-	all, err := m.Replicas()
-	for _, r := range all {
-		if r.Account != account || !strings.HasPrefix(r.Stream, bucketPrefix) {
-			continue
-		}
-		bad, err := scrub.Check(ctx, one.Store(), scrub.Key{Account: account, Stream: r.Stream})
-		if err != nil {
-			return damaged, fmt.Errorf("read stream %s: %w", r.Stream, err)
-		}
-		if bad != "" {
-			damaged = append(damaged, r.Stream)
+	ctx, cancel := context.WithTimeout(ctx, yieldFor)
+	defer cancel()
+	for again := true; again && !slices.ContainsFunc(n.scrubbers(), found); again = sleep(ctx, yieldEvery) {
+		if m := one.Member(); m != nil && m.LeadsStream(k.Account, k.Stream) {
+			_ = m.StepDown(k.Account, k.Stream) // it is tried again
 		}
 	}
-	return damaged, err
 }

@@ -33,13 +33,13 @@ func (n *Node) parts() (first, others []part) {
 	}
 	others = []part{
 		{"certificate", n.followCertificate},
+		{"damaged records", n.yieldDamagedRecords},
 		{"cluster", n.joinCluster}, // waits for a quorum
 		{"health", n.watchHealth},
 
 		// What the service itself stores, and the projects.
 		{"system connection", n.connectSystem},
 		{"accounts", n.openAccounts},
-		{"damaged records", n.yieldDamagedRecords},
 		{"own account", n.connectOwnAccount},
 		{"control records", n.openControl},
 		{"removed node", n.refuseIfLeft},

@@ -206,6 +206,9 @@ func createAbsent(ctx context.Context, reg *registry.Registry, p tenancy.Project
 	if errors.Is(err, tenancy.ErrExists) {
 		_, err = reg.Admit(ctx, p.ID, p.Name)
 	}
+	if errors.Is(err, tenancy.ErrNoProject) { // it is being deleted, or a damaged replica has led for a moment
+		return fmt.Errorf("%w: %w", tenancy.ErrUnavailable, err)
+	}
 	return err
 }
 

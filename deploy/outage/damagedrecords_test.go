@@ -85,6 +85,9 @@ func TestNodesStartAlthoughTwoReplicasOfTheProjectsAreDamaged(t *testing.T) {
 	}
 	c.StartAll(t)
 	for node := range deploytest.Size {
-		c.Manager(t, node).Must(200, "GET", queue, "", nil)
+		deploytest.WaitWithin(t, deploytest.Recovery, "the queue", func() (string, bool) { // the lead may pass over the damaged ones
+			status := c.Manager(t, node).Do("GET", queue, "", nil)
+			return fmt.Sprintf("node %d answers %d", node, status), status == 200
+		})
 	}
 }
