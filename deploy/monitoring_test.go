@@ -143,7 +143,11 @@ func value(v *float64) string {
 // Alarms, histories and gauges go on through the death of the node that watches.
 func TestQueuesAreWatchedThroughTheDeathOfANode(t *testing.T) {
 	t.Parallel()
-	c := deploytest.StartLogged(t, slog.New(slog.DiscardHandler), watched)
+	c := deploytest.StartLogged(t, slog.New(slog.DiscardHandler), func(o *deploy.Config) {
+		watched(o)
+		// As in production. A slow sync ends a shorter lease, and the counts of the sample that is being taken go with it.
+		o.Monitoring.LeaseEvery = 3 * time.Second
+	})
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
 	via := func(i int) *deploytest.Caller { return deploytest.NewCaller(t, c.URL(t, i), project, token) }
@@ -166,7 +170,7 @@ func TestQueuesAreWatchedThroughTheDeathOfANode(t *testing.T) {
 		var watching []int
 		exports := false
 		for i := range deploytest.Size {
-			// One scrape tells both: on a busy machine so short a lease may end between two.
+			// One scrape tells both: on a busy machine the lease may end between two.
 			if text := scrapeNode(t, c.Node(t, i).AdminURL()); strings.Contains(text, "\ndms_monitor_watching 1\n") {
 				watching, exports = append(watching, i), strings.Contains(text, `dms_group_messages_available{`)
 			}

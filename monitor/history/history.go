@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"dms/mapping/dms"
@@ -47,10 +48,11 @@ func (h *History) Recorder() *Recorder {
 
 // Record stores a sample.
 func (r *Recorder) Record(ctx context.Context, f sample.Frame) error {
-	if len(f.Rows) == 0 {
+	rows := slices.Concat(f.Rows, f.Carried)
+	if len(rows) == 0 {
 		return nil
 	}
-	value, err := encode(f.Rows)
+	value, err := encode(rows)
 	if err != nil {
 		return err
 	}
@@ -59,7 +61,7 @@ func (r *Recorder) Record(ctx context.Context, f sample.Frame) error {
 		return fmt.Errorf("record sample: %w", err)
 	}
 	minute := f.At.Truncate(coarse)
-	if !minute.After(r.last[f.Project]) {
+	if len(f.Rows) == 0 || !minute.After(r.last[f.Project]) { // a later sample of the minute may have figures
 		return nil
 	}
 	// If another node has stored a sample of this minute, the id keeps this one out.

@@ -45,4 +45,7 @@ type Frame struct {
 	// Partial are the queues whose groups are not all known. If a group of another queue is
 	// missing, it does not exist.
 	Partial map[dms.QueueID]bool
+	// Carried are the totals of the queues and groups that exist and have no row. They are stored with the rows,
+	// so that the next node that watches goes on from them.
+	Carried []Row
 }

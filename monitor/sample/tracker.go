@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"slices"
 	"time"
 
 	"dms/mapping/dms"
@@ -20,6 +21,7 @@ type track struct {
 	totals Counts
 	// of a group
 	settled, skipped, deadEver int64
+	settledInGap               int64 // since the last sample with its figures
 	seen                       bool
 	before                     dms.GroupFigures
 	first, last                uint64    // sequences of the queue at the last sample
@@ -70,28 +72,31 @@ func (t *Tracker) track(k Key) *track {
 // Advance returns a new sample. passed is what was counted since the last one.
 func (t *Tracker) Advance(at time.Time, queues []dms.QueueFigures, passed map[Place]Counts) Frame {
 	f := Frame{Project: t.project, At: at, Partial: make(map[dms.QueueID]bool)}
-	keep := make(map[Key]bool)
+	sampled := make(map[Key]bool)
 	for _, q := range queues {
 		key := Key{Queue: q.Ref.Queue}
-		keep[key] = true
 		if q.Unknown {
 			f.Partial[key.Queue] = true
 			continue
 		}
+		sampled[key] = true
 		f.Rows = append(f.Rows, t.queue(at, key, q, passed[Place{t.project, key.Queue, ""}]))
 		if !q.Complete {
 			f.Partial[key.Queue] = true
 		}
 		for _, g := range q.Groups {
 			key := Key{key.Queue, g.ID}
-			keep[key] = true
+			sampled[key] = true
 			f.Rows = append(f.Rows, t.group(at, key, q, g, passed[Place{t.project, key.Queue, g.ID}]))
 		}
 	}
 	for key := range t.tracks {
-		if !keep[key] && !f.Partial[key.Queue] {
+		if !sampled[key] && !f.Partial[key.Queue] {
 			delete(t.tracks, key)
 		}
+	}
+	if len(f.Partial) > 0 {
+		f.Carried = t.carry(passed, func(key Key) bool { return f.Partial[key.Queue] && !sampled[key] })
 	}
 	return f
 }
@@ -100,9 +105,8 @@ func (t *Tracker) queue(at time.Time, key Key, q dms.QueueFigures, passed Counts
 	k := t.track(key)
 	k.totals = k.totals.plus(passed)
 	then, now := k.point(point{at: at, totals: k.totals, produced: q.Last})
-	v := values(queueMetrics)
+	v := k.values(Queue)
 	v[QueuedMessages], v[StoredBytes], v[ProducedMessages] = q.Messages, q.Bytes, int64(q.Last)
-	v[SentBytes] = int64(k.totals.Bytes)
 	v[MessageSize], v[RequestCount] = int64(now.totals.Bytes-then.totals.Bytes), int64(now.totals.Requests-then.totals.Requests)
 	return Row{Key: key, QueueName: q.Name, Values: v}
 }
@@ -110,16 +114,17 @@ func (t *Tracker) queue(at time.Time, key Key, q dms.QueueFigures, passed Counts
 func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFigures, passed Counts) Row {
 	k := t.track(key)
 	k.totals = k.totals.plus(passed)
-	before := k.settled
+	before, acknowledged := k.settled, k.settledInGap+int64(passed.Settled)
+	k.settledInGap = 0
 	if k.seen {
 		made := max(g.DeadMade-k.before.DeadMade, 0)
-		settled := int64(passed.Settled) + made
+		settled := acknowledged + made
 		k.deadEver += made
 		k.settled += settled
 		k.skipped += k.expired(q, g, settled)
 	} else {
 		// If there was a sample before, another node has made it. Only what was counted since is known.
-		k.settled += int64(passed.Settled)
+		k.settled += acknowledged
 		k.deadEver = max(k.deadEver, g.DeadMade)
 	}
 	if k.settles.IsZero() || k.settled > before || g.Available == 0 {
@@ -128,12 +133,10 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 	k.seen, k.before, k.first, k.last = true, g, q.First, q.Last
 	then, now := k.point(point{at: at, totals: k.totals, available: g.Available, produced: q.Last})
 
-	v := values(groupMetrics)
+	v := k.values(Group)
 	v[AvailableMessages], v[InFlightMessages] = g.Available, g.Outstanding
-	v[ConsumedMessages], v[SkippedMessages] = k.settled, k.skipped
-	v[DeadAvailable], v[DeadEver] = g.DeadWaiting, k.deadEver
+	v[DeadAvailable] = g.DeadWaiting
 	v[StuckFor] = int64(max(at.Sub(k.settles), 0) / time.Second)
-	v[DeliveredMessages], v[FailedMessages] = int64(k.totals.Delivered), int64(k.totals.Failed)
 	switch {
 	case g.Available == 0:
 		v[OldestAge], v[TimeToDrain] = 0, 0
@@ -182,10 +185,15 @@ func (k *track) point(p point) (then, now point) {
 	return k.points[0], p
 }
 
-func values(n int) []int64 {
-	v := make([]int64, n)
-	for i := range v {
-		v[i] = Missing
+// values returns those of a row in which only the totals are known.
+func (k *track) values(of Level) []int64 {
+	if of == Queue {
+		v := slices.Repeat([]int64{Missing}, queueMetrics)
+		v[SentBytes] = int64(k.totals.Bytes)
+		return v
 	}
+	v := slices.Repeat([]int64{Missing}, groupMetrics)
+	v[ConsumedMessages], v[SkippedMessages], v[DeadEver] = k.settled+k.settledInGap, k.skipped, k.deadEver
+	v[DeliveredMessages], v[FailedMessages] = int64(k.totals.Delivered), int64(k.totals.Failed)
 	return v
 }

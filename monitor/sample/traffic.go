@@ -142,3 +142,18 @@ func (m *Meters) Advance(runs map[string][]Counted) map[Place]Counts {
 }
 
 const mostRuns = 32
+
+// Unsampled is what was counted and is in no sample yet, by project.
+type Unsampled map[tenancy.ProjectID]map[Place]Counts
+
+func (u Unsampled) Add(passed map[Place]Counts) {
+	for p, c := range passed {
+		if c == (Counts{}) {
+			continue
+		}
+		if u[p.Project] == nil {
+			u[p.Project] = make(map[Place]Counts)
+		}
+		u[p.Project][p] = u[p.Project][p].plus(c)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"dms/monitor/alarm"
@@ -20,6 +21,7 @@ type watcher struct {
 	w            *Watch
 	recorder     *history.Recorder
 	meters       sample.Meters
+	unsampled    sample.Unsampled
 	trackers     map[tenancy.ProjectID]*sample.Tracker
 	alarms       map[string]*watchedAlarm // by project and id
 	nextRevision uint64                   // first revision of rules that was not read yet
@@ -47,7 +49,7 @@ func newWatcher(w *Watch) *watcher {
 		w.o.Alertmanager.told = make(map[string]alert) // another node may have told it since
 	}
 	return &watcher{
-		w: w, recorder: w.o.History.Recorder(),
+		w: w, recorder: w.o.History.Recorder(), unsampled: make(sample.Unsampled),
 		trackers: make(map[tenancy.ProjectID]*sample.Tracker), alarms: make(map[string]*watchedAlarm),
 		results: make(chan result, mostSends), sending: make(map[string]bool),
 	}
@@ -104,37 +106,37 @@ func (r *watcher) takeSample(ctx context.Context) {
 }
 
 func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
+	// The nodes are asked last, since they take what they have answered for counted.
+	if err := r.readRules(ctx); err != nil {
+		return fmt.Errorf("read alarms: %w", err)
+	}
 	c, err := r.w.o.Collector.Collect(ctx)
 	if err != nil {
 		return fmt.Errorf("collect: %w", err)
 	}
-	if err := r.readRules(ctx); err != nil {
-		return fmt.Errorf("read alarms: %w", err)
-	}
-	passed := r.meters.Advance(c.Runs)
+	r.unsampled.Add(r.meters.Advance(c.Runs))
 	latest := &Latest{At: c.At, Projects: c.Projects, Missing: c.Missing}
 	var failed error
 	live := make(map[tenancy.ProjectID]bool)
 	for _, p := range c.Projects {
 		live[p.ID] = true
-		if p.Err != nil {
-			failed = errors.Join(failed, fmt.Errorf("project %s: %w", p.ID, p.Err))
-			continue
-		}
 		t, err := r.tracker(ctx, p.ID)
 		if err != nil {
 			failed = errors.Join(failed, err)
+			continue
+		}
+		passed := r.unsampled[p.ID]
+		delete(r.unsampled, p.ID)
+		if p.Err != nil {
+			failed = errors.Join(failed, fmt.Errorf("project %s: %w", p.ID, p.Err), r.recorder.Record(ctx, t.Gap(c.At, passed)))
 			continue
 		}
 		f := t.Advance(c.At, p.Queues, passed)
 		latest.Frames = append(latest.Frames, f)
 		failed = errors.Join(failed, r.recorder.Record(ctx, f), r.evaluate(ctx, f))
 	}
-	for id := range r.trackers {
-		if !live[id] {
-			delete(r.trackers, id)
-		}
-	}
+	maps.DeleteFunc(r.trackers, func(id tenancy.ProjectID, _ *sample.Tracker) bool { return !live[id] })
+	maps.DeleteFunc(r.unsampled, func(id tenancy.ProjectID, _ map[sample.Place]sample.Counts) bool { return !live[id] })
 	latest.Firing = r.firing()
 	latest.Took = time.Since(begin)
 	r.w.latest.Store(latest)

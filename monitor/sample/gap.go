@@ -1,0 +1,28 @@
+package sample
+
+import "time"
+
+// Gap returns the sample of a project whose figures cannot be read. It only carries the totals.
+func (t *Tracker) Gap(at time.Time, passed map[Place]Counts) Frame {
+	return Frame{Project: t.project, At: at, Carried: t.carry(passed, func(Key) bool { return true })}
+}
+
+// carry adds what was counted to the queues and groups that have no figures now, and returns their totals.
+func (t *Tracker) carry(passed map[Place]Counts, inGap func(Key) bool) (rows []Row) {
+	for p, c := range passed {
+		key := Key{p.Queue, p.Group}
+		// Requests are counted also if they name what does not exist.
+		exists := t.tracks[key] != nil || c.Bytes+c.Delivered+c.Settled > 0
+		if p.Project == t.project && exists && inGap(key) {
+			k := t.track(key)
+			k.totals = k.totals.plus(c)
+			k.settledInGap += int64(c.Settled)
+		}
+	}
+	for key, k := range t.tracks {
+		if inGap(key) {
+			rows = append(rows, Row{Key: key, Values: k.values(key.Level())})
+		}
+	}
+	return rows
+}
