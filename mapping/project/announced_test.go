@@ -81,14 +81,3 @@ func TestAnAnnouncementThatMadeRoomStillCountsAsAChange(t *testing.T) {
 		t.Errorf("kept: %v, changed: %v; want it dropped, and changed", ok, a.changedAfter(id, 6))
 	}
 }
-
-func TestAStreamThatWasMadeSinceTheLastCountKeepsItsName(t *testing.T) {
-	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
-	s.namesClaimed.Store(true)
-	if _, err := makeAsleep(t, s, "orders"); !Has(err, dms.QueueExists) {
-		t.Errorf("a second queue gets the name: %v", err)
-	}
-	if n, err := s.CountQueues(t.Context()); err != nil || n != 1 || s.namesClaimed.Load() {
-		t.Errorf("%d queues, %v, names claimed: %v; want the one with its stream", n, err, s.namesClaimed.Load())
-	}
-}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"dms/mapping/dms"
@@ -60,16 +61,39 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 		return 0, ToError(err)
 	}
 	slept, err := s.Slept(ctx)
-	all := make(map[dms.QueueID]bool, len(queues)+len(slept))
-	for _, stream := range queues {
-		id, _ := layout.ParseStreamName(stream)
-		all[id] = true
+	if err != nil {
+		s.unclaimed.Store(nil)
+		return 0, ToError(err)
 	}
+	all := make(map[dms.QueueID]bool, len(queues)+len(slept))
 	for _, id := range slept {
 		all[id] = true
 	}
-	s.namesClaimed.Store(err == nil && len(all) == len(slept))
-	return len(all), ToError(err)
+	var unclaimed []dms.QueueID
+	for _, stream := range queues {
+		if id, _ := layout.ParseStreamName(stream); !all[id] {
+			all[id], unclaimed = true, append(unclaimed, id)
+		}
+	}
+	s.unclaimed.Store(&unclaimed)
+	return len(all), nil
+}
+
+// streamMayHave reports whether a queue of the last count may hold the name by its stream alone. Each call reads one of
+// them that the node does not know yet.
+func (s *Project) streamMayHave(ctx context.Context, name string) bool {
+	unclaimed := s.unclaimed.Load()
+	return unclaimed == nil || slices.ContainsFunc(*unclaimed, func(id dms.QueueID) bool {
+		if q, known := s.KnownQueue(id); known {
+			return q.Name == name
+		}
+		reading, cancel := context.WithTimeout(ctx, streams.LongestPause)
+		defer cancel()
+		if _, err := s.Queue(reading, id); err != nil { // it shall not hold up further calls
+			s.unclaimed.CompareAndSwap(unclaimed, nil)
+		}
+		return true
+	})
 }
 
 // OwnerOfName is the queue with a name, if it has ever slept; otherwise it is "", and a stream may have the name.
@@ -110,7 +134,7 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) 
 // MakeAsleep makes a queue that has no stream until it is used.
 func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
-	if !s.namesClaimed.Load() { // otherwise it does to look afterwards, for a stream that was made meanwhile
+	if s.streamMayHave(ctx, name) { // otherwise it does to look afterwards, for a stream that was made meanwhile
 		if err := s.CheckNoStreamHas(ctx, name); err != nil {
 			return err
 		}

@@ -47,6 +47,7 @@ type Host struct {
 	uses  *streamUses
 
 	turns     *semaphore.Weighted // to make streams
+	upgrades  *semaphore.Weighted // the turn to change a stream of an earlier version
 	creations *streams.ResponseTimes
 }
 
@@ -66,7 +67,7 @@ func NewHost(h Host) *Host {
 	}
 	h.began = time.Now()
 	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
-	h.turns, h.creations = semaphore.NewWeighted(nodeTurns), &streams.ResponseTimes{}
+	h.turns, h.upgrades, h.creations = semaphore.NewWeighted(nodeTurns), semaphore.NewWeighted(1), &streams.ResponseTimes{}
 	return &h
 }
 
@@ -102,7 +103,7 @@ type Project struct {
 	queuesMu sync.Mutex
 	queues   map[dms.QueueID]*Queue
 
-	namesClaimed atomic.Bool // when the queues were counted last, each had a record for its name
+	unclaimed atomic.Pointer[[]dms.QueueID] // queues without a record for their name, when all were counted last
 
 	numbers  sync.Map    // of the present streams of queues that have slept, by their ids
 	numbered atomic.Bool // there are some

@@ -103,8 +103,14 @@ func (c *records) putTogether(ctx context.Context, writes ...write) error {
 	}
 }
 
-// allowBatches changes a bucket that an earlier version has made.
+// allowBatches changes a bucket that an earlier version has made. Members carry out such changes one after the other, also
+// those that change nothing. So calls take turns here, and most find it done by then.
 func (c *records) allowBatches(ctx context.Context) error {
+	waiting, cancel := context.WithTimeout(ctx, longestTurn)
+	defer cancel()
+	if c.s.Host.upgrades.Acquire(waiting, 1) == nil {
+		defer c.s.Host.upgrades.Release(1)
+	}
 	info, err := c.s.Info(ctx, layout.CtlStream, nil)
 	if err != nil || info.Config.AllowAtomicPublish {
 		return err
