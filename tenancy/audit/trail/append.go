@@ -72,7 +72,8 @@ func (l *projectTrail) yield(ctx context.Context, after uint64) error {
 }
 
 func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
-	if !l.endKnown || !l.connected() {
+	upgradedByAnother := !l.streamMade && l.justStored()
+	if !l.endKnown || !l.connected() || upgradedByAnother {
 		if err := l.refresh(ctx); err != nil {
 			return err
 		}

@@ -74,6 +74,41 @@ func TestRecordsThatWaitAreStoredTogether(t *testing.T) {
 	}
 }
 
+func TestNoRecordWaitsForTheUpgradeOfAnotherTrail(t *testing.T) {
+	project, busy, other := newProject(t), trailOf(t, 0, nil), trailOf(t, 1, nil)
+	config := streamConfig(DefaultKeep)
+	config.AllowAtomicPublish, config.RePublish = false, nil
+	if _, err := enginetest.JetStream(t, cluster.Conn(t, project)).CreateStream(t.Context(), config); err != nil {
+		t.Fatal(err)
+	}
+	busy.upgrading.Lock()
+	defer busy.upgrading.Unlock()
+	written := 0
+	write := func() (batches bool) {
+		err := busy.with(t.Context(), project, func(ctx context.Context, l *projectTrail) error {
+			defer func() { batches = l.batches }()
+			return l.append(ctx, &pendingRecord{record: change(written)})
+		})
+		if written++; err != nil {
+			t.Fatal(err)
+		}
+		return batches
+	}
+	if write() {
+		t.Fatal("a node upgrades two streams at once")
+	}
+	if err := other.Ready(t.Context(), project); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.Wait(t, func() string {
+		if write() || write() { // the second one follows an announcement
+			return ""
+		}
+		return "the node has not noticed the upgrade"
+	})
+	wantEachOnce(t, busy, project, written)
+}
+
 func TestNodesThatWriteInTurnNeedNotReadTheEnd(t *testing.T) {
 	for name, announces := range map[string]bool{"a new stream": true, "a stream that did not announce": false} {
 		t.Run(name, func(t *testing.T) {

@@ -29,7 +29,7 @@ type projectTrail struct {
 
 	// The fields below belong to whoever has taken the value out of lock.
 	account    *streams.Account // nil without a connection
-	streamMade bool             // the stream is known to exist
+	streamMade bool             // the stream is known to exist, and waits for no upgrade
 	batches    bool             // it takes several records at once
 	refreshed  time.Time        // when the latest successful read of the end began
 	writeTook  time.Duration    // the latest one that succeeded
@@ -105,21 +105,28 @@ func (l *projectTrail) open(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("find the stream: %w", err)
 	default:
-		l.batches = upgrade(ctx, js, stream.CachedInfo().Config)
+		if !l.upgrade(ctx, js, stream.CachedInfo().Config) {
+			return nil // the next read of the end looks at it again
+		}
 	}
 	l.streamMade = true
 	return nil
 }
 
-// upgrade has a stream of an earlier version take batches and announce records, and reports whether it takes batches. It works without both.
-func upgrade(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) bool {
-	batches := c.AllowAtomicPublish
-	if batches && c.RePublish != nil {
+// upgrade has a stream of an earlier version take batches and announce records. It works without both. So nobody waits while
+// the node upgrades another one: then this one is left as it is, and the result is false.
+func (l *projectTrail) upgrade(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) bool {
+	if l.batches = c.AllowAtomicPublish; l.batches && c.RePublish != nil {
 		return true
 	}
+	if !l.t.upgrading.TryLock() {
+		return false
+	}
+	defer l.t.upgrading.Unlock()
 	c.AllowAtomicPublish, c.RePublish = true, streamConfig(c.MaxAge).RePublish
 	_, err := js.UpdateStream(ctx, c)
-	return batches || err == nil
+	l.batches = l.batches || err == nil
+	return true
 }
 
 // refresh reads the end of the chain from the leader of the stream.

@@ -52,6 +52,8 @@ type Trail struct {
 	stop context.CancelFunc
 	done chan struct{} // closed when the writing goroutine has ended
 
+	upgrading sync.Mutex // a stream of an earlier version
+
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*projectTrail
 	pending  map[tenancy.ProjectID][]*pendingRecord
