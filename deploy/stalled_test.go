@@ -30,11 +30,30 @@ func TestAStalledReplicaGoesOnOnlyIfNobodyHasWhatItLacks(t *testing.T) {
 		"a whole one has its first":     {map[string]stallReport{"n1": at(7), "n2": at(6), "n3": whole(1, 8)}, false},
 		"a whole one has its last":      {map[string]stallReport{"n1": at(7), "n2": at(6), "n3": whole(100, 200)}, false},
 		"one is listed twice":           {map[string]stallReport{"n1": at(7), "n2": {Stalled: at(7).Stalled, Whole: whole(101, 100).Whole}}, false},
+		"one went on, and has none":     {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {Stalled: at(9).Stalled, Whole: whole(101, 100).Whole}}, true},
+		"one went on, and has some":     {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {Stalled: at(9).Stalled, Whole: whole(9, 100).Whole}}, false},
 		"one has a leader":              {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {}}, false},
 		"another stream is, there":      {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {Stalled: []engine.Stalled{{Account: "B", Stream: "q_1"}}}}, false},
 	} {
 		if got := mayGoOn(c.all, own); got != c.want {
 			t.Errorf("%s: it goes on is %t", name, got)
+		}
+	}
+}
+
+func TestAReplicaThatIsStalledAloneLeavesTheOthersTimeToElect(t *testing.T) {
+	own := looks{Stalled: engine.Stalled{Account: "A", Stream: "q_1", Last: 7, Snapshot: 100}}
+	stalled := stallReport{Stalled: []engine.Stalled{own.Stalled}}
+	whole := stallReport{Whole: []engine.Whole{{Account: "A", Stream: "q_1", First: 1, Last: 5}}}
+	if !own.due(map[string]stallReport{"n1": stalled, "n2": stalled, "n3": whole}) {
+		t.Error("two that are stalled wait")
+	}
+	if own.due(map[string]stallReport{"n1": stalled, "n2": stalled}) {
+		t.Error("it goes on while a node is away")
+	}
+	for i := 1; i <= aloneLooks; i++ {
+		if got := own.due(map[string]stallReport{"n1": stalled, "n2": whole, "n3": whole}); got != (i == aloneLooks) {
+			t.Errorf("at look %d it goes on is %t", i, got)
 		}
 	}
 }

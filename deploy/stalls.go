@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -15,10 +16,12 @@ import (
 
 const (
 	stallsSubject = "dms.stalled"
-	stallsEvery   = 5 * time.Second
-	// stalledLooks is how often in a row a replica must be seen stalled. An election after a start
-	// takes 9 s.
-	stalledLooks  = 4
+	stallsEvery   = 2 * time.Second
+	// stalledLooks is how often in a row a replica must be seen stalled. It is first seen 5 s after a start,
+	// and an election takes up to 9 s.
+	stalledLooks = 5
+	// aloneLooks is for how many looks more it waits if both others are whole: time for three elections.
+	aloneLooks    = 15
 	stallsAnswers = 2 * time.Second
 	// forwardedFor is for how long a node reports a replica that it has let go on.
 	forwardedFor = 10 * time.Minute
@@ -43,7 +46,8 @@ type stall struct{ account, stream string }
 // looks is what is known of a stalled replica.
 type looks struct {
 	engine.Stalled
-	times int
+	times   int
+	allowed int // how often in a row the reports of all nodes would have let it go on
 	// forwarded is when the replica was let go on. The other nodes may look a little later.
 	forwarded time.Time
 }
@@ -75,7 +79,7 @@ func (n *Node) watchStalledStreamsOf(one *engine.Supervisor) (stop, error) {
 	if err != nil {
 		return nil, fmt.Errorf("watch for stalled streams: %w", err)
 	}
-	asked := make(chan *nats.Msg, 64) // while the member is stopped to be forwarded, questions wait
+	asked := make(chan *nats.Msg, 64)
 	if _, err := conn.ChanSubscribe(stallsSubject, asked); err != nil {
 		return closing(conn.Close), fmt.Errorf("watch for stalled streams: %w", err)
 	}
@@ -116,14 +120,14 @@ func (s *stalls) look() (long bool) {
 	for _, one := range all {
 		k := stall{one.Account, one.Stream}
 		l := looks{Stalled: one, times: 1}
-		if before, ok := s.seen[k]; ok && before.Stalled == one {
-			l.times = before.times + 1
+		if before, ok := s.seen[k]; ok && before.Stalled == one && before.forwarded.IsZero() {
+			l.times, l.allowed = before.times+1, before.allowed
 		}
 		now[k] = l
 		long = long || l.times >= stalledLooks
 	}
 	for k, before := range s.seen {
-		if !before.forwarded.IsZero() && time.Since(before.forwarded) < forwardedFor {
+		if _, again := now[k]; !again && !before.forwarded.IsZero() && time.Since(before.forwarded) < forwardedFor {
 			now[k] = before
 		}
 	}
@@ -143,6 +147,7 @@ func (s *stalls) report() stallReport {
 }
 
 // wholeOf lists the replicas of this node that are not stalled, of streams that have no leader and are stalled elsewhere.
+// Of each it tells the part that the other one lacks.
 func (s *stalls) wholeOf(question []byte) []engine.Whole {
 	var other stallReport
 	m := s.supervisor.Member()
@@ -153,11 +158,17 @@ func (s *stalls) wholeOf(question []byte) []engine.Whole {
 	if err != nil {
 		s.log.Debug("cannot look for streams without a leader", "err", err)
 	}
-	asked := make(map[stall]bool)
+	asked := make(map[stall]uint64)
 	for _, one := range other.Stalled {
-		asked[stall{one.Account, one.Stream}] = true
+		asked[stall{one.Account, one.Stream}] = one.Last
 	}
-	return slices.DeleteFunc(whole, func(one engine.Whole) bool { return !asked[stall{one.Account, one.Stream}] })
+	var some []engine.Whole
+	for _, one := range whole {
+		if last, ok := asked[stall{one.Account, one.Stream}]; ok {
+			some = append(some, m.After(one, last))
+		}
+	}
+	return some
 }
 
 func (s *stalls) answer(m *nats.Msg) {
@@ -180,47 +191,61 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 		s.log.Warn("the nodes cannot be asked what is stalled", "err", err)
 		return
 	}
-	var onward []engine.Stalled
 	for k, own := range s.seen {
 		if own.times < stalledLooks || !own.forwarded.IsZero() {
 			continue
 		}
-		if mayGoOn(all, own.Stalled) {
-			onward = append(onward, own.Stalled)
+		due := own.due(all)
+		if s.seen[k] = own; !due {
+			continue
+		}
+		switch err := s.supervisor.Forward(ctx, []engine.Stalled{own.Stalled}); {
+		case err == nil:
 			own.forwarded = time.Now()
 			s.seen[k] = own
+		case !errors.Is(err, engine.ErrNotStalled) && ctx.Err() == nil:
+			s.log.Error("stalled streams cannot go on", "err", err)
 		}
-	}
-	if len(onward) == 0 {
-		return
-	}
-	if err := s.supervisor.Forward(ctx, onward); err != nil && ctx.Err() == nil {
-		s.log.Error("stalled streams cannot go on", "err", err)
 	}
 }
 
-// mayGoOn reports whether all replicas of a stream are known, and none has a message that the own one would skip.
+// due takes the reports of one look, and says whether the replica goes on now. Two whole ones can elect a leader by themselves,
+// whose Raft log may have what this one lacks.
+func (l *looks) due(all map[string]stallReport) bool {
+	if !mayGoOn(all, l.Stalled) {
+		l.allowed = 0
+		return false
+	}
+	l.allowed++
+	stalled := 0
+	for _, w := range all {
+		if slices.ContainsFunc(w.Stalled, func(one engine.Stalled) bool { return one.Account == l.Account && one.Stream == l.Stream }) {
+			stalled++
+		}
+	}
+	return stalled > 1 || l.allowed >= aloneLooks
+}
+
+// mayGoOn reports whether all replicas of a stream are known, and none has a message that the own one would skip. One that has
+// gone on is listed twice, as it was and as it is, and either may show that.
 func mayGoOn(all map[string]stallReport, own engine.Stalled) bool {
-	k, known := stall{own.Account, own.Stream}, make(map[string]bool) // by node: one that has gone on is listed twice
+	k, hasNone := stall{own.Account, own.Stream}, make(map[string]bool) // by node
 	for node, w := range all {
 		for _, one := range w.Stalled {
 			if (stall{one.Account, one.Stream}) == k {
-				if one.Last > own.Last {
-					return false
-				}
-				known[node] = true
+				hasNone[node] = one.Last <= own.Last
 			}
 		}
 		for _, one := range w.Whole {
-			if (stall{one.Account, one.Stream}) == k && !known[node] {
-				if max(one.First, own.Last+1) <= min(one.Last, own.Snapshot) {
-					return false
-				}
-				known[node] = true
+			if (stall{one.Account, one.Stream}) == k && !hasNone[node] {
+				hasNone[node] = max(one.First, own.Last+1) > min(one.Last, own.Snapshot)
 			}
 		}
+		if none, known := hasNone[node]; known && !none {
+			return false
+		}
 	}
-	return len(known) >= replicas
+	return len(hasNone) >= replicas
 }
 
 // ask collects the reports that come in time, by node. Meanwhile it answers others, which may ask

@@ -82,3 +82,5 @@ func (l onOpening) Noticef(format string, v ...any) {
 		l.call()
 	}
 }
+
+func (m *Member) SkipGap(one Stalled) error { return m.skipGap(one) }

@@ -1,49 +1,55 @@
 package engine
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
+	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"time"
+	"log/slog"
 
-	"dms/deploy/files"
-
-	"github.com/minio/highwayhash"
+	"github.com/nats-io/nats-server/v2/server"
 )
 
-const (
-	tombstoneBit  = 1 << 62
-	tombstoneSize = 4 + 8 + 8 + 2 + 8 // length, sequence, time, length of the subject, checksum
-)
+// ErrNotStalled means that a replica has got a leader, or more messages, since it was seen stalled.
+var ErrNotStalled = errors.New("the replica is not stalled any more")
 
-// skipGap lets a stream go on after a sequence. All messages up to it that are not there count as
-// removed. It adds a block that contains only the removal of that sequence. The stream must not
-// run.
-func skipGap(folder, stream string, last uint64, at time.Time) error {
-	index, err := lastBlock(filepath.Join(folder, "msgs"))
+// Forward lets stalled replicas go on after their snapshots. What they lack up to there counts as
+// removed. So it is only for replicas of which no other member has any of that.
+func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
+	m := s.Member()
+	if m == nil {
+		return refuse(ErrStopped, "member %s is down", s.opts.Name)
+	}
+	var errs []error
+	for _, one := range all {
+		if err := m.skipGap(one); err != nil {
+			errs = append(errs, fmt.Errorf("stream %s: %w", one.Stream, err))
+			continue
+		}
+		s.log.LogAttrs(ctx, slog.LevelError, "a stream that no member could lead goes on", slog.String("account", one.Account),
+			slog.String("stream", one.Stream), slog.Uint64("from", one.Last), slog.Uint64("to", one.Snapshot))
+	}
+	return errors.Join(errs...)
+}
+
+// skipGap does what the server does when a leader tells it of a range of removed messages. Within 5 s the server looks at the
+// snapshot again, finds nothing missing, and syncs the store.
+// Source: nats-server v2.15.3, server/jetstream_cluster.go, processCatchupMsg and processSnapshot.
+func (m *Member) skipGap(one Stalled) error {
+	s, err := m.runningStream(one.Account, one.Stream)
 	if err != nil {
 		return err
 	}
-	index++
-	record := make([]byte, 0, tombstoneSize)
-	record = binary.LittleEndian.AppendUint32(record, tombstoneSize)
-	record = binary.LittleEndian.AppendUint64(record, last|tombstoneBit)
-	record = binary.LittleEndian.AppendUint64(record, uint64(at.UnixNano()))
-	record = binary.LittleEndian.AppendUint16(record, 0)
-	key := sha256.Sum256(fmt.Appendf(nil, "%s-%d", stream, index))
-	sum, err := highwayhash.NewDigest64(key[:])
-	if err != nil {
-		return err
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	if *s.store == nil || *s.node == nil || !(*s.node).Leaderless() || one.Snapshot <= one.Last {
+		return ErrNotStalled
 	}
-	sum.Write(record[4:20])
-	record = sum.Sum(record)
-	// The index would not fit the blocks any more.
-	if err := os.Remove(filepath.Join(folder, "msgs", "index.db")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	err = (*s.store).SkipMsgs(one.Last+1, one.Snapshot-one.Last)
+	if errors.Is(err, server.ErrSequenceMismatch) {
+		return ErrNotStalled
 	}
-	return errors.Join(files.Write(filepath.Join(folder, "msgs", fmt.Sprintf("%d.blk", index)), record), files.Sync(filepath.Join(folder, "msgs")))
+	if err == nil {
+		*s.last = one.Snapshot
+	}
+	return err
 }

@@ -1,12 +1,10 @@
 package engine
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
@@ -105,19 +103,23 @@ func (o Options) snapshotLast(group string) (uint64, error) {
 	return last, nil
 }
 
-// Forward lets stalled replicas go on after their snapshots. What they lack up to there counts as
-// removed. So it is only for replicas of which no other member has any of that. The member stops for that
-// and runs again.
-func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
-	return s.Work(ctx, func(store string) error {
-		var errs []error
-		for _, one := range all {
-			folder := filepath.Join(store, "jetstream", one.Account, "streams", one.Stream)
-			err := skipGap(folder, one.Stream, one.Snapshot, time.Now())
-			errs = append(errs, err)
-			s.log.LogAttrs(ctx, slog.LevelError, "a stream that no member could lead goes on", slog.String("account", one.Account),
-				slog.String("stream", one.Stream), slog.Uint64("from", one.Last), slog.Uint64("to", one.Snapshot), slog.Any("err", err))
-		}
-		return errors.Join(errs...)
-	})
+// After returns the part of a whole replica that begins with its first message after a sequence. If that cannot be read, it
+// returns all.
+func (m *Member) After(w Whole, sequence uint64) Whole {
+	s, err := m.runningStream(w.Account, w.Stream)
+	if err != nil {
+		return w
+	}
+	s.lock.RLock()
+	defer s.lock.RUnlock()
+	if *s.store == nil {
+		return w
+	}
+	switch _, next, err := (*s.store).LoadNextMsg(">", true, sequence+1, &server.StoreMsg{}); {
+	case err == nil:
+		w.First, w.Last = next, max(w.Last, next)
+	case errors.Is(err, server.ErrStoreEOF):
+		w.First = w.Last + 1
+	}
+	return w
 }

@@ -64,6 +64,11 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 		"damagedfiles.go": {
 			{"raft.go", "} else if err := n.setupLastSnapshot(); err != nil && err != errNoSnapAvailable {"},
 		},
+		"skipgap.go": { // its fields are needed by TestAGapIsSkippedOnlyInAReplicaThatIsStillStalled
+			{"jetstream_cluster.go", "mset.store.SkipMsgs(dr.First, dr.Num); err != nil {\n\t\t\tmset.mu.Unlock()\n\t\t\treturn 0, errCatchupWrongSeqForSkip"},
+			{"jetstream_cluster.go", "mset.clearAllPreAcksInRange(dr.First, lseq)\n\t\tmset.lseq = lseq\n\t\tmset.mu.Unlock()"},
+			{"jetstream_cluster.go", "\n\tif sreq == nil {\n\t\treturn mset.flushAllPending()"},
+		},
 		"stalled.go": {
 			{"jetstream_cluster.go", `errors.New("` + waitsInVain + `")`},
 		},
