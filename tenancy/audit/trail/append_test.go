@@ -101,7 +101,8 @@ func TestNoRecordWaitsForTheUpgradeOfAnotherTrail(t *testing.T) {
 		t.Fatal(err)
 	}
 	enginetest.Wait(t, func() string {
-		if write() || write() { // the second one follows an announcement
+		write() // so that the next one follows an announcement
+		if write() {
 			return ""
 		}
 		return "the node has not noticed the upgrade"
