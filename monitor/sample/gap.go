@@ -21,7 +21,11 @@ func (t *Tracker) carry(passed map[Place]Counts, inGap func(Key) bool) (rows []R
 	}
 	for key, k := range t.tracks {
 		if inGap(key) {
-			rows = append(rows, Row{Key: key, Values: k.values(key.Level())})
+			v := k.values(key.Level())
+			if k.stuckFor > 0 && k.settledInGap == 0 { // the next watcher goes on from that, too
+				v[StuckFor] = k.stuckFor
+			}
+			rows = append(rows, Row{Key: key, Values: v})
 		}
 	}
 	return rows

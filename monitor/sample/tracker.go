@@ -22,6 +22,7 @@ type track struct {
 	// of a group
 	settled, skipped, deadEver int64
 	settledInGap               int64 // since the last sample with its figures
+	stuckFor                   int64 // seconds, in that sample
 	seen                       bool
 	before                     dms.GroupFigures
 	first, last                uint64    // sequences of the queue at the last sample
@@ -56,7 +57,8 @@ func (t *Tracker) Resume(f Frame) {
 		k.totals.Delivered = uint64(total(r, DeliveredMessages))
 		k.totals.Failed = uint64(total(r, FailedMessages))
 		k.settled, k.skipped, k.deadEver = total(r, ConsumedMessages), total(r, SkippedMessages), total(r, DeadEver)
-		k.settles = f.At.Add(-time.Duration(total(r, StuckFor)) * time.Second)
+		k.stuckFor = total(r, StuckFor)
+		k.settles = f.At.Add(-time.Duration(k.stuckFor) * time.Second)
 	}
 }
 
@@ -136,7 +138,8 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 	v := k.values(Group)
 	v[AvailableMessages], v[InFlightMessages] = g.Available, g.Outstanding
 	v[DeadAvailable] = g.DeadWaiting
-	v[StuckFor] = int64(max(at.Sub(k.settles), 0) / time.Second)
+	k.stuckFor = int64(max(at.Sub(k.settles), 0) / time.Second)
+	v[StuckFor] = k.stuckFor
 	switch {
 	case g.Available == 0:
 		v[OldestAge], v[TimeToDrain] = 0, 0
