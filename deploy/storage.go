@@ -81,16 +81,17 @@ func startMember(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
 		return nil, fmt.Errorf("data folder: it has a cluster of one machine: move its folder %s to %s, and likewise on the other nodes", c.Node, memberFolder)
 	}
 	var routes []string
+	var peers []engine.Peer
 	advertise, zone := "", ""
 	for _, p := range c.Cluster.Peers {
-		routes = append(routes, p.Address)
+		routes, peers = append(routes, p.Address), append(peers, engine.Peer{Name: p.Name, Zone: p.Zone})
 		if p.Name == c.Node {
 			advertise, zone = p.Address, p.Zone
 		}
 	}
 	m, err := engine.Supervise(engine.Options{
 		Name: c.Node, Dir: filepath.Join(c.DataFolder, memberFolder), Keys: set,
-		RouteAddr: c.Cluster.Listen, Advertise: advertise, Routes: routes, Zone: zone,
+		RouteAddr: c.Cluster.Listen, Advertise: advertise, Routes: routes, Zone: zone, Peers: peers,
 		MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted, Accounts: ownAccounts(c, set), Prepare: defuse(c, log), Log: log,
 	})
 	if err != nil {

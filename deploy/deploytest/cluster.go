@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -148,8 +149,14 @@ func randomHex(n int) string {
 }
 
 // startAll starts all nodes at once, since none is ready without another.
-func (c *Cluster) startAll(t testing.TB) error {
+// startAll starts the nodes together, but for those that stay away.
+func (c *Cluster) startAll(t testing.TB, away ...int) error {
+	var started []int
 	for i := range c.configs {
+		if slices.Contains(away, i) {
+			continue
+		}
+		started = append(started, i)
 		n, err := deploy.New(t.Context(), c.configs[i], c.log)
 		if err != nil {
 			return errors.Join(err, c.stopAll())
@@ -162,7 +169,7 @@ func (c *Cluster) startAll(t testing.TB) error {
 	defer cancel()
 	var wg sync.WaitGroup
 	errs := make([]error, len(c.configs))
-	for i := range c.configs {
+	for _, i := range started {
 		n := c.Node(t, i)
 		wg.Go(func() { errs[i] = n.Start(ctx) })
 	}
@@ -287,9 +294,12 @@ func (c *Cluster) StopAll(t testing.TB) {
 }
 
 // StartAll runs all nodes again on their data, at once.
-func (c *Cluster) StartAll(t testing.TB) {
+func (c *Cluster) StartAll(t testing.TB) { t.Helper(); c.StartWithout(t) }
+
+// StartWithout is StartAll but for some nodes that stay away.
+func (c *Cluster) StartWithout(t testing.TB, away ...int) {
 	t.Helper()
-	if err := c.startAll(t); err != nil {
+	if err := c.startAll(t, away...); err != nil {
 		t.Fatalf("start the nodes again: %v", err)
 	}
 }

@@ -92,14 +92,16 @@ func (c *LocalCluster) choosePorts() (err error) {
 func (c *LocalCluster) options(i int) Options {
 	name := LocalName(i)
 	var beside []string
+	var peers []Peer
 	for other := range replicas {
+		peers = append(peers, Peer{Name: LocalName(other)})
 		if other != i {
 			beside = append(beside, filepath.Join(c.opts.Dir, LocalName(other)))
 		}
 	}
 	return Options{
 		Name: name, Dir: filepath.Join(c.opts.Dir, name), Keys: c.opts.Keys,
-		RouteAddr: c.addrs[i], Routes: append([]string(nil), c.addrs[:]...),
+		RouteAddr: c.addrs[i], Routes: append([]string(nil), c.addrs[:]...), Peers: peers,
 		MaxStore: c.opts.MaxStore, MinStore: c.opts.MinStore, MaxAssets: c.opts.MaxAssets, SharedBy: replicas, Accounts: c.opts.Accounts, Encrypted: c.opts.Encrypted, Prepare: c.opts.Prepare, Log: c.opts.Log,
 		beside: beside, onFail: c.fail,
 	}

@@ -45,6 +45,9 @@ type Options struct {
 	// Zone is what the member shares with those that may fail together with it. If it is set, the
 	// replicas of each stream lie in different zones, and all members need one.
 	Zone string
+	// Peers are all members, this one included. Without them no stream can be made while one is down that was not there when the
+	// cluster's leader started.
+	Peers []Peer
 
 	MaxStore  int64 // bytes for streams on this member; 0 is 65 % of the disk, divided by SharedBy
 	SharedBy  int   // members that keep their data on this disk; 0 is 1
@@ -71,6 +74,17 @@ type Options struct {
 	listenWithin time.Duration       // 0 is listenLimit
 	shutWithin   time.Duration       // 0 is shutLimit
 	failed       chan error          // of Supervisor.Failed; nil makes one
+}
+
+// Peer is a member as others know it.
+type Peer struct{ Name, Zone string }
+
+// zoneTags are those of a member in a zone, or in none.
+func zoneTags(zone string) jwt.TagList {
+	if zone == "" {
+		return nil
+	}
+	return jwt.TagList{zoneTag + zone}
 }
 
 func (o Options) check() error {
@@ -120,13 +134,12 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 		routes = append(routes, &url.URL{Scheme: "nats-route", Host: r})
 	}
 	tlsConfig, pin := o.Keys.RouteTLS()
-	var tags jwt.TagList
 	uniqueTag := ""
 	if o.Zone != "" {
-		tags, uniqueTag = jwt.TagList{zoneTag + o.Zone}, zoneTag
+		uniqueTag = zoneTag
 	}
 	return &server.Options{
-		ServerName: o.Name, Tags: tags, JetStreamUniqueTag: uniqueTag,
+		ServerName: o.Name, Tags: zoneTags(o.Zone), JetStreamUniqueTag: uniqueTag,
 		// Without a listener for clients the routes never start. Nobody is told its port.
 		Host: "127.0.0.1", Port: server.RANDOM_PORT,
 		NoSigs: true, NoLog: true, DisableJetStreamBanner: true, MaxClosedClients: 100,

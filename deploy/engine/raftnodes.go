@@ -236,6 +236,9 @@ func (n *raftNode) heartbeat() {
 	}
 }
 
+// PeerID is how JetStream's API knows a member. Its name is known only to those that have heard of it since their start.
+func PeerID(member string) string { return raftID(member) }
+
 // raftID is what the server calls a member in its Raft groups.
 // Source: nats-server v2.15.2, server/events.go, getHash.
 func raftID(member string) string {

@@ -15,7 +15,7 @@ const (
 
 // reunite has the member say what it has room for whenever it has got a route. The server forgets
 // that with the route, and places no streams where it does not know it. By themselves members say it
-// every 10 s, and at once only to those that were started anew.
+// every 10 s, and at once only to those that were started anew. Of those that stay away the leader is told here.
 func (m *Member) reunite(ctx context.Context) {
 	system, err := m.SystemConn()
 	if err != nil {
@@ -27,11 +27,17 @@ func (m *Member) reunite(ctx context.Context) {
 	defer t.Stop()
 	routes := routeList{server: m.server}
 	var newest, asked time.Time
+	var unreached error // of the server's list of members
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case now := <-t.C:
+			if unreached == nil {
+				if unreached = m.countAbsent(&routes); unreached != nil {
+					m.log.LogAttrs(ctx, slog.LevelWarn, "no queues will wake while a member is down that was so at the start", slog.Any("err", unreached))
+				}
+			}
 			if made := routes.newest(now); made.After(newest) {
 				newest, asked = made, now
 			}

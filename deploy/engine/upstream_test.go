@@ -50,6 +50,11 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"filestore.go", "if err = lmb.flushPendingMsgs(); err != nil {"},
 			{"filestore.go", "\t\t// Rebuild fs state too.\n\t\tfs.rebuildState(fsLostData)"},
 		},
+		"absent.go": {
+			{"server.go", "return ni.cfg != nil && ni.stats != nil"},
+			{"jetstream_cluster.go", "// If we've never heard from a server, don't consider."},
+			{"events.go", "oldInfo, _ := s.nodeToInfo.Swap(node, newInfo)"},
+		},
 		"reunion.go": {
 			{"route.go", "cfg:             nil,\n\t\t\t\t\tstats:           nil,"},
 			{"events.go", "// No reply is a signal that we should use our normal broadcast subject."},
