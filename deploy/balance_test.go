@@ -10,19 +10,28 @@ func TestMembersGiveAwayReplicasUntilAllHaveNearlyAsMany(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		has   []int
-		gives int // what the fullest gives away in the end
+		gives int    // what the fullest gives away in the end
+		zones string // a letter for each member
 	}{
-		{"a member was added", []int{23, 23, 23, 1}, 16},
-		{"only the new one is below its share", []int{19, 19, 19, 13}, 4},
-		{"one more than the others", []int{18, 17, 18, 17}, 0},
-		{"a tenth more than the others", []int{1050, 1000, 950, 1000}, 0},
-		{"the new one of many has too few", []int{1050, 1050, 1050, 1050, 600}, 360},
-		{"nobody", nil, 0},
+		{"a member was added", []int{23, 23, 23, 1}, 16, ""},
+		{"only the new one is below its share", []int{19, 19, 19, 13}, 4, ""},
+		{"one more than the others", []int{18, 17, 18, 17}, 0, ""},
+		{"a tenth more than the others", []int{1050, 1000, 950, 1000}, 0, ""},
+		{"the new one of many has too few", []int{1050, 1050, 1050, 1050, 600}, 360, ""},
+		{"nobody", nil, 0, ""},
+		{"one of three zones has got a second member", []int{21, 21, 21, 1}, 10, "abca"},
+		{"the only member of a zone has all", []int{11, 11, 11, 11, 21}, 0, "aabbc"},
+		{"a fourth zone was added", []int{23, 23, 23, 1}, 16, "abcd"},
+		{"a large zone has a replica of all streams", []int{101, 101, 101, 201, 201, 201}, 0, "aaabcd"},
+		{"and has got another member", []int{101, 101, 101, 201, 201, 201, 1}, 75, "aaabcda"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			members := make([]cluster.Member, len(c.has))
 			for i, groups := range c.has {
 				members[i] = cluster.Member{Name: string(rune('a' + i)), Groups: groups}
+				if c.zones != "" {
+					members[i].Zone = c.zones[i : i+1]
+				}
 			}
 			moved := 0
 			for {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/disk"
+	"dms/deploy/engine"
 	"dms/mapping/control"
 	"dms/monitor"
 	"dms/monitor/cluster"
@@ -32,9 +34,10 @@ const (
 // clusterState collects what the nodes report.
 type clusterState struct {
 	store  *control.Store
-	system *nats.Conn // to the account in which members are administered
-	names  []string   // of the members there should be
-	nodes  int        // that answer for them
+	system *nats.Conn        // to the account in which members are administered
+	names  []string          // of the members there should be
+	zones  map[string]string // of those, by name
+	nodes  int               // that answer for them
 	own    func(about string) cluster.Node
 	disk   *disk.Watch
 	log    *slog.Logger
@@ -53,7 +56,7 @@ type heard struct {
 func (n *Node) startClusterState(context.Context) (stop, error) {
 	p := &clusterState{
 		store: n.control, system: n.system, nodes: n.apiNodes, own: n.describe, disk: n.disk, log: n.log,
-		names: n.memberNames(), heard: make(map[string]heard),
+		names: n.memberNames(), zones: n.memberZones(), heard: make(map[string]heard),
 	}
 	n.cluster = p
 	end, err := n.control.ServeAbout(clusterTopic, n.config.Node, func(_ context.Context, about string) ([][]byte, error) {
@@ -85,6 +88,15 @@ func (n *Node) memberNames() []string {
 	return names
 }
 
+// memberZones returns the zones that the configuration gives to members, by name.
+func (n *Node) memberZones() map[string]string {
+	zones := make(map[string]string)
+	for _, p := range n.config.Cluster.Peers {
+		zones[p.Name] = p.Zone
+	}
+	return zones
+}
+
 // aboutDisk asks for the disks only, which costs nothing. For all else, the node counts what its
 // members store.
 const aboutDisk = "disk"
@@ -103,7 +115,7 @@ func (n *Node) describe(about string) cluster.Node {
 	}
 	out.Findings = n.findings()
 	for _, p := range n.storage.States() {
-		m := cluster.Member{Name: p.name, Restarts: p.restarts}
+		m := cluster.Member{Name: p.name, Restarts: p.restarts, Zone: n.memberZones()[p.name]}
 		if err := p.describe(&m); err != nil {
 			m.Why = err.Error()
 		}
@@ -172,7 +184,9 @@ func (p *clusterState) sum(ctx context.Context, answers int) (cluster.State, err
 	}
 	for i := range nodes {
 		for j := range nodes[i].Members {
-			_, nodes[i].Members[j].Leaving = leaving[nodes[i].Members[j].Name]
+			m := &nodes[i].Members[j]
+			_, m.Leaving = leaving[m.Name]
+			m.Zone = cmp.Or(m.Zone, p.zones[m.Name]) // nodes of an earlier version do not tell it
 		}
 	}
 	s := cluster.Sum(names, nodes, p.others(time.Now()) != nil)
@@ -221,7 +235,7 @@ func (p *clusterState) RetireMember(ctx context.Context, name string) error {
 
 // forget has the cluster go on without a member.
 func (p *clusterState) forget(ctx context.Context, name string) error {
-	err := askJetStream(ctx, p.system, removeSubject, map[string]string{"peer": name})
+	err := askJetStream(ctx, p.system, removeSubject, map[string]string{"peer_id": engine.PeerID(name)})
 	if streams.Code(err) == streams.CodeNotMember {
 		return cluster.ErrNoMember
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"dms/deploy/engine"
@@ -22,12 +21,6 @@ import (
 
 const (
 	movesEvery = 2 * time.Second
-	// balanceEvery is how often a node looks whether it has more replicas than others.
-	balanceEvery = 15 * time.Second
-	// currentWithin is for how long it looks for a moment at which all replicas are current. Under load some are a little
-	// behind at most moments.
-	currentWithin = 10 * time.Second
-	currentEvery  = 100 * time.Millisecond
 	// movesAtOnce is how many replicas a node moves at a time. Each is copied whole.
 	movesAtOnce = 4
 	// askedFor is after how long a move is asked for again.
@@ -122,76 +115,6 @@ func (m *moves) leave(ctx context.Context, member *engine.Member) error {
 	return nil
 }
 
-// balance gives some replicas to others if this node has more than its share and all replicas are current.
-// JetStream gives each to the member that has fewest of those without one of the same stream. So only such are
-// given away as the emptiest member lacks: others would come back.
-func (m *moves) balance(ctx context.Context, member *engine.Member) error {
-	m.balanced = time.Now()
-	info, err := member.Jsz(nil)
-	if err != nil || info.Meta == nil || info.Meta.Size <= replicas {
-		return err // each member has a replica of everything
-	}
-	emptiest, surplus := "", 0
-	for end := time.Now().Add(currentWithin); ; {
-		s, err := m.cluster.sum(ctx, everybody) // a new node is not in the configuration of the others yet
-		if err != nil || s.Up < s.Size {
-			return err
-		}
-		var fullest string
-		if fullest, emptiest, surplus = compare(s); surplus == 0 {
-			return nil
-		}
-		m.balanced = time.Time{} // there may be more
-		if fullest != m.node {
-			return nil // two that move the same stream would have each other's place taken
-		}
-		if s.CanLose > 0 {
-			break
-		}
-		if time.Now().After(end) || !streams.Sleep(ctx, currentEvery) {
-			return nil
-		}
-	}
-	have, err := member.Replicas()
-	if err != nil {
-		return err
-	}
-	have = slices.DeleteFunc(have, func(r engine.Replica) bool { return slices.Contains(r.Others, emptiest) })
-	slices.SortStableFunc(have, func(a, b engine.Replica) int { // who leads need not change
-		switch {
-		case a.Led == b.Led:
-			return 0
-		case b.Led:
-			return -1
-		}
-		return 1
-	})
-	return m.move(ctx, have, surplus)
-}
-
-// compare returns the members with most and with fewest replicas, and how many the first is to give away: what it has
-// beyond its share, and one at least unless the two have nearly as many.
-func compare(s cluster.State) (fullest, emptiest string, surplus int) {
-	all := 0
-	var members []cluster.Member
-	for _, n := range s.Nodes {
-		for _, m := range n.Members {
-			all += m.Groups
-			members = append(members, m)
-		}
-	}
-	if len(members) == 0 {
-		return "", "", 0
-	}
-	slices.SortStableFunc(members, func(a, b cluster.Member) int { return a.Groups - b.Groups })
-	most := members[len(members)-1]
-	share := (all + len(members) - 1) / len(members)
-	if most.Groups-members[0].Groups > max(1, share/10) {
-		surplus = max(1, most.Groups-share)
-	}
-	return most.Name, members[0].Name, surplus
-}
-
 // move asks for moves of the first replicas, until so many are on their way as there may be.
 func (m *moves) move(ctx context.Context, have []engine.Replica, most int) error {
 	var refused []error
@@ -244,9 +167,15 @@ func (m *moves) forget(ctx context.Context, member *engine.Member, all departure
 	if err != nil || info.Meta == nil {
 		return err
 	}
+	left := make(map[string]string) // names by ID
+	for name, d := range all {
+		if d.Left {
+			left[engine.PeerID(name)] = name
+		}
+	}
 	for _, p := range info.Meta.Replicas {
-		if all[p.Name].Left && (p.Offline || p.Active > silentFor) {
-			if err := m.cluster.forget(ctx, p.Name); err != nil && !errors.Is(err, cluster.ErrNoMember) {
+		if name, ok := left[p.Peer]; ok && (p.Offline || p.Active > silentFor) {
+			if err := m.cluster.forget(ctx, name); err != nil && !errors.Is(err, cluster.ErrNoMember) {
 				return err
 			}
 		}

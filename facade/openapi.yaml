@@ -1877,8 +1877,8 @@ paths:
       summary: Forget a member that is lost for good
       description: >-
         What it held is stored by the other members from then on. It must not run, and as many others as messages are stored
-        on must store: start the member that takes its place, under a name of its own, first. A member that comes back under its
-        name, with an empty data folder, need not be removed.
+        on must store, in as many zones if there are zones: start the member that takes its place, under a name of its own, first. A
+        member that comes back under its name, with an empty data folder, need not be removed.
       responses:
         "204":
           description: The member is forgotten.
@@ -1917,7 +1917,7 @@ paths:
       description: >-
         Its replicas move to other members, a few at a time, while everything goes on. When it has none left its node stops, and the
         cluster forgets it. Until then `raft_groups` of the member says how much is left. Its name cannot be used again. As many other
-        members as messages are stored on must store. The request may be repeated.
+        members as messages are stored on must store, in as many zones if there are zones. The request may be repeated.
       responses:
         "204":
           description: The member leaves.
@@ -3517,6 +3517,7 @@ components:
           type: array
           description: Members of which no node spoke.
           items: {type: string}
+        advice: {type: string, description: 'How the cluster would carry more, in words, as when its zones have unequal numbers of nodes; absent otherwise.'}
     ClusterNode:
       type: object
       additionalProperties: false
@@ -3568,6 +3569,7 @@ components:
         stored_bytes_limit: {type: integer, minimum: 0}
         restarts: {type: integer, minimum: 0, description: 'Of the member, since its process started.'}
         leaving: {type: boolean, description: Its replicas move to other members; absent otherwise.}
+        zone: {type: string, description: Absent in a cluster without zones.}
     ClusterScrub:
       type: object
       description: How far the node has compared its replicas with those of the others since its process started. Absent where one process is the whole cluster.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -81,12 +82,32 @@ func newCluster() *cobra.Command {
 				ready = "no"
 			}
 			free := number(n.Disk.Free>>30) + " GiB"
-			table = append(table, []string{n.Name, ready, n.Version, (time.Duration(n.Uptime) * time.Second).String(), free, n.Why})
+			table = append(table, []string{n.Name, ready, n.Version, (time.Duration(n.Uptime) * time.Second).String(), free, remarks(n)})
+		}
+		if state.Advice != "" {
+			table = append(table, []string{state.Advice})
 		}
 		return s.show(state, append([][]string{{state.Verdict}}, table...))
 	})
 	cmd.GroupID = forPeople
 	return cmd
+}
+
+// remarks are what else there is to say of a node.
+func remarks(n cluster.Node) string {
+	var all []string
+	if n.Why != "" {
+		all = append(all, n.Why)
+	}
+	for _, m := range n.Members {
+		if m.Zone != "" {
+			all = append(all, "zone "+m.Zone)
+		}
+		if m.Leaving {
+			all = append(all, fmt.Sprintf("leaves: %d to move", max(m.Groups-1, 0))) // but for the cluster's own group
+		}
+	}
+	return strings.Join(all, "; ")
 }
 
 func newStatus() *cobra.Command {

@@ -71,12 +71,7 @@ func TestANodeOfAnotherNameTakesTheLostOnesPlace(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := deploytest.Start(t)
 	via := func(i int) *deploytest.Caller { return c.Manager(t, i) }
-	operator := func(i int) *deploytest.Caller {
-		project := c.AccessKey(0).Project
-		o := deploytest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Operator))
-		o.Base = c.URL(t, i)
-		return o
-	}
+	operator := func(i int) *deploytest.Caller { return operatorAt(t, c, i) }
 	queue, group := via(0).MakeQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
 	if status := operator(0).Do("DELETE", "/admin/v1/cluster/members/n3", "", nil); status != 400 {
@@ -103,6 +98,15 @@ func TestANodeOfAnotherNameTakesTheLostOnesPlace(t *testing.T) {
 	})
 	c.Stop(t, 1)
 	wantAll(t, via(2), group, sent, 50)
+}
+
+// operatorAt calls a node as an operator.
+func operatorAt(t *testing.T, c *deploytest.Cluster, i int) *deploytest.Caller {
+	t.Helper()
+	project := c.AccessKey(0).Project
+	o := deploytest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Operator))
+	o.Base = c.URL(t, i)
+	return o
 }
 
 // wantAll consumes what load has sent, and some more from a million on.

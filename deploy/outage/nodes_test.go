@@ -11,7 +11,6 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/tenancy"
 )
 
 // queues are queues with a group each, and how many messages were stored in each.
@@ -105,40 +104,6 @@ func (q *queues) awaitReplicas(t *testing.T, c *deploytest.Cluster) {
 	})
 }
 
-func TestFiveNodesInThreeZonesAreOneService(t *testing.T) {
-	t.Parallel() // it waits more than it works
-	zones := map[string]string{"n1": "a", "n2": "a", "n3": "b", "n4": "b", "n5": "c"}
-	c := deploytest.StartNodes(t, 5, func(o *deploy.Config) {
-		for i, p := range o.Cluster.Peers {
-			o.Cluster.Peers[i].Zone = zones[p.Name]
-		}
-	})
-	waitVerdict(t, c, 0, "5 of 5, can lose 1")
-	q := makeQueues(c.Manager(t, 0), 8)
-	end := q.load(c.Manager(t, 1))
-	q.awaitReplicas(t, c)
-	for stream, members := range holders(t, c) {
-		in := make(map[string]bool)
-		for _, name := range members {
-			in[zones[name]] = true
-		}
-		if len(members) != 3 || len(in) != 3 {
-			t.Errorf("stream %s is on %v, want members in three zones", stream, members)
-		}
-	}
-	c.Crash(t, 4)
-	waitVerdict(t, c, 0, "4 of 5, can lose none")
-	end()
-	for i, n := range q.sent {
-		if n == 0 {
-			t.Errorf("queue %d took nothing", i)
-		}
-	}
-	q.wantAll(t, c.Manager(t, 3))
-	c.Restart(t, 4)
-	waitVerdict(t, c, 4, "5 of 5, can lose 1")
-}
-
 // Replicas move to a node that is added, and away from one that leaves. Meanwhile every message has three.
 func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 	t.Parallel() // it waits more than it works
@@ -157,9 +122,7 @@ func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 		}
 		return fmt.Sprintf("%d are there", here), here >= 6
 	})
-	project := c.AccessKey(0).Project
-	operator := deploytest.NewCaller(t, c.URL(t, 1), project, c.Token(t, project, tenancy.Operator))
-	operator.Base = c.URL(t, 1)
+	operator := operatorAt(t, c, 1)
 	for _, again := range []string{"first", "repeated"} {
 		if status := operator.Do("POST", "/admin/v1/cluster/members/n1/retire", "", nil); status != 204 {
 			t.Fatalf("the %s request to retire a node is answered %d", again, status)

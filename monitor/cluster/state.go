@@ -24,13 +24,14 @@ type Member struct {
 	Streams   int    `json:"led_streams"`
 	Consumers int    `json:"led_consumers"`
 	// These are replicas, on other members, of what it leads.
-	Current  int   `json:"replicas_current"`
-	Behind   int   `json:"replicas_behind"`
-	Offline  int   `json:"replicas_offline"`
-	Used     int64 `json:"stored_bytes"`
-	Limit    int64 `json:"stored_bytes_limit"`
-	Restarts int   `json:"restarts"`          // since its process started
-	Leaving  bool  `json:"leaving,omitempty"` // its replicas move to other members
+	Current  int    `json:"replicas_current"`
+	Behind   int    `json:"replicas_behind"`
+	Offline  int    `json:"replicas_offline"`
+	Used     int64  `json:"stored_bytes"`
+	Limit    int64  `json:"stored_bytes_limit"`
+	Restarts int    `json:"restarts"`          // since its process started
+	Leaving  bool   `json:"leaving,omitempty"` // its replicas move to other members
+	Zone     string `json:"zone,omitempty"`
 }
 
 // Disk is the disk with the data of a node, in bytes.
@@ -86,7 +87,8 @@ type State struct {
 	Up      int      `json:"up"`     // members that store
 	Leader  string   `json:"leader"` // of the cluster, or ""
 	Nodes   []Node   `json:"nodes"`
-	Silent  []string `json:"silent_members"` // members of the configuration that no node reports
+	Silent  []string `json:"silent_members"`   // members of the configuration that no node reports
+	Advice  string   `json:"advice,omitempty"` // for people: how the cluster would carry more
 }
 
 // Sum returns the state of a cluster. names are the members of the configuration. full means that
@@ -134,7 +136,7 @@ func Sum(names []string, nodes []Node, full bool) State {
 	if s.Up > quorum && behind == 0 {
 		s.CanLose = 1
 	}
-	s.Verdict = s.verdict(quorum, behind, full)
+	s.Verdict, s.Advice = s.verdict(quorum, behind, full), s.adviseOnZones()
 	return s
 }
 
@@ -168,35 +170,29 @@ const replicasOfQueue = 3
 // MayRemove returns why the member cannot be removed now, or nil. Without it, enough members must
 // store.
 func (s State) MayRemove(name string) error {
-	up := 0
-	for _, n := range s.Nodes {
-		for _, m := range n.Members {
-			switch {
-			case m.Name == name:
-				return fmt.Errorf("%w: %s answers: stop it first", ErrNotNow, name)
-			case m.Up && m.Sees == s.Leader && s.Leader != "":
-				up++
-			}
+	var others []Member
+	for _, m := range s.Members() {
+		switch {
+		case m.Name == name:
+			return fmt.Errorf("%w: %s answers: stop it first", ErrNotNow, name)
+		case s.stores(m):
+			others = append(others, m)
 		}
 	}
-	if up < replicasOfQueue {
-		return fmt.Errorf("%w: without %s there are %d members that store, want %d: start the one that takes its place first", ErrNotNow, name, up, replicasOfQueue)
-	}
-	return nil
+	return mayDoWithout(name, others)
 }
 
 // MayRetire returns why the member cannot leave the cluster now, or nil. Enough others must store what it
 // has.
 func (s State) MayRetire(name string) error {
-	found, others := false, 0
-	for _, n := range s.Nodes {
-		for _, m := range n.Members {
-			switch {
-			case m.Name == name:
-				found = true
-			case m.Up && m.Sees == s.Leader && s.Leader != "" && !m.Leaving:
-				others++
-			}
+	found := false
+	var others []Member
+	for _, m := range s.Members() {
+		switch {
+		case m.Name == name:
+			found = true
+		case s.stores(m) && !m.Leaving:
+			others = append(others, m)
 		}
 	}
 	switch {
@@ -204,8 +200,8 @@ func (s State) MayRetire(name string) error {
 		return fmt.Errorf("%w: %s does not answer: if it is gone for good, remove it", ErrNotNow, name)
 	case !found:
 		return ErrNoMember
-	case others < replicasOfQueue:
-		return fmt.Errorf("%w: without %s there are %d members that store, want %d: start the one that takes its place first", ErrNotNow, name, others, replicasOfQueue)
 	}
-	return nil
+	return mayDoWithout(name, others)
 }
+
+func (s State) stores(m Member) bool { return m.Up && m.Sees == s.Leader && s.Leader != "" }
