@@ -35,6 +35,8 @@ export const cluster = {
   'cluster.raft': ['Raft groups', 'Groupes Raft'],
   'cluster.version': ['Version', 'Version'],
   'cluster.isleader': ['leads the cluster', 'mène le cluster'],
+  'cluster.leaves': ['leaves the cluster: {n, plural, one {# replica is} other {# replicas are}} left to move', 'quitte le cluster : {n, plural, one {# réplique reste} other {# répliques restent}} à déplacer'],
+  'cluster.zone': ['Zone', 'Zone'],
   'cluster.streams': ['Streams led', 'Flux menés'],
   'cluster.consumers': ['Consumers led', 'Consommateurs menés'],
   'cluster.stored': ['Stored', 'Stocké'],

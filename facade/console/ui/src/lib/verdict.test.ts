@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Cluster } from '../api/types';
 import { translate } from '../i18n';
-import { fullness, standing, verdict } from './verdict';
+import { fullness, standing, toMove, verdict } from './verdict';
 
 const member = (name: string, late = 0) => ({ name, up: true, sees: 'n1', raft_groups: 3, replicas_current: 2, led_streams: 1, led_consumers: 0, replicas_behind: late, replicas_offline: 0, stored_bytes: 0, stored_bytes_limit: 1, restarts: 0 });
 const disk = { total_bytes: 100, used_bytes: 75, free_bytes: 25, keep_free_bytes: 5, reserve_bytes: 1, full: false };
@@ -19,6 +19,13 @@ test('the verdict says how many may be lost', () => {
   expect(said(cluster(3, { can_lose: 0 }, 1))).toMatch(/^3 of 3 members store, but 3 replicas have to catch up/);
   expect(standing(cluster(3, { stores: false }))).toBe('full');
   expect(translate('fr', ...verdict(cluster(3)))).toMatch(/^3 membres sur 3 stockent\. Un membre peut/);
+});
+
+test('a node that leaves says how many replicas it has left', () => {
+  const stays = { name: 'n1', version: 'v', uptime_seconds: 60, ready: true, disk, members: [member('n1')], findings: [] };
+  expect(toMove(stays)).toBeNull();
+  expect(toMove({ ...stays, members: [{ ...member('n1'), leaving: true }] })).toBe(2);
+  expect(translate('en', 'cluster.leaves', { n: 2 })).toBe('leaves the cluster: 2 replicas are left to move');
 });
 
 test('what is not known of a disk is not known', () => {

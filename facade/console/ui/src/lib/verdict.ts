@@ -8,6 +8,12 @@ export function behind(c: Cluster): number {
   return c.nodes.flatMap((n) => n.members).reduce((sum, m) => sum + m.replicas_behind + m.replicas_offline, 0);
 }
 
+/** toMove counts the replicas that a node which leaves the cluster still has, and is null for one that stays. */
+export function toMove(n: Cluster['nodes'][number]): number | null {
+  const leaving = n.members.filter((m) => m.leaving);
+  return leaving.length === 0 ? null : leaving.reduce((sum, m) => sum + Math.max(m.raft_groups - 1, 0), 0); // but for the cluster's own group
+}
+
 /** standing says what the cluster could bear, the worst first. */
 export function standing(c: Cluster): Standing {
   if (c.up <= Math.floor(c.size / 2)) return 'stopped';

@@ -17,7 +17,7 @@ import { usePreferences } from '../../app/preferences';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { download } from '../../lib/export';
-import { behind, fullness, standing, verdict, type Standing } from '../../lib/verdict';
+import { behind, fullness, standing, toMove, verdict, type Standing } from '../../lib/verdict';
 import { useLive } from '../../live/live';
 import { AsCode } from '../../parts/code';
 import { Copy } from '../../parts/copy';
@@ -84,6 +84,7 @@ function Health() {
         <p className="verdict"><StatusIndicator type={marks[how]}>{t(...verdict(c))}</StatusIndicator></p>
         <p className="muted verdict-then"><strong>{t('cluster.if')}:</strong> {t(then[how])}</p>
       </Container>
+      {c.advice && <Alert type="info"><span lang="en">{c.advice}</span></Alert>}
       <Tiles
         items={[
           { label: t('cluster.members'), value: `${f.count(c.up)} / ${f.count(c.size)}`, alert: c.up < c.size },
@@ -112,6 +113,7 @@ function Nodes({ cluster }: { cluster: State }) {
   const { preferences } = usePreferences();
   const [removing, setRemoving] = useState<string | null>(null);
   const list: NodeRow[] = [...cluster.nodes.map((node) => ({ name: node.name, node })), ...cluster.silent_members.map((name) => ({ name, node: null }))];
+  const zoned = cluster.nodes.some((n) => n.members.some((m) => m.zone));
   return (
     <>
       <Table
@@ -131,9 +133,12 @@ function Nodes({ cluster }: { cluster: State }) {
                 <StatusIndicator type={r.node.ready ? 'success' : 'warning'}>{t(r.node.ready ? 'cluster.ready' : 'cluster.notready')}</StatusIndicator>
                 {r.node.reason && <div className="muted" lang="en">{r.node.reason}</div>}
                 {r.node.members.some((m) => m.name === cluster.leader) && <div className="muted">{t('cluster.isleader')}</div>}
+                {toMove(r.node) !== null && <div className="muted">{t('cluster.leaves', { n: toMove(r.node) ?? 0 })}</div>}
               </>
             )),
           },
+          ...(zoned ? [{ id: 'zone', header: t('cluster.zone'), cell: (r: NodeRow) => r.node?.members[0]?.zone ?? '–' }] : []),
+          { id: 'groups', header: t('cluster.raft'), cell: (r) => <Num>{f.count(sum(r.node, (m) => m.raft_groups))}</Num> },
           { id: 'streams', header: t('cluster.streams'), cell: (r) => <Num>{f.count(sum(r.node, (m) => m.led_streams))}</Num> },
           { id: 'behind', header: t('cluster.behindn'), cell: (r) => <Num bad={(sum(r.node, (m) => m.replicas_behind + m.replicas_offline) ?? 0) > 0}>{f.count(sum(r.node, (m) => m.replicas_behind + m.replicas_offline))}</Num> },
           { id: 'stored', header: t('cluster.stored'), minWidth: 110, cell: (r) => <Num>{f.bytes(sum(r.node, (m) => m.stored_bytes))}</Num> },
