@@ -12,6 +12,8 @@ T ?= 30s
 N ?= 100000
 FOR ?= 10m
 SEED ?= 0
+# TRIES is how often "make chaos" sends a message to a queue that is just falling asleep.
+TRIES ?= 10000
 # P is how many packages "make test" tests at once: those with clusters mostly wait.
 P ?= 4
 
@@ -140,7 +142,8 @@ faults: tools ## Record and judge histories under faults (make faults FOR=10m SE
 
 .PHONY: chaos
 chaos: packages tools ## The same and real nodes, disks and networks, as root; fills e2e/LEDGER.md
-	cd e2e; failed=0; $(FAULTS) || failed=1; \
+	failed=0; go test -count=1 -v -timeout 24h -run NothingIsLostWhereAQueueFallsAsleep ./mapping -sleep.tries=$(TRIES) || failed=1; \
+	cd e2e; $(FAULTS) || failed=1; \
 	go test -count=1 -v -timeout 24h ./chaos -chaos.for=$(FOR) -chaos.seed=$(SEED) -chaos.book $(CHAOS) || failed=1; \
 	exit $$failed
 

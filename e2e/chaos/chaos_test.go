@@ -45,7 +45,7 @@ func TestAcknowledgedMessagesSurvive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	playShort(t, c, round{seed: s, deck: deck, victim: int(s % uint64(size)), file: filepath.Join(dir, "short.jsonl")})
+	playShort(t, c, round{seed: s, deck: deck, victim: victimOf(s), file: filepath.Join(dir, "short.jsonl")})
 }
 
 // playShort plays a short round and judges it.
@@ -122,7 +122,7 @@ func TestChaos(t *testing.T) {
 	for number := 1; time.Now().Before(end); number++ {
 		r := round{
 			number: number, seed: s + uint64(number), rate: *rate, section: *section, until: earlier(end, time.Now().Add(roundLimit)),
-			victim: int(s % uint64(size)), file: filepath.Join(dir, fmt.Sprintf("round%d.jsonl", number)),
+			victim: victimOf(s), file: filepath.Join(dir, fmt.Sprintf("round%d.jsonl", number)),
 		}
 		for more := true; more; more = time.Duration(len(deck))*r.section < roundLimit { // all kinds, and more than a round has time for
 			deck = append(deck, shuffled(all, rng)...)

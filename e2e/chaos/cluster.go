@@ -110,7 +110,11 @@ func (c *cluster) configure(n *node) error {
 		if there := c.nodes[i]; there != nil {
 			name = there.name
 		}
-		peers = append(peers, object{"name": name, "address": net.JoinHostPort(c.net.address(i), routePort)})
+		peer := object{"name": name, "address": net.JoinHostPort(c.net.address(i), routePort)}
+		if zoned {
+			peer["zone"] = zoneOf(i)
+		}
+		peers = append(peers, peer)
 	}
 	grant := func(k accessKey, project int, role string) {
 		access = append(access, object{"id": k.id, "secret_file": filepath.Join(c.dir, k.id), "project": k.project,

@@ -79,6 +79,36 @@ func killTwo(ctx context.Context, f *field) error {
 	return f.served(ctx, n, other)
 }
 
+// startWithoutOne kills all nodes, and starts them but for one. A queue has to get its stream from members that have never heard of that.
+func startWithoutOne(ctx context.Context, f *field) error {
+	c, away := f.cluster, f.anyNode()
+	err := c.all((*node).kill)
+	if err == nil {
+		err = c.all(func(n *node) error {
+			if n == away {
+				return nil
+			}
+			if err := n.start(); err != nil {
+				return err
+			}
+			return n.awaitReady(ctx)
+		})
+	}
+	if err != nil {
+		return err
+	}
+	token, err := c.token(ctx, 0)
+	if err != nil {
+		return err
+	}
+	begin := time.Now()
+	queue := namesake{cluster: c, token: token, project: c.keys[0].project, name: "without-" + away.name}
+	queue.doze(ctx, 0)
+	f.note("without %s a new queue was made and used in %.1fs", away.name, time.Since(begin).Seconds())
+	f.complaints = append(f.complaints, queue.ghosts...)
+	return f.served(ctx, away)
+}
+
 func rollingRestart(ctx context.Context, f *field) error {
 	for _, n := range f.cluster.nodes {
 		begin := time.Now()

@@ -23,7 +23,9 @@ type fault struct {
 	acks    bool          // messages can be consumed and acknowledged meanwhile
 	clocks  time.Duration // by so much may those of serving nodes differ
 	floods  bool          // it leaves more to read than the plan's clients get read in time
-	strike  func(context.Context, *field) error
+	// longestGap is for how long a queue may serve nobody; 0 is no limit.
+	longestGap time.Duration
+	strike     func(context.Context, *field) error
 }
 
 // faults lists all of them.
@@ -57,13 +59,18 @@ func faults() []fault {
 		{name: "N32", title: "a node of another name takes a lost one's place", damages: true, strike: replaceMember},
 		{name: "N34", title: "queues made and deleted under one name", strike: storm},
 		{name: "N39", title: "queues fall asleep and wake", strike: doze},
+		{name: "N42", title: "kill -9 of all nodes, and one stays away", strike: startWithoutOne},
 		{name: "5x", title: "five times the load of the peak", floods: true, strike: overload},
 	}
 	if size > 3 {
 		all = append(all,
 			fault{name: "N37", title: "kill -9 of two nodes", weight: 2, strike: killTwo},
 			fault{name: "N38", title: "a node leaves, and another one comes", damages: true, strike: leaveAndCome},
+			fault{name: "N40", title: "a node comes while another one dies", damages: true, strike: comeWhileOneDies},
 		)
+	}
+	if zoned {
+		all = append(all, fault{name: "N41", title: "power cut of a zone", weight: 2, acks: true, longestGap: zoneDownLeast / 2, strike: cutZone})
 	}
 	return all
 }

@@ -17,6 +17,7 @@ var (
 	only     = flag.String("chaos.only", "", "faults of a long run by name, separated by commas; empty is all")
 	section  = flag.Duration("chaos.section", 10*time.Second, "least time of each fault of a long run, with load before and after it")
 	nodes    = flag.Int("chaos.nodes", 3, "nodes of a long run; with more than three, some of them leave and others come")
+	zones    = flag.Bool("chaos.zones", false, "the nodes of a long run lie in three zones, of which one loses its power now and then")
 	diskSize = flag.Int64("chaos.disk", 8<<30, "bytes of each node's disk in a long run; the files are sparse")
 	keep     = flag.String("chaos.keep", "", "keep histories and logs in this folder")
 	booked   = flag.Bool("chaos.book", false, "write the long run into the ledger")
@@ -25,7 +26,7 @@ var (
 // TestMain runs the tests in namespaces of their own where root is demanded.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	size = *nodes
+	size, zoned = *nodes, *zones
 	os.Exit(mainCode(m))
 }
 
@@ -53,6 +54,9 @@ func flags() string {
 	}
 	if *nodes != 3 {
 		all += fmt.Sprintf(" -chaos.nodes=%d", *nodes)
+	}
+	if *zones {
+		all += " -chaos.zones"
 	}
 	return all
 }

@@ -54,6 +54,36 @@ func (f *field) tellOthers(ctx context.Context, n *node) error {
 
 // leaveAndCome has the victim leave the cluster, and puts a node of another name in its place.
 func leaveAndCome(ctx context.Context, f *field) error {
+	if err := f.retireVictim(ctx); err != nil {
+		return err
+	}
+	if err := f.back(ctx, f.victim); err != nil {
+		return err
+	}
+	return f.tellOthers(ctx, f.victim)
+}
+
+// comesWithin is how long a new node takes to join, and to get its first replicas.
+const comesWithin = 20 * time.Second
+
+// comeWhileOneDies is leaveAndCome, and another node is killed while the new one joins or replicas move to it.
+func comeWhileOneDies(ctx context.Context, f *field) error {
+	if err := f.retireVictim(ctx); err != nil {
+		return err
+	}
+	if err := f.victim.start(); err != nil {
+		return err
+	}
+	f.hold(ctx, 0, comesWithin)
+	others := f.others(f.victim)
+	if err := f.kill(ctx, others[f.rng.IntN(len(others))]); err != nil {
+		return err
+	}
+	return f.tellOthers(ctx, f.victim)
+}
+
+// retireVictim has the victim leave the cluster, and makes a new node of it, which does not run yet.
+func (f *field) retireVictim(ctx context.Context) error {
 	c, n := f.cluster, f.victim
 	token, err := c.signIn(ctx, c.operator)
 	if err != nil {
@@ -84,14 +114,8 @@ func leaveAndCome(ctx context.Context, f *field) error {
 	before := n.name
 	c.replaced++
 	n.name = fmt.Sprintf("n%d", size+c.replaced)
-	if err := c.configure(n); err != nil {
-		return err
-	}
-	if err := f.back(ctx, n); err != nil {
-		return err
-	}
-	f.note("%s left within %.1fs, and %s came", before, left.Seconds(), n.name)
-	return f.tellOthers(ctx, n)
+	f.note("%s left within %.1fs, and %s comes", before, left.Seconds(), n.name)
+	return c.configure(n)
 }
 
 // leaveLimit is how long a node may take to leave.
