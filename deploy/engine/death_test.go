@@ -192,17 +192,21 @@ func streamConfig(i int) jetstream.StreamConfig {
 // create makes streams that the third member leads.
 func (c *threeSeats) create(t *testing.T, streams int) {
 	t.Helper()
-	last := engine.LocalName(2)
+	c.createLedBy(t, streams, engine.LocalName(2))
+}
+
+func (c *threeSeats) createLedBy(t *testing.T, streams int, leader string) {
+	t.Helper()
 	each(streams, func(i int) {
 		enginetest.Wait(t, func() string {
 			s, err := c.js.CreateStream(t.Context(), streamConfig(i))
 			if err != nil {
 				return err.Error()
 			}
-			if info, err := s.Info(t.Context()); err != nil || info.Cluster.Leader == last {
+			if info, err := s.Info(t.Context()); err != nil || info.Cluster.Leader == leader {
 				return problem(err)
 			}
-			question, _ := json.Marshal(map[string]any{"placement": map[string]string{"preferred": last}})
+			question, _ := json.Marshal(map[string]any{"placement": map[string]string{"preferred": leader}})
 			_, err = c.js.Conn().Request("$JS.API.STREAM.LEADER.STEPDOWN."+streamName(i), question, time.Second)
 			return fmt.Sprintf("another one leads stream %d: %v", i, err)
 		})

@@ -101,6 +101,16 @@ func (n *neighbours) inDoubt() bool {
 	return false
 }
 
+// away counts the members that it has had a route to, and has none now.
+func (n *neighbours) away() (count int) {
+	for _, b := range n.known {
+		if b.missed > 0 {
+			count++
+		}
+	}
+	return count
+}
+
 // dead reports whether the member counts as dead, and which of its lives it is in or, if it is
 // dead, was.
 func (n *neighbours) dead(id string) (life string, dead bool) {

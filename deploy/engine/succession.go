@@ -46,6 +46,7 @@ func (m *Member) succeed(ctx context.Context) {
 	near := neighbours{size: len(m.opts.Routes)}
 	s := succession{self: m.server.Node(), log: m.log, groups: nodes.followers}
 	quorums := quorumWatch{groups: nodes.leaders}
+	deposed := deposedWatch{groups: nodes.leaders}
 	routes := routeList{server: m.server}
 	t := time.NewTimer(routesEvery)
 	defer t.Stop()
@@ -62,6 +63,7 @@ func (m *Member) succeed(ctx context.Context) {
 		}
 		s.look(ctx, now, &near, majority, len(died) > 0)
 		quorums.look(now, len(died) > 0)
+		deposed.look(now, majority, near.away())
 		t.Reset(s.nextLook(now, &near) - time.Since(now))
 		switch {
 		case s.crowded() && s.awaited == nil:
@@ -277,7 +279,7 @@ func (v *vacancy) isTurn(self string, now time.Time) bool {
 
 // denied reports whether somebody has asked the member for its vote in vain, since its own Raft
 // log is longer. Then it is the one to lead.
-func (v *vacancy) denied() bool {
+func (v raftView) denied() bool {
 	return v.role == server.Follower && v.leader == "" && v.vote == "" && v.term > 0
 }
 

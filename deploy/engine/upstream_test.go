@@ -55,6 +55,9 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"jetstream_cluster.go", "// If we've never heard from a server, don't consider."},
 			{"events.go", "oldInfo, _ := s.nodeToInfo.Swap(node, newInfo)"},
 		},
+		"deposed.go": {
+			{"raft.go", "n.vote = noVote\n\t\t\tn.writeTermVote()\n\t\t\tn.warn(\"Detected another leader with higher term, will stepdown\")"},
+		},
 		"reunion.go": {
 			{"route.go", "cfg:             nil,\n\t\t\t\t\tstats:           nil,"},
 			{"events.go", "// No reply is a signal that we should use our normal broadcast subject."},

@@ -1,0 +1,88 @@
+package engine_test
+
+import (
+	"fmt"
+	"syscall"
+	"testing"
+	"time"
+
+	"dms/deploy/engine"
+	"dms/deploy/engine/enginetest"
+)
+
+// Left to the engine, streams wait for seconds then, and go to whichever of the two others asks first.
+func TestLeadersGoOnWhenAMemberComesBackThatHasHung(t *testing.T) {
+	const (
+		streams         = 24
+		longestElection = 9 * time.Second // for which a member waits until it asks for votes
+	)
+	c := takeSeats(t)
+	c.createLedBy(t, streams, engine.LocalName(0))
+	for i := range streams {
+		c.awaitCurrent(t, i)
+	}
+	before := c.terms(t)
+	if err := c.process.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	due := time.Now().Add(longestElection)
+	enginetest.Wait(t, func() string {
+		for i := range streams {
+			if _, ok := c.publish(t.Context(), i, "x"); !ok {
+				return fmt.Sprintf("stream %d takes no writes", i)
+			}
+		}
+		if time.Now().Before(due) {
+			return "the member has not hung for long enough"
+		}
+		return ""
+	})
+	if err := c.process.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
+	begin, kept := time.Now(), 0
+	for i := range streams {
+		c.awaitCurrent(t, i)
+		if c.members[0].LeadsStream(c.account, streamName(i)) {
+			kept++
+		}
+	}
+	t.Logf("after %v all replicas are current, %d terms have passed, and %d of %d streams have the same leader", time.Since(begin), c.terms(t)-before, kept, streams)
+	if kept < streams*3/4 {
+		t.Errorf("%d of %d streams have the leader that they had", kept, streams)
+	}
+}
+
+// awaitCurrent waits until a stream has a leader, and followers that have all of it.
+func (c *threeSeats) awaitCurrent(t *testing.T, stream int) {
+	t.Helper()
+	enginetest.Wait(t, func() string {
+		s, err := c.js.Stream(t.Context(), streamName(stream))
+		if err != nil {
+			return err.Error()
+		}
+		cluster := s.CachedInfo().Cluster
+		for _, r := range cluster.Replicas {
+			if !r.Current || r.Lag > 0 {
+				return fmt.Sprintf("%s is behind in stream %d", r.Name, stream)
+			}
+		}
+		if cluster.Leader == "" {
+			return fmt.Sprintf("stream %d has no leader", stream)
+		}
+		return ""
+	})
+}
+
+// terms adds up those of all streams.
+func (c *threeSeats) terms(t *testing.T) (sum uint64) {
+	t.Helper()
+	all, err := c.members[0].Raftz(c.account)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, group := range all[c.account] {
+		sum += group.Term
+	}
+	return sum
+}
