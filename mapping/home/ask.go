@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -39,9 +38,14 @@ var errNoHome = errors.New("nobody who serves the groups of the queue answers")
 
 // homeSearch lets one request at a time look for the home of a queue.
 type homeSearch struct {
-	mu        sync.Mutex
-	node      string      // the home when it was last looked for; empty is unknown
-	opensHere atomic.Bool // this node is just becoming the home
+	turn      streams.Turn
+	node      atomic.Value // a string: the home when it was last looked for; empty is unknown
+	opensHere atomic.Bool  // this node is just becoming the home
+}
+
+func (o *homeSearch) found() string {
+	node, _ := o.node.Load().(string)
+	return node
 }
 
 // locateHome returns the home of the queue if it is on this node, or the node that it is on. If there is none, this node
@@ -51,13 +55,15 @@ func (s *Homes) locateHome(ctx context.Context, q *project.Queue) (*Home, string
 		return h, "", nil
 	}
 	o := s.searchOf(q.Ref.Queue)
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	if err := o.turn.Take(ctx); err != nil {
+		return nil, "", err
+	}
+	defer o.turn.End()
 	if h := s.HomeOf(q.Ref.Queue); h != nil {
 		return h, "", nil
 	}
-	if s.n.otherNodes != nil && o.node != "" {
-		return nil, o.node, nil
+	if node := o.found(); s.n.otherNodes != nil && node != "" {
+		return nil, node, nil
 	}
 	last, seq, err := s.latestPage(ctx, q.Ref.Queue)
 	if err != nil {
@@ -65,7 +71,7 @@ func (s *Homes) locateHome(ctx context.Context, q *project.Queue) (*Home, string
 	}
 	node, _, _ := strings.Cut(last.Home, ".")
 	if s.n.otherNodes != nil && node != "" && node != s.n.Name() && s.answersAsHome(ctx, node, q.Ref.Queue) {
-		o.node = node
+		o.node.Store(node)
 		return nil, node, nil
 	}
 	o.opensHere.Store(true)
@@ -246,12 +252,7 @@ func askNode[Q, A any](ctx context.Context, s *Homes, q *project.Queue, node str
 	case why == servedElsewhere && m.Header.Get(askOpening) != "":
 		return answer, errNotHome
 	case err != nil || why == servedElsewhere:
-		o := s.searchOf(q.Ref.Queue)
-		o.mu.Lock()
-		if o.node == node {
-			o.node = "" // the next request looks for the home
-		}
-		o.mu.Unlock()
+		s.searchOf(q.Ref.Queue).node.CompareAndSwap(node, "") // the next request looks for the home
 		switch {
 		case errors.Is(err, nats.ErrNoResponders), err == nil && string(m.Data) == nothingDone:
 			err = errNotHome

@@ -36,8 +36,10 @@ func TestAReplacedHomeStoresNothing(t *testing.T) {
 func (s testNode) takeOver(t *testing.T) {
 	t.Helper()
 	o := s.searchOf(s.q.Ref.Queue)
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	if err := o.turn.Take(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	defer o.turn.End()
 	o.opensHere.Store(true)
 	defer o.opensHere.Store(false)
 	if err := s.register(s.open(t)); err != nil {

@@ -1,8 +1,10 @@
 package home
 
 import (
+	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
@@ -14,13 +16,29 @@ func TestNoOtherHomeIsLookedForWhileOneOpens(t *testing.T) {
 	b.consume(t, 1, 0) // the nodes hear each other
 	q := &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Project: a.ID, Queue: dms.NewQueueID()}}}
 	search := b.searchOf(q.Ref.Queue)
-	search.node = a.n.Name()
+	search.node.Store(a.n.Name())
 	for _, opens := range []bool{true, false} {
 		a.searchOf(q.Ref.Queue).opensHere.Store(opens)
 		_, err := askNode(t.Context(), b.Homes, q, a.n.Name(), ToDelay, DelayRequest{}, "once")
-		if kept := search.node != ""; !errors.Is(err, errNotHome) || kept != opens {
+		if kept := search.found() != ""; !errors.Is(err, errNotHome) || kept != opens {
 			t.Errorf("a home opens: %t; its node is asked next: %t, %v", opens, kept, err)
 		}
+	}
+}
+
+// That may take a poll more than a minute, at a node that is cut off.
+func TestAQuestionEndsInItsTimeWhileAnotherLooksForTheHome(t *testing.T) {
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	q := &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Project: a.ID, Queue: dms.NewQueueID()}}}
+	search := a.searchOf(q.Ref.Queue)
+	if err := search.turn.Take(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	defer search.turn.End()
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := Ask(ctx, a.Homes, q, ToDelay, DelayRequest{}); !project.Has(err, dms.Unavailable) {
+		t.Errorf("it ends with %v", err)
 	}
 }
 

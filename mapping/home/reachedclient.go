@@ -80,10 +80,7 @@ func (r *reachTracker) tellAll(ctx context.Context) {
 	}
 	r.mu.Unlock()
 	for q := range queues {
-		o := r.s.searchOf(q.Ref.Queue)
-		o.mu.Lock()
-		node := o.node
-		o.mu.Unlock()
+		node := r.s.searchOf(q.Ref.Queue).found()
 		if node == "" {
 			continue // a home here takes them itself when it ends
 		}

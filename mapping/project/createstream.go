@@ -98,24 +98,35 @@ func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 
 // lazyStream is a stream of the project that is made when it is first needed.
 type lazyStream struct {
-	s      *Project
-	config func() jetstream.StreamConfig
+	create func(context.Context) error
 
-	mu   sync.Mutex
-	done bool
+	turn     streams.Turn // guards the rest
+	done     bool
+	failure  error // of the last attempt that was not given up by its caller
+	failedAt time.Time
 }
 
 func newLazyStream(s *Project, config func() jetstream.StreamConfig) *lazyStream {
-	return &lazyStream{s: s, config: config}
+	return &lazyStream{create: func(ctx context.Context) error { return s.ensure(ctx, config()) }}
 }
 
+// Ensure makes the stream unless that is done. Who has waited for an attempt has its outcome: with one of their own each, the last of
+// many would wait for minutes.
 func (n *lazyStream) Ensure(ctx context.Context) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	asked := time.Now()
+	if err := n.turn.Take(ctx); err != nil {
+		return err
+	}
+	defer n.turn.End()
 	if n.done {
 		return nil
 	}
-	err := n.s.ensure(ctx, n.config())
-	n.done = err == nil
+	if n.failedAt.After(asked) {
+		return n.failure
+	}
+	err := n.create(ctx)
+	if n.done = err == nil; err != nil && ctx.Err() == nil {
+		n.failure, n.failedAt = err, time.Now()
+	}
 	return err
 }

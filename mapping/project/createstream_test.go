@@ -1,6 +1,8 @@
 package project
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"sync"
 	"testing"
@@ -67,5 +69,43 @@ func TestTurnsAndTheWaitForOneEnd(t *testing.T) {
 		if !project.TryAcquire(projectTurns) || !node.TryAcquire(nodeTurns) {
 			t.Error("turns are lost")
 		}
+	})
+}
+
+func TestAllWhoWaitForAStreamHearOfOneFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unled := errors.New("nobody leads")
+		outcome := unled
+		stream := lazyStream{create: func(ctx context.Context) error {
+			if !streams.Sleep(ctx, streams.HoldFor) {
+				return ctx.Err()
+			}
+			return outcome
+		}}
+		begin := time.Now()
+		var all sync.WaitGroup
+		for range 10 {
+			all.Go(func() {
+				if err := stream.Ensure(t.Context()); !errors.Is(err, unled) || time.Since(begin) > streams.HoldFor {
+					t.Errorf("after %v: %v", time.Since(begin), err)
+				}
+			})
+		}
+		all.Wait()
+
+		// One who gives up ends nobody else's attempt.
+		outcome = nil
+		hasty, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		all.Go(func() {
+			if stream.Ensure(hasty) == nil {
+				t.Error("the stream is there too soon")
+			}
+		})
+		synctest.Wait()
+		if err := stream.Ensure(t.Context()); err != nil {
+			t.Error(err)
+		}
+		all.Wait()
 	})
 }

@@ -3,7 +3,6 @@ package project
 import (
 	"context"
 	"math/bits"
-	"sync"
 	"time"
 
 	"dms/mapping/dms"
@@ -14,7 +13,7 @@ import (
 // labelSets are the distinct sets of labels that the messages of a queue have. Each is a subject of the stream, and
 // JetStream needs memory for each subject, so their number is limited.
 type labelSets struct {
-	mu    sync.Mutex
+	turn  streams.Turn // guards the rest
 	known map[string]struct{}
 	asked time.Time // when the stream was asked which it has
 	spare int       // how many new ones this node may add before it asks again
@@ -34,8 +33,11 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 		return nil
 	}
 	subject := layout.MessageSubject(q.Ref.Queue, labels)
-	q.labels.mu.Lock()
-	defer q.labels.mu.Unlock()
+	end := time.Now().Add(streams.HoldFor) // with the wait for others who ask, whose time ends sooner
+	if err := q.labels.turn.Take(ctx); err != nil {
+		return err
+	}
+	defer q.labels.turn.End()
 	if _, ok := q.labels.known[subject]; ok {
 		return nil
 	}
@@ -44,6 +46,8 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 		q.labels.known[subject] = struct{}{}
 		return nil
 	}
+	ctx, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
 	request := streams.JSON(map[string]string{"subjects_filter": layout.QueueSubjects(q.Ref.Queue)})
 	info, err := s.StreamInfo(ctx, q.Ref.Queue, request)
 	if err != nil {

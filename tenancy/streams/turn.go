@@ -1,0 +1,34 @@
+package streams
+
+import (
+	"context"
+	"sync"
+
+	"dms/mapping/dms"
+)
+
+// Turn is a mutex for those who ask JetStream while they hold it. Each of them may take HoldFor, so the wait for it has to end
+// with the caller's time. The zero value is free.
+type Turn struct {
+	made sync.Once
+	held chan struct{}
+}
+
+// Take waits until nobody else has the turn. Unless it returns an error, the caller calls End.
+func (t *Turn) Take(ctx context.Context) error {
+	t.made.Do(func() { t.held = make(chan struct{}, 1) })
+	select {
+	case t.held <- struct{}{}:
+		return nil
+	default:
+	}
+	select {
+	case t.held <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return dms.Wrap(dms.Unavailable, context.Cause(ctx))
+	}
+}
+
+// End leaves the turn to the next one.
+func (t *Turn) End() { <-t.held }
