@@ -200,6 +200,47 @@ func TestMutedAlarmsTellNobody(t *testing.T) {
 	w.await("firing")
 }
 
+// heldCollector tells when it is asked, and answers when it is let go on.
+type heldCollector struct {
+	*world
+	asked, goOn chan struct{}
+}
+
+// Collect implements Collector.
+func (c heldCollector) Collect(ctx context.Context) (Collected, error) {
+	select {
+	case c.asked <- struct{}{}:
+	case <-ctx.Done():
+	}
+	select {
+	case <-c.goOn:
+	case <-ctx.Done():
+	}
+	return c.world.Collect(ctx)
+}
+
+func TestAnAlarmThatIsMutedDuringASampleTellsNobody(t *testing.T) {
+	w := newWorld(t)
+	held := heldCollector{w, make(chan struct{}), make(chan struct{})}
+	n := w.node("n1", func(o *Options) { o.Collector, o.LeaseEvery = held, time.Minute })
+	<-held.asked
+	r := w.alarm(n, nil)
+	held.goOn <- struct{}{}
+	<-held.asked // this sample knows the alarm
+	if _, err := n.Rules().MuteAlarm(t.Context(), project, r.ID, time.Now().Add(time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	w.backlog.Store(11)
+	close(held.goOn)
+	<-held.asked
+	if _, s, err := n.Rules().Alarm(t.Context(), project, r.ID); err != nil || len(s.Firing()) != 1 || len(s.Due(time.Now())) > 0 {
+		t.Errorf("the alarm should fire and tell nobody: %+v, %v", s, err)
+	}
+	if got, _ := w.told(); got != "" {
+		t.Errorf("told %q while muted", got)
+	}
+}
+
 func TestAlertmanagerHearsOfTheBeginningAndOfTheEnd(t *testing.T) {
 	w := newWorld(t)
 	var mu sync.Mutex

@@ -133,8 +133,9 @@ func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
 		}
 		f := t.Advance(c.At, p.Queues, passed)
 		latest.Frames = append(latest.Frames, f)
-		failed = errors.Join(failed, r.recorder.Record(ctx, f), r.evaluate(ctx, f))
+		failed = errors.Join(failed, r.recorder.Record(ctx, f))
 	}
+	failed = errors.Join(failed, r.evaluateAll(ctx, latest.Frames))
 	maps.DeleteFunc(r.trackers, func(id tenancy.ProjectID, _ *sample.Tracker) bool { return !live[id] })
 	maps.DeleteFunc(r.unsampled, func(id tenancy.ProjectID, _ map[sample.Place]sample.Counts) bool { return !live[id] })
 	latest.Firing = r.firing()
@@ -230,6 +231,17 @@ func (r *watcher) readState(ctx context.Context, a *watchedAlarm, id alarm.ID) e
 		delete(r.alarms, journalKey(a.project, id))
 	}
 	return err
+}
+
+// evaluateAll judges all alarms by rules that are no older than the sample: one may have been muted while the nodes were asked.
+func (r *watcher) evaluateAll(ctx context.Context, frames []sample.Frame) (failed error) {
+	if err := r.readRules(ctx); err != nil {
+		return fmt.Errorf("read alarms: %w", err)
+	}
+	for _, f := range frames {
+		failed = errors.Join(failed, r.evaluate(ctx, f))
+	}
+	return failed
 }
 
 // evaluate judges the alarms of a sample's project.
