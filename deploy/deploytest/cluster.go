@@ -148,8 +148,7 @@ func randomHex(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// startAll starts all nodes at once, since none is ready without another.
-// startAll starts the nodes together, but for those that stay away.
+// startAll starts all nodes at once that do not stay away, since none is ready without another.
 func (c *Cluster) startAll(t testing.TB, away ...int) error {
 	var started []int
 	for i := range c.configs {

@@ -79,14 +79,19 @@ func (m *Member) countAbsent(routes *routeList) error {
 		if err != nil {
 			return err
 		}
-		if !heard && !slices.ContainsFunc(routes.members(time.Now()), func(r route) bool { return r.name == p.Name }) {
-			absent = append(absent, p)
-		} else if heard {
+		if heard {
 			places[p.place()] = true
+		} else if !slices.ContainsFunc(routes.members(time.Now()), func(r route) bool { return r.name == p.Name }) {
+			absent = append(absent, p)
 		}
 	}
+	node, err := openRaftNode(cluster)
+	if err != nil {
+		return err
+	}
+	joined, _ := node.look() // nobody while it is busy
 	for _, p := range absent {
-		if len(places) >= replicas || places[p.place()] || !slices.Contains(cluster.PeerNames(), raftID(p.Name)) {
+		if len(places) >= replicas || places[p.place()] || !slices.Contains(joined.peers, raftID(p.Name)) {
 			continue
 		}
 		if err := known.enterAbsent(own, p.Name, p.Zone); err != nil {
