@@ -12,16 +12,36 @@ import (
 
 // Left to the engine, streams wait for seconds then, and go to whichever of the two others asks first.
 func TestLeadersGoOnWhenAMemberComesBackThatHasHung(t *testing.T) {
-	const (
-		streams         = 24
-		longestElection = 9 * time.Second // for which a member waits until it asks for votes
-	)
+	const streams = 24
 	c := takeSeats(t)
 	c.createLedBy(t, streams, engine.LocalName(0))
 	for i := range streams {
 		c.awaitCurrent(t, i)
 	}
-	before := c.terms(t)
+	// Now and then it goes on without asking for votes, and deposes nobody.
+	for before, tries := c.terms(t), 0; c.terms(t) == before && tries < 3; tries++ {
+		c.hang(t, streams)
+		begin := time.Now()
+		for i := range streams {
+			c.awaitCurrent(t, i)
+		}
+		t.Logf("after %v all replicas are current, and %d terms have passed", time.Since(begin), c.terms(t)-before)
+	}
+	kept := 0
+	for i := range streams {
+		if c.members[0].LeadsStream(c.account, streamName(i)) {
+			kept++
+		}
+	}
+	if kept < streams*3/4 {
+		t.Errorf("%d of %d streams have the leader that they had", kept, streams)
+	}
+}
+
+// hang stops the third member until it is due to ask for votes in all streams, which are written to meanwhile.
+func (c *threeSeats) hang(t *testing.T, streams int) {
+	t.Helper()
+	const longestElection = 9 * time.Second
 	if err := c.process.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -39,17 +59,6 @@ func TestLeadersGoOnWhenAMemberComesBackThatHasHung(t *testing.T) {
 	})
 	if err := c.process.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
-	}
-	begin, kept := time.Now(), 0
-	for i := range streams {
-		c.awaitCurrent(t, i)
-		if c.members[0].LeadsStream(c.account, streamName(i)) {
-			kept++
-		}
-	}
-	t.Logf("after %v all replicas are current, %d terms have passed, and %d of %d streams have the same leader", time.Since(begin), c.terms(t)-before, kept, streams)
-	if kept < streams*3/4 {
-		t.Errorf("%d of %d streams have the leader that they had", kept, streams)
 	}
 }
 
