@@ -39,7 +39,7 @@ func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group
 		}
 	}
 	if view.DeadLetters && q.DeadLetters() {
-		produced, err := s.Count(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
+		produced, err := s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
 		if err != nil {
 			return c, project.ToError(err)
 		}

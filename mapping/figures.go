@@ -313,7 +313,7 @@ func (f *figures) labelled(ctx context.Context, q *project.Queue, g layout.Group
 func (f *figures) deadLetters(ctx context.Context, q *project.Queue, g layout.Group, at home.GroupSummary) (d deadFigures, err error) {
 	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
-	made, err := f.s.Count(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
+	made, err := f.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
 	if err != nil {
 		return d, err
 	}
@@ -326,7 +326,7 @@ func (f *figures) deadLetters(ctx context.Context, q *project.Queue, g layout.Gr
 
 func (f *figures) leftIn(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind, filter string, l home.LineSummary) (int64, error) {
 	if l.Done == 0 {
-		n, err := f.s.Count(ctx, layout.DeadStream, filter, l.Floor+1)
+		n, err := f.s.CountToEnd(ctx, layout.DeadStream, filter, l.Floor+1)
 		return int64(n), err
 	}
 	n, _, err := f.s.Left(ctx, q, ref, kind)

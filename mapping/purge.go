@@ -180,7 +180,7 @@ func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bo
 	}
 	n := info.State.Msgs
 	if filter != "" {
-		if n, err = s.Count(ctx, stream, filter, 1); err != nil {
+		if n, err = s.CountToEnd(ctx, stream, filter, 1); err != nil {
 			return 0, 0, err
 		}
 	}

@@ -75,6 +75,6 @@ func (s *Homes) Left(ctx context.Context, q *project.Queue, ref dms.GroupRef, ki
 	if err != nil {
 		return 0, 0, err
 	}
-	n, err := s.Count(ctx, layout.DeadStream, filter, l.Read+1)
+	n, err := s.CountToEnd(ctx, layout.DeadStream, filter, l.Read+1)
 	return int64(n) + int64(l.Known), int64(l.Out), err
 }

@@ -96,7 +96,7 @@ func (s *Project) CountLabelled(ctx context.Context, q *Queue, g layout.Group, f
 
 func (s *Project) countAll(ctx context.Context, q *Queue, labels []string, from uint64) (total uint64, err error) {
 	for _, filter := range layout.LabelSubjects(q.Ref.Queue, labels) {
-		n, err := s.Count(ctx, layout.StreamName(q.Ref.Queue), filter, from)
+		n, err := s.CountToEnd(ctx, layout.StreamName(q.Ref.Queue), filter, from)
 		if err != nil {
 			return 0, err
 		}

@@ -160,18 +160,3 @@ func (a *Account) Find(ctx context.Context, stream string, request map[string]an
 	})
 	return f, err
 }
-
-// Count is how many messages from the sequence on match the filter.
-func (a *Account) Count(ctx context.Context, stream, filter string, from uint64) (n uint64, err error) {
-	stream = a.present(stream)
-	request := JSON(map[string]any{"seq": max(from, 1), "next_by_subj": filter, "batch": 1, "max_bytes": 1})
-	replies, err := a.readBatch(ctx, stream, request)
-	if NoStream(err) {
-		return 0, nil
-	}
-	if len(replies) == 0 {
-		return 0, err
-	}
-	pending, err := strconv.ParseUint(replies[0].Header.Get("Nats-Num-Pending"), 10, 64)
-	return pending + 1, err
-}
