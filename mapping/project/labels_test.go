@@ -1,0 +1,26 @@
+package project
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+func TestASendEndsInItsTimeWhileAnotherAsksForTheSetsOfLabels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := &Queue{Queue: dms.Queue{Ref: dms.QueueRef{Queue: dms.NewQueueID()}}}
+		if err := q.labels.turn.Take(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		defer q.labels.turn.End()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		begin := time.Now()
+		if err := new(Project).CheckLabels(ctx, q, []string{"red"}); !Has(err, dms.Unavailable) || time.Since(begin) != time.Second {
+			t.Errorf("it ends after %v with %v", time.Since(begin), err)
+		}
+	})
+}
