@@ -29,7 +29,7 @@ func (m *moves) balance(ctx context.Context, member *engine.Member) error {
 		return err // each member has a replica of everything
 	}
 	emptiest, surplus := "", 0
-	places := make(map[string]string) // by member
+	members := make(map[string]cluster.Member) // by name
 	for end := time.Now().Add(currentWithin); ; {
 		s, err := m.cluster.sum(ctx, everybody) // a new node is not in the configuration of the others yet
 		if err != nil || s.Up < s.Size {
@@ -45,7 +45,7 @@ func (m *moves) balance(ctx context.Context, member *engine.Member) error {
 		}
 		if s.CanLose > 0 {
 			for _, one := range s.Members() {
-				places[one.Name] = one.Place()
+				members[one.Name] = one
 			}
 			break
 		}
@@ -58,18 +58,29 @@ func (m *moves) balance(ctx context.Context, member *engine.Member) error {
 		return err
 	}
 	have = slices.DeleteFunc(have, func(r engine.Replica) bool {
-		return slices.ContainsFunc(r.Others, func(other string) bool { return places[other] == places[emptiest] })
+		return slices.ContainsFunc(r.Others, func(other string) bool { return members[other].Place() == members[emptiest].Place() })
 	})
-	slices.SortStableFunc(have, func(a, b engine.Replica) int { // who leads need not change
-		switch {
-		case a.Led == b.Led:
-			return 0
-		case b.Led:
-			return -1
-		}
-		return 1
-	})
+	putBestFirst(have, members[m.node].Used-members[emptiest].Used)
 	return m.move(ctx, have, surplus)
+}
+
+// putBestFirst begins the list with the largest replicas that a member can give to one that stores so many bytes less, without
+// making that the fuller one, and then the smallest. By numbers alone a new member could get all idle streams, and no queue that is used.
+func putBestFirst(have []engine.Replica, less int64) {
+	for i := range min(len(have), movesAtOnce) {
+		cost := func(r engine.Replica) int64 {
+			if left := less - 2*int64(r.Bytes); left >= 0 {
+				return left
+			}
+			return max(less, 0) + int64(r.Bytes)
+		}
+		for k, r := range have[i:] {
+			if best := have[i]; cost(r) < cost(best) || cost(r) == cost(best) && best.Led && !r.Led { // who leads need not change
+				have[i], have[i+k] = r, best
+			}
+		}
+		less -= 2 * int64(have[i].Bytes)
+	}
 }
 
 // compare returns a member that has more replicas than another one that may take them, and how many the first is to give away:

@@ -1,8 +1,10 @@
 package deploy
 
 import (
+	"slices"
 	"testing"
 
+	"dms/deploy/engine"
 	"dms/monitor/cluster"
 )
 
@@ -55,5 +57,37 @@ func TestMembersGiveAwayReplicasUntilAllHaveNearlyAsMany(t *testing.T) {
 				t.Errorf("%d replicas are moved, want %d: %v", moved, c.gives, members)
 			}
 		})
+	}
+}
+
+func TestReplicasThatAreGivenAwayEvenOutTheBytes(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		sizes, want []uint64
+		less        int64
+	}{
+		{"half of the queues", []uint64{0, 0, 1, 1, 100, 100, 100, 100}, []uint64{100, 100, 1, 0}, 402},
+		{"one that is nearly all stays", []uint64{1000, 0, 1, 2, 3}, []uint64{3, 2, 1, 0}, 1006},
+		{"the other one stores more", []uint64{50, 40, 30, 20, 10}, []uint64{10, 20, 30, 40}, -5},
+		{"fewer than move at once", []uint64{1, 5}, []uint64{5, 1}, 12},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var have []engine.Replica
+			for _, size := range c.sizes {
+				have = append(have, engine.Replica{Bytes: size})
+			}
+			putBestFirst(have, c.less)
+			var got []uint64
+			for _, r := range have[:len(c.want)] {
+				got = append(got, r.Bytes)
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("%v go first, want %v", got, c.want)
+			}
+		})
+	}
+	have := []engine.Replica{{Led: true}, {}}
+	if putBestFirst(have, 0); have[0].Led {
+		t.Error("a replica that leads goes before one of the same size that does not")
 	}
 }

@@ -71,6 +71,9 @@ func TestANodeThatIsAddedToAZoneTakesReplicasOfThatZone(t *testing.T) {
 	z := zones{"n1": "a", "n2": "b", "n3": "c", "n4": "a"}
 	c := deploytest.Start(t, z.configure)
 	q := makeQueues(c.Manager(t, 1), 12)
+	for _, path := range q.paths { // so that queues are most of what is stored
+		c.Manager(t, 1).Must(201, "POST", path+"/messages", fmt.Sprintf(`{"messages":[{"body":{"n":0,"text":%q}}]}`, strings.Repeat("x", 200_000)), nil)
+	}
 	q.load(c.Manager(t, 1))()
 	q.awaitReplicas(t, c)
 	added := c.Add(t, "n4")
@@ -87,5 +90,14 @@ func TestANodeThatIsAddedToAZoneTakesReplicasOfThatZone(t *testing.T) {
 		return fmt.Sprintf("%+v", s), len(has) == 2 && slices.Max(has)-slices.Min(has) <= 2
 	})
 	q.awaitReplicas(t, c)
+	taken := 0
+	for _, members := range holders(t, c) {
+		if slices.Contains(members, "n4") {
+			taken++
+		}
+	}
+	if taken < 3 || taken > 9 {
+		t.Errorf("the new node has %d of the 12 queues, want about half", taken)
+	}
 	q.wantAll(t, c.Manager(t, added))
 }
