@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -33,7 +34,38 @@ func replaceMember(ctx context.Context, f *field) error {
 		return err
 	}
 	f.note("%s took the place of %s: it served after %.1fs, and %s was forgotten after %.1fs", n.name, lost, served.Seconds(), lost, time.Since(begin).Seconds())
-	return f.tellOthers(ctx, n)
+	if err := f.tellOthers(ctx, n); err != nil {
+		return err
+	}
+	if err := c.awaitThreeCopies(ctx); err != nil {
+		return err
+	}
+	f.note("all had three copies after %.1fs", time.Since(begin).Seconds())
+	return nil
+}
+
+// awaitThreeCopies waits until the cluster says that it can lose a node. A new one is ready before it has been given any replica.
+func (c *cluster) awaitThreeCopies(ctx context.Context) error {
+	token, err := c.signIn(ctx, c.operator)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
+	defer cancel()
+	return await(ctx, "three copies of everything", func() error {
+		a, err := e2e.NewClient(c.nodes[0].url(), token, probes).Do(ctx, http.MethodGet, "/admin/v1/cluster", "")
+		if err != nil {
+			return err
+		}
+		var state struct {
+			CanLose int    `json:"can_lose"`
+			Verdict string `json:"verdict"`
+		}
+		if err := json.Unmarshal(a.Body, &state); err != nil || state.CanLose == 0 {
+			return errors.Join(fmt.Errorf("%d %s", a.Status, state.Verdict), err)
+		}
+		return nil
+	})
 }
 
 // tellOthers restarts the others with the new name of a node.
@@ -118,7 +150,7 @@ func (f *field) retireVictim(ctx context.Context) error {
 	return c.configure(n)
 }
 
-// leaveLimit is how long a node may take to leave.
+// leaveLimit is how long a node may take to leave, or another to get its replicas.
 const leaveLimit = 3 * time.Minute
 
 // forget removes a member that is gone, as soon as that leaves enough.
