@@ -26,7 +26,7 @@ func (r *watcher) send(ctx context.Context) {
 	unrecorded := r.unrecorded
 	r.unrecorded = nil
 	for _, res := range unrecorded {
-		r.finish(ctx, res)
+		r.finish(res)
 	}
 	for _, a := range r.alarms {
 		for _, n := range a.state.Due(now) {
@@ -47,8 +47,12 @@ func (r *watcher) send(ctx context.Context) {
 	}
 }
 
-// deliverFor limits an attempt, also while the node stops watching.
-const deliverFor = 10 * time.Second
+const (
+	// deliverFor limits an attempt, also while the node stops watching.
+	deliverFor = 10 * time.Second
+	// endWithin is how long a watcher that stops has for all attempts under way, and to store their results.
+	endWithin = deliverFor + 2*time.Second
+)
 
 // deliver makes one attempt. It continues when ctx ends, so that its result can be stored.
 func (r *watcher) deliver(ctx context.Context, m webhook.Message) error {
@@ -74,8 +78,8 @@ func (r *watcher) message(a *watchedAlarm, n alarm.Notice) (webhook.Message, err
 }
 
 // finish stores the result of an attempt. The notice is not sent again before that has succeeded.
-func (r *watcher) finish(ctx context.Context, res result) {
-	if r.record(ctx, res) {
+func (r *watcher) finish(res result) {
+	if r.record(res) {
 		delete(r.sending, res.n.ID+" "+res.n.Webhook)
 	} else {
 		r.unrecorded = append(r.unrecorded, res)
@@ -83,12 +87,12 @@ func (r *watcher) finish(ctx context.Context, res result) {
 }
 
 // record stores the result of an attempt. It returns false if that must be tried again.
-func (r *watcher) record(ctx context.Context, res result) bool {
+func (r *watcher) record(res result) bool {
 	if r.alarms[journalKey(res.a.project, res.a.rule.ID)] != res.a {
 		return true // deleted meanwhile
 	}
 	// The result must be stored even if the node is stopping. Otherwise the notice is sent twice.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deliverFor)
+	ctx, cancel := context.WithTimeout(r.recording, deliverFor)
 	defer cancel()
 	now := r.w.o.Now()
 	next, given := res.a.state.Sent(res.n, res.err, now)

@@ -30,6 +30,8 @@ type watcher struct {
 	sending map[string]bool // notifications that are being sent, by id and webhook
 	// unrecorded are attempts that have ended but whose results could not be stored yet.
 	unrecorded []result
+	// recording ends some time after the watcher is told to stop, so that attempts under way can be stored.
+	recording context.Context
 }
 
 type watchedAlarm struct {
@@ -62,32 +64,35 @@ const (
 )
 
 // run takes samples and evaluates alarms until ctx ends. Then it waits for the notifications that are
-// still being sent.
+// still being sent, for endWithin at most.
 func (r *watcher) run(ctx context.Context) {
 	defer func() { // the next watcher reads these records again
 		r.w.o.Unreadable.Forget(ruleName)
 		r.w.o.Unreadable.Forget(stateName)
 	}()
+	var giveUp context.CancelFunc
+	r.recording, giveUp = context.WithCancel(context.WithoutCancel(ctx))
+	defer giveUp()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(endWithin, giveUp) })()
 	pass := time.NewTicker(r.w.o.SampleEvery)
 	defer pass.Stop()
 	outbox := time.NewTicker(min(outboxEvery, r.w.o.SampleEvery))
 	defer outbox.Stop()
 	r.takeSample(ctx)
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			for len(r.sending) > len(r.unrecorded) {
-				r.finish(ctx, <-r.results)
-			}
-			return
 		case <-pass.C:
 			r.takeSample(ctx)
 		case <-outbox.C:
 			r.send(ctx)
 		case res := <-r.results:
-			r.finish(ctx, res)
+			r.finish(res)
 			r.send(ctx)
 		}
+	}
+	for len(r.sending) > len(r.unrecorded) {
+		r.finish(<-r.results)
 	}
 }
 
