@@ -115,3 +115,5 @@ require (
 )
 
 replace dms => ../
+
+ignore ./javascript/node_modules
