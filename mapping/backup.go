@@ -244,13 +244,7 @@ func (c *copying) records(ctx context.Context) (last uint64, err error) {
 func (c *copying) upTo(ctx context.Context, name string, state jetstream.StreamState) error {
 	queue, isQueue := layout.ParseStreamName(name)
 	for from := max(c.last[name]+1, state.FirstSeq); from <= state.LastSeq; from = c.last[name] + 1 {
-		got, err := c.Scan(ctx, name, ">", from, copyAtOnce, copyBytes)
-		if err == nil && len(got) == 0 { // nothing is left, or the replica that was asked is behind
-			var next *streams.Message
-			if next, err = c.Next(ctx, name, ">", from); next != nil {
-				got = append(got, *next)
-			}
-		}
+		got, err := c.ScanToEnd(ctx, name, ">", from, copyAtOnce, copyBytes)
 		if err == nil && isQueue {
 			got, err = c.FillGap(ctx, dms.QueueRef{Project: c.ID, Queue: queue}, from, got)
 		}

@@ -187,11 +187,12 @@ func untoldMessagesCome(t *testing.T, later int) {
 	s, _ := f.opened(t)
 	now := time.Now()
 	leave(t, s, "00000000-0000-4000-8000-000000000000", now.Add(-59*time.Minute), "of-a-deleted-queue")
+	// These come before the many: this node searches too, in 20 s, and must not find the one while the other is yet to be stored.
+	leave(t, s, f.queue.Queue, now.Add(-2*time.Minute), "second")
+	leave(t, s, f.queue.Queue, now.Add(-58*time.Minute), "first")
 	for i := range later {
 		leave(t, s, f.queue.Queue, now.Add(time.Hour), fmt.Sprint("in-an-hour-", i))
 	}
-	leave(t, s, f.queue.Queue, now.Add(-2*time.Minute), "second")
-	leave(t, s, f.queue.Queue, now.Add(-58*time.Minute), "first")
 
 	(&fixture{b: newBroker(t, p, 1, 2), p: p, queue: f.queue}).opened(t) // it is back
 	emptied(t, s, uint64(1+later))

@@ -51,22 +51,14 @@ func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]str
 	return batch, err
 }
 
-// read reads messages from the sequence on up to the view's end. A replica may be behind, so if it has none, the leader is
-// asked.
+// read reads messages from the sequence on up to the view's end.
 func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Message, error) {
-	batch, err := w.s.Scan(ctx, w.stream, w.filter, from, most, peekRead)
+	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, most, peekRead)
 	if streams.NoStream(err) {
 		return nil, nil // deleted a moment ago
 	}
 	if err != nil {
 		return nil, err
-	}
-	if len(batch) == 0 {
-		f, err := w.s.Next(ctx, w.stream, w.filter, from)
-		if err != nil || f == nil {
-			return nil, err
-		}
-		batch = append(batch, *f)
 	}
 	return slices.DeleteFunc(batch, func(f streams.Message) bool { return f.Seq > w.high }), nil
 }

@@ -188,20 +188,13 @@ func (r *redrive) count(ctx context.Context) error {
 // choose reads the next dead letters and returns those to move. It sets Through to the last one that it has read, and counts
 // those that it skips and those that it returns.
 func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
-	batch, err := r.s.Scan(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1, redriveBatch, peekRead)
+	batch, err := r.s.ScanToEnd(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1, redriveBatch, peekRead)
 	if err != nil {
 		return nil, err
 	}
 	if len(batch) == 0 {
-		f, err := r.s.Next(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1)
-		if err != nil {
-			return nil, err
-		}
-		if f == nil {
-			r.Through = r.End
-			return nil, nil
-		}
-		batch = append(batch, *f)
+		r.Through = r.End
+		return nil, nil
 	}
 	c, err := r.s.ProgressOf(ctx, r.q, r.ref, dms.Dead) // after the read, or what is acknowledged meanwhile would come back
 	if err != nil {

@@ -35,13 +35,7 @@ func (s *Homes) CopyJournals(ctx context.Context, take func([]streams.Message) e
 			return 0, err
 		}
 		for last < end {
-			batch, err := s.Scan(ctx, layout.GroupsStream, ">", last+1, pagesAtOnce, pagesBytes)
-			if err == nil && len(batch) == 0 { // nothing is left, or the replica that was asked is behind
-				var next *streams.Message
-				if next, err = s.Next(ctx, layout.GroupsStream, ">", last+1); next != nil {
-					batch = append(batch, *next)
-				}
-			}
+			batch, err := s.ScanToEnd(ctx, layout.GroupsStream, ">", last+1, pagesAtOnce, pagesBytes)
 			if err != nil {
 				return 0, err
 			}

@@ -47,19 +47,13 @@ func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 	})
 }
 
-// readDelayed passes on the delayed messages that match, from a sequence on, and returns the last sequence. With sure it asks
-// the leader whether there are more.
-func (s *Homes) readDelayed(ctx context.Context, filter string, from uint64, sure bool, found func(*layout.DueMessage)) (last uint64, err error) {
+// readDelayed passes on the delayed messages that match, from a sequence on, and returns the last sequence. The leader says
+// that there are no more: a slot is read once, so what a replica lacks would stay behind.
+func (s *Homes) readDelayed(ctx context.Context, filter string, from uint64, found func(*layout.DueMessage)) (last uint64, err error) {
 	for last = from - 1; ; {
-		got, err := s.Scan(ctx, layout.DelayStream, filter, last+1, dueAtOnce, dueRead)
+		got, err := s.ScanToEnd(ctx, layout.DelayStream, filter, last+1, dueAtOnce, dueRead)
 		if streams.NoStream(err) {
 			return last, nil
-		}
-		if err == nil && len(got) == 0 && sure { // the replica may be behind
-			var f *streams.Message
-			if f, err = s.Next(ctx, layout.DelayStream, filter, last+1); f != nil {
-				got = []streams.Message{*f}
-			}
 		}
 		if err != nil || len(got) == 0 {
 			return last, err

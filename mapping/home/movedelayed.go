@@ -35,8 +35,6 @@ const (
 	// scheduledEvery is how often the home looks for messages that JetStream has moved.
 	scheduledFor   = 15 * time.Second
 	scheduledEvery = time.Second
-	// lagging is how far a replica may be behind.
-	lagging = time.Minute
 	// dueAgain is after which time messages are tried again that the queue has refused because the project is full.
 	dueAgain = 5 * time.Second
 )
@@ -212,7 +210,7 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 				length, filter, read = layout.SlotHour, layout.DelayHour(queue, at), t.hours
 			}
 		}
-		seq, err := t.readAll(ctx, filter, max(read[at], t.hours[hour])+1, at.Add(length+lagging).After(now))
+		seq, err := t.readAll(ctx, filter, max(read[at], t.hours[hour])+1)
 		if err != nil {
 			return err
 		}
@@ -225,7 +223,7 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 	}
 	// After the slots, so that a message is found that JetStream moves meanwhile.
 	if t.scheduled || now.Before(t.scheduledUntil) {
-		if _, err := t.readAll(ctx, layout.DueFilter(queue), 1, true); err != nil {
+		if _, err := t.readAll(ctx, layout.DueFilter(queue), 1); err != nil {
 			return err
 		}
 	}
@@ -244,8 +242,8 @@ func (t *timetable) readsWholeHour(ctx context.Context, hour, now time.Time) (bo
 }
 
 // readAll adds the messages that readDelayed finds.
-func (t *timetable) readAll(ctx context.Context, filter string, from uint64, sure bool) (last uint64, err error) {
-	return t.h.s.readDelayed(ctx, filter, from, sure, func(d *layout.DueMessage) {
+func (t *timetable) readAll(ctx context.Context, filter string, from uint64) (last uint64, err error) {
+	return t.h.s.readDelayed(ctx, filter, from, func(d *layout.DueMessage) {
 		if len(d.Header[layout.ScheduleAt]) > 0 && strings.HasPrefix(d.Subject, "dly.") { // JetStream moves it; if not, the home does a little later
 			d.Due = d.Due.Add(scheduledFor)
 			t.scheduledUntil = later(t.scheduledUntil, d.Due.Add(scheduledFor))
@@ -345,7 +343,7 @@ func (h *Home) lookForDelayed() {
 // moveScheduled moves messages of earlier versions that JetStream has made due.
 func (h *Home) moveScheduled(ctx context.Context) error {
 	t := timetable{h: h}
-	if _, err := t.readAll(ctx, layout.DueFilter(h.Q.Ref.Queue), 1, true); err != nil || len(t.waiting) == 0 {
+	if _, err := t.readAll(ctx, layout.DueFilter(h.Q.Ref.Queue), 1); err != nil || len(t.waiting) == 0 {
 		return err
 	}
 	h.s.Log.LogAttrs(ctx, slog.LevelDebug, "delayed messages of an earlier version are moved", slog.Int("messages", len(t.waiting)))

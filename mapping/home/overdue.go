@@ -64,7 +64,7 @@ func (o *overdueSearch) advance(ctx context.Context) error {
 // have to be due before it.
 func (o *overdueSearch) tellHomes(ctx context.Context, filter string, after uint64, before time.Time) (uint64, error) {
 	first := make(map[dms.QueueID]time.Time)
-	last, err := o.s.readDelayed(ctx, filter, after+1, true, func(d *layout.DueMessage) {
+	last, err := o.s.readDelayed(ctx, filter, after+1, func(d *layout.DueMessage) {
 		if !before.IsZero() && !d.Due.Before(before) {
 			return
 		}

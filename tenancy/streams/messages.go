@@ -63,6 +63,19 @@ func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, 
 	return got, err
 }
 
+// ScanToEnd is Scan that returns no message only if the leader has none either.
+func (a *Account) ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, most int) ([]Message, error) {
+	got, err := a.Scan(ctx, stream, filter, from, batch, most)
+	if err != nil || len(got) > 0 {
+		return got, err
+	}
+	next, err := a.Next(ctx, stream, filter, from)
+	if err != nil || next == nil {
+		return nil, err
+	}
+	return []Message{*next}, nil
+}
+
 // batchReply is all that a replica sends for one request: messages, and then a status.
 type batchReply struct {
 	messages []*nats.Msg
