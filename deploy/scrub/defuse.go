@@ -21,7 +21,7 @@ const farAway = 1 << 24
 // may use the store. Before the server checks the checksum of a record, it goes over all sequences
 // up to that of the record. If one bit high up in a sequence is flipped, this lasts for ever.
 // Defuse takes away the length of such a record. So the server takes the file to end there, and the
-// rest is rebuilt. It also mends damaged lengths of headers.
+// rest is rebuilt. It also mends sequences that are less wrong, and damaged lengths of headers.
 // Defuse reads the files that were written last first, until the time is over.
 // Source: nats-server v2.15.2, server/filestore.go, indexCacheBuf.
 func Defuse(store string, within time.Duration, log *slog.Logger) error {
@@ -52,7 +52,7 @@ func Defuse(store string, within time.Duration, log *slog.Logger) error {
 	return nil
 }
 
-// defuseFile cuts a file at the first record that is far ahead and has a wrong checksum, and mends the lengths of headers before it.
+// defuseFile cuts a file at the first record that is far ahead and has a wrong checksum, and mends the records before it.
 func defuseFile(path string, log *slog.Logger) error {
 	var number uint64
 	if _, err := fmt.Sscanf(filepath.Base(path), "%d.blk", &number); err != nil {
@@ -66,24 +66,38 @@ func defuseFile(path string, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
+	whole := func(at int) bool {
+		_, err := recordAt(data, at, check)
+		return err == nil
+	}
+	report := func(what string, at int) {
+		log.LogAttrs(context.Background(), slog.LevelError, what, slog.String("file", path), slog.Int("at", at))
+	}
 	last := uint64(0)
 	for at := 0; at < len(data); {
 		r, err := recordAt(data, at, nil)
 		if err != nil {
 			return nil // the server ends there by itself
 		}
-		if last > 0 && r.seq > last+farAway {
-			if _, err := recordAt(data, at, check); err != nil {
-				log.LogAttrs(context.Background(), slog.LevelError, "a damaged sequence would stop the storage; its file is cut there", slog.String("file", path), slog.Int("at", at))
-				return writeLength(path, at, 0)
+		if (r.gone || r.seq != last+1) && !whole(at) {
+			if last > 0 && r.seq > last+farAway {
+				report("a damaged sequence would stop the storage; its file is cut there", at)
+				return overwrite(path, at, make([]byte, 4))
 			}
-		}
-		if field, right, wrong := r.wrongHeaderLength(); wrong {
-			if _, err := recordAt(data, at, check); err == nil { // all else is whole
-				log.LogAttrs(context.Background(), slog.LevelError, "a record has a damaged length, which is mended", slog.String("file", path), slog.Int("at", at))
-				if err := writeLength(path, at+field, right); err != nil {
+			if right, found := rightSequence(data[at:r.next], last+1, check); found {
+				report("a record has a damaged sequence, which is mended", at)
+				field := data[at+sequenceAt:][:8]
+				binary.LittleEndian.PutUint64(field, right)
+				if err := overwrite(path, at+sequenceAt, field); err != nil {
 					return err
 				}
+				continue // with the same record, which is whole now
+			}
+		}
+		if field, right, wrong := r.wrongHeaderLength(); wrong && whole(at) { // the checksum covers all else
+			report("a record has a damaged length, which is mended", at)
+			if err := overwrite(path, at+field, binary.LittleEndian.AppendUint32(nil, right)); err != nil {
+				return err
 			}
 		}
 		last, at = max(last, r.seq), r.next
@@ -91,13 +105,13 @@ func defuseFile(path string, log *slog.Logger) error {
 	return nil
 }
 
-func writeLength(path string, at int, length uint32) (err error) {
+func overwrite(path string, at int, with []byte) (err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if _, err := f.WriteAt(binary.LittleEndian.AppendUint32(nil, length), int64(at)); err != nil {
+	if _, err := f.WriteAt(with, int64(at)); err != nil {
 		return err
 	}
 	return f.Sync()

@@ -61,6 +61,39 @@ func TestADamagedSequenceEndsItsFile(t *testing.T) {
 	}
 }
 
+func TestEachFlippedBitLowInASequenceIsMended(t *testing.T) {
+	store := t.TempDir()
+	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(dir, "1.blk")
+	var block []byte
+	var records []int
+	for _, seq := range []uint64{1000, 1001, 1002, 1010, 1011} { // some were removed
+		records = append(records, len(block))
+		block = appendRecord(block, 1, seq, "a", "", "x")
+	}
+	for _, at := range records {
+		for bit := range 64 {
+			if at > 0 && bit >= 24 && bit < 62 { // it is far away; the two highest bits are marks
+				continue
+			}
+			damaged := bytes.Clone(block)
+			damaged[at+sequenceAt+bit/8] ^= 1 << (bit % 8)
+			if err := os.WriteFile(path, damaged, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if err := Defuse(store, time.Minute, slog.New(slog.DiscardHandler)); err != nil {
+				t.Fatal(err)
+			}
+			if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, block) {
+				t.Errorf("bit %d of the record at %d is not mended: %v", bit, at, err)
+			}
+		}
+	}
+}
+
 func TestSequencesThatAreFarByRightStay(t *testing.T) {
 	store := t.TempDir()
 	dir := filepath.Join(StreamFolder(store, ours), "msgs")
