@@ -78,8 +78,19 @@ func (n *Node) watchDisk(context.Context) (_ stop, err error) {
 	return closing(n.disk.Close), nil
 }
 
-// watchHealth watches whether the node can store. If its storage has failed for good, the node
-// fails.
+// watchStorage has the node fail if its storage has failed for good.
+func (n *Node) watchStorage(context.Context) (stop, error) {
+	n.background.start(func(ctx context.Context) {
+		select {
+		case err := <-n.storage.Failed():
+			n.fail(fmt.Errorf("storage: %w", err))
+		case <-ctx.Done():
+		}
+	})
+	return nil, nil
+}
+
+// watchHealth watches whether the node can store.
 func (n *Node) watchHealth(context.Context) (stop, error) {
 	n.background.start(func(ctx context.Context) {
 		tick := time.NewTicker(healthEvery)
@@ -87,9 +98,6 @@ func (n *Node) watchHealth(context.Context) (stop, error) {
 		for {
 			n.health.look(n.storage.Serving(), time.Now())
 			select {
-			case err := <-n.storage.Failed():
-				n.fail(fmt.Errorf("storage: %w", err))
-				return
 			case <-tick.C:
 			case <-ctx.Done():
 				return

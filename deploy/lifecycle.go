@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,7 +15,7 @@ import (
 )
 
 // Start waits until the cluster has a quorum, and then serves the API. It returns when requests are
-// answered, or when the context ends. Until then the API answers 503.
+// answered, when the context ends, or when the node fails. Until then the API answers 503.
 func (n *Node) Start(ctx context.Context) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -25,11 +26,12 @@ func (n *Node) Start(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(n.background.ctx, func() { cancel(errStopped) })()
+	defer context.AfterFunc(n.failure, func() { cancel(context.Cause(n.failure)) })()
 
 	n.log.Info("waiting for the cluster", "api", n.URL(), "admin", n.AdminURL())
 	_, others := n.parts()
 	if err := n.start(ctx, others); err != nil {
-		return err
+		return cmp.Or(context.Cause(n.failure), err)
 	}
 	n.log.Info("ready", "api", n.URL(), "admin", n.AdminURL())
 	return nil
@@ -38,6 +40,7 @@ func (n *Node) Start(ctx context.Context) error {
 // fail keeps the first failure.
 func (n *Node) fail(err error) {
 	n.draining.Store(true)
+	n.setFailure(err)
 	select {
 	case n.failed <- err:
 	default:
@@ -68,8 +71,8 @@ func (n *Node) Run(ctx context.Context, ready func() error) error {
 			n.tellSystemd(daemon.SdNotifyReady)
 			err = n.wait(ctx)
 		}
-	case ctx.Err() != nil:
-		err = nil // asked to stop while starting
+	case ctx.Err() != nil, errors.Is(err, errLeft):
+		err = nil // asked to stop or to leave while starting
 	}
 	if errors.Is(err, ErrStuck) {
 		return err

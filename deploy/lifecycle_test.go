@@ -219,6 +219,33 @@ func TestRunEndsWhenAskedWhileStarting(t *testing.T) {
 	}
 }
 
+// failingStorage has failed for good.
+type failingStorage struct {
+	storage
+	failed chan error
+}
+
+func (s failingStorage) Failed() <-chan error { return s.failed }
+
+// Only another process gets over a storage that does not end, so the start must not wait for it.
+func TestRunEndsWhenTheStorageFailsWhileStarting(t *testing.T) {
+	n, err := New(t.Context(), loneNode(t), quiet())
+	if err != nil {
+		t.Fatal(err)
+	}
+	stuck := failingStorage{n.storage, make(chan error, 1)}
+	stuck.failed <- ErrStuck
+	n.storage = stuck
+	ctx, cancel := context.WithTimeout(t.Context(), testLimit)
+	defer cancel()
+	if err := n.Run(ctx, func() error { return errors.New("a lone node said that it is ready") }); !errors.Is(err, ErrStuck) {
+		t.Errorf("Run answers %v, want %v", err, ErrStuck)
+	}
+	if err := n.Stop(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAPISpeaksTLSWhenItHasACertificate(t *testing.T) {
 	c := loneNode(t)
 	pool := selfSigned(t, &c)

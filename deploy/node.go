@@ -111,7 +111,9 @@ type Node struct {
 	suspects chan struct{}
 	// unreadable are the stored records that this node cannot read.
 	unreadable *stored.Unreadable
-	failed     chan error // first failure after the start
+	failed     chan error      // first failure
+	failure    context.Context // ends with it
+	setFailure context.CancelCauseFunc
 
 	mu         sync.Mutex // one Start or Stop at a time
 	started    bool
@@ -167,6 +169,7 @@ func newNode(ctx context.Context, c Config, set *keys.Set, log *slog.Logger, v v
 		// Stop ends the node, not the context of New.
 		background: newBackground(context.WithoutCancel(ctx)),
 	}
+	n.failure, n.setFailure = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.stops.log = n.log
 	first, _ := n.parts()
 	if err := n.start(ctx, first); err != nil {

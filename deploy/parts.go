@@ -32,6 +32,7 @@ func (n *Node) parts() (first, others []part) {
 		{"stalled streams", n.watchStalledStreams},
 	}
 	others = []part{
+		{"failure of the storage", n.watchStorage},
 		{"certificate", n.followCertificate},
 		{"damaged records", n.yieldDamagedRecords},
 		{"cluster", n.joinCluster}, // waits for a quorum
