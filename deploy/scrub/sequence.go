@@ -10,7 +10,7 @@ import (
 const sequenceAt = 4
 
 // rightSequence returns the sequence with which a damaged record has its checksum: the one that was expected, or its own but for one
-// bit. With a sequence that is out of order the server reads the whole file anew for each of its messages, which takes minutes.
+// bit. With a sequence that is out of order the server reads the whole file anew for each of its messages.
 // Source: nats-server v2.15.3, server/filestore.go, loadMsgsWithLock.
 func rightSequence(damaged []byte, expected uint64, check hash.Hash) (right uint64, found bool) {
 	trial, own := bytes.Clone(damaged), binary.LittleEndian.Uint64(damaged[sequenceAt:])
