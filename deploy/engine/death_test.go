@@ -388,25 +388,11 @@ func TestStreamsAreMadeSoonAfterAMemberWasOutOfReach(t *testing.T) {
 	if err := c.process.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	third := func() bool {
-		names, _ := c.members[0].Neighbours()
-		return slices.Contains(names, engine.LocalName(2))
-	}
-	enginetest.Wait(t, func() string {
-		if third() {
-			return "the member that hangs has its route still"
-		}
-		return ""
-	})
+	c.awaitRoute(t, 2, false)
 	if err := c.process.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	enginetest.Wait(t, func() string {
-		if !third() {
-			return "the member is not back"
-		}
-		return ""
-	})
+	c.awaitRoute(t, 2, true)
 	begin := time.Now()
 	enginetest.Wait(t, func() string {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // the member may think that it leads the cluster still

@@ -22,6 +22,16 @@ type deposedWatch struct {
 	back   time.Time // when one came last
 }
 
+// add takes groups that the member has won since the list was made. Who was taken for dead may be back before the next one.
+func (d *deposedWatch) add(won []*vacancy) {
+	for _, v := range won {
+		if d.led == nil {
+			d.led = make(map[string]voter)
+		}
+		d.led[v.group] = v.node
+	}
+}
+
 // look takes how many members are away. Without a majority this one is away itself, and others may lead in its place.
 func (d *deposedWatch) look(now time.Time, majority bool, away int) {
 	if !majority {

@@ -46,3 +46,18 @@ func TestOnlyALeaderThatIsDeposedByAReturnAsksForVotes(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaderThatWasElectedJustBeforeAReturnAsksForVotes(t *testing.T) {
+	var node campaignCounter
+	node.raftView = raftView{term: 8, role: server.Leader}
+	s := succession{vacant: map[string]*vacancy{"group": {group: "group", node: &node}}}
+	d := deposedWatch{groups: func() (map[string]voter, error) { return map[string]voter{}, nil }}
+	now := time.Now()
+	d.look(now, true, 1)
+	d.add(s.look(t.Context(), now, &neighbours{size: 3}, true, false))
+	node.raftView = raftView{term: 9, role: server.Follower}
+	d.look(now.Add(listLedEvery/2), true, 0)
+	if node.campaigns != 1 {
+		t.Errorf("it asks %d times, want 1", node.campaigns)
+	}
+}

@@ -2,8 +2,11 @@ package engine
 
 import (
 	"context"
+	"net"
+	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -84,3 +87,33 @@ func (l onOpening) Noticef(format string, v ...any) {
 }
 
 func (m *Member) SkipGap(one Stalled) error { return m.skipGap(one) }
+
+// BreakRoutes closes the connections to another member. They are dialled again after a second.
+func (m *Member) BreakRoutes(other *Member) error {
+	v := reflect.ValueOf(m.server).Elem()
+	lock, err := fieldOf[sync.RWMutex](v, "mu")
+	if err != nil {
+		return err
+	}
+	lock.RLock()
+	defer lock.RUnlock()
+	id := reflect.ValueOf(other.server.ID())
+	var routes []reflect.Value
+	for _, c := range fieldNamed(v, "routes").MapIndex(id).Seq2() {
+		routes = append(routes, c)
+	}
+	for _, ofAccount := range fieldNamed(v, "accRoutes").Seq2() {
+		routes = append(routes, ofAccount.MapIndex(id))
+	}
+	for _, c := range routes {
+		if !c.IsValid() || c.IsNil() {
+			continue
+		}
+		conn, err := fieldOf[net.Conn](c.Elem(), "nc")
+		if err != nil {
+			return err
+		}
+		_ = (*conn).Close() // the other end may have been first
+	}
+	return nil
+}

@@ -15,7 +15,7 @@ const (
 	restartedFor = 5
 	// After a pause of blindFor between two looks nothing is known of the others any more: they may
 	// have closed their routes. Those are made anew one after the other, which takes settleFor.
-	blindFor  = 2 * time.Second
+	blindFor  = mostPings * pingRoutes
 	settleFor = 2 * time.Second
 
 	// pingRoutes is the pause between two questions over a route whether the other end is there. Who

@@ -42,6 +42,9 @@ func TestAMemberIsDeadWhenItsRoutesAreGone(t *testing.T) {
 		"the process was stopped, and the others come back one after the other": {
 			steps(look{routes: all, after: 10 * time.Second}, look{routes: all}, look{routes: noB}, look{routes: noB}, look{routes: noB}, look{routes: noB}), nil,
 		},
+		"the process was stopped for just long enough to lose routes": {
+			steps(look{routes: all, after: 1850 * time.Millisecond}, look{routes: noB}, look{routes: noB}, look{routes: noB}, look{routes: noB}), nil,
+		},
 		"the cluster has just been started": {[]look{{routes: all}, {routes: all}, {routes: noB}, {routes: noB}, {routes: noB}, {routes: noB}}, nil},
 		"the process was slow": {
 			steps(look{routes: noB, after: time.Second}, look{routes: noB}, look{routes: noB, died: []string{"b"}}), []string{"b"},

@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -36,6 +37,53 @@ func TestLeadersGoOnWhenAMemberComesBackThatHasHung(t *testing.T) {
 	if kept < streams*3/4 {
 		t.Errorf("%d of %d streams have the leader that they had", kept, streams)
 	}
+}
+
+// Each takes the other for dead, and both reach the third. Left to the engine, streams that changed hands meanwhile wait for 4 to 9 s.
+func TestStreamsTakeWritesSoonAfterTwoMembersHadLostEachOther(t *testing.T) {
+	const streams = 24
+	c := takeSeats(t)
+	c.createLedBy(t, streams, engine.LocalName(0))
+	for i := range streams {
+		c.awaitCurrent(t, i)
+	}
+	before := c.terms(t)
+	enginetest.Wait(t, func() string { // members that have just started take nobody for dead
+		if err := c.members[0].BreakRoutes(c.members[1]); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitRoute(t, 1, false)
+		c.awaitRoute(t, 1, true)
+		if c.terms(t) == before {
+			return "nobody has asked for votes"
+		}
+		return ""
+	})
+	begin := time.Now()
+	for range 2 { // a leader may be deposed just after a write
+		each(streams, func(i int) {
+			enginetest.Wait(t, func() string {
+				if _, ok := c.publish(t.Context(), i, "x"); !ok {
+					return fmt.Sprintf("stream %d takes no writes", i)
+				}
+				return ""
+			})
+		})
+	}
+	if took := time.Since(begin); took > 4*time.Second {
+		t.Errorf("all streams take writes %v after the routes were back, want less than 4 s", took)
+	}
+}
+
+// awaitRoute waits until the first member has a route to another one, or has none.
+func (c *threeSeats) awaitRoute(t *testing.T, member int, there bool) {
+	t.Helper()
+	enginetest.Wait(t, func() string {
+		if names, _ := c.members[0].Neighbours(); slices.Contains(names, engine.LocalName(member)) != there {
+			return fmt.Sprintf("the first member has routes to %v", names)
+		}
+		return ""
+	})
 }
 
 // hang stops the third member until it is due to ask for votes in all streams, which are written to meanwhile.

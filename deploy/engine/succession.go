@@ -61,7 +61,7 @@ func (m *Member) succeed(ctx context.Context) {
 		for _, name := range died {
 			m.log.LogAttrs(ctx, slog.LevelInfo, "another member has ended or cannot be reached", slog.String("gone", name))
 		}
-		s.look(ctx, now, &near, majority, len(died) > 0)
+		deposed.add(s.look(ctx, now, &near, majority, len(died) > 0))
 		quorums.look(now, len(died) > 0)
 		deposed.look(now, majority, near.away())
 		t.Reset(s.nextLook(now, &near) - time.Since(now))
@@ -97,11 +97,11 @@ type succession struct {
 	asked    int                 // for how many groups since then
 }
 
-// look has the member ask for votes where it is its turn.
-func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, majority, died bool) {
+// look has the member ask for votes where it is its turn. It returns the groups that the member has come to lead.
+func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, majority, died bool) (won []*vacancy) {
 	if !majority {
 		s.vacant, s.alone = nil, s.had
-		return
+		return nil
 	}
 	died = died || s.alone // without a majority nobody could lead
 	s.had, s.alone = true, false
@@ -112,13 +112,16 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 		s.search(ctx, now)
 	}
 	if len(s.vacant) == 0 {
-		return
+		return nil
 	}
 	var due []*vacancy
 	under, needed := 0, false
 	for group, v := range s.vacant {
 		if !v.update(now, near) {
 			delete(s.vacant, group)
+			if v.role == server.Leader {
+				won = append(won, v)
+			}
 			continue
 		}
 		v.resting = s.rests(v)
@@ -148,6 +151,7 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 	if len(s.vacant) == 0 && s.asked > 0 {
 		s.log.LogAttrs(ctx, slog.LevelInfo, "what it led has other leaders", slog.Int("asked_for", s.asked), slog.Duration("after", now.Sub(s.since)))
 	}
+	return won
 }
 
 // nextLook is after which time it looks again. Queues wait for several looks in a row: for the death, a vote that is denied, and the
