@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"net"
 	"reflect"
 	"slices"
@@ -88,32 +89,50 @@ func (l onOpening) Noticef(format string, v ...any) {
 
 func (m *Member) SkipGap(one Stalled) error { return m.skipGap(one) }
 
-// BreakRoutes closes the connections to another member. They are dialled again after a second.
+// BreakRoutes closes the connections that there are to another member. They are dialled again after a second.
 func (m *Member) BreakRoutes(other *Member) error {
-	v := reflect.ValueOf(m.server).Elem()
-	lock, err := fieldOf[sync.RWMutex](v, "mu")
+	routes, err := m.routesTo(other)
 	if err != nil {
 		return err
 	}
-	lock.RLock()
-	defer lock.RUnlock()
-	id := reflect.ValueOf(other.server.ID())
-	var routes []reflect.Value
-	for _, c := range fieldNamed(v, "routes").MapIndex(id).Seq2() {
-		routes = append(routes, c)
-	}
-	for _, ofAccount := range fieldNamed(v, "accRoutes").Seq2() {
-		routes = append(routes, ofAccount.MapIndex(id))
-	}
 	for _, c := range routes {
-		if !c.IsValid() || c.IsNil() {
-			continue
-		}
-		conn, err := fieldOf[net.Conn](c.Elem(), "nc")
-		if err != nil {
+		lock, noLock := fieldOf[sync.RWMutex](c.Elem(), "mu")
+		conn, noConn := fieldOf[net.Conn](c.Elem(), "nc")
+		if err := errors.Join(noLock, noConn); err != nil {
 			return err
 		}
-		_ = (*conn).Close() // the other end may have been first
+		lock.RLock()
+		open := *conn
+		lock.RUnlock()
+		if open != nil {
+			_ = open.Close() // the other end may have been first
+		}
 	}
 	return nil
+}
+
+// routesTo lists the server's connections to another member: those of the pool, and those for one account.
+func (m *Member) routesTo(other *Member) (routes []reflect.Value, err error) {
+	id := reflect.ValueOf(other.server.ID())
+	v := reflect.ValueOf(m.server).Elem()
+	lock, err := fieldOf[sync.RWMutex](v, "mu")
+	if err != nil {
+		return nil, err
+	}
+	lock.RLock()
+	defer lock.RUnlock()
+	add := func(c reflect.Value) {
+		if c.IsValid() && !c.IsNil() {
+			routes = append(routes, c.Elem().Addr()) // not the place in the pool, which changes
+		}
+	}
+	if pool := fieldNamed(v, "routes").MapIndex(id); pool.IsValid() {
+		for _, c := range pool.Seq2() {
+			add(c)
+		}
+	}
+	for _, ofAccount := range fieldNamed(v, "accRoutes").Seq2() {
+		add(ofAccount.MapIndex(id))
+	}
+	return routes, nil
 }

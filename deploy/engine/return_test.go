@@ -49,10 +49,7 @@ func TestStreamsTakeWritesSoonAfterTwoMembersHadLostEachOther(t *testing.T) {
 	}
 	before := c.terms(t)
 	enginetest.Wait(t, func() string { // members that have just started take nobody for dead
-		if err := c.members[0].BreakRoutes(c.members[1]); err != nil {
-			t.Fatal(err)
-		}
-		c.awaitRoute(t, 1, false)
+		c.breakRoutes(t)
 		c.awaitRoute(t, 1, true)
 		if c.terms(t) == before {
 			return "nobody has asked for votes"
@@ -73,6 +70,20 @@ func TestStreamsTakeWritesSoonAfterTwoMembersHadLostEachOther(t *testing.T) {
 	if took := time.Since(begin); took > 4*time.Second {
 		t.Errorf("all streams take writes %v after the routes were back, want less than 4 s", took)
 	}
+}
+
+// breakRoutes closes routes between the first two members until there are none: some may just be dialled.
+func (c *threeSeats) breakRoutes(t *testing.T) {
+	t.Helper()
+	enginetest.Wait(t, func() string {
+		if err := c.members[0].BreakRoutes(c.members[1]); err != nil {
+			t.Fatal(err)
+		}
+		if names, _ := c.members[0].Neighbours(); slices.Contains(names, engine.LocalName(1)) {
+			return "the two members have a route still"
+		}
+		return ""
+	})
 }
 
 // awaitRoute waits until the first member has a route to another one, or has none.
