@@ -9,6 +9,8 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
+
+	"github.com/nats-io/nats-server/v2/server"
 )
 
 // Left to the engine, streams wait for seconds then, and go to whichever of the two others asks first.
@@ -40,7 +42,7 @@ func TestLeadersGoOnWhenAMemberComesBackThatHasHung(t *testing.T) {
 }
 
 // Each takes the other for dead, and both reach the third. Left to the engine, streams that changed hands meanwhile wait for 4 to 9 s.
-func TestStreamsTakeWritesSoonAfterTwoMembersHadLostEachOther(t *testing.T) {
+func TestNoStreamWaitsForALeaderAfterTwoMembersHadLostEachOther(t *testing.T) {
 	const streams = 24
 	c := takeSeats(t)
 	c.createLedBy(t, streams, engine.LocalName(0))
@@ -56,20 +58,36 @@ func TestStreamsTakeWritesSoonAfterTwoMembersHadLostEachOther(t *testing.T) {
 		}
 		return ""
 	})
-	begin := time.Now()
-	for range 2 { // a leader may be deposed just after a write
-		each(streams, func(i int) {
-			enginetest.Wait(t, func() string {
-				if _, ok := c.publish(t.Context(), i, "x"); !ok {
-					return fmt.Sprintf("stream %d takes no writes", i)
-				}
-				return ""
-			})
+	type term struct {
+		group  string
+		number uint64
+	}
+	unled := make(map[term]time.Time) // since when
+	enginetest.Wait(t, func() (differs string) {
+		first := c.raftGroups(t, 0)
+		for name, group := range c.raftGroups(t, 1) {
+			if group.Leader == "" || group.Leader != first[name].Leader || group.Term != first[name].Term {
+				differs = "the two members do not follow one leader in " + name
+			}
+			if group.Leader != "" {
+				continue
+			}
+			if since, seen := unled[term{name, group.Term}]; !seen {
+				unled[term{name, group.Term}] = time.Now()
+			} else if waited := time.Since(since); waited > 3*time.Second {
+				t.Fatalf("term %d of %s has had no leader for %v, want another election within 3 s", group.Term, name, waited)
+			}
+		}
+		return differs
+	})
+	each(streams, func(i int) {
+		enginetest.Wait(t, func() string {
+			if _, ok := c.publish(t.Context(), i, "x"); !ok {
+				return fmt.Sprintf("stream %d takes no writes", i)
+			}
+			return ""
 		})
-	}
-	if took := time.Since(begin); took > 4*time.Second {
-		t.Errorf("all streams take writes %v after the routes were back, want less than 4 s", took)
-	}
+	})
 }
 
 // breakRoutes closes routes between the first two members until there are none: some may just be dialled.
@@ -145,12 +163,18 @@ func (c *threeSeats) awaitCurrent(t *testing.T, stream int) {
 // terms adds up those of all streams.
 func (c *threeSeats) terms(t *testing.T) (sum uint64) {
 	t.Helper()
-	all, err := c.members[0].Raftz(c.account)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, group := range all[c.account] {
+	for _, group := range c.raftGroups(t, 0) {
 		sum += group.Term
 	}
 	return sum
+}
+
+// raftGroups are those of the streams, as one member sees them.
+func (c *threeSeats) raftGroups(t *testing.T, member int) map[string]server.RaftzGroup {
+	t.Helper()
+	all, err := c.members[member].Raftz(c.account)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all[c.account]
 }
