@@ -9,6 +9,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/accounts"
@@ -136,6 +137,39 @@ func TestPurgedDelayedMessagesDoNotCome(t *testing.T) {
 	}
 	if n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDelay}); err != nil || n != 2 {
 		t.Fatalf("purge: %d, %v", n, err)
+	}
+	later.Payload = payload("b")
+	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later}}); err != nil {
+		t.Fatal(err)
+	}
+	if d := cmp.Diff([]string{"b"}, bodies(receive(t, f.b, f.group, live(10, 20*time.Second)))); d != "" {
+		t.Errorf("messages (-want +got):\n%s", d)
+	}
+}
+
+// The home is told of a purge that has left the stream as it was, as a replica is that has not heard of it yet.
+func TestPurgedDelayedMessagesThatAReplicaStillHasDoNotCome(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	later := dms.Message{Payload: payload("a"), Delay: 10 * time.Second}
+	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later, later}}); err != nil {
+		t.Fatal(err)
+	}
+	s, release, err := f.b.session(t.Context(), f.queue.Project)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	q, err := s.AwakeQueue(t.Context(), f.queue)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, last, err := s.purgeUpTo(t.Context(), layout.DelayStream, layout.DelayFilter(f.queue.Queue), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := home.Ask(t.Context(), s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last}); err != nil {
+		t.Fatal(err)
 	}
 	later.Payload = payload("b")
 	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later}}); err != nil {

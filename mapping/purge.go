@@ -73,7 +73,7 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 		return n, nil // nodes of an earlier version move them
 	}
 	if p.Source == dms.InDelay {
-		_, err := home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true})
+		_, err := home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last})
 		return n, err
 	}
 	if err := s.skipPurged(ctx, q, p, last); err != nil {

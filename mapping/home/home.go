@@ -43,7 +43,8 @@ type Home struct {
 	dueFrom      time.Time // when the first is due of those that were announced since the last look
 	dueUntil     time.Time // they are looked for at least until then
 	dueBell      chan struct{}
-	purged       bool // they were purged, and those in memory have to go, too
+	purged       bool   // they were purged, and those in memory have to go, too
+	purgedTo     uint64 // up to which sequence
 	// scheduled is set when an earlier version has stored some, which JetStream moves when they are due.
 	scheduled bool
 

@@ -43,6 +43,8 @@ const (
 type DelayRequest struct {
 	Due    int64 `json:"due,omitempty"`    // when the first is due, epoch milliseconds
 	Purged bool  `json:"purged,omitempty"` // all delayed messages were purged
+	// PurgedTo is up to which sequence. A replica that is behind still returns them.
+	PurgedTo uint64 `json:"purged_to,omitempty"`
 	// Scheduled says that JetStream has made some due, as earlier versions ask it to.
 	Scheduled bool `json:"scheduled,omitempty"`
 }
@@ -59,6 +61,7 @@ func (h *Home) delay(d DelayRequest, answer func(struct{}, error)) {
 		from = time.UnixMilli(d.Due)
 	}
 	h.purged = h.purged || d.Purged
+	h.purgedTo = max(h.purgedTo, d.PurgedTo)
 	h.scheduled = h.scheduled || d.Scheduled
 	h.dueUntil = time.Now().Add(dueLonger)
 	if nothingNew := d == (DelayRequest{}); !nothingNew || !h.movesDelayed { // a look is several questions to all members
@@ -88,6 +91,7 @@ type timetable struct {
 	from    time.Time // all slots before it are empty
 	waiting []*layout.DueMessage
 	size    int                  // of their payloads
+	purged  uint64               // up to which sequence the slots are empty
 	read    map[time.Time]uint64 // up to which sequence slots were read that are not over, by their beginnings
 	hours   map[time.Time]uint64 // the same of hours that were read at once
 	// Messages of earlier versions, which JetStream moves itself: whether there are some, and until when the home looks
@@ -114,7 +118,7 @@ func (h *Home) moveDelayed() {
 			t = newTimetable(h, t.from)
 			h.purged = false
 		}
-		t.scheduled = h.scheduled
+		t.scheduled, t.purged = h.scheduled, h.purgedTo
 		h.mu.Unlock()
 		next, err := t.move(ctx)
 		if err != nil {
@@ -210,7 +214,7 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 				length, filter, read = layout.SlotHour, layout.DelayHour(queue, at), t.hours
 			}
 		}
-		seq, err := t.readAll(ctx, filter, max(read[at], t.hours[hour])+1)
+		seq, err := t.readAll(ctx, filter, max(read[at], t.hours[hour], t.purged)+1)
 		if err != nil {
 			return err
 		}
