@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
@@ -55,9 +56,10 @@ func Run(t testing.TB, p Plan, folder string) (*Outcome, error) {
 	for i := range deploytest.Size {
 		w.Place(i, cluster.URL(t, i))
 	}
+	end := time.Now().Add(p.For + p.Drain + time.Hour) // clients keep their tokens to the last
 	for i := range 2 {
 		id := cluster.AccessKey(i).Project
-		w.Admit(string(id), cluster.Token(t, id, tenancy.Manager), fmt.Sprintf("tenant%d-marked", i+1))
+		w.Admit(string(id), cluster.TokenUntil(t, end, id, tenancy.Manager), fmt.Sprintf("tenant%d-marked", i+1))
 	}
 	if err := w.SetUp(t.Context()); err != nil {
 		return nil, err
