@@ -125,9 +125,10 @@ func (m *Member) run(so *server.Options) error {
 		return fmt.Errorf("make embedded server: %w", err)
 	}
 	m.server = s
+	diverged := make(chan string, mostDiverged)
 	said := bridge{
 		log: m.log, fatal: m.fail, stall: func() { m.waited.Store(time.Now().UnixNano()) }, unreadable: m.opts.onUnreadable,
-		raftLogs: newRaftLogGuard(s.JetStreamNumAccounts), refused: &m.refused, unopened: m.opts.unopened,
+		raftLogs: newRaftLogGuard(s.JetStreamNumAccounts), refused: &m.refused, unopened: m.opts.unopened, diverged: diverged,
 	}
 	s.SetLoggerV2(said, m.log.Enabled(context.Background(), slog.LevelDebug), false, false)
 	started := make(chan struct{})
@@ -152,6 +153,7 @@ func (m *Member) run(so *server.Options) error {
 	m.watcher.Go(func() { m.watch(ctx) })
 	m.watcher.Go(func() { m.succeed(ctx) })
 	m.watcher.Go(func() { m.reunite(ctx) })
+	m.watcher.Go(func() { m.rewind(ctx, diverged) })
 	m.watcher.Go(func() { m.awaitLearners(ctx) })
 	m.watcher.Go(func() { m.beat(ctx) })
 	m.watcher.Go(func() { m.spareBusyRoutes(ctx) })

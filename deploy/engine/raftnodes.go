@@ -166,7 +166,8 @@ type raftView struct {
 	vote   string // in this term; "" is nobody
 	role   server.RaftState
 	peers  []string  // all members of the group
-	wrote  time.Time // when the Raft log got its last entry
+	last   uint64    // entry of the Raft log
+	wrote  time.Time // when the log got that
 	// The member is elected, but serves nobody until a quorum has confirmed its first entry.
 	unconfirmed bool
 	waitsFor    uint64 // the first entry for which it lacks a quorum, if it leads; 0 is none
@@ -178,7 +179,7 @@ func (n *raftNode) look() (v raftView, ok bool) {
 		return v, false
 	}
 	defer n.RUnlock()
-	v = raftView{term: *n.term, leader: *n.leader, vote: *n.vote, role: n.node.State(), wrote: n.log.wrote(time.Now())}
+	v = raftView{term: *n.term, leader: *n.leader, vote: *n.vote, role: n.node.State(), last: *n.last, wrote: n.log.wrote(time.Now())}
 	v.unconfirmed = v.role == server.Leader && !n.node.Leader()
 	if v.role == server.Leader && *n.last > *n.commit {
 		v.waitsFor = *n.commit + 1
@@ -201,27 +202,37 @@ func (n *raftNode) campaign() bool {
 	}
 	defer n.Unlock()
 	if state := n.node.State(); state == server.Follower || state == server.Candidate {
-		n.stallCatchup()
+		n.stallCatchup(time.Now())
 		(*n.elect).Reset(votesAfter)
 	}
 	return true
 }
 
-// stallCatchup has a node that catches up take that for stalled, as it would 2 s after the death of its leader. Until then it asks
-// for no votes. It reports whether it has done so. The caller holds the lock.
+// giveUpCatchup is stallCatchup, unless the node is busy.
+func (n *raftNode) giveUpCatchup(askedBefore time.Time) bool {
+	if !n.TryLock() {
+		return false
+	}
+	defer n.Unlock()
+	return n.stallCatchup(askedBefore)
+}
+
+// stallCatchup has a node that has asked to be caught up before a time take that for stalled, as it would after 2 s without an answer.
+// Until then it asks neither again nor for votes. It reports whether that is news. The caller holds the lock.
 // Source: nats-server v2.15.3, server/raft.go, runAsFollower and catchupStalled.
-func (n *raftNode) stallCatchup() bool {
+func (n *raftNode) stallCatchup(askedBefore time.Time) bool {
 	catchup := fieldNamed(reflect.ValueOf(n.node).Elem(), "catchup")
 	if catchup.Kind() != reflect.Pointer || catchup.Elem().Kind() != reflect.Struct {
 		return false
 	}
 	index, noIndex := fieldOf[uint64](catchup.Elem(), "pindex")
 	active, noTime := fieldOf[time.Time](catchup.Elem(), "active")
-	if noIndex != nil || noTime != nil {
+	if noIndex != nil || noTime != nil || active.After(askedBefore) {
 		return false
 	}
+	news := !active.IsZero() || *index != *n.last
 	*index, *active = *n.last, time.Time{}
-	return true
+	return news
 }
 
 // heartbeat has the followers confirm what they have. One that was behind gets the first entry of a new leader by catching up,

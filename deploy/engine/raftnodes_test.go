@@ -67,7 +67,7 @@ func wantCatchupStalled(t *testing.T, n *raftNode) {
 	field = reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 	defer field.Set(reflect.ValueOf(field.Interface()))
 	field.Set(reflect.New(field.Type().Elem()))
-	if !n.stallCatchup() || field.Elem().FieldByName("pindex").Uint() != *n.last {
+	if !n.stallCatchup(time.Now()) || field.Elem().FieldByName("pindex").Uint() != *n.last {
 		t.Error("a node that catches up with a dead leader would ask for no votes")
 	}
 }

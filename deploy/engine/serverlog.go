@@ -21,6 +21,7 @@ type bridge struct {
 	// unreadable is told that a consumer cannot read a message of a stream; nil is nobody.
 	unreadable func(stream string)
 	unopened   chan<- unopened // nil is nobody
+	diverged   chan<- string   // takes Raft groups; nil is nobody
 	raftLogs   *raftLogGuard   // nil is nobody
 	refused    *refusedRoutes  // nil is nobody
 }
@@ -59,7 +60,14 @@ func (b bridge) Noticef(format string, v ...any) {
 
 func (b bridge) Warnf(format string, v ...any) {
 	b.write(slog.LevelWarn, format, v)
-	if m := cannotOpen.FindStringSubmatch(fmt.Sprintf(format, v...)); m != nil {
+	text := fmt.Sprintf(format, v...)
+	if m := hasDiverged.FindStringSubmatch(text); m != nil {
+		select {
+		case b.diverged <- m[1]:
+		default: // the server says it again
+		}
+	}
+	if m := cannotOpen.FindStringSubmatch(text); m != nil {
 		select {
 		case b.unopened <- unopened{m[1], m[2]}:
 		default: // the next member says it again

@@ -55,6 +55,12 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"jetstream_cluster.go", "// If we've never heard from a server, don't consider."},
 			{"events.go", "oldInfo, _ := s.nodeToInfo.Swap(node, newInfo)"},
 		},
+		"diverged.go": {
+			{"raft.go", `n.warn("Expected first catchup entry to be a snapshot and peerstate, will retry")`},
+			{"raft.go", `nf := fmt.Sprintf("RAFT [%s - %s] %s", n.id, n.group, format)`},
+			{"raft.go", "if pr.success && pr.peer == peer {"},
+			{"raft.go", "return time.Since(n.catchup.active) > 2*time.Second"},
+		},
 		"deposed.go": {
 			{"raft.go", "n.vote = noVote\n\t\t\tn.writeTermVote()\n\t\t\tn.warn(\"Detected another leader with higher term, will stepdown\")"},
 		},

@@ -1,0 +1,78 @@
+package enginetest
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Left to the engine it takes up to 2 s for each entry that only it has, and this test waits in vain.
+func TestALeaderThatWroteAloneCatchesUpAsAFollower(t *testing.T) {
+	t.Parallel()
+	const alone = 100
+	c, p, js := startWithStream(t)
+	publish(t, js, 1)
+	account, err := c.Accounts().ID(p.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.WaitReady(t)
+	old := c.WaitStreamLeader(t, p.ID, "q_1")
+	others := []int{(old + 1) % 3, (old + 2) % 3}
+	nc := c.ConnVia(t, old, p.ID)
+	entries := func() (last, applied uint64) {
+		all, err := c.Trio().Member(old).Raftz(account)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, group := range all[account] {
+			return group.PIndex, group.Applied
+		}
+		return 0, 0
+	}
+	for _, i := range others {
+		c.Kill(i)
+	}
+	Wait(t, func() string {
+		if err := nc.Publish("q.1.alone", nil); err != nil {
+			t.Fatal(err)
+		}
+		if last, applied := entries(); last-applied < alone {
+			return fmt.Sprintf("the leader has written %d entries alone", last-applied)
+		}
+		return ""
+	})
+	diverged, _ := entries()
+	c.Kill(old)
+	for _, i := range others {
+		if err := c.Trio().Restart(i); err != nil {
+			t.Fatal(err)
+		}
+	}
+	js = JetStream(t, c.ConnVia(t, c.WaitStreamLeader(t, p.ID, "q_1"), p.ID))
+	publish(t, js, int(diverged))
+
+	load, stop := context.WithCancel(t.Context())
+	var sender sync.WaitGroup
+	defer func() { stop(); sender.Wait() }()
+	sender.Go(func() { // a follower asks when it hears of an entry
+		for load.Err() == nil {
+			attempt, cancel := context.WithTimeout(load, time.Second)
+			_, _ = js.Publish(attempt, "q.1.m", nil) // nobody answers while the leader changes
+			cancel()
+		}
+	})
+	if err := c.Trio().Restart(old); err != nil {
+		t.Fatal(err)
+	}
+	begin := time.Now()
+	Wait(t, func() string {
+		if last, applied := entries(); applied <= diverged {
+			return fmt.Sprintf("the former leader has %d entries and applied %d; it had %d", last, applied, diverged)
+		}
+		return ""
+	})
+	t.Logf("it has caught up after %v", time.Since(begin))
+}
