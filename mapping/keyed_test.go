@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"dms/mapping/project"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // messagesOf reads messages written as "a b:label c+3", where what follows a plus is a delay in seconds.
@@ -122,6 +124,37 @@ func TestOneOfTwoRequestsGetsAKey(t *testing.T) {
 			t.Errorf("stored are (-want +got):\n%s", d)
 		}
 	})
+}
+
+// A leader that has hung is asked for the duplicate that its successor has found, and is the first to answer.
+func TestARepeatedRequestIsNotRefusedForWhatAFormerLeaderLacks(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	s, _ := f.opened(t)
+	former := jetstream.StreamConfig{Name: "former", Subjects: []string{"q.former"}, Replicas: 3}
+	if _, err := enginetest.JetStream(t, s.Conn).CreateStream(t.Context(), former); err != nil {
+		t.Fatal(err)
+	}
+	var answers atomic.Int64 // that it is still to give
+	present := s.Present
+	s.Present = func(stream string) string {
+		if answers.Add(-1) >= 0 {
+			return former.Name
+		}
+		return present(stream)
+	}
+	for _, text := range []string{"a", "a b", "a+600"} {
+		req := dms.Send{Key: text, Messages: messagesOf(text)}
+		first, err := f.b.Send(t.Context(), f.queue, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answers.Store(2)
+		if again, err := f.b.Send(t.Context(), f.queue, req); err != nil || !cmp.Equal(first, again) {
+			t.Errorf("%q again: %+v, %v; want %+v", text, again, err, first)
+		}
+		answers.Store(0)
+	}
 }
 
 // A request can be repeated when its delayed message has come due.

@@ -234,6 +234,8 @@ func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (streams
 		return streams.Message{}, err
 	case len(got) == 1 && got[0].Seq == seq:
 		return got[0], nil
+	case len(got) == 0 && (stream == layout.DeadStream || stream == layout.DelayStream): // for queues AddMissing makes sure
+		return s.GetStored(ctx, stream, seq)
 	}
 	return s.Get(ctx, stream, seq)
 }

@@ -167,7 +167,7 @@ func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 // compareStored returns nil if the stored message came with the same request, and KeyReused if it came with another
 // one, or is not there any more.
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
-	m, err := s.Get(ctx, stream, at)
+	m, err := s.GetStored(ctx, stream, at)
 	switch {
 	case streams.Code(err) == streams.CodeNoMessage && stream == layout.DelayStream:
 		return s.compareMoved(ctx, o)

@@ -18,9 +18,11 @@ const (
 	repeatWatched = 2 * time.Second
 )
 
+// untilAnswered gives an attempt all the time that is left.
+func untilAnswered(_ int, left time.Duration) time.Duration { return left }
+
 // read asks a leader, and passes the reply to f. While the error may pass it asks anew, for up to HoldFor.
 func (w *Client) read(ctx context.Context, subject string, data []byte, f func(context.Context, *nats.Msg) error) error {
-	untilAnswered := func(_ int, left time.Duration) time.Duration { return left }
 	return holdWith(ctx, untilAnswered, func(ctx context.Context) error {
 		newLeader := w.leaders.nextChange(subject)
 		m, err := w.askLeader(ctx, subject, data)

@@ -3,6 +3,7 @@ package streams
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -146,6 +147,39 @@ func (a *Account) Next(ctx context.Context, stream, filter string, from uint64) 
 // Get reads the message with the sequence from the leader of the stream.
 func (a *Account) Get(ctx context.Context, stream string, seq uint64) (Message, error) {
 	return a.Find(ctx, stream, map[string]any{"seq": seq})
+}
+
+var errBehind = MayPass(errors.New("who answers as the leader lacks a message that was stored"))
+
+// GetStored is Get for a sequence at which a message is known to have been stored. A leader that has hung or was cut off answers
+// until it hears of its successor, and lacks what that has stored. So its word that the message is gone is not enough.
+func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m Message, err error) {
+	err = holdWith(ctx, untilAnswered, func(ctx context.Context) (gone error) {
+		if m, gone = a.Get(ctx, stream, seq); Code(gone) != CodeNoMessage {
+			return gone
+		}
+		info, err := a.Info(ctx, stream, nil)
+		switch {
+		case err != nil:
+			return err
+		case seq < info.State.FirstSeq:
+			return gone
+		case seq > info.State.LastSeq:
+			return errBehind
+		}
+		next, err := a.Next(ctx, stream, ">", seq)
+		switch hasGaps := info.State.Msgs <= info.State.LastSeq-info.State.FirstSeq; {
+		case err != nil:
+			return err
+		case next == nil && !hasGaps:
+			return errBehind
+		case next == nil || next.Seq > seq:
+			return gone
+		}
+		m = *next
+		return nil
+	})
+	return m, err
 }
 
 // Find reads one message from the leader of the stream. The request is that of JetStream's API.

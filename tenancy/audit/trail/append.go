@@ -147,7 +147,11 @@ func (l *projectTrail) hashAt(ctx context.Context, sequence uint64) ([]byte, err
 	if sequence == l.end.sequence {
 		return l.end.hash, nil
 	}
-	m, err := l.account.Get(ctx, streamName, sequence)
+	get := l.account.Get
+	if sequence < l.end.sequence {
+		get = l.account.GetStored
+	}
+	m, err := get(ctx, streamName, sequence)
 	if streams.Code(err) == streams.CodeNoMessage {
 		return nil, nil
 	}
