@@ -151,6 +151,9 @@ func TestChaos(t *testing.T) {
 	if !sum.ok() {
 		t.Errorf("this is not a correct service; repeat with -chaos.seed=%d", s)
 	}
+	if _, late, longest := sum.deaths(); late > 0 {
+		t.Errorf("%d deaths of one node have a gap above %v, the longest %v; repeat with -chaos.seed=%d", late, deathGap, longest, s)
+	}
 	if *booked {
 		if err := sum.book(ledgerFile, b, time.Now()); err != nil {
 			t.Error(err)
