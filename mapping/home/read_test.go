@@ -3,6 +3,7 @@ package home
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // sendKeyed stores n messages whose body is their key.
@@ -148,4 +152,37 @@ func TestASecondConsumerOfALongFIFOQueueJustWaits(t *testing.T) {
 		}
 		return why
 	})
+}
+
+// The nearest replica and a leader that has hung lack the message, and are the first to answer.
+func TestADeadLetterOrDelayedMessageIsNotGoneForWhatAFormerLeaderLacks(t *testing.T) {
+	a, _ := twoNodes(t, dms.NewQueue{})
+	former := layout.DeadConfig()
+	former.Name, former.Subjects, former.RePublish = "former", []string{"q.former"}, nil
+	stores := map[string]jetstream.StreamConfig{"dead.a": layout.DeadConfig(), "dly.a": layout.DelayConfig()}
+	if err := a.Create(t.Context(), former); err != nil {
+		t.Fatal(err)
+	}
+	var answers atomic.Int64 // that they are still to give
+	present := a.Present
+	a.Present = func(stream string) string {
+		if (stream == layout.DeadStream || stream == layout.DelayStream) && answers.Add(-1) >= 0 {
+			return former.Name
+		}
+		return present(stream)
+	}
+	for subject, store := range stores {
+		answers.Store(0)
+		if err := a.Create(t.Context(), store); err != nil {
+			t.Fatal(err)
+		}
+		stored, err := a.Publish(t.Context(), nats.NewMsg(subject), subject)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answers.Store(2)
+		if m, err := a.readOne(t.Context(), store.Name, stored.Sequence); err != nil || m.Subject != subject {
+			t.Errorf("%s has %q, %v; want %q", store.Name, m.Subject, err, subject)
+		}
+	}
 }

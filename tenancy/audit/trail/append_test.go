@@ -11,6 +11,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
+
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // wantEachOnce fails unless the chain holds, and has the first n changes and nothing else.
@@ -211,6 +213,35 @@ func TestRecordsOfCallersThatLeaveAreStoredOnce(t *testing.T) {
 		})
 	}
 	wantEachOnce(t, trails[0], project, callers*each)
+}
+
+// The answer was lost, and a leader that has hung is the first to say what lies at the record's place.
+func TestARecordIsNotStoredAgainForWhatAFormerLeaderLacks(t *testing.T) {
+	project, tr := newProject(t), trailOf(t, 0, nil)
+	former := jetstream.StreamConfig{Name: "former", Subjects: []string{"q.former"}, Replicas: 3, MaxBytes: 1 << 20}
+	if _, err := enginetest.JetStream(t, cluster.Conn(t, project)).CreateStream(t.Context(), former); err != nil {
+		t.Fatal(err)
+	}
+	err := tr.with(t.Context(), project, func(ctx context.Context, l *projectTrail) error {
+		first := &pendingRecord{record: change(0)}
+		if err := errors.Join(l.append(ctx, first), l.append(ctx, &pendingRecord{record: change(1)})); err != nil {
+			return err
+		}
+		first.sealed.stored = false
+		answers := 2 // that it is still to give
+		l.account.Present = func(stream string) string {
+			if answers--; answers >= 0 {
+				return former.Name
+			}
+			return stream
+		}
+		defer func() { l.account.Present = nil }()
+		return l.append(ctx, first)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantEachOnce(t, tr, project, 2)
 }
 
 func TestAChangeNeedNotWaitForTheRecordsOfOthers(t *testing.T) {
