@@ -16,7 +16,8 @@ import (
 
 var cluster *enginetest.Cluster
 
-func TestMain(m *testing.M) { enginetest.Main(m, &cluster) }
+// Each test has a trail, which reserves its bytes.
+func TestMain(m *testing.M) { enginetest.MainSized(m, &cluster, 64*tenancy.AuditBytes) }
 
 // newProject provisions a project for one test.
 func newProject(t testing.TB) tenancy.ProjectID {
