@@ -25,7 +25,6 @@ const (
 	leastGoodput = .8 // of the peak
 	mostMemory   = 2  // times as much as at the peak
 
-	usualFor   = 10 * time.Second // before the surge
 	calmWithin = 10 * time.Second // after the surge
 	calmProbes = 15
 	calmTimes  = 2 // the median before the surge; the machine alone makes it differ by half
@@ -37,7 +36,7 @@ func overload(ctx context.Context, f *field) error {
 	// Clients and nodes share the processors, and collecting what clients leave behind
 	// takes a third of what those cost.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	before := f.usual(ctx)
+	before := median(f.world.Probe(ctx, "before", func(took []time.Duration) bool { return len(took) == calmProbes }))
 	producers, peak := f.peak(ctx)
 	memory := f.memory()
 	over := f.world.Surge(ctx, "over", surgeMore*producers, warmFor, surgeFor)
@@ -76,13 +75,6 @@ func (f *field) peak(ctx context.Context) (producers int, peak workload.Surge) {
 	}
 	enough := slices.IndexFunc(all, func(s workload.Surge) bool { return s.Goodput()*worthwhile >= peak.Goodput() })
 	return rampFrom << enough, peak
-}
-
-// usual is what a send takes under the load of the round. That comes in bursts, and a few sends in a row may fall
-// between two of them.
-func (f *field) usual(ctx context.Context) time.Duration {
-	end := time.Now().Add(usualFor)
-	return median(f.world.Probe(ctx, "before", func(took []time.Duration) bool { return len(took) >= calmProbes && time.Now().After(end) }))
 }
 
 // calm waits until a send takes what it took before a surge.
