@@ -50,6 +50,11 @@ func (v *bufferedLine) wantsReadAhead() bool {
 	return len(v.bodies) < keyedAhead && v.size < mostAhead
 }
 
+// hasEnoughAhead reports whether the next batches of one group key need no read.
+func (v *bufferedLine) hasEnoughAhead() bool {
+	return len(v.bodies) >= readAhead/2 || v.size >= mostAhead
+}
+
 // inMemory returns the messages up to the first that has to be read.
 func (v *bufferedLine) inMemory(seqs []uint64) []uint64 {
 	for i, seq := range seqs {

@@ -34,6 +34,7 @@ type Home struct {
 	lastWrite   time.Time             // when the latest successful write began: no other node was the home then
 	lastCheck   time.Time             // when it last read whether it was replaced
 	mustWrite   bool                  // those in awaitStored need a write, also without changes
+	lastKey     lastKey
 
 	removedUpTo atomic.Uint64 // messages up to it were removed from the stream
 	nextRemoval time.Time     // only write uses it

@@ -189,6 +189,9 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 			continue // one batch of the group is outstanding at a time
 		}
 		seqs, wait := v.nextToHandOut(now, p.want.Most)
+		if wait && len(seqs) == 0 && g.h.searchIsInVain(v, now) {
+			v.wantsMore, wait = false, false
+		}
 		if wait {
 			g.startReading(v)
 			if now.Before(p.until) || g.awaitsRead(p) {

@@ -230,6 +230,12 @@ func (l *Line) Hidden(now int64) (n int) {
 	return n
 }
 
+// KeyWaits reports whether messages of the group key that were read wait to be handed out in their order.
+func (l *Line) KeyWaits(key uint64) bool {
+	k := l.orderedKeys[key]
+	return k != nil && len(k.waiting) > 0
+}
+
 // Keyed reports whether messages have group keys.
 func (l *Line) Keyed() bool { return l.keyed }
 
