@@ -117,7 +117,10 @@ func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int,
 	if err != nil {
 		return 0, err
 	}
-	if counted(n); n < limit {
+	if asleep { // otherwise nodes of earlier versions may make more, without a word
+		counted(n)
+	}
+	if n < limit {
 		return n, nil
 	}
 	all, err := s.ListQueues(ctx)

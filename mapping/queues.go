@@ -81,6 +81,9 @@ func (s *session) makeAwake(ctx context.Context, id dms.QueueID, name string, co
 		if err := s.CheckNameFree(ctx, name); err != nil {
 			return err
 		}
+		if err := s.MarkName(ctx, name); err != nil {
+			return err
+		}
 		err := s.Create(ctx, config)
 		switch {
 		case err == nil:

@@ -438,3 +438,17 @@ func TestNothingIsLostWhereAQueueFallsAsleep(t *testing.T) {
 		t.Error("the queue has slept always or never")
 	}
 }
+
+// The other node has counted the queues a moment before, and does not count again.
+func TestANameIsTakenByAQueueThatWasJustMadeWithItsStream(t *testing.T) {
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	nodes[1].madeAsleep = nil
+	for i := range 3 {
+		newQueue(t, nodes[0], p, dms.NewQueue{Name: fmt.Sprint("asleep", i)})
+		awake := dms.NewQueue{Name: fmt.Sprint("awake", i), Mode: dms.Normal}
+		newQueue(t, nodes[1], p, awake)
+		_, err := nodes[0].CreateQueue(t.Context(), p.ID, awake)
+		wantCode(t, err, dms.QueueExists)
+	}
+}

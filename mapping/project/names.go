@@ -124,28 +124,53 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) 
 		return err
 	}
 	// It is no purge, which would take away the name from a queue that has claimed it meanwhile.
-	_, err = s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, time.Minute)
+	_, err = s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, markedFor)
 	if errors.Is(err, ErrConflict) {
 		return nil
 	}
 	return err
 }
 
-// MakeAsleep makes a queue that has no stream until it is used.
+// markedFor is much longer than it takes to make a stream, and than a count of queues holds.
+const markedFor = 5 * time.Minute
+
+// MarkName comes before a queue is made with its stream. The name has a record then until every count of queues has the stream, so
+// MakeAsleep need not look for a new stream with a name that has none.
+func (s *Project) MarkName(ctx context.Context, name string) error {
+	for revision := uint64(0); ; {
+		if _, err := s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, markedFor); !errors.Is(err, ErrConflict) {
+			return err
+		}
+		claimed, now, err := s.claimOf(ctx, name)
+		if err != nil || claimed != "" { // that record stays, or is replaced by a mark
+			return err
+		}
+		if now == revision && !streams.Sleep(ctx, streams.FirstPause) {
+			return context.Cause(ctx)
+		}
+		revision = now
+	}
+}
+
+// MakeAsleep makes a queue that has no stream until it is used. The queues must have been counted lately.
 func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
-	if s.streamMayHave(ctx, name) { // otherwise it does to look afterwards, for a stream that was made meanwhile
+	if s.streamMayHave(ctx, name) {
 		if err := s.CheckNoStreamHas(ctx, name); err != nil {
 			return err
 		}
 	}
 	r := layout.Record{Stream: layout.Unused(id, first)}
 	own, listed := write{layout.RecordKey(id), streams.JSON(r), 0}, write{layout.SleptKey(id), []byte("{}"), 0}
-	err := s.claimName(ctx, name, id, func(claim write) error { return s.Records.putTogether(ctx, own, claim, listed) })
-	if err != nil {
-		return err
+	var marked bool // perhaps for a stream that was made since the last count
+	err := s.claimName(ctx, name, id, func(claim write) error {
+		marked = marked || claim.revision > 0
+		return s.Records.putTogether(ctx, own, claim, listed)
+	})
+	var taken []string
+	if err == nil && marked {
+		taken, err = s.Names(ctx, layout.NameSubject(name))
 	}
-	taken, err := s.Names(ctx, layout.NameSubject(name))
 	if len(taken) > 0 { // by a queue that was made with a stream
 		return errors.Join(NameTaken(name), s.Records.Purge(ctx, layout.RecordKey(id), layout.SleptKey(id)), s.ReleaseName(ctx, name, id))
 	}

@@ -10,6 +10,9 @@ import (
 func TestAStreamThatWasMadeSinceTheLastCountKeepsItsName(t *testing.T) {
 	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
 	s.unclaimed.Store(&[]dms.QueueID{})
+	if err := s.MarkName(t.Context(), "orders"); err != nil { // as whoever makes a queue with its stream
+		t.Fatal(err)
+	}
 	if _, err := makeAsleep(t, s, "orders"); !Has(err, dms.QueueExists) {
 		t.Errorf("a second queue gets the name: %v", err)
 	}
