@@ -89,7 +89,7 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 		if err != nil || len(got.Messages) == 0 {
 			return dms.Batch{}, err
 		}
-		return s.makeBatch(ref, got, batch, req), nil
+		return s.makeBatch(q, ref, got, batch, req), nil
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *session) takeBack(q *project.Queue, want home.ConsumeRequest) {
 }
 
 // makeBatch makes the batch for the caller, with a handle for each message.
-func (s *session) makeBatch(ref dms.GroupRef, got home.Granted, batch [16]byte, req dms.Receive) dms.Batch {
+func (s *session) makeBatch(q *project.Queue, ref dms.GroupRef, got home.Granted, batch [16]byte, req dms.Receive) dms.Batch {
 	r := layout.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
@@ -163,7 +163,6 @@ func (s *session) makeBatch(ref dms.GroupRef, got home.Granted, batch [16]byte, 
 		}
 	}
 	back := home.Batch{Group: ref.Group, Kind: req.Kind, Batch: batch[:]}
-	q, _ := s.KnownQueue(ref.Queue)
 	forget := s.ConfirmReachedLater(q, back, req.AckWait)
 	out.Return = func() {
 		forget()

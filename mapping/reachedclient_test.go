@@ -64,3 +64,29 @@ func TestAReturnAfterItsNodeStoppedIsNotAFailure(t *testing.T) {
 	}
 	acknowledge(t, b, group, dms.Live, acks(got), 1)
 }
+
+// A node forgets a queue when it is deleted, which may be while a poll gets its messages.
+func TestABatchOfAQueueThatWasJustForgottenCanBeReturned(t *testing.T) {
+	t.Parallel()
+	b, _, queue, group := atHomes(t, dms.NewQueue{})
+	send(t, b, queue, "a", "b")
+	receiveExactly(t, b, group, 1)
+	s, release, err := b.session(t.Context(), queue.Project)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	q, err := s.Queue(t.Context(), queue.Queue)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Drop(queue.Queue)
+	batch, err := s.consume(t.Context(), q, group, live(1, 10*time.Second))
+	if err != nil || len(batch.Deliveries) != 1 {
+		t.Fatalf("%d messages came, %v; want one", len(batch.Deliveries), err)
+	}
+	batch.Return()
+	if got := bodies(receiveExactly(t, b, group, 1)); got[0] != "b" {
+		t.Errorf("%v came, want the message that was returned", got)
+	}
+}
