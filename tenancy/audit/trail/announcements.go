@@ -18,6 +18,8 @@ const (
 	announcedTo = "_INBOX.audit"
 	// announcementHolds is for how long a stored record shows that another one can be stored.
 	announcementHolds = 100 * time.Millisecond
+	// announcementsKept is how many records others may store while a node hears that its own was refused.
+	announcementsKept = 16
 )
 
 type announcement struct {
@@ -30,7 +32,8 @@ type announcement struct {
 type announcements struct {
 	conn *nats.Conn
 	last atomic.Pointer[announcement]
-	more chan struct{} // holds a value when last has changed
+	kept [announcementsKept]atomic.Pointer[announcement] // by sequence, in turn
+	more chan struct{}                                   // holds a value when last has changed
 }
 
 // listen listens until the connection is closed.
@@ -41,14 +44,29 @@ func listen(conn *nats.Conn) (*announcements, error) {
 	return a, err
 }
 
-func (a *announcements) forget() { a.last.Store(&announcement{}) }
+func (a *announcements) forget() {
+	a.last.Store(&announcement{})
+	for i := range a.kept {
+		a.kept[i].Store(nil)
+	}
+}
+
+// recordAt returns the record at a sequence, if it is among those that were announced last.
+func (a *announcements) recordAt(sequence uint64) (data []byte, ok bool) {
+	if one := a.kept[sequence%announcementsKept].Load(); one != nil && one.sequence == sequence {
+		return one.data, true
+	}
+	return nil, false
+}
 
 func (a *announcements) hear(m *nats.Msg) {
 	sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
 	if err != nil {
 		return
 	}
-	a.last.Store(&announcement{sequence, m.Data, time.Now()})
+	one := &announcement{sequence, m.Data, time.Now()}
+	a.kept[sequence%announcementsKept].Store(one)
+	a.last.Store(one)
 	select {
 	case a.more <- struct{}{}:
 	default:

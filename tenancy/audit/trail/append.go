@@ -147,6 +147,9 @@ func (l *projectTrail) hashAt(ctx context.Context, sequence uint64) ([]byte, err
 	if sequence == l.end.sequence {
 		return l.end.hash, nil
 	}
+	if data, ok := l.announced.Load().recordAt(sequence); ok {
+		return l.chain.HashOf(sequence, data), nil
+	}
 	get := l.account.Get
 	if sequence < l.end.sequence {
 		get = l.account.GetStored

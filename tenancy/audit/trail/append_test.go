@@ -228,7 +228,8 @@ func TestARecordIsNotStoredAgainForWhatAFormerLeaderLacks(t *testing.T) {
 			return err
 		}
 		first.sealed.stored = false
-		answers := 2 // that it is still to give
+		l.announced.Load().forget() // as if that was lost, too
+		answers := 2                // that it is still to give
 		l.account.Present = func(stream string) string {
 			if answers--; answers >= 0 {
 				return former.Name
