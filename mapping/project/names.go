@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"dms/mapping/dms"
@@ -79,21 +78,37 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 	return len(all), nil
 }
 
-// streamMayHave reports whether a queue of the last count may hold the name by its stream alone. Each call reads one of
-// them that the node does not know yet.
-func (s *Project) streamMayHave(ctx context.Context, name string) bool {
+// namesAtOnce is of how many queues one call has the names read.
+const namesAtOnce = 16
+
+// streamMayHave reports whether a queue of the last count may hold the name by its stream alone. A call has some of
+// them read in the background that the node does not know yet.
+func (s *Project) streamMayHave(name string) bool {
 	unclaimed := s.unclaimed.Load()
-	return unclaimed == nil || slices.ContainsFunc(*unclaimed, func(id dms.QueueID) bool {
-		if q, known := s.KnownQueue(id); known {
-			return q.Name == name
-		}
-		reading, cancel := context.WithTimeout(ctx, streams.LongestPause)
-		defer cancel()
-		if _, err := s.Queue(reading, id); err != nil { // it shall not hold up further calls
-			s.unclaimed.CompareAndSwap(unclaimed, nil)
-		}
+	if unclaimed == nil {
 		return true
-	})
+	}
+	var unknown []dms.QueueID
+	for _, id := range *unclaimed {
+		switch q, known := s.KnownQueue(id); {
+		case known && q.Name == name:
+			return true
+		case !known && len(unknown) < namesAtOnce:
+			unknown = append(unknown, id)
+		}
+	}
+	if len(unknown) > 0 && s.readsNames.CompareAndSwap(false, true) {
+		s.Spawn(func() {
+			defer s.readsNames.Store(false)
+			for _, id := range unknown {
+				if _, err := s.Queue(s.Base, id); err != nil { // it is not tried again before the next count
+					s.unclaimed.CompareAndSwap(unclaimed, nil)
+					return
+				}
+			}
+		})
+	}
+	return len(unknown) > 0
 }
 
 // OwnerOfName is the queue with a name, if it has ever slept; otherwise it is "", and a stream may have the name.
@@ -155,7 +170,7 @@ func (s *Project) MarkName(ctx context.Context, name string) error {
 // MakeAsleep makes a queue that has no stream until it is used. The queues must have been counted lately.
 func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
-	if s.streamMayHave(ctx, name) {
+	if s.streamMayHave(name) {
 		if err := s.CheckNoStreamHas(ctx, name); err != nil {
 			return err
 		}

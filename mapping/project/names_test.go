@@ -16,28 +16,28 @@ func TestAStreamThatWasMadeSinceTheLastCountKeepsItsName(t *testing.T) {
 	if _, err := makeAsleep(t, s, "orders"); !Has(err, dms.QueueExists) {
 		t.Errorf("a second queue gets the name: %v", err)
 	}
-	if n, err := s.CountQueues(t.Context()); err != nil || n != 1 || !s.streamMayHave(t.Context(), "orders") {
+	if n, err := s.CountQueues(t.Context()); err != nil || n != 1 || !s.streamMayHave("orders") {
 		t.Errorf("%d queues, %v; want the one whose stream has the name", n, err)
 	}
 }
 
 func TestStreamsAreSearchedOnlyForNamesThatTheyMayHave(t *testing.T) {
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
-	if !s.streamMayHave(t.Context(), "invoices") {
+	if !s.streamMayHave("invoices") {
 		t.Error("a name is free before the queues were counted")
 	}
 	free := func() (string, bool) {
 		if _, err := s.CountQueues(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		return "the name of the queue is not known", !s.streamMayHave(t.Context(), "invoices")
+		return "the name of the queue is not known", !s.streamMayHave("invoices")
 	}
 	delete(s.queues, q.Ref.Queue)
 	if _, ok := free(); ok {
 		t.Error("a name is free beside a queue that is not known")
 	}
 	testkit.Eventually(t, free)
-	if !s.streamMayHave(t.Context(), q.Name) {
+	if !s.streamMayHave(q.Name) {
 		t.Error("the name of the queue is free")
 	}
 }

@@ -103,7 +103,8 @@ type Project struct {
 	queuesMu sync.Mutex
 	queues   map[dms.QueueID]*Queue
 
-	unclaimed atomic.Pointer[[]dms.QueueID] // queues without a record for their name, when all were counted last
+	unclaimed  atomic.Pointer[[]dms.QueueID] // queues without a record for their name, when all were counted last
+	readsNames atomic.Bool                   // of those queues
 
 	numbers  sync.Map    // of the present streams of queues that have slept, by their ids
 	numbered atomic.Bool // there are some
