@@ -117,7 +117,7 @@ func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int,
 	if err != nil {
 		return 0, err
 	}
-	if asleep { // otherwise nodes of earlier versions may make more, without a word
+	if asleep { // a count lasts only while every node marks the names of the streams that it makes
 		counted(n)
 	}
 	if n < limit {
