@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -263,109 +262,6 @@ func TestARetentionHoldsThatChangesWhileItsQueueWakes(t *testing.T) {
 	}
 }
 
-// Nodes make queues of the same name at the same moment, some with a stream and some without.
-func TestANameIsGivenOnce(t *testing.T) {
-	p := newProject(t)
-	nodes := threeNodes(t, p)
-	nodes[2].madeAsleep = nil
-	for round := range 12 {
-		name := fmt.Sprint("queue", round)
-		made := make([]dms.Queue, len(nodes))
-		failed := make([]error, len(nodes))
-		var all sync.WaitGroup
-		for i, b := range nodes {
-			all.Go(func() {
-				made[i], failed[i] = b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal})
-			})
-		}
-		all.Wait()
-		var want []dms.QueueRef
-		for i, err := range failed {
-			if err == nil {
-				want = append(want, made[i].Ref)
-			} else if !project.Has(err, dms.QueueExists) {
-				t.Fatalf("node %d: %v", i, err)
-			}
-		}
-		if len(want) == 0 { // each has met another one that was refused as well
-			q, err := nodes[round%3].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal})
-			if err != nil {
-				t.Fatalf("a name stays taken that no queue has: %v", err)
-			}
-			want = append(want, q.Ref)
-		}
-		if len(want) > 1 {
-			t.Fatalf("%d queues have the name %s", len(want), name)
-		}
-		for i, b := range nodes {
-			if found, err := b.QueueNamed(t.Context(), p.ID, name, true); err != nil || found != want[0] {
-				t.Errorf("node %d finds %v, %v; want %v", i, found, err, want[0])
-			}
-			if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) != 1 || all[0].Ref != want[0] {
-				t.Errorf("node %d lists %v, %v; want %v", i, all, err, want[0])
-			}
-		}
-		if err := nodes[(round+1)%3].DeleteQueue(t.Context(), want[0]); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := nodes[(round+2)%3].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal}); err != nil {
-			t.Fatalf("the name of a deleted queue is not free: %v", err)
-		}
-		left, err := nodes[0].Queues(t.Context(), p.ID)
-		if err != nil || len(left) != 1 {
-			t.Fatalf("there are the queues %v, %v; want one", left, err)
-		}
-		if err := nodes[0].DeleteQueue(t.Context(), left[0].Ref); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-// Whoever makes a queue again, since the node that made it has died before it was done, hears that it exists and finds it.
-func TestAQueueThatWasHalfMadeIsFound(t *testing.T) {
-	p := newProject(t)
-	b := threeNodes(t, p)[0]
-	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "orders"})
-	s, release, err := b.session(t.Context(), p.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer release()
-	if err := s.Records.Purge(t.Context(), layout.SleptKey(queue.Queue)); err != nil {
-		t.Fatal(err)
-	}
-	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) > 0 {
-		t.Fatalf("there are the queues %v, %v; want none", all, err)
-	}
-	if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, dms.QueueExists) {
-		t.Errorf("the queue is made again: %v", err)
-	}
-	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) != 1 || all[0].Ref != queue {
-		t.Errorf("there are the queues %v, %v; want %v", all, err, queue)
-	}
-}
-
-// Versions that wrote the records of a new queue one by one have made buckets that take no batches.
-func TestAQueueIsMadeWhereRecordsWereWrittenOneByOne(t *testing.T) {
-	p := newProject(t)
-	b := threeNodes(t, p)[0]
-	newQueue(t, b, p, dms.NewQueue{Name: "first"})
-	s, release, err := b.session(t.Context(), p.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer release()
-	earlier := layout.CtlConfig()
-	earlier.AllowAtomicPublish = false
-	if _, err := s.JS.UpdateStream(t.Context(), earlier); err != nil {
-		t.Fatal(err)
-	}
-	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "second"})
-	if found, err := b.QueueNamed(t.Context(), p.ID, "second", true); err != nil || found != queue {
-		t.Errorf("the queue is %v, %v; want %v", found, err, queue)
-	}
-}
-
 // A queue is deleted at a random moment while another node wakes it.
 func TestAQueueThatIsDeletedWhileItWakesIsGone(t *testing.T) {
 	p := newProject(t)
@@ -436,19 +332,5 @@ func TestNothingIsLostWhereAQueueFallsAsleep(t *testing.T) {
 	t.Logf("of %d messages %d met a queue that slept or was falling asleep", *sleepTries, slept)
 	if slept == 0 || slept == *sleepTries {
 		t.Error("the queue has slept always or never")
-	}
-}
-
-// The other node has counted the queues a moment before, and does not count again.
-func TestANameIsTakenByAQueueThatWasJustMadeWithItsStream(t *testing.T) {
-	p := newProject(t)
-	nodes := threeNodes(t, p)
-	nodes[1].madeAsleep = nil
-	for i := range 3 {
-		newQueue(t, nodes[0], p, dms.NewQueue{Name: fmt.Sprint("asleep", i)})
-		awake := dms.NewQueue{Name: fmt.Sprint("awake", i), Mode: dms.Normal}
-		newQueue(t, nodes[1], p, awake)
-		_, err := nodes[0].CreateQueue(t.Context(), p.ID, awake)
-		wantCode(t, err, dms.QueueExists)
 	}
 }
