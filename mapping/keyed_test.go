@@ -301,3 +301,24 @@ func TestAKeyIsNotForgottenInAPurge(t *testing.T) {
 		}
 	}
 }
+
+// The node that is asked knows nothing of the stream that the queue has got by waking.
+func TestAKeyOutlivesADelayInAQueueThatHasSlept(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "orders"})
+	req := dms.Send{Key: "soon", Messages: messagesOf("a+1")}
+	first, err := nodes[1].Send(t.Context(), queue, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	receiveExactly(t, nodes[1], group, 1)
+	for _, node := range nodes {
+		_, err = node.Send(t.Context(), queue, dms.Send{Key: "soon", Messages: messagesOf("b+1")})
+		wantCode(t, err, dms.KeyReused)
+		if again, err := node.Send(t.Context(), queue, req); err != nil || !cmp.Equal(first, again) {
+			t.Errorf("the repeated request: %+v, %v; want %+v", again, err, first)
+		}
+	}
+}

@@ -6,7 +6,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"dms/mapping/dms"
@@ -132,15 +134,12 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 	return nil // messages without delay do not wait for the leader of the other stream
 }
 
-// noSequence is one that no stream will ever come to.
-const noSequence = "1000000000000000"
-
 // storedLately asks the stream of a subject for the sequence of the message with the id; 0 if none was stored lately.
 // The question is a message that the stream has to refuse, as that of NewQuestion is.
 func (s *Project) storedLately(ctx context.Context, subject string, id dms.MessageID) (at uint64, err error) {
 	c, err := s.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
 		jetstream.MsgIDHeader:           {string(id)},
-		jetstream.ExpectedLastSeqHeader: {noSequence},
+		jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(streams.NoSequence, 10)},
 	}})
 	if err != nil {
 		return 0, err
@@ -199,10 +198,33 @@ func (o *Outgoing) sameRequest(f streams.Message) bool {
 		bytes.Equal(f.Payload, o.Message.Data)
 }
 
-// compareMoved is compareStored for a delayed message that is not in its slot any more. JetStream has made it due, as
-// earlier versions ask it to, or it is in its queue: there its id belongs to no other request, unless a node of an
-// earlier version has moved it.
+// compareMoved is compareStored for a delayed message that is not in its slot any more. The message of another request has
+// another id in its queue, so it is told by finding none. A former leader finds none either.
 func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
+	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
+		return err
+	}
+	queue, _ := layout.QueueOfSubject(o.Message.Header.Get(layout.HeaderSubject))
+	if err := s.ConfirmLeader(ctx, layout.DelayStream); err != nil {
+		return err
+	}
+	switch err := s.ConfirmLeader(ctx, layout.StreamName(queue)); {
+	case streams.NoStream(err): // the queue has another one by now, or is deleted
+		return cmp.Or(s.CheckExists(ctx, queue), streams.MayPass(err))
+	case err != nil:
+		return err
+	}
+	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
+		return err
+	}
+	return &dms.Error{Code: dms.KeyReused}
+}
+
+var errNotDue = errors.New("no message with the id has come due")
+
+// compareDue looks for a delayed message that has come due. JetStream has made it so, as earlier versions ask it to, or it is in
+// its queue: there its id belongs to no other request, unless a node of an earlier version has moved it.
+func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 	subject := o.Message.Header.Get(layout.HeaderSubject)
 	queue, _ := layout.QueueOfSubject(subject)
 	for _, id := range [...]dms.MessageID{o.ID, o.placeID} {
@@ -221,5 +243,5 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 			return s.compareStored(ctx, o, layout.StreamName(queue), at)
 		}
 	}
-	return &dms.Error{Code: dms.KeyReused}
+	return errNotDue
 }

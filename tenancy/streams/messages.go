@@ -154,6 +154,7 @@ var errBehind = MayPass(errors.New("who answers as the leader lacks a message th
 // GetStored is Get for a sequence at which a message is known to have been stored. A leader that has hung or was cut off answers
 // until it hears of its successor, and lacks what that has stored. So its word that the message is gone is not enough.
 func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m Message, err error) {
+	confirmed := false
 	err = holdWith(ctx, untilAnswered, func(ctx context.Context) (gone error) {
 		if m, gone = a.Get(ctx, stream, seq); Code(gone) != CodeNoMessage {
 			return gone
@@ -173,6 +174,12 @@ func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m M
 			return err
 		case next == nil && !hasGaps:
 			return errBehind
+		case next == nil && !confirmed: // a removed end looks the same as one that a former leader lacks
+			if err := a.ConfirmLeader(ctx, stream); err != nil {
+				return err
+			}
+			confirmed = true
+			return errBehind
 		case next == nil || next.Seq > seq:
 			return gone
 		}
@@ -180,6 +187,21 @@ func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m M
 		return nil
 	})
 	return m, err
+}
+
+// NoSequence is one that no stream will ever come to.
+const NoSequence uint64 = 1e15
+
+// ConfirmLeader has a quorum agree to a write that changes nothing. A former leader that still answers proposes it too, and so hears
+// of its successor. A stream that denies the removal of messages is not confirmed.
+func (a *Account) ConfirmLeader(ctx context.Context, stream string) error {
+	request := JSON(map[string]any{"seq": NoSequence, "no_erase": true})
+	return a.Calls.read(ctx, msgDeletePrefix+a.present(stream), request, func(_ context.Context, answer *nats.Msg) error {
+		if err := Reply(answer, nil); Code(err) != CodeDeleteFailed {
+			return err
+		}
+		return nil
+	})
 }
 
 // Find reads one message from the leader of the stream. The request is that of JetStream's API.

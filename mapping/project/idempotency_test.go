@@ -1,0 +1,40 @@
+package project
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+
+	"github.com/nats-io/nats.go"
+)
+
+// A delayed message has left its slot, and its queue lacks it until the leader is confirmed, as a former leader does.
+func TestAMessageThatHasComeDueIsNotMissedBecauseAFormerLeaderLacksIt(t *testing.T) {
+	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	if err := s.DelayStore.Ensure(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	m, place := dms.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0)
+	o := NewIdempotent(q, m, place, "request", false)
+	confirmed := sync.OnceFunc(func() {
+		if _, err := s.Publish(t.Context(), nats.NewMsg(layout.MessageSubject(q.Ref.Queue, nil)), string(o.ID)); err != nil {
+			t.Error(err)
+		}
+	})
+	present := s.Present
+	s.Present = func(stream string) string {
+		if stream == layout.StreamName(q.Ref.Queue) {
+			confirmed()
+		}
+		return present(stream)
+	}
+	if err := s.compareMoved(t.Context(), o); err != nil {
+		t.Errorf("the same request: %v", err)
+	}
+	if err := s.compareMoved(t.Context(), NewIdempotent(q, m, place, "another request", false)); !Has(err, dms.KeyReused) {
+		t.Errorf("another request: %v; want that its key is refused", err)
+	}
+}
