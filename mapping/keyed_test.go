@@ -302,7 +302,6 @@ func TestAKeyIsNotForgottenInAPurge(t *testing.T) {
 	}
 }
 
-// The node that is asked knows nothing of the stream that the queue has got by waking.
 func TestAKeyOutlivesADelayInAQueueThatHasSlept(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)

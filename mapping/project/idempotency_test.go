@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
 )
@@ -36,5 +37,25 @@ func TestAMessageThatHasComeDueIsNotMissedBecauseAFormerLeaderLacksIt(t *testing
 	}
 	if err := s.compareMoved(t.Context(), NewIdempotent(q, m, place, "another request", false)); !Has(err, dms.KeyReused) {
 		t.Errorf("another request: %v; want that its key is refused", err)
+	}
+}
+
+// The node has not heard that the queue has another stream. That says nothing of what is stored.
+func TestAMessageThatHasComeDueIsLookedForAgainIfTheStreamIsAnotherOne(t *testing.T) {
+	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	if err := s.DelayStore.Ensure(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	o := NewIdempotent(q, dms.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0), "request", false)
+	present := s.Present
+	s.Present = func(stream string) string {
+		if stream != layout.StreamName(q.Ref.Queue) {
+			return present(stream)
+		}
+		s.Present = present
+		return "deleted"
+	}
+	if err := s.compareMoved(t.Context(), o); !streams.Passing(err) {
+		t.Errorf("%v; want an error that may pass", err)
 	}
 }
