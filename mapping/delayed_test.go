@@ -131,13 +131,18 @@ func TestDelayedMessagesOfEarlierVersionsCome(t *testing.T) {
 func TestPurgedDelayedMessagesDoNotCome(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
-	later := dms.Message{Payload: payload("a"), Delay: 3 * time.Second}
+	s, q := f.opened(t)
+	if err := s.PrepareDelay(t.Context(), q); err != nil { // or making a stream and a home would use up the delay
+		t.Fatal(err)
+	}
+	later, sent := dms.Message{Payload: payload("a"), Delay: 3 * time.Second}, time.Now()
 	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later, later}}); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDelay}); err != nil || n != 2 {
 		t.Fatalf("purge: %d, %v", n, err)
 	}
+	t.Logf("they were purged after %v of their delay", time.Since(sent))
 	later.Payload = payload("b")
 	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later}}); err != nil {
 		t.Fatal(err)
