@@ -19,14 +19,19 @@ P ?= 4
 
 # SOAK are the packages whose tests take minutes each, or measure.
 SOAK := dms/deploy/bench dms/deploy/outage dms/mapping/modeltest dms/e2e/chaos dms/e2e/faults dms/e2e/upgrade dms/e2e/celery dms/e2e/balancer dms/e2e/release dms/e2e/scale
-# LONG are those of the module at hand, and QUICK its others.
-LONG = $$(go list ./... | grep -xF $(addprefix -e ,$(SOAK)))
+# QUICK are the other packages of the module at hand.
 QUICK = $$(go list ./... | grep -vxF $(addprefix -e ,$(SOAK)))
 GOTEST := go test -vet=off -shuffle=on -timeout 15m
-# RACE has the race detector watch all code but the engine's, which has a harmless race: see deploy/engine/DESIGN.md.
-# Without intrinsics the detector still hears of the engine's atomic operations, and reports nothing that they order.
-# Nothing is inlined into it (-l), since crypto/subtle panics where it has no intrinsics.
-RACE := -race -gcflags='github.com/nats-io/nats-server/v2/server=-race=false -d=ssa/intrinsics/off -l'
+# TIMED is a test of deploy/engine that measures a pause, so nothing runs beside it.
+TIMED := WhatADeadMemberLedTakesWritesSoon
+
+# RACE has the race detector watch all code but the engine's, which has a harmless race (see deploy/engine/DESIGN.md),
+# and three libraries that would spend a quarter of the tests' time in it. What JSON does to our values is seen in reflect.
+# Without intrinsics the detector still hears of their atomic operations, and reports nothing that these order.
+# Nothing is inlined into them (-l), since crypto/subtle panics where it has no intrinsics.
+UNWATCHED := -race=false -d=ssa/intrinsics/off -l
+RACE := -race -gcflags='github.com/nats-io/nats-server/v2/server=$(UNWATCHED)' -gcflags='encoding/json=$(UNWATCHED)' \
+	-gcflags=compress/flate=-race=false -gcflags=crypto/internal/fips140/edwards25519/...=-race=false
 
 LDFLAGS := -s -w
 # The end-to-end tests are a module of their own, in a folder that may be absent.
@@ -78,23 +83,38 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 test: packages ## Check and test everything a change can break
 	@$(MAKE) --no-print-directory -j2 console vet
 	@$(MAKE) --no-print-directory -kj5 $(MODULES:%=test@%) sample overlays staticcheck console-test
+	@$(GOTEST) -run $(TIMED) ./deploy/engine
 
 .PHONY: sample overlays $(MODULES:%=test@%)
 $(MODULES:%=test@%): test@%:
-	@cd $* && $(GOTEST) -p $(P) $(QUICK)
+	@cd $* && $(GOTEST) -p $(P) -skip $(TIMED) $(QUICK)
 sample:
 	$(GOTEST) ./mapping/modeltest -run 'FollowsTheReference$$' -model.n 500
 # The long suites plant faults into copies of the source, at places that must still be there.
 overlays:
 	$(if $(wildcard e2e/go.mod),cd e2e && DMS_CI_ROOT= $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos)
 
-# Those of SOAK go one at a time, since they measure rates and pauses.
 .PHONY: soak
-soak: packages tools ## Test all of it with the race detector, and at length: nodes, disks and networks fail, releases are upgraded
-	@failed=0; for m in $(MODULES); do \
-		(cd $$m && $(GOTEST) $(RACE) -p 2 $(QUICK)) || failed=1; \
-		(cd $$m && $(GOTEST) $(RACE) -p 1 $(LONG)) || failed=1; \
-	done; exit $$failed
+soak: packages tools ## Test with the race detector, and at length: nodes, disks and networks fail, releases are upgraded
+	@$(MAKE) --no-print-directory -kj1 $(MODULES:%=soak@%)
+
+# Those of SOAK go one at a time, since they measure rates and pauses. The detector is left out where it cannot see
+# a race of the service: mapping/line has no goroutines, wrong references test the reference, and most of e2e tests
+# a program that is built without it.
+.PHONY: soak@. soak@e2e
+soak@.:
+	@failed=0; \
+	$(GOTEST) $(RACE) -p 2 -skip $(TIMED) $$(grep -vx dms/mapping/line <<<"$(QUICK)") || failed=1; \
+	$(GOTEST) $(RACE) -run $(TIMED) ./deploy/engine || failed=1; \
+	$(GOTEST) $(RACE) -p 1 -skip AWrongReferenceIsFound $(filter-out dms/e2e/%,$(SOAK)) || failed=1; \
+	$(GOTEST) -run AWrongReferenceIsFound ./mapping/modeltest || failed=1; \
+	exit $$failed
+soak@e2e:
+	@failed=0; cd e2e; \
+	$(GOTEST) $(RACE) -run 'TheIsolationMatrix|ManyClientsRecordAtOnce' . ./history || failed=1; \
+	$(GOTEST) $(RACE) -p 1 ./workload ./faults || failed=1; \
+	$(GOTEST) -p 1 $(filter-out dms/e2e/faults,$(filter dms/e2e/%,$(SOAK))) || failed=1; \
+	exit $$failed
 
 .PHONY: check
 check: vet staticcheck overlays ## Format, vet, staticcheck, and the rules of the house
