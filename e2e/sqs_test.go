@@ -430,15 +430,19 @@ func TestSQSQueuesForDeadLetters(t *testing.T) {
 	}
 	other := newSQSQueue(t, "sqs-moved")
 	other.wantBodies(other.receive(0, 30)) // which wakes it
-	task, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn, DestinationArn: aws.String(other.attributes("QueueArn")["QueueArn"]), MaxNumberOfMessagesPerSecond: aws.Int32(1)})
+	destination := other.attributes("QueueArn")["QueueArn"]
+	began := time.Now()
+	due := func() int { return 1 + int(time.Since(began)/time.Second) } // one at once, and one more each second
+	task, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn, DestinationArn: &destination, MaxNumberOfMessagesPerSecond: aws.Int32(1)})
 	q.must(err)
 	_, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn})
 	wantCode(t, err, "InvalidParameterValue") // one runs
-	other.wantBodies(other.receive(10, 30), "x")
+	moved := other.receive(10, 30)
+	other.wantBodies(moved, slices.Repeat([]string{"x"}, min(max(len(moved), 1), due()))...)
 	stopped, err := dead.c.CancelMessageMoveTask(t.Context(), &sqs.CancelMessageMoveTaskInput{TaskHandle: task.TaskHandle})
 	q.must(err)
-	if stopped.ApproximateNumberOfMessagesMoved == 5 {
-		t.Error("a task of one message a second has moved five at once")
+	if n := stopped.ApproximateNumberOfMessagesMoved; n == 5 || n > int64(due()) {
+		t.Errorf("a task of one message a second has moved %d in %v", n, time.Since(began))
 	}
 	_, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: aws.String(q.attributes("QueueArn")["QueueArn"])})
 	wantCode(t, err, "InvalidParameterValue") // nobody's dead letters are there
