@@ -6,9 +6,9 @@ import CollectionPreferences from '@cloudscape-design/components/collection-pref
 import Pagination from '@cloudscape-design/components/pagination';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Table, { type TableProps } from '@cloudscape-design/components/table';
-import TextFilter from '@cloudscape-design/components/text-filter';
+import TextFilter, { type TextFilterProps } from '@cloudscape-design/components/text-filter';
 import { useQuery } from '@tanstack/react-query';
-import { useDeferredValue, useEffect, useMemo, useRef, useState, type ReactNode } from 'react';
+import { startTransition, useEffect, useMemo, useOptimistic, useRef, useState, type ReactNode } from 'react';
 import { useNavigate, useSearchParams } from 'react-router';
 import { readDefinitions } from '../api/definitions';
 import { listAlarms, listQueues, showLatest, showQuota } from '../api/queries';
@@ -34,6 +34,17 @@ import { SortBy } from './SortBy';
 import { columns, finder, rows, sorted, troubleFirst, usual, usualTags, type Column, type Row } from './queues';
 
 const sizes = [20, 50, 100, 200];
+
+/** Find shows a letter as soon as it is typed, without drawing the list around it again. That follows when there is time. */
+function Find({ filteringText, onText, ...rest }: TextFilterProps & { onText: (text: string) => void }) {
+  const [typed, show] = useOptimistic(filteringText);
+  const type = (text: string) =>
+    startTransition(() => {
+      show(text);
+      onText(text);
+    });
+  return <TextFilter {...rest} filteringText={typed} onChange={(e) => type(e.detail.filteringText)} />;
+}
 
 export default function Queues() {
   const t = useT();
@@ -64,7 +75,6 @@ export default function Queues() {
   const tags = useQuery({ ...listTags(project.id), enabled: queues.isSuccess });
 
   const [text, setText] = useState(params.get('find') ?? '');
-  const wanted = useDeferredValue(text);
   const by = params.get('sort') as Column | null;
   const down = params.get('down') === '1';
   const set = (changes: Record<string, string>) =>
@@ -91,10 +101,10 @@ export default function Queues() {
 
   const all = useMemo(() => rows(queues.data?.queues ?? [], latest.data, alarms.data?.alarms ?? [], tags.data), [queues.data, latest.data, alarms.data, tags.data]);
   const found = useMemo(() => {
-    const found = finder(wanted);
-    const some = wanted.trim() === '' ? all : all.filter((r) => found(r, t(`health.${r.health}`), t(`mode.${r.queue.queue_mode}`)));
+    const found = finder(text);
+    const some = text.trim() === '' ? all : all.filter((r) => found(r, t(`health.${r.health}`), t(`mode.${r.queue.queue_mode}`)));
     return by ? sorted(some, by, down) : troubleFirst(some);
-  }, [all, wanted, by, down, t]);
+  }, [all, text, by, down, t]);
   // One click for what people look for most, with how many there are.
   const quick = useMemo(() => {
     const counts = new Map<Key, number>();
@@ -177,12 +187,12 @@ export default function Queues() {
   );
   const filter = (
     <div className="filter" data-filter>
-      <TextFilter
+      <Find
         filteringText={text}
         filteringPlaceholder={t('queues.filter')}
         filteringAriaLabel={t('queues.filter')}
         countText={text ? t('queues.matches', { n: found.length }) : ''}
-        onChange={(e) => setText(e.detail.filteringText)}
+        onText={setText}
       />
       <div className="causes" role="group" aria-label={t('queues.quick')}>
         {quick.map(({ word, n }) => (
