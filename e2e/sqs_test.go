@@ -432,16 +432,14 @@ func TestSQSQueuesForDeadLetters(t *testing.T) {
 	other.wantBodies(other.receive(0, 30)) // which wakes it
 	destination := other.attributes("QueueArn")["QueueArn"]
 	began := time.Now()
-	due := func() int { return 1 + int(time.Since(began)/time.Second) } // one at once, and one more each second
 	task, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn, DestinationArn: &destination, MaxNumberOfMessagesPerSecond: aws.Int32(1)})
 	q.must(err)
+	other.wantBodies(other.receive(10, 30), "x") // before any other call, since the next one comes a second later
 	_, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn})
 	wantCode(t, err, "InvalidParameterValue") // one runs
-	moved := other.receive(10, 30)
-	other.wantBodies(moved, slices.Repeat([]string{"x"}, min(max(len(moved), 1), due()))...)
 	stopped, err := dead.c.CancelMessageMoveTask(t.Context(), &sqs.CancelMessageMoveTaskInput{TaskHandle: task.TaskHandle})
 	q.must(err)
-	if n := stopped.ApproximateNumberOfMessagesMoved; n == 5 || n > int64(due()) {
+	if n := stopped.ApproximateNumberOfMessagesMoved; n == 5 || n > 1+int64(time.Since(began)/time.Second) {
 		t.Errorf("a task of one message a second has moved %d in %v", n, time.Since(began))
 	}
 	_, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: aws.String(q.attributes("QueueArn")["QueueArn"])})
