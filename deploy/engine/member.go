@@ -17,7 +17,10 @@ import (
 const (
 	// listenLimit is how long a server may take to listen after it has read its store.
 	listenLimit = time.Minute
-	pollEvery   = 10 * time.Millisecond
+	// listenPoll is how long the server is given to say that it listens. With 25 ms or less it takes a whole processor for that time.
+	// Source: nats-server v2.15.3, server/server.go, readyForConnections.
+	listenPoll = 100 * time.Millisecond
+	pollEvery  = 10 * time.Millisecond
 	// shutLimit is how long a server may take to end after it has handed over its leads. Its
 	// storage takes seconds. If it takes longer, it waits for itself.
 	shutLimit = 30 * time.Second
@@ -166,7 +169,7 @@ func (m *Member) awaitListeners(started <-chan struct{}) error {
 	begin, limit := time.Now(), cmp.Or(m.opts.listenWithin, listenLimit)
 	due := time.NewTicker(limit)
 	defer due.Stop()
-	for m.failure() == nil && !m.server.ReadyForConnections(pollEvery) {
+	for m.failure() == nil && !m.server.ReadyForConnections(listenPoll) {
 		select {
 		case <-started:
 			started = nil

@@ -8,10 +8,14 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"golang.org/x/sys/unix"
 
 	"dms/tenancy/seal"
 )
@@ -255,4 +259,35 @@ func TestAStartWaitsForAStoreThatTakesLongToRead(t *testing.T) {
 	if !errors.Is(reading.Err(), context.Canceled) {
 		t.Error("the member has not said why it takes long")
 	}
+}
+
+// The other nodes of a machine, and the reading of the store, need the processor.
+func TestAStartDoesNotSpinWhileItWaits(t *testing.T) {
+	t.Parallel()
+	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true}) // never started
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &Member{opts: Options{listenWithin: time.Second}, server: s}
+	started := make(chan struct{})
+	close(started)
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	before := threadTime(t)
+	if err := m.awaitListeners(started); !errors.Is(err, ErrFailed) {
+		t.Fatalf("got %v, want %v", err, ErrFailed)
+	}
+	if used := threadTime(t) - before; used > m.opts.listenWithin/20 {
+		t.Errorf("a wait of %v took %v of a processor", m.opts.listenWithin, used)
+	}
+}
+
+// threadTime is how much of a processor this thread has used.
+func threadTime(t *testing.T) time.Duration {
+	t.Helper()
+	var ts unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &ts); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(ts.Nano())
 }
