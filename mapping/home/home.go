@@ -150,6 +150,9 @@ func newHome(s *Homes, q *project.Queue) *Home {
 // apply applies the operations in the pages of the journal.
 func (h *Home) apply(pages []page) error {
 	for _, p := range pages {
+		if p.LastKey != nil {
+			h.lastKey.keyRuns = *p.LastKey
+		}
 		for name, ops := range p.Lines {
 			v, err := h.lineNamed(name)
 			if err != nil {
@@ -240,21 +243,21 @@ func (h *Home) write(ctx context.Context) {
 			h.endInOrder(context.Cause(ctx))
 			return
 		}
-		lines, waiting, out, snapshot, due := h.takeChanges(false)
+		lines, waiting, like, due := h.takeChanges(false)
 		floor := h.allSettledUpTo()
 		begun := time.Now()
 		var err error
-		writes := due || out && !h.saidOut
+		writes := due || like.Out && !h.saidOut
 		if writes {
 			// A node that stops finishes this write, and then stores what has come since.
 			more, cancel := extendContext(ctx, streams.AttemptFor)
-			err = h.journal.write(more, h.Q.Ref.Queue, lines, page{Out: out, Snapshot: snapshot})
+			err = h.journal.write(more, h.Q.Ref.Queue, lines, like)
 			cancel()
 		}
 		if err != nil {
 			h.end(err)
 		} else if writes {
-			h.saidOut = out
+			h.saidOut = like.Out
 			h.mu.Lock()
 			h.lastWrite = begun
 			h.mu.Unlock()
@@ -294,21 +297,21 @@ func (h *Home) endInOrder(cause error) {
 	}
 	h.refuseAll(cause)
 	h.mu.Unlock()
-	lines, waiting, out, snapshot, due := h.takeChanges(true)
+	lines, waiting, like, due := h.takeChanges(true)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(h.s.Base), streams.AttemptFor)
 	defer cancel()
 	var err error
 	if due {
-		err = h.journal.write(ctx, h.Q.Ref.Queue, lines, page{Out: out, Snapshot: snapshot, Ended: true})
+		err = h.journal.write(ctx, h.Q.Ref.Queue, lines, like)
 	}
 	for _, f := range waiting {
 		f(err)
 	}
 }
 
-// takeChanges returns the operations to store, the functions to call then, and whether a write is due. When the home ends, it returns
-// a snapshot instead, if anything was stored since the last one.
-func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []func(error), out, snapshot, due bool) {
+// takeChanges returns the operations to store, the functions to call then, what else the pages say, and whether a write is due. When the
+// home ends, it returns a snapshot instead, if anything was stored since the last one.
+func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []func(error), like page, due bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	lines = make(map[string][]line.Op, len(h.changed))
@@ -320,7 +323,7 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	clear(h.changed)
 	waiting, h.awaitStored = h.awaitStored, nil
 	due, h.mustWrite = h.mustWrite, false
-	snapshot = (due || len(lines) > 0) && h.journal.wantsSnapshot() || last && h.journal.since > 0
+	snapshot := (due || len(lines) > 0) && h.journal.wantsSnapshot() || last && h.journal.since > 0
 	for _, g := range h.groups {
 		for _, v := range g.lines {
 			if snapshot {
@@ -328,7 +331,11 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 			}
 		}
 	}
-	return lines, waiting, h.anyOut(), snapshot, due || len(lines) > 0
+	like = page{Out: h.anyOut(), Snapshot: snapshot, Ended: last}
+	if due = due || len(lines) > 0; due {
+		like.LastKey = h.lastKey.toStore(snapshot)
+	}
+	return lines, waiting, like, due
 }
 
 // anyOut reports whether messages are handed out, delayed, or have to become dead letters. The caller holds h.mu.

@@ -51,7 +51,8 @@ type page struct {
 	Out      bool   `json:"out,omitempty"`      // something is handed out, or to be made a dead letter
 	Ended    bool   `json:"ended,omitempty"`    // the home serves nobody any more
 
-	Lines map[string][]line.Op `json:"lines,omitempty"`
+	Lines   map[string][]line.Op `json:"lines,omitempty"`
+	LastKey *keyRuns             `json:"last_key,omitempty"` // now and then; a home can do without
 }
 
 // snapshotSeq is the sequence of the latest snapshot, if this is the last page, with this sequence.

@@ -82,6 +82,9 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 			continue
 		}
 		v.lastRead = begun
+		if len(lacking) == 0 && v.kind == dms.Live && h.Q.Mode == dms.FIFO {
+			h.lastKey.noteAll(got)
+		}
 		v.readLittle = len(lacking) == 0 && len(got) < readAhead && sizeOf(got) < dms.MaxMessageSize/2
 		for _, f := range got {
 			if len(lacking) == 0 {
