@@ -2,8 +2,8 @@ package scrub
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -112,8 +112,11 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 		for bit := range 8 {
 			damaged := append([]byte(nil), data...)
 			damaged[at] ^= 1 << bit
-			s := summing{first: 1, hash: sha256.New()}
-			feed(t, &s, dir, damaged)
+			s, err := newSumming(1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			feed(t, s, dir, damaged)
 			if s.reached < last {
 				s.open(s.reached + 1)
 				s.bad("the files end early")
@@ -283,4 +286,55 @@ func FuzzRecordsNeverLeaveTheBlock(f *testing.F) {
 			t.Fatalf("%d of %d bytes are records", end, len(block))
 		}
 	})
+}
+
+// Earlier versions sum with SHA-256. No replica is damaged because a node of another version has another sum, but one that cannot be read is.
+func TestSumsOfAnotherVersionConfirmDamageAndAreNotCompared(t *testing.T) {
+	type earlierSum struct {
+		From uint64 `json:"f"`
+		To   uint64 `json:"t"`
+		Sum  uint64 `json:"s"`
+		Bad  string `json:"b,omitempty"`
+	}
+	tell := func(from, to any) {
+		text, err := json.Marshal(from)
+		if err = errors.Join(err, json.Unmarshal(text, to)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	own := sumsOf(t, blocks(t, 1, 10, 100), 1, 10)
+	var ofEarlier []Sum
+	var atEarlier []earlierSum
+	tell([]earlierSum{{From: 1, To: 10, Sum: 7}}, &ofEarlier)
+	tell(own, &atEarlier)
+	ofThis := []Sum{Sum(atEarlier[0])}
+	for name, c := range map[string]struct{ own, others []Sum }{
+		"at this version":   {own, ofEarlier},
+		"at an earlier one": {[]Sum{{From: 1, To: 10, Sum: 7}}, ofThis},
+	} {
+		if got := differ(c.own, [][]Sum{c.others, c.others}); got != "" {
+			t.Errorf("%s: %s", name, got)
+		}
+		if got := differ([]Sum{{From: 1, To: 4, Bad: "cut"}}, [][]Sum{c.others, c.others}); got != "cut" {
+			t.Errorf("%s: damage is not confirmed: %q", name, got)
+		}
+	}
+}
+
+func BenchmarkReadSums(b *testing.B) {
+	const messages = 8000
+	var data []byte
+	for seq := range uint64(messages) {
+		data = appendRecord(data, 1, seq+1, "q.a.~.~.~", "h: v", strings.Repeat("x", 1000))
+	}
+	dir := b.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "1.blk"), data, 0o600); err != nil {
+		b.Fatal(err)
+	}
+	b.SetBytes(int64(len(data)))
+	for b.Loop() {
+		if sums, err := readSums(b.Context(), streamName, dir, 1, messages, &throttle{}); err != nil || firstBad(sums) != "" {
+			b.Fatal(sums, err)
+		}
+	}
 }

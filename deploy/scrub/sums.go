@@ -3,8 +3,6 @@ package scrub
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash"
@@ -14,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/minio/highwayhash"
 )
 
 // rangeLength is how many sequences one sum covers.
@@ -21,10 +21,13 @@ const rangeLength = 4096
 
 // Sum is the sum of at most 4096 messages that follow each other, all within one range of that
 // length. Stored messages never change, so all replicas of a stream have the same sums.
+//
+// Earlier versions sum with SHA-256, and call To and Sum "t" and "s". So a range of the other version ends at 0 for each, and is
+// not compared. It still says that the range can be read there.
 type Sum struct {
 	From uint64 `json:"f"`
-	To   uint64 `json:"t"`
-	Sum  uint64 `json:"s"`
+	To   uint64 `json:"e"`
+	Sum  uint64 `json:"h"`
 	Bad  string `json:"b,omitempty"` // why some of the range cannot be read
 }
 
@@ -61,7 +64,10 @@ func readSums(ctx context.Context, stream, dir string, first, last uint64, p *th
 	if err != nil {
 		return nil, err
 	}
-	s := summing{first: first, hash: sha256.New(), reached: max(first, 1) - 1}
+	s, err := newSumming(first)
+	if err != nil {
+		return nil, err
+	}
 	for i, b := range blocks {
 		check, err := checksums(stream, b.number)
 		if err != nil {
@@ -112,9 +118,17 @@ type summing struct {
 	first   uint64 // earlier messages have expired
 	reached uint64 // the last message seen
 	began   bool   // a message has been seen
-	hash    hash.Hash
+	hash    hash.Hash64
 	now     *Sum // the range that is being summed; nil is none
 	all     []Sum
+}
+
+func newSumming(first uint64) (*summing, error) {
+	sum, err := highwayhash.New64(make([]byte, highwayhash.Size)) // damage chooses no collisions, so the key need not be secret
+	if err != nil {
+		return nil, fmt.Errorf("sum records: %w", err)
+	}
+	return &summing{first: first, hash: sum, reached: max(first, 1) - 1}, nil
 }
 
 // block reads one file. A file that is gone has expired.
@@ -212,7 +226,7 @@ func (s *summing) close() {
 	if s.now == nil {
 		return
 	}
-	s.now.Sum = binary.LittleEndian.Uint64(s.hash.Sum(nil))
+	s.now.Sum = s.hash.Sum64()
 	s.all = append(s.all, *s.now)
 	s.hash.Reset()
 	s.now = nil
