@@ -47,11 +47,11 @@ func (n *Node) parts() (first, others []part) {
 		{"access keys", n.openAccessKeys},
 		{"console sessions", n.openSessions},
 		{"projects", n.openProjects},
+		{"connection between nodes", n.connectNodes},
 		{"audit trail", n.openTrail},
 
 		// Queues and groups.
 		{"group migration", n.beginMigration},
-		{"connection between nodes", n.connectNodes},
 		{"broker", n.startBroker},
 		{"identity providers", n.openCredentials},
 

@@ -228,7 +228,7 @@ func (n *Node) projectLimits() tenancy.Limits {
 // openTrail opens the audit trail.
 func (n *Node) openTrail(context.Context) (stop, error) {
 	t, err := trail.New(trail.Options{
-		Connect: n.tenants.accounts.Connect, Secret: n.keys.Master(),
+		Connect: n.tenants.accounts.Connect, Nodes: n.between, Secret: n.keys.Master(),
 		Node: n.config.Node, Keep: n.config.Audit.Keep, Log: n.log,
 	})
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/tenancy/streams"
+
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -25,15 +27,19 @@ const (
 type announcement struct {
 	sequence uint64
 	data     []byte
+	header   nats.Header
 	heard    time.Time
 }
 
+func (a *announcement) writer() string { return a.header.Get(writerHeader) }
+
 // announcements are those that one connection hears.
 type announcements struct {
-	conn *nats.Conn
-	last atomic.Pointer[announcement]
-	kept [announcementsKept]atomic.Pointer[announcement] // by sequence, in turn
-	more chan struct{}                                   // holds a value when last has changed
+	conn   *nats.Conn
+	last   atomic.Pointer[announcement]
+	latest atomic.Pointer[announcement]                    // the same, and never forgotten: it tells who writes
+	kept   [announcementsKept]atomic.Pointer[announcement] // by sequence, in turn
+	more   chan struct{}                                   // holds a value when last has changed
 }
 
 // listen listens until the connection is closed.
@@ -52,11 +58,11 @@ func (a *announcements) forget() {
 }
 
 // recordAt returns the record at a sequence, if it is among those that were announced last.
-func (a *announcements) recordAt(sequence uint64) (data []byte, ok bool) {
+func (a *announcements) recordAt(sequence uint64) (m streams.Message, ok bool) {
 	if one := a.kept[sequence%announcementsKept].Load(); one != nil && one.sequence == sequence {
-		return one.data, true
+		return streams.Message{Seq: sequence, Header: one.header, Payload: one.data}, true
 	}
-	return nil, false
+	return m, false
 }
 
 func (a *announcements) hear(m *nats.Msg) {
@@ -64,8 +70,9 @@ func (a *announcements) hear(m *nats.Msg) {
 	if err != nil {
 		return
 	}
-	one := &announcement{sequence, m.Data, time.Now()}
+	one := &announcement{sequence, m.Data, m.Header, time.Now()}
 	a.kept[sequence%announcementsKept].Store(one)
+	a.latest.Store(one)
 	a.last.Store(one)
 	select {
 	case a.more <- struct{}{}:

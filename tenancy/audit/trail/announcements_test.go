@@ -17,13 +17,14 @@ func TestTheLastAnnouncedRecordsAreKnownByTheirSequences(t *testing.T) {
 		}
 	}
 	for sequence := last - announcementsKept + 1; sequence <= last+1; sequence++ {
-		data, ok := a.recordAt(uint64(sequence))
+		m, ok := a.recordAt(uint64(sequence))
+		data := m.Payload
 		if want := sequence != lost && sequence <= last; ok != want || ok && string(data) != strconv.Itoa(sequence) {
 			t.Errorf("record %d is %q, %t; want it known: %t", sequence, data, ok, want)
 		}
 	}
 	a.forget()
-	if data, ok := a.recordAt(last); ok {
-		t.Errorf("%q is known of what may be another stream", data)
+	if m, ok := a.recordAt(last); ok {
+		t.Errorf("%q is known of what may be another stream", m.Payload)
 	}
 }

@@ -1,8 +1,9 @@
 package trail
 
 import (
+	"bytes"
 	"context"
-	"crypto/hmac"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -31,6 +32,11 @@ const (
 type pendingRecord struct {
 	record audit.Record
 	sealed *sealedBatch // in which it was sent last
+
+	taken         *handover // if it is another node's
+	handoversLeft int
+	handedAfter   uint64 // the sequence of its last handover
+	unanswered    *unanswered
 }
 
 // needsPlace reports whether the record is certain not to be stored, nor on its way.
@@ -42,17 +48,38 @@ func (p *pendingRecord) isStored() bool { return p.sealed != nil && p.sealed.sto
 type sealedBatch struct {
 	id        string
 	after     uint64 // the sequence before the first record
-	records   [][]byte
+	previous  []byte // and the hash there
+	records   []*nats.Msg
 	end       chainEnd
 	stored    bool
 	displaced bool // another record has taken the place
 }
 
-// append stores the record once, at the end of the chain.
+// appendInTurn appends a record, unless a call that came before has taken it along.
+func (l *projectTrail) appendInTurn(ctx context.Context, p *pendingRecord) error {
+	l.t.mu.Lock()
+	l.writing = append(l.writing, p)
+	l.t.mu.Unlock()
+	leave := func() {
+		l.t.mu.Lock()
+		defer l.t.mu.Unlock()
+		l.writing = slices.DeleteFunc(l.writing, func(other *pendingRecord) bool { return other == p })
+	}
+	defer leave()
+	return l.t.with(ctx, l.project, func(ctx context.Context, l *projectTrail) error {
+		defer leave() // so that the next in turn does not take along what is left to another node
+		return l.append(ctx, p)
+	})
+}
+
+// append stores the record once, at the end of the chain, or returns errOtherWriter.
 func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
-	return retry(ctx, func(ctx context.Context) error {
+	err := retry(ctx, func(ctx context.Context) error {
 		for !p.isStored() {
 			err := l.tryAppend(ctx, p)
+			if errors.Is(err, errOtherWriter) {
+				break
+			}
 			if streams.WrongSequence(err) {
 				err = l.yield(ctx, p.sealed.after)
 			}
@@ -62,6 +89,10 @@ func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
 		}
 		return nil
 	})
+	if err == nil && !p.isStored() {
+		return errOtherWriter
+	}
+	return err
 }
 
 // yield waits for the records of another node that has taken the place behind a sequence. Until they are stored they cannot be
@@ -85,6 +116,12 @@ func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
 		}
 	}
 	if p.needsPlace() {
+		if err := l.findUnanswered(ctx, p); err != nil || p.isStored() {
+			return err
+		}
+		if l.writerFor(p) != nil || p.taken != nil && !l.mayTake(p.taken, l.end.sequence+1) {
+			return errOtherWriter
+		}
 		if err := l.seal(p); err != nil {
 			return err
 		}
@@ -97,18 +134,22 @@ func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
 		}
 		return err
 	}
-	l.end, l.endKnown, p.sealed.stored, l.writeTook = p.sealed.end, true, true, time.Since(begun)
+	if !l.run.end.is(chainEnd{p.sealed.after, p.sealed.previous}) {
+		l.run.after = p.sealed.after
+	}
+	l.end, l.run.end = p.sealed.end, p.sealed.end
+	l.endKnown, p.sealed.stored, l.writeTook = true, true, time.Since(begun)
 	return nil
 }
 
 // seal seals a record for the end of the chain, and behind it those that others wait for.
 func (l *projectTrail) seal(first *pendingRecord) error {
-	b := &sealedBatch{id: uuid.NewString(), after: l.end.sequence, end: l.end}
+	b := &sealedBatch{id: uuid.NewString(), after: l.end.sequence, previous: l.end.hash, end: l.end}
 	l.t.mu.Lock()
 	all := slices.Concat([]*pendingRecord{first}, l.writing)
 	l.t.mu.Unlock()
 	for _, p := range all {
-		if !p.needsPlace() {
+		if !p.needsPlace() || p != first && p.unanswered != nil || p.taken != nil && !l.mayTake(p.taken, b.end.sequence+1) {
 			continue
 		}
 		data, hash, err := l.chain.Seal(b.end.sequence+1, b.end.hash, p.record)
@@ -119,12 +160,24 @@ func (l *projectTrail) seal(first *pendingRecord) error {
 		if err != nil {
 			return err
 		}
-		p.sealed, b.records, b.end = b, append(b.records, data), chainEnd{b.end.sequence + 1, hash}
+		p.sealed, b.records, b.end = b, append(b.records, l.message(p, data)), chainEnd{b.end.sequence + 1, hash}
 		if large || !l.batches || len(b.records) == mostTogether {
 			break
 		}
 	}
 	return nil
+}
+
+// message returns what is sent to store a sealed record.
+func (l *projectTrail) message(p *pendingRecord, data []byte) *nats.Msg {
+	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{jetstream.ExpectedStreamHeader: {streamName}}}
+	if l.t.nodes != nil {
+		m.Header.Set(writerHeader, l.t.o.Node)
+	}
+	if p.taken != nil {
+		m.Header.Set(handoverHeader, p.taken.ID)
+	}
+	return m
 }
 
 // learnOutcome finds out what has become of a batch whose attempt has failed. While its place is free it is neither stored nor
@@ -133,43 +186,37 @@ func (l *projectTrail) learnOutcome(ctx context.Context, b *sealedBatch) error {
 	if l.end.sequence <= b.after {
 		return nil
 	}
-	there, err := l.hashAt(ctx, b.end.sequence)
-	if err != nil {
-		return err
+	if l.end.sequence == b.end.sequence {
+		b.stored = l.end.is(b.end)
+	} else {
+		at := min(l.end.sequence, b.end.sequence) // the rest of the batch may have yet to be announced
+		there, err := l.storedAt(ctx, at)
+		if err != nil {
+			return err
+		}
+		// A writer and the node that has handed it a record may begin their batches alike.
+		sent := b.records[at-b.after-1]
+		b.stored = bytes.Equal(there.Payload, sent.Data) && (at == b.end.sequence || there.Header.Get(writerHeader) == sent.Header.Get(writerHeader))
 	}
-	b.stored = hmac.Equal(there, b.end.hash)
 	b.displaced = !b.stored
 	return nil
 }
 
-// hashAt returns the hash of the record at a sequence; nil if there is none, or it is not one of this chain.
-func (l *projectTrail) hashAt(ctx context.Context, sequence uint64) ([]byte, error) {
-	if sequence == l.end.sequence {
-		return l.end.hash, nil
+// storedAt returns the record at a sequence that is not behind the end. It is empty if it has expired.
+func (l *projectTrail) storedAt(ctx context.Context, sequence uint64) (streams.Message, error) {
+	if m, ok := l.announced.Load().recordAt(sequence); ok {
+		return m, nil
 	}
-	if data, ok := l.announced.Load().recordAt(sequence); ok {
-		return l.chain.HashOf(sequence, data), nil
-	}
-	get := l.account.Get
-	if sequence < l.end.sequence {
-		get = l.account.GetStored
-	}
-	m, err := get(ctx, streamName, sequence)
+	m, err := l.account.GetStored(ctx, streamName, sequence)
 	if streams.Code(err) == streams.CodeNoMessage {
-		return nil, nil
+		return streams.Message{Seq: sequence}, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	return l.chain.HashOf(m.Seq, m.Payload), nil
+	return m, err
 }
 
 // publish stores a batch if the stream ends just before its place.
 func publish(ctx context.Context, a *streams.Account, b *sealedBatch) error {
-	all := make([]*nats.Msg, len(b.records))
-	for i, data := range b.records {
-		all[i] = &nats.Msg{Subject: subject, Data: data, Header: nats.Header{jetstream.ExpectedStreamHeader: {streamName}}}
-	}
+	all := b.records
 	all[0].Header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(b.after, 10))
 	if len(all) > 1 {
 		all[0].Header.Set(jetstream.MsgIDHeader, b.id)

@@ -184,14 +184,15 @@ func TestTheChainHoldsWhateverIsAnnounced(t *testing.T) {
 
 // Three nodes write at once, and callers leave at any moment: while they wait, and while their batch is on its way.
 func TestRecordsOfCallersThatLeaveAreStoredOnce(t *testing.T) {
+	for _, way := range waysToWrite {
+		t.Run(way.name, func(t *testing.T) { writeAndLeave(t, way) })
+	}
+}
+
+func writeAndLeave(t *testing.T, way wayToWrite) {
 	const callers, each = 24, 15
 	project := newProject(t)
-	trails := []*Trail{trailOf(t, 0, nil), trailOf(t, 1, nil), trailOf(t, 2, nil)}
-	for _, tr := range trails {
-		if err := tr.Ready(t.Context(), project); err != nil {
-			t.Fatal(err)
-		}
-	}
+	trails := way.trails(t, project)
 	var writers sync.WaitGroup
 	for caller := range callers {
 		writers.Go(func() {

@@ -1,6 +1,7 @@
 package trail
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -35,12 +36,17 @@ type projectTrail struct {
 	writeTook  time.Duration    // the latest one that succeeded
 	endKnown   bool             // end is up to date, unless another node has written since
 	end        chainEnd
+	run        run // the latest
 }
 
 // chainEnd is the last record of a chain.
 type chainEnd struct {
 	sequence uint64
 	hash     []byte // nil if the record has expired, or there never was one
+}
+
+func (e chainEnd) is(other chainEnd) bool {
+	return e.sequence == other.sequence && bytes.Equal(e.hash, other.hash)
 }
 
 func newProjectTrail(t *Trail, project tenancy.ProjectID) (*projectTrail, error) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -32,6 +31,9 @@ type Options struct {
 	// Connect opens a connection into the account of a project or of the service. The trail closes
 	// it.
 	Connect func(context.Context, tenancy.ProjectID) (*nats.Conn, error)
+	// Nodes is a connection into the account of the service, through which nodes hand each other records.
+	// It may be nil. The caller closes it after the trail.
+	Nodes *nats.Conn
 	// Secret is the same on all nodes, and has at least 32 bytes. The keys of the chains are
 	// derived from it.
 	Secret []byte
@@ -47,6 +49,7 @@ type Trail struct {
 	o     Options
 	log   *slog.Logger
 	tally *audit.Tally
+	nodes *otherNodes // nil if there are none
 
 	base context.Context // ends with the trail
 	stop context.CancelFunc
@@ -63,7 +66,7 @@ type Trail struct {
 
 var errClosed = errors.New("the audit trail is closed")
 
-// New checks the options and starts to write counts. It sends nothing to the cluster yet.
+// New checks the options and starts to write counts. It waits for nothing of the cluster.
 func New(o Options) (*Trail, error) {
 	switch {
 	case o.Connect == nil:
@@ -88,6 +91,12 @@ func New(o Options) (*Trail, error) {
 		pending:  make(map[tenancy.ProjectID][]*pendingRecord),
 	}
 	t.base, t.stop = context.WithCancel(context.Background())
+	if o.Nodes != nil {
+		if err := t.joinNodes(o.Nodes); err != nil {
+			t.stop()
+			return nil, fmt.Errorf("audit trail: listen to other nodes: %w", err)
+		}
+	}
 	go t.write() // until Close
 	return t, nil
 }
@@ -98,6 +107,9 @@ func New(o Options) (*Trail, error) {
 func (t *Trail) Close(ctx context.Context) {
 	t.stop()
 	<-t.done
+	if t.nodes != nil {
+		t.nodes.close()
+	}
 	ending, cancel := context.WithTimeout(ctx, closeWithin)
 	defer cancel()
 	lost := t.flush(ending, true)
@@ -157,22 +169,22 @@ func (t *Trail) Write(ctx context.Context, project tenancy.ProjectID, r audit.Re
 	return fmt.Errorf("write audit record of %s: %w", project, err)
 }
 
-// store appends a record, unless a call that came before has taken it along.
+// store hands a record over to the node that writes the trail, or appends it.
 func (t *Trail) store(ctx context.Context, project tenancy.ProjectID, p *pendingRecord) error {
 	l, err := t.acquire(project)
 	if err != nil {
 		return err
 	}
 	defer t.release(l)
-	t.mu.Lock()
-	l.writing = append(l.writing, p)
-	t.mu.Unlock()
-	defer func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		l.writing = slices.DeleteFunc(l.writing, func(other *pendingRecord) bool { return other == p })
-	}()
-	return t.with(ctx, project, func(ctx context.Context, l *projectTrail) error { return l.append(ctx, p) })
+	for p.handoversLeft = mostHandovers; ; p.handoversLeft = max(p.handoversLeft-1, 0) {
+		if w := l.writerFor(p); w != nil {
+			if l.handOver(ctx, p, w) {
+				return nil
+			}
+		} else if err := l.appendInTurn(ctx, p); !errors.Is(err, errOtherWriter) {
+			return err
+		}
+	}
 }
 
 // Note counts a call without waiting.

@@ -147,7 +147,7 @@ func TestAnAttemptThatWasStoredAfterAllIsNotRepeated(t *testing.T) {
 			}
 		}
 		other := &pendingRecord{record: change(2)}
-		stale := &pendingRecord{record: change(3), sealed: &sealedBatch{id: "x", after: 1, records: [][]byte{[]byte("{}")}, end: chainEnd{2, []byte("x")}}}
+		stale := &pendingRecord{record: change(3), sealed: &sealedBatch{id: "x", after: 1, records: []*nats.Msg{{Subject: subject, Data: []byte("{}"), Header: nats.Header{}}}, end: chainEnd{2, []byte("x")}}}
 		if err := errors.Join(l.append(ctx, other), l.append(ctx, stale)); err != nil {
 			return err
 		}

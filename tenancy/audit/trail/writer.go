@@ -58,6 +58,7 @@ func (t *Trail) flushProject(ctx context.Context, project tenancy.ProjectID, ent
 	left := entries
 	err := t.with(ctx, project, func(ctx context.Context, l *projectTrail) error {
 		for len(left) > 0 {
+			left[0].handoversLeft = 0
 			if err := l.append(ctx, left[0]); err != nil {
 				return err
 			}
