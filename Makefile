@@ -175,12 +175,13 @@ QUEUES ?= 1000
 AWAKE ?= 100
 NODES ?= 3
 OLD ?= 0
+CALLERS ?= 64
 SLEEP ?= 24h
 MESSAGES ?= 1000000
 
 .PHONY: scale
 scale: tools ## Measure what many queues cost, and their pause when a node dies (make scale QUEUES=10000 AWAKE=1000)
-	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -sleep $(SLEEP)
+	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -callers $(CALLERS) -sleep $(SLEEP)
 
 .PHONY: backlog
 backlog: tools ## Measure what waiting messages cost (make backlog MESSAGES=10000000 QUEUES=1000)

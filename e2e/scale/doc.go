@@ -8,6 +8,6 @@
 //
 //	make backlog MESSAGES=10000000 QUEUES=1000
 //
-// Queues are made with a group each. Some then get a message. Nodes are processes, whose processor time and memory
-// the kernel tells.
+// Queues are made with a group each, by 64 callers unless CALLERS says otherwise. Some then get a message. Nodes are
+// processes, whose processor time and memory the kernel tells.
 package main

@@ -17,6 +17,7 @@ import (
 type options struct {
 	queues, awake, busy int
 	backlog, nodes, old int
+	callers             int
 	settle, idle, sleep time.Duration
 	folder              string
 }
@@ -28,6 +29,7 @@ func main() {
 	flag.IntVar(&o.busy, "busy", 100, "how many of these are sent to while a node dies")
 	flag.IntVar(&o.nodes, "nodes", 3, "how many nodes there are")
 	flag.IntVar(&o.old, "old", 0, "how many of the queues with a message the first release makes, whose data this version then takes over")
+	flag.IntVar(&o.callers, "callers", 64, "how many calls that make queues are on their way at a time")
 	flag.IntVar(&o.backlog, "backlog", 0, "measure instead what so many waiting messages cost, spread over the queues")
 	flag.DurationVar(&o.idle, "idle", 2*time.Minute, "how long nothing is done, to see what that costs: garbage is collected once in two minutes")
 	flag.DurationVar(&o.settle, "settle", 4*time.Minute, "how long before that nothing is done either: the engine forgets ids and cuts its logs within three minutes")
@@ -65,7 +67,7 @@ func measure(ctx context.Context, o options) (err error) {
 			return err
 		}
 	}
-	if err := c.makeQueues(ctx, queues, o.old); err != nil {
+	if err := c.makeQueues(ctx, queues, o.old, o.callers); err != nil {
 		return err
 	}
 
@@ -91,13 +93,13 @@ func measure(ctx context.Context, o options) (err error) {
 }
 
 // makeQueues makes the queues from a number on. Calls of one project share writes, so half are made in each of two orders.
-func (c scaled) makeQueues(ctx context.Context, queues []string, from int) error {
+func (c scaled) makeQueues(ctx context.Context, queues []string, from, callers int) error {
 	numbers := make([]int, len(queues)-from)
 	for i := range numbers {
 		numbers[i] = from + i
 	}
 	timed := func(what string, some []int) error {
-		took, err := each(ctx, len(some), 64, func(ctx context.Context, i int) (err error) {
+		took, err := each(ctx, len(some), callers, func(ctx context.Context, i int) (err error) {
 			queues[some[i]], err = c.makeQueue(ctx, some[i])
 			return err
 		})
