@@ -251,6 +251,31 @@ func TestAWriterTakesARecordOnlyWithinItsOwnRun(t *testing.T) {
 	}
 }
 
+// A batch is sent again after a former leader has said that the chain still ends with the writer's run.
+func TestARunDoesNotGrowOverTheRecordOfAnotherNode(t *testing.T) {
+	n := newTwoNodes(t)
+	late := &handover{After: uint64(n.written)}
+	n.appendAt(n.other)
+	err := n.writer.with(t.Context(), n.project, func(ctx context.Context, l *projectTrail) error {
+		p := &pendingRecord{record: n.next()}
+		if err := errors.Join(l.refresh(ctx), l.seal(p)); err != nil {
+			return err
+		}
+		l.announced.Store(&announcements{conn: l.account.Conn}) // which hears nothing more
+		l.announced.Load().forget()
+		l.end = l.run.end
+		err := l.append(ctx, p)
+		if l.mayTake(late, l.end.sequence+1) {
+			t.Errorf("the writer takes a record that the other node may have stored at %d", late.After+1)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantEachOnce(t, n.other, n.project, n.written)
+}
+
 // BenchmarkNodesWriteAtOnce has 16 callers on each of three nodes write to one trail.
 func BenchmarkNodesWriteAtOnce(b *testing.B) {
 	for _, way := range waysToWrite {
