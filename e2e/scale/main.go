@@ -52,6 +52,9 @@ func measure(ctx context.Context, o options) (err error) {
 	if o.old > o.awake || o.awake > o.queues {
 		return fmt.Errorf("%d old queues are not among %d with a message, or these not among %d", o.old, o.awake, o.queues)
 	}
+	if o.callers < 1 {
+		return fmt.Errorf("%d callers make no queues", o.callers)
+	}
 	nodes, err := cluster.Start(ctx, cluster.Options{
 		Folder: o.folder, Nodes: o.nodes, Network: "127.77.0", Projects: (o.queues + perProject - 1) / perProject, Queues: perProject, SleepAfter: o.sleep, First: o.old > 0,
 	})
