@@ -3,12 +3,15 @@ package deploy_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"dms/deploy/deploytest"
 	"dms/tenancy"
+
+	"github.com/nats-io/nats-server/v2/server"
 )
 
 func TestThreeNodesAreOneService(t *testing.T) {
@@ -18,6 +21,7 @@ func TestThreeNodesAreOneService(t *testing.T) {
 	t.Run("stores", func(t *testing.T) { storesAreCurrentOnThreeMembers(t, c) })
 	t.Run("messages", func(t *testing.T) { messagesPassThroughAnyNode(t, c) })
 	t.Run("groups", func(t *testing.T) { groupsHaveNoConsumers(t, c) })
+	t.Run("audit", func(t *testing.T) { nodesTakeAuditRecordsOfOthers(t, c) })
 	t.Run("polls", func(t *testing.T) { stoppingANodeEndsItsLongPolls(t, c) })
 }
 
@@ -73,6 +77,33 @@ func groupsHaveNoConsumers(t *testing.T, c *deploytest.Cluster) {
 	for _, l := range c.Leads() {
 		if l.Consumer != "" && strings.HasPrefix(l.Stream, "q_") {
 			t.Errorf("the queue %s has the consumer %s", l.Stream, l.Consumer)
+		}
+	}
+}
+
+// Without that all is recorded, too, and only slower.
+func nodesTakeAuditRecordsOfOthers(t *testing.T, c *deploytest.Cluster) {
+	for i := range deploytest.Size {
+		member, subject := c.Member(t, i), "node.audit."+c.Config(i).Node
+		about, err := member.Varz()
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn, err := member.SystemConn()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		m, err := conn.Request("$SYS.REQ.SERVER."+about.ID+".SUBSZ", fmt.Appendf(nil, `{"subscriptions":true,"test":%q}`, subject), time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var answer struct{ Data server.Subsz }
+		if err := json.Unmarshal(m.Data, &answer); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(answer.Data.Subs, func(s server.SubDetail) bool { return s.Subject == subject }) {
+			t.Errorf("nobody listens to %s: %s", subject, m.Data)
 		}
 	}
 }
