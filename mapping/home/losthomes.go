@@ -2,6 +2,7 @@ package home
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // How a queue gets a new home when its home is lost, though nobody asks for messages. Deliveries have to end in time, and
@@ -59,18 +62,12 @@ func (s *Homes) openLostHomes(ctx context.Context, quiet uint64) (uint64, error)
 	if err != nil || end == quiet {
 		return quiet, err
 	}
+	out, err := s.withMessagesOut(ctx, slices.DeleteFunc(ids, func(id dms.QueueID) bool { return s.HomeOf(id) != nil }))
 	quiet = end
-	for _, id := range ids {
-		if s.HomeOf(id) != nil {
-			continue
-		}
-		last, _, err := s.latestPage(ctx, id)
-		if err != nil && !project.Unreadable(err) {
-			return 0, err
-		}
-		if err != nil || !last.Out {
-			continue
-		}
+	if err != nil {
+		quiet = 0
+	}
+	for _, id := range out {
 		quiet = 0
 		q, err := s.Queue(ctx, id)
 		if err != nil {
@@ -80,7 +77,31 @@ func (s *Homes) openLostHomes(ctx context.Context, quiet uint64) (uint64, error)
 			return 0, err
 		}
 	}
-	return quiet, nil
+	return quiet, err
+}
+
+// journalsAtOnce is of how many journals the last page is read at the same time. They share system calls and wakeups.
+const journalsAtOnce = 16
+
+// withMessagesOut returns the queues whose last page says that something is handed out or delayed: after an error, those it has found.
+func (s *Homes) withMessagesOut(ctx context.Context, ids []dms.QueueID) ([]dms.QueueID, error) {
+	out := make([]dms.QueueID, len(ids))
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(journalsAtOnce)
+	for i, id := range ids {
+		readers.Go(func() error {
+			last, _, err := s.latestPage(ctx, id)
+			if err == nil && last.Out {
+				out[i] = id
+			}
+			if project.Unreadable(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	err := readers.Wait()
+	return slices.DeleteFunc(out, func(id dms.QueueID) bool { return id == "" }), err
 }
 
 // queuesWithJournal returns the queues that have a journal, and the last sequence of the journals' stream.
