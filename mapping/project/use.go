@@ -280,7 +280,12 @@ func (s *Project) present(stream string) string {
 }
 
 // PresentStream is the name of the stream that a queue has at present, as far as this node knows.
-func (s *Project) PresentStream(id dms.QueueID) string { return s.present(layout.StreamName(id)) }
+func (s *Project) PresentStream(id dms.QueueID) string {
+	if number, ok := s.numbers.Load(id); ok {
+		return layout.NumberedStream(id, number.(uint32))
+	}
+	return layout.StreamName(id)
+}
 
 // forPresent has a message refused by every stream of the queue but the present one. Members that are behind may still have an
 // earlier one.

@@ -74,7 +74,8 @@ func (t *Tracker) track(k Key) *track {
 // Advance returns a new sample. passed is what was counted since the last one.
 func (t *Tracker) Advance(at time.Time, queues []dms.QueueFigures, passed map[Place]Counts) Frame {
 	f := Frame{Project: t.project, At: at, Partial: make(map[dms.QueueID]bool)}
-	sampled := make(map[Key]bool)
+	f.Rows = slices.Grow(f.Rows, len(t.tracks))
+	sampled := make(map[Key]bool, len(t.tracks))
 	for _, q := range queues {
 		key := Key{Queue: q.Ref.Queue}
 		if q.Unknown {
