@@ -11,12 +11,31 @@ import (
 // Were it widened twice, the process would start again for ever.
 func TestOnlyTheDefaultSlackOfTimersIsWidened(t *testing.T) {
 	runtime.LockOSThread() // so the thread ends with the test
-	for had, want := range map[time.Duration]time.Duration{defaultSlack: timerSlack, timerSlack: timerSlack, time.Microsecond: time.Microsecond} {
-		if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(had), 0, 0, 0); err != nil {
-			t.Fatal(err)
+	for processors, slack := range map[int]time.Duration{2: 4 * time.Millisecond, 7: 4 * time.Millisecond, 8: 12 * time.Millisecond, 64: 12 * time.Millisecond} {
+		for had, want := range map[time.Duration]time.Duration{defaultSlack: slack, narrowSlack: narrowSlack, wideSlack: wideSlack, time.Microsecond: time.Microsecond} {
+			if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(had), 0, 0, 0); err != nil {
+				t.Fatal(err)
+			}
+			if changed := widenTimerSlack(processors); changed != (had != want) || threadSlack() != want {
+				t.Errorf("with %d processors %v has become %v, want %v; said to be changed: %t", processors, had, threadSlack(), want, changed)
+			}
 		}
-		if changed := widenTimerSlack(); changed != (had != want) || threadSlack() != want {
-			t.Errorf("%v has become %v, want %v; said to be changed: %t", had, threadSlack(), want, changed)
+	}
+}
+
+func TestOnlyANodeThatNobodyHasLimitedGetsMoreProcessors(t *testing.T) {
+	for name, c := range map[string]struct {
+		have, cores int
+		set         bool
+		want        int
+	}{
+		"a small machine":          {have: 2, cores: 2, want: 8},
+		"a large machine":          {have: 32, cores: 32, want: 32},
+		"a container with a limit": {have: 2, cores: 32, want: 2},
+		"set by the operator":      {have: 2, cores: 2, set: true, want: 2},
+	} {
+		if got := processors(c.have, c.cores, c.set); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
 }
