@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"os"
+	"os/exec"
 	"runtime"
 	"testing"
 	"time"
@@ -37,5 +40,34 @@ func TestOnlyANodeThatNobodyHasLimitedGetsMoreProcessors(t *testing.T) {
 		if got := processors(c.have, c.cores, c.set); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
+	}
+}
+
+// Started as a node, this program tells what the init of timerslack_linux.go has left, which runs before.
+func init() {
+	if len(os.Args) > 1 && os.Args[1] == "serve" {
+		fmt.Print(runtime.GOMAXPROCS(0), " ", threadSlack())
+		os.Exit(0)
+	}
+}
+
+func TestANodeRunsWithItsProcessorsAndTheirSlack(t *testing.T) {
+	runtime.LockOSThread() // a process gets the slack of the thread that starts it
+	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(defaultSlack), 0, 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	node := func(args ...string) string {
+		out, err := exec.CommandContext(t.Context(), "env", append(args, os.Args[0], "serve")...).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(out)
+	}
+	if got := node("GOMAXPROCS=2"); got != "2 4ms" {
+		t.Errorf("with GOMAXPROCS=2 it has %s", got)
+	}
+	// The limit of a container, in which this test may run, is not to count.
+	if got, want := node("-u", "GOMAXPROCS", "GODEBUG=containermaxprocs=0"), fmt.Sprint(max(runtime.NumCPU(), 8), " 12ms"); got != want {
+		t.Errorf("without a limit it has %s, want %s", got, want)
 	}
 }
