@@ -68,9 +68,9 @@ func TestAReturnAfterItsNodeStoppedIsNotAFailure(t *testing.T) {
 // A node forgets a queue when it is deleted, which may be while a poll gets its messages.
 func TestABatchOfAQueueThatWasJustForgottenCanBeReturned(t *testing.T) {
 	t.Parallel()
-	b, _, queue, group := atHomes(t, dms.NewQueue{})
+	a, b, queue, group := atHomes(t, dms.NewQueue{})
 	send(t, b, queue, "a", "b")
-	receiveExactly(t, b, group, 1)
+	receiveExactly(t, a, group, 1) // the home is on the other node: one on this node would end with Drop, and refuse the poll
 	s, release, err := b.session(t.Context(), queue.Project)
 	if err != nil {
 		t.Fatal(err)
