@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -25,6 +26,8 @@ const (
 	leastGoodput = .8 // of the peak
 	mostMemory   = 2  // times as much as at the peak
 
+	nodeThreads = 8 // the least GOMAXPROCS of a node, see cmd/dms/timerslack_linux.go
+
 	calmWithin = 10 * time.Second // after the surge
 	calmProbes = 15
 	calmTimes  = 2 // the median before the surge; the machine alone makes it differ by half
@@ -36,6 +39,9 @@ func overload(ctx context.Context, f *field) error {
 	// Clients and nodes share the processors, and collecting what clients leave behind
 	// takes a third of what those cost.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	// The kernel shares the processors by threads. Clients with fewer than a node has would
+	// wait for them here, and the overload would not reach the nodes.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(nodeThreads, runtime.GOMAXPROCS(0))))
 	before := median(f.world.Probe(ctx, "before", func(took []time.Duration) bool { return len(took) == calmProbes }))
 	producers, peak := f.peak(ctx)
 	memory := f.memory()
