@@ -72,6 +72,9 @@ func (n *node) startAs(build string, variables ...string) error {
 	// nsenter becomes the service, so that signals reach that.
 	cmd := exec.Command("nsenter", "--net="+n.net.path(n.index), "--", program(build), "serve", "--config", n.config)
 	cmd.Env = variables
+	// Linux then shares the processors between the nodes, and not between all their threads, of which a node
+	// gets the less the more of them wait for one another. Source: sched(7), "The autogroup feature".
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	p, err := e2e.Launch(cmd, n.log)
 	if err != nil {
 		return err
