@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -67,11 +66,12 @@ func measureBacklog(ctx context.Context, o options) error {
 			return err
 		}
 		row("  the first message after that", "comes after %.2f s", time.Since(begin).Seconds())
-		consumed, err := c.consume(ctx, groups, o.idle)
+		begin = time.Now()
+		consumed, err := c.consume(ctx, groups, stored/2, o.idle)
 		if err != nil {
 			return err
 		}
-		row("  consumed and acknowledged", "%.0f a second", rate(consumed, o.idle))
+		row("  consumed and acknowledged", "%.0f a second", rate(consumed, time.Since(begin)))
 		c.tellIdle(ctx, "  at rest", o)
 		if took, err = c.RestartAll(ctx); err != nil {
 			return err
@@ -137,14 +137,15 @@ func (c scaled) firstMessages(ctx context.Context, i int, group string) (int, er
 	}
 }
 
-// consume returns how many messages are consumed within a time, of all groups in any order.
-func (c scaled) consume(ctx context.Context, groups []string, d time.Duration) (int, error) {
+// consume takes messages of all groups in turn until it has enough or the time is over, and returns how many.
+// More than enough must wait, or the rate would include the waits at empty queues.
+func (c scaled) consume(ctx context.Context, groups []string, enough int, d time.Duration) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	var all atomic.Int64
+	var all, turn atomic.Int64
 	_, err := each(ctx, consumers, consumers, func(ctx context.Context, worker int) error {
-		for ctx.Err() == nil {
-			i := rand.IntN(len(groups))
+		for ctx.Err() == nil && all.Load() < int64(enough) {
+			i := int(turn.Add(1)) % len(groups)
 			n, err := c.take(ctx, worker%len(c.Nodes), i, groups[i])
 			if err != nil {
 				return err
