@@ -69,7 +69,7 @@ files:
 	@sed 's|/usr/bin|$(PREFIX)/bin|' deploy/package/dms.service > "$(DESTDIR)$(PREFIX)/lib/systemd/system/dms.service"
 
 # VERSION is the first in the changelog.
-VERSION ?= $(shell sed -n 's/^## //p' deploy/CHANGELOG.md | head -1)
+VERSION ?= $(shell sed -n 's/^## //p' deploy/docs/CHANGELOG.md | head -1)
 
 .PHONY: release
 release: tools console ## Build archives and Debian packages for amd64 and arm64 into dist

@@ -33,10 +33,10 @@ func tool(t *testing.T, folder, name string, args ...string) {
 }
 
 func TestRulesOfTheKitDoWhatTheySay(t *testing.T) {
-	tool(t, "prometheus", "promtool", "check", "config", "prometheus.yml")
-	tool(t, "prometheus", "promtool", "check", "rules", "rules.yml")
-	tool(t, "prometheus", "promtool", "test", "rules", "rules_test.yml")
-	tool(t, "alertmanager", "amtool", "check-config", "alertmanager.yml")
+	tool(t, "examples/monitoring/prometheus", "promtool", "check", "config", "prometheus.yml")
+	tool(t, "examples/monitoring/prometheus", "promtool", "check", "rules", "rules.yml")
+	tool(t, "examples/monitoring/prometheus", "promtool", "test", "rules", "rules_test.yml")
+	tool(t, "examples/monitoring/alertmanager", "amtool", "check-config", "alertmanager.yml")
 }
 
 // kitRule is a rule of the operator's kit.
@@ -49,7 +49,7 @@ type kitRule struct {
 func kitRules(t *testing.T) (all []kitRule) {
 	t.Helper()
 	var file struct{ Groups []struct{ Rules []kitRule } }
-	decodeYAML(t, "prometheus/rules.yml", &file)
+	decodeYAML(t, "examples/monitoring/prometheus/rules.yml", &file)
 	for _, g := range file.Groups {
 		all = append(all, g.Rules...)
 	}
@@ -71,11 +71,11 @@ func decodeYAML(t *testing.T, path string, into any) {
 }
 
 func TestEveryAlertHasAParagraphAndATest(t *testing.T) {
-	runbook, err := os.ReadFile("RUNBOOK.md")
+	runbook, err := os.ReadFile("docs/operations/runbook.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests, err := os.ReadFile("prometheus/rules_test.yml")
+	tests, err := os.ReadFile("examples/monitoring/prometheus/rules_test.yml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestTheCollectorTakesWhatIsPushed(t *testing.T) {
 			Pipelines map[string]struct{ Receivers, Processors, Exporters []string }
 		}
 	}
-	decodeYAML(t, "otel/collector.yaml", &c)
+	decodeYAML(t, "examples/monitoring/otel/collector.yaml", &c)
 	for _, signal := range []string{"metrics", "traces"} {
 		p, ok := c.Service.Pipelines[signal]
 		if !ok || !slices.Contains(p.Receivers, "otlp") || len(p.Exporters) == 0 {
@@ -140,7 +140,7 @@ func expressions(t *testing.T) map[string]string {
 	for _, r := range kitRules(t) {
 		all["rule "+r.Record+r.Alert] = r.Expr
 	}
-	boards, err := filepath.Glob("grafana/*.json")
+	boards, err := filepath.Glob("examples/monitoring/grafana/*.json")
 	if err != nil || len(boards) != 2 {
 		t.Fatalf("dashboards %v, %v", boards, err)
 	}

@@ -2,7 +2,7 @@ package deploy
 
 import (
 	"bytes"
-	_ "embed" // RUNBOOK.md
+	_ "embed" // docs/operations/runbook.md
 	"fmt"
 	"net/http"
 	"regexp"
@@ -13,7 +13,7 @@ import (
 	"github.com/yuin/goldmark/parser"
 )
 
-//go:embed RUNBOOK.md
+//go:embed docs/operations/runbook.md
 var runbookText string
 
 // runbookPath is where alerts link to.

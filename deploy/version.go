@@ -1,13 +1,13 @@
 package deploy
 
 import (
-	_ "embed" // CHANGELOG.md
+	_ "embed" // docs/CHANGELOG.md
 	"runtime"
 	"runtime/debug"
 	"strings"
 )
 
-//go:embed CHANGELOG.md
+//go:embed docs/CHANGELOG.md
 var changelog string
 
 // release is the number of this version, which the changelog has first.

@@ -89,7 +89,7 @@ func TestExamplesOfIdentityProviders(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, err := Load(filepath.Join("..", "examples", name+".yaml"))
+			c, err := Load(filepath.Join("..", "examples", "identity", name+".yaml"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -130,7 +130,7 @@ func TestExamplesOfIdentityProviders(t *testing.T) {
 }
 
 func TestEveryExampleIsTested(t *testing.T) {
-	files, err := filepath.Glob("../examples/*")
+	files, err := filepath.Glob("../examples/identity/*")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ var launched atomic.Int32
 func launch(t *testing.T, file, frame string, replace []string, command func(path string) []string) (url string) {
 	t.Helper()
 	address := fmt.Sprintf("%s.%d:8000", network, 100+launched.Add(1))
-	text, err := os.ReadFile(filepath.Join("../../deploy/balancers", file))
+	text, err := os.ReadFile(filepath.Join("../../deploy/examples/balancers", file))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 
 // There is no package of Envoy to run. Its own types say whether it would take the configuration.
 func TestEnvoyKnowsAllOfItsConfiguration(t *testing.T) {
-	text, err := os.ReadFile("../../deploy/balancers/envoy.yaml")
+	text, err := os.ReadFile("../../deploy/examples/balancers/envoy.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

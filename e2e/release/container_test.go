@@ -158,7 +158,7 @@ func checkConfig(t *testing.T, binary, config, node string) {
 }
 
 func checkCompose(t *testing.T, source, binary string) {
-	folder := filepath.Join(source, "deploy/container")
+	folder := filepath.Join(source, "deploy/package/container")
 	text, err := os.ReadFile(filepath.Join(folder, "compose.yaml"))
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@
 # system:service-account-issuer-discovery to the group system:unauthenticated.
 # "kubectl get --raw /.well-known/openid-configuration" shows the issuer.
 
-# The part about the node is as in ../dms.example.yaml.
+# The part about the node is as in ../../dms.example.yaml.
 node: n1
 cluster:
   peers:

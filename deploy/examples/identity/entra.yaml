@@ -5,7 +5,7 @@
 # for each project and role, of value "<project id>:<role>", for users and applications,
 # and assign users, groups and applications to it. The audience is the application's id.
 
-# The part about the node is as in ../dms.example.yaml.
+# The part about the node is as in ../../dms.example.yaml.
 node: n1
 cluster:
   peers:

@@ -9,7 +9,7 @@
 # Where a client writes RFC 9068 access tokens (advanced settings: "use at+jwt as access
 # token header type"), set require_access_type.
 
-# The part about the node is as in ../dms.example.yaml.
+# The part about the node is as in ../../dms.example.yaml.
 node: n1
 cluster:
   peers:

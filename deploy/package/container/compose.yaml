@@ -7,7 +7,7 @@
 # volume "keys", in the file firstkey.
 name: dms
 x-node: &node
-  image: ${DMS:?say which image, such as dms:0.3.0}
+  image: ${DMS:?say which image, such as dms:0.4.0}
   volumes: [keys:/keys:ro, /var/lib/dms]
   configs: [{source: dms, target: /etc/dms/dms.yaml}]
   depends_on: {keys: {condition: service_completed_successfully}}
@@ -18,7 +18,7 @@ x-node: &node
   stop_grace_period: 90s
 services:
   keys:
-    image: ${DMS:?say which image, such as dms:0.3.0}
+    image: ${DMS:?say which image, such as dms:0.4.0}
     command: [keys, init, --dir, /keys, --secret, /keys/firstkey, --unless-there]
     volumes: [keys:/keys]
   dms-1: {<<: *node, hostname: dms-1, ports: ["127.0.0.1:8081:8080"]}

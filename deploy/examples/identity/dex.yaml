@@ -5,7 +5,7 @@
 # taken as a bearer token: clients exchange their ID token for one of the service's own
 # (the official SDK does it by itself, given WithIdTokenFile).
 
-# The part about the node is as in ../dms.example.yaml.
+# The part about the node is as in ../../dms.example.yaml.
 node: n1
 cluster:
   peers:
