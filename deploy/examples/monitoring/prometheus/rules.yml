@@ -1,10 +1,10 @@
-# Rules for the operator of the service. Tenants have alarms of their own.
+# Recording and alerting rules for operators. Tenants define their own alarms through the API.
 #
-# The figures of queues come from the one node that watches. When that changes, two nodes
-# may export them for a moment, so they are taken together with max and never with sum.
+# Queue metrics come from the monitoring leader. During a leader change two nodes may export
+# them briefly, so aggregate them with max, never with sum.
 #
-# Who watches several clusters gives the nodes of each a label "cluster". Links to the
-# runbook need the external label "dms", the URL of a service: see prometheus.yml.
+# To monitor several clusters, add a "cluster" label to each target. Runbook links need the
+# external label "dms", set to the service URL: see prometheus.yml.
 groups:
   - name: dms-queues
     rules:
@@ -14,7 +14,7 @@ groups:
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_oldest_message_age_seconds)
       - record: dms:queue_retention_seconds:max
         expr: max by (cluster, project, queue_id, queue) (dms_queue_retention_seconds)
-      # A negative time is a guess that came too late: messages expire already.
+      # The age is an estimate. A negative result means that messages are already expiring.
       - record: dms:group_time_to_expiry_seconds:min
         expr: dms:queue_retention_seconds:max - on (cluster, project, queue_id, queue) group_right () dms:group_oldest_message_age_seconds:max
       - record: dms:queue_produced_messages:rate5m
@@ -29,40 +29,40 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has not settled a message for {{ $value | humanizeDuration }}"
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has a message that has waited {{ $value | humanizeDuration }}"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsbacklogold"
       - alert: DMSMessagesAboutToExpire
         expr: dms:group_time_to_expiry_seconds:min < on (cluster, project, queue_id, queue) group_left () clamp_max(dms:queue_retention_seconds:max / 4, 6 * 3600)
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} loses messages to expiry in {{ $value | humanizeDuration }}"
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has unconsumed messages that expire in {{ $value | humanizeDuration }}"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmessagesabouttoexpire"
       - alert: DMSGrowingWithoutConsumer
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_growing_without_consumer) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} grows and nobody consumes"
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has a growing backlog and no consumer"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsgrowingwithoutconsumer"
       - alert: DMSConsumerStuck
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_stuck_seconds) > 900
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has messages and has settled none for {{ $value | humanizeDuration }}"
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has a backlog and has acknowledged nothing for {{ $value | humanizeDuration }}"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsconsumerstuck"
       - alert: DMSDeadLetters
         expr: max by (cluster, project, queue_id, queue, group_id, group) (increase(dms_group_dead_letters_made_total[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} makes dead letters"
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has new dead letters"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsdeadletters"
       - alert: DMSQuotaNearlyUsed
         expr: dms:project_quota_used:ratio > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Project {{ $labels.project }} has used {{ $value | humanizePercentage }} of its bytes"
+          summary: "Project {{ $labels.project }} has used {{ $value | humanizePercentage }} of its storage quota"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsquotanearlyused"
 
   - name: dms-cluster
@@ -81,89 +81,89 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.instance }} does not answer"
+          summary: "Node {{ $labels.instance }} is unreachable"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsnodedown"
       - alert: DMSNodeNotReady
         expr: dms_node_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} runs and does not serve"
+          summary: "Node {{ $labels.instance }} is running but not ready"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsnodenotready"
       - alert: DMSNoQuorum
         expr: max by (cluster, job) (dms_node_meta_quorum) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "The cluster has no leader: nothing is stored"
+          summary: "The cluster has lost quorum and has no leader"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsnoquorum"
       - alert: DMSReplicasBehind
         expr: sum by (cluster, job) (dms_node_replicas{state=~"behind|offline"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} replicas are not up to date"
+          summary: "{{ $value }} replicas are lagging or offline"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsreplicasbehind"
       - alert: DMSNobodyWatches
         expr: (max by (cluster, job) (dms_monitor_watching) or on (cluster, job) 0 * max by (cluster, job) (up{job="dms"})) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No node samples queues: alarms of tenants are blind"
+          summary: "No monitoring leader: tenant alarms are not evaluated"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsnobodywatches"
       - alert: DMSSamplesStale
         expr: time() - max by (cluster, job) (dms_monitor_pass_timestamp_seconds) > 120
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The latest sample of queues is {{ $value | humanizeDuration }} old"
+          summary: "The latest queue sample is {{ $value | humanizeDuration }} old"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmssamplesstale"
       - alert: DMSNotificationsGivenUp
         expr: sum by (cluster, job) (increase(dms_alarm_notifications_total{result="given_up"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Notifications of tenants' alarms were given up"
+          summary: "Tenant alarm notifications were dropped after all retries"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsnotificationsgivenup"
       - alert: DMSRequestsShed
         expr: sum by (cluster, job, instance, class) (rate(dms_node_requests_shed_total{reason="node_full"}[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} refuses requests of class {{ $labels.class }}"
+          summary: "Node {{ $labels.instance }} is overloaded and rejects requests of class {{ $labels.class }}"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsrequestsshed"
       - alert: DMSErrorRatio
         expr: dms:errors:ratio_rate5m > 0.01
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of requests fail"
+          summary: "{{ $value | humanizePercentage }} of requests fail with a 5xx status"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmserrorratio"
       - alert: DMSSendsSlow
         expr: dms:send_duration_seconds:p99_5m > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One send of a hundred takes longer than a second"
+          summary: "The p99 send latency exceeds 1s"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmssendsslow"
       - alert: DMSDiskSlow
         expr: histogram_quantile(0.9, sum by (cluster, job, instance, le) (rate(dms_node_sync_duration_seconds_bucket[10m]))) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of node {{ $labels.instance }} takes more than half a second to sync a few bytes"
+          summary: "The disk of node {{ $labels.instance }} has a p90 fsync latency above 500ms"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsdiskslow"
       - alert: DMSReplicaDamaged
         expr: dms_node_scrub_findings_total{state="found"} - ignoring(state) dms_node_scrub_findings_total{state="repaired"} > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.instance }} has {{ $value }} damaged replicas that are not rebuilt"
+          summary: "Node {{ $labels.instance }} has {{ $value }} corrupt replicas awaiting repair"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsreplicadamaged"
       - alert: DMSRecordUnreadable
         expr: max by (cluster, job, record) (dms_node_record_unreadable) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The record of {{ $labels.record }} cannot be read, so that it cannot be used"
+          summary: "The metadata record of {{ $labels.record }} is unreadable"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsrecordunreadable"
       - alert: DMSClockWrong
         expr: abs(dms_node_clock_behind_seconds) > 1
@@ -177,14 +177,14 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.instance }} has used {{ $value | humanizePercentage }} of what it may store"
+          summary: "Node {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its storage limit"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsstorenearlyfull"
       - alert: DMSLogsNearlyUsed
         expr: dms_node_raft_groups / dms_node_raft_groups_limit > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} carries {{ $value | humanizePercentage }} of the queues and groups that it can"
+          summary: "Node {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its stream replica limit"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmslogsnearlyused"
       - alert: DMSDiskNearlyFull
         expr: dms_node_disk_free_bytes < 0.15 * dms_node_store_limit_bytes
@@ -198,5 +198,5 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} of level {{ $labels.level }} are not exported"
+          summary: "{{ $value }} {{ $labels.level }} series are not exported"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsseriesdropped"

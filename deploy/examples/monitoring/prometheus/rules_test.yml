@@ -19,7 +19,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, project: p, queue_id: q1, queue: orders, group_id: g1, group: billing}
             exp_annotations:
-              summary: Group billing of queue orders has not settled a message for 14h 0m 0s
+              summary: Group billing of queue orders has a message that has waited 14h 0m 0s
               runbook_url: /runbook#dmsbacklogold
       - {alertname: DMSMessagesAboutToExpire, eval_time: 4h10m}
       - alertname: DMSMessagesAboutToExpire
@@ -27,7 +27,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, project: p, queue_id: q1, queue: orders, group_id: g1, group: billing}
             exp_annotations:
-              summary: Group billing of queue orders loses messages to expiry in 4h 0m 0s
+              summary: Group billing of queue orders has unconsumed messages that expire in 4h 0m 0s
               runbook_url: /runbook#dmsmessagesabouttoexpire
 
   - name: messages expire when their queue says
@@ -44,7 +44,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, project: p, queue_id: short, queue: ticks, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue ticks has not settled a message for 46m 0s
+              summary: Group billing of queue ticks has a message that has waited 46m 0s
               runbook_url: /runbook#dmsbacklogold
       - {alertname: DMSMessagesAboutToExpire, eval_time: 45m}
       - alertname: DMSMessagesAboutToExpire
@@ -52,25 +52,25 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, project: p, queue_id: short, queue: ticks, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue ticks loses messages to expiry in 9m 0s
+              summary: Group billing of queue ticks has unconsumed messages that expire in 9m 0s
               runbook_url: /runbook#dmsmessagesabouttoexpire
       - alertname: DMSMessagesAboutToExpire
         eval_time: 61m
         exp_alerts:
           - exp_labels: {severity: critical, project: p, queue_id: short, queue: ticks, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue ticks loses messages to expiry in 0s
+              summary: Group billing of queue ticks has unconsumed messages that expire in 0s
               runbook_url: /runbook#dmsmessagesabouttoexpire
       - alertname: DMSMessagesAboutToExpire
         eval_time: 121m
         exp_alerts:
           - exp_labels: {severity: critical, project: p, queue_id: short, queue: ticks, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue ticks loses messages to expiry in 0s
+              summary: Group billing of queue ticks has unconsumed messages that expire in 0s
               runbook_url: /runbook#dmsmessagesabouttoexpire
           - exp_labels: {severity: critical, project: p, queue_id: long, queue: orders, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue orders loses messages to expiry in 5h 0m 0s
+              summary: Group billing of queue orders has unconsumed messages that expire in 5h 0m 0s
               runbook_url: /runbook#dmsmessagesabouttoexpire
 
   - name: a consumer that takes messages and acknowledges none
@@ -85,7 +85,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue orders has messages and has settled none for 20m 0s
+              summary: Group billing of queue orders has a backlog and has acknowledged nothing for 20m 0s
               runbook_url: /runbook#dmsconsumerstuck
 
   - name: a group that grows unattended, and dead letters
@@ -102,7 +102,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue orders grows and nobody consumes
+              summary: Group billing of queue orders has a growing backlog and no consumer
               runbook_url: /runbook#dmsgrowingwithoutconsumer
       - {alertname: DMSDeadLetters, eval_time: 9m}
       - alertname: DMSDeadLetters
@@ -110,7 +110,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue orders makes dead letters
+              summary: Group billing of queue orders has new dead letters
               runbook_url: /runbook#dmsdeadletters
       - {alertname: DMSDeadLetters, eval_time: 35m}
 
@@ -126,7 +126,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, project: p}
             exp_annotations:
-              summary: Project p has used 95% of its bytes
+              summary: Project p has used 95% of its storage quota
               runbook_url: /runbook#dmsquotanearlyused
 
   - name: a node that is down or not ready, and a cluster without a leader
@@ -144,23 +144,23 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms, instance: a}
-            exp_annotations: {summary: Node a does not answer, runbook_url: /runbook#dmsnodedown}
+            exp_annotations: {summary: Node a is unreachable, runbook_url: /runbook#dmsnodedown}
       - alertname: DMSNodeNotReady
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms, instance: b}
-            exp_annotations: {summary: Node b runs and does not serve, runbook_url: /runbook#dmsnodenotready}
+            exp_annotations: {summary: Node b is running but not ready, runbook_url: /runbook#dmsnodenotready}
       - {alertname: DMSNoQuorum, eval_time: 4m}
       - alertname: DMSNoQuorum
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms}
-            exp_annotations: {summary: 'The cluster has no leader: nothing is stored', runbook_url: /runbook#dmsnoquorum}
+            exp_annotations: {summary: 'The cluster has lost quorum and has no leader', runbook_url: /runbook#dmsnoquorum}
       - alertname: DMSReplicasBehind
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms}
-            exp_annotations: {summary: 2 replicas are not up to date, runbook_url: /runbook#dmsreplicasbehind}
+            exp_annotations: {summary: 2 replicas are lagging or offline, runbook_url: /runbook#dmsreplicasbehind}
 
   - name: nobody watches, or what is seen is old
     interval: 1m
@@ -176,23 +176,23 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms}
-            exp_annotations: {summary: 'No node samples queues: alarms of tenants are blind', runbook_url: /runbook#dmsnobodywatches}
+            exp_annotations: {summary: 'No monitoring leader: tenant alarms are not evaluated', runbook_url: /runbook#dmsnobodywatches}
       - {alertname: DMSSamplesStale, eval_time: 5m}
       - alertname: DMSSamplesStale
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms}
-            exp_annotations: {summary: The latest sample of queues is 6m 0s old, runbook_url: /runbook#dmssamplesstale}
+            exp_annotations: {summary: The latest queue sample is 6m 0s old, runbook_url: /runbook#dmssamplesstale}
       - alertname: DMSNotificationsGivenUp
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms}
-            exp_annotations: {summary: "Notifications of tenants' alarms were given up", runbook_url: /runbook#dmsnotificationsgivenup}
+            exp_annotations: {summary: "Tenant alarm notifications were dropped after all retries", runbook_url: /runbook#dmsnotificationsgivenup}
       - alertname: DMSSeriesDropped
         eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms, level: group}
-            exp_annotations: {summary: 7 of level group are not exported, runbook_url: /runbook#dmsseriesdropped}
+            exp_annotations: {summary: 7 group series are not exported, runbook_url: /runbook#dmsseriesdropped}
 
   - name: requests that fail, are refused or are slow
     interval: 1m
@@ -209,17 +209,17 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms}
-            exp_annotations: {summary: 10% of requests fail, runbook_url: /runbook#dmserrorratio}
+            exp_annotations: {summary: 10% of requests fail with a 5xx status, runbook_url: /runbook#dmserrorratio}
       - alertname: DMSRequestsShed
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms, instance: a, class: sends}
-            exp_annotations: {summary: Node a refuses requests of class sends, runbook_url: /runbook#dmsrequestsshed}
+            exp_annotations: {summary: Node a is overloaded and rejects requests of class sends, runbook_url: /runbook#dmsrequestsshed}
       - alertname: DMSSendsSlow
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms}
-            exp_annotations: {summary: One send of a hundred takes longer than a second, runbook_url: /runbook#dmssendsslow}
+            exp_annotations: {summary: The p99 send latency exceeds 1s, runbook_url: /runbook#dmssendsslow}
 
   - name: a disk that is slow
     interval: 1m
@@ -234,7 +234,7 @@ tests:
         eval_time: 25m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms, instance: a}
-            exp_annotations: {summary: The disk of node a takes more than half a second to sync a few bytes, runbook_url: /runbook#dmsdiskslow}
+            exp_annotations: {summary: The disk of node a has a p90 fsync latency above 500ms, runbook_url: /runbook#dmsdiskslow}
 
   - name: a replica that cannot be rebuilt, and one that was
     interval: 1m
@@ -248,7 +248,7 @@ tests:
         eval_time: 25m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms, instance: a}
-            exp_annotations: {summary: Node a has 1 damaged replicas that are not rebuilt, runbook_url: /runbook#dmsreplicadamaged}
+            exp_annotations: {summary: Node a has 1 corrupt replicas awaiting repair, runbook_url: /runbook#dmsreplicadamaged}
 
   - name: a record that two nodes cannot read
     interval: 1m
@@ -260,7 +260,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms, record: project 1f}
-            exp_annotations: {summary: 'The record of project 1f cannot be read, so that it cannot be used', runbook_url: /runbook#dmsrecordunreadable}
+            exp_annotations: {summary: 'The metadata record of project 1f is unreadable', runbook_url: /runbook#dmsrecordunreadable}
 
   - name: clocks that are two seconds off, and one that is not
     interval: 1m
@@ -288,7 +288,7 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms, instance: a}
-            exp_annotations: {summary: Node a has used 90% of what it may store, runbook_url: /runbook#dmsstorenearlyfull}
+            exp_annotations: {summary: Node a has used 90% of its storage limit, runbook_url: /runbook#dmsstorenearlyfull}
       - alertname: DMSDiskNearlyFull
         eval_time: 15m
         exp_alerts:
@@ -306,7 +306,7 @@ tests:
         eval_time: 35m
         exp_alerts:
           - exp_labels: {severity: warning, job: dms, instance: a}
-            exp_annotations: {summary: Node a carries 82.01% of the queues and groups that it can, runbook_url: /runbook#dmslogsnearlyused}
+            exp_annotations: {summary: Node a has used 82.01% of its stream replica limit, runbook_url: /runbook#dmslogsnearlyused}
 
   - name: a service that is well raises nothing
     interval: 1m
@@ -336,9 +336,9 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, job: dms, cluster: oslo}
-            exp_annotations: {summary: 'The cluster has no leader: nothing is stored', runbook_url: /runbook#dmsnoquorum}
+            exp_annotations: {summary: 'The cluster has lost quorum and has no leader', runbook_url: /runbook#dmsnoquorum}
       - alertname: DMSConsumerStuck
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: oslo, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
-            exp_annotations: {summary: Group billing of queue orders has messages and has settled none for 20m 0s, runbook_url: /runbook#dmsconsumerstuck}
+            exp_annotations: {summary: Group billing of queue orders has a backlog and has acknowledged nothing for 20m 0s, runbook_url: /runbook#dmsconsumerstuck}
