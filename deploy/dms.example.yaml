@@ -1,187 +1,238 @@
 # Configuration of one node: dms serve --config dms.yaml
 #
-# Everything that a line sets to its default may be left out. An unknown key is an
-# error. Relative paths start at this file's folder. Secrets stay in files of their own.
+# Settings that have their default value can be omitted. Unknown keys are errors. Relative paths
+# are resolved against this file's directory. Secrets are kept in separate files.
 
-# This node's name. It must be one of the peers below, and must never change once the
-# node has data: a renamed node is a stranger to the cluster. If it is left out, it is the
-# name of the host, so that all nodes can have the same file.
+# This node's name, one of cluster.peers. Never change it once the node has data: the cluster
+# would not recognize the node. Defaults to the host name, so that all nodes can share one file.
 node: n1
 
+# Directory for messages and all other state.
 data_folder: data
-# Made once with "dms keys init --dir keys" and copied to all nodes (mode 0700).
+# Directory of the cluster keys. Create it once with "dms keys init --dir keys" and copy it to
+# every node (mode 0700).
 keys_folder: keys
 
+# The REST API, the SQS API and the console.
 api:
+  # Listen address, as host:port.
   listen: 127.0.0.1:8080
-  # A certificate is required as soon as the address can be reached from outside.
+  # TLS certificate, required unless the address is loopback. Reloaded when the file changes.
   # tls_cert_file: tls/api.crt
+  # TLS private key. Reloaded when the file changes.
   # tls_key_file: tls/api.key
-  # Authorities of client certificates, for tokens that are bound to one (RFC 8705). The
-  # three files are read again when they change; nothing is restarted.
+  # CAs for client certificates, used by certificate-bound tokens (RFC 8705). Reloaded when the
+  # file changes.
   # client_ca_file: tls/clients-ca.pem
-  # Only where something else protects the traffic, such as a proxy on the same host:
+  # Allow plain HTTP on a non-loopback address. Use it only if something else protects the
+  # traffic, such as a proxy on the same host.
   # insecure_plaintext: true
-  # Where clients find the API, scheme and host, for the catalog that some ask for. Without
-  # it the catalog names the host that a request was sent to. Signatures for this host are
-  # good also behind a proxy that writes another one.
+  # External scheme and host of the API, for the service catalog. Defaults to the request's host.
+  # Signatures for this host stay valid behind a proxy that rewrites the Host header.
   # public_url: https://dms.example.com
-  region: local-1 # what the catalog calls the one region
-  domain: Default # what the one domain is called
-  # How long a connection is kept on which nothing happens, 75s to 1h. It must be longer than
-  # the load balancer keeps its own, or that sends requests into one that is being closed.
+  # Region name in the service catalog.
+  region: local-1
+  # Domain name in the identity API.
+  domain: Default
+  # Idle connection timeout, 75s to 1h. It must exceed the load balancer's idle timeout, or the
+  # balancer may send requests on a connection that is closing.
   keep_idle: 2m
-
-  # Networks of proxies whose X-Forwarded-For tells where a request comes from, and whose
-  # X-Forwarded-Host the host it was sent to.
+  # Networks of proxies whose X-Forwarded-For and X-Forwarded-Host headers are trusted.
   # trusted_proxies: [10.0.0.0/8]
 
-# /metrics, /livez and /readyz. No credentials are asked for: keep it on a private address.
+# The /metrics, /livez and /readyz endpoints.
 admin:
+  # Listen address. These endpoints are unauthenticated, so use a private address.
   listen: 127.0.0.1:9090
 
-# The members, the same list on every node. The traffic between them is mutual TLS
-# with a certificate from the keys folder.
+# Cluster membership. Nodes use mutual TLS with a certificate from the keys directory.
 cluster:
+  # Listen address for traffic between nodes.
   listen: 0.0.0.0:6222
-  # Three nodes or more. Where several can fail together, each gets a zone: {name: n1, address: …, zone: room-a}.
+  # Three or more nodes; use the same list on every node. If nodes share failure domains, give
+  # each node a zone.
   peers:
-    - {name: n1, address: "10.0.0.1:6222"}
+    - name: n1 # Node name.
+      address: "10.0.0.1:6222" # Address at which the other nodes reach this node.
+      # Failure domain. Set it for all nodes or for none.
+      # zone: room-a
     - {name: n2, address: "10.0.0.2:6222"}
     - {name: n3, address: "10.0.0.3:6222"}
 
+# Disk usage and encryption at rest.
 disk:
-  # How much the node stores at most; 0 means 65 % of the disk under the data folder.
+  # Maximum storage for this node. 0 means 65% of the data directory's file system.
   limit: 0
-  # Store everything under a key that comes of those in keys_folder, which is lost with them.
-  # For the life of the data folder: to change it, empty the folder of one node after the other.
+  # Encrypt stored data with a key derived from the cluster keys. Losing those keys loses the
+  # data. To change this setting, empty the data directory of one node at a time.
   encrypted: false
-  # With less free than this the node takes no more messages (503 with Retry-After), while
-  # consuming, acknowledging and deleting go on; 0 means 8 % of the disk, 64 MiB to 4 GiB.
+  # Below this much free space, sends get 503 with Retry-After; consuming, acknowledging and
+  # deleting continue. 0 means 8% of the disk, between 64 MiB and 4 GiB.
   keep_free: 0
-  # A file that is given up when other programs fill the disk, so that what must be written
-  # has room; 0 means 5 % of the disk, at most 1 GiB.
+  # Size of a reserve file that is released for essential writes when other programs fill the
+  # disk. 0 means 5% of the disk, at most 1 GiB.
   reserve: 0
 
-# Every node compares its replicas with those of the other two, and rebuilds one that is
-# damaged from them.
+# Each node compares its replicas with their peers and rebuilds corrupt ones.
 scrub:
-  at_start: 10s # reading messages after a start, at up to 256 MiB a second, 0s to 10m
-  every: 1m # how many messages there are, 1s to 1h
-  read_every: 24h # all messages on the disk, 1s to 720h
-  bytes_per_second: 5MiB # of that reading
+  # Time spent verifying messages at startup, at up to 256 MiB/s. 0s to 10m.
+  at_start: 10s
+  # Interval between comparisons of message counts, 1s to 1h.
+  every: 1m
+  # Interval between full reads of all stored messages, 1s to 720h.
+  read_every: 24h
+  # Rate limit of a full read.
+  bytes_per_second: 5MiB
 
+# Projects and their quotas.
 tenants:
-  # Admit a project when a caller with a valid credential for it first calls.
+  # Create a project on the first request that has a valid credential for it.
   auto_provision: true
+  # Quotas of new projects. Existing projects keep their quotas.
   limits:
-    queues: 30 # 0 to 500
-    groups_per_queue: 3 # 1 to 100
-    stored: 0 # 0 means a tenth of the disk limit, at most 10 GiB
-  # Projects that admit only tokens bound to a client certificate, and no access keys.
-  # The switch is set at each start; projects that are not named keep theirs.
+    # Queues per project, 0 to 500.
+    queues: 30
+    # Consumer groups per queue, 1 to 100.
+    groups_per_queue: 3
+    # Storage per project. 0 means a tenth of disk.limit, at most 10 GiB.
+    stored: 0
+  # Projects that accept only certificate-bound tokens and no access keys. Applied at each
+  # start; projects that are not listed keep their setting.
   # bound_only:
   #   8f14e45fceea167a5a36dedd4bea2543: true
-  # The longest life of an access key that is made over the API, such as 2160h; 0 means
-  # that such keys need not end.
+  # Maximum lifetime of access keys created through the API, such as 2160h. 0s means unlimited.
   access_key_life: 0s
 
+# Queue hibernation.
 queues:
-  # A new queue costs nothing but its record until it is used. So does one that has had no message for so
-  # long, and that nobody uses, 1s to 8760h; with 0s all queues always cost the same. Once one has slept,
-  # versions before 0.3.0 cannot run any more.
+  # Hibernate a queue that has been empty and unused for this long, 1s to 8760h. A hibernated
+  # queue, like a new one, costs only its metadata record. 0s disables hibernation. After a queue
+  # has hibernated, versions before 0.3.0 can no longer run.
   sleep_after: 24h
 
-# What callers may take of this node; 0 means no limit. Who takes more is answered 429.
+# Per-node rate and concurrency limits. Excess requests get 429. Unless noted, 0 means unlimited.
 limits:
-  requests_per_second: 20000 # of one project; as many at once
-  bytes_per_second: 512MiB # of one project, requests and answers together
-  failures_per_second: 10 # refused credentials from one address; the /64 of IPv6
-  connections_per_source: 10000 # from one address that is no trusted proxy
-  polls_per_source: 4096 # requests from one address that wait for messages
-  polls_per_project: 0 # 0 means three quarters of the node's 4096
-  uploads_per_source: 128MiB # bodies from one address that are on their way and hold no place yet
-  streams_per_source: 64 # streams of events to one address, such as open pages of the console
-  streams_per_project: 0 # 0 means three quarters of the node's 512
+  # Request rate per project, and also the burst size.
+  requests_per_second: 20000
+  # Bandwidth per project, requests and responses combined.
+  bytes_per_second: 512MiB
+  # Authentication failures per client address (per /64 for IPv6).
+  failures_per_second: 10
+  # Connections per client address. Trusted proxies are exempt.
+  connections_per_source: 10000
+  # Waiting long polls per client address.
+  polls_per_source: 4096
+  # Waiting long polls per project. 0 means three quarters of the node's 4096.
+  polls_per_project: 0
+  # Total size of the request bodies being received from one client address.
+  uploads_per_source: 128MiB
+  # Event streams, such as open console pages, per client address.
+  streams_per_source: 64
+  # Event streams per project. 0 means three quarters of the node's 512.
+  streams_per_project: 0
 
-# Who did what: every change, and counts of what was refused and of what moved messages.
+# The audit trail records every change, and counts rejected requests and message operations.
 audit:
-  keep: 2160h # at most; 64 MiB of each project are kept
+  # Retention period. At most 64 MiB are retained per project.
+  keep: 2160h
 
-# Who may call. What a token's claims mean is said in CEL, and checked at the start; the
-# folder examples has whole configurations for well-known providers. Roles are viewer,
-# producer, consumer, manager and operator.
+# OpenID Connect providers. CEL expressions, validated at startup, map token claims to projects
+# and roles (viewer, producer, consumer, manager, operator). The examples directory has complete
+# configurations for common providers.
 identity_providers:
-  - id: example
+  - id: example # Unique name of the provider.
+    # Issuer URL, exactly as in the iss claim.
     issuer: https://login.example.com/realms/main
+    # Accepted values of the aud claim.
     audience: [dms]
-    # Authorities that the issuer's certificate may be from; the system's if left out.
+    # CAs for the issuer's certificate. Defaults to the system CAs.
     # ca_file: tls/login-ca.pem
-    # Refuse bearer tokens that do not say that they are access tokens (type at+jwt).
+    # Reject bearer tokens whose type is not at+jwt.
     require_access_type: false
-    # How far clocks may differ, how long a token may live, and how long its keys are used
-    # while the issuer cannot be reached; 0 means 1m, 24h and 24h.
+    # Tolerated clock difference. 0s means 1m.
     clock_skew: 0s
+    # Maximum token lifetime. 0s means 24h.
     max_lifetime: 0s
+    # How long cached signing keys are used while the issuer is unreachable. 0s means 24h.
     stale_keys: 0s
+    # CEL expressions over the token's claims.
     claims:
-      subject: claims.sub # a text; the default
-      # A list of projects, such as [{"id": "<32 hexadecimal digits>", "name": "shop",
-      # "roles": ["manager"]}], a list of ids, or a map from ids to roles. The default:
+      # The caller's name, a string. Defaults to claims.sub.
+      subject: claims.sub
+      # The caller's projects: a list such as [{"id": "8f14...", "name": "shop", "roles":
+      # ["manager"]}], a list of IDs, or a map from IDs to roles. Defaults to the dms_projects claim.
       projects: claims.?dms_projects.orValue([])
-      roles: '["viewer"]' # for projects that come without roles; by default there are none
-      # Tokens are refused for whose claims a rule is not true.
+      # Roles in projects that are listed without roles. Defaults to none.
+      roles: '["viewer"]'
+      # Conditions that every token must meet.
       rules:
-        - expression: claims.?email_verified.orValue(true) == true
-          message: the address is not verified
+        - expression: claims.?email_verified.orValue(true) == true # Must evaluate to true.
+          message: the address is not verified # Reason given for a rejected token.
 
-    # The web console as a client of this provider, which must send browsers back to
-    # <the service>/console/callback. Leave it out, and nobody signs in there with it.
+    # Console sign-in through this provider; omit it to disable that. Register the service's
+    # /console/callback URL as the redirect URI.
     console:
-      name: Example # as people know the provider; its id if left out
+      # Name on the sign-in page. Defaults to the provider's id.
+      name: Example
+      # OAuth client ID.
       client_id: dms-console
-      # The secret, if the provider gave one; a public client has PKCE alone.
+      # File with the client secret. Omit it for a public client, which uses only PKCE.
       # client_secret_file: secrets/console
-      # Beside openid. The default is these two, if the provider says that it has them.
+      # Scopes in addition to openid. Defaults to profile and offline_access, if supported.
       # scopes: [profile, offline_access]
 
-# How long somebody stays signed in to the console.
+# Console sessions.
 console:
-  session_idle: 30m # without doing anything
-  session_life: 12h # at most
+  # Idle timeout.
+  session_idle: 30m
+  # Maximum session lifetime.
+  session_life: 12h
 
-# Keys that sign requests, for clients without an identity provider.
+# Static access keys, for clients without an identity provider.
 access_keys:
-  - id: EXAMPLEKEY01
+  - id: EXAMPLEKEY01 # Access key ID.
+    # File with the secret.
     secret_file: secrets/examplekey01
+    # Project ID, 32 hexadecimal digits.
     project: 8f14e45fceea167a5a36dedd4bea2543
+    # Project name.
     project_name: shop
+    # Any of viewer, producer, consumer, manager and operator.
     roles: [manager]
 
-# How queues are watched: samples for their history, and the alarms of projects.
+# Metric history and alarms.
 monitoring:
-  sample_every: 10s # 200ms to 10m
-  lease_every: 3s # one node at a time watches; another takes over after five times this
-  # How much the samples of all projects may take; 0 means a fiftieth of the disk limit,
-  # at most 1 GiB. The oldest go first.
+  # Sampling interval, 200ms to 10m.
+  sample_every: 10s
+  # Lease renewal interval of the monitoring leader. Another node takes over after five intervals.
+  lease_every: 3s
+  # Storage for the metric history of all projects; the oldest samples are evicted first. 0 means
+  # a fiftieth of disk.limit, at most 1 GiB.
   history_limit: 0
-  # Queues or groups of which one node exports a metric; those with the fewest messages
-  # are left out beyond that.
+  # Maximum queues or groups exported per metric and node. Those with the fewest messages are
+  # dropped first.
   series_limit: 5000
+  # Maximum alarms per project.
   alarms_per_project: 100
-  # Webhooks of alarms go to public addresses by https on port 443. These are allowed as
-  # well: a network, an address, or address:port; http:// in front allows plain HTTP.
+  # Webhook destinations allowed in addition to public HTTPS addresses on port 443: a network, an
+  # address or address:port. The prefix http:// allows plain HTTP.
   # webhook_allow: ["10.20.0.0/16", "http://10.1.2.3:8080"]
-  # Told of all alarms of all projects, by the API of an Alertmanager.
+  # Alertmanager that receives the alarms of all projects.
   # alertmanager_url: http://127.0.0.1:9093
 
+# Graceful shutdown.
 stop:
-  drain: 10s # for which a stopping node still serves, so that load balancers notice
-  limit: 45s # of an orderly stop
+  # How long a stopping node keeps serving, so that load balancers can take it out of rotation.
+  drain: 10s
+  # Timeout of a graceful shutdown.
+  limit: 45s
 
+# The service log, written to standard error.
 log:
-  level: info # debug, info, warn or error
-  format: json # text or json
-  # A line for each request on standard output, with caller, address and queue. The log
-  # itself, which goes to standard error, has only those that fail.
+  # One of debug, info, warn and error.
+  level: info
+  # Either text or json.
+  format: json
+  # Write an access log to standard output, with caller, address and queue. The service log has
+  # only requests that fail with 5xx.
   requests: false

@@ -2,24 +2,23 @@ openapi: 3.1.0
 info:
   title: Distributed Message Service
   version: "2.0"
-  summary: Queues over REST, in the interface of the public cloud service of the same name.
+  summary: A self-hosted, multi-tenant message queue with the DMS REST API.
   description: |
-    The operations are the same under `/v1`, `/v1.0` and `/v2`.
+    The same operations are available under `/v1`, `/v1.0` and `/v2`.
 
-    Every error of a project's operations is an object of five strings; `error_code`
-    and `code` are the same code in the forms that newer and older clients expect.
-    Every answer carries the header `X-Request-Id`. `HEAD` is answered like `GET`, but for the
-    operations that consume, which take `GET` alone. Slashes that are doubled or at the end of a
-    URL do not matter.
+    Project operations return errors as an object of five strings. `error_code` and `code` hold the same
+    code, in the formats of newer and older clients. Every response has an `X-Request-Id` header. `HEAD`
+    works like `GET`, except on consume operations, which accept only `GET`. Repeated and trailing
+    slashes in a URL are ignored.
 
-    In request bodies null means that a member is absent, unless its description gives null a
-    meaning. A number may be written as text, and an empty object as an empty list. A refused
-    list names what is wrong with it, as in `message 3: delay_time must be 0 to 604800000 milliseconds`.
+    In request bodies, null is the same as an absent field unless the field's description says
+    otherwise. A number may be sent as a string, and an empty object as an empty array. An error in a
+    list names the entry, as in `message 3: delay_time must be 0 to 604800000 milliseconds`.
 
-    A consumer group gets every message of its queue. Consuming hides messages from
-    the group for `ack_wait` seconds; what is not acknowledged by then is delivered
-    again. Acknowledgements must keep the order of consumption: the first failed
-    message fails those after it.
+    Delivery is at-least-once, and every consumer group receives every message of its queue. A consumed
+    message is hidden from the group for the visibility timeout (`ack_wait` seconds) and is redelivered
+    unless it is acknowledged by then. By default, acknowledgements must be in delivery order: the first
+    failed message also fails those after it.
   license:
     name: Apache 2.0
     identifier: Apache-2.0
@@ -38,23 +37,23 @@ tags:
   - name: messages
   - name: dead letters
   - name: tags
-    description: Resource tags of queues, which have nothing to do with the tags of messages.
+    description: Queue tags. These are resource tags, unrelated to message tags.
   - name: quotas
   - name: audit
   - name: access keys
-    description: Keys that sign requests, with roles in the project or with permissions on single queues.
+    description: Keys that sign requests. A key has project roles or per-queue permissions.
   - name: tokens
   - name: identity
     description: |
-      The part of OpenStack's identity service that clients of this service need. Its errors
-      are objects with a member `error` of `code`, `message` and `title`.
+      The subset of OpenStack Identity (Keystone) that DMS clients need. Errors have an `error` field
+      with `code`, `message` and `title`.
   - name: operators
-    description: Calls on the whole service. Their errors are problems of RFC 9457.
+    description: Service-wide operations. Errors are RFC 9457 problem details.
   - name: description
   - name: metrics
   - name: alarms
   - name: jobs
-    description: Redrives of dead letters.
+    description: Dead-letter redrive jobs.
   - name: events
 paths:
   /{project_id}/queues:
@@ -65,7 +64,7 @@ paths:
       tags: [queues]
       summary: Create a queue
       description: |
-        Name and mode of a queue are immutable.
+        The name and mode of a queue cannot be changed later.
       requestBody:
         required: true
         content:
@@ -74,7 +73,7 @@ paths:
               $ref: '#/components/schemas/NewQueue'
       responses:
         "201":
-          description: The queue can be used.
+          description: The queue was created and is ready.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -197,7 +196,7 @@ paths:
     post:
       operationId: createGroups
       tags: [groups]
-      summary: Create consumer groups, all or none
+      summary: Create consumer groups atomically
       description: |
         A new group starts at the earliest retained message.
       requestBody:
@@ -274,7 +273,7 @@ paths:
     get:
       operationId: listGroupsAlias
       tags: [groups]
-      summary: List the consumer groups of a queue, for a client that misspells the URL
+      summary: List consumer groups (alias for a client that uses a wrong URL)
       parameters:
         - $ref: '#/components/parameters/IncludeDeadletter'
         - $ref: '#/components/parameters/IncludeMessagesNum'
@@ -343,9 +342,9 @@ paths:
       tags: [messages]
       summary: Send 1 to 10 messages
       description: |
-        A message with state 0 is on disk on a quorum of replicas. Bodies and attributes are
-        kept byte for byte. All bodies and attributes together may have 524288 bytes, white
-        space outside strings not counted.
+        A message with state 0 is fsynced on a quorum of replicas. Bodies and attributes are preserved
+        byte for byte. Their total size is limited to 524288 bytes per request, excluding whitespace
+        outside strings.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
@@ -400,7 +399,7 @@ paths:
         - $ref: '#/components/parameters/Include'
       responses:
         "200":
-          description: Messages in the order in which they must be acknowledged; an empty array if there were none in time.
+          description: Messages in acknowledgement order, or an empty array if the poll timed out.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -441,7 +440,7 @@ paths:
               $ref: '#/components/schemas/Ack'
       responses:
         "200":
-          description: How many at the start of the list were acknowledged, or of each handler whether it had its effect.
+          description: The number of leading entries that were acknowledged or, with `independent`, one result per receipt handle.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -522,7 +521,7 @@ paths:
               $ref: '#/components/schemas/Ack'
       responses:
         "200":
-          description: How many at the start of the list were acknowledged, or of each handler whether it had its effect.
+          description: The number of leading entries that were acknowledged or, with `independent`, one result per receipt handle.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -621,7 +620,7 @@ paths:
       tags: [tags]
       summary: Add or remove tags of a queue
       description: |
-        Adding a tag with the key of another replaces it. Removing an absent tag succeeds.
+        Adding a tag replaces any tag with the same key. Removing a tag that does not exist succeeds.
       requestBody:
         required: true
         content:
@@ -750,7 +749,7 @@ paths:
     delete:
       operationId: deleteTagWithoutKey
       tags: [tags]
-      summary: Refused since the key is missing
+      summary: Reject a tag deletion that has no key
       responses:
         "400":
           $ref: '#/components/responses/BadRequest'
@@ -846,9 +845,9 @@ paths:
     get:
       operationId: listAudit
       tags: [audit]
-      summary: List the records of who did what in the project
+      summary: List the audit records of the project
       description: |
-        A page may be short, or empty, and still have a next one.
+        A short or empty page can still be followed by another page.
       parameters:
         - $ref: '#/components/parameters/From'
         - $ref: '#/components/parameters/To'
@@ -889,10 +888,10 @@ paths:
     get:
       operationId: verifyAudit
       tags: [audit]
-      summary: Check that no record was changed, removed or added
+      summary: Verify the integrity of the project's audit trail
       responses:
         "200":
-          description: What the check found.
+          description: The verification result.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -952,11 +951,10 @@ paths:
     post:
       operationId: createAccessKey
       tags: [access keys]
-      summary: Make an access key
+      summary: Create an access key
       description: |
-        The answer holds the secret. It is shown this once and cannot be read again.
-        A key cannot permit more than its creator's own roles do; one made with an access key
-        does not outlive that key.
+        The secret is returned once, in this response. A key cannot have more permissions than its
+        creator. A key created with another access key expires no later than that key.
       requestBody:
         required: true
         content:
@@ -1026,10 +1024,10 @@ paths:
     patch:
       operationId: changeAccessKey
       tags: [access keys]
-      summary: Change an access key
+      summary: Update an access key
       description: |
-        What is left out stays as it is. Roles take permissions on queues away, and the other
-        way round. The caller must be permitted everything the key permits, before and after.
+        Omitted fields are unchanged. Setting `roles` clears `queues`, and vice versa. The caller must
+        hold all of the key's permissions, both before and after the update.
       requestBody:
         required: true
         content:
@@ -1038,7 +1036,7 @@ paths:
               $ref: '#/components/schemas/AccessKeyChange'
       responses:
         "200":
-          description: The changed key.
+          description: The updated key.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1067,7 +1065,7 @@ paths:
       tags: [access keys]
       summary: Delete an access key
       description: |
-        The key, and tokens it was exchanged for, are refused everywhere within seconds.
+        Within seconds, all nodes reject the key and the tokens issued for it.
       responses:
         "204":
           $ref: '#/components/responses/Done'
@@ -1094,9 +1092,9 @@ paths:
     post:
       operationId: rotateAccessKey
       tags: [access keys]
-      summary: Give an access key a new secret
+      summary: Rotate the secret of an access key
       description: |
-        The secret before stays valid for the overlap. What was obtained with it ends with it.
+        The previous secret stays valid for the overlap period. Tokens obtained with it expire with it.
       requestBody:
         required: false
         content:
@@ -1135,12 +1133,12 @@ paths:
     get:
       operationId: listVersions
       tags: [identity]
-      summary: Versions of the identity operations
-      description: A browser, which asks for a page, is sent to the console.
+      summary: List the identity API versions
+      description: A request for HTML is redirected to the console.
       security: []
       responses:
         "302":
-          description: The console, for browsers.
+          description: A redirect to the console, for browsers.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1148,7 +1146,7 @@ paths:
               required: true
               schema: {type: string}
         "300":
-          description: There is one.
+          description: The supported version.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1170,7 +1168,7 @@ paths:
     get:
       operationId: showVersion
       tags: [identity]
-      summary: The version of the identity operations
+      summary: Show the identity API version
       security: []
       responses:
         "200":
@@ -1196,7 +1194,7 @@ paths:
     get:
       operationId: showVersionAlias
       tags: [identity]
-      summary: The same as /v3
+      summary: Show the identity API version (alias of /v3)
       security: []
       responses:
         "200":
@@ -1222,11 +1220,11 @@ paths:
     post:
       operationId: createToken
       tags: [identity]
-      summary: Get a token for an access key or for another token
+      summary: Exchange an access key or a token for a token
       description: |
-        The user of the method password, and the application credential, are access keys: the
-        name is the ID of one, the password its secret. After five wrong secrets in a row the
-        key is refused from the same address for five minutes.
+        The `password` and `application_credential` methods take an access key: its ID is the name and
+        its secret is the password. After five consecutive wrong secrets, the key is locked for that
+        client address for five minutes.
       security: []
       requestBody:
         required: true
@@ -1267,16 +1265,16 @@ paths:
     get:
       operationId: showToken
       tags: [identity]
-      summary: Show what a token is for
+      summary: Show the scope and roles of a token
       parameters:
         - name: X-Subject-Token
           in: header
           required: true
-          description: The token that is meant.
+          description: The token to operate on.
           schema: {type: string}
       responses:
         "200":
-          description: What the token is for.
+          description: The token's details.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1309,12 +1307,12 @@ paths:
       tags: [identity]
       summary: Revoke a token
       description: |
-        The token, and tokens it was exchanged for, are refused everywhere within seconds.
+        Within seconds, all nodes reject the token and the tokens derived from it.
       parameters:
         - name: X-Subject-Token
           in: header
           required: true
-          description: The token that is meant.
+          description: The token to operate on.
           schema: {type: string}
       responses:
         "204":
@@ -1341,7 +1339,7 @@ paths:
     get:
       operationId: showCatalog
       tags: [identity]
-      summary: Where the service is
+      summary: Show the service catalog
       responses:
         "200":
           description: The catalog.
@@ -1374,11 +1372,11 @@ paths:
     get:
       operationId: listAuthProjects
       tags: [identity]
-      summary: Projects the caller can get tokens for
+      summary: List the projects for which the caller can get a token
       parameters:
         - name: name
           in: query
-          description: Show only what has this name.
+          description: Filter by name.
           schema: {type: string}
       responses:
         "200":
@@ -1412,13 +1410,13 @@ paths:
     get:
       operationId: listOwnProjects
       tags: [identity]
-      summary: The caller's projects
+      summary: List the caller's projects
       description: |
-        The name of the region stands for the only project of a caller with one project.
+        If the caller has exactly one project, the region name is an alias for it.
       parameters:
         - name: name
           in: query
-          description: Show only what has this name.
+          description: Filter by name.
           schema: {type: string}
       responses:
         "200":
@@ -1452,15 +1450,15 @@ paths:
     get:
       operationId: listDomains
       tags: [identity]
-      summary: The one domain
+      summary: List domains
       parameters:
         - name: name
           in: query
-          description: Show only what has this name.
+          description: Filter by name.
           schema: {type: string}
       responses:
         "200":
-          description: The domain. It answers to every name.
+          description: The only domain. It matches any name.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1490,15 +1488,15 @@ paths:
     get:
       operationId: listUsers
       tags: [identity]
-      summary: The caller as a user
+      summary: List users (only the caller)
       parameters:
         - name: name
           in: query
-          description: Show only what has this name.
+          description: Filter by name.
           schema: {type: string}
       responses:
         "200":
-          description: The caller, or nobody.
+          description: The caller, or an empty list.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1538,7 +1536,7 @@ paths:
     get:
       operationId: federate
       tags: [identity]
-      summary: Exchange a bearer token of an identity provider for a token without a project
+      summary: Exchange an identity provider's bearer token for an unscoped token
       security: []
       responses:
         "201":
@@ -1573,7 +1571,7 @@ paths:
     post:
       operationId: federateByPost
       tags: [identity]
-      summary: Exchange a bearer token of an identity provider for a token without a project
+      summary: Exchange an identity provider's bearer token for an unscoped token
       security: []
       responses:
         "201":
@@ -1611,7 +1609,7 @@ paths:
     post:
       operationId: exchangeToken
       tags: [tokens]
-      summary: Exchange an ID token for a token of a project, of the domain, or of neither
+      summary: Exchange an ID token for a project-scoped, domain-scoped or unscoped token
       security: []
       parameters:
         - name: X-Idp-Id
@@ -1659,7 +1657,7 @@ paths:
       operationId: listProjects
       tags: [operators]
       summary: List the projects
-      description: What another node has changed shows within seconds.
+      description: Changes made through another node appear within seconds.
       parameters:
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
@@ -1701,7 +1699,7 @@ paths:
               $ref: '#/components/schemas/NewProject'
       responses:
         "201":
-          description: The project can be used.
+          description: The project was created and is ready.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1765,7 +1763,7 @@ paths:
     patch:
       operationId: changeProject
       tags: [operators]
-      summary: Change the name or the limits of a project
+      summary: Update the name or limits of a project
       requestBody:
         required: true
         content:
@@ -1774,7 +1772,7 @@ paths:
               $ref: '#/components/schemas/ProjectChange'
       responses:
         "200":
-          description: The project as it is now.
+          description: The updated project.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1801,12 +1799,12 @@ paths:
     delete:
       operationId: deleteProject
       tags: [operators]
-      summary: Delete a project with all that it holds
+      summary: Delete a project and all its data
       description: |
-        When it succeeds nothing of the project is left. What cannot be finished at once, as
-        while a node is down, goes on by itself; repeat it to learn when it is done. Deleting
-        what is not there succeeds. Where projects are made at their first use, a caller with
-        a credential for it makes it again, empty.
+        Success means that all project data is deleted. If the deletion cannot finish immediately, for
+        example while a node is down, it continues in the background; retry until the request succeeds.
+        Deleting a project that does not exist succeeds. With `tenants.auto_provision`, a request with a
+        valid credential for the project recreates it, empty.
       responses:
         "204":
           $ref: '#/components/responses/Done'
@@ -1832,13 +1830,14 @@ paths:
     get:
       operationId: showCluster
       tags: [operators]
-      summary: Say how many members store, and how many may be lost
-      description: >-
-        Every node is heard; one that does not answer within two seconds is left out and its member is listed as silent.
-        The answer comes also while nothing can be stored, as long as the caller's credential can be verified.
+      summary: Show cluster health and failure tolerance
+      description: |
+        Queries every node. A node that does not respond within two seconds is listed in
+        `silent_members`. This operation also works without a quorum, provided that the caller's
+        credential can be verified.
       responses:
         "200":
-          description: What the nodes say of themselves, and a verdict.
+          description: The state of each node, and a summary.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1869,19 +1868,20 @@ paths:
       - name: member
         in: path
         required: true
-        description: The name of a member.
+        description: The node name.
         schema: {type: string, minLength: 1, maxLength: 64}
     delete:
       operationId: removeMember
       tags: [operators]
-      summary: Forget a member that is lost for good
-      description: >-
-        What it held is stored by the other members from then on. It must not run, and as many others as messages are stored
-        on must store, in as many zones if there are zones: start the member that takes its place, under a name of its own, first. A
-        member that comes back under its name, with an empty data folder, need not be removed.
+      summary: Remove a permanently lost node
+      description: |
+        The node's replicas are rebuilt on other nodes. The node must be down, and at least three other
+        nodes must be up (in three zones, if zones are configured), so start its replacement under a new
+        name first. A node that returns under the same name with an empty data directory does not need
+        to be removed.
       responses:
         "204":
-          description: The member is forgotten.
+          description: The node was removed.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1908,19 +1908,20 @@ paths:
       - name: member
         in: path
         required: true
-        description: The name of a member.
+        description: The node name.
         schema: {type: string, minLength: 1, maxLength: 64}
     post:
       operationId: retireMember
       tags: [operators]
-      summary: Have a member leave the cluster
-      description: >-
-        Its replicas move to other members, a few at a time, while everything goes on. When it has none left its node stops, and the
-        cluster forgets it. Until then `raft_groups` of the member says how much is left. Its name cannot be used again. As many other
-        members as messages are stored on must store, in as many zones if there are zones. The request may be repeated.
+      summary: Retire a running node
+      description: |
+        Moves the node's replicas to other nodes, a few at a time, without downtime. The node's
+        `raft_groups` shows how many remain. When none remain, the node stops and is removed from the
+        cluster. Its name cannot be reused. At least three other nodes must be up (in three zones, if
+        zones are configured). The request is idempotent.
       responses:
         "204":
-          description: The member leaves.
+          description: The retirement has started.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -1946,7 +1947,7 @@ paths:
     get:
       operationId: listServiceAudit
       tags: [operators]
-      summary: List the records of operators' calls, and of refusals that concern no project
+      summary: List the audit records of operator requests and of rejections outside any project
       parameters:
         - $ref: '#/components/parameters/From'
         - $ref: '#/components/parameters/To'
@@ -1987,10 +1988,10 @@ paths:
     get:
       operationId: verifyServiceAudit
       tags: [operators]
-      summary: Check that none of these records was changed, removed or added
+      summary: Verify the integrity of the service audit trail
       responses:
         "200":
-          description: What the check found.
+          description: The verification result.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2020,7 +2021,7 @@ paths:
     get:
       operationId: document
       tags: [description]
-      summary: This document
+      summary: Download this OpenAPI document
       security: []
       responses:
         "200":
@@ -2047,16 +2048,15 @@ paths:
     get:
       operationId: showMetrics
       tags: [metrics]
-      summary: Which metrics there are or what they were
+      summary: List metrics or query their history
       description: |
-        Without `metric` it lists the metrics. With it, it answers one series for each metric
-        and each queue or group: the mean of a gauge, the last value of a total, and null
-        where nothing is known, which is not the same as zero. Samples are kept for 6 hours,
-        and one of each minute for 72 hours.
+        Without `metric`, lists the available metrics. With `metric`, returns one series per metric and
+        queue or group. Each point is the mean of a gauge or the last value of a total; null means no
+        data, not zero. All samples are retained for 6 hours, and one per minute for 72 hours.
       parameters:
         - name: metric
           in: query
-          description: Identifiers of metrics, at most 10. A value may join several with commas.
+          description: Up to 10 metric IDs, repeated or comma-separated.
           style: form
           explode: true
           schema:
@@ -2069,7 +2069,7 @@ paths:
             $ref: '#/components/schemas/QueueID'
         - name: queues
           in: query
-          description: Only these queues, at most 100, with commas between their ids.
+          description: Up to 100 comma-separated queue IDs.
           schema: {type: string}
         - name: group
           in: query
@@ -2078,19 +2078,19 @@ paths:
             $ref: '#/components/schemas/GroupID'
         - name: from
           in: query
-          description: Milliseconds since 1970; an hour before `to` by default.
+          description: Start time in Unix milliseconds. Defaults to one hour before `to`.
           schema: {type: integer, minimum: 0}
         - name: to
           in: query
-          description: Milliseconds since 1970; now by default.
+          description: End time in Unix milliseconds. Defaults to now.
           schema: {type: integer, minimum: 0}
         - name: step
           in: query
-          description: Seconds between points, of which there may be 2000.
+          description: Seconds between points. A series has at most 2000 points.
           schema: {type: integer, minimum: 1, maximum: 86400}
       responses:
         "200":
-          description: Which metrics there are or what they were.
+          description: The list of metrics, or the requested series.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2126,11 +2126,11 @@ paths:
       parameters:
         - name: format
           in: query
-          description: prometheus answers the rules in the format of Prometheus' rule files.
+          description: Set to `prometheus` to export the alarms as a Prometheus rule file.
           schema: {type: string, enum: [json, prometheus], default: json}
       responses:
         "200":
-          description: List the alarms of the project.
+          description: The alarms.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2139,7 +2139,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/AlarmList'
             application/yaml:
-              schema: {type: object, description: A file of rules.}
+              schema: {type: object, description: A Prometheus rule file.}
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -2161,11 +2161,10 @@ paths:
       tags: [alarms]
       summary: Create an alarm
       description: |
-        The alarm judges every queue or group that it selects by itself. It fires when the
-        metric has been on the bad side of the threshold for `for_seconds`, and resolves when
-        it has been on the good side of `resolve_threshold` for `resolve_for_seconds`. While a
-        metric is not known nothing changes. Notifications are CloudEvents in JSON, signed as
-        Standard Webhooks specify, with the bytes of `secret` as the key.
+        The alarm is evaluated separately for each selected queue or group. It fires when the metric has
+        breached `threshold` for `for_seconds`, and resolves when it has been within `resolve_threshold`
+        for `resolve_for_seconds`. Missing data does not change the state. Notifications are JSON
+        CloudEvents, signed according to Standard Webhooks with the bytes of `secret` as the key.
       requestBody:
         required: true
         content:
@@ -2174,7 +2173,7 @@ paths:
               $ref: '#/components/schemas/NewAlarm'
       responses:
         "201":
-          description: Create an alarm.
+          description: The created alarm.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2210,7 +2209,7 @@ paths:
       summary: Show an alarm
       responses:
         "200":
-          description: Show an alarm.
+          description: The alarm.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2237,9 +2236,9 @@ paths:
     put:
       operationId: replaceAlarm
       tags: [alarms]
-      summary: Change an alarm
+      summary: Replace an alarm
       description: |
-        A webhook without a secret keeps the one that its URL had.
+        A webhook without a secret keeps the secret stored for its URL.
       requestBody:
         required: true
         content:
@@ -2248,7 +2247,7 @@ paths:
               $ref: '#/components/schemas/NewAlarm'
       responses:
         "200":
-          description: Change an alarm.
+          description: The updated alarm.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2304,7 +2303,7 @@ paths:
     post:
       operationId: muteAlarm
       tags: [alarms]
-      summary: Tell nobody for some time
+      summary: Mute the notifications of an alarm
       requestBody:
         required: true
         content:
@@ -2313,7 +2312,7 @@ paths:
               $ref: '#/components/schemas/Mute'
       responses:
         "200":
-          description: Tell nobody for some time.
+          description: The alarm with its new `muted_until`.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2349,7 +2348,7 @@ paths:
       summary: Send a test notification to every webhook
       responses:
         "200":
-          description: Send a test notification to every webhook.
+          description: The delivery result for each webhook.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2382,12 +2381,12 @@ paths:
     get:
       operationId: alarmHistory
       tags: [alarms]
-      summary: What happened to the alarm
+      summary: List the state changes and notifications of an alarm
       description: |
-        The newest comes first.
+        Entries are sorted newest first.
       responses:
         "200":
-          description: What happened to the alarm.
+          description: The alarm history.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2421,7 +2420,7 @@ paths:
       tags: [queues]
       summary: Delete several queues
       description: |
-        Each queue is deleted, or not, by itself; the answer tells of each.
+        Each queue is deleted independently and has its own result.
       requestBody:
         required: true
         content:
@@ -2430,7 +2429,7 @@ paths:
               $ref: '#/components/schemas/DeleteQueues'
       responses:
         "200":
-          description: What became of each queue.
+          description: The result for each queue.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2463,10 +2462,10 @@ paths:
     patch:
       operationId: updateQueue
       tags: [queues]
-      summary: Change a queue
+      summary: Update a queue
       description: |
-        What is left out stays as it is. Dead letters can be switched on and off: what failed
-        before does not count. A shorter retention removes older messages at once.
+        Omitted fields are unchanged. Dead-lettering can be enabled or disabled; earlier failures are
+        not counted. Shortening the retention period deletes older messages immediately.
       requestBody:
         required: true
         content:
@@ -2475,7 +2474,7 @@ paths:
               $ref: '#/components/schemas/QueueChange'
       responses:
         "200":
-          description: The queue as it is now.
+          description: The updated queue.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2508,51 +2507,54 @@ paths:
     get:
       operationId: peekMessages
       tags: [messages]
-      summary: Look at messages
+      summary: Browse messages without consuming them
       description: |
-        Nothing is consumed: no counter, no order and no delivery changes. A search looks at so
-        many messages only in one request; as long as there is next it can go on there, even
-        when a page is empty.
+        Browsing does not affect counters, ordering or delivery. Each request scans a limited number of
+        messages, so continue while the response has `next`, even if the page is empty.
       parameters:
         - name: source
           in: query
-          description: Where to look.
+          description: The set of messages to browse.
           schema: {type: string, enum: [queue, backlog, in_flight, dead_letters, delayed], default: queue}
         - name: group_id
           in: query
-          description: The group, for backlog and in_flight, and for the dead letters of one group.
+          description: The consumer group. Required for `backlog` and `in_flight`; optional for `dead_letters`.
           schema: {type: string}
         - name: order
           in: query
-          description: Which messages come first.
+          description: Sort order.
           schema: {type: string, enum: [oldest, newest], default: oldest}
         - name: from_sequence
           in: query
-          description: The place to begin at.
+          description: The sequence number to start at.
           schema: {type: integer, minimum: 1}
         - name: from_time
           in: query
-          description: The time to begin at, RFC 3339.
+          description: The time to start at (RFC 3339).
           schema: {type: string, format: date-time}
         - name: limit
           in: query
-          description: How many messages to show.
+          description: Maximum number of messages to return.
           schema: {type: integer, minimum: 1, maximum: 200, default: 100}
         - name: cursor
           in: query
-          description: next of the page before; the other parameters must be repeated.
+          description: The `next` value of the previous page. Repeat the other parameters.
           schema: {type: string}
+        - name: tag
+          in: query
+          description: A required message tag. Up to 3, repeated or comma-separated.
+          schema: {type: array, items: {type: string}}
         - name: label
           in: query
-          description: A label that the message must have; up to 3.
+          description: Alias of `tag`.
           schema: {type: array, items: {type: string}}
         - name: attribute
           in: query
-          description: An attribute that the message must have, as name=value; up to 10.
+          description: A required attribute, as name=value. Up to 10.
           schema: {type: array, items: {type: string}}
         - name: text
           in: query
-          description: A text that the body must hold, whatever the case of its letters and however they were escaped in the JSON.
+          description: Text that the body must contain, ignoring case and JSON escaping.
           schema: {type: string, maxLength: 1024}
         - name: filter
           in: query
@@ -2594,7 +2596,7 @@ paths:
     get:
       operationId: showMessage
       tags: [messages]
-      summary: Show one message and what became of it for every group
+      summary: Show a message and its state in each group
       responses:
         "200":
           description: The message.
@@ -2630,10 +2632,10 @@ paths:
     post:
       operationId: purgeQueue
       tags: [queues]
-      summary: Throw messages away
+      summary: Purge messages
       description: |
-        What is sent while the request runs stays. A backlog is thrown away for its group
-        only: the queue keeps the messages. With dry_run nothing happens.
+        Messages sent during the purge are kept. Purging a backlog affects only that group: the queue
+        retains the messages. `dry_run` counts messages without purging them.
       requestBody:
         required: true
         content:
@@ -2642,7 +2644,7 @@ paths:
               $ref: '#/components/schemas/Purge'
       responses:
         "200":
-          description: How many messages.
+          description: The number of messages purged.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2675,14 +2677,14 @@ paths:
     post:
       operationId: redriveDeadLetters
       tags: [dead letters]
-      summary: Give dead letters another chance
+      summary: Redrive dead letters
       description: |
-        A job moves the dead letters there were when it began, but for those that a consumer of
-        dead letters has or has acknowledged. Each is stored at its target before it ceases to
-        be a dead letter. When a node dies in between, a message may be delivered twice.
-        
-        The target group is the group they died in, and nobody else; they are consumed ahead of
-        the queue's messages. The target queue makes new messages of them, which all groups get.
+        Starts a job that moves the existing dead letters, except those that are in flight or
+        acknowledged. Each message is stored at the target before its dead letter is removed, so a node
+        failure can cause a duplicate.
+
+        The target `group` redelivers them only to their original group, ahead of the queue's messages.
+        The target `queue` sends them as new messages, which all groups receive.
       requestBody:
         required: true
         content:
@@ -2691,7 +2693,7 @@ paths:
               $ref: '#/components/schemas/Redrive'
       responses:
         "200":
-          description: What a dry run found.
+          description: The result of a dry run.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2700,7 +2702,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Job'
         "202":
-          description: The job has begun.
+          description: The job has started.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2734,18 +2736,17 @@ paths:
     get:
       operationId: listConsumers
       tags: [groups]
-      summary: See who consumes from a group, and who holds its messages
+      summary: List the consumers of a group and their in-flight messages
       description: |
-        One for each caller and address, who was there last first. Polls for dead letters, and
-        their acknowledgements, are left out.
+        Returns one entry per caller and address, most recently active first. Dead-letter consumers are
+        not included.
 
-        The nodes have this in memory only. They remember a caller for an hour after the last
-        poll or acknowledgement, and for as long as it has messages in flight: 100 callers of a
-        group and 10,000 in all on each node, with 2,000 batches of a group and 20,000 in all.
-        A node that starts anew knows nothing from before, and one that does not answer within a
-        second is left out. What was acknowledged through another node than it was consumed from
-        counts as in flight for a second or two more, and what a group was given before it was
-        moved, until its time is over.
+        Nodes track consumers in memory, for an hour after the last poll or acknowledgement and while
+        they have messages in flight. Each node tracks up to 100 callers per group (10,000 in total) and
+        2,000 batches per group (20,000 in total). A restart clears this data, and a node that does not
+        respond within a second is omitted. A message acknowledged through a different node counts as in
+        flight for another second or two. A message delivered before a seek counts until its visibility
+        timeout expires.
       responses:
         "200":
           description: The consumers.
@@ -2782,10 +2783,10 @@ paths:
     post:
       operationId: moveGroup
       tags: [groups]
-      summary: Make a group go on reading somewhere else
+      summary: Seek a consumer group to a new position
       description: |
-        Handlers of messages in flight become invalid, and failures before the move do not
-        count any more. Dead letters stay. With dry_run nothing happens.
+        Invalidates the receipt handles of in-flight messages and resets failure counts. Dead letters
+        are kept. `dry_run` reports the effect without seeking.
       requestBody:
         required: true
         content:
@@ -2794,7 +2795,7 @@ paths:
               $ref: '#/components/schemas/Move'
       responses:
         "200":
-          description: What the move does.
+          description: The effect of the seek.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2828,10 +2829,10 @@ paths:
     post:
       operationId: extendMessages
       tags: [messages]
-      summary: Take more time for messages
+      summary: Extend the visibility timeout of messages
       description: |
-        Each handler is answered by a new one that is good for ack_wait seconds from now; the
-        old one stays good for as long as it was. In all a delivery can be held for 12 hours.
+        Returns a new receipt handle for each message, valid for `ack_wait` seconds from now. The old
+        handle keeps its original expiry. A delivery can stay in flight for 12 hours in total.
       requestBody:
         required: true
         content:
@@ -2840,7 +2841,7 @@ paths:
               $ref: '#/components/schemas/Extend'
       responses:
         "200":
-          description: New handlers, in the order of the request.
+          description: The new receipt handles, in request order.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2874,10 +2875,10 @@ paths:
     post:
       operationId: extendDeadLetters
       tags: [dead letters]
-      summary: Take more time for dead letters
+      summary: Extend the visibility timeout of dead letters
       description: |
-        Each handler is answered by a new one that is good for ack_wait seconds from now; the
-        old one stays good for as long as it was. In all a delivery can be held for 12 hours.
+        Returns a new receipt handle for each message, valid for `ack_wait` seconds from now. The old
+        handle keeps its original expiry. A delivery can stay in flight for 12 hours in total.
       requestBody:
         required: true
         content:
@@ -2886,7 +2887,7 @@ paths:
               $ref: '#/components/schemas/Extend'
       responses:
         "200":
-          description: New handlers, in the order of the request.
+          description: The new receipt handles, in request order.
           headers:
             X-Request-Id:
               $ref: '#/components/headers/RequestID'
@@ -2918,29 +2919,27 @@ paths:
     get:
       operationId: streamEvents
       tags: [events]
-      summary: Follow what changes in the project
+      summary: Stream project changes
       description: |
-        A stream of server-sent events (HTML, section 9.2) that goes on until the client
-        leaves. What changes is told within about a second, and not more often. The data of
-        the events `queues`, `groups`, `alarms`, `jobs` and `status` is a LiveQueues,
-        LiveGroups, LiveAlarms, LiveJobs or LiveStatus: the first one of each names all there
-        is and says `full`, later ones name what has changed or is gone. What cannot be known
-        at the moment is not named, and `status` tells of which events that is so.
+        A stream of server-sent events (HTML, section 9.2). Changes are reported within about a second,
+        at most once per second. The events `queues`, `groups`, `alarms`, `jobs` and `status` carry
+        LiveQueues, LiveGroups, LiveAlarms, LiveJobs and LiveStatus. The first event of each type is a
+        snapshot with `full` set; later events list changed and removed items. Unavailable data is
+        omitted, and `status` marks its event type as stale.
 
-        A client that comes back with `Last-Event-ID`, as browsers do, is told what it missed,
-        or everything again. A comment is sent every 15 seconds. The event `bye`, with a
-        LiveEnd, comes before the service ends the stream: after an hour, when the node
-        stops, or within seconds when the caller may no longer see the project, be it that
-        the access key was deleted or the token revoked. A caller with permissions on single
-        queues gets the events of these queues only.
+        A client that reconnects with `Last-Event-ID` receives the missed events or a new snapshot. A
+        keep-alive comment is sent every 15 seconds. The service sends `bye` (LiveEnd) before it closes
+        the stream: after an hour, when the node stops, or within seconds after the caller's access key
+        is deleted or token is revoked. A caller with per-queue permissions receives events for those
+        queues only.
       parameters:
         - name: seconds
           in: query
-          description: How long the stream lasts at most, for scripts.
+          description: Maximum duration of the stream in seconds.
           schema: {type: integer, minimum: 1, maximum: 3600}
         - name: Last-Event-ID
           in: header
-          description: The id of the last event that the client has got.
+          description: The ID of the last event received.
           schema: {type: string, maxLength: 64}
       responses:
         "200":
@@ -2976,7 +2975,7 @@ paths:
       tags: [jobs]
       summary: List jobs, newest first
       description: |
-        Jobs that have ended are listed for a week.
+        Finished jobs are listed for a week.
       parameters:
         - name: queue_id
           in: query
@@ -3055,7 +3054,7 @@ paths:
       tags: [jobs]
       summary: Cancel a job
       description: |
-        What it has moved stays moved. A job that has ended stays as it is.
+        Messages already moved are not moved back. Cancelling a finished job has no effect.
       responses:
         "200":
           description: The job.
@@ -3088,7 +3087,7 @@ components:
       type: apiKey
       in: header
       name: X-Auth-Token
-      description: A token of the exchange, or an access token of the identity provider.
+      description: A token issued by DMS, or an access token from the identity provider.
     bearer:
       type: http
       scheme: bearer
@@ -3102,7 +3101,7 @@ components:
       type: apiKey
       in: cookie
       name: __Host-dms-session
-      description: Who has signed in to the console. Requests of other sites are refused.
+      description: A console session cookie. Cross-site requests are rejected.
   parameters:
     ProjectID:
       name: project_id
@@ -3129,7 +3128,7 @@ components:
     IncludeDeadletter:
       name: include_deadletter
       in: query
-      description: Whether to tell about dead letters. Case does not matter.
+      description: Whether to include dead-letter fields. Case-insensitive.
       schema: {type: boolean, default: false}
     IncludeMessagesNum:
       name: include_messages_num
@@ -3154,22 +3153,22 @@ components:
     From:
       name: from
       in: query
-      description: Only records made then or later.
+      description: Only records created at or after this time.
       schema: {type: string, format: date-time}
     To:
       name: to
       in: query
-      description: Only records made before.
+      description: Only records created before this time.
       schema: {type: string, format: date-time}
     Action:
       name: action
       in: query
-      description: Only records of this operation, named as in this document.
+      description: Only records with this operationId.
       schema: {type: string}
     Actor:
       name: actor
       in: query
-      description: Only records of this caller; the subject, access key or client of its credential.
+      description: Only records of this subject, access key or client.
       schema: {type: string}
     Order:
       name: order
@@ -3182,7 +3181,7 @@ components:
     Cursor:
       name: cursor
       in: query
-      description: The next of the page before, whose other parameters must be the same.
+      description: The `next` value of the previous page. Repeat the other parameters.
       schema: {type: string}
     MaxMsgs:
       name: max_msgs
@@ -3196,12 +3195,14 @@ components:
     AckWait:
       name: ack_wait
       in: query
-      description: Seconds until messages that are not acknowledged are delivered again, up to 12 hours.
+      description: Visibility timeout in seconds, up to 12 hours. Unacknowledged messages are redelivered when it expires.
       schema: {type: integer, minimum: 0, maximum: 43200, default: 30}
     Tag:
       name: tag
       in: query
-      description: Consume only messages with these tags, at most 3. A value may join several with commas. A group keeps to the set of its first consume until its position is moved.
+      description: |
+        Consume only messages with these tags (up to 3, repeated or comma-separated). A group's first
+        consume request fixes its tag filter until the next seek.
       style: form
       explode: true
       schema:
@@ -3216,8 +3217,8 @@ components:
       name: Idempotency-Key
       in: header
       description: |
-        Makes the request repeatable: repeated under the same key within two minutes it is stored
-        once, and answered as before. Another request under the key is refused.
+        Makes retries safe. The same request with the same key within two minutes is stored once and
+        gets the original response. A different request with that key is rejected.
       schema: {type: string, pattern: '^[!-~]{1,255}$'}
     AlarmID:
       name: alarm_id
@@ -3228,7 +3229,7 @@ components:
       name: sequence
       in: path
       required: true
-      description: The message's place in its queue, from 1.
+      description: The message's sequence number in its queue, starting at 1.
       schema:
         type: integer
         minimum: 1
@@ -3242,23 +3243,23 @@ components:
     Include:
       name: include
       in: query
-      description: What to tell of each message beside it.
+      description: Additional data to return with each message.
       schema: {type: string, enum: [meta]}
   headers:
     RequestID:
       required: true
-      description: Names the request in the logs of the service. A good one of the caller is kept.
+      description: Identifies the request in the service logs. A valid ID sent by the client is preserved.
       schema: {type: string, pattern: '^[A-Za-z0-9._-]{8,64}$'}
     RetryAfter:
       required: true
-      description: Seconds to wait before the request is repeated.
+      description: Seconds to wait before retrying.
       schema: {type: string, pattern: '^[0-9]+$'}
     Authenticate:
       required: true
       schema: {type: string}
   responses:
     KeystoneBadRequest:
-      description: The request is not what this operation takes.
+      description: The request is invalid.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3278,7 +3279,7 @@ components:
           schema:
             $ref: '#/components/schemas/KeystoneError'
     KeystoneForbidden:
-      description: The caller may not do this.
+      description: The caller lacks permission.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3287,7 +3288,7 @@ components:
           schema:
             $ref: '#/components/schemas/KeystoneError'
     KeystoneNotFound:
-      description: There is no such thing.
+      description: The resource was not found.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3296,7 +3297,7 @@ components:
           schema:
             $ref: '#/components/schemas/KeystoneError'
     KeystoneBadEncoding:
-      description: The request body is encoded.
+      description: The Content-Encoding is not supported.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3316,7 +3317,7 @@ components:
           schema:
             $ref: '#/components/schemas/KeystoneError'
     KeystoneFailed:
-      description: The service failed.
+      description: Internal error.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3325,7 +3326,7 @@ components:
           schema:
             $ref: '#/components/schemas/KeystoneError'
     KeystoneUnavailable:
-      description: The service cannot answer at the moment.
+      description: The service is temporarily unavailable.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3336,12 +3337,12 @@ components:
           schema:
             $ref: '#/components/schemas/KeystoneError'
     Done:
-      description: Done.
+      description: Success, with no content.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
     BadRequest:
-      description: The request was refused and had no effect.
+      description: The request was rejected and had no effect.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3351,8 +3352,8 @@ components:
             $ref: '#/components/schemas/Error'
     KeyReused:
       description: |
-        The key was used for another request less than two minutes ago, or what was stored under it
-        has been purged since. Nothing was stored.
+        The idempotency key was used for a different request in the last two minutes, or its messages
+        have since been purged. Nothing was stored.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3361,7 +3362,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     Unauthorized:
-      description: The caller is not known or not of this project.
+      description: The credential is missing, invalid or for another project.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3390,7 +3391,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     BadEncoding:
-      description: Request bodies must not be encoded.
+      description: The Content-Encoding is not supported.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3399,7 +3400,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     TooManyRequests:
-      description: The project, or the address, makes too many requests.
+      description: The project or client address exceeded a rate or concurrency limit.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3410,7 +3411,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     Failed:
-      description: The service failed.
+      description: Internal error.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3419,7 +3420,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     Unavailable:
-      description: The service cannot answer for certain. The request may have had its effect.
+      description: The service is temporarily unavailable. The request may have been applied.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3430,7 +3431,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     Problem:
-      description: The request was refused, or failed.
+      description: The request was rejected or failed.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'
@@ -3441,7 +3442,7 @@ components:
   schemas:
     Problem:
       type: object
-      description: A problem of RFC 9457.
+      description: RFC 9457 problem details.
       additionalProperties: false
       required: [type, title, status, detail, code, request_id]
       properties:
@@ -3483,13 +3484,13 @@ components:
       type: object
       additionalProperties: false
       properties:
-        id: {type: string, pattern: '^[0-9a-f]{32}$', description: Made at random if absent.}
+        id: {type: string, pattern: '^[0-9a-f]{32}$', description: Generated randomly if omitted.}
         name: {type: string, maxLength: 64}
         limits:
           $ref: '#/components/schemas/ProjectLimits'
     ProjectChange:
       type: object
-      description: What is absent stays as it is.
+      description: Omitted fields are unchanged.
       additionalProperties: false
       properties:
         name: {type: string, maxLength: 64}
@@ -3502,22 +3503,22 @@ components:
       properties:
         verdict:
           type: string
-          description: How many members store and how many may be lost, in words.
+          description: A human-readable summary of cluster health and failure tolerance.
           example: 3 of 3, can lose 1
-        stores: {type: boolean, description: What is sent is stored.}
+        stores: {type: boolean, description: Whether the cluster accepts writes.}
         can_lose: {type: integer, minimum: 0}
-        size: {type: integer, minimum: 1, description: 'Members there should be, or are while one takes the place of another.'}
-        up: {type: integer, minimum: 0, description: Members that store and agree on a leader.}
-        leader: {type: string, description: The member that leads the cluster; empty while a quorum has none.}
+        size: {type: integer, minimum: 1, description: 'Expected number of nodes, or the actual number during a replacement.'}
+        up: {type: integer, minimum: 0, description: Number of healthy nodes that agree on a leader.}
+        leader: {type: string, description: The cluster leader. Empty if no quorum agrees on one.}
         nodes:
           type: array
           items:
             $ref: '#/components/schemas/ClusterNode'
         silent_members:
           type: array
-          description: Members of which no node spoke.
+          description: Nodes that did not respond.
           items: {type: string}
-        advice: {type: string, description: 'How the cluster would carry more, in words, as when its zones have unequal numbers of nodes; absent otherwise.'}
+        advice: {type: string, description: 'Advice on increasing capacity, for example when zones are unbalanced. Absent if there is none.'}
     ClusterNode:
       type: object
       additionalProperties: false
@@ -3525,19 +3526,19 @@ components:
       properties:
         name: {type: string}
         version: {type: string}
-        uptime_seconds: {type: integer, minimum: 0, description: Since its process started.}
-        ready: {type: boolean, description: As /readyz says.}
-        reason: {type: string, description: Why it is not ready; absent when it is.}
+        uptime_seconds: {type: integer, minimum: 0, description: Seconds since the process started.}
+        ready: {type: boolean, description: The result of /readyz.}
+        reason: {type: string, description: Why the node is not ready. Absent if it is ready.}
         disk:
           type: object
           additionalProperties: false
           required: [total_bytes, used_bytes, free_bytes, keep_free_bytes, reserve_bytes, full]
           properties:
             total_bytes: {type: integer, minimum: 0}
-            used_bytes: {type: integer, minimum: 0, description: By all that is on the disk.}
-            free_bytes: {type: integer, minimum: 0, description: That may still be written.}
-            keep_free_bytes: {type: integer, minimum: 0, description: With less free nothing more is stored.}
-            reserve_bytes: {type: integer, minimum: 0, description: Held back for what must be written all the same.}
+            used_bytes: {type: integer, minimum: 0, description: 'Space used on the file system, including by other programs.'}
+            free_bytes: {type: integer, minimum: 0, description: Space available for writing.}
+            keep_free_bytes: {type: integer, minimum: 0, description: Sends are rejected when free space falls below this value.}
+            reserve_bytes: {type: integer, minimum: 0, description: Space reserved for essential writes.}
             full: {type: boolean}
         members:
           type: array
@@ -3547,7 +3548,7 @@ components:
           $ref: '#/components/schemas/ClusterScrub'
         findings:
           type: array
-          description: Replicas of this node that were not what the others are, oldest first.
+          description: Replicas on this node that differed from their peers, oldest first.
           items:
             $ref: '#/components/schemas/ClusterFinding'
     ClusterMember:
@@ -3556,53 +3557,53 @@ components:
       required: [name, up, sees, raft_groups, led_streams, led_consumers, replicas_current, replicas_behind, replicas_offline, stored_bytes, stored_bytes_limit, restarts]
       properties:
         name: {type: string}
-        up: {type: boolean, description: It can store.}
-        reason: {type: string, description: Why it cannot; absent when it can.}
-        sees: {type: string, description: The member that it takes for the leader of the cluster; empty for none.}
-        raft_groups: {type: integer, minimum: 0, description: 'Raft groups that it takes part in, the cluster''s own included.'}
-        led_streams: {type: integer, minimum: 0, description: Streams that it leads.}
-        led_consumers: {type: integer, minimum: 0, description: Consumers that it leads.}
-        replicas_current: {type: integer, minimum: 0, description: 'Replicas, on other members, of what it leads, that have all of it.'}
+        up: {type: boolean, description: Whether the embedded NATS server can store data.}
+        reason: {type: string, description: Why the server is down. Absent if it is up.}
+        sees: {type: string, description: The cluster leader according to this server. Empty if there is none.}
+        raft_groups: {type: integer, minimum: 0, description: 'Number of Raft groups on this server, including the metadata group.'}
+        led_streams: {type: integer, minimum: 0, description: Number of streams that this server leads.}
+        led_consumers: {type: integer, minimum: 0, description: Number of JetStream consumers that this server leads.}
+        replicas_current: {type: integer, minimum: 0, description: Number of up-to-date followers of the Raft groups that this server leads.}
         replicas_behind: {type: integer, minimum: 0}
         replicas_offline: {type: integer, minimum: 0}
         stored_bytes: {type: integer, minimum: 0}
         stored_bytes_limit: {type: integer, minimum: 0}
-        restarts: {type: integer, minimum: 0, description: 'Of the member, since its process started.'}
-        leaving: {type: boolean, description: Its replicas move to other members; absent otherwise.}
+        restarts: {type: integer, minimum: 0, description: Restarts of the embedded server since the process started.}
+        leaving: {type: boolean, description: Present while the node is being retired.}
         zone: {type: string, description: Absent in a cluster without zones.}
     ClusterScrub:
       type: object
-      description: How far the node has compared its replicas with those of the others since its process started. Absent where one process is the whole cluster.
+      description: Scrub progress since the process started. Absent when one process runs the whole cluster.
       additionalProperties: false
       required: [comparisons, readings, found, repaired]
       properties:
-        comparisons: {type: integer, minimum: 0, description: Of how many messages there are.}
+        comparisons: {type: integer, minimum: 0, description: Number of message count comparisons.}
         last_comparison: {type: string, format: date-time}
-        readings: {type: integer, minimum: 0, description: Of all messages on the disk.}
+        readings: {type: integer, minimum: 0, description: Number of full reads of the stored messages.}
         last_reading: {type: string, format: date-time}
-        found: {type: integer, minimum: 0, description: Replicas that were not what the others are.}
-        repaired: {type: integer, minimum: 0, description: 'Of these, rebuilt from the others.'}
+        found: {type: integer, minimum: 0, description: Number of replicas that differed from their peers.}
+        repaired: {type: integer, minimum: 0, description: Number of replicas rebuilt from their peers.}
     ClusterFinding:
       type: object
-      description: A replica that was not what the others are.
+      description: A replica that differed from its peers.
       additionalProperties: false
       required: [at, member, stream, what, state]
       properties:
         at: {type: string, format: date-time}
         member: {type: string}
-        project: {type: string, description: Absent for what the service itself stores.}
+        project: {type: string, description: Absent for internal service data.}
         stream: {type: string}
-        what: {type: string, description: 'What is wrong, in words.'}
+        what: {type: string, description: A human-readable description of the problem.}
         state: {type: string, enum: [found, repairing, repaired, failed]}
     AuditActor:
       type: object
       additionalProperties: false
       properties:
-        issuer: {type: string, description: Who vouches for the subject; access-key for signed requests.}
+        issuer: {type: string, description: 'The credential''s issuer, or access-key for signed requests.'}
         subject: {type: string}
-        client: {type: string, description: Program that the token was issued to.}
+        client: {type: string, description: The client that the token was issued to.}
         key_id: {type: string, description: Access key.}
-        token_id: {type: string, description: Name of the token.}
+        token_id: {type: string, description: Token ID.}
     AuditCount:
       type: object
       additionalProperties: false
@@ -3611,9 +3612,9 @@ components:
         action: {type: string}
         actor:
           $ref: '#/components/schemas/AuditActor'
-        queue: {type: string, description: Queue whose messages were looked at.}
-        source: {type: string, description: 'Address, or network of IPv6 addresses, of refused calls.'}
-        code: {type: string, description: Why the calls were refused.}
+        queue: {type: string, description: The queue that was browsed.}
+        source: {type: string, description: Client address or IPv6 network of the rejected requests.}
+        code: {type: string, description: Error code of the rejected requests.}
         project: {type: string}
         calls: {type: integer, minimum: 1}
     AuditRecord:
@@ -3626,33 +3627,33 @@ components:
         kind:
           type: string
           enum: [change, refusal, use]
-          description: One call that changed something; or counts of calls that were refused, or that moved messages or issued tokens.
-        node: {type: string, description: Node that made the record.}
+          description: A single change, a count of rejected requests, or a count of message and token operations.
+        node: {type: string, description: The node that wrote the record.}
         actor:
           $ref: '#/components/schemas/AuditActor'
         source: {type: string, description: Address of the client.}
-        action: {type: string, description: 'Operation, named as in this document.'}
+        action: {type: string, description: The operationId.}
         object:
           type: object
           additionalProperties: false
           properties:
             project: {type: string}
             queue: {type: string}
-            queues: {type: array, items: {type: string}, description: Of a change to several queues.}
+            queues: {type: array, items: {type: string}, description: The queues affected by a batch operation.}
             groups: {type: array, items: {type: string}}
-            member: {type: string, description: Member of the storage cluster.}
+            member: {type: string, description: The affected cluster node.}
             alarm: {type: string}
             access_key: {type: string}
-            token: {type: string, description: Name of the token.}
-        status: {type: integer, description: Of the answer. With 5xx it is not known what was changed.}
+            token: {type: string, description: Token ID.}
+        status: {type: integer, description: 'HTTP response status. With 5xx, the change may or may not have been applied.'}
         code: {type: string}
         request_id: {type: string}
-        since: {type: string, format: date-time, description: When counting began.}
+        since: {type: string, format: date-time, description: Start of the counting period.}
         counts:
           type: array
           items:
             $ref: '#/components/schemas/AuditCount'
-        hash: {type: string, description: 'Hash over the record, its place and the record before; base64.'}
+        hash: {type: string, description: 'Base64 hash of the record, its sequence number and the previous record.'}
     AuditList:
       type: object
       additionalProperties: false
@@ -3670,11 +3671,11 @@ components:
       properties:
         intact: {type: boolean}
         records: {type: integer, minimum: 0}
-        first: {type: integer, minimum: 0, description: Sequence of the first record that is kept.}
+        first: {type: integer, minimum: 0, description: Sequence number of the oldest retained record.}
         last: {type: integer, minimum: 0}
         from: {type: string, format: date-time}
         to: {type: string, format: date-time}
-        head: {type: string, description: 'Hash of the last record, base64. Keep it to see later that the records up to here are the same.'}
+        head: {type: string, description: Base64 hash of the last record. Save it to verify later that the records up to this one are unchanged.}
         broken:
           type: object
           additionalProperties: false
@@ -3692,15 +3693,15 @@ components:
       type: integer
       minimum: 0
       maximum: 2147483647
-      description: A counter. Larger numbers are shown as the maximum.
+      description: A counter, capped at the maximum.
     Mode:
       type: string
       enum: [NORMAL, FIFO]
-      description: NORMAL keeps the order as far as it can; FIFO keeps it strictly and delivers one batch at a time.
+      description: NORMAL has best-effort ordering. FIFO has strict ordering, with one batch in flight per group key.
     RedrivePolicy:
       type: string
       enum: [enable, disable]
-      description: Whether messages that fail too often become dead letters.
+      description: Whether messages are dead-lettered after max_consume_count failed deliveries.
     Error:
       type: object
       additionalProperties: false
@@ -3729,18 +3730,19 @@ components:
           type: integer
           minimum: 1
           maximum: 100
-          description: Needed if redrive_policy is enable.
+          description: Required if redrive_policy is enable.
         keep:
           $ref: '#/components/schemas/Keep'
         retention_hours:
           type: integer
-          description: "Refused: a new queue keeps messages for 72 hours, until updateQueue changes that."
+          description: Rejected on creation. A new queue retains messages for 72 hours; change that with updateQueue.
     Keep:
       type: [string, 'null']
       enum: [retention, until_consumed, null]
       description: |
-        With `until_consumed` messages go when all groups have acknowledged them, and with the retention
-        at the latest. A group made later starts with what is there. Without groups nothing goes early.
+        With `until_consumed`, a message is deleted once all groups have acknowledged it, or when its
+        retention period ends. A group created later starts with the remaining messages. A queue without
+        groups deletes nothing early.
     CreatedQueue:
       type: object
       additionalProperties: false
@@ -3760,8 +3762,8 @@ components:
         description: {type: [string, 'null']}
         queue_mode:
           $ref: '#/components/schemas/Mode'
-        reservation: {type: integer, minimum: 1, maximum: 20160, description: 'Retention in minutes, 4320 unless it was changed.'}
-        created: {type: integer, multipleOf: 1000, description: Milliseconds since 1970.}
+        reservation: {type: integer, minimum: 1, maximum: 20160, description: Retention period in minutes. Defaults to 4320.}
+        created: {type: integer, multipleOf: 1000, description: Unix time in milliseconds.}
         eff_date: {type: integer, multipleOf: 1000, description: The same as created.}
         max_msg_size_byte: {type: integer, const: 524288}
         produced_messages:
@@ -3775,7 +3777,7 @@ components:
         sqs_attributes:
           type: object
           additionalProperties: {type: string}
-          description: What clients of Amazon SQS have set. Absent for a queue that none of them has made.
+          description: Attributes set through the SQS API. Absent for queues not created through it.
     QueueList:
       type: object
       additionalProperties: false
@@ -3873,8 +3875,8 @@ components:
             required: [body]
             properties:
               body:
-                description: Any JSON value but null, at most 1000 deep.
-              attributes: {type: [object, 'null'], description: At most 1000 deep.}
+                description: Any JSON value except null, nested at most 1000 levels.
+              attributes: {type: [object, 'null'], description: Nested at most 1000 levels.}
               tags:
                 type: [array, 'null']
                 maxItems: 3
@@ -3885,17 +3887,17 @@ components:
                 minLength: 1
                 maxLength: 128
                 description: |
-                  What the message belongs together with, for example the number of an order. A FIFO queue
-                  keeps the order of messages with the same key, and keys do not wait for each other. On a
-                  NORMAL queue keys take turns, so that one with many messages does not keep others waiting.
-                  Messages without one are one key.
+                  Groups related messages, for example by order number, like MessageGroupId in SQS. A
+                  FIFO queue preserves order within a key, and keys do not block each other. A NORMAL
+                  queue delivers round-robin across keys, so a busy key cannot starve the others.
+                  Messages without a key share one key.
               delay_time:
                 type: [number, 'null']
                 minimum: 0
                 maximum: 604800000
                 description: Milliseconds until the message can be consumed. Also spelled delayTime.
               delayTime: {type: [number, 'null']}
-    GroupKey: {type: string, minLength: 1, maxLength: 128, description: What the message belongs together with; absent if it was sent without one.}
+    GroupKey: {type: string, minLength: 1, maxLength: 128, description: The group key. Absent if the message was sent without one.}
     SendResult:
       type: object
       additionalProperties: false
@@ -3928,7 +3930,7 @@ components:
             required: [body]
             properties:
               body:
-                description: As it was sent.
+                description: The body, exactly as sent.
               attributes: {type: object}
               group_key: {$ref: '#/components/schemas/GroupKey'}
               tags:
@@ -3937,7 +3939,7 @@ components:
                 maxItems: 3
                 items:
                   $ref: '#/components/schemas/Label'
-          handler: {type: string, minLength: 1, description: Acknowledges this delivery.}
+          handler: {type: string, minLength: 1, description: 'The receipt handle, used to acknowledge this delivery.'}
           meta: {$ref: '#/components/schemas/DeliveryMeta'}
     DeadDeliveries:
       type: array
@@ -3953,7 +3955,7 @@ components:
             required: [body]
             properties:
               body:
-                description: As it was sent.
+                description: The body, exactly as sent.
               attributes: {type: object}
               group_key: {$ref: '#/components/schemas/GroupKey'}
           handler: {type: string, minLength: 1}
@@ -3976,16 +3978,16 @@ components:
                 type: [string, 'null']
                 enum: [success, fail, release, null]
                 default: success
-                description: '`release` gives the message back, and counts no failure.'
-              delay: {type: integer, minimum: 0, maximum: 43200, description: 'With the status fail or release, seconds until the message is delivered again.'}
-              reason: {type: string, minLength: 1, maxLength: 256, description: 'With the status fail, why; kept with a dead letter.'}
+                description: '`release` requeues the message without counting a failed attempt.'
+              delay: {type: integer, minimum: 0, maximum: 43200, description: 'Seconds until redelivery, for the status fail or release.'}
+              reason: {type: string, minLength: 1, maxLength: 256, description: 'The failure reason, for the status fail. Stored with the dead letter.'}
         independent:
           type: [boolean, 'null']
           default: false
           description: |
-            Let each handler count by itself, in any order, and answer for each in `results`.
-            Without it messages are acknowledged in order up to the first that fails: those
-            behind it come again, and a single invalid handler has the whole request refused.
+            Process each receipt handle independently, in any order, and report each in `results`.
+            Otherwise, messages are acknowledged in order up to the first failure, later messages are
+            redelivered, and one invalid handle rejects the whole request.
     AckResult:
       type: object
       additionalProperties: false
@@ -3997,9 +3999,9 @@ components:
           $ref: '#/components/schemas/Count'
         results:
           description: |
-            Only with `independent`: one for each handler, in the order of the request. `success` says
-            that the entry has its effect: the message is acknowledged, or its failure counts. The
-            same request again gives the same answer, and a failure counts once.
+            With `independent`, one result per receipt handle, in request order. `success` means that
+            the entry was applied: the message was acknowledged or its failure was counted. A retry
+            returns the same result and does not count a failure twice.
           type: array
           items:
             type: object
@@ -4007,7 +4009,7 @@ components:
             required: [status]
             properties:
               status: {type: string, enum: [success, fail]}
-              error_code: {type: string, description: 'With the status fail, why.'}
+              error_code: {type: string, description: 'The error code, for the status fail.'}
               error_msg: {type: string}
     QuotaList:
       type: object
@@ -4105,7 +4107,7 @@ components:
           values:
             type: array
             maxItems: 10
-            description: Values to look for; none means any.
+            description: Values to match. An empty list matches any value.
             items: {type: string, maxLength: 255}
     TagSearch:
       type: object
@@ -4191,17 +4193,17 @@ components:
         description: {type: [string, 'null'], maxLength: 160}
         roles:
           type: [array, 'null']
-          description: What the key may do in the whole project.
+          description: The key's project-wide roles.
           maxItems: 5
           items:
             $ref: '#/components/schemas/Role'
         queues:
           type: [array, 'null']
-          description: In place of roles, what the key may do on single queues, and nowhere else.
+          description: Per-queue permissions, instead of roles. The key has no access to other queues.
           maxItems: 50
           items:
             $ref: '#/components/schemas/QueuePermissions'
-        expires_at: {type: [string, 'null'], format: date-time, description: Null means that the key does not end.}
+        expires_at: {type: [string, 'null'], format: date-time, description: Null means that the key never expires.}
     NewAccessKey:
       description: Either roles or queues must be given.
       allOf:
@@ -4229,9 +4231,9 @@ components:
         created_at: {type: [string, 'null'], format: date-time, description: Null for a configured key.}
         created_by: {type: string}
         expires_at: {type: [string, 'null'], format: date-time}
-        last_used_at: {type: [string, 'null'], format: date-time, description: 'To about ten minutes; null means not known.'}
+        last_used_at: {type: [string, 'null'], format: date-time, description: Accurate to about ten minutes. Null if unknown.}
         rotated_at: {type: [string, 'null'], format: date-time}
-        overlap_ends_at: {type: [string, 'null'], format: date-time, description: Until when the secret before is accepted as well.}
+        overlap_ends_at: {type: [string, 'null'], format: date-time, description: When the previous secret expires.}
         deletable: {type: boolean, description: False for keys in the configuration of the service.}
     AccessKeyWithSecret:
       type: object
@@ -4251,9 +4253,9 @@ components:
         created_at: {type: [string, 'null'], format: date-time, description: Null for a configured key.}
         created_by: {type: string}
         expires_at: {type: [string, 'null'], format: date-time}
-        last_used_at: {type: [string, 'null'], format: date-time, description: 'To about ten minutes; null means not known.'}
+        last_used_at: {type: [string, 'null'], format: date-time, description: Accurate to about ten minutes. Null if unknown.}
         rotated_at: {type: [string, 'null'], format: date-time}
-        overlap_ends_at: {type: [string, 'null'], format: date-time, description: Until when the secret before is accepted as well.}
+        overlap_ends_at: {type: [string, 'null'], format: date-time, description: When the previous secret expires.}
         deletable: {type: boolean, description: False for keys in the configuration of the service.}
         secret: {type: string, pattern: '^[A-Za-z0-9]{40}$'}
     AccessKeyList:
@@ -4268,9 +4270,9 @@ components:
         total: {type: integer}
     Scope:
       description: |
-        What the token shall be for. When it is left out: the caller's only project, or
-        nothing if there are several. The name of the region stands for the only project of a
-        caller with one project. The domain has no meaning; every name names the same.
+        The token's scope. Defaults to the caller's only project, or to unscoped if there are several.
+        If the caller has exactly one project, the region name is an alias for it. The domain name is
+        ignored.
       oneOf:
         - type: 'null'
         - type: string
@@ -4338,7 +4340,7 @@ components:
                       required: [password]
                       properties:
                         id: {type: string, description: ID of an access key.}
-                        name: {type: string, description: The same.}
+                        name: {type: string, description: Alias of id.}
                         password: {type: string, description: Secret of the access key.}
                         domain:
                           $ref: '#/components/schemas/Domain'
@@ -4347,14 +4349,14 @@ components:
                   additionalProperties: false
                   required: [id]
                   properties:
-                    id: {type: string, description: 'A token of ours, or an access token of the identity provider.'}
+                    id: {type: string, description: 'A token issued by DMS, or an access token from the identity provider.'}
                 application_credential:
                   type: object
                   additionalProperties: false
                   required: [secret]
                   properties:
                     id: {type: string, description: ID of an access key.}
-                    name: {type: string, description: The same.}
+                    name: {type: string, description: Alias of id.}
                     secret: {type: string}
                     user: {type: object}
             scope:
@@ -4573,7 +4575,7 @@ components:
           additionalProperties: false
           required: [from, to, step, series]
           properties:
-            from: {type: integer, description: Milliseconds since 1970.}
+            from: {type: integer, description: Unix time in milliseconds.}
             to: {type: integer}
             step: {type: integer, description: Seconds.}
             series:
@@ -4609,7 +4611,7 @@ components:
         comparison: {type: string, enum: ['>', '>=', '<', '<=']}
         threshold: {type: number}
         for_seconds: {type: [number, 'null'], minimum: 0, maximum: 86400, default: 0}
-        resolve_threshold: {type: [number, 'null'], description: The threshold itself by default.}
+        resolve_threshold: {type: [number, 'null'], description: Defaults to threshold.}
         resolve_for_seconds: {type: [number, 'null'], minimum: 0, maximum: 86400, default: 0}
         queue_id: {type: [string, 'null'], description: All queues by default.}
         group_id: {type: [string, 'null'], description: All groups by default.}
@@ -4623,8 +4625,8 @@ components:
             additionalProperties: false
             required: [url]
             properties:
-              url: {type: string, description: 'https, at a public address unless the operator allows others.'}
-              secret: {type: [string, 'null'], minLength: 16, maxLength: 256, description: Never shown again.}
+              url: {type: string, description: 'An HTTPS URL with a public address, unless monitoring.webhook_allow permits others.'}
+              secret: {type: [string, 'null'], minLength: 16, maxLength: 256, description: The signing secret. It is never returned.}
     Alarm:
       type: object
       additionalProperties: false
@@ -4650,8 +4652,8 @@ components:
             additionalProperties: false
             required: [url]
             properties:
-              url: {type: string, description: 'Whole for those who may manage; others are told the scheme and the host, and `/...` for the rest.'}
-        muted_until: {type: [integer, 'null'], description: Milliseconds since 1970.}
+              url: {type: string, description: 'The full URL for callers with the manage permission. Others see the scheme and host, followed by `/...`.'}
+        muted_until: {type: [integer, 'null'], description: Unix time in milliseconds.}
         created: {type: integer}
         changed: {type: integer}
         status: {type: string, enum: [ok, pending, firing, muted, disabled]}
@@ -4670,7 +4672,7 @@ components:
               status: {type: string, enum: [pending, firing]}
               since: {type: integer}
               no_data_since: {type: [integer, 'null']}
-              value: {type: [number, 'null'], description: When the status changed.}
+              value: {type: [number, 'null'], description: The metric value when the status changed.}
         notifications_waiting: {type: integer}
     AlarmList:
       type: object
@@ -4687,7 +4689,7 @@ components:
       additionalProperties: false
       required: [seconds]
       properties:
-        seconds: {type: integer, minimum: 0, maximum: 2592000, description: 0 ends it.}
+        seconds: {type: integer, minimum: 0, maximum: 2592000, description: Mute duration. 0 unmutes the alarm.}
     Notification:
       type: object
       additionalProperties: false
@@ -4792,9 +4794,9 @@ components:
     MessageState:
       type: string
       description: |
-        What became of a message for a group. `in_flight` is handed out or on its way back;
-        `delivered` is in flight, or settled while an earlier one is in flight; `skipped`
-        lies before the position of the group.
+        The message's state in a group. `in_flight`: delivered or being requeued. `delivered`: in
+        flight, or settled while an earlier message is in flight. `skipped`: before the group's
+        position.
       enum: [waiting, in_flight, delivered, acked, skipped, dead, not_selected]
     DeadLetter:
       type: object
@@ -4802,17 +4804,17 @@ components:
       required: [group_id, source_sequence, failures, reason]
       properties:
         group_id: {type: string}
-        source_sequence: {type: integer, description: The place that the message had in its queue.}
+        source_sequence: {type: integer, description: The message's sequence number in its source queue.}
         failures: {type: integer}
-        reason: {type: string, description: Of the last failure.}
-        died: {type: string, format: date-time, description: 'When it became a dead letter. It is kept for 72 hours from then on, and from_time means this time.'}
+        reason: {type: string, description: The reason for the last failure.}
+        died: {type: string, format: date-time, description: When the message was dead-lettered. Its 72-hour retention and from_time refer to this time.}
     MessagePage:
       type: object
       additionalProperties: false
       required: [messages, scanned]
       properties:
         messages: {type: array, maxItems: 200, items: {$ref: '#/components/schemas/PeekedMessage'}}
-        scanned: {type: integer, description: How many messages were looked at.}
+        scanned: {type: integer, description: Number of messages scanned.}
         next: {type: string, description: Cursor of the next page; absent when there is nothing more.}
     MessageHistory:
       type: object
@@ -4831,7 +4833,7 @@ components:
               name: {type: string}
               state: {$ref: '#/components/schemas/MessageState'}
               leased_until: {type: string, format: date-time}
-              failures: {type: integer, description: Failed deliveries on record.}
+              failures: {type: integer, description: Number of recorded failed deliveries.}
               dead: {$ref: '#/components/schemas/DeadLetter'}
     Purge:
       type: object
@@ -4846,7 +4848,7 @@ components:
           minItems: 1
           maxItems: 1000
           items: {type: integer, minimum: 1}
-          description: Single dead letters, without those that are handed out. Without it all are thrown away.
+          description: Sequence numbers of the dead letters to purge. In-flight ones are skipped. If omitted, all are purged.
     Purged:
       type: object
       additionalProperties: false
@@ -4861,7 +4863,7 @@ components:
       required: [to]
       properties:
         to: {type: string, enum: [begin, end, time, sequence]}
-        time: {type: [string, 'null'], format: date-time, description: The first message visible then or later.}
+        time: {type: [string, 'null'], format: date-time, description: Selects the first message visible at or after this time.}
         sequence: {type: [integer, 'null'], minimum: 1}
     Move:
       type: object
@@ -4869,7 +4871,7 @@ components:
       required: [to]
       properties:
         to: {type: string, enum: [begin, end, time, sequence]}
-        time: {type: [string, 'null'], format: date-time, description: The first message visible then or later.}
+        time: {type: [string, 'null'], format: date-time, description: Selects the first message visible at or after this time.}
         sequence: {type: [integer, 'null'], minimum: 1}
         dry_run: {type: [boolean, 'null']}
     MoveResult:
@@ -4882,32 +4884,32 @@ components:
         to_sequence: {type: integer}
         skipped: {type: integer, minimum: 0, description: Messages not settled that will not be delivered.}
         repeated: {type: integer, minimum: 0, description: Settled messages that will be delivered again.}
-        exact: {type: boolean, description: 'Whether the counts are exact, which they always are unless messages were settled behind one in flight.'}
+        exact: {type: boolean, description: Whether the counts are exact. They are estimates if messages were settled after one that is in flight.}
     Consumers:
       type: object
       additionalProperties: false
       required: [consumers, since, complete]
       properties:
         consumers: {type: array, items: {$ref: '#/components/schemas/Consumer'}}
-        since: {type: string, format: date-time, description: 'Whoever has polled or acknowledged since then is named, if the list is complete.'}
+        since: {type: string, format: date-time, description: A complete list includes every consumer active since this time.}
         complete:
           type: boolean
           description: |
-            False if a node did not answer, be it down or of an earlier version, or may have
-            more in flight than it remembers.
+            False if a node did not respond (it is down or runs an older version) or exceeded its
+            tracking limits.
     Consumer:
       type: object
       additionalProperties: false
       required: [actor, waiting_polls, in_flight_messages]
       properties:
         actor: {$ref: '#/components/schemas/AuditActor'}
-        address: {type: string, description: 'Address of the client, for operators and those who may change the queue.'}
-        waiting_polls: {type: integer, minimum: 0, description: Polls that wait for messages now.}
+        address: {type: string, description: Client address. Shown to operators and callers with the manage permission.}
+        waiting_polls: {type: integer, minimum: 0, description: Number of waiting long polls.}
         last_poll: {type: string, format: date-time, description: When a poll last began or ended.}
         last_ack: {type: string, format: date-time, description: When an acknowledgement last succeeded.}
-        in_flight_messages: {type: integer, minimum: 0, description: Messages that the caller was given and has not acknowledged.}
-        leased_since: {type: string, format: date-time, description: When the first of these was handed out.}
-        leased_until: {type: string, format: date-time, description: When the last of these is offered again.}
+        in_flight_messages: {type: integer, minimum: 0, description: Messages delivered to this consumer and not yet acknowledged.}
+        leased_since: {type: string, format: date-time, description: When the oldest in-flight message was delivered.}
+        leased_until: {type: string, format: date-time, description: When the last visibility timeout expires.}
     Extend:
       type: object
       additionalProperties: false
@@ -4942,15 +4944,15 @@ components:
       additionalProperties: false
       required: [group_id, target]
       properties:
-        group_id: {type: string, description: The group whose dead letters they are.}
+        group_id: {type: string, description: The group that owns the dead letters.}
         target: {type: string, enum: [group, queue, other]}
-        queue_id: {type: [string, 'null'], description: 'The queue, for the target other. The caller must be permitted to manage it as well.'}
-        sequences: {type: array, minItems: 1, maxItems: 1000, items: {type: integer, minimum: 1}, description: 'Chosen ones; left out all. Null and an empty array are refused.'}
+        queue_id: {type: [string, 'null'], description: The destination queue for the target `other`. The caller needs the manage permission on it too.}
+        sequences: {type: array, minItems: 1, maxItems: 1000, items: {type: integer, minimum: 1}, description: The dead letters to redrive. Omit for all. Null and an empty array are rejected.}
         labels: {type: [array, 'null'], items: {type: string}}
         attributes: {type: [array, 'null'], maxItems: 10, items: {type: object, additionalProperties: false, properties: {name: {type: string}, value: {type: string}}}}
         text: {type: [string, 'null'], maxLength: 1024}
         filter: {type: [string, 'null'], maxLength: 1024}
-        rate: {type: [integer, 'null'], minimum: 0, maximum: 10000, description: Messages in a second at most; 0 is no limit.}
+        rate: {type: [integer, 'null'], minimum: 0, maximum: 10000, description: Maximum messages per second. 0 means unlimited.}
         stop_on_failure: {type: [boolean, 'null']}
         dry_run: {type: [boolean, 'null']}
     Job:
@@ -4967,10 +4969,10 @@ components:
         target_queue_id: {type: string}
         dry_run: {type: boolean}
         rate: {type: integer}
-        total: {type: integer, description: Dead letters there were to look at when it began.}
+        total: {type: integer, description: Number of dead letters when the job started.}
         moved: {type: integer}
-        skipped: {type: integer, description: 'Not wanted, or in the hands of a consumer.'}
-        failed: {type: integer, description: Still dead letters.}
+        skipped: {type: integer, description: Dead letters that did not match the filter or were in flight.}
+        failed: {type: integer, description: Dead letters that could not be moved and remain in place.}
         problem: {type: string}
         created: {type: string, format: date-time}
         updated: {type: string, format: date-time}
@@ -4980,9 +4982,9 @@ components:
       additionalProperties: false
       required: [full, changed, removed]
       properties:
-        full: {type: boolean, description: '`changed` names all there is, and what the client knew from before is void.'}
+        full: {type: boolean, description: 'If true, `changed` is a full snapshot that replaces the client''s state.'}
         changed: {type: array, items: {$ref: '#/components/schemas/LiveQueue'}}
-        removed: {type: array, items: {type: string}, description: Ids of what is gone.}
+        removed: {type: array, items: {type: string}, description: IDs of removed items.}
     LiveQueue:
       type: object
       additionalProperties: false
@@ -4992,7 +4994,7 @@ components:
         name: {type: string}
         queue_mode: {type: string}
         messages: {type: integer, description: Messages the queue retains.}
-        bytes: {type: integer, description: 'Bytes these take, counted once and not per replica.'}
+        bytes: {type: integer, description: 'Size of the retained messages, excluding replication.'}
         produced_messages: {type: integer, description: Messages ever stored in the queue.}
     LiveGroups:
       description: The data of an event `groups`.
@@ -5000,9 +5002,9 @@ components:
       additionalProperties: false
       required: [full, changed, removed]
       properties:
-        full: {type: boolean, description: '`changed` names all there is, and what the client knew from before is void.'}
+        full: {type: boolean, description: 'If true, `changed` is a full snapshot that replaces the client''s state.'}
         changed: {type: array, items: {$ref: '#/components/schemas/LiveGroup'}}
-        removed: {type: array, items: {type: string}, description: Ids of what is gone.}
+        removed: {type: array, items: {type: string}, description: IDs of removed items.}
     LiveGroup:
       type: object
       additionalProperties: false
@@ -5012,8 +5014,8 @@ components:
         queue_id: {$ref: '#/components/schemas/QueueID'}
         name: {type: string}
         available_messages: {type: integer, description: 'Messages the group has not settled, in flight or not.'}
-        in_flight_messages: {type: integer, description: Messages handed out and not acknowledged yet.}
-        dead_letters: {type: integer, description: Dead letters that nobody has acknowledged.}
+        in_flight_messages: {type: integer, description: Messages delivered and not yet acknowledged.}
+        dead_letters: {type: integer, description: Unacknowledged dead letters.}
         waiting_consumers: {type: integer, description: Consumers that wait for messages of a NORMAL queue.}
         oldest_message_at: {type: [string, 'null'], format: date-time, description: When the oldest message that is not settled was stored.}
     LiveAlarms:
@@ -5022,34 +5024,34 @@ components:
       additionalProperties: false
       required: [full, changed, removed]
       properties:
-        full: {type: boolean, description: '`changed` names all there is, and what the client knew from before is void.'}
+        full: {type: boolean, description: 'If true, `changed` is a full snapshot that replaces the client''s state.'}
         changed: {type: array, items: {$ref: '#/components/schemas/Alarm'}}
-        removed: {type: array, items: {type: string}, description: Ids of what is gone.}
+        removed: {type: array, items: {type: string}, description: IDs of removed items.}
     LiveJobs:
       description: The data of an event `jobs`.
       type: object
       additionalProperties: false
       required: [full, changed, removed]
       properties:
-        full: {type: boolean, description: '`changed` names all there is, and what the client knew from before is void.'}
+        full: {type: boolean, description: 'If true, `changed` is a full snapshot that replaces the client''s state.'}
         changed: {type: array, items: {$ref: '#/components/schemas/Job'}}
-        removed: {type: array, items: {type: string}, description: Ids of what is gone.}
+        removed: {type: array, items: {type: string}, description: IDs of removed items.}
     LiveStatus:
       description: The data of an event `status`.
       type: object
       additionalProperties: false
       required: [full, changed, removed]
       properties:
-        full: {type: boolean, description: '`changed` names all there is, and what the client knew from before is void.'}
+        full: {type: boolean, description: 'If true, `changed` is a full snapshot that replaces the client''s state.'}
         changed: {type: array, items: {$ref: '#/components/schemas/LiveTopic'}}
-        removed: {type: array, items: {type: string}, description: Ids of what is gone.}
+        removed: {type: array, items: {type: string}, description: IDs of removed items.}
     LiveTopic:
       type: object
       additionalProperties: false
       required: [id, state]
       properties:
-        id: {type: string, enum: [queues, groups, alarms, jobs], description: The events that it is about.}
-        state: {type: string, enum: [current, stale], description: Whether they tell how things are now.}
+        id: {type: string, enum: [queues, groups, alarms, jobs], description: The event type.}
+        state: {type: string, enum: [current, stale], description: Whether events of this type are up to date.}
     LiveEnd:
       description: The data of the event `bye`, after which the service ends the stream.
       type: object
@@ -5070,8 +5072,8 @@ components:
       required: [sequence, sent, delivery_count]
       properties:
         id: {type: string}
-        sequence: {type: integer, description: The message's place in its queue.}
+        sequence: {type: integer, description: The message's sequence number in its queue.}
         sent: {type: string, format: date-time}
-        labels: {type: array, maxItems: 3, items: {type: string}, description: 'Of a dead letter, which comes without its tags.'}
-        delivery_count: {type: integer, minimum: 1, description: 'How often the message was offered to the group, this time included. On NORMAL queues that counts deliveries which found nobody waiting any more, and which fail nobody.'}
-        first_delivered: {type: string, format: date-time, description: 'Absent for a repeated delivery whose first one is not on record, as on queues without dead letters.'}
+        labels: {type: array, maxItems: 3, items: {type: string}, description: 'The message tags of a dead letter, which has no tags field.'}
+        delivery_count: {type: integer, minimum: 1, description: 'Number of deliveries to the group, including this one. On NORMAL queues this includes deliveries to abandoned polls, which do not count as failures.'}
+        first_delivered: {type: string, format: date-time, description: 'Absent on a redelivery if the first delivery was not recorded, as on queues without dead-lettering.'}
