@@ -27,6 +27,7 @@ type entry struct {
 // failure that the caller failed. A handle that is not good makes the whole call fail,
 // without any effect. The settled ones are on disk on a quorum.
 func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (settled int, err error) {
+	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountPrefix(acks, settled, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
@@ -63,6 +64,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 // AcknowledgeEach settles or fails each delivery by itself, in any order. It returns for
 // each why that had no effect, nil if it had, and an error when nothing had any.
 func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (refused []error, err error) {
+	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountEach(acks, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)

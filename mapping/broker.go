@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dms/mapping/consumers"
@@ -85,6 +86,8 @@ type Broker struct {
 	stop       context.CancelCauseFunc // ends everything sessions do by themselves
 	base       context.Context
 	background sync.WaitGroup
+
+	settlementObserver atomic.Pointer[func(context.Context, dms.Settlement)]
 
 	mu       sync.Mutex
 	closed   bool

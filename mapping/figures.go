@@ -218,7 +218,7 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 	}
 	now := q.Queue
 	r.Attributes.Apply(&now)
-	out.Retention = now.Retention
+	out.Retention, out.Keep = now.Retention, now.Keep
 	if !f.s.b.Serving() {
 		out.Complete = false
 		return out, nil

@@ -146,6 +146,7 @@ func (b *Broker) PutSQSTags(ctx context.Context, ref dms.QueueRef, tags []dms.Ta
 // had, and an error if nothing is known to have had any. The codes are HandleOfOther for what is no handle of the group,
 // HandleInvalid for one that has ended, and BadAckWait for a time that is too long.
 func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.HandleUse) (refused []error, err error) {
+	defer b.reportSettlement(ctx, ref, dms.Live, time.Now(), func(s *dms.Settlement) { s.CountUses(uses, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		all := make([]*entry, len(uses))
 		refused = make([]error, len(uses))

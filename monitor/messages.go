@@ -24,6 +24,11 @@ type Messages interface {
 	AcknowledgeEach(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (refused []error, err error)
 }
 
+// settlementSource is Messages that report their own settlements, including those that do not pass through this interface.
+type settlementSource interface {
+	ObserveSettlements(func(context.Context, dms.Settlement))
+}
+
 const system = "dms"
 
 // metered measures the calls of Messages, and puts them into spans.
@@ -32,6 +37,8 @@ type metered struct {
 	traffic *sample.Traffic
 	tracer  trace.Tracer
 	traced  bool
+	// observed is set if next is a settlementSource.
+	observed bool
 
 	duration messagingconv.ClientOperationDuration
 	sent     messagingconv.ClientSentMessages
@@ -49,6 +56,10 @@ func (t *Telemetry) Measure(next Messages, traffic *sample.Traffic) (Messages, e
 	m.consumed, errs[2] = messagingconv.NewClientConsumedMessages(meter)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)
+	}
+	if source, ok := next.(settlementSource); ok {
+		m.observed = true
+		source.ObserveSettlements(m.recordSettlement)
 	}
 	return m, nil
 }
@@ -112,52 +123,38 @@ func (m *metered) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive
 }
 
 func (m *metered) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (int, error) {
-	settled := 0
-	err := m.acknowledge(ctx, ref, kind, acks, func(ctx context.Context) (counts sample.Counts, err error) {
-		settled, err = m.next.Acknowledge(ctx, ref, kind, acks)
-		counts.Settled = uint64(settled)
-		for _, a := range acks[settled:] {
-			if !a.Success {
-				counts.Failed++
-			}
-		}
-		return counts, err
-	})
+	s := dms.Settlement{Group: ref, Kind: kind, Begin: time.Now()}
+	settled, err := m.next.Acknowledge(ctx, ref, kind, acks)
+	if !m.observed {
+		s.CountPrefix(acks, settled, err)
+		m.recordSettlement(ctx, s)
+	}
 	return settled, err
 }
 
-func (m *metered) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (refused []error, err error) {
-	err = m.acknowledge(ctx, ref, kind, acks, func(ctx context.Context) (counts sample.Counts, err error) {
-		refused, err = m.next.AcknowledgeEach(ctx, ref, kind, acks)
-		for i, err := range refused {
-			switch {
-			case err != nil:
-			case acks[i].Success:
-				counts.Settled++
-			default:
-				counts.Failed++
-			}
-		}
-		return counts, err
-	})
-	return refused, err
+func (m *metered) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) ([]error, error) {
+	s := dms.Settlement{Group: ref, Kind: kind, Begin: time.Now()}
+	rejected, err := m.next.AcknowledgeEach(ctx, ref, kind, acks)
+	if !m.observed {
+		s.CountEach(acks, rejected, err)
+		m.recordSettlement(ctx, s)
+	}
+	return rejected, err
 }
 
-// acknowledge measures do, and adds the counts that it returns if it succeeds.
-func (m *metered) acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, do func(context.Context) (sample.Counts, error)) error {
-	begin := time.Now()
+// recordSettlement measures, traces and counts a finished request. Dead letters were counted when they were created.
+func (m *metered) recordSettlement(ctx context.Context, s dms.Settlement) {
 	var span trace.Span
 	if m.traced {
-		ctx, span = m.tracer.Start(ctx, "ack "+string(ref.Queue), trace.WithSpanKind(trace.SpanKindClient),
-			trace.WithAttributes(spanAttributes("ack", "settle", ref.QueueRef, ref.Group, len(acks))...))
+		ctx, span = m.tracer.Start(ctx, "ack "+string(s.Group.Queue), trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(s.Begin),
+			trace.WithAttributes(spanAttributes("ack", "settle", s.Group.QueueRef, s.Group.Group, s.Entries)...))
 	}
-	counts, err := do(ctx)
-	m.end(ctx, span, "ack", "settle", begin, err)
-	if err != nil || kind != dms.Live {
-		counts = sample.Counts{}
+	m.end(ctx, span, "ack", "settle", s.Begin, s.Err)
+	var counts sample.Counts
+	if s.Err == nil && s.Kind == dms.Live {
+		counts.Settled, counts.Failed = uint64(s.Settled), uint64(s.Failed)
 	}
-	m.count(ref, counts, begin)
-	return err
+	m.count(s.Group, counts, s.Begin)
 }
 
 // count adds one request to the queue, and the counts to the group.

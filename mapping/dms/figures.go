@@ -10,6 +10,7 @@ type QueueFigures struct {
 	Mode Mode
 	// Retention is how long messages are kept.
 	Retention time.Duration
+	Keep      Keep
 	Messages  int64  // retained
 	Bytes     int64  // of the retained messages, counted once and not per replica
 	First     uint64 // sequence of the oldest retained message

@@ -124,7 +124,9 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 		settled := acknowledged + made
 		k.deadEver += made
 		k.settled += settled
-		k.skipped += k.expired(q, g, settled)
+		if k.mayHaveExpired(at, q) {
+			k.skipped += k.expired(q, g, settled)
+		}
 	} else {
 		// If there was a sample before, another node has made it. Only what was counted since is known.
 		k.settled += acknowledged
@@ -158,6 +160,20 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 		}
 	}
 	return Row{Key: key, QueueName: q.Name, GroupName: g.Name, Values: v}
+}
+
+// mayHaveExpired reports whether unsettled messages can have expired since the last sample. A queue
+// that removes consumed messages also loses those whose settlement is not counted yet, and those that
+// moved to a dead-letter queue, so there the age decides. The age is an estimate, hence the margin.
+func (k *track) mayHaveExpired(at time.Time, q dms.QueueFigures) bool {
+	if q.Keep != dms.KeepUnread {
+		return true
+	}
+	oldest := k.before.Oldest
+	if k.before.Available == 0 {
+		oldest = k.points[len(k.points)-1].at
+	}
+	return at.Sub(oldest) >= q.Retention/2
 }
 
 // expired returns how many messages have expired since the last sample that the group had not

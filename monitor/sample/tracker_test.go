@@ -272,3 +272,20 @@ func TestAQueueWithoutALeaderIsAGap(t *testing.T) {
 	q, _ := w.step(2*time.Second, Counts{Bytes: 1}, Counts{})
 	w.want("bytes, after the gap", q, SentBytes, 5)
 }
+
+func TestRemovalOfConsumedMessagesIsNotExpiry(t *testing.T) {
+	w := newWorld(t)
+	w.q.Keep, w.q.Retention, w.q.Last = dms.KeepUnread, time.Hour, 10
+	w.group().Available, w.group().Oldest = 10, w.at
+	w.step(0, Counts{}, Counts{})
+
+	w.q.First, w.group().Floor, w.group().Available = 7, 6, 4
+	_, g := w.step(10*time.Second, Counts{}, Counts{Settled: 4})
+	w.want("skipped while two settlements are uncounted", g, SkippedMessages, 0)
+	_, g = w.step(10*time.Second, Counts{}, Counts{Settled: 2})
+	w.want("consumed", g, ConsumedMessages, 6)
+
+	w.q.First, w.group().Floor, w.group().Available = 11, 10, 0
+	_, g = w.step(time.Hour, Counts{}, Counts{})
+	w.want("skipped after the retention", g, SkippedMessages, 4)
+}
