@@ -75,8 +75,8 @@ func TestNodesThatDoNotBelongTogetherSayWhy(t *testing.T) {
 func TestAStoppingNodeServesUntilBalancersNotice(t *testing.T) {
 	t.Parallel()
 	c := loneNode(t)
-	c.Cluster = Default().Cluster // all replicas are here
-	c.Stop.Drain = 2 * time.Second
+	c.Cluster = Default().Cluster                              // all replicas are here
+	c.Stop.Drain, c.Stop.Limit = 5*time.Minute, 10*time.Minute // the test ends the drain
 	n, err := New(t.Context(), c, quiet())
 	if err != nil {
 		t.Fatal(err)
@@ -90,16 +90,16 @@ func TestAStoppingNodeServesUntilBalancersNotice(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	begun := time.Now()
 	enginetest.Wait(t, func() string {
 		_, body, _ := get(t, n.AdminURL()+"/readyz")
 		return strings.TrimPrefix(body, "draining\n")
 	})
-	for time.Since(begun) < c.Stop.Drain/2 {
+	for range 100 {
 		if status, body, _ := get(t, n.URL()+"/v1/queues"); status == http.StatusServiceUnavailable {
 			t.Fatalf("the API answers %d %s, although balancers have not noticed", status, body)
 		}
 	}
+	n.failed <- nil // ends the drain without an error
 	if err := <-done; err != nil {
 		t.Error(err)
 	}

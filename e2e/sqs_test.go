@@ -21,6 +21,8 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/google/go-cmp/cmp"
+
+	"dms/tenancy/testkit"
 )
 
 // sqsClient is the official client of Amazon SQS for a project of the shared service.
@@ -243,9 +245,10 @@ func TestSQSVisibilityIsExact(t *testing.T) {
 	began := time.Now()
 	q.must(q.hide(m, 2))
 	m = q.wantBodies(q.receive(10, 1), "x")[0]
-	if took := time.Since(began); took < 1900*time.Millisecond || took > 4*time.Second {
+	if took := time.Since(began); took < 1900*time.Millisecond {
 		t.Errorf("the message came back after %v, want 2 s", took)
 	}
+	testkit.AtMost(t, "redelivery with a visibility timeout of 2 s", time.Since(began), 4*time.Second)
 	wantCode(t, q.hide(m, 43201), "InvalidParameterValue")
 	q.awaitCounts("1", "0", "0")
 	q.must(q.hide(m, 30)) // nobody else has it
@@ -425,7 +428,8 @@ func TestSQSQueuesForDeadLetters(t *testing.T) {
 	}
 	_, err = dead.c.CancelMessageMoveTask(t.Context(), &sqs.CancelMessageMoveTaskInput{TaskHandle: task.TaskHandle})
 	wantCode(t, err, "ResourceNotFoundException") // it has ended
-	for range 5 {
+	const toMove = 60                             // a minute of work for the task
+	for range toMove {
 		dead.send("x")
 	}
 	other := newSQSQueue(t, "sqs-moved")
@@ -434,12 +438,13 @@ func TestSQSQueuesForDeadLetters(t *testing.T) {
 	began := time.Now()
 	task, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn, DestinationArn: &destination, MaxNumberOfMessagesPerSecond: aws.Int32(1)})
 	q.must(err)
-	other.wantBodies(other.receive(10, 30), "x") // before any other call, since the next one comes a second later
+	moved := other.receive(20, 30)
+	other.wantBodies(moved[:min(1, len(moved))], "x")
 	_, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn})
 	wantCode(t, err, "InvalidParameterValue") // one runs
 	stopped, err := dead.c.CancelMessageMoveTask(t.Context(), &sqs.CancelMessageMoveTaskInput{TaskHandle: task.TaskHandle})
 	q.must(err)
-	if n := stopped.ApproximateNumberOfMessagesMoved; n == 5 || n > 1+int64(time.Since(began)/time.Second) {
+	if n := stopped.ApproximateNumberOfMessagesMoved; n == toMove || n > 1+int64(time.Since(began)/time.Second) {
 		t.Errorf("a task of one message a second has moved %d in %v", n, time.Since(began))
 	}
 	_, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: aws.String(q.attributes("QueueArn")["QueueArn"])})

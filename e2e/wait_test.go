@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"dms/tenancy/testkit"
 )
 
 // waitLimit is how long a test waits for what has to come about.
@@ -13,21 +15,10 @@ const waitLimit = 60 * time.Second
 // state when that takes too long.
 func waitFor(t *testing.T, ask func() (done bool, state string)) {
 	t.Helper()
-	deadline := time.NewTimer(waitLimit)
-	defer deadline.Stop()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	testkit.WaitWithin(t, waitLimit, func() (string, bool) {
 		done, state := ask()
-		if done {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			t.Fatalf("still after %v: %s", waitLimit, state)
-		}
-	}
+		return state, done
+	})
 }
 
 // detached returns a context for cleaning up, which happens after the test's own has

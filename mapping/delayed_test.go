@@ -130,25 +130,31 @@ func TestDelayedMessagesOfEarlierVersionsCome(t *testing.T) {
 // A purge takes also what is about to be due.
 func TestPurgedDelayedMessagesDoNotCome(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
-	s, q := f.opened(t)
-	if err := s.PrepareDelay(t.Context(), q); err != nil { // or making a stream and a home would use up the delay
-		t.Fatal(err)
-	}
-	later, sent := dms.Message{Payload: payload("a"), Delay: 3 * time.Second}, time.Now()
-	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later, later}}); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDelay}); err != nil || n != 2 {
-		t.Fatalf("purge: %d, %v", n, err)
-	}
-	t.Logf("they were purged after %v of their delay", time.Since(sent))
-	later.Payload = payload("b")
-	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later}}); err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff([]string{"b"}, bodies(receive(t, f.b, f.group, live(10, 20*time.Second)))); d != "" {
-		t.Errorf("messages (-want +got):\n%s", d)
+	for delay := 3 * time.Second; ; delay *= 2 {
+		f := newFixture(t, dms.NewQueue{})
+		s, q := f.opened(t)
+		if err := s.PrepareDelay(t.Context(), q); err != nil { // or making a stream and a home would use up the delay
+			t.Fatal(err)
+		}
+		later, sent := dms.Message{Payload: payload("a"), Delay: delay}, time.Now()
+		if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later, later}}); err != nil {
+			t.Fatal(err)
+		}
+		n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDelay})
+		if err == nil && time.Since(sent) >= delay {
+			continue // the messages became due before the purge ended
+		}
+		if err != nil || n != 2 {
+			t.Fatalf("purge: %d, %v", n, err)
+		}
+		later.Payload = payload("b")
+		if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later}}); err != nil {
+			t.Fatal(err)
+		}
+		if d := cmp.Diff([]string{"b"}, bodies(receive(t, f.b, f.group, live(10, delay+20*time.Second)))); d != "" {
+			t.Errorf("messages (-want +got):\n%s", d)
+		}
+		return
 	}
 }
 

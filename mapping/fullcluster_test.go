@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy/seal"
+	"dms/tenancy/testkit"
 )
 
 // Every queue, and every group that has consumed from a NORMAL one, is something replicated
@@ -39,9 +40,10 @@ func TestAFullClusterSaysSo(t *testing.T) {
 	refused := func(what string, do func() error) {
 		t.Helper()
 		begin := time.Now()
-		if err := do(); !project.Has(err, dms.QuotaExceeded) || time.Since(begin) > 5*time.Second {
-			t.Errorf("%s: %v after %v, want a quick refusal", what, err, time.Since(begin))
+		if err := do(); !project.Has(err, dms.QuotaExceeded) {
+			t.Errorf("%s: %v, want a quota error", what, err)
 		}
+		testkit.AtMost(t, what, time.Since(begin), 5*time.Second)
 	}
 	free := func() {
 		t.Helper()

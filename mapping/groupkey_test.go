@@ -8,6 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -194,8 +195,8 @@ func TestConsumedMessagesGoIfTheQueueSaysSo(t *testing.T) {
 }
 
 // The time to acknowledge may be anything from none to twelve hours.
-// The test runs alone, since it times two calls too, which the other tests would draw out.
 func TestTheTimeToAcknowledgeIsKept(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	send(t, f.b, f.queue, "a")
 	none := live(1, 10*time.Second)
@@ -210,7 +211,9 @@ func TestTheTimeToAcknowledgeIsKept(t *testing.T) {
 	begin := time.Now()
 	receive(t, f.b, f.group, second)
 	receiveExactly(t, f.b, f.group, 1)
-	if took := time.Since(begin) - second.AckWait; took < 0 || took > 500*time.Millisecond {
-		t.Errorf("it came again %v after its time", took)
+	late := time.Since(begin) - second.AckWait
+	if late < 0 {
+		t.Errorf("the message was redelivered %v before its visibility timeout", -late)
 	}
+	testkit.AtMost(t, "redelivery after the visibility timeout", late, 500*time.Millisecond)
 }

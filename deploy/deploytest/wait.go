@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping"
+	"dms/tenancy/testkit"
 )
 
 // Recovery is how long tests wait for nodes that are started anew, replaced or repaired:
@@ -16,21 +17,10 @@ const Recovery = 3 * time.Minute
 // WaitWithin polls the condition, and fails the test with its last state when that takes too long.
 func WaitWithin(t testing.TB, most time.Duration, what string, condition func() (state string, ok bool)) {
 	t.Helper()
-	deadline := time.NewTimer(most)
-	defer deadline.Stop()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	testkit.WaitWithin(t, most, func() (string, bool) {
 		state, ok := condition()
-		if ok {
-			return
-		}
-		select {
-		case <-deadline.C:
-			t.Fatalf("waited in vain for %s; last state: %s", what, state)
-		case <-tick.C:
-		}
-	}
+		return "waiting for " + what + ": " + state, ok
+	})
 }
 
 // WaitAsleep waits until no member has a stream of the queue, which is a path.

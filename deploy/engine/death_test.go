@@ -24,6 +24,7 @@ import (
 	"dms/deploy/porttest"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -278,9 +279,7 @@ func TestWhatADeadMemberLedTakesWritesSoon(t *testing.T) {
 			all.Wait()
 			slices.Sort(pauses[:])
 			t.Logf("a stream takes writes again after %v, nine of ten after %v, all after %v", pauses[streams/2], pauses[streams*9/10], pauses[streams-1])
-			if got := pauses[streams*9/10]; got > row.within {
-				t.Errorf("nine of ten streams take writes after %v, want %v", got, row.within)
-			}
+			testkit.AtMost(t, "failover (p90)", pauses[streams*9/10], row.within)
 		})
 	}
 }
@@ -400,7 +399,5 @@ func TestStreamsAreMadeSoonAfterAMemberWasOutOfReach(t *testing.T) {
 		_, err := c.js.CreateStream(ctx, jetstream.StreamConfig{Name: "new", Subjects: []string{"new"}, Replicas: 3})
 		return problem(err)
 	})
-	if took := time.Since(begin); took > 4*time.Second {
-		t.Errorf("a stream was made %v after the member was back, want less than 4 s", took)
-	}
+	testkit.AtMost(t, "creating a stream after the member returned", time.Since(begin), 4*time.Second)
 }

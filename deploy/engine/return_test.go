@@ -9,6 +9,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
+	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -37,7 +38,7 @@ func TestLeadersGoOnWhenAMemberComesBackThatHasHung(t *testing.T) {
 		}
 	}
 	if kept < streams*3/4 {
-		t.Errorf("%d of %d streams have the leader that they had", kept, streams)
+		testkit.Slow(t, "%d of %d streams have the leader that they had", kept, streams)
 	}
 }
 
@@ -63,6 +64,7 @@ func TestNoStreamWaitsForALeaderAfterTwoMembersHadLostEachOther(t *testing.T) {
 		number uint64
 	}
 	unled := make(map[term]time.Time) // since when
+	var longest time.Duration
 	enginetest.Wait(t, func() (differs string) {
 		first := c.raftGroups(t, 0)
 		for name, group := range c.raftGroups(t, 1) {
@@ -74,12 +76,13 @@ func TestNoStreamWaitsForALeaderAfterTwoMembersHadLostEachOther(t *testing.T) {
 			}
 			if since, seen := unled[term{name, group.Term}]; !seen {
 				unled[term{name, group.Term}] = time.Now()
-			} else if waited := time.Since(since); waited > 3*time.Second {
-				t.Fatalf("term %d of %s has had no leader for %v, want another election within 3 s", group.Term, name, waited)
+			} else {
+				longest = max(longest, time.Since(since))
 			}
 		}
 		return differs
 	})
+	testkit.AtMost(t, "the longest term without a leader", longest, 3*time.Second)
 	each(streams, func(i int) {
 		enginetest.Wait(t, func() string {
 			if _, ok := c.publish(t.Context(), i, "x"); !ok {

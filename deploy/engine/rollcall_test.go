@@ -1,6 +1,8 @@
 package engine_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -10,6 +12,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
+	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -36,15 +39,19 @@ func TestGroupsThatRestNeedNoHeartbeatsWhileAllMembersAnswer(t *testing.T) {
 	// Each would have had five in that time, and without any another leader. On a busy machine some roll calls are answered late.
 	const longer = 11 * time.Second
 	since, before := time.Now(), int64(0)
-	enginetest.Wait(t, func() string {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := testkit.Poll(ctx, func() error {
 		if now := beats.Load(); now-before > 3*streams {
 			since, before = time.Now(), now
 		}
 		if time.Since(since) < longer {
-			return "the groups send heartbeats"
+			return errors.New("idle Raft groups send heartbeats")
 		}
-		return ""
-	})
+		return nil
+	}); err != nil {
+		testkit.Slow(t, "%v", err)
+	}
 	for i := range streams {
 		enginetest.Wait(t, func() string {
 			s, err := c.js.Stream(t.Context(), streamName(i))

@@ -1,3 +1,5 @@
+//go:build soak || durability
+
 package outage
 
 import (
@@ -103,9 +105,8 @@ func freeDisk(t *testing.T, dir string) {
 // that is full all the same takes its node out until there is room.
 func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("DMS_CI_ROOT") != "1" {
-		t.Log("not run: it mounts file systems, which needs root")
-		return
+	if os.Geteuid() != 0 {
+		t.Fatal("this test mounts file systems and needs root")
 	}
 	const disk, keep = 320 << 20, 64 << 20
 	var disks [deploytest.Size]string

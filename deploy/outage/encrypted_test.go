@@ -1,3 +1,5 @@
+//go:build soak || durability
+
 package outage
 
 import (

@@ -1,3 +1,5 @@
+//go:build chaos
+
 package chaos
 
 import (
@@ -9,90 +11,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"dms/tenancy/testkit"
 )
-
-const (
-	shortDisk = 2 << 30 // bytes, sparse
-	// leastStored is below what any working service stores in a short run: one with less
-	// proves nothing.
-	leastStored = 2000
-)
-
-// newSeed takes the seed of the command line, or a new one.
-func newSeed(t *testing.T) uint64 {
-	t.Helper()
-	s := *seed
-	if s == 0 {
-		s = rand.Uint64() >> 1 // reads well in a table
-	}
-	t.Logf("seed %d", s)
-	return s
-}
-
-// Acknowledged messages survive the kill of a leader, a power cut of all nodes and a
-// flipped bit of one replica.
-func TestAcknowledgedMessagesSurvive(t *testing.T) {
-	if notRun(t) || *loadFor > 0 {
-		return
-	}
-	t.Parallel()
-	s, dir := newSeed(t), folder(t)
-	c, err := newCluster(t, clusterOptions{number: 1, build: shipped, disk: shortDisk, logs: dir})
-	if err != nil {
-		t.Fatal(err)
-	}
-	deck, err := named("N02", "N06", "N16")
-	if err != nil {
-		t.Fatal(err)
-	}
-	playShort(t, c, round{seed: s, deck: deck, victim: victimOf(s), file: filepath.Join(dir, "short.jsonl")})
-}
-
-// playShort plays a short round and judges it.
-func playShort(t *testing.T, c *cluster, r round) {
-	t.Helper()
-	r.rate, r.section = 150, 20*time.Second
-	p, err := c.play(t.Context(), r, t.Logf)
-	if err != nil {
-		t.Fatalf("repeat with -chaos.seed=%d: %v", r.seed, err)
-	}
-	sum := newTally(r.seed, time.Minute, "")
-	if err := sum.add(p); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("\n%v\n%v", p.Outcome, sum)
-	if !sum.ok() {
-		t.Errorf("this is not a correct service; repeat with -chaos.seed=%d", r.seed)
-	}
-	if p.Stored < leastStored || p.Settled < leastStored {
-		t.Errorf("void: %d messages were stored and %d settled, which proves nothing; want %d", p.Stored, p.Settled, leastStored)
-	}
-}
-
-// A storage that does not end costs a process and nothing else, whether the engine waits for
-// itself or reads a damaged file for ever.
-func TestANodeWhoseStorageDoesNotEndStartsItselfAgain(t *testing.T) {
-	if notRun(t) || *loadFor > 0 {
-		return
-	}
-	s, dir := newSeed(t), folder(t)
-	c, err := newCluster(t, clusterOptions{number: 5, build: shipped, disk: shortDisk, logs: dir})
-	if err != nil {
-		t.Fatal(err)
-	}
-	deck, err := named("N16-seq")
-	if err != nil {
-		t.Fatal(err)
-	}
-	deck = append(deck, fault{name: "stuck", title: "a storage that does not end", strike: stick})
-	playShort(t, c, round{seed: s, deck: deck, file: filepath.Join(dir, "stuck.jsonl")})
-}
 
 // A long run is made by make chaos.
 func TestChaos(t *testing.T) {
-	if notRun(t) || *loadFor == 0 {
-		t.Log("not run: -chaos.for is not given")
-		return
+	if *loadFor == 0 {
+		t.Fatal("set the duration with -chaos.for")
 	}
 	s, dir := newSeed(t), folder(t)
 	all := faults()
@@ -142,6 +68,11 @@ func TestChaos(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Logf("round %d\n%v", number, p.Outcome)
+		for _, s := range p.Strikes {
+			for _, missed := range s.Slow {
+				testkit.Slow(t, "%s: %s", s.Fault.name, missed)
+			}
+		}
 		if sum.ok() && !slices.ContainsFunc(p.Strikes, strike.late) {
 			if err := os.Remove(p.History); err != nil { // only what shows something is kept
 				t.Error(err)
@@ -152,7 +83,7 @@ func TestChaos(t *testing.T) {
 		t.Errorf("this is not a correct service; repeat with -chaos.seed=%d", s)
 	}
 	if _, late, longest := sum.deaths(); late > 0 {
-		t.Errorf("%d deaths of one node have a gap above %v, the longest %v; repeat with -chaos.seed=%d", late, deathGap, longest, s)
+		testkit.Slow(t, "%d single-node failures paused a queue for more than %v, at worst %v", late, deathGap, longest)
 	}
 	if *booked {
 		if err := sum.book(ledgerFile, b, time.Now()); err != nil {

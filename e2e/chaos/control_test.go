@@ -1,3 +1,5 @@
+//go:build durability || chaos
+
 package chaos
 
 import (
@@ -17,9 +19,6 @@ const (
 // not, the disks of this harness keep what no disk would, and its other results are worth
 // nothing.
 func TestAServiceThatDoesNotSyncLoses(t *testing.T) {
-	if notRun(t) {
-		return
-	}
 	t.Parallel()
 	s, dir := newSeed(t), folder(t)
 	c, err := newCluster(t, clusterOptions{number: 2, build: unsynced, disk: shortDisk, logs: dir})

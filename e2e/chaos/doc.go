@@ -6,8 +6,8 @@
 //	make chaos FOR=30m CHAOS=-chaos.nodes=5
 //
 // Disks are ext4 file systems in files, so that a power cut can take away what was not
-// synced; networks are namespaces joined by a bridge. That needs root, so the runs are
-// made when the environment has DMS_CI_ROOT=1 or -chaos.for is given, and a missing tool
-// then is a failure. Everything happens in namespaces of the test's own: whatever it
+// synced; networks are namespaces joined by a bridge. That needs root, so these tests
+// have the build tags durability, soak or chaos, and fail if root or a tool is
+// missing. Everything happens in namespaces of the test's own: whatever it
 // mounts, connects or starts is gone when it ends, however it ends.
 package chaos

@@ -104,6 +104,7 @@ type field struct {
 
 	seen       []string // of the fault that strikes
 	complaints []string // what a correct service would not have done
+	slow       []string
 }
 
 // note keeps what was seen.
@@ -177,4 +178,9 @@ func (f *field) back(ctx context.Context, nodes ...*node) error {
 		}
 	}
 	return f.whole(ctx)
+}
+
+// reportSlow records a missed speed bound, which fails a run only with the perf build tag.
+func (f *field) reportSlow(format string, args ...any) {
+	f.slow = append(f.slow, fmt.Sprintf(format, args...))
 }

@@ -1,3 +1,5 @@
+//go:build durability || soak || chaos
+
 package chaos
 
 import (
@@ -23,7 +25,7 @@ var (
 	booked   = flag.Bool("chaos.book", false, "write the long run into the ledger")
 )
 
-// TestMain runs the tests in namespaces of their own where root is demanded.
+// TestMain runs the tests in namespaces of their own, which needs root.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	size, zoned = *nodes, *zones
@@ -31,9 +33,6 @@ func TestMain(m *testing.M) {
 }
 
 func mainCode(m *testing.M) int {
-	if !demanded() {
-		return m.Run()
-	}
 	code, err := 1, error(nil)
 	if os.Getenv(insideVariable) == "" {
 		code, err = enter(builds())
@@ -71,18 +70,6 @@ func builds() []string {
 		}
 	}
 	return needed
-}
-
-// demanded reports whether whoever runs the tests wants those that need root.
-func demanded() bool { return os.Getenv("DMS_CI_ROOT") == "1" || *loadFor > 0 }
-
-// notRun says that a test needs root, and reports whether it does and nobody wants it.
-func notRun(t *testing.T) bool {
-	t.Helper()
-	if !demanded() {
-		t.Log("not run: it makes disks and networks, which needs root; DMS_CI_ROOT=1 demands it")
-	}
-	return !demanded()
 }
 
 // folder is where a test keeps histories and logs. Those of a long run that has failed stay: nobody can repeat its timing.

@@ -54,7 +54,7 @@ func overload(ctx context.Context, f *field) error {
 		over.Goodput(), ratio, over.Offered(), float64(over.Refused)/over.For.Seconds(), percentile(over.Took, 99).Seconds())
 	f.note("memory of the largest node %d MiB at the peak, %d MiB after", memory>>20, most>>20)
 	if ratio < leastGoodput {
-		f.complain("goodput at five times the peak's load is %.2f of the peak, want %.2f", ratio, leastGoodput)
+		f.reportSlow("goodput at five times the peak's load is %.2f of the peak, want %.2f", ratio, leastGoodput)
 	}
 	if most > mostMemory*memory {
 		f.complain("a node has %d MiB at five times the peak's load, and %d MiB at the peak", most>>20, memory>>20)
@@ -98,7 +98,7 @@ func (f *field) calm(ctx context.Context, before time.Duration) {
 	})
 	f.note("a send took %v before (median), and %v again %.1fs after", before.Round(time.Millisecond), last.Round(time.Millisecond), time.Since(begin).Seconds())
 	if time.Since(begin) > calmWithin {
-		f.complain("a send takes %v %.1fs after the surge, and took %v before", last, time.Since(begin).Seconds(), before)
+		f.reportSlow("a send takes %v %.1fs after the surge, and took %v before", last, time.Since(begin).Seconds(), before)
 	}
 }
 

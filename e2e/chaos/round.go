@@ -36,6 +36,7 @@ type strike struct {
 	From, Whole time.Duration // on the history's clock: from the first harm until all nodes served
 	Seen        []string
 	Complaints  []string
+	Slow        []string      // missed speed bounds
 	Worst       time.Duration // longest wait of an operation that was under way meanwhile
 	Longest     workload.Operation
 	Gap         time.Duration      // longest time that a queue served nobody who waited
@@ -54,6 +55,8 @@ type round struct {
 	file    string        // of the history
 	victim  int           // node whose files may be damaged
 	number  int
+	// minStored extends the load until this many messages are stored.
+	minStored int
 }
 
 // played is what came of a round.
@@ -155,7 +158,7 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 			s.Complaints = append(s.Complaints, "nobody could acknowledge meanwhile")
 		}
 		if most := s.Fault.longestGap; most > 0 && s.Gap > most {
-			s.Complaints = append(s.Complaints, fmt.Sprintf("%s: a queue served nobody for %.1fs, want %v at most", s.Fault.title, s.Gap.Seconds(), most))
+			s.Slow = append(s.Slow, fmt.Sprintf("%s: a queue served nobody for %.1fs, want %v at most", s.Fault.title, s.Gap.Seconds(), most))
 		}
 		p.Complaints = append(p.Complaints, s.Complaints...)
 	}
@@ -179,10 +182,10 @@ func (f *field) underLoad(ctx context.Context, r round, p *played, log func(stri
 		}
 		begin := time.Now()
 		workload.Pause(ctx, r.section/4)
-		f.seen, f.complaints = nil, nil
+		f.seen, f.complaints, f.slow = nil, nil, nil
 		s := strike{Fault: next, From: f.world.Now()}
 		err := next.strike(ctx, f)
-		s.Whole, s.Seen, s.Complaints = f.world.Now(), f.seen, f.complaints
+		s.Whole, s.Seen, s.Complaints, s.Slow = f.world.Now(), f.seen, f.complaints, f.slow
 		p.Strikes = append(p.Strikes, s)
 		log("%7.1fs %s %s: %q%q", s.From.Seconds(), next.name, next.title, s.Seen, s.Complaints)
 		if err != nil {
@@ -191,7 +194,7 @@ func (f *field) underLoad(ctx context.Context, r round, p *played, log func(stri
 		workload.Pause(ctx, max(r.section/4, r.section-time.Since(begin)))
 	}
 	f.seen, f.complaints = nil, nil
-	return nil
+	return f.world.AwaitStored(ctx, r.minStored)
 }
 
 // failed reports whether an operation was an error for its client. An acknowledgement

@@ -1,3 +1,5 @@
+//go:build durability || chaos
+
 package chaos
 
 import (
@@ -12,8 +14,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"dms/e2e/overlay"
 )
 
 // smallDisk is a disk of its own until the test ends.
@@ -32,9 +32,6 @@ func smallDisk(t *testing.T) *disk {
 }
 
 func TestAPowerCutKeepsOnlyWhatWasSynced(t *testing.T) {
-	if notRun(t) {
-		return
-	}
 	d := smallDisk(t)
 	for _, name := range []string{"synced", "not synced"} {
 		f, err := os.Create(filepath.Join(d.mount, name))
@@ -61,9 +58,6 @@ func TestAPowerCutKeepsOnlyWhatWasSynced(t *testing.T) {
 }
 
 func TestAFullDiskTakesNothingUntilThereIsSpace(t *testing.T) {
-	if notRun(t) {
-		return
-	}
 	d := smallDisk(t)
 	write := func() error { return os.WriteFile(filepath.Join(d.mount, "file"), make([]byte, 1<<20), 0o600) }
 	if err := d.fill(true); err != nil {
@@ -78,9 +72,6 @@ func TestAFullDiskTakesNothingUntilThereIsSpace(t *testing.T) {
 }
 
 func TestACutNetworkIsSilentUntilItHeals(t *testing.T) {
-	if notRun(t) {
-		return
-	}
 	n := network{3}
 	if err := n.make(); err != nil {
 		t.Fatal(err)
@@ -125,15 +116,6 @@ func TestACutNetworkIsSilentUntilItHeals(t *testing.T) {
 		}
 		if err := connect(long); err != nil {
 			t.Errorf("after the way %v healed a node does not reach the clients: %v", w, err)
-		}
-	}
-}
-
-func TestChangedBuildsDifferFromTheProduct(t *testing.T) {
-	for _, name := range []string{shipped, unsynced, skewed, crashing, stuck} {
-		flags, err := overlay.Flags(t.Context(), t.TempDir(), changes(name))
-		if changed := len(flags) > 0; err != nil || changed != (name != shipped) {
-			t.Errorf("the %s build has the flags %q, %v", name, flags, err)
 		}
 	}
 }

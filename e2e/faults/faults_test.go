@@ -1,3 +1,5 @@
+//go:build durability || soak
+
 package faults
 
 import (
@@ -30,7 +32,9 @@ func TestHistoryUnderFaults(t *testing.T) {
 		*seed = rand.Uint64()
 	}
 	t.Logf("seed %d", *seed)
-	out, err := Run(t, Usual(*seed, *loadFor, *rate), folder)
+	plan := Usual(*seed, *loadFor, *rate)
+	plan.MinStored = leastStored
+	out, err := Run(t, plan, folder)
 	if err != nil {
 		t.Fatal(err)
 	}

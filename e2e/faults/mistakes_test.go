@@ -1,6 +1,9 @@
 package faults
 
-import "dms/e2e/overlay"
+import (
+	"dms/e2e/overlay"
+	"testing"
+)
 
 // mistakes are the faults of a planted build. Which of them a process has is said by its environment.
 func mistakes() []overlay.Change {
@@ -30,5 +33,22 @@ func mistakes() []overlay.Change {
 		// All projects share the first one's account.
 		overlay.Before("mapping/broker.go", "	if b.closed {\n		b.mu.Unlock()\n		return nil, nil, home.ErrStopping\n",
 			`if planted.Now("tenant-shared") { for shared := range b.sessions { id = shared } }`),
+	}
+}
+
+// plantedFlags are the compiler's flags for a build with all mistakes.
+func plantedFlags(t *testing.T) []string {
+	t.Helper()
+	flags, err := overlay.Flags(t.Context(), t.TempDir(), mistakes())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return flags
+}
+
+// This one is quick, so that whoever changes a place where a fault is planted hears of it from "make check".
+func TestChangedBuildsDifferFromTheProduct(t *testing.T) {
+	if len(plantedFlags(t)) == 0 {
+		t.Error("no fault is planted")
 	}
 }

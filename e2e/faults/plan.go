@@ -10,6 +10,8 @@ import (
 type Plan struct {
 	workload.Plan
 	For time.Duration // of load; setting up and draining come on top
+	// MinStored extends the load and the faults until this many messages are stored.
+	MinStored int
 
 	// StepDowns is how often a random leader steps down in a time of faults; 0 is never.
 	StepDowns time.Duration

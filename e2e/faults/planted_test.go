@@ -1,14 +1,14 @@
+//go:build soak
+
 package faults
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"dms/e2e/overlay/planted"
 	"dms/e2e/workload"
 )
 
@@ -20,14 +20,8 @@ func (b bite) plan(seed uint64) Plan {
 	return p
 }
 
-// TestPlanted is one run with the fault that the environment names. What is found is for
-// TestCheckersCatchPlantedFaults to judge, which runs this.
-func TestPlanted(t *testing.T) {
-	fault, ok := os.LookupEnv(planted.Variable)
-	if !ok {
-		t.Log("not run: TestCheckersCatchPlantedFaults runs it")
-		return
-	}
+// reportViolations runs in a subprocess of TestCheckersCatchPlantedFaults. It prints the checks that detect the fault.
+func reportViolations(t *testing.T, fault string) {
 	all := bites()
 	i := slices.IndexFunc(all, func(b bite) bool { return b.fault == fault })
 	if i < 0 {

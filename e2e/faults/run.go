@@ -76,10 +76,16 @@ func Run(t testing.TB, p Plan, folder string) (*Outcome, error) {
 // load breaks things while all clients work, and returns when these have come to an end
 // and all nodes run.
 func (n *nemesis) load(t testing.TB) {
-	ctx, cancel := context.WithTimeout(t.Context(), n.plan.For)
-	defer cancel()
+	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	wg.Go(func() {
+		defer cancel()
+		workload.Pause(ctx, n.plan.For)
+		if err := n.w.AwaitStored(ctx, n.plan.MinStored); err != nil {
+			t.Error(err)
+		}
+	})
 	wg.Go(func() { n.w.Load(ctx) })
 	n.run(t, ctx)
 }

@@ -1,3 +1,5 @@
+//go:build soak
+
 package faults
 
 import (
@@ -11,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"dms/e2e/overlay"
 	"dms/e2e/overlay/planted"
 )
 
@@ -44,27 +45,14 @@ func bites() []bite {
 	}
 }
 
-// plantedFlags are the compiler's flags for a build with all mistakes.
-func plantedFlags(t *testing.T) []string {
-	t.Helper()
-	flags, err := overlay.Flags(t.Context(), t.TempDir(), mistakes())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return flags
-}
-
-// This one is quick, so that whoever changes a place where a fault is planted hears of it from "make check".
-func TestChangedBuildsDifferFromTheProduct(t *testing.T) {
-	if len(plantedFlags(t)) == 0 {
-		t.Error("no fault is planted")
-	}
-}
-
 func TestCheckersCatchPlantedFaults(t *testing.T) {
+	if fault, subprocess := os.LookupEnv(planted.Variable); subprocess {
+		reportViolations(t, fault)
+		return
+	}
 	flags := plantedFlags(t)
 	binary := filepath.Join(t.TempDir(), "planted.test")
-	build := exec.CommandContext(t.Context(), "go", append([]string{"test", "-c", "-vet=off", "-o", binary}, flags...)...)
+	build := exec.CommandContext(t.Context(), "go", append([]string{"test", "-c", "-vet=off", "-tags=soak", "-o", binary}, flags...)...)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with planted faults: %v\n%s", err, out)
 	}
@@ -95,7 +83,7 @@ func runPlanted(t *testing.T, binary, fault string) (violated []string, report s
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), plantedLimit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, binary, "-test.run", "^TestPlanted$", "-test.v", fmt.Sprintf("-faults.seed=%d", *seed))
+	cmd := exec.CommandContext(ctx, binary, "-test.run", "^TestCheckersCatchPlantedFaults$", "-test.v", fmt.Sprintf("-faults.seed=%d", *seed))
 	cmd.Env = append(os.Environ(), planted.Variable+"="+fault)
 	out, err := cmd.CombinedOutput()
 	report = string(out)

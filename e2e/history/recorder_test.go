@@ -10,7 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"dms/tenancy/testkit"
 )
 
 func TestStatusesAllowOnlyTheirConclusions(t *testing.T) {
@@ -204,19 +205,10 @@ func FuzzReadAll(f *testing.F) {
 // waitFor polls a condition, which tells its state, for at most ten seconds.
 func waitFor(t *testing.T, what string, done func() (bool, string)) {
 	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	deadline := time.Now().Add(10 * time.Second)
-	for {
+	testkit.Eventually(t, func() (string, bool) {
 		ok, state := done()
-		if ok {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waited for %s: %s", what, state)
-		}
-		<-tick.C
-	}
+		return "waiting for " + what + ": " + state, ok
+	})
 }
 
 func writeLine(w io.Writer, c *Call) error {

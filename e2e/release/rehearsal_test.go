@@ -1,3 +1,5 @@
+//go:build soak
+
 package release
 
 import (
@@ -13,9 +15,8 @@ import (
 
 // rehearse does what the manual says, on machines that are made for it. That needs root.
 func rehearse(t *testing.T, source, deb string) {
-	if os.Getenv("DMS_CI_ROOT") != "1" {
-		t.Log("not run: it makes machines, which needs root; DMS_CI_ROOT=1 demands it")
-		return
+	if os.Geteuid() != 0 {
+		t.Fatal("the installation rehearsal creates namespaces and needs root")
 	}
 	buckets := s3mem.New()
 	if err := buckets.CreateBucket("backups"); err != nil {

@@ -37,7 +37,7 @@ func (p *producer) sendOnce(n int) {
 		batch[i] = p.next()
 	}
 	if !p.chance(p.w.plan.Keyed) {
-		p.send(ctx, p.queue, "", batch)
+		p.w.countStored(p.send(ctx, p.queue, "", batch), n)
 		return
 	}
 	key := "key-" + history.NewNonce()
@@ -51,7 +51,9 @@ func (p *producer) sendOnce(n int) {
 		defer cancel()
 		return p.send(short, p.queue, key, batch)
 	}
-	for status := p.persist(history.Send, p.queue.id, time.Time{}, again); status/100 == 2 && p.chance(.05); {
+	status := p.persist(history.Send, p.queue.id, time.Time{}, again)
+	p.w.countStored(status, n)
+	for status/100 == 2 && p.chance(.05) {
 		status = again()
 	}
 }

@@ -1,3 +1,5 @@
+//go:build recorded
+
 package sqs
 
 import (
@@ -19,11 +21,21 @@ type recorded struct {
 	MessageAttributes                       MessageAttributes
 }
 
-// Answers of the real service may lie beside the project. Ours have the same codes and checksums.
+// recordings returns the directory of recorded Amazon SQS responses, which are not in this repository.
+func recordings(t *testing.T) string {
+	t.Helper()
+	dir := os.Getenv("SQS_RECORDED")
+	if dir == "" {
+		t.Fatal("set SQS_RECORDED to the directory that contains test_sqs.snapshot.json")
+	}
+	return dir
+}
+
+// DMS returns the same error codes and checksums as Amazon SQS.
 func TestAnswersAreThoseThatWereRecorded(t *testing.T) {
-	files, err := filepath.Glob("../../../shared/sqs-recorded/*.json")
-	if err != nil {
-		t.Fatal(err)
+	files, err := filepath.Glob(filepath.Join(recordings(t), "*.json"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("SQS_RECORDED has no JSON files: %v", err)
 	}
 	kinds := []Kind{
 		QueueDoesNotExist, QueueNameExists, OverLimit, ResourceNotFound, EmptyBatchRequest, TooManyEntriesInBatch, BatchEntryIdsNotDistinct, InvalidBatchEntryId, BatchRequestTooLong,

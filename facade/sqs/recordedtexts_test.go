@@ -1,9 +1,11 @@
+//go:build recorded
+
 package sqs
 
 import (
 	"encoding/json"
-	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,10 +32,7 @@ func recordedErrors(part any) (all []string) {
 
 // Some programs go by what errors say. The answers of the real service may lie beside the project; here are the same faults.
 func TestErrorsSayWhatWasRecorded(t *testing.T) {
-	file, err := os.ReadFile("../../../shared/sqs-recorded/test_sqs.snapshot.json")
-	if errors.Is(err, os.ErrNotExist) {
-		return // they may lie beside the project
-	}
+	file, err := os.ReadFile(filepath.Join(recordings(t), "test_sqs.snapshot.json"))
 	var recorded any
 	if err == nil {
 		err = json.Unmarshal(file, &recorded)

@@ -2,7 +2,6 @@ package oidc
 
 import (
 	"testing"
-	"time"
 
 	jose "github.com/go-jose/go-jose/v4"
 
@@ -54,18 +53,5 @@ func startVerifier(t testing.TB, p *idp, c *testkit.Clock, change func(*Options)
 // waitFor polls until the condition returns "".
 func waitFor(t testing.TB, condition func() string) {
 	t.Helper()
-	deadline := time.After(30 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		problem := condition()
-		if problem == "" {
-			return
-		}
-		select {
-		case <-deadline:
-			t.Fatalf("still: %s", problem)
-		case <-tick.C:
-		}
-	}
+	testkit.Wait(t, condition)
 }

@@ -1,3 +1,3 @@
-// Package testkit holds what the tests of several packages need: a clock that a test moves, a
-// buffer for logs, and waiting until something has happened. It is for tests only.
+// Package testkit has test helpers that several packages share: a fake clock, a log buffer,
+// waiting for conditions, and speed bounds. It is for tests only.
 package testkit

@@ -3,7 +3,6 @@ package testkit
 import (
 	"bytes"
 	"sync"
-	"testing"
 	"time"
 )
 
@@ -48,25 +47,4 @@ func (b *Buffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.buf.String()
-}
-
-// Eventually calls done until it reports success. After half a minute the test fails and prints
-// the last state.
-func Eventually(t *testing.T, done func() (state string, ok bool)) {
-	t.Helper()
-	deadline := time.NewTimer(30 * time.Second)
-	defer deadline.Stop()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		state, ok := done()
-		if ok {
-			return
-		}
-		select {
-		case <-deadline.C:
-			t.Fatalf("it did not happen in time; last: %s", state)
-		case <-tick.C:
-		}
-	}
 }

@@ -2,32 +2,17 @@ package enginetest
 
 import (
 	"testing"
-	"time"
 
 	"dms/deploy/engine"
 	"dms/tenancy"
+	"dms/tenancy/testkit"
 )
 
 // Wait polls the condition until it returns "", and fails the test with what it
 // returned last when that takes longer than a minute.
 func Wait(t testing.TB, condition func() (problem string)) {
 	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(within); ; {
-		problem := condition()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("after %v still: %s", within, problem)
-		}
-		select {
-		case <-tick.C:
-		case <-t.Context().Done():
-			t.Fatalf("interrupted while: %s", problem)
-		}
-	}
+	testkit.Wait(t, condition)
 }
 
 // WaitStreamLeader waits until a running member leads the project's stream, and returns

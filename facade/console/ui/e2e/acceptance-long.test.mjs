@@ -1,9 +1,10 @@
-// What the console has to do and what takes longer to see than "make console-soak" should: "make e2e-console".
+// What the console has to do and what takes longer to see than "make test-browser" should: "make e2e-console".
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { cluster } from './cluster.mjs';
+import { speedBound } from './speed.mjs';
 import { api, furnish, launch, routes, settled, shell, signInButton, until, visit, world } from './world.mjs';
 
 let w;
@@ -31,7 +32,7 @@ test('03: what is sent elsewhere shows within 2 s without a reload, and a paused
     times.push(Date.now() - sent);
   }
   console.log(`  shown after ${times.join(', ')} ms`);
-  assert.ok(Math.min(...times) <= 2000, `shown after ${times} ms`);
+  speedBound(Math.min(...times) <= 2000, `shown after ${times} ms`);
   assert.equal(await page.evaluate(() => globalThis.stayed), true);
   await page.getByRole('button', { name: /Pause live/ }).click();
   await page.getByRole('button', { name: /Paused/ }).waitFor();
@@ -247,8 +248,8 @@ test('10: when one of three nodes is killed it is said within 5 s, the pages go 
 
     const killed = Date.now();
     await c.kill(0); // the one that the gate has sent everybody to
-    await page.getByText(/The connection to the service was lost|2 of 3 members store/).first().waitFor({ timeout: 5000 });
-    console.log(`  said so after ${Date.now() - killed} ms`);
+    await page.getByText(/The connection to the service was lost|2 of 3 members store/).first().waitFor();
+    speedBound(Date.now() - killed <= 5000, `reported after ${Date.now() - killed} ms`);
     await page.getByText('2 of 3 members store. No other may be lost.').waitFor();
     console.log(`  the verdict after ${Date.now() - killed} ms`);
     await page.getByRole('button', { name: /Live\. Pause/ }).waitFor();

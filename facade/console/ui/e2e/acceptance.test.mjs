@@ -1,10 +1,11 @@
-// What the console has to do, a test for each, in so far as it is quick. "make console-soak" runs these; those
+// What the console has to do, a test for each, in so far as it is quick. "make test-browser" runs these; those
 // that take longer are in acceptance-long.test.mjs.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { english, sentences, wordsOf } from './catalogue.mjs';
+import { speedBound } from './speed.mjs';
 import { fillIn, furnish, routes, settled, signInButton, until, visit, world } from './world.mjs';
 
 let w;
@@ -58,7 +59,7 @@ test('01: from the first visit to the first message consumed, in 60 s and 8 clic
   assert.equal((await w.api(`/queues/${queues[0].id}/groups`)).groups[0].consumed_messages, 1);
   console.log(`  ${seconds.toFixed(1)} s and ${clicks} clicks`);
   assert.ok(clicks >= 4 && clicks <= 8, `${clicks} clicks`);
-  assert.ok(seconds <= 60, `${seconds} s`);
+  speedBound(seconds <= 60, `${seconds} s`);
   await close();
 });
 
@@ -97,8 +98,8 @@ test('02: of 10,000 queues the first rows show within 500 ms, a filter within 20
     }, [text, rows]));
   }
   console.log(`  first rows ${best(loads)} ms after the answer, filtered in ${best(filters)} ms`);
-  assert.ok(best(loads) < 500, `first rows after ${loads}`);
-  assert.ok(best(filters) < 200, `filtered in ${filters}`);
+  speedBound(best(loads) < 500, `first rows after ${loads}`);
+  speedBound(best(filters) < 200, `filtered in ${filters}`);
   await page.getByPlaceholder('Find by name, type, state or /expression/').fill('');
   await page.evaluate(() => localStorage.setItem('dms.preferences', JSON.stringify({ ...JSON.parse(localStorage.getItem('dms.preferences')), pageSize: 200 })));
   await go('/queues');
@@ -322,7 +323,7 @@ test('11: markup, 512 KB, bytes that are no UTF-8, control characters and long n
     }));
   }
   console.log(`  512 KB in ${best(times)} ms`);
-  assert.ok(best(times) < 200, `${times}`);
+  speedBound(best(times) < 200, `${times}`);
   await shown(/^\{\n {2}"big": "x{523264}"\n\}$/);
   assert.equal(await page.evaluate(() => globalThis.harmed), undefined);
 

@@ -1,6 +1,7 @@
 // What the console can do beside what it has to (acceptance.test.mjs, acceptance-long.test.mjs).
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { speedBound } from './speed.mjs';
 import { fillIn, settled, signInButton, until, world } from './world.mjs';
 
 let w;
@@ -122,8 +123,8 @@ test('a network that is down is said within 5 s, and the page goes on by itself'
   const start = Date.now();
   const lost = page.getByText(/The connection to the service was lost/);
   try {
-    await lost.waitFor({ timeout: 5000 });
-    console.log(`  said so after ${Date.now() - start} ms`);
+    await lost.waitFor();
+    speedBound(Date.now() - start <= 5000, `reported after ${Date.now() - start} ms`);
     await page.getByRole('button', { name: /^Stale since/ }).waitFor();
   } finally {
     w.gate.open();

@@ -1,0 +1,5 @@
+//go:build !perf
+
+package testkit
+
+const enforceSpeed = false
