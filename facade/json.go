@@ -93,7 +93,7 @@ func newQueueItem(q dms.Queue, deadLetters bool) queueItem {
 		Reservation: reservation(q), Created: millis(q.Created), EffDate: millis(q.Created),
 		MaxSize: dms.MaxMessageSize, Produced: count(q.Messages), Groups: count(q.Groups), Keep: q.Keep,
 	}
-	if q.SQS != nil {
+	if configuredBySQS(q) {
 		item.SQS = sqsAttributes(q)
 	}
 	if deadLetters {

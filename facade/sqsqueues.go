@@ -13,8 +13,6 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
-
-	"github.com/google/uuid"
 )
 
 // What SQS clients do with queues.
@@ -31,6 +29,11 @@ func sqsAttributes(q dms.Queue) sqs.Attributes {
 		all[sqs.FifoQueue] = "true"
 	}
 	return all
+}
+
+// configuredBySQS reports whether an SQS client has created or changed the queue. A purge does not count.
+func configuredBySQS(q dms.Queue) bool {
+	return q.SQS != nil && (len(q.SQS) != 1 || q.SQS[dms.SQSForgot] == "")
 }
 
 func (a *API) sqsQueueURL(c *call, name string) string {
@@ -318,25 +321,8 @@ func (a *API) removeSQSPermission(c *call, in sqs.PermissionInput) (any, error) 
 	})
 }
 
-// purgeSQSQueue removes all messages, and has a FIFO queue forget which it had.
+// purgeSQSQueue removes all messages, including delayed ones.
 func (a *API) purgeSQSQueue(c *call, _ sqs.OfQueue) (any, error) {
-	q, _, err := a.o.SQS.SQSQueue(c.ctx(), c.queue)
-	if err != nil {
-		return nil, err
-	}
-	if q.Mode == dms.FIFO {
-		err := a.o.SQS.ChangeSQS(c.ctx(), c.queue, func(have map[string]string) (dms.SQSChange, error) {
-			next := maps.Clone(have)
-			if next == nil {
-				next = make(map[string]string)
-			}
-			next[dms.SQSForgot] = uuid.NewString()
-			return dms.SQSChange{Attributes: next}, nil
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
 	for _, source := range []dms.Source{dms.InDelay, dms.InQueue} {
 		if _, err := a.o.Workbench.Purge(c.ctx(), c.queue, dms.Purge{Source: source}); err != nil {
 			return nil, err

@@ -3,11 +3,14 @@ package mapping
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy"
 
 	"github.com/google/uuid"
 )
@@ -16,7 +19,8 @@ import (
 // a client would, stores them at their target, and deletes them.
 
 // MoveQueued starts a job that moves the messages that SQS clients would receive from a queue. They go into another one, or back
-// to where they come from if there is none. rate is messages in a second, 0 for no limit.
+// to where they come from if there is none. rate is messages in a second, 0 for no limit. If ctx carries a caller with
+// permissions on single queues, messages return only to queues that this caller manages.
 func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.QueueID, name string, rate int) (dms.Job, error) {
 	s, release, err := b.session(ctx, from.Project)
 	if err != nil {
@@ -30,7 +34,7 @@ func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.Queue
 	if err := s.mayStart(ctx); err != nil {
 		return dms.Job{}, project.ToError(err)
 	}
-	_, groups, err := b.Groups(ctx, from, dms.GroupView{Counters: true})
+	mode, counts, err := b.backlogOf(ctx, dms.GroupRef{QueueRef: from, Group: group})
 	if err != nil {
 		return dms.Job{}, err
 	}
@@ -40,10 +44,19 @@ func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.Queue
 	if to != "" {
 		j.Request.Target = dms.ToOther
 	}
-	for _, g := range groups {
-		if g.Ref.Group == group {
-			j.Total = g.Available - g.OutstandingNow
+	if caller, ok := tenancy.FromContext(ctx); ok && to == "" && !caller.Can(tenancy.Manage, from.Project) {
+		for queue := range caller.Grants[from.Project].Queues {
+			if caller.CanOn(tenancy.Manage, from.Project, queue) {
+				j.Request.Permitted = append(j.Request.Permitted, dms.QueueID(queue))
+			}
 		}
+		if len(j.Request.Permitted) == 0 {
+			return dms.Job{}, &dms.Error{Code: dms.AccessDenied}
+		}
+	}
+	// In a FIFO queue an in-flight message precedes the others of its key, so it belongs to the task.
+	if j.Total = counts.Available; mode != dms.FIFO {
+		j.Total -= counts.OutstandingNow
 	}
 	id := dms.JobID(uuid.NewString())
 	revision, err := s.writeJob(ctx, id, &j, 0)
@@ -54,82 +67,167 @@ func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.Queue
 	return s.jobOf(id, j), nil
 }
 
-// moveFor is how long a message is hidden while it is moved.
-const moveFor = 30 * time.Second
+// backlogOf returns the counters of a group and the mode of its queue.
+func (b *Broker) backlogOf(ctx context.Context, ref dms.GroupRef) (dms.Mode, dms.Counters, error) {
+	q, groups, err := b.Groups(ctx, ref.QueueRef, dms.GroupView{Counters: true})
+	if err != nil {
+		return "", dms.Counters{}, err
+	}
+	i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref == ref })
+	if i < 0 {
+		return "", dms.Counters{}, &dms.Error{Code: dms.GroupNotFound}
+	}
+	return q.Mode, groups[i].Counters, nil
+}
+
+const (
+	// moveFor is the visibility timeout of a message that is being moved.
+	moveFor = 30 * time.Second
+	// movePoll is how long a task waits for a message before it checks why none arrives.
+	movePoll = 2 * time.Second
+	// maxUnroutable is how many messages without a destination a task skips before it gives up.
+	maxUnroutable = 1000
+	// maxQuotaWait is how long a task waits for storage before it fails.
+	maxQuotaWait = 30 * time.Second
+)
+
+// moveTask is the in-memory state of a move task. A node that takes the task over rebuilds it as it goes.
+type moveTask struct {
+	// unroutable has, by sequence, a function that releases each message without a destination. The task keeps these messages in
+	// flight to reach those behind them.
+	unroutable map[uint64]func()
+	overQuota  time.Time // since when the quota has prevented all progress
+	waiting    string    // why the last step found nothing to move
+}
 
 // moveQueued is step for such a job. What was moved counts, though a later batch may fail.
 func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
-	most := redriveBatch
-	if rate := r.Request.Rate; rate > 0 {
+	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
+	if r.task.unroutable == nil {
+		r.task.unroutable, r.Failed = make(map[uint64]func()), 0
+	}
+	r.task.waiting = ""
+	most := int64(redriveBatch)
+	if rate := int64(r.Request.Rate); rate > 0 {
 		most = min(most, rate)
 	}
-	for moved < most && r.Moved < r.Total {
-		n, err := r.moveSome(ctx, int(min(dms.MaxBatch, int64(most-moved), r.Total-r.Moved)))
-		moved += n
-		r.Moved += int64(n)
-		if err != nil && moved == 0 {
-			return 0, err
-		}
-		if err != nil {
-			return moved, nil // the next step meets it again
-		}
-		if n == 0 {
-			r.Through = r.End
-			return moved, nil
+	before, end := r.Moved, time.Now().Add(jobStep/2)
+	for found := true; found && err == nil && r.leftToMove() > 0 && r.Moved-before < most && time.Now().Before(end); {
+		found, err = r.moveSome(ctx, int(min(dms.MaxBatch, most-(r.Moved-before), r.leftToMove())))
+		if err == nil && !found {
+			err = r.checkRemaining(ctx)
 		}
 	}
-	if r.Moved >= r.Total {
-		r.Through = r.End
+	moved = int(r.Moved - before)
+	if moved == 0 && project.Has(err, dms.QuotaExceeded) {
+		return 0, r.awaitQuota()
+	}
+	r.task.overQuota = time.Time{}
+	if moved == 0 && err != nil { // otherwise the next step meets the error again
+		return 0, err
+	}
+	if r.leftToMove() <= 0 || r.Failed >= maxUnroutable {
+		r.finishMove()
 	}
 	return moved, nil
 }
 
-// moveSome moves one batch.
-func (r *redrive) moveSome(ctx context.Context, most int) (int, error) {
-	b := r.s.b
-	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
-	batch, err := b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, AckWait: moveFor, Meta: true})
-	if err != nil {
-		return 0, err
+func (r *redrive) leftToMove() int64 { return r.Total - r.Moved - r.Skipped - r.Failed }
+
+// awaitQuota returns the error of a step that lacked storage, and fails the task if that has lasted for maxQuotaWait.
+func (r *redrive) awaitQuota() error {
+	if r.task.overQuota.IsZero() {
+		r.task.overQuota = time.Now()
 	}
-	giveBack := true
-	defer func() {
-		if giveBack && batch.Return != nil {
-			batch.Return() // whatever is left of it
-		}
-	}()
-	for i, d := range batch.Deliveries {
-		if err := r.moveOne(ctx, d); err != nil {
-			return i, err
-		}
-		refused, err := b.UseHandles(ctx, r.ref, []dms.HandleUse{{Handle: d.Handle, Delete: true}})
-		if err == nil {
-			err = refused[0]
-		}
-		if err != nil {
-			return i, err
-		}
+	if time.Since(r.task.overQuota) >= maxQuotaWait {
+		r.State = dms.JobFailed
 	}
-	giveBack = false
-	return len(batch.Deliveries), nil
+	return dms.Errorf(dms.QuotaExceeded, dms.ProblemOverQuota)
 }
 
-// moveOne stores one message at its target, under an id by which it is stored once.
-func (r *redrive) moveOne(ctx context.Context, d dms.Delivery) error {
-	ref := dms.QueueRef{Project: r.s.ID, Queue: r.Request.Other}
-	if ref.Queue == "" {
-		if d.Meta.DeadFrom == "" {
-			return dms.Errorf(dms.QueueNotFound, "nobody knows from which queue message %s comes", d.Meta.ID)
-		}
-		var err error
-		if ref, err = r.s.b.QueueNamed(ctx, r.s.ID, d.Meta.DeadFrom, true); err != nil {
-			return err
-		}
+// checkRemaining decides after an empty poll whether the remaining messages can still arrive.
+func (r *redrive) checkRemaining(ctx context.Context) error {
+	mode, counts, err := r.s.b.backlogOf(ctx, r.ref)
+	switch {
+	case err != nil:
+		return err
+	case counts.Available <= r.Failed: // deleted by other consumers, purged or expired
+		r.Skipped += r.leftToMove()
+	case mode == dms.FIFO && r.Failed > 0 && counts.OutstandingNow <= r.Failed: // blocked by unroutable messages of their keys
+		r.Failed += r.leftToMove()
+	default:
+		r.task.waiting = "waiting for messages that another consumer has in flight"
 	}
-	target, err := r.s.AwakeQueue(ctx, ref)
+	return nil
+}
+
+// finishMove ends the task, and releases the messages that it could not move.
+func (r *redrive) finishMove() {
+	r.Through = r.End
+	if r.Failed > 0 {
+		r.State = dms.JobFailed
+	}
+	for _, release := range r.task.unroutable {
+		release()
+	}
+}
+
+// moveSome moves one batch. It reports whether there was one.
+func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error) {
+	b := r.s.b
+	batch, err := b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, Wait: movePoll, AckWait: moveFor, Meta: true})
+	if err != nil || len(batch.Deliveries) == 0 {
+		return false, err
+	}
+	release := sync.OnceFunc(batch.Return) // affects only the messages that are still in flight
+	for _, d := range batch.Deliveries {
+		target, err := r.destinationOf(ctx, d)
+		if project.Has(err, dms.QueueNotFound) && r.Request.Other == "" {
+			r.task.unroutable[d.Meta.Sequence] = release
+			r.Failed = int64(len(r.task.unroutable))
+			r.Problem = fmt.Sprintf("message %s has no source queue that the task may use: start a task with a destination", d.Meta.ID)
+			continue
+		}
+		if err == nil {
+			err = r.moveOne(ctx, target, d)
+		}
+		if err == nil {
+			err = r.deleteMoved(ctx, d)
+		}
+		if err != nil {
+			release()
+			return true, err
+		}
+		delete(r.task.unroutable, d.Meta.Sequence) // its source may have been recreated
+		r.Moved, r.Failed = r.Moved+1, int64(len(r.task.unroutable))
+	}
+	return true, nil
+}
+
+func (r *redrive) deleteMoved(ctx context.Context, d dms.Delivery) error {
+	refused, err := r.s.b.UseHandles(ctx, r.ref, []dms.HandleUse{{Handle: d.Handle, Delete: true}})
 	if err != nil {
 		return err
 	}
+	return refused[0]
+}
+
+// destinationOf returns the queue that a message moves to. A queue that the task may not use counts as missing.
+func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project.Queue, err error) {
+	id := r.Request.Other
+	if id == "" && d.Meta.DeadFrom != "" {
+		if id, err = r.s.FindByName(ctx, d.Meta.DeadFrom); err != nil {
+			return nil, err
+		}
+	}
+	if permitted := r.Request.Permitted; id == "" || len(permitted) > 0 && !slices.Contains(permitted, id) {
+		return nil, &dms.Error{Code: dms.QueueNotFound}
+	}
+	return r.s.AwakeQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: id})
+}
+
+// moveOne stores one message at its target, under an id by which it is stored once.
+func (r *redrive) moveOne(ctx context.Context, target *project.Queue, d dms.Delivery) error {
 	m := dms.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
 	settle, err := r.s.Quota.Reserve(ctx, int64(len(m.Payload))+project.RecordOverhead)
 	if err != nil {
@@ -140,6 +238,6 @@ func (r *redrive) moveOne(ctx context.Context, d dms.Delivery) error {
 	if err := r.s.Store(ctx, target, []*project.Outgoing{out}, nil); err != nil {
 		return err
 	}
-	r.s.TellSent(ref.Queue)
+	r.s.TellSent(target.Ref.Queue)
 	return out.Err
 }

@@ -35,9 +35,18 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 		return 0, err
 	}
 	defer release()
-	q, err := s.AwakeQueue(ctx, ref)
+	find := s.AwakeQueue
+	if p.Source == dms.InDelay && p.DryRun { // counting delayed messages must not resume a hibernating queue
+		find = s.ExistingQueue
+	}
+	q, err := find(ctx, ref)
 	if err != nil {
 		return 0, err
+	}
+	if p.Source == dms.InQueue && q.Mode == dms.FIFO && !p.DryRun {
+		if err := s.resetDeduplication(ctx, q); err != nil {
+			return 0, err
+		}
 	}
 	if len(p.Sequences) > 0 {
 		return s.purgeChosen(ctx, q, p)

@@ -110,6 +110,7 @@ type redrive struct {
 	pause    time.Duration  // before the next try, after one that failed
 	// unremoved are dead letters that are at their target, and count as moved. Their removal may have failed only in part.
 	unremoved []uint64
+	task      moveTask // used if Request.Queued
 }
 
 // redriveBatch is how many messages are moved before the job's record is written.
@@ -242,7 +243,7 @@ func (r *redrive) run(ctx context.Context) error {
 			r.failed(err)
 		} else {
 			if r.pause = 0; r.Failed == 0 {
-				r.Problem = "" // it was about a step that has been done since
+				r.Problem = r.task.waiting // an earlier problem was about a step that has succeeded since
 			}
 			if r.through() && r.State == dms.JobRunning {
 				r.State = dms.JobDone

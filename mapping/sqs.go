@@ -2,6 +2,8 @@ package mapping
 
 import (
 	"context"
+	"crypto/rand"
+	"maps"
 	"time"
 
 	"dms/mapping/dms"
@@ -29,28 +31,12 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 		return dms.QueueRef{Project: id, Queue: known.(dms.QueueID)}, nil
 	}
 	s.queueNames.Delete(name)
-	found, err := s.Names(ctx, layout.NameSubject(name))
+	queue, err := s.FindByName(ctx, name)
 	if err != nil {
-		return dms.QueueRef{}, project.ToError(err)
+		return dms.QueueRef{}, err
 	}
-	for _, stream := range found {
-		if queue, ok := layout.ParseStreamName(stream); ok {
-			if err := s.CheckExists(ctx, queue); err != nil {
-				return dms.QueueRef{}, err
-			}
-			s.queueNames.Store(name, queue)
-			return dms.QueueRef{Project: id, Queue: queue}, nil
-		}
-	}
-	owner, err := s.OwnerOfName(ctx, name)
-	if err != nil {
-		return dms.QueueRef{}, project.ToError(err)
-	}
-	if owner != "" {
-		s.queueNames.Store(name, owner)
-		return dms.QueueRef{Project: id, Queue: owner}, nil
-	}
-	return dms.QueueRef{}, &dms.Error{Code: dms.QueueNotFound}
+	s.queueNames.Store(name, queue)
+	return dms.QueueRef{Project: id, Queue: queue}, nil
 }
 
 // SQSQueue returns what this node knows of a queue, and the group from which all its SQS clients receive, "" if there is none.
@@ -68,8 +54,7 @@ func (b *Broker) SQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queu
 	if err != nil {
 		return found, "", err
 	}
-	found = q.Queue
-	r.Attributes.Apply(&found)
+	found = q.Settings(r)
 	if g := r.SQSGroup(); g != nil {
 		group = g.ID
 	}
@@ -122,9 +107,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[str
 		return err
 	}
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
-		now := q.Queue
-		r.Attributes.Apply(&now)
-		change, err := f(now.SQS)
+		change, err := f(q.Settings(r).SQS)
 		if err == nil {
 			r.Attributes.ChangeSQS(change)
 		}
@@ -135,6 +118,19 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[str
 	}
 	q.Learn(r)
 	return project.ToError(s.ApplyRetention(ctx, q))
+}
+
+// resetDeduplication starts a new scope for the SQS deduplication IDs of a FIFO queue, so that purged messages can be sent again.
+func (s *session) resetDeduplication(ctx context.Context, q *project.Queue) error {
+	scope := rand.Text()
+	_, err := s.Change(ctx, q, func(r *layout.Record) error {
+		next := make(map[string]string)
+		maps.Copy(next, q.Settings(r).SQS)
+		next[dms.SQSForgot] = scope
+		r.Attributes.SQS = next
+		return nil
+	})
+	return err
 }
 
 // PutSQSTags is PutTags for an SQS client, which may have more and longer ones.

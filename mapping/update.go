@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"context"
+	"maps"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -30,6 +31,15 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueC
 	}
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		r.Attributes.Change(c)
+		if now := q.Settings(r); !now.DeadLetters() && now.SQS[dms.SQSDeadQueue] != "" {
+			// Enabling dead-lettering again must not revive a target that the caller may not be allowed to use.
+			r.Attributes.SQS = maps.Clone(now.SQS)
+			for _, name := range []string{dms.SQSRedrivePolicy, dms.SQSDeadQueue, dms.SQSDeadQueueARN} {
+				delete(r.Attributes.SQS, name)
+			}
+			// An empty map is not stored, which would restore the attributes that the queue was created with.
+			r.Attributes.SQS[dms.SQSDeadQueue] = ""
+		}
 		return nil
 	})
 	if err != nil {

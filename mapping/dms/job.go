@@ -47,7 +47,12 @@ type Redrive struct {
 	// of Other then.
 	Queued    bool   `json:",omitempty"`
 	OtherName string `json:",omitempty"`
+	// Permitted lists the queues that the starter of a job with the target ToSources manages. Empty means all queues.
+	Permitted []QueueID `json:",omitempty"`
 }
+
+// ProblemOverQuota is the Problem of a move task that lacks storage.
+const ProblemOverQuota = "the project's storage quota is exhausted: consume or purge messages, or raise the quota"
 
 // Validate checks all that needs no look-up.
 func (r Redrive) Validate() error {

@@ -83,7 +83,11 @@ func (g *servedGroup) buryOne(ctx context.Context, v *bufferedLine, gen uint32, 
 		l.RedrivenSeq = seq
 		l.Seq, _ = strconv.ParseUint(f.Header.Get(layout.HeaderSource), 10, 64) // 0 when it is not known
 	}
-	if target := g.h.Q.DeadQueue(); target != "" {
+	target, err := g.h.s.DeadQueueOf(ctx, g.h.Q, g.ref.Group)
+	if err != nil {
+		return err
+	}
+	if target != "" {
 		if err := g.h.s.BuryIn(ctx, target, g.h.Q.Name, l, f); err != nil {
 			return err
 		}

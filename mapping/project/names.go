@@ -111,6 +111,26 @@ func (s *Project) streamMayHave(name string) bool {
 	return len(unknown) > 0
 }
 
+// FindByName returns the ID of the queue with a name, or QueueNotFound. It does not resume a hibernating queue.
+func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, error) {
+	found, err := s.Names(ctx, layout.NameSubject(name))
+	if err != nil {
+		return "", ToError(err)
+	}
+	for _, stream := range found {
+		if id, ok := layout.ParseStreamName(stream); ok {
+			if _, err := s.PresentInfo(ctx, id); !Has(ToError(err), dms.QueueNotFound) {
+				return id, ToError(err)
+			}
+		}
+	}
+	owner, err := s.OwnerOfName(ctx, name)
+	if err == nil && owner == "" {
+		return "", &dms.Error{Code: dms.QueueNotFound}
+	}
+	return owner, ToError(err)
+}
+
 // OwnerOfName is the queue with a name, if it has ever slept; otherwise it is "", and a stream may have the name.
 func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, error) {
 	owner, _, err := s.claimOf(ctx, name)

@@ -17,6 +17,7 @@ type Queue struct {
 	dms.Queue // as it was made, without counters
 	labels    labelSets
 	most      atomic.Int64  // failures that make a dead letter; 0: there are none
+	hadLimit  atomic.Bool   // dead-lettering is enabled, or may have been
 	KeptFor   atomic.Int64  // how long messages are stored, in nanoseconds
 	Trims     atomic.Bool   // they go when all groups have settled them
 	Delay     atomic.Int64  // of all messages of a FIFO queue, in nanoseconds
@@ -93,13 +94,20 @@ func (s *Project) KnownQueue(id dms.QueueID) (*Queue, bool) {
 // far as this node has heard; 0 means that the queue has no dead letters.
 func (q *Queue) MaxConsume() int { return int(q.most.Load()) }
 
-// DeadLetters reports whether messages of the queue can become dead letters.
-func (q *Queue) DeadLetters() bool { return q.MaxConsume() > 0 }
+// DeadLetters reports whether messages of the queue can be dead letters. Disabling dead-lettering keeps the existing ones.
+func (q *Queue) DeadLetters() bool { return q.hadLimit.Load() }
+
+// Settings returns the queue with the changes in its record applied.
+func (q *Queue) Settings(r *layout.Record) dms.Queue {
+	now := q.Queue
+	r.Attributes.Apply(&now)
+	return now
+}
 
 // Learn takes over the attributes from the queue's record.
 func (q *Queue) Learn(r *layout.Record) {
-	now := q.Queue
-	r.Attributes.Apply(&now)
+	now := q.Settings(r)
+	q.hadLimit.Store(q.MaxConsumeCount > 0 || r.Attributes.MaxConsume != nil)
 	q.most.Store(int64(now.MaxConsumeCount))
 	q.KeptFor.Store(int64(now.Retention))
 	q.Trims.Store(now.Keep == dms.KeepUnread)

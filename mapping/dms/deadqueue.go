@@ -1,0 +1,52 @@
+package dms
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+// Keys of NewQueue.SQS that describe a dead-letter queue, besides SQSDeadQueue.
+const (
+	SQSRedrivePolicy      = "RedrivePolicy"
+	SQSRedriveAllowPolicy = "RedriveAllowPolicy"
+	// SQSDeadQueueARN is the ARN in the redrive policy. It is present only if the caller who set the policy manages the whole
+	// project, and so may also use a future queue of that name.
+	SQSDeadQueueARN = "dms.dead-letter-arn"
+)
+
+// DeadQueueName returns the name under which the redrive policy finds a recreated dead-letter queue. It returns "" if the
+// policy is bound to one queue ID.
+func (q NewQueue) DeadQueueName() string {
+	var policy struct{ DeadLetterTargetArn string }
+	arn := q.SQS[SQSDeadQueueARN]
+	// A node of an earlier version keeps the stored ARN when it changes the policy.
+	if arn == "" || json.Unmarshal([]byte(q.SQS[SQSRedrivePolicy]), &policy) != nil || policy.DeadLetterTargetArn != arn {
+		return ""
+	}
+	return arn[strings.LastIndexByte(arn, ':')+1:]
+}
+
+// DeadLettersGoTo reports whether target, an existing queue, is the dead-letter queue of q. A recreated queue must have the
+// same mode as q, and its redrive allow policy must admit q.
+func (q NewQueue) DeadLettersGoTo(target Queue) bool {
+	switch {
+	case !q.DeadLetters():
+		return false
+	case q.SQS[SQSDeadQueue] == string(target.Ref.Queue):
+		return true
+	case q.DeadQueueName() != target.Name || q.Mode != target.Mode:
+		return false
+	case target.SQS[SQSRedriveAllowPolicy] == "":
+		return true
+	}
+	var allow struct {
+		RedrivePermission string
+		SourceQueueArns   []string
+	}
+	if json.Unmarshal([]byte(target.SQS[SQSRedriveAllowPolicy]), &allow) != nil {
+		return false
+	}
+	source := strings.TrimSuffix(q.SQS[SQSDeadQueueARN], target.Name) + q.Name
+	return allow.RedrivePermission == "allowAll" || slices.Contains(allow.SourceQueueArns, source)
+}
