@@ -36,7 +36,7 @@ func answer(w http.ResponseWriter, status int, text string) {
 // serveAPI answers 503 until the API is ready, and while the clock of the node is wrong. The API
 // judges tokens and handlers by that clock. Nor does it let callers wait for storage that a broken disk keeps from running.
 func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
-	h, why := n.handler.Load(), n.clock.wrong()
+	h, why := n.handler.Load(), n.clock.Wrong()
 	switch {
 	case h == nil:
 		why = "the node is starting"

@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 
+	"dms/deploy/internal/noderpc"
 	"dms/mapping"
 	"dms/mapping/consumers"
 	"dms/mapping/control"
@@ -35,10 +36,10 @@ func (n *Node) hearSettled(context.Context) (stop, error) {
 func consumersElsewhere(store *control.Store, nodes int) mapping.Attendance {
 	return mapping.Attendance{
 		Ask: func(ctx context.Context, group dms.GroupRef) ([]dms.Consumers, error) {
-			return askNodes[dms.Consumers](ctx, store, nodes, consumersTopic, group)
+			return noderpc.Ask[dms.Consumers](ctx, store, nodes, consumersTopic, group)
 		},
 		Tell: func(ctx context.Context, words []consumers.Word) {
-			_, _ = askNodes[struct{}](ctx, store, nodes, settledTopic, words)
+			_, _ = noderpc.Ask[struct{}](ctx, store, nodes, settledTopic, words)
 		},
 	}
 }

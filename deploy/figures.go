@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
+	"dms/deploy/internal/noderpc"
 	"dms/mapping"
 	"dms/mapping/control"
 	"dms/monitor"
@@ -65,7 +66,7 @@ func encodeFigures(run string, streams []mapping.LogFigures, traffic []sample.Co
 	for chunk := range slices.Chunk(traffic, trafficOfPart) {
 		parts = append(parts, figuresPart{Run: run, Traffic: chunk})
 	}
-	return encodeParts(parts)
+	return noderpc.EncodeParts(parts)
 }
 
 // readMember reads from memory what a member stores for projects. If state is not nil, it also adds
@@ -186,7 +187,7 @@ func (c *collector) Collect(ctx context.Context) (watch.Collected, error) {
 	if err != nil {
 		return watch.Collected{}, err
 	}
-	parts, err := decodeParts[figuresPart](found...)
+	parts, err := noderpc.DecodeParts[figuresPart](found...)
 	if err != nil {
 		return watch.Collected{}, err
 	}

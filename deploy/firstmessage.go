@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"dms/deploy/internal/noderpc"
 	"dms/mapping/control"
 	"dms/mapping/dms"
 )
@@ -45,7 +46,7 @@ var errNotLoaded = errors.New("this node has not loaded its replica of the queue
 // message.
 func firstMessages(store *control.Store, nodes int) func(context.Context, dms.QueueRef) ([]uint64, error) {
 	return func(ctx context.Context, queue dms.QueueRef) ([]uint64, error) {
-		all, err := askNodes[*uint64](ctx, store, nodes, firstTopic, queue)
+		all, err := noderpc.Ask[*uint64](ctx, store, nodes, firstTopic, queue)
 		var firsts []uint64
 		for _, first := range all {
 			if first != nil {

@@ -142,7 +142,7 @@ func (n *Node) notReady() string {
 	case n.handler.Load() == nil:
 		return n.starting()
 	}
-	if wrong := n.clock.wrong(); wrong != "" {
+	if wrong := n.clock.Wrong(); wrong != "" {
 		return wrong
 	}
 	// JetStream notices a broken disk only when it writes to it.

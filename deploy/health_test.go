@@ -3,6 +3,7 @@ package deploy
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -38,52 +39,6 @@ func TestAnElectionIsNoTroubleAndLostStorageIsAtOnce(t *testing.T) {
 	}
 }
 
-func TestSendsAreRefusedWhenTheRestWouldBeNoQuorum(t *testing.T) {
-	now := time.Now()
-	said := func(full ...bool) map[string]heard {
-		m := make(map[string]heard)
-		for i, f := range full {
-			m[fmt.Sprint("n", i)] = heard{at: now.Add(-time.Second), full: f}
-		}
-		return m
-	}
-	for _, c := range []struct {
-		heard map[string]heard
-		full  bool
-	}{
-		{nil, false},
-		{said(false), false},
-		{said(false, false, false), false},
-		{said(true, false, false), false},
-		{said(true, false), true}, // the third is silent
-		{said(true, true, false), true},
-		{said(true, true, true), true},
-	} {
-		p := &clusterState{nodes: 3, heard: c.heard}
-		if err := p.others(now); (err != nil) != c.full {
-			t.Errorf("%+v: %v, want full %v", c.heard, err, c.full)
-		}
-		if err := p.others(now.Add(2 * recently)); err != nil {
-			t.Errorf("what was said long ago is believed: %v", err)
-		}
-	}
-}
-
-func TestOneProcessAsksItsOwnDisk(t *testing.T) {
-	w, err := disk.Open(disk.Options{
-		Dir: t.TempDir(), KeepFree: 100, Reserve: -1, Every: time.Hour,
-		Look: func() (disk.Space, error) { return disk.Space{Total: 1000, Free: 1}, nil },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
-	p := &clusterState{nodes: 1, disk: w}
-	if err := p.room(); !errors.Is(err, disk.ErrFull) {
-		t.Errorf("a full disk has room: %v", err)
-	}
-}
-
 func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 	w, err := disk.Open(disk.Options{
 		Dir: t.TempDir(), KeepFree: 1, Reserve: -1, Every: time.Hour, TryEvery: time.Millisecond,
@@ -114,6 +69,30 @@ func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 		n.serveAPI(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v2/p/queues", nil))
 		if answer.Code != want {
 			t.Errorf("when its storage says %v it answers %d, want %d", storage, answer.Code, want)
+		}
+	}
+}
+
+func TestANodeWithAWrongClockAnswersNoRequests(t *testing.T) {
+	var n Node
+	var api http.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	n.handler.Store(&api)
+	ask := func() *httptest.ResponseRecorder {
+		w := httptest.NewRecorder()
+		n.serveAPI(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v2/p/queues", nil))
+		return w
+	}
+	if w := ask(); w.Code != http.StatusOK {
+		t.Errorf("with a right clock it answers %d", w.Code)
+	}
+	for off, want := range map[time.Duration]string{5 * time.Minute: "5m0s behind", -time.Hour: "1h0m0s ahead"} {
+		n.clock.Observe(t.Context(), []time.Duration{off, off}, slog.New(slog.DiscardHandler))
+		w := ask()
+		if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("with a wrong clock it answers %d %q, want 503 with %q", w.Code, w.Body, want)
+		}
+		if why := n.notReady(); !strings.Contains(why, want) {
+			t.Errorf("not ready because %q, want %q", why, want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/..."},
-			except:   []string{"dms/deploy", "dms/deploy/backup", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/cmd/..."},
+			except:   []string{"dms/deploy", "dms/deploy/backup", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/deploy/internal/membership", "dms/deploy/internal/repair", "dms/cmd/..."},
 			never:    natsServer,
 			why:      "a connection is enough for everyone but the package that embeds the server, and the one that writes its archives",
 		},
@@ -61,7 +61,7 @@ func importRules() []importRule {
 			why:      "deploy assembles the others and is known by none of them",
 		},
 		{
-			packages: []string{"dms/mapping/...", "dms/tenancy/...", "dms/monitor/...", "dms/deploy/engine/...", "dms/deploy/devidp"},
+			packages: []string{"dms/mapping/...", "dms/tenancy/...", "dms/monitor/...", "dms/deploy/engine/...", "dms/deploy/internal/membership", "dms/deploy/internal/noderpc", "dms/deploy/internal/repair", "dms/deploy/devidp"},
 			never:    "dms/facade",
 			why:      "nothing below the edge depends on how the API is served",
 		},

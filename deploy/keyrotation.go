@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/deploy/internal/noderpc"
 	"dms/mapping/dms"
 	"dms/tenancy/token"
 )
@@ -60,7 +61,7 @@ func (n *Node) followKeyRotation(context.Context) (stop, error) {
 	n.background.every(sealingEvery, func(ctx context.Context) {
 		within, cancel := context.WithTimeout(ctx, sealingEvery)
 		defer cancel()
-		all, err := askNodes[sealingReport](within, n.control, n.apiNodes, sealingTopic, struct{}{})
+		all, err := noderpc.Ask[sealingReport](within, n.control, n.apiNodes, sealingTopic, struct{}{})
 		if err == nil && n.rotation.agree(all, newest, n.apiNodes, time.Now()) {
 			err = errors.Join(n.keystore.Reseal(within), n.alarms.Reseal(within))
 			if err == nil && !sealed {

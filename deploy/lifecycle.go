@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
+	"dms/deploy/internal/membership"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 )
@@ -71,7 +72,7 @@ func (n *Node) Run(ctx context.Context, ready func() error) error {
 			n.tellSystemd(daemon.SdNotifyReady)
 			err = n.wait(ctx)
 		}
-	case ctx.Err() != nil, errors.Is(err, errLeft):
+	case ctx.Err() != nil, errors.Is(err, membership.ErrLeft):
 		err = nil // asked to stop or to leave while starting
 	}
 	if errors.Is(err, ErrStuck) {
@@ -116,7 +117,7 @@ func (n *Node) wait(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	case err := <-n.failed:
-		if errors.Is(err, errLeft) {
+		if errors.Is(err, membership.ErrLeft) {
 			return nil // an operator has asked for it
 		}
 		return err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
+	"dms/deploy/internal/noderpc"
 	"dms/mapping"
 	"dms/mapping/control"
 	"dms/mapping/dms"
@@ -36,7 +37,7 @@ func (o *liveFigures) Figures(ctx context.Context, project tenancy.ProjectID) ([
 	if err != nil {
 		return nil, err
 	}
-	parts, err := decodeParts[figuresPart](found...)
+	parts, err := noderpc.DecodeParts[figuresPart](found...)
 	if err != nil {
 		return nil, err
 	}

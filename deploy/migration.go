@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"dms/deploy/engine"
+	"dms/deploy/internal/membership"
+	"dms/deploy/internal/noderpc"
 	"dms/mapping/control"
 	"dms/tenancy"
 	"dms/tenancy/registry"
@@ -165,12 +167,12 @@ func (m *migration) attempt(ctx context.Context) (bool, error) {
 	if homes, err := m.atHomes(ctx); err != nil || homes {
 		return homes, err
 	}
-	ready, err := m.store.AskAbout(ctx, migrationTopic, "", m.nodes, askWithin)
+	ready, err := m.store.AskAbout(ctx, migrationTopic, "", m.nodes, noderpc.Timeout)
 	if err != nil {
 		return false, err
 	}
 	if len(ready) < m.nodes {
-		heard, err := m.store.AskAbout(ctx, clusterTopic, aboutDisk, m.nodes, clusterWithin) // which every version answers
+		heard, err := membership.Ping(ctx, m.store, m.nodes) // which every version answers
 		if err != nil || len(ready) <= m.nodes/2 || len(heard) > len(ready) {
 			m.lonely = time.Time{}
 			return false, err

@@ -12,6 +12,8 @@ import (
 
 	"dms/deploy/disk"
 	"dms/deploy/engine"
+	"dms/deploy/internal/membership"
+	"dms/deploy/internal/repair"
 	"dms/deploy/keys"
 	"dms/facade"
 	"dms/facade/console"
@@ -51,7 +53,7 @@ var (
 	_ facade.Signatures = (*accesskey.Verifier)(nil)
 	_ facade.Alarms     = (*watch.Rules)(nil)
 	_ facade.Metrics    = (*history.History)(nil)
-	_ facade.Cluster    = (*clusterState)(nil)
+	_ facade.Cluster    = (*membership.Tracker)(nil)
 	_ mapping.Tenants   = (*tenants)(nil)
 )
 
@@ -75,6 +77,7 @@ type Node struct {
 	apiServer, adminServer *http.Server
 	tls                    *listenerTLS // of the API; nil is plaintext
 	storage                storage
+	repair                 *repair.Repairer
 	maxStore               int64      // bytes that one member stores at most
 	system                 *nats.Conn // to the account in which accounts and members are administered
 	own                    *nats.Conn // to the service's own account
@@ -89,8 +92,7 @@ type Node struct {
 	credentials            *credentials
 	history                *history.History
 	alarms                 *watch.Rules
-	cluster                *clusterState
-	scrub                  atomic.Pointer[[]memberScrub] // nil until it runs; empty in dev
+	cluster                *membership.Tracker
 	console                *console.Console
 	facade                 *facade.API
 	backups                http.Handler
@@ -104,11 +106,9 @@ type Node struct {
 	sleepKnown atomic.Bool
 	joining    atomic.Pointer[engine.Supervisor] // while the start waits for other nodes
 	health     health
-	clock      clock
+	clock      membership.Clock
 	rotation   keyRotation
 	traffic    sample.Traffic
-	// suspects tells that a reader has found a replica that looks damaged.
-	suspects chan struct{}
 	// unreadable are the stored records that this node cannot read.
 	unreadable *stored.Unreadable
 	failed     chan error      // first failure
@@ -165,7 +165,7 @@ func newNode(ctx context.Context, c Config, set *keys.Set, log *slog.Logger, v v
 		config: c, variant: v, since: time.Now(), keys: set,
 		parentLog: log, log: log.With("component", "deploy", "node", c.Node),
 		unreadable: stored.NewUnreadable(log),
-		failed:     make(chan error, 1), suspects: make(chan struct{}, 1),
+		failed:     make(chan error, 1),
 		// Stop ends the node, not the context of New.
 		background: newBackground(context.WithoutCancel(ctx)),
 	}

@@ -46,7 +46,7 @@ func (n *Node) exportNode(context.Context) (stop, error) {
 }
 
 func (n *Node) state() monitor.Node {
-	s := monitor.Node{DiskFree: -1, ClockBehind: n.clock.behind.Load()}
+	s := monitor.Node{DiskFree: -1, ClockBehind: n.clock.Behind()}
 	for _, m := range n.storage.Members() {
 		// A member that is stopping tells nothing, and its figures are missing from the sums.
 		if _, err := readMember(m, &s); err != nil && n.background.ctx.Err() == nil {

@@ -3,6 +3,8 @@ package deploy
 import (
 	"context"
 	"time"
+
+	"dms/deploy/internal/noderpc"
 )
 
 // part is a part of a node. Its start returns what stops it, or nil. It may return that beside an
@@ -107,3 +109,12 @@ func (n *Node) start(ctx context.Context, parts []part) error {
 
 // closing returns a stop that calls f.
 func closing(f func()) stop { return func(context.Context) error { f(); return nil } }
+
+// answerNodes starts a part that responds to noderpc requests on a topic.
+func answerNodes[Q, A any](n *Node, topic string, answer func(context.Context, Q) (A, error)) (stop, error) {
+	end, err := noderpc.Serve(n.control, n.config.Node, n.log, topic, answer)
+	if err != nil {
+		return nil, err
+	}
+	return closing(end), nil
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"dms/deploy/engine"
+	"dms/deploy/internal/noderpc"
 	"dms/mapping"
 	"dms/mapping/control"
 	"dms/tenancy"
@@ -85,7 +86,7 @@ func mostUsed(store *control.Store, nodes int) func(context.Context, tenancy.Pro
 	}
 	return func(ctx context.Context, project tenancy.ProjectID) (most int64, err error) {
 		enough := nodes/2 + 1
-		all, err := askNodes[int64](ctx, store, enough, usageTopic, project)
+		all, err := noderpc.Ask[int64](ctx, store, enough, usageTopic, project)
 		if err == nil && len(all) < enough {
 			err = fmt.Errorf("%d of %d nodes say what they store", len(all), nodes)
 		}
@@ -100,7 +101,7 @@ func mostUsed(store *control.Store, nodes int) func(context.Context, tenancy.Pro
 // answer: two of the three replicas have what is stored.
 func mostUsedByStream(store *control.Store, nodes int) func(context.Context, tenancy.ProjectID) (int64, error) {
 	return func(ctx context.Context, project tenancy.ProjectID) (most int64, err error) {
-		all, err := askNodes[map[string]int64](ctx, store, nodes-1, streamsTopic, project)
+		all, err := noderpc.Ask[map[string]int64](ctx, store, nodes-1, streamsTopic, project)
 		if err == nil && len(all) < nodes-1 {
 			err = fmt.Errorf("%d of %d nodes say what they store", len(all), nodes)
 		}

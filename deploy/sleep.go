@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"dms/deploy/engine"
+	"dms/deploy/internal/membership"
+	"dms/deploy/internal/noderpc"
 	"dms/mapping"
 	"dms/mapping/dms"
 	"dms/tenancy"
@@ -24,15 +26,13 @@ const (
 
 // askRest asks all nodes whether a queue can sleep. It answers for those that have left the cluster.
 func (n *Node) askRest(ctx context.Context, q mapping.RestQuestion) ([]mapping.Rest, error) {
-	gone, _, err := readDepartures(ctx, n.control)
+	gone, err := membership.Departed(ctx, n.control)
 	if err != nil {
 		return nil, err
 	}
-	all, err := askNodes[mapping.Rest](ctx, n.control, n.apiNodes, restTopic, q)
-	for name, d := range gone {
-		if d.Left {
-			all = append(all, mapping.Rest{Ended: name})
-		}
+	all, err := noderpc.Ask[mapping.Rest](ctx, n.control, n.apiNodes, restTopic, q)
+	for _, name := range gone {
+		all = append(all, mapping.Rest{Ended: name})
 	}
 	return all, err
 }
@@ -137,7 +137,7 @@ func (n *Node) learnSleep(ctx context.Context, ofUse bool) error {
 	format, err := n.control.Format(ctx)
 	if err == nil && format < engine.FormatSleep && ofUse {
 		var all []mapping.Rest
-		all, err = askNodes[mapping.Rest](ctx, n.control, n.apiNodes, restTopic, mapping.RestQuestion{}) // about no queue
+		all, err = noderpc.Ask[mapping.Rest](ctx, n.control, n.apiNodes, restTopic, mapping.RestQuestion{}) // about no queue
 		if err == nil && len(all) >= n.apiNodes {
 			format, err = engine.FormatSleep, n.control.RaiseFormat(ctx, engine.FormatSleep)
 		}

@@ -15,6 +15,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
+// Replicas is the number of members that store each stream.
+const Replicas = replicas
+
 const (
 	replicas        = 3
 	defaultMinStore = 256 << 20

@@ -1,4 +1,4 @@
-package deploy
+package membership
 
 import (
 	"context"
@@ -79,38 +79,36 @@ func (d departures) anyLeaving() bool {
 	return false
 }
 
-// errLeft stops a node that has left the cluster, and refuses its start.
-var errLeft = errors.New("this node has left the cluster for good: to use its machine again, start it under another name and with an empty data folder")
+// ErrLeft stops a node that has left the cluster, and refuses its start.
+var ErrLeft = errors.New("this node has left the cluster for good: to use its machine again, start it under another name and with an empty data folder")
 
 // leftFile marks the data folder of a node that has left. Without it, each start would join the cluster
 // before it is refused.
 const leftFile = "left"
 
-func (n *Node) refuseLeftFolder(context.Context) (stop, error) {
-	switch _, err := os.Stat(filepath.Join(n.config.DataFolder, leftFile)); {
+// CheckNotLeft returns ErrLeft if MarkLeft has marked the data directory.
+func CheckNotLeft(dir string) error {
+	switch _, err := os.Stat(filepath.Join(dir, leftFile)); {
 	case err == nil:
-		return nil, errLeft
+		return ErrLeft
 	case !errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
-	return nil, nil
+	return nil
 }
 
-func (n *Node) markFolderLeft() error {
-	return files.Replace(filepath.Join(n.config.DataFolder, leftFile), []byte(n.config.Node+" has left the cluster\n"))
+// MarkLeft marks the data directory of a node that has left the cluster.
+func MarkLeft(dir, node string) error {
+	return files.Replace(filepath.Join(dir, leftFile), []byte(node+" has left the cluster\n"))
 }
 
-// refuseIfLeft stops the start of a node that others were told to forget while it was away.
-func (n *Node) refuseIfLeft(ctx context.Context) (stop, error) {
-	if n.apiNodes == 1 {
-		return nil, nil
+// Departed lists the nodes that have left the cluster.
+func Departed(ctx context.Context, store *control.Store) (names []string, err error) {
+	all, _, err := readDepartures(ctx, store)
+	for name, d := range all {
+		if d.Left {
+			names = append(names, name)
+		}
 	}
-	all, _, err := readDepartures(ctx, n.control)
-	if err != nil {
-		return nil, err
-	}
-	if all[n.config.Node].Left {
-		return nil, errors.Join(errLeft, n.markFolderLeft())
-	}
-	return nil, nil
+	return names, err
 }

@@ -1,4 +1,4 @@
-package deploy
+package repair
 
 import (
 	"context"
@@ -59,33 +59,22 @@ type stallReport struct {
 	Whole   []engine.Whole   `json:"whole,omitempty"` // of the streams that the question names
 }
 
-// watchStalledStreams watches the members of this node. It does nothing in dms dev.
-func (n *Node) watchStalledStreams(context.Context) (stop, error) {
-	all := teardown{log: n.log}
-	for _, one := range n.storage.Supervisors() {
-		end, err := n.watchStalledStreamsOf(one)
-		if end != nil {
-			all.add(one.Name(), end)
-		}
-		if err != nil {
-			return all.run, err
-		}
-	}
-	return all.run, nil
-}
+// WatchStalls resumes stalled streams. The caller must call stop even after an error.
+func (r *Repairer) WatchStalls() (stop func(), err error) { return r.startEach(r.watchStallsOf) }
 
-func (n *Node) watchStalledStreamsOf(one *engine.Supervisor) (stop, error) {
+func (r *Repairer) watchStallsOf(one *engine.Supervisor) (stop func(), err error) {
 	conn, err := one.SystemConn()
 	if err != nil {
 		return nil, fmt.Errorf("watch for stalled streams: %w", err)
 	}
 	asked := make(chan *nats.Msg, 64)
 	if _, err := conn.ChanSubscribe(stallsSubject, asked); err != nil {
-		return closing(conn.Close), fmt.Errorf("watch for stalled streams: %w", err)
+		conn.Close()
+		return nil, fmt.Errorf("watch for stalled streams: %w", err)
 	}
-	s := &stalls{supervisor: one, conn: conn, node: one.Name(), nodes: n.config.Members(), log: n.log, seen: make(map[stall]looks)}
-	wait := n.background.start(func(ctx context.Context) { s.run(ctx, asked) })
-	return closing(func() { wait(); conn.Close() }), nil
+	s := &stalls{supervisor: one, conn: conn, node: one.Name(), nodes: r.o.Members, log: r.o.Log, seen: make(map[stall]looks)}
+	wait := r.o.Go(func(ctx context.Context) { s.run(ctx, asked) })
+	return func() { wait(); conn.Close() }, nil
 }
 
 func (s *stalls) run(ctx context.Context, asked <-chan *nats.Msg) {
@@ -245,7 +234,7 @@ func mayGoOn(all map[string]stallReport, own engine.Stalled) bool {
 			return false
 		}
 	}
-	return len(hasNone) >= replicas
+	return len(hasNone) >= engine.Replicas
 }
 
 // ask collects the reports that come in time, by node. Meanwhile it answers others, which may ask

@@ -1,4 +1,4 @@
-package deploy
+package repair
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/scrub"
 	"dms/mapping/control"
+	"dms/tenancy/streams"
 )
 
 const (
@@ -110,7 +111,7 @@ func (b *scrubbing) room(k scrub.Key) error {
 			size = int64(r.Bytes)
 		}
 	}
-	if d := b.disk.State(); d.Free < size+d.KeepFree {
+	if d := b.disk(b.node); d.Free < size+d.KeepFree {
 		return fmt.Errorf("%w: it has %d MiB, and %d MiB are free", errNoRoom, size>>20, d.Free>>20)
 	}
 	return nil
@@ -140,7 +141,7 @@ func (b *scrubbing) lock(ctx context.Context) (release func() error, err error) 
 				return nil, err
 			}
 		}
-		if !sleep(ctx, repairLook) {
+		if !streams.Sleep(ctx, repairLook) {
 			return nil, context.Cause(ctx)
 		}
 	}

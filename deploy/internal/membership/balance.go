@@ -1,4 +1,4 @@
-package deploy
+package membership
 
 import (
 	"context"
@@ -22,16 +22,16 @@ const (
 // balance gives some replicas to others if this node has more than its share and all replicas are current.
 // JetStream gives each to the member that has fewest of those without one of the same stream. So only such are
 // given away as the emptiest member lacks, and its zone: others would come back.
-func (m *moves) balance(ctx context.Context, member *engine.Member) error {
+func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 	m.balanced = time.Now()
 	info, err := member.Jsz(nil)
-	if err != nil || info.Meta == nil || info.Meta.Size <= replicas {
+	if err != nil || info.Meta == nil || info.Meta.Size <= engine.Replicas {
 		return err // each member has a replica of everything
 	}
 	emptiest, surplus := "", 0
 	members := make(map[string]cluster.Member) // by name
 	for end := time.Now().Add(currentWithin); ; {
-		s, err := m.cluster.sum(ctx, everybody) // a new node is not in the configuration of the others yet
+		s, err := m.o.Tracker.sum(ctx, everybody) // a new node is not in the configuration of the others yet
 		if err != nil || s.Up < s.Size {
 			return err
 		}
@@ -40,7 +40,7 @@ func (m *moves) balance(ctx context.Context, member *engine.Member) error {
 			return nil
 		}
 		m.balanced = time.Time{} // there may be more
-		if fullest != m.node {
+		if fullest != m.o.Node {
 			return nil // two that move the same stream would have each other's place taken
 		}
 		if s.CanLose > 0 {
@@ -60,7 +60,7 @@ func (m *moves) balance(ctx context.Context, member *engine.Member) error {
 	have = slices.DeleteFunc(have, func(r engine.Replica) bool {
 		return slices.ContainsFunc(r.Others, func(other string) bool { return members[other].Place() == members[emptiest].Place() })
 	})
-	putBestFirst(have, members[m.node].Used-members[emptiest].Used)
+	putBestFirst(have, members[m.o.Node].Used-members[emptiest].Used)
 	return m.move(ctx, have, surplus)
 }
 
@@ -108,7 +108,7 @@ func sharersOf(taker cluster.Member, members []cluster.Member) []cluster.Member 
 			zone = append(zone, m)
 		}
 	}
-	if taker.Zone != "" && (len(places) <= replicas || 10*replicas*groupsOf(zone) >= 9*groupsOf(members)) {
+	if taker.Zone != "" && (len(places) <= engine.Replicas || 10*engine.Replicas*groupsOf(zone) >= 9*groupsOf(members)) {
 		return zone
 	}
 	return members

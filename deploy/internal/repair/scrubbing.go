@@ -1,4 +1,4 @@
-package deploy
+package repair
 
 import (
 	"context"
@@ -11,11 +11,12 @@ import (
 
 	"dms/deploy/disk"
 	"dms/deploy/engine"
+	"dms/deploy/internal/noderpc"
 	"dms/deploy/scrub"
 	"dms/mapping/control"
-	"dms/monitor"
 	"dms/monitor/cluster"
 	"dms/tenancy"
+	"dms/tenancy/streams"
 )
 
 const (
@@ -35,28 +36,35 @@ const (
 // scrubbing connects package scrub to the member of this node, and to the other nodes.
 type scrubbing struct {
 	supervisor *engine.Supervisor
-	disk       *disk.Watch
+	disk       func(member string) disk.State
 	store      *control.Store
 	node       string
 	nodes      int
 	run        string
 }
 
-// startScrub compares and repairs the replicas of the members of this node. In dms dev there is
-// nothing to compare.
-func (n *Node) startScrub(context.Context) (stop, error) {
-	ends := teardown{log: n.log}
+// ScrubOptions configure StartScrub. The schedule is as in scrub.Options.
+type ScrubOptions struct {
+	Store *control.Store
+	Run   string // unique to this run of the process
+
+	AtStart, Every, ReadEvery time.Duration
+	BytesPerSecond            int64
+}
+
+// StartScrub compares the replicas with those of other members and rebuilds corrupt ones. The caller
+// must call stop even after an error.
+func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	var all []memberScrub
-	for _, one := range n.storage.Supervisors() {
-		s, end, err := n.scrubMember(one)
-		if err != nil {
-			return ends.run, err
-		}
-		ends.add(one.Name(), end)
+	stop, err = r.startEach(func(one *engine.Supervisor) (func(), error) {
+		s, end, err := r.scrubMember(one, o)
 		all = append(all, memberScrub{one.Name(), s})
+		return end, err
+	})
+	if err == nil {
+		r.scrub.Store(&all)
 	}
-	n.scrub.Store(&all)
-	return ends.run, nil
+	return stop, err
 }
 
 // memberScrub compares and repairs the replicas of one member.
@@ -65,28 +73,27 @@ type memberScrub struct {
 	*scrub.Scrubber
 }
 
-func (n *Node) scrubMember(one *engine.Supervisor) (*scrub.Scrubber, stop, error) {
-	b := &scrubbing{supervisor: one, disk: n.disk, store: n.control, node: one.Name(), nodes: n.config.Members(), run: newRun()}
+func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.Scrubber, func(), error) {
+	b := &scrubbing{supervisor: one, disk: r.o.Disk, store: o.Store, node: one.Name(), nodes: r.o.Members, run: o.Run}
 	// The member is ready, so the replicas of an earlier rebuild are whole.
 	if err := os.RemoveAll(b.allAside()); err != nil {
 		return nil, nil, fmt.Errorf("remove a damaged replica: %w", err)
 	}
-	o := n.config.Scrub
 	s, err := scrub.Start(scrub.Options{
 		Replicas: b.replicas, Store: one.Store(), Others: b.others, Nodes: b.nodes - 1,
 		StepDown: b.stepDown, Rebuild: b.rebuild,
-		AtStart: o.AtStart, Every: o.Every, ReadEvery: o.ReadEvery, BytesPerSecond: int64(o.BytesPerSecond), Unreadable: n.config.Disk.Encrypted, Log: n.log,
+		AtStart: o.AtStart, Every: o.Every, ReadEvery: o.ReadEvery, BytesPerSecond: o.BytesPerSecond, Unreadable: r.o.Encrypted, Log: r.o.Log,
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	answered, err := n.control.ServeAbout(scrubTopic, b.node, func(_ context.Context, about string) ([][]byte, error) { return encodeReport(s, about) },
-		func(err error) { n.log.Debug("this node could not tell what it stores", "err", err) })
+	answered, err := o.Store.ServeAbout(scrubTopic, b.node, func(_ context.Context, about string) ([][]byte, error) { return encodeReport(s, about) },
+		func(err error) { r.o.Log.Debug("this node could not tell what it stores", "err", err) })
 	if err != nil {
 		s.Close()
 		return nil, nil, err
 	}
-	heard, err := n.control.Serve(suspectTopic, b.node, func(context.Context) ([][]byte, error) {
+	heard, err := o.Store.Serve(suspectTopic, b.node, func(context.Context) ([][]byte, error) {
 		s.Now()
 		s.ReadNow() // counts do not show a damaged message
 		return [][]byte{nil}, nil
@@ -96,13 +103,13 @@ func (n *Node) scrubMember(one *engine.Supervisor) (*scrub.Scrubber, stop, error
 		answered()
 		return nil, nil, err
 	}
-	wait := n.background.start(func(ctx context.Context) { n.passOn(ctx, s, one.Unreadable()) })
-	return s, closing(func() {
+	wait := r.o.Go(func(ctx context.Context) { r.passOn(ctx, o.Store, s, one.Unreadable()) })
+	return s, func() {
 		wait()
 		heard()
 		s.Close()
 		answered()
-	}), nil
+	}, nil
 }
 
 // scrubReport is a part of what a node tells of its replicas.
@@ -132,7 +139,7 @@ func encodeReport(s *scrub.Scrubber, about string) ([][]byte, error) {
 	for chunk := range slices.Chunk(all.Sums, sumsOfPart) {
 		parts = append(parts, scrubReport{Sums: chunk})
 	}
-	return encodeParts(parts)
+	return noderpc.EncodeParts(parts)
 }
 
 func (b *scrubbing) replicas() ([]scrub.Replica, error) {
@@ -172,7 +179,7 @@ func (b *scrubbing) others(ctx context.Context, q *scrub.Question) ([]scrub.Word
 		if a.Node == b.node {
 			continue
 		}
-		parts, err := decodeParts[scrubReport](a)
+		parts, err := noderpc.DecodeParts[scrubReport](a)
 		if err != nil {
 			return nil, err
 		}
@@ -197,11 +204,11 @@ func (b *scrubbing) stepDown(k scrub.Key) error {
 	return m.StepAside(k.Account, k.Stream)
 }
 
-// suspect asks all nodes to compare their replicas soon, because a reader has found something
+// Suspect asks all nodes to compare their replicas soon, because a reader has found something
 // wrong. It does not wait.
-func (n *Node) suspect() {
+func (r *Repairer) Suspect() {
 	select {
-	case n.suspects <- struct{}{}:
+	case r.suspects <- struct{}{}:
 	default: // it is on its way already
 	}
 }
@@ -209,7 +216,7 @@ func (n *Node) suspect() {
 // passOn passes on what is found until the node stops. A stream that the storage cannot read is
 // read by the scrubber. If a reader misses something, all nodes compare their replicas, but not
 // more often than every few seconds.
-func (n *Node) passOn(ctx context.Context, s *scrub.Scrubber, unreadable <-chan string) {
+func (r *Repairer) passOn(ctx context.Context, store *control.Store, s *scrub.Scrubber, unreadable <-chan string) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -217,28 +224,28 @@ func (n *Node) passOn(ctx context.Context, s *scrub.Scrubber, unreadable <-chan 
 		case stream := <-unreadable:
 			s.LookInto(stream)
 			continue
-		case <-n.suspects:
+		case <-r.suspects:
 		}
-		if _, err := n.control.Ask(ctx, suspectTopic, n.config.Members(), scrubWithin); err != nil && ctx.Err() == nil {
-			n.log.Warn("the nodes cannot be asked to compare what they store", "err", err)
+		if _, err := store.Ask(ctx, suspectTopic, r.o.Members, scrubWithin); err != nil && ctx.Err() == nil {
+			r.o.Log.Warn("the nodes cannot be asked to compare what they store", "err", err)
 		}
-		if !sleep(ctx, suspectEvery) {
+		if !streams.Sleep(ctx, suspectEvery) {
 			return
 		}
 	}
 }
 
 // scrubbers returns those of the members of this node.
-func (n *Node) scrubbers() []memberScrub {
-	if all := n.scrub.Load(); all != nil {
+func (r *Repairer) scrubbers() []memberScrub {
+	if all := r.scrub.Load(); all != nil {
 		return *all
 	}
 	return nil
 }
 
-// scrubCounts sums up what was compared. Times are those of the member that is furthest behind.
-func (n *Node) scrubCounts() (sum scrub.Counts) {
-	for i, s := range n.scrubbers() {
+// Counts sums up what was compared. Times are those of the member that is furthest behind.
+func (r *Repairer) Counts() (sum scrub.Counts) {
+	for i, s := range r.scrubbers() {
 		c := s.Counts()
 		sum.Passes, sum.Readings, sum.Bytes = sum.Passes+c.Passes, sum.Readings+c.Readings, sum.Bytes+c.Bytes
 		sum.Found, sum.Repaired = sum.Found+c.Found, sum.Repaired+c.Repaired
@@ -252,18 +259,12 @@ func (n *Node) scrubCounts() (sum scrub.Counts) {
 	return sum
 }
 
-// scrubbed returns the counts for metrics.
-func (n *Node) scrubbed() monitor.Scrubbed {
-	c := n.scrubCounts()
-	return monitor.Scrubbed{Passes: c.Passes, Readings: c.Readings, Bytes: c.Bytes, Found: c.Found, Repaired: c.Repaired}
-}
-
-// scrubState returns the same for operators, nil if nothing is compared.
-func (n *Node) scrubState() *cluster.Scrub {
-	if len(n.scrubbers()) == 0 {
+// State returns the same for operators, nil if nothing is compared.
+func (r *Repairer) State() *cluster.Scrub {
+	if len(r.scrubbers()) == 0 {
 		return nil
 	}
-	c := n.scrubCounts()
+	c := r.Counts()
 	out := &cluster.Scrub{Comparisons: c.Passes, Readings: c.Readings, Found: c.Found, Repaired: c.Repaired}
 	if !c.Passed.IsZero() {
 		at := c.Passed.UTC()
@@ -276,9 +277,10 @@ func (n *Node) scrubState() *cluster.Scrub {
 	return out
 }
 
-func (n *Node) findings() []cluster.Finding {
+// Findings lists the replicas that were found corrupt.
+func (r *Repairer) Findings() []cluster.Finding {
 	var all []cluster.Finding
-	for _, s := range n.scrubbers() {
+	for _, s := range r.scrubbers() {
 		for _, f := range s.Findings() {
 			project := f.Project
 			if _, err := tenancy.ParseProjectID(project); err != nil {

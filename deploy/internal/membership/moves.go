@@ -1,4 +1,4 @@
-package deploy
+package membership
 
 import (
 	"context"
@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	movesEvery = 2 * time.Second
+	// MoveEvery is the interval between calls of Mover.Step.
+	MoveEvery = 2 * time.Second
 	// movesAtOnce is how many replicas a node moves at a time. Each is copied whole.
 	movesAtOnce = 4
 	// askedFor is after how long a move is asked for again.
@@ -32,55 +33,49 @@ const (
 	moveWithin      = 5 * time.Second
 )
 
-// moves gives replicas of this node to others: all when it leaves the cluster, and some when it has more
-// than the others, as after a node was added. JetStream makes the new replica before it removes this one.
-type moves struct {
-	store    *control.Store
-	one      oneMember
-	accounts *accounts.Accounts
-	cluster  *clusterState
-	node     string
-	left     func() // called once, when the node has left
-	log      *slog.Logger
-
-	asked    map[stall]time.Time // moves that are not done
-	empty    int                 // how often in a row there was nothing left to move
-	balanced time.Time           // when all nodes were last compared
+// MoverOptions configure a Mover.
+type MoverOptions struct {
+	Store      *control.Store
+	Supervisor *engine.Supervisor // of this node's member
+	Accounts   *accounts.Accounts
+	Tracker    *Tracker
+	Node       string
+	Left       func() // called once, when the node has left the cluster
+	Log        *slog.Logger
 }
 
-// startMoves watches who is to leave the cluster. In dms dev nobody can.
-func (n *Node) startMoves(context.Context) (stop, error) {
-	one, ok := n.storage.(oneMember)
-	if !ok {
-		return nil, nil
-	}
-	m := &moves{
-		store: n.control, one: one, accounts: n.tenants.accounts, cluster: n.cluster, node: n.config.Node, log: n.log,
-		asked: make(map[stall]time.Time),
-		left: func() {
-			if err := n.markFolderLeft(); err != nil {
-				n.log.Error("the data folder cannot be marked", "err", err)
-			}
-			n.fail(errLeft)
-		},
-	}
-	return closing(n.background.every(movesEvery, func(ctx context.Context) {
-		if err := m.look(ctx); err != nil && ctx.Err() == nil {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "replicas cannot be moved at the moment", slog.Any("err", err))
-		}
-	})), nil
+// Mover moves replicas of this node to others: all of them when the node is retired, and some when it
+// has more than its share. JetStream creates the new replica before it removes the old one.
+type Mover struct {
+	o MoverOptions
+
+	asked    map[streamKey]time.Time // moves in progress
+	empty    int                     // consecutive steps with nothing left to move
+	balanced time.Time               // when all nodes were last compared
 }
 
-func (m *moves) look(ctx context.Context) error {
-	member := m.one.Member()
-	if member == nil || m.left == nil {
+type streamKey struct{ account, stream string }
+
+// NewMover returns a mover, which works only during calls of Step.
+func NewMover(o MoverOptions) *Mover { return &Mover{o: o, asked: make(map[streamKey]time.Time)} }
+
+// Step starts the moves that are due. Call it every MoveEvery, from one goroutine.
+func (m *Mover) Step(ctx context.Context) {
+	if err := m.look(ctx); err != nil && ctx.Err() == nil {
+		m.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to move replicas; will retry", slog.Any("err", err))
+	}
+}
+
+func (m *Mover) look(ctx context.Context) error {
+	member := m.o.Supervisor.Member()
+	if member == nil || m.o.Left == nil {
 		return nil
 	}
-	all, _, err := readDepartures(ctx, m.store)
+	all, _, err := readDepartures(ctx, m.o.Store)
 	if err != nil {
 		return err
 	}
-	switch own, leaves := all[m.node]; {
+	switch own, leaves := all[m.o.Node]; {
 	case leaves && !own.Left:
 		return m.leave(ctx, member)
 	case member.IsClusterLeader():
@@ -94,7 +89,7 @@ func (m *moves) look(ctx context.Context) error {
 
 // leave moves all replicas, and ends the node when none is left. One may have been made meanwhile, so it
 // looks twice.
-func (m *moves) leave(ctx context.Context, member *engine.Member) error {
+func (m *Mover) leave(ctx context.Context, member *engine.Member) error {
 	have, err := member.Replicas()
 	if err != nil {
 		return err
@@ -106,21 +101,21 @@ func (m *moves) leave(ctx context.Context, member *engine.Member) error {
 	if m.empty++; m.empty < 3 {
 		return nil
 	}
-	if err := changeDepartures(ctx, m.store, func(d departures) error { d.leave(m.node); return nil }); err != nil {
+	if err := changeDepartures(ctx, m.o.Store, func(d departures) error { d.leave(m.o.Node); return nil }); err != nil {
 		return err
 	}
-	m.log.LogAttrs(ctx, slog.LevelWarn, "this node has left the cluster: all it stored is on other nodes")
-	m.left()
-	m.left = nil
+	m.o.Log.LogAttrs(ctx, slog.LevelWarn, "this node has left the cluster: all it stored is on other nodes")
+	m.o.Left()
+	m.o.Left = nil
 	return nil
 }
 
 // move asks for moves of the first replicas, until so many are on their way as there may be.
-func (m *moves) move(ctx context.Context, have []engine.Replica, most int) error {
+func (m *Mover) move(ctx context.Context, have []engine.Replica, most int) error {
 	var refused []error
-	there := make(map[stall]bool, len(have))
+	there := make(map[streamKey]bool, len(have))
 	for _, r := range have {
-		there[stall{r.Account, r.Stream}] = true
+		there[streamKey{r.Account, r.Stream}] = true
 	}
 	for k, at := range m.asked {
 		if !there[k] || time.Since(at) > askedFor {
@@ -128,7 +123,7 @@ func (m *moves) move(ctx context.Context, have []engine.Replica, most int) error
 		}
 	}
 	for _, r := range have {
-		k := stall{r.Account, r.Stream}
+		k := streamKey{r.Account, r.Stream}
 		if len(m.asked) >= min(most, movesAtOnce) {
 			break
 		}
@@ -144,8 +139,8 @@ func (m *moves) move(ctx context.Context, have []engine.Replica, most int) error
 }
 
 // evacuate has another member take the place of this one.
-func (m *moves) evacuate(ctx context.Context, r engine.Replica) error {
-	conn, err := m.accounts.Connect(ctx, tenancy.ProjectID(r.Name))
+func (m *Mover) evacuate(ctx context.Context, r engine.Replica) error {
+	conn, err := m.o.Accounts.Connect(ctx, tenancy.ProjectID(r.Name))
 	if errors.Is(err, tenancy.ErrNoProject) {
 		return nil // it is being deleted
 	}
@@ -153,7 +148,7 @@ func (m *moves) evacuate(ctx context.Context, r engine.Replica) error {
 		return err
 	}
 	defer conn.Close()
-	err = askJetStream(ctx, conn, evacuateSubject+r.Stream, map[string]string{"peer": m.node})
+	err = askJetStream(ctx, conn, evacuateSubject+r.Stream, map[string]string{"peer": m.o.Node})
 	if streams.Code(err) == streams.CodeNotMoved {
 		return nil // the move is on its way, or no member has told yet that it has room: asked again later
 	}
@@ -162,7 +157,7 @@ func (m *moves) evacuate(ctx context.Context, r engine.Replica) error {
 
 // forget removes the members that have left from the cluster. Only the member that leads the cluster does
 // so, since it knows who is silent.
-func (m *moves) forget(ctx context.Context, member *engine.Member, all departures) error {
+func (m *Mover) forget(ctx context.Context, member *engine.Member, all departures) error {
 	info, err := member.Jsz(nil)
 	if err != nil || info.Meta == nil {
 		return err
@@ -175,7 +170,7 @@ func (m *moves) forget(ctx context.Context, member *engine.Member, all departure
 	}
 	for _, p := range info.Meta.Replicas {
 		if name, ok := left[p.Peer]; ok && (p.Offline || p.Active > silentFor) {
-			if err := m.cluster.forget(ctx, name); err != nil && !errors.Is(err, cluster.ErrNoMember) {
+			if err := m.o.Tracker.forget(ctx, name); err != nil && !errors.Is(err, cluster.ErrNoMember) {
 				return err
 			}
 		}

@@ -1,4 +1,4 @@
-package deploy
+package repair
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/scrub"
-	"dms/tenancy/accounts"
+	"dms/tenancy/streams"
 )
 
 // A leader that cannot read a record says that there is none. No node starts without the service's own records, and replicas are
@@ -21,42 +21,39 @@ const (
 	yieldFor   = 10 * time.Minute // by then the scrubber reads all files
 )
 
-// yieldDamagedRecords reads the files of the service's own records while the cluster elects its leaders.
-func (n *Node) yieldDamagedRecords(ctx context.Context) (stop, error) {
-	if n.config.Disk.Encrypted {
-		return nil, nil
+// YieldDamagedRecords reads the files of the service's own records while the cluster elects its leaders.
+// account is the public key of the service's own account.
+func (r *Repairer) YieldDamagedRecords(ctx context.Context, account string) error {
+	if r.o.Encrypted {
+		return nil
 	}
-	account, _, err := accounts.Token(accountOptions(n.config, n.keys), controlProject(n.config, 0))
-	if err != nil {
-		return nil, err
-	}
-	for _, one := range n.storage.Supervisors() {
+	for _, one := range r.o.Supervisors {
 		folders, err := filepath.Glob(scrub.StreamFolder(one.Store(), scrub.Key{Account: account, Stream: buckets}))
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, folder := range folders {
 			k := scrub.Key{Account: account, Stream: filepath.Base(folder)}
 			switch bad, err := scrub.Check(ctx, one.Store(), k); {
 			case err != nil: // the scrubber tries again
-				n.log.LogAttrs(ctx, slog.LevelWarn, "the service's own records could not be checked", slog.String("stream", k.Stream), slog.Any("err", err))
+				r.o.Log.LogAttrs(ctx, slog.LevelWarn, "the service's own records could not be checked", slog.String("stream", k.Stream), slog.Any("err", err))
 			case bad != "":
-				n.log.LogAttrs(ctx, slog.LevelWarn, "a replica of the service's own records is damaged, and kept from leading", slog.String("stream", k.Stream), slog.String("what", bad))
-				n.background.start(func(ctx context.Context) { n.yield(ctx, one, k) })
+				r.o.Log.LogAttrs(ctx, slog.LevelWarn, "a replica of the service's own records is damaged, and kept from leading", slog.String("stream", k.Stream), slog.String("what", bad))
+				r.o.Go(func(ctx context.Context) { r.yield(ctx, one, k) })
 			}
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // yield gives up the lead of a stream whenever the member has it, until the scrubber does that.
-func (n *Node) yield(ctx context.Context, one *engine.Supervisor, k scrub.Key) {
+func (r *Repairer) yield(ctx context.Context, one *engine.Supervisor, k scrub.Key) {
 	found := func(s memberScrub) bool {
 		return s.member == one.Name() && slices.ContainsFunc(s.Findings(), func(f scrub.Finding) bool { return f.Key == k })
 	}
 	ctx, cancel := context.WithTimeout(ctx, yieldFor)
 	defer cancel()
-	for again := true; again && !slices.ContainsFunc(n.scrubbers(), found); again = sleep(ctx, yieldEvery) {
+	for again := true; again && !slices.ContainsFunc(r.scrubbers(), found); again = streams.Sleep(ctx, yieldEvery) {
 		if m := one.Member(); m != nil && m.LeadsStream(k.Account, k.Stream) {
 			_ = m.StepDown(k.Account, k.Stream) // it is tried again
 		}

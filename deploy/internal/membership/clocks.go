@@ -1,4 +1,4 @@
-package deploy
+package membership
 
 import (
 	"context"
@@ -7,11 +7,15 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"dms/deploy/internal/noderpc"
+	"dms/mapping/control"
 )
 
 const (
 	clockTopic = "clock"
-	clockEvery = 10 * time.Second
+	// ClockEvery is the interval between calls of Clock.Compare.
+	ClockEvery = 10 * time.Second
 	// clockOff is how far a clock may differ from two others that agree. Each node judges the times
 	// in handlers and tokens by its own clock.
 	clockOff = 5 * time.Second
@@ -23,40 +27,34 @@ type clockReport struct {
 	At   int64  `json:"at"` // nanoseconds of Unix time
 }
 
-// clock knows from the other nodes whether the clock of this node is wrong. The zero value takes it
+// Clock knows from the other nodes whether the clock of this node is wrong. The zero value takes it
 // to be right.
-type clock struct {
+type Clock struct {
 	off    atomic.Int64 // nanoseconds by which the others are ahead; 0 while it is right
 	behind atomic.Pointer[time.Duration]
 }
 
-// compareClocks compares the clock with those of the other nodes, at once and then until the node
-// stops. So a node with a wrong clock never answers requests.
-func (n *Node) compareClocks(context.Context) (stop, error) {
-	if n.apiNodes == 1 { // there is one clock
-		return nil, nil
-	}
-	end, err := answerNodes(n, clockTopic, func(context.Context, struct{}) (clockReport, error) {
-		return clockReport{n.config.Node, time.Now().UnixNano()}, nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	n.compareClock(n.background.ctx)
-	n.background.start(func(ctx context.Context) {
-		for sleep(ctx, clockEvery) {
-			n.compareClock(ctx)
-		}
-	})
-	return end, nil
+// ClockOptions name the nodes that compare their clocks.
+type ClockOptions struct {
+	Store *control.Store
+	Node  string // name of this node
+	Nodes int
+	Log   *slog.Logger
 }
 
-// compareClock asks the others for the time. Without enough answers the verdict stays as it is.
-func (n *Node) compareClock(ctx context.Context) {
+// ServeClock reports this node's time to the others until stop is called.
+func ServeClock(o ClockOptions) (stop func(), err error) {
+	return noderpc.Serve(o.Store, o.Node, o.Log, clockTopic, func(context.Context, struct{}) (clockReport, error) {
+		return clockReport{o.Node, time.Now().UnixNano()}, nil
+	})
+}
+
+// Compare asks the others for the time. Without enough answers the verdict stays as it is.
+func (c *Clock) Compare(ctx context.Context, o ClockOptions) {
 	asked := time.Now()
-	all, err := askNodes[clockReport](ctx, n.control, n.apiNodes, clockTopic, struct{}{})
+	all, err := noderpc.Ask[clockReport](ctx, o.Store, o.Nodes, clockTopic, struct{}{})
 	if err != nil {
-		n.log.Debug("clocks could not be compared", "err", err)
+		o.Log.Debug("clocks could not be compared", "err", err)
 		return
 	}
 	// An answer was given at some time between the question and now. The middle is wrong by half a
@@ -64,21 +62,26 @@ func (n *Node) compareClock(ctx context.Context) {
 	middle := asked.Add(time.Since(asked) / 2).UnixNano()
 	var ahead []time.Duration
 	for _, a := range all {
-		if a.Node != n.config.Node {
+		if a.Node != o.Node {
 			ahead = append(ahead, time.Duration(a.At-middle))
 		}
 	}
+	c.Observe(ctx, ahead, o.Log)
+}
+
+// Observe updates the verdict, given how far the clock of each other node is ahead.
+func (c *Clock) Observe(ctx context.Context, ahead []time.Duration, log *slog.Logger) {
 	off, known := judgeClock(ahead)
 	if !known {
 		return
 	}
 	behind := middleClock(ahead)
-	n.clock.behind.Store(&behind)
-	switch before := n.clock.off.Swap(int64(off)); {
+	c.behind.Store(&behind)
+	switch before := c.off.Swap(int64(off)); {
 	case before == 0 && off != 0:
-		n.log.LogAttrs(ctx, slog.LevelError, "the clock of this node is wrong, so it answers no requests", slog.Duration("others_ahead", off))
+		log.LogAttrs(ctx, slog.LevelError, "the clock of this node is wrong, so it answers no requests", slog.Duration("others_ahead", off))
 	case before != 0 && off == 0:
-		n.log.LogAttrs(ctx, slog.LevelWarn, "the clock of this node is right again")
+		log.LogAttrs(ctx, slog.LevelWarn, "the clock of this node is right again")
 	}
 }
 
@@ -108,8 +111,8 @@ func middleClock(ahead []time.Duration) time.Duration {
 	return all[len(all)/2]
 }
 
-// wrong says what is wrong with the clock, or "".
-func (c *clock) wrong() string {
+// Wrong says what is wrong with the clock, or "".
+func (c *Clock) Wrong() string {
 	switch off := time.Duration(c.off.Load()).Round(time.Second); {
 	case off > 0:
 		return fmt.Sprintf("the clock of this node is %v behind those of the others", off)
@@ -118,3 +121,6 @@ func (c *clock) wrong() string {
 	}
 	return ""
 }
+
+// Behind returns how far the clock is behind the median of all nodes, or nil if that is unknown.
+func (c *Clock) Behind() *time.Duration { return c.behind.Load() }

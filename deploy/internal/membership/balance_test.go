@@ -1,4 +1,4 @@
-package deploy
+package membership
 
 import (
 	"slices"

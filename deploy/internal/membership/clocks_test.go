@@ -1,9 +1,6 @@
-package deploy
+package membership
 
 import (
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 	"time"
 )
@@ -47,30 +44,6 @@ func TestTheClockInTheMiddleIsTakenForRight(t *testing.T) {
 	} {
 		if got := middleClock(c.ahead); got != c.want {
 			t.Errorf("%s: it is %v behind, want %v", name, got, c.want)
-		}
-	}
-}
-
-func TestANodeWithAWrongClockAnswersNoRequests(t *testing.T) {
-	var n Node
-	var api http.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
-	n.handler.Store(&api)
-	ask := func() *httptest.ResponseRecorder {
-		w := httptest.NewRecorder()
-		n.serveAPI(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v2/p/queues", nil))
-		return w
-	}
-	if w := ask(); w.Code != http.StatusOK {
-		t.Errorf("with a right clock it answers %d", w.Code)
-	}
-	for off, want := range map[time.Duration]string{5 * time.Minute: "5m0s behind", -time.Hour: "1h0m0s ahead"} {
-		n.clock.off.Store(int64(off))
-		w := ask()
-		if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || !strings.Contains(w.Body.String(), want) {
-			t.Errorf("with a wrong clock it answers %d %q, want 503 with %q", w.Code, w.Body, want)
-		}
-		if why := n.notReady(); !strings.Contains(why, want) {
-			t.Errorf("not ready because %q, want %q", why, want)
 		}
 	}
 }

@@ -1,0 +1,228 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/deploy/engine"
+	"dms/mapping/control"
+	"dms/monitor/cluster"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	clusterTopic = "cluster"
+	// PollEvery is how often nodes ask each other, and clusterWithin how long they wait for
+	// answers.
+	PollEvery     = 5 * time.Second
+	clusterWithin = 2 * time.Second
+	// recently is for how long the last report of a node counts.
+	recently = time.Minute
+)
+
+// TrackerOptions configure a Tracker.
+type TrackerOptions struct {
+	Store   *control.Store
+	System  *nats.Conn        // connection to the system account
+	Node    string            // name of this node
+	Nodes   int               // number of nodes; 1 if all members run in this process
+	Members []string          // names of the configured members
+	Zones   map[string]string // by member name
+	// Describe returns the report of this node. A brief report omits members and findings.
+	Describe func(brief bool) cluster.Node
+	// DiskFull returns an error while a disk of this node is nearly full.
+	DiskFull func() error
+	Log      *slog.Logger
+}
+
+// Tracker collects the reports of all nodes. It implements facade.Cluster.
+type Tracker struct {
+	o TrackerOptions
+
+	mu    sync.Mutex
+	heard map[string]heard // by node
+}
+
+// heard is the last report of a node.
+type heard struct {
+	at   time.Time
+	full bool
+}
+
+// NewTracker returns a tracker that has no reports yet.
+func NewTracker(o TrackerOptions) *Tracker { return &Tracker{o: o, heard: make(map[string]heard)} }
+
+// Serve responds to the trackers of all nodes until stop is called.
+func (p *Tracker) Serve() (stop func(), err error) {
+	return p.o.Store.ServeAbout(clusterTopic, p.o.Node, func(_ context.Context, about string) ([][]byte, error) {
+		b, err := json.Marshal(p.o.Describe(about == aboutDisk))
+		return [][]byte{b}, err
+	}, func(err error) { p.o.Log.Warn("failed to report the node's state", "err", err) })
+}
+
+// Poll refreshes the disk states that Room depends on. Call it every PollEvery.
+func (p *Tracker) Poll(ctx context.Context) {
+	if _, err := p.hear(ctx, aboutDisk, p.o.Nodes); err != nil && ctx.Err() == nil {
+		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to poll the other nodes", slog.Any("err", err))
+	}
+}
+
+// aboutDisk asks for the disks only, which costs nothing. For all else, the node counts what its
+// members store.
+const aboutDisk = "disk"
+
+// hear asks all nodes, and waits for so many answers. The report of this node is always there, even if no node can be asked.
+func (p *Tracker) hear(ctx context.Context, about string, nodes int) ([]cluster.Node, error) {
+	answers, err := p.o.Store.AskAbout(ctx, clusterTopic, about, nodes, clusterWithin)
+	own := p.o.Describe(about == aboutDisk)
+	all := []cluster.Node{own}
+	for _, a := range answers {
+		var n cluster.Node
+		if len(a.Parts) != 1 || json.Unmarshal(a.Parts[0], &n) != nil || n.Name == own.Name {
+			continue
+		}
+		all = append(all, n)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	for _, n := range all {
+		p.heard[n.Name] = heard{at: now, full: n.Disk.Full}
+	}
+	return all, err
+}
+
+// Cluster implements facade.Cluster.
+func (p *Tracker) Cluster(ctx context.Context) (cluster.State, error) {
+	return p.sum(ctx, p.o.Nodes)
+}
+
+// sum asks the nodes, and waits for so many answers.
+func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
+	nodes, err := p.hear(ctx, "", answers)
+	if err != nil && ctx.Err() != nil {
+		return cluster.State{}, err
+	}
+	names, leaving := p.o.Members, departures(nil)
+	if p.o.Nodes > 1 {
+		known, cancel := context.WithTimeout(ctx, clusterWithin) // without a leader nobody answers
+		defer cancel()
+		if leaving, _, err = readDepartures(known, p.o.Store); err != nil {
+			p.o.Log.LogAttrs(ctx, slog.LevelDebug, "it is not known who leaves the cluster", slog.Any("err", err))
+		}
+		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return leaving[name].Left })
+	}
+	for i := range nodes {
+		for j := range nodes[i].Members {
+			m := &nodes[i].Members[j]
+			_, m.Leaving = leaving[m.Name]
+			m.Zone = cmp.Or(m.Zone, p.o.Zones[m.Name]) // nodes of an earlier version do not tell it
+		}
+	}
+	s := cluster.Sum(names, nodes, p.others(time.Now()) != nil)
+	if p.o.Nodes == 1 && s.CanLose > 0 {
+		s.CanLose, s.Verdict = 0, "one machine: with its disks everything is lost"
+	}
+	return s, nil
+}
+
+// everybody has a question wait for all who may answer in time, also those who are not in the
+// configuration.
+const everybody = 1 << 10
+
+// RemoveMember implements facade.Cluster. If the member was removed before, the error says that
+// there is none.
+func (p *Tracker) RemoveMember(ctx context.Context, name string) error {
+	s, err := p.sum(ctx, everybody)
+	if err != nil {
+		return err
+	}
+	if err := s.MayRemove(name); err != nil {
+		return err
+	}
+	if err := p.forget(ctx, name); err != nil {
+		return err
+	}
+	return changeDepartures(ctx, p.o.Store, func(d departures) error { d.leave(name); return nil })
+}
+
+// RetireMember implements facade.Cluster.
+func (p *Tracker) RetireMember(ctx context.Context, name string) error {
+	s, err := p.sum(ctx, everybody)
+	if err != nil {
+		return err
+	}
+	if err := s.MayRetire(name); err != nil {
+		return err
+	}
+	return changeDepartures(ctx, p.o.Store, func(d departures) error {
+		if _, leaves := d[name]; !leaves {
+			d[name] = departure{Since: time.Now().UTC()}
+		}
+		return nil
+	})
+}
+
+// forget has the cluster go on without a member.
+func (p *Tracker) forget(ctx context.Context, name string) error {
+	err := askJetStream(ctx, p.o.System, removeSubject, map[string]string{"peer_id": engine.PeerID(name)})
+	if streams.Code(err) == streams.CodeNotMember {
+		return cluster.ErrNoMember
+	}
+	if err != nil {
+		return fmt.Errorf("remove member %s: %w", name, err)
+	}
+	p.o.Log.Warn("a member was removed", "member", name)
+	return nil
+}
+
+const removeSubject = "$JS.API.SERVER.REMOVE"
+
+var errOthersFull = errors.New("the disks of other nodes are nearly full")
+
+// Room returns why nothing more may be stored through this node, or nil.
+func (p *Tracker) Room() error {
+	if err := p.o.DiskFull(); err != nil {
+		return err
+	}
+	return p.others(time.Now())
+}
+
+// others returns an error if two replicas of a queue may lie on full disks. One full disk does no harm:
+// its member falls behind, or fails and comes back, and the others store. If a disk is full, a node
+// without a recent report counts as one that could not store.
+func (p *Tracker) others(now time.Time) error {
+	if p.o.Nodes == 1 {
+		return p.o.DiskFull()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	full, roomy := 0, 0
+	for _, h := range p.heard {
+		switch {
+		case now.Sub(h.at) > recently:
+		case h.full:
+			full++
+		default:
+			roomy++
+		}
+	}
+	if full > 0 && roomy < p.o.Nodes-1 {
+		return fmt.Errorf("%w: %d of %d have room", errOthersFull, roomy, p.o.Nodes)
+	}
+	return nil
+}
+
+// Ping returns one response from each running node, of any version. It waits for at most nodes responses.
+func Ping(ctx context.Context, store *control.Store, nodes int) ([]control.Answer, error) {
+	return store.AskAbout(ctx, clusterTopic, aboutDisk, nodes, clusterWithin)
+}

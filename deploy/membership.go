@@ -1,0 +1,100 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"dms/deploy/internal/membership"
+	"dms/tenancy/streams"
+)
+
+// refuseLeftFolder stops the start of a node that knows it has left the cluster.
+func (n *Node) refuseLeftFolder(context.Context) (stop, error) {
+	return nil, membership.CheckNotLeft(n.config.DataFolder)
+}
+
+// refuseIfLeft stops the start of a node that was removed while it was down.
+func (n *Node) refuseIfLeft(ctx context.Context) (stop, error) {
+	if n.apiNodes == 1 {
+		return nil, nil
+	}
+	departed, err := membership.Departed(ctx, n.control)
+	if slices.Contains(departed, n.config.Node) {
+		return nil, errors.Join(membership.ErrLeft, membership.MarkLeft(n.config.DataFolder, n.config.Node))
+	}
+	return nil, err
+}
+
+// compareClocks compares clocks once before it returns, so a node with a wrong clock never serves.
+func (n *Node) compareClocks(context.Context) (stop, error) {
+	if n.apiNodes == 1 {
+		return nil, nil
+	}
+	o := membership.ClockOptions{Store: n.control, Node: n.config.Node, Nodes: n.apiNodes, Log: n.log}
+	end, err := membership.ServeClock(o)
+	if err != nil {
+		return nil, err
+	}
+	n.clock.Compare(n.background.ctx, o)
+	n.background.start(func(ctx context.Context) {
+		for streams.Sleep(ctx, membership.ClockEvery) {
+			n.clock.Compare(ctx, o)
+		}
+	})
+	return closing(end), nil
+}
+
+func (n *Node) startClusterState(context.Context) (stop, error) {
+	n.cluster = membership.NewTracker(membership.TrackerOptions{
+		Store: n.control, System: n.system, Node: n.config.Node, Nodes: n.apiNodes,
+		Members: n.memberNames(), Zones: n.memberZones(), Describe: n.describe, DiskFull: n.disk.Full, Log: n.log,
+	})
+	end, err := n.cluster.Serve()
+	if err != nil {
+		return nil, err
+	}
+	wait := n.background.every(membership.PollEvery, n.cluster.Poll)
+	return closing(func() { wait(); end() }), nil
+}
+
+// startMoves does nothing if all members run in this process.
+func (n *Node) startMoves(context.Context) (stop, error) {
+	one, ok := n.storage.(oneMember)
+	if !ok {
+		return nil, nil
+	}
+	m := membership.NewMover(membership.MoverOptions{
+		Store: n.control, Supervisor: one.Supervisor, Accounts: n.tenants.accounts, Tracker: n.cluster, Node: n.config.Node, Log: n.log,
+		Left: func() {
+			if err := membership.MarkLeft(n.config.DataFolder, n.config.Node); err != nil {
+				n.log.Error("failed to mark the data directory as retired", "err", err)
+			}
+			n.fail(membership.ErrLeft)
+		},
+	})
+	return closing(n.background.every(membership.MoveEvery, m.Step)), nil
+}
+
+// memberNames lists the members that the cluster should have.
+func (n *Node) memberNames() []string {
+	var names []string
+	for _, p := range n.config.Cluster.Peers {
+		names = append(names, p.Name)
+	}
+	if len(names) == 0 { // all in this process
+		for _, p := range n.storage.States() {
+			names = append(names, p.name)
+		}
+	}
+	return names
+}
+
+// memberZones returns the zones that the configuration gives to members, by name.
+func (n *Node) memberZones() map[string]string {
+	zones := make(map[string]string)
+	for _, p := range n.config.Cluster.Peers {
+		zones[p.Name] = p.Zone
+	}
+	return zones
+}
