@@ -2,15 +2,10 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"reflect"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
+	"dms/deploy/engine/internal/natspriv"
 )
 
 // A ping and its answer wait behind all else on their route, under overload for seconds. The server would close the route then, and
@@ -33,7 +28,7 @@ func (m *Member) spareBusyRoutes(ctx context.Context) {
 			return
 		case <-t.C:
 		}
-		members, err := routeConnsOf(m.server)
+		members, err := natspriv.RoutesOf(m.server)
 		if err != nil {
 			m.log.LogAttrs(ctx, slog.LevelWarn, "an overload may close routes to other members: the engine is another one", slog.Any("err", err))
 			return
@@ -53,82 +48,31 @@ type routeHistory struct {
 }
 
 // spare looks at the routes to one member, and notes in now what it has seen.
-func spare(routes []routeConn, before, now map[uint64]routeHistory) {
+func spare[R routeConn](routes []R, before, now map[uint64]routeHistory) {
 	there := false
 	for _, r := range routes {
-		h, known := before[*r.id]
-		received := atomic.LoadInt64(r.received)
+		h, known := before[r.ID()]
+		received := r.Received()
 		there = there || known && received != h.received
 		h.received = received
-		r.lock.RLock()
-		if *r.unanswered == 0 {
+		if r.Unanswered() == 0 {
 			there, h.spared = true, 0
 		}
-		r.lock.RUnlock()
-		now[*r.id] = h
+		now[r.ID()] = h
 	}
 	for _, r := range routes {
-		h := now[*r.id]
-		r.lock.Lock()
-		if there && *r.unanswered >= mostPings && h.spared < mostSpared {
-			*r.unanswered--
+		h := now[r.ID()]
+		if there && h.spared < mostSpared && r.ForgivePing(mostPings) {
 			h.spared++
 		}
-		r.lock.Unlock()
-		now[*r.id] = h
+		now[r.ID()] = h
 	}
 }
 
-// routeConn is the server's connection of one route.
-// Source: nats-server v2.15.3, server/client.go, client and processPingTimer.
-type routeConn struct {
-	client     reflect.Value
-	lock       *sync.RWMutex
-	id         *uint64
-	received   *int64 // bytes of messages; atomic
-	unanswered *int   // pings
-}
-
-// routeConnsOf returns the routes to each life of the other members.
-func routeConnsOf(s *server.Server) (members [][]routeConn, err error) {
-	v := reflect.ValueOf(s).Elem()
-	lock, err := fieldOf[sync.RWMutex](v, "mu")
-	if err != nil {
-		return nil, err
-	}
-	all := fieldNamed(v, "routes")
-	if all.Kind() != reflect.Map || all.Type().Elem() != reflect.SliceOf(reflect.TypeOf(s.GetClient).Out(0)) {
-		return nil, fmt.Errorf("%v has no routes by member", v.Type())
-	}
-	lock.RLock()
-	defer lock.RUnlock()
-	for each := all.MapRange(); each.Next(); {
-		var routes []routeConn
-		for _, c := range each.Value().Seq2() {
-			if c.IsNil() {
-				continue
-			}
-			r, err := openRouteConn(c.Elem())
-			if err != nil {
-				return nil, err
-			}
-			routes = append(routes, r)
-		}
-		members = append(members, routes)
-	}
-	return members, nil
-}
-
-func openRouteConn(client reflect.Value) (routeConn, error) {
-	ping := fieldNamed(client, "ping")
-	if ping.Kind() != reflect.Struct {
-		return routeConn{}, fmt.Errorf("%v has no pings", client.Type())
-	}
-	r := routeConn{client: client}
-	var errs [4]error
-	r.lock, errs[0] = fieldOf[sync.RWMutex](client, "mu")
-	r.id, errs[1] = fieldOf[uint64](client, "cid")
-	r.received, errs[2] = fieldOf[int64](client, "inBytes")
-	r.unanswered, errs[3] = fieldOf[int](ping, "out")
-	return r, errors.Join(errs[:]...)
+// routeConn is a natspriv.Route.
+type routeConn interface {
+	ID() uint64
+	Received() int64
+	Unanswered() int
+	ForgivePing(limit int) bool
 }

@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"errors"
 	"net"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -21,29 +23,30 @@ func TestARouteWithoutAnswersIsKeptForSomeTimeWhileItsMemberIsThere(t *testing.T
 	waitReady(t, cluster)
 	s := cluster.Member(0).server
 	list := func() []*server.RouteInfo { return (&routeList{server: s}).look(time.Now()) }
-	var route routeConn
+	var route reflect.Value
 	wait(t, func() string {
 		all := list()
 		if len(all) < 8 || time.Since(all[0].Start) < 2*time.Second {
 			return "members still dial each other"
 		}
-		members, err := routeConnsOf(s)
+		routes, err := cluster.Member(0).routesTo(cluster.Member(1))
 		if err != nil {
 			t.Fatal(err)
 		}
-		route = members[0][0]
+		route = routes[0].Elem()
 		return ""
 	})
-	conn, err := fieldOf[net.Conn](route.client, "nc")
-	if err != nil {
+	conn, noConn := fieldOf[net.Conn](route, "nc")
+	lock, noLock := fieldOf[sync.RWMutex](route, "mu")
+	if err := errors.Join(noConn, noLock); err != nil {
 		t.Fatal(err)
 	}
 	begin := time.Now()
-	route.lock.Lock()
+	lock.Lock()
 	*conn = swallowing{*conn}
-	route.lock.Unlock()
+	lock.Unlock()
 	wait(t, func() string {
-		if slices.ContainsFunc(list(), func(r *server.RouteInfo) bool { return r.Rid == *route.id }) {
+		if slices.ContainsFunc(list(), func(r *server.RouteInfo) bool { return r.Rid == route.FieldByName("cid").Uint() }) {
 			return "the route is open"
 		}
 		return ""
@@ -51,6 +54,24 @@ func TestARouteWithoutAnswersIsKeptForSomeTimeWhileItsMemberIsThere(t *testing.T
 	if took, least := time.Since(begin), (mostPings+2)*pingRoutes; took < least {
 		t.Errorf("the route was closed after %v, want more than %v", took, least)
 	}
+}
+
+type fakeRoute struct {
+	id         uint64
+	received   int64
+	unanswered int
+}
+
+func (r *fakeRoute) ID() uint64      { return r.id }
+func (r *fakeRoute) Received() int64 { return r.received }
+func (r *fakeRoute) Unanswered() int { return r.unanswered }
+
+func (r *fakeRoute) ForgivePing(limit int) bool {
+	if r.unanswered < limit {
+		return false
+	}
+	r.unanswered--
+	return true
 }
 
 func TestOnlyRoutesToAMemberThatIsThereAreSpared(t *testing.T) {
@@ -63,16 +84,15 @@ func TestOnlyRoutesToAMemberThatIsThereAreSpared(t *testing.T) {
 		"answers on another one":  {0, 0, mostSpared},
 		"is heard on another one": {1, 100, mostSpared},
 	} {
-		slow := routeConn{lock: new(sync.RWMutex), id: new(uint64(1)), received: new(int64(5)), unanswered: new(0)}
-		other := routeConn{lock: new(sync.RWMutex), id: new(uint64(2)), received: new(int64(5)), unanswered: &row.unanswered}
+		slow, other := &fakeRoute{1, 5, 0}, &fakeRoute{2, 5, row.unanswered}
 		var before map[uint64]routeHistory
 		spared := 0
 		for range 3 * mostSpared {
-			*slow.unanswered = mostPings
-			*other.received += row.receives
+			slow.unanswered = mostPings
+			other.received += row.receives
 			now := make(map[uint64]routeHistory)
 			spare([]routeConn{slow, other}, before, now)
-			before, spared = now, spared+mostPings-*slow.unanswered
+			before, spared = now, spared+mostPings-slow.unanswered
 		}
 		if spared != row.want {
 			t.Errorf("%s: %d pings are spared, want %d", name, spared, row.want)

@@ -46,7 +46,7 @@ func (d *deposedWatch) look(now time.Time, majority bool, away int) {
 	case now.Sub(d.back) < deposedWithin:
 		for _, node := range d.led {
 			if view, ok := node.look(); ok && view.denied() {
-				node.campaign()
+				node.campaign(view)
 			}
 		}
 	case away == 0:

@@ -13,7 +13,7 @@ type campaignCounter struct {
 	campaigns int
 }
 
-func (c *campaignCounter) campaign() bool { c.campaigns++; return true }
+func (c *campaignCounter) campaign(raftView) bool { c.campaigns++; return true }
 
 func TestOnlyALeaderThatIsDeposedByAReturnAsksForVotes(t *testing.T) {
 	unled := raftView{term: 9, role: server.Follower}

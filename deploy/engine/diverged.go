@@ -37,7 +37,7 @@ func (m *Member) rewind(ctx context.Context, groups <-chan string) {
 		case <-ctx.Done():
 			return
 		case group := <-groups:
-			if node, err := openRaftNode(nodes.of(group)); err == nil && watched[group] == nil {
+			if node, err := openRaftNode(nodes.Of(group)); err == nil && watched[group] == nil {
 				watched[group] = &divergence{node: node}
 			}
 		case now := <-tick:

@@ -25,7 +25,7 @@ const (
 // sequences up to the one in a record before it checks the record's checksum. If one bit high up is
 // flipped, this lasts until no memory is left. The storage answers meanwhile, until somebody
 // writes to that stream, which may take a minute. So the growth of the heap counts as a sign too.
-// Source: nats-server v2.15.2, server/filestore.go, indexCacheBuf.
+// Source: nats-server v2.15.3, server/filestore.go, indexCacheBuf.
 type endlessRead struct {
 	reading map[string]int // files that are being read, and at how many looks in a row
 	largest uint64         // heap at which goroutines were looked at

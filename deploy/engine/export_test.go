@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"reflect"
 	"slices"
@@ -52,7 +53,7 @@ func (m *Member) TakeNoStreams() (resume func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	node := nodes.of(clusterGroup)
+	node := nodes.Of(clusterGroup)
 	_ = node.StepDown() // it fails for a follower
 	return node.ResumeApply, node.PauseApply()
 }
@@ -126,13 +127,22 @@ func (m *Member) routesTo(other *Member) (routes []reflect.Value, err error) {
 			routes = append(routes, c.Elem().Addr()) // not the place in the pool, which changes
 		}
 	}
-	if pool := fieldNamed(v, "routes").MapIndex(id); pool.IsValid() {
+	if pool := v.FieldByName("routes").MapIndex(id); pool.IsValid() {
 		for _, c := range pool.Seq2() {
 			add(c)
 		}
 	}
-	for _, ofAccount := range fieldNamed(v, "accRoutes").Seq2() {
+	for _, ofAccount := range v.FieldByName("accRoutes").Seq2() {
 		add(ofAccount.MapIndex(id))
 	}
 	return routes, nil
+}
+
+// fieldOf points to a private field of the server, for tests that inject faults or observe it.
+func fieldOf[T any](of reflect.Value, name string) (*T, error) {
+	f := of.FieldByName(name)
+	if !f.IsValid() || f.Type() != reflect.TypeFor[T]() {
+		return nil, fmt.Errorf("%v has no field %s of type %v", of.Type(), name, reflect.TypeFor[T]())
+	}
+	return (*T)(f.Addr().UnsafePointer()), nil
 }

@@ -3,9 +3,10 @@ package engine
 import (
 	"context"
 	"log/slog"
-	"reflect"
 	"sync/atomic"
 	"time"
+
+	"dms/deploy/engine/internal/natspriv"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -49,7 +50,7 @@ func (m *Member) beat(ctx context.Context) {
 		if beating.CompareAndSwap(false, true) {
 			go func() { // ends when the server does; it may wait as long as a disk hangs
 				defer beating.Store(false)
-				beatAll(ctx, nodes.led(), calls.call)
+				beatAll(ctx, nodes.Led(), calls.call)
 			}()
 		}
 	}
@@ -82,26 +83,11 @@ func beatAll(ctx context.Context, led []server.RaftNode, rollCall func(context.C
 
 // holdHeartbeat keeps the server from sending a heartbeat of a group itself until our next one is late. It does not if none is
 // due, as something was written or the last one holds, nor while the node is busy. For one of many that rests, it holds twice as long.
-// Source: nats-server v2.15.3, server/raft.go, notActive.
 func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, resting bool) {
-	lock, ok := n.(raftLock)
-	v := reflect.ValueOf(n)
-	if !ok || v.Kind() != reflect.Pointer || !lock.TryLock() {
-		return false, false
+	active := now.Add(beatLate)
+	if resting = many && now.Sub(natspriv.LastAppend(n, now)) > restsAfter; resting {
+		active = active.Add(beatEvery)
 	}
-	defer lock.Unlock()
-	active, err := fieldOf[time.Time](v.Elem(), "active")
-	if err != nil || now.Sub(*active) < beatEvery/2 {
-		return false, false
-	}
-	*active = now.Add(beatLate)
-	if resting = many && rests(v.Elem(), now); resting {
-		*active = active.Add(beatEvery)
-	}
-	return true, resting
-}
-
-func rests(node reflect.Value, now time.Time) bool {
-	log, err := openRaftLog(node)
-	return err == nil && now.Sub(log.wrote(now)) > restsAfter
+	held = natspriv.SetActive(n, now.Add(-beatEvery/2), active)
+	return held, held && resting
 }

@@ -31,7 +31,10 @@ func TestHeartbeatsAreSentTogether(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	leader := nodes[true].(raftLock)
+	leader := nodes[true].(interface {
+		TryRLock() bool
+		RUnlock()
+	})
 	var last time.Time
 	var term uint64
 	inARow := 0 // without any, there would be elections

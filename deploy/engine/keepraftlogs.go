@@ -8,7 +8,7 @@ import (
 )
 
 // Log lines of the server.
-// Source: nats-server v2.15.2, server/jetstream.go, handleOutOfSpace and shutdownJetStream;
+// Source: nats-server v2.15.3, server/jetstream.go, handleOutOfSpace and shutdownJetStream;
 // server/jetstream_cluster.go, monitorStream and resetClusteredState.
 const (
 	// switchesOff means that the disk is full and the storage will be shut down.

@@ -2,14 +2,12 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"reflect"
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
+	"dms/deploy/engine/internal/natspriv"
+
 	"github.com/nats-io/nats.go"
 )
 
@@ -71,7 +69,7 @@ func (m *Member) awaitLearners(ctx context.Context) {
 		for _, r := range routes.members(time.Now()) {
 			others = append(others, raftID(r.name))
 		}
-		for _, node := range nodes.led() {
+		for _, node := range nodes.Led() {
 			if node.Group() == clusterGroup {
 				continue
 			}
@@ -80,50 +78,10 @@ func (m *Member) awaitLearners(ctx context.Context) {
 			}
 			go func() { // it waits for the node's lock, as long as a disk hangs
 				defer locking.Delete(node)
-				if err := expectLearners(node, others); err != nil {
+				if err := natspriv.ExpectLearners(node, others, learnersEvery); err != nil {
 					warn(err)
 				}
 			}()
 		}
 	}
-}
-
-// expectLearners has a leader take those for learners that are not in its group, and that it has not heard lately.
-func expectLearners(node server.RaftNode, members []string) error {
-	n, err := openRaftNode(node)
-	if err != nil {
-		return err
-	}
-	learners := fieldNamed(reflect.ValueOf(node).Elem(), "observed")
-	lock, locks := node.(sync.Locker)
-	if !locks || !learners.IsValid() || learners.Type() != n.peers.Type() {
-		return fmt.Errorf("%T has no learners that are as its peers", node)
-	}
-	learners = reflect.NewAt(learners.Type(), learners.Addr().UnsafePointer()).Elem()
-	lock.Lock()
-	defer lock.Unlock()
-	if learners.IsNil() {
-		learners.Set(reflect.MakeMap(learners.Type()))
-	}
-	for _, member := range members {
-		id := reflect.ValueOf(member)
-		if n.peers.MapIndex(id).IsValid() {
-			continue
-		}
-		learner := learners.MapIndex(id)
-		if !learner.IsValid() {
-			learner = reflect.New(learners.Type().Elem().Elem())
-		}
-		heard, noTime := fieldOf[time.Time](learner.Elem(), "ts")
-		has, noIndex := fieldOf[uint64](learner.Elem(), "li")
-		needs, noGoal := fieldOf[uint64](learner.Elem(), "ci")
-		if err := errors.Join(noTime, noIndex, noGoal); err != nil {
-			return err
-		}
-		if time.Since(*heard) > learnersEvery {
-			*heard, *has, *needs = time.Now(), 0, *n.last
-			learners.SetMapIndex(id, learner)
-		}
-	}
-	return nil
 }

@@ -58,6 +58,7 @@ func Start(o Options) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.checkFileSystem()
 	budget, err := o.budget()
 	if err != nil {
 		return nil, err
@@ -154,10 +155,14 @@ func (m *Member) run(so *server.Options) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.stop = cancel
 	m.watcher.Go(func() { m.watch(ctx) })
-	m.watcher.Go(func() { m.succeed(ctx) })
 	m.watcher.Go(func() { m.reunite(ctx) })
-	m.watcher.Go(func() { m.rewind(ctx, diverged) })
 	m.watcher.Go(func() { m.awaitLearners(ctx) })
+	if m.opts.DisableRaftOptimizations {
+		m.log.LogAttrs(ctx, slog.LevelInfo, "Raft optimizations are disabled; failover takes 4-9 s")
+		return nil
+	}
+	m.watcher.Go(func() { m.succeed(ctx) })
+	m.watcher.Go(func() { m.rewind(ctx, diverged) })
 	m.watcher.Go(func() { m.beat(ctx) })
 	m.watcher.Go(func() { m.spareBusyRoutes(ctx) })
 	return nil

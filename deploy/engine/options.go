@@ -66,6 +66,9 @@ type Options struct {
 	// Encrypted stores everything under a key of Keys. It cannot be changed later: the member
 	// refuses a data folder with the other setting.
 	Encrypted bool
+	// DisableRaftOptimizations turns off every use of private server state that only saves time or CPU:
+	// fast failover, fast log repair, coalesced heartbeats and the short route timeout.
+	DisableRaftOptimizations bool
 
 	Log *slog.Logger // nil discards
 
@@ -163,7 +166,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 			PoolSize: 3, Compression: server.CompressionOpts{Mode: server.CompressionOff},
 			NoAdvertise: true,
 			TLSConfig:   tlsConfig, TLSTimeout: 5, TLSPinnedCerts: server.PinnedCertSet{pin: {}},
-			PingInterval: pingRoutes, MaxPingsOut: mostPings,
+			PingInterval: pingRoutes, MaxPingsOut: o.maxPingsOut(),
 		},
 		Routes:              routes,
 		LameDuckGracePeriod: 300 * time.Millisecond, LameDuckDuration: 2 * time.Second,
@@ -174,3 +177,12 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 }
 
 func (o Options) mostAssets() int { return cmp.Or(o.MaxAssets, defaultAssets) }
+
+// maxPingsOut is how many unanswered pings close a route. Without spareBusyRoutes every route gets the
+// allowance of a busy one.
+func (o Options) maxPingsOut() int {
+	if o.DisableRaftOptimizations {
+		return mostPings + mostSpared
+	}
+	return mostPings
+}

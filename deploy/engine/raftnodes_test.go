@@ -3,15 +3,13 @@ package engine
 import (
 	"reflect"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// When this fails, the error says which field the server has no more. Until raftnodes.go knows
+// When this fails, the error says which field the server has no more. Until natspriv knows
 // what took its place, the queues of a dead member wait 4 to 9 s for another leader.
 func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 	cluster := start(t)
@@ -47,28 +45,47 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 	if next == nil {
 		t.Fatal("all lead")
 	}
-	wantCatchupStalled(t, follower)
+	t.Run("a campaign needs a current view", func(t *testing.T) { testCampaign(t, follower.node) })
 	wait(t, func() string {
 		if next.IsClusterLeader() {
 			return ""
 		}
-		follower.campaign() // in vain when the leader is heard from before votesAfter is over
+		view, _ := follower.look()
+		follower.campaign(view) // in vain when the leader is heard from before votesAfter is over
 		time.Sleep(10 * votesAfter)
 		return next.Name() + " does not lead although it is told to ask for votes"
 	})
 }
 
-// wantCatchupStalled gives a node a catchup, which it does not get to see.
-func wantCatchupStalled(t *testing.T, n *raftNode) {
-	t.Helper()
-	n.node.(sync.Locker).Lock()
-	defer n.Unlock()
-	field := fieldNamed(reflect.ValueOf(n.node).Elem(), "catchup")
-	field = reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
-	defer field.Set(reflect.ValueOf(field.Interface()))
-	field.Set(reflect.New(field.Type().Elem()))
-	if !n.stallCatchup(time.Now()) || field.Elem().FieldByName("pindex").Uint() != *n.last {
-		t.Error("a node that catches up with a dead leader would ask for no votes")
+// testCampaign uses a follower of the server's own type that is catching up, but does not run.
+func testCampaign(t *testing.T, like server.RaftNode) {
+	field := func(of reflect.Value, name string) reflect.Value {
+		f := of.Elem().FieldByName(name)
+		return reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()
+	}
+	v := reflect.New(reflect.TypeOf(like).Elem())
+	elect := time.NewTimer(time.Hour)
+	elect.Stop()
+	catchup := reflect.New(field(v, "catchup").Type().Elem())
+	field(v, "catchup").Set(catchup)
+	field(v, "wal").Set(field(reflect.ValueOf(like), "wal"))
+	for name, value := range map[string]any{"elect": elect, "term": uint64(4), "leader": "b", "vote": "b", "pindex": uint64(7)} {
+		field(v, name).Set(reflect.ValueOf(value))
+	}
+	n, err := openRaftNode(v.Interface().(server.RaftNode))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, stale := range []raftView{{term: 3, leader: "b", vote: "b"}, {term: 4, vote: "b"}, {term: 4, leader: "b"}} {
+		if n.campaign(stale) || elect.Stop() {
+			t.Errorf("campaigned on the stale view %+v", stale)
+		}
+	}
+	if current, _ := n.look(); !n.campaign(current) || !elect.Stop() {
+		t.Error("did not campaign on a current view")
+	}
+	if field(catchup, "pindex").Uint() != 7 {
+		t.Error("the catch-up with the failed leader was not marked as stalled")
 	}
 }
 
@@ -79,23 +96,9 @@ func clusterNode(t *testing.T, m *Member) server.RaftNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes.lock.RLock()
-	defer nodes.lock.RUnlock()
-	node := (*nodes.all)[clusterGroup]
+	node := nodes.Of(clusterGroup)
 	if node == nil {
 		t.Fatalf("%s has no group %s", m.Name(), clusterGroup)
 	}
 	return node
-}
-
-func TestAFieldThatIsGoneIsNamed(t *testing.T) {
-	v := reflect.ValueOf(&struct{ elect int }{elect: 1}).Elem()
-	for name, want := range map[string]bool{"elect": false, "timer": true} {
-		if _, err := fieldOf[int](v, name); (err != nil && strings.Contains(err.Error(), name)) != want {
-			t.Errorf("%s: got error %v", name, err)
-		}
-	}
-	if _, err := fieldOf[string](v, "elect"); err == nil {
-		t.Error("a field of another type is taken")
-	}
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"dms/deploy/engine/internal/natspriv"
+
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 )
@@ -58,10 +60,10 @@ func (r *rollCalls) answer(call string) []byte {
 	answer := []byte(r.self + "\n")
 	for line := range strings.Lines(groups) {
 		group, standing, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		switch node := r.nodes.of(group); {
+		switch node := r.nodes.Of(group); {
 		case node == nil:
 			answer = append(answer, markAbsent)
-		case hearLeader(node, leader, standing):
+		case natspriv.HearLeader(node, leader, standing):
 			answer = append(answer, markSame)
 		default:
 			answer = append(answer, markOther)
@@ -76,7 +78,7 @@ func (r *rollCalls) call(ctx context.Context, resting []server.RaftNode) (left [
 	var standings []string
 	roll := []byte(r.self + "\n")
 	for _, n := range resting {
-		standing, ok := leadersStanding(n)
+		standing, ok := natspriv.LeaderStanding(n)
 		if !ok || n.Group() == clusterGroup {
 			left = append(left, n)
 			continue
@@ -89,7 +91,7 @@ func (r *rollCalls) call(ctx context.Context, resting []server.RaftNode) (left [
 	}
 	marks := r.ask(ctx, roll, len(called))
 	for i, n := range called {
-		if followers, ok := present(marks, i); !ok || !hearFollowers(n, standings[i], followers) {
+		if followers, ok := present(marks, i); !ok || !natspriv.HearFollowers(n, standings[i], followers) {
 			left = append(left, n)
 		}
 	}

@@ -31,7 +31,7 @@ const waitsInVain = "catchup aborted, no leader"
 
 // cannotRead matches the line that the server logs when a consumer comes to a damaged message, and
 // again after every AckWait. The consumer goes on without the message while the same member leads.
-// Source: nats-server v2.15.2, server/consumer.go, loopAndGatherMsgs; server/filestore.go,
+// Source: nats-server v2.15.3, server/consumer.go, loopAndGatherMsgs; server/filestore.go,
 // errBadMsg.
 var cannotRead = regexp.MustCompile(`^Received an error looking up message .*for consumer '\S+ > (\S+) > \S+': malformed or corrupt message`)
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/nats-io/nats-server/v2/server"
+	"dms/deploy/engine/internal/natspriv"
 )
 
 // ErrNotStalled means that a replica has got a leader, or more messages, since it was seen stalled.
@@ -35,21 +35,13 @@ func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 // snapshot again, finds nothing missing, and syncs the store.
 // Source: nats-server v2.15.3, server/jetstream_cluster.go, processCatchupMsg and processSnapshot.
 func (m *Member) skipGap(one Stalled) error {
-	s, err := m.runningStream(one.Account, one.Stream)
+	s, err := natspriv.OpenStream(m.server, one.Account, one.Stream)
 	if err != nil {
 		return err
 	}
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	if *s.store == nil || *s.node == nil || !(*s.node).Leaderless() || one.Snapshot <= one.Last {
+	skipped, err := s.Skip(one.Last, one.Snapshot)
+	if err == nil && !skipped {
 		return ErrNotStalled
-	}
-	err = (*s.store).SkipMsgs(one.Last+1, one.Snapshot-one.Last)
-	if errors.Is(err, server.ErrSequenceMismatch) {
-		return ErrNotStalled
-	}
-	if err == nil {
-		*s.last = one.Snapshot
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package engine_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"dms/deploy/engine"
@@ -52,6 +53,9 @@ func TestAGapIsSkippedOnlyInAReplicaThatIsStillStalled(t *testing.T) {
 		})
 	}
 	endsAt(last)
+	if peers, err := m.PeersOf(c.account, streamName(0)); len(peers) != engine.Replicas || !slices.Contains(peers, engine.PeerID(m.Name())) {
+		t.Errorf("peers are %v, %v; want this member and two that are down", peers, err)
+	}
 	earlier, deleted := gap, gap
 	earlier.Last, deleted.Stream = last-1, streamName(1)
 	if err := m.SkipGap(earlier); !errors.Is(err, engine.ErrNotStalled) {

@@ -7,7 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"dms/deploy/engine/internal/natspriv"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -106,20 +109,44 @@ func (o Options) snapshotLast(group string) (uint64, error) {
 // After returns the part of a whole replica that begins with its first message after a sequence. If that cannot be read, it
 // returns all.
 func (m *Member) After(w Whole, sequence uint64) Whole {
-	s, err := m.runningStream(w.Account, w.Stream)
+	s, err := natspriv.OpenStream(m.server, w.Account, w.Stream)
 	if err != nil {
 		return w
 	}
-	s.lock.RLock()
-	defer s.lock.RUnlock()
-	if *s.store == nil {
-		return w
-	}
-	switch _, next, err := (*s.store).LoadNextMsg(">", true, sequence+1, &server.StoreMsg{}); {
+	switch next, err := s.Next(sequence); {
 	case err == nil:
 		w.First, w.Last = next, max(w.Last, next)
 	case errors.Is(err, server.ErrStoreEOF):
 		w.First = w.Last + 1
 	}
 	return w
+}
+
+// PeersOf returns the PeerID of every member that may hold messages of a stream, this one included:
+// the peers of its Raft group and the members that the cluster has assigned to it. The two sets differ,
+// and have more than three members, while a replica moves.
+func (m *Member) PeersOf(account, stream string) ([]string, error) {
+	all, err := m.replicas(server.JSzOptions{Account: account})
+	if err != nil {
+		return nil, err
+	}
+	s, err := natspriv.OpenStream(m.server, account, stream)
+	if err != nil {
+		return nil, err
+	}
+	node := s.Node()
+	if node == nil {
+		return nil, fmt.Errorf("stream %s has no Raft node on member %s", stream, m.opts.Name)
+	}
+	peers := append(node.PeerNames(), node.ID())
+	for _, r := range all {
+		if r.Name != stream {
+			continue
+		}
+		for _, p := range r.Cluster.Replicas {
+			peers = append(peers, p.Peer)
+		}
+	}
+	slices.Sort(peers)
+	return slices.Compact(peers), nil
 }

@@ -4,10 +4,12 @@ import (
 	"slices"
 	"testing"
 
+	"dms/deploy/engine/internal/natspriv"
+
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// When this fails with the name of a field, the server has it no more. Until standing.go knows what took its place, groups that rest
+// When this fails, the server may have lost a field. Until natspriv knows what took its place, groups that rest
 // send their heartbeats.
 func TestOnlyNodesOfOneStandingAreTakenForHeard(t *testing.T) {
 	cluster := start(t)
@@ -27,26 +29,25 @@ func TestOnlyNodesOfOneStandingAreTakenForHeard(t *testing.T) {
 		if leader == nil {
 			return "nobody leads"
 		}
-		s, err := lockSettled(leader, server.Leader)
-		if err != nil {
-			return err.Error()
+		var ok bool
+		if standing, ok = natspriv.LeaderStanding(leader); !ok {
+			return "the leader has no standing"
 		}
-		s.Unlock()
-		if standing = s.standing; !hearLeader(follower, leader.ID(), standing) || !hearFollowers(leader, standing, followers) {
+		if !natspriv.HearLeader(follower, leader.ID(), standing) || !natspriv.HearFollowers(leader, standing, followers) {
 			return "nodes of one standing do not hear each other"
 		}
 		return ""
 	})
 	for what, heard := range map[string]bool{
-		"a leader with another log":       hearLeader(follower, leader.ID(), standing+"0"),
-		"a leader of another term":        hearLeader(follower, leader.ID(), "1"+standing),
-		"a member that does not lead":     hearLeader(follower, followers[0], standing),
-		"another leader, by a leader":     hearLeader(leader, followers[0], standing),
-		"followers of an earlier call":    hearFollowers(leader, standing+"0", followers),
-		"all followers, of which one is":  hearFollowers(leader, standing, followers[:1]),
-		"a member that is about to join":  hearFollowers(leader, standing, append(slices.Clone(followers), raftID("new"))),
-		"a stranger in a follower's seat": hearFollowers(leader, standing, []string{followers[0], raftID("new")}),
-		"followers, by a follower":        hearFollowers(follower, standing, []string{leader.ID(), followers[0]}),
+		"a leader with another log":       natspriv.HearLeader(follower, leader.ID(), standing+"0"),
+		"a leader of another term":        natspriv.HearLeader(follower, leader.ID(), "1"+standing),
+		"a member that does not lead":     natspriv.HearLeader(follower, followers[0], standing),
+		"another leader, by a leader":     natspriv.HearLeader(leader, followers[0], standing),
+		"followers of an earlier call":    natspriv.HearFollowers(leader, standing+"0", followers),
+		"all followers, of which one is":  natspriv.HearFollowers(leader, standing, followers[:1]),
+		"a member that is about to join":  natspriv.HearFollowers(leader, standing, append(slices.Clone(followers), raftID("new"))),
+		"a stranger in a follower's seat": natspriv.HearFollowers(leader, standing, []string{followers[0], raftID("new")}),
+		"followers, by a follower":        natspriv.HearFollowers(follower, standing, []string{leader.ID(), followers[0]}),
 	} {
 		if heard {
 			t.Errorf("taken for heard: %s", what)

@@ -78,7 +78,7 @@ func (m *Member) succeed(ctx context.Context) {
 // voter is a raftNode.
 type voter interface {
 	look() (raftView, bool)
-	campaign() bool
+	campaign(seen raftView) bool
 	heartbeat()
 }
 
@@ -140,7 +140,7 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 		if under >= s.atOnce(v, now, needed) && !v.denied() {
 			break
 		}
-		if now.Sub(v.asked) >= askAgain && v.node.campaign() {
+		if now.Sub(v.asked) >= askAgain && v.node.campaign(v.raftView) {
 			if v.asked.IsZero() {
 				s.asked++
 			}

@@ -28,7 +28,7 @@ func (b *ballot) heartbeat() { b.unconfirmed = b.unconfirmed && b.now().Before(b
 
 func (b *ballot) look() (raftView, bool) { return b.raftView, true }
 
-func (b *ballot) campaign() bool {
+func (b *ballot) campaign(raftView) bool {
 	b.elect = b.now().Add(votesAfter)
 	b.told = append(b.told, b.now())
 	return true

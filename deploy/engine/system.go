@@ -84,7 +84,7 @@ func (m *Member) Fuller(percent int) bool {
 	if err != nil || m.storage() != nil {
 		return false
 	}
-	return 100*(nodes.count()-1) >= percent*m.opts.mostAssets() // the cluster's own Raft group is counted, and free
+	return 100*(nodes.Count()-1) >= percent*m.opts.mostAssets() // the cluster's own Raft group is counted, and free
 }
 
 // Raftz describes the Raft groups of the account on this member, by account and name. The account

@@ -14,7 +14,7 @@ import (
 // signUndated signs the token of an account again, without its date. So all members make the same
 // token, and it is older than any other. Members that start at different seconds would otherwise
 // take over each other's tokens, and change accounts that are in use.
-// Source: nats-server v2.15.2, server/dirstore.go, saveIfNewer.
+// Source: nats-server v2.15.3, server/dirstore.go, saveIfNewer.
 func signUndated(token string, signing nkeys.KeyPair) (string, error) {
 	parts := strings.Split(token, ".") // header, claims, signature
 	if len(parts) != 3 {

@@ -98,6 +98,9 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"filestore.go", "if fs.syncOnFlush.Load() {\n\t\tfs.mu.Unlock()\n\t\tfs.syncBlocks()"},
 			{"jetstream_cluster.go", "// Make sure all pending data is flushed before allowing snapshots."},
 		},
+		"filesystem.go": {
+			{"filestore.go", "if needDirSync && canFsyncDirectories {"},
+		},
 		"synced.go": {
 			{"dirstore.go", "os.WriteFile(path, []byte(theJWT), defaultFilePerms)"},
 		},
@@ -112,7 +115,7 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 		"undatedaccounts.go": {
 			{"dirstore.go", "existingJWT.IssuedAt > newJWT.IssuedAt"},
 		},
-		"../../Makefile": {
+		"testdata/race.supp": {
 			{"monitor.go", "id := name\n\tif acc.nameTag != _EMPTY_ {"},
 		},
 		"unopened.go": {
@@ -138,7 +141,7 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"raft.go", "return time.Since(n.active) > hbInterval"},
 			{"raft.go", "so contact can be nearly two intervals apart"},
 		},
-		"standing.go": { // its fields are looked for by TestOnlyNodesOfOneStandingAreTakenForHeard
+		"internal/natspriv/standing.go": { // its fields are looked for by TestOnlyNodesOfOneStandingAreTakenForHeard
 			{"raft.go", "if !n.lxfer {\n\t\tn.resetElectionTimeout()"},
 			{"raft.go", "if ps := n.peers[ae.leader]; ps != nil {\n\t\t\tps.ts = time.Now()"},
 			{"raft.go", "if ps := n.peers[peer]; ps != nil {\n\t\tps.ts = time.Now()"},

@@ -23,7 +23,7 @@ const farAway = 1 << 24
 // Defuse takes away the length of such a record. So the server takes the file to end there, and the
 // rest is rebuilt. It also mends sequences that are less wrong, and damaged lengths of headers.
 // Defuse reads the files that were written last first, until the time is over.
-// Source: nats-server v2.15.2, server/filestore.go, indexCacheBuf.
+// Source: nats-server v2.15.3, server/filestore.go, indexCacheBuf.
 func Defuse(store string, within time.Duration, log *slog.Logger) error {
 	end := time.Now().Add(within)
 	var paths []string

@@ -1,4 +1,4 @@
-package engine
+package natspriv
 
 import (
 	"errors"
@@ -87,8 +87,10 @@ func (s settledNode) peer(id string) (heard *time.Time, index uint64, ok bool) {
 	return heard, *last, true
 }
 
-// leadersStanding returns the standing of a node that leads, if it has one.
-func leadersStanding(n server.RaftNode) (string, bool) {
+// LeaderStanding returns the standing of a node that leads, if it has one.
+//
+// Reads raft.term, pterm, pindex, commit, werr, catchup, lxfer and quorumPaused. Tries the node's lock.
+func LeaderStanding(n server.RaftNode) (string, bool) {
 	s, err := lockSettled(n, server.Leader)
 	if err != nil {
 		return "", false
@@ -97,8 +99,10 @@ func leadersStanding(n server.RaftNode) (string, bool) {
 	return s.standing, true
 }
 
-// hearLeader has a node note that its leader is there, if it follows that one and has its standing.
-func hearLeader(n server.RaftNode, leader, standing string) bool {
+// HearLeader has a node note that its leader is there, if it follows that one and has its standing.
+//
+// Reads the fields of LeaderStanding, raft.leader and peers. Writes lps.ts and raft.elect. Tries the node's lock.
+func HearLeader(n server.RaftNode, leader, standing string) bool {
 	s, err := lockSettled(n, server.Follower)
 	if err != nil {
 		return false
@@ -115,9 +119,11 @@ func hearLeader(n server.RaftNode, leader, standing string) bool {
 	return true
 }
 
-// hearFollowers has a leader note that its followers are there, if it still has the standing, they are all that it has, and they have
+// HearFollowers has a leader note that its followers are there, if it still has the standing, they are all that it has, and they have
 // confirmed its log before.
-func hearFollowers(n server.RaftNode, standing string, followers []string) bool {
+//
+// Reads the fields of LeaderStanding, raft.peers and lps.li. Writes lps.ts. Tries the node's lock.
+func HearFollowers(n server.RaftNode, standing string, followers []string) bool {
 	s, err := lockSettled(n, server.Leader)
 	if err != nil {
 		return false

@@ -1,0 +1,170 @@
+package natspriv
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// Raft is one Raft node. The server holds its lock for as long as a disk hangs, so the methods only
+// try to take it.
+// Source: nats-server v2.15.3, server/raft.go, raft, campaign and resetElect.
+type Raft struct {
+	lock         raftLock
+	node         server.RaftNode
+	elect        **time.Timer // has the node ask for votes
+	term         *uint64
+	last, commit *uint64 // entries of the Raft log
+	leader, vote *string
+	peers        reflect.Value // by Raft ID
+	log          raftLog
+}
+
+type raftLock interface {
+	TryLock() bool
+	Unlock()
+	TryRLock() bool
+	RUnlock()
+}
+
+// OpenRaft locates the fields of a node. It reads raft.wal, which never changes, without a lock.
+func OpenRaft(n server.RaftNode) (*Raft, error) {
+	lock, ok := n.(raftLock)
+	v := reflect.ValueOf(n)
+	if !ok || v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
+		return nil, fmt.Errorf("%T is no struct with a lock", n)
+	}
+	v = v.Elem()
+	r := &Raft{lock: lock, node: n, peers: fieldNamed(v, "peers")}
+	var errs [8]error
+	r.elect, errs[0] = fieldOf[*time.Timer](v, "elect")
+	r.term, errs[1] = fieldOf[uint64](v, "term")
+	r.leader, errs[2] = fieldOf[string](v, "leader")
+	r.vote, errs[3] = fieldOf[string](v, "vote")
+	if r.peers.Kind() != reflect.Map || r.peers.Type().Key() != reflect.TypeFor[string]() {
+		errs[4] = fmt.Errorf("%v has no peers by name", v.Type())
+	}
+	r.log, errs[5] = openRaftLog(v)
+	r.last, errs[6] = fieldOf[uint64](v, "pindex")
+	r.commit, errs[7] = fieldOf[uint64](v, "commit")
+	return r, errors.Join(errs[:]...)
+}
+
+// raftLog is the state of a node's Raft log. A log in files has the same names for it as one in memory.
+// Source: nats-server v2.15.3, server/filestore.go, fileStore, and server/memstore.go, memStore.
+type raftLog struct {
+	lock  *sync.RWMutex
+	state *server.StreamState
+}
+
+func openRaftLog(node reflect.Value) (raftLog, error) {
+	wal, err := fieldOf[server.WAL](node, "wal")
+	if err != nil {
+		return raftLog{}, err
+	}
+	v := reflect.ValueOf(*wal)
+	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
+		return raftLog{}, fmt.Errorf("%T is no struct", *wal)
+	}
+	lock, noLock := fieldOf[sync.RWMutex](v.Elem(), "mu")
+	state, none := fieldOf[server.StreamState](v.Elem(), "state")
+	return raftLog{lock, state}, errors.Join(noLock, none)
+}
+
+// wrote returns when the log got its last entry, which is now while it is being written.
+func (l raftLog) wrote(now time.Time) time.Time {
+	if !l.lock.TryRLock() {
+		return now
+	}
+	defer l.lock.RUnlock()
+	return l.state.LastTime
+}
+
+// Election is a node's election state. Leader and Vote are Raft IDs, or empty.
+type Election struct {
+	Term         uint64
+	Leader, Vote string
+}
+
+func (n *Raft) election() Election { return Election{*n.term, *n.leader, *n.vote} }
+
+// RaftState is a consistent view of a node.
+type RaftState struct {
+	Election
+	Role         server.RaftState
+	Serving      bool      // it leads, and a quorum has confirmed its first entry
+	Peers        []string  // Raft IDs, including its own
+	Last, Commit uint64    // log indexes
+	Wrote        time.Time // when the last entry was appended
+}
+
+// State reports false while the node is busy.
+//
+// Reads raft.term, leader, vote, pindex, commit and peers, and the log's state under the log's mu.
+func (n *Raft) State() (s RaftState, ok bool) {
+	if !n.lock.TryRLock() {
+		return s, false
+	}
+	defer n.lock.RUnlock()
+	s = RaftState{
+		Election: n.election(), Role: n.node.State(), Serving: n.node.Leader(),
+		Last: *n.last, Commit: *n.commit, Wrote: n.log.wrote(time.Now()),
+	}
+	for each := n.peers.MapRange(); each.Next(); {
+		s.Peers = append(s.Peers, each.Key().String())
+	}
+	return s, true
+}
+
+// Campaign is RaftNode.Campaign with a chosen delay. It reports false if the node is busy or its
+// election state differs from seen: a campaign could then depose a leader that was just elected.
+//
+// Writes raft.elect, and the fields of GiveUpCatchup.
+func (n *Raft) Campaign(seen Election, after time.Duration) bool {
+	if !n.lock.TryLock() {
+		return false
+	}
+	defer n.lock.Unlock()
+	if n.election() != seen {
+		return false
+	}
+	if state := n.node.State(); state == server.Follower || state == server.Candidate {
+		n.stallCatchup(time.Now())
+		(*n.elect).Reset(after)
+	}
+	return true
+}
+
+// GiveUpCatchup marks a catch-up as stalled if it has been idle since askedBefore, so that the node
+// retries. It reports whether that changed anything.
+//
+// Reads raft.catchup. Writes catchupState.pindex and active.
+func (n *Raft) GiveUpCatchup(askedBefore time.Time) bool {
+	if !n.lock.TryLock() {
+		return false
+	}
+	defer n.lock.Unlock()
+	return n.stallCatchup(askedBefore)
+}
+
+// stallCatchup has a node that has asked to be caught up before a time take that for stalled, as it would after 2 s without an answer.
+// Until then it asks neither again nor for votes. It reports whether that is news. The caller holds the lock.
+// Source: nats-server v2.15.3, server/raft.go, runAsFollower and catchupStalled.
+func (n *Raft) stallCatchup(askedBefore time.Time) bool {
+	catchup := fieldNamed(reflect.ValueOf(n.node).Elem(), "catchup")
+	if catchup.Kind() != reflect.Pointer || catchup.Elem().Kind() != reflect.Struct {
+		return false
+	}
+	index, noIndex := fieldOf[uint64](catchup.Elem(), "pindex")
+	active, noTime := fieldOf[time.Time](catchup.Elem(), "active")
+	if noIndex != nil || noTime != nil || active.After(askedBefore) {
+		return false
+	}
+	news := !active.IsZero() || *index != *n.last
+	*index, *active = *n.last, time.Time{}
+	return news
+}

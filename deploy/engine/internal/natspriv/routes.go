@@ -1,0 +1,92 @@
+package natspriv
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// Route is the server's connection of one route.
+// Source: nats-server v2.15.3, server/client.go, client and processPingTimer.
+type Route struct {
+	lock       *sync.RWMutex
+	id         *uint64
+	received   *int64 // bytes of messages; atomic
+	unanswered *int   // pings
+}
+
+// RoutesOf returns the pooled routes, grouped by remote server.
+//
+// Reads Server.routes under Server.mu.
+func RoutesOf(s *server.Server) (members [][]Route, err error) {
+	v := reflect.ValueOf(s).Elem()
+	lock, err := fieldOf[sync.RWMutex](v, "mu")
+	if err != nil {
+		return nil, err
+	}
+	all := fieldNamed(v, "routes")
+	if all.Kind() != reflect.Map || all.Type().Elem() != reflect.SliceOf(reflect.TypeOf(s.GetClient).Out(0)) {
+		return nil, fmt.Errorf("%v has no routes by member", v.Type())
+	}
+	lock.RLock()
+	defer lock.RUnlock()
+	for each := all.MapRange(); each.Next(); {
+		var routes []Route
+		for _, c := range each.Value().Seq2() {
+			if c.IsNil() {
+				continue
+			}
+			r, err := openRoute(c.Elem())
+			if err != nil {
+				return nil, err
+			}
+			routes = append(routes, r)
+		}
+		members = append(members, routes)
+	}
+	return members, nil
+}
+
+func openRoute(client reflect.Value) (Route, error) {
+	ping := fieldNamed(client, "ping")
+	if ping.Kind() != reflect.Struct {
+		return Route{}, fmt.Errorf("%v has no pings", client.Type())
+	}
+	var r Route
+	var errs [4]error
+	r.lock, errs[0] = fieldOf[sync.RWMutex](client, "mu")
+	r.id, errs[1] = fieldOf[uint64](client, "cid")
+	r.received, errs[2] = fieldOf[int64](client, "inBytes")
+	r.unanswered, errs[3] = fieldOf[int](ping, "out")
+	return r, errors.Join(errs[:]...)
+}
+
+// ID reads client.cid, which never changes.
+func (r Route) ID() uint64 { return *r.id }
+
+// Received reads client.inBytes atomically.
+func (r Route) Received() int64 { return atomic.LoadInt64(r.received) }
+
+// Unanswered reads client.ping.out under client.mu.
+func (r Route) Unanswered() int {
+	r.lock.RLock()
+	defer r.lock.RUnlock()
+	return *r.unanswered
+}
+
+// ForgivePing discounts one unanswered ping if there are at least limit, and reports whether it did.
+//
+// Writes client.ping.out under client.mu.
+func (r Route) ForgivePing(limit int) bool {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	if *r.unanswered < limit {
+		return false
+	}
+	*r.unanswered--
+	return true
+}
