@@ -1,43 +1,14 @@
 package deploy_test
 
 import (
-	"context"
-	"encoding/json"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 )
-
-// tool runs a program of the operator's kit. One that is missing fails the test: it is
-// part of what is tested.
-func tool(t *testing.T, folder, name string, args ...string) {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Fatalf("%s is missing (Debian: apt-get install prometheus prometheus-alertmanager)", name)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Dir = folder
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
-}
-
-func TestRulesOfTheKitDoWhatTheySay(t *testing.T) {
-	tool(t, "examples/monitoring/prometheus", "promtool", "check", "config", "prometheus.yml")
-	tool(t, "examples/monitoring/prometheus", "promtool", "check", "rules", "rules.yml")
-	tool(t, "examples/monitoring/prometheus", "promtool", "test", "rules", "rules_test.yml")
-	tool(t, "examples/monitoring/alertmanager", "amtool", "check-config", "alertmanager.yml")
-}
 
 // kitRule is a rule of the operator's kit.
 type kitRule struct {
@@ -133,46 +104,6 @@ func TestTheCollectorTakesWhatIsPushed(t *testing.T) {
 	}
 }
 
-// expressions returns every PromQL expression of the kit by where it stands.
-func expressions(t *testing.T) map[string]string {
-	t.Helper()
-	all := make(map[string]string)
-	for _, r := range kitRules(t) {
-		all["rule "+r.Record+r.Alert] = r.Expr
-	}
-	boards, err := filepath.Glob("examples/monitoring/grafana/*.json")
-	if err != nil || len(boards) != 2 {
-		t.Fatalf("dashboards %v, %v", boards, err)
-	}
-	for _, path := range boards {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var board struct {
-			Panels []struct {
-				Title   string
-				Targets []struct{ Expr string }
-			}
-			Templating struct {
-				List []struct{ Name, Query string }
-			}
-		}
-		if err := json.Unmarshal(text, &board); err != nil {
-			t.Fatalf("%s: %v", path, err)
-		}
-		for _, p := range board.Panels {
-			for _, target := range p.Targets {
-				all[path+" "+p.Title+" "+target.Expr] = target.Expr
-			}
-		}
-		for _, v := range board.Templating.List {
-			all[path+" variable "+v.Name] = v.Query
-		}
-	}
-	return all
-}
-
 // metricsOf returns the names of the metrics that an expression asks for.
 func metricsOf(expr string) []string {
 	expr = regexp.MustCompile(`\{[^}]*\}|\b(by|on|ignoring|without)\s*\([^)]*\)|,\s*\w+\)$`).ReplaceAllString(expr, " ")
@@ -189,31 +120,5 @@ func TestMetricsOfAnExpressionAreFound(t *testing.T) {
 		if got := strings.Join(metricsOf(expr), " "); got != want {
 			t.Errorf("%s asks for %q, want %q", expr, got, want)
 		}
-	}
-}
-
-// checkKit holds every expression of the kit against what nodes export.
-func checkKit(t *testing.T, exported string) {
-	t.Helper()
-	known := make(map[string]bool)
-	for _, r := range kitRules(t) {
-		known[r.Record] = true
-	}
-	for line := range strings.Lines(exported) {
-		if name := regexp.MustCompile(`^[a-z]\w*`).FindString(line); name != "" {
-			known[name] = true
-		}
-	}
-	n := 0
-	for where, expr := range expressions(t) {
-		for _, name := range metricsOf(expr) {
-			n++
-			if !known[name] {
-				t.Errorf("%s asks for %s, which nobody exports", where, name)
-			}
-		}
-	}
-	if n < 60 {
-		t.Errorf("only %d uses of metrics were found", n)
 	}
 }

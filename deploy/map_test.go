@@ -16,13 +16,13 @@ import (
 type mapRow struct{ packages, imports []string }
 
 func TestTheMapIsThatOfTheCode(t *testing.T) {
-	page, err := os.ReadFile("DESIGN.md")
+	page, err := os.ReadFile("docs/development/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := readMap(string(page))
 	if len(rows) == 0 {
-		t.Fatalf("DESIGN.md has no table that begins %q", mapHead)
+		t.Fatalf("architecture.md has no table that begins %q", mapHead)
 	}
 	for _, problem := range checkMap(rows, moduleGraph(t)) {
 		t.Error(problem)
@@ -58,7 +58,7 @@ func TestMapCheckNoticesMistakes(t *testing.T) {
 	}
 }
 
-const mapHead = "| package | does | imports |"
+const mapHead = "| Package | Responsibility | Imports |"
 
 var quoted = regexp.MustCompile("`([^`]+)`")
 
@@ -133,7 +133,6 @@ var (
 func TestWhatPagesNameExists(t *testing.T) {
 	root := moduleRoot(t)
 	tests := make(map[string]bool)
-	pages := []string{"README.md"}
 	for dir, files := range goFolders(t) {
 		for _, name := range files {
 			if !strings.HasSuffix(name, "_test.go") {
@@ -147,30 +146,15 @@ func TestWhatPagesNameExists(t *testing.T) {
 				tests[string(m[1])] = true
 			}
 		}
-		found, err := filepath.Glob(filepath.Join(root, dir, "*.md"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, path := range found {
-			rel, err := filepath.Rel(root, path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			pages = append(pages, rel)
-		}
 	}
 	named := 0
-	for _, page := range pages {
-		text, err := os.ReadFile(filepath.Join(root, page))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, name := range testName.FindAllString(string(text), -1) {
+	for page, text := range markdownPages(t, os.DirFS(root)) {
+		for _, name := range testName.FindAllString(text, -1) {
 			if named++; !tests[name] {
 				t.Errorf("%s names %s, which does not exist", page, name)
 			}
 		}
-		for _, m := range goFile.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range goFile.FindAllStringSubmatch(text, -1) {
 			_, here := os.Stat(filepath.Join(root, filepath.Dir(page), m[1]))
 			if _, err := os.Stat(filepath.Join(root, m[1])); here != nil && err != nil {
 				t.Errorf("%s names %s, which is neither beside it nor there from the top", page, m[1])

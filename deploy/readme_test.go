@@ -1,10 +1,10 @@
+//go:build compat
+
 package deploy_test
 
 import (
 	"bytes"
 	"context"
-	"io/fs"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,73 +13,65 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
-
 	"github.com/google/go-cmp/cmp"
 )
 
-// A newcomer who types the quick start, and goes on with the guide in the same shell, sees what
-// the pages show, but for ids, handlers, secrets and times.
+// The examples of the README and the guides run in one shell. Their output must match the pages,
+// apart from IDs, receipt handles, secrets and times.
 func TestCommandsDoWhatThePagesShow(t *testing.T) {
-	var script, want string
-	for _, name := range []string{"README.md", "facade/GUIDE.md"} {
-		page, err := os.ReadFile(filepath.Join(moduleRoot(t), name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		commands, answers := markedBlocks(string(page), "run"), markedBlocks(string(page), "output")
-		if commands == "" || answers == "" {
+	pages := markdownPages(t, os.DirFS(moduleRoot(t)))
+	script, want := markedBlocks(pages["README.md"], "run"), markedBlocks(pages["README.md"], "output")
+	delete(pages, "README.md")
+	for _, guide := range []string{"rest-api", "ordering", "dead-letters-and-replay", "authentication", "alarms-and-events"} {
+		name := "deploy/docs/guide/" + guide + ".md"
+		commands, output := markedBlocks(pages[name], "run"), markedBlocks(pages[name], "output")
+		if commands == "" || output == "" {
 			t.Fatalf("%s has no marked blocks", name)
 		}
-		script, want = script+commands, want+answers
+		script, want = script+commands, want+output
+		delete(pages, name)
 	}
-	folder := t.TempDir()
-	runDev(t, filepath.Join(folder, ".dms"))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-eu", "-c", script)
-	cmd.Dir = folder
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + folder}
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	got, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v\n%s%s", err, got, stderr.Bytes())
+	for name, page := range pages {
+		if markedBlocks(page, "run") != "" {
+			t.Errorf("%s has examples that this test does not run", name)
+		}
 	}
-	if diff := cmp.Diff(shape(want), shape(string(got))); diff != "" {
-		t.Errorf("answers (-page +service):\n%s", diff)
-	}
-	if stderr.Len() > 0 {
-		t.Errorf("the commands complain:\n%s", stderr.Bytes())
+	if diff := cmp.Diff(shape(want), shape(runExample(t, t.TempDir(), script))); diff != "" {
+		t.Errorf("output (-page +service):\n%s", diff)
 	}
 }
 
-// Pages point to each other, to pictures and to configurations by relative links.
-func TestLinksOfPagesLeadSomewhere(t *testing.T) {
-	root, links := moduleRoot(t), 0
-	link := regexp.MustCompile(`\]\(([^)#:]+)(#[^)]*)?\)`)
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".md" {
-			if d != nil && d.IsDir() && (d.Name() == "node_modules" || strings.HasPrefix(d.Name(), ".")) && path != root {
-				return fs.SkipDir
-			}
-			return err
-		}
-		page, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		for _, m := range link.FindAllStringSubmatch(string(page), -1) {
-			links++
-			if _, err := os.Stat(filepath.Join(filepath.Dir(path), m[1])); err != nil {
-				t.Errorf("%s: %v", path, err)
-			}
-		}
-		return nil
-	})
-	if err != nil || links < 20 {
-		t.Errorf("found %d links, %v", links, err)
+func TestTheQuickStartDeliversAMessage(t *testing.T) {
+	page, err := os.ReadFile("../README.md")
+	if err != nil {
+		t.Fatal(err)
 	}
+	dir := t.TempDir()
+	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "bin", "dms"), "../cmd/dms")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build dms: %v\n%s", err, out)
+	}
+	if got := runExample(t, dir, markedBlocks(string(page), "run: cli")); !strings.HasSuffix(got, "hello, world\n") {
+		t.Errorf("the output does not end with the message:\n%s", got)
+	}
+}
+
+// runExample starts a development service in dir, runs the script there and returns its output.
+func runExample(t *testing.T, dir, script string) string {
+	t.Helper()
+	runDev(t, filepath.Join(dir, ".dms"))
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-eu", "-c", script)
+	cmd.Dir = dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir}
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	got, err := cmd.Output()
+	if err != nil || stderr.Len() > 0 {
+		t.Fatalf("run the example: %v\n%s%s", err, got, stderr.Bytes())
+	}
+	return string(got)
 }
 
 func TestShapeKeepsEverythingButIdsAndHandlers(t *testing.T) {
@@ -88,39 +80,6 @@ func TestShapeKeepsEverythingButIdsAndHandlers(t *testing.T) {
 	want := []string{`[{"id":"g-ID","n":1,"handler":"HANDLER","sent":"NOW","created":TIME,"next":"NEXT"}]`, `{"id":"KEY","at":"NOW","end":"2099-12-31T00:00:00Z"}`}
 	if got := shape(in); !cmp.Equal(got, want) {
 		t.Errorf("shape is %q, want %q", got, want)
-	}
-}
-
-// runDev runs what "make run" runs, on free ports.
-func runDev(t *testing.T, folder string) {
-	t.Helper()
-	d, err := deploy.NewDev(t.Context(), deploy.DevOptions{
-		Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: folder, DiskLimit: 1 << 30,
-	}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ready, done := make(chan struct{}), make(chan error, 1)
-	go func() { // ends through cancel, in the clean-up
-		done <- d.Run(ctx, func() error {
-			defer close(ready)
-			return d.WriteEnv()
-		})
-	}()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("dev: %v", err)
-		}
-	})
-	select {
-	case <-ready:
-	case err := <-done:
-		done <- nil // for the clean-up
-		t.Fatalf("dev ended before it was ready: %v", err)
-	case <-time.After(time.Minute):
-		t.Fatal("dev is not ready after a minute")
 	}
 }
 

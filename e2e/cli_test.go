@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Amazon's command line, with the commands of facade/SQS.md. Debian's version does not read AWS_ENDPOINT_URL yet.
+// Amazon's command line, with the commands of deploy/docs/guide/sqs.md. Debian's version does not read AWS_ENDPOINT_URL yet.
 func TestSQSFromTheCommandLine(t *testing.T) {
 	t.Parallel()
 	p := service.Env.Projects[0]

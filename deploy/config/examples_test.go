@@ -146,7 +146,7 @@ func TestEveryExampleIsTested(t *testing.T) {
 
 // The page shows providers in a form that the configuration takes.
 func TestProvidersOnThePageAreTaken(t *testing.T) {
-	page, err := os.ReadFile("../OPERATING.md")
+	page, err := os.ReadFile("../docs/operations/identity-providers.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// A project goes from one cluster to another while its applications send and consume, by the commands of CLUSTERS.md.
+// A project goes from one cluster to another while its applications send and consume, by the commands of multiple-clusters.md.
 func TestAProjectMovesToAnotherCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

@@ -1,14 +1,16 @@
 #!/bin/bash
-# Runs every command of the manual: one machine grows to three nodes and, under load, to five.
+# Runs every command of three manual pages: one machine grows to three nodes and, under load, to five.
 # A backup is taken under load, the cluster is destroyed, and three new nodes restore it. Both
 # times what is there is compared with what was acknowledged. The machines are views of this
 # one's system, whose changes are thrown away in the end.
-# Usage, as root in mount and pid namespaces of its own: rehearsal.sh OPERATING.md dms.deb FOLDER S3_URL
+# Usage, as root in mount and pid namespaces of its own: rehearsal.sh OPERATIONS_DIR dms.deb FOLDER S3_URL
 set -euo pipefail
-manual=$1 deb=$2 work=$3 s3=$4
+pages=$1 deb=$2 work=$3 s3=$4
 
 mount --make-rprivate /
 mount -t tmpfs -o size=3g tmpfs "$work"
+manual=$work/manual.md
+cat "$pages"/{install,cluster,backup-and-restore}.md >"$manual"
 
 # machine makes the nth one. Devices are its own, so that nothing can harm those of this one.
 machine() {

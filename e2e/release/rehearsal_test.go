@@ -26,7 +26,7 @@ func rehearse(t *testing.T, source, deb string) {
 	defer s3.Close()
 	folder := newFolder(t) // something is mounted there, in a namespace that ends with the command
 	cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
-		filepath.Join(source, "e2e/release/rehearsal.sh"), filepath.Join(source, "deploy/OPERATING.md"), deb, folder, s3.URL)
+		filepath.Join(source, "e2e/release/rehearsal.sh"), filepath.Join(source, "deploy/docs/operations"), deb, folder, s3.URL)
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
 	if err != nil {

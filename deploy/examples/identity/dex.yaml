@@ -1,11 +1,11 @@
-# Dex: teams of the provider behind it become projects and roles by a table.
+# Dex: a table maps the upstream provider's teams to projects and roles.
 #
 # Add a static client "dms" to Dex, and let clients ask for the scopes openid, email,
-# profile and groups. What Dex calls an access token is an ID token in form, so it is not
-# taken as a bearer token: clients exchange their ID token for one of the service's own
-# (the official SDK does it by itself, given WithIdTokenFile).
+# profile and groups. Dex access tokens have the form of ID tokens, so they are not
+# accepted as bearer tokens: clients exchange their ID token for a DMS token
+# (the official SDK does this automatically with WithIdTokenFile).
 
-# The part about the node is as in ../../dms.example.yaml.
+# For the node settings, see ../../dms.example.yaml.
 node: n1
 cluster:
   peers:

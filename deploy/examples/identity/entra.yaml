@@ -5,7 +5,7 @@
 # for each project and role, of value "<project id>:<role>", for users and applications,
 # and assign users, groups and applications to it. The audience is the application's id.
 
-# The part about the node is as in ../../dms.example.yaml.
+# For the node settings, see ../../dms.example.yaml.
 node: n1
 cluster:
   peers:
@@ -17,10 +17,10 @@ tenants:
 
 identity_providers:
   - id: entra
-    # The tenant's own issuer, never "common": others' users would come in as well.
+    # The tenant's own issuer, never "common": that would admit other tenants' users.
     issuer: https://login.microsoftonline.com/72f988bf-86f1-41af-91ab-2d7cd011db47/v2.0
     audience: [6e74172b-be56-4843-9ff4-e66a39bb12e3]
-    # Entra ID does not write the type at+jwt. ID tokens are told by their claims.
+    # Entra ID does not set the type at+jwt. ID tokens are recognized by their claims.
     require_access_type: false
     claims:
       # oid is the same for all applications, unlike sub.

@@ -1,15 +1,15 @@
 # Keycloak: membership in groups like /dms/<project id>/<role> becomes a role.
 #
-# In the realm, make a client scope "dms" with two mappers, and add it to the clients whose
+# In the realm, create a client scope "dms" with two mappers, and add it to the clients whose
 # users are to reach the service:
 #   Audience          included custom audience: dms; add to access token
 #   Group Membership  token claim name: groups; full group path: on; add to access token
-# and groups: dms, in it one group per project, named by its id, in it one per role.
+# Then create nested groups: /dms/<project id>/<role>.
 #
-# Where a client writes RFC 9068 access tokens (advanced settings: "use at+jwt as access
+# Where a client issues RFC 9068 access tokens (advanced settings: "use at+jwt as access
 # token header type"), set require_access_type.
 
-# The part about the node is as in ../../dms.example.yaml.
+# For the node settings, see ../../dms.example.yaml.
 node: n1
 cluster:
   peers:

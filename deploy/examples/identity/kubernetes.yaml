@@ -7,7 +7,7 @@
 # system:service-account-issuer-discovery to the group system:unauthenticated.
 # "kubectl get --raw /.well-known/openid-configuration" shows the issuer.
 
-# The part about the node is as in ../../dms.example.yaml.
+# For the node settings, see ../../dms.example.yaml.
 node: n1
 cluster:
   peers:
@@ -22,13 +22,13 @@ identity_providers:
     issuer: https://kubernetes.default.svc.cluster.local
     ca_file: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
     audience: [dms]
-    # Kubernetes writes no type at all.
+    # Kubernetes sets no token type.
     require_access_type: false
     max_lifetime: 24h
     claims:
       subject: claims.sub # system:serviceaccount:<namespace>:<name>
       name: claims["kubernetes.io"].serviceaccount.name
-      # The id is made of the namespace's name, with the cluster's before it, so that two
+      # The ID is derived from the cluster and namespace names, so that two
       # clusters do not share a project.
       projects: >-
         [{"id": projectID("kubernetes/prod/" + claims["kubernetes.io"].namespace),

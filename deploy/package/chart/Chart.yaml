@@ -1,6 +1,6 @@
 apiVersion: v2
 name: dms
-description: Queues over REST and for SQS clients, on three replicas
+description: Replicated, multi-tenant message queue with REST and Amazon SQS APIs
 type: application
 version: 0.4.0
 appVersion: 0.4.0

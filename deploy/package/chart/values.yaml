@@ -1,24 +1,24 @@
-# The folder of "dms keys init" as a Secret, made once. Without it no pod starts:
+# Secret that holds the cluster keys. Create it once, before installing:
 #   dms keys init --dir keys --secret keys/firstkey
 #   kubectl create secret generic dms-keys --from-file=keys
 keysSecret: dms-keys
 
 image:
   repository: dms
-  tag: "" # the version of the chart, if left out
+  tag: "" # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Three or more. Change it only upwards, one at a time; to go back, see "Replace, add and
-# retire nodes" in OPERATING.md.
+# Three or more. Increase by one at a time. Before decreasing, read
+# deploy/docs/operations/kubernetes.md.
 replicas: 3
 
 storage:
   size: 50Gi
   className: ""
 
-# A Secret of the type kubernetes.io/tls for the API. Without one it speaks plain text
-# inside the cluster, for an ingress that ends TLS.
+# Secret of type kubernetes.io/tls for the API. Without it the API uses plain HTTP,
+# for an ingress that terminates TLS.
 tlsSecret: ""
 
 # Any setting of dms.example.yaml. Files of keysSecret are in /keys.
@@ -34,7 +34,7 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 4Gi}
 
-# Nodes spread over these, as far as there are enough of them.
+# Pods are spread across these topology keys on a best-effort basis.
 topologyKeys: [kubernetes.io/hostname, topology.kubernetes.io/zone]
 
 podAnnotations:

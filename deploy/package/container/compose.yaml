@@ -3,11 +3,11 @@
 #   docker load < dms_VERSION_amd64.image.tar
 #   DMS=dms:VERSION docker compose up
 #
-# Any of the ports 8081 to 8083 answers. The secret of the access key FIRSTKEY is in the
+# The API is on ports 8081 to 8083. The secret of the access key FIRSTKEY is in the
 # volume "keys", in the file firstkey.
 name: dms
 x-node: &node
-  image: ${DMS:?say which image, such as dms:0.4.0}
+  image: ${DMS:?set DMS to the image name, such as dms:0.4.0}
   volumes: [keys:/keys:ro, /var/lib/dms]
   configs: [{source: dms, target: /etc/dms/dms.yaml}]
   depends_on: {keys: {condition: service_completed_successfully}}
@@ -18,7 +18,7 @@ x-node: &node
   stop_grace_period: 90s
 services:
   keys:
-    image: ${DMS:?say which image, such as dms:0.4.0}
+    image: ${DMS:?set DMS to the image name, such as dms:0.4.0}
     command: [keys, init, --dir, /keys, --secret, /keys/firstkey, --unless-there]
     volumes: [keys:/keys]
   dms-1: {<<: *node, hostname: dms-1, ports: ["127.0.0.1:8081:8080"]}

@@ -1,9 +1,9 @@
-# The same file for all three nodes: each is called as its host.
+# Shared by all three nodes: the node name defaults to the host name.
 data_folder: /var/lib/dms/data
 keys_folder: /keys
 api:
   listen: 0.0.0.0:8080
-  insecure_plaintext: true # compose.yaml publishes the port on this machine alone
+  insecure_plaintext: true # compose.yaml publishes the port on loopback only
 admin: {listen: "0.0.0.0:9090"}
 cluster:
   listen: 0.0.0.0:6222

@@ -14,7 +14,7 @@ route:
       repeat_interval: 1h
 
 inhibit_rules:
-  # Without a quorum everything else follows from that.
+  # Loss of quorum suppresses the alerts that it causes.
   - source_matchers: ['alertname = "DMSNoQuorum"']
     target_matchers: ['alertname =~ "DMS.*"', 'alertname != "DMSNoQuorum"']
     equal: [job]

@@ -1,4 +1,4 @@
-# An OpenTelemetry Collector that takes what the nodes push and passes it on. Set
+# An OpenTelemetry Collector that receives and forwards metrics and traces. Set
 # OTEL_EXPORTER_OTLP_ENDPOINT=http://collector:4318 in the environment of each node.
 receivers:
   otlp:

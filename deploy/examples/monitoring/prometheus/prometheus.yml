@@ -1,4 +1,4 @@
-# Scrapes three nodes, evaluates rules.yml and tells an Alertmanager.
+# Scrapes three nodes, evaluates rules.yml and sends alerts to Alertmanager.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,4 +1,4 @@
-# Consumers of a queue, from none to twenty, by how many messages wait in their group.
+# Scales consumers between 0 and 20 by their group's backlog.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:

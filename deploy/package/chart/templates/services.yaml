@@ -8,7 +8,7 @@ spec:
   ports:
     - {name: api, port: {{ if .Values.tlsSecret }}443{{ else }}80{{ end }}, targetPort: api}
 ---
-# Names of the nodes for each other. They need them before they are ready.
+# Peer DNS names, which must resolve before the pods are ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -6,9 +6,9 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-nodes
-  # None is ready without another. An update restarts one after the other all the same.
+  # Pods need a quorum to become ready, so they start together. Updates still roll one by one.
   podManagementPolicy: Parallel
-  # So long replicas may take to catch up after a restart, before the next node stops.
+  # Time for replicas to catch up before the next pod restarts.
   minReadySeconds: 20
   selector:
     matchLabels: {{- include "dms.labels" . | nindent 6 }}
