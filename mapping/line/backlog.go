@@ -33,25 +33,23 @@ func (l *Line) waitingBefore(key, seq uint64) int {
 	if k := l.orderedKeys[key]; k != nil {
 		return k.waitingBefore(seq)
 	}
-	if k := l.readyKeys[key]; k != nil {
-		return len(k.ready)
+	if k := l.ring.byKey[key]; k != nil {
+		return len(k.seqs)
 	}
 	return 0
 }
 
-// drawOnBacklogs has the line know the next messages of keys of which few are left, enough for a batch of that size. It reports whether
-// there were any.
-func (l *Line) drawOnBacklogs(batch int) (drawn bool) {
+// drawOnBacklogs has the line know the next messages of keys of which few are left, enough for a batch of that size.
+func (l *Line) drawOnBacklogs(batch int) {
 	for key, runs := range l.backlogs.of {
 		// An ordered key has one batch handed out, so it never takes more room than when its backlog began.
 		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.crowding.perKey, batch) && (l.ordered || len(l.known) < MaxKnown) {
 			seq := runs[0][0]
 			l.backlogs.removeOf(key, Run{seq, seq})
 			l.makeAvailable(l.remember(seq, key))
-			runs, drawn = l.backlogs.of[key], true
+			runs = l.backlogs.of[key]
 		}
 	}
-	return drawn
 }
 
 // add adds a message to the backlog of its key.

@@ -4,54 +4,6 @@ import (
 	"slices"
 )
 
-// Next returns messages that can be handed out together, in their order. Lease hands them out.
-func (l *Line) Next(now int64, most int) (seqs []uint64) {
-	if l.Held(now) {
-		return nil
-	}
-	next := l.nextByTurns
-	if l.ordered {
-		next = l.nextInOrder
-	}
-	l.drawOnBacklogs(most)
-	seqs = next(now, most)
-	for len(seqs) < most && l.drawOnBacklogs(most) { // fewer have waited than it seemed
-		seqs = next(now, most)
-	}
-	return seqs
-}
-
-// nextInOrder is Next for an ordered line.
-func (l *Line) nextInOrder(now int64, most int) (seqs []uint64) {
-	var back []uint64
-	for len(seqs) < most && len(l.ready) > 0 {
-		seq := l.ready.pop()
-		m := l.known[seq]
-		if m == nil || m.in != nil || l.dies(m) || slices.Contains(back, seq) {
-			continue
-		}
-		k := l.orderedKeys[m.key]
-		if k == nil || len(k.waiting) == 0 || k.waiting[0] != seq || !l.canFollow(k, seq) {
-			continue
-		}
-		if m.offeredFrom() > now {
-			l.moments.push(moment{m.offeredFrom(), seq, false})
-			continue
-		}
-		back = append(back, seq)
-		for _, next := range k.waiting {
-			if n := l.known[next]; len(seqs) == most || n.offeredFrom() > now || l.dies(n) || !l.canFollow(k, next) {
-				break
-			}
-			seqs = append(seqs, next)
-		}
-	}
-	for _, seq := range back {
-		l.ready.push(seq)
-	}
-	return seqs
-}
-
 // Lease hands messages out that Next has returned, or the first of them.
 func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
 	o := Op{Do: lease, Batch: id, At: now, Until: until, Seqs: seqs, Reached: l.each}
@@ -63,6 +15,7 @@ func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
 			o.Keys[i] = key
 		}
 	}
+	l.advance(seqs)
 	l.do(o)
 }
 
@@ -92,6 +45,14 @@ func (l *Line) Given(id, seq uint64) int64 {
 		return b.given
 	}
 	return 0
+}
+
+// BatchOf returns the batch in which a message is in flight.
+func (l *Line) BatchOf(seq uint64) (id uint64, inFlight bool) {
+	if m := l.known[seq]; m != nil && m.in != nil {
+		return m.in.id, true
+	}
+	return 0, false
 }
 
 func allPlaces(n int) uint16 { return 1<<n - 1 }
@@ -235,10 +196,8 @@ func (l *Line) Extend(id, seq uint64, until int64) {
 // Hide offers a message that waits not before a time.
 func (l *Line) Hide(seq uint64, from int64) {
 	if m := l.known[seq]; m != nil && m.in == nil {
-		o := Op{Do: messageState, Seqs: []uint64{seq}, Count: m.failures, At: m.first, From: from, Reason: m.reason}
-		if m.key != 0 {
-			o.Keys = []uint64{m.key}
-		}
+		o := m.state()
+		o.From = from
 		l.do(o)
 	}
 }

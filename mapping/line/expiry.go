@@ -7,11 +7,13 @@ import (
 
 // Tick ends the deliveries whose time is over, with the reason given, and offers messages whose delay is over.
 func (l *Line) Tick(now int64, reason string) {
+	l.now = now
+	l.pruneEnded()
 	l.pruneMoments()
 	for len(l.moments) > 0 && l.moments[0].at <= now {
 		m := l.moments.pop()
+		l.endDelays(m.at)
 		if !m.batch {
-			l.offerAgain(m.of)
 			continue
 		}
 		b := l.batches[m.of]
@@ -32,27 +34,59 @@ func (l *Line) Tick(now int64, reason string) {
 			l.moments.push(moment{b.nextMoment(), b.id, true})
 		}
 	}
+	l.endDelays(now)
+}
+
+// A batch with nothing in flight is remembered only to answer retried requests and to reject its used receipt handles. The latest
+// minEnded are kept until their handles expire, others for keepEnded, and never more than maxEnded.
+const (
+	minEnded = 256
+	maxEnded = 10_000
+)
+
+// noteIfEnded queues a batch for pruneEnded once it has nothing in flight.
+func (l *Line) noteIfEnded(b *batch) {
+	if b.out == 0 && b.keepUntil == 0 {
+		b.keepUntil = max(l.now, b.given) + keepEnded
+		l.ended = append(l.ended, b)
+	}
+}
+
+func (l *Line) pruneEnded() {
+	for len(l.ended) > maxEnded || len(l.ended) > minEnded && l.ended[0].keepUntil <= l.now {
+		if b := l.ended[0]; l.batches[b.id] == b {
+			delete(l.batches, b.id)
+		}
+		l.ended[0] = nil
+		l.ended = l.ended[1:]
+	}
 }
 
 // spareMoments is how many moments are not worth pruning.
 const spareMoments = 1000
 
-// pruneMoments drops the moments of settled batches, which may be twelve hours away, whenever there are twice as many as before.
+// pruneMoments leaves one moment per batch whenever their number has doubled. Obsolete ones may be twelve hours away.
 func (l *Line) pruneMoments() {
 	if len(l.moments) < 2*l.keptMoments+spareMoments {
 		return
 	}
-	l.moments = slices.DeleteFunc(l.moments, func(m moment) bool { return m.batch && l.batches[m.of] == nil })
+	l.moments = slices.DeleteFunc(l.moments, func(m moment) bool { return m.batch })
+	for id, b := range l.batches {
+		l.moments = append(l.moments, moment{b.nextMoment(), id, true})
+	}
 	slices.SortFunc(l.moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) }) // which makes it a heap again
 	l.keptMoments = len(l.moments)
 }
 
 // Wakes is when Tick has something to do next; 0 is never.
-func (l *Line) Wakes() int64 {
-	if len(l.moments) == 0 {
-		return 0
+func (l *Line) Wakes() (at int64) {
+	if len(l.moments) > 0 {
+		at = l.moments[0].at
 	}
-	return l.moments[0].at
+	if l.has(delayed) && (at == 0 || l.lists[delayed][0].rank < at) {
+		at = l.lists[delayed][0].rank
+	}
+	return at
 }
 
 // over returns the places whose time has ended.

@@ -1,17 +1,66 @@
 package line
 
-// seqHeap is a heap of sequences, the lowest first.
-type seqHeap []uint64
+import (
+	"container/heap"
+	"slices"
+)
 
-func (h *seqHeap) push(seq uint64) {
-	push((*[]uint64)(h), seq, func(a, b uint64) bool { return a < b })
+// unitHeap orders units by rank, then by sequence. Each unit knows its index, so any of them can be removed.
+type unitHeap []*message
+
+func (h *unitHeap) add(m *message)    { heap.Push(h, m) }
+func (h *unitHeap) remove(m *message) { heap.Remove(h, int(m.index)) }
+
+// ascending yields the units in order without changing the heap. It is meant for the first few.
+func (h unitHeap) ascending(yield func(*message) bool) {
+	if len(h) == 0 {
+		return
+	}
+	for candidates := make([]int, 1, 16); len(candidates) > 0; {
+		best := 0
+		for i, c := range candidates {
+			if h.Less(c, candidates[best]) {
+				best = i
+			}
+		}
+		at := candidates[best]
+		if !yield(h[at]) {
+			return
+		}
+		candidates = slices.Delete(candidates, best, best+1)
+		for child := 2*at + 1; child < min(2*at+3, len(h)); child++ {
+			candidates = append(candidates, child)
+		}
+	}
 }
-func (h *seqHeap) pop() uint64 { return pop((*[]uint64)(h), func(a, b uint64) bool { return a < b }) }
 
-// moment is a time at which Tick has something to do: a batch ends, or a message can be offered again.
+func (h unitHeap) Len() int { return len(h) }
+
+func (h unitHeap) Less(i, j int) bool {
+	return h[i].rank < h[j].rank || h[i].rank == h[j].rank && h[i].seq < h[j].seq
+}
+
+func (h unitHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = int32(i), int32(j)
+}
+
+func (h *unitHeap) Push(x any) {
+	m := x.(*message)
+	m.index, *h = int32(len(*h)), append(*h, m)
+}
+
+func (h *unitHeap) Pop() any {
+	last := len(*h) - 1
+	m := (*h)[last]
+	*h = slices.Delete(*h, last, last+1)
+	return m
+}
+
+// moment is a time at which Tick has something to do: a batch or a pause ends.
 type moment struct {
 	at    int64
-	of    uint64 // the id of the batch, or the sequence of the message
+	of    uint64 // the id of the batch
 	batch bool
 }
 

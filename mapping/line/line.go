@@ -23,22 +23,31 @@ type Line struct {
 	begun   bool
 	pause   Pause
 
+	delay     int64 // see SetDelay
+	unlimited bool  // the journal says that dead-lettering is off
+
+	now       int64 // of the latest Tick or Next
+	lists     [listCount]unitHeap
+	ring      keyRing
+	ticket    int64 // the latest one issued
+	retryOwed bool  // retries precede fresh units
+	peer      *Line // see Link
+	redriven  bool  // this is the redriven one of two linked lines
+
 	crowding crowding
 	backlogs backlogs
 
 	floor       uint64 // everything up to it is done
 	done        Runs   // above the floor
 	read        uint64 // everything up to it is done, known or in a backlog
+	purged      uint64 // messages up to it are done, or in flight but no longer stored
 	ahead       []uint64
 	known       map[uint64]*message
 	orderedKeys map[uint64]*orderedKey // of an ordered line, by key
-	ready       seqHeap                // of an ordered line; may hold what has been handed out since
-	readyKeys   map[uint64]*readyKey   // of another one, by key
-	turns       turnHeap
-	latestTurn  uint64 // the turn that was given last
-	keyed       bool   // messages have keys
+	keyed       bool                   // messages have keys
 	dying       []uint64
 	batches     map[uint64]*batch
+	ended       []*batch // with nothing in flight, oldest first
 	moments     momentHeap
 	keptMoments int // how many were left when they were pruned last
 	out         int
@@ -64,12 +73,21 @@ type message struct {
 	first    int64  // when it was first handed out
 	failures int
 	reason   string // of the last failure
+	exempt   int    // failures from before dead-lettering was enabled
+	stored   int64  // see NoteStored
+
+	ticket  int64 // orders returned messages by when they became available; 0 if it was never returned
+	rank    int64 // in its list
+	index   int32 // in its unitHeap
+	list    listID
+	strikes uint8 // at most promptStrikes+1
 }
 
 // orderedKey has the messages of one group key, in an ordered line.
 type orderedKey struct {
-	waiting []uint64 // in order
-	out     []uint64 // those that are handed out, in order; until they are settled, no later ones are
+	head    *message // the unit that stands for the key; nil while the key is blocked
+	waiting sortedSeqs
+	out     sortedSeqs // those that are handed out, in order; until they are settled, no later ones are
 }
 
 // batch are messages that were handed out together.
@@ -84,6 +102,7 @@ type batch struct {
 	late         uint16        // those whose time has ended, and that count as failed if the batch has reached a client
 	lateReason   string        // the reason for late
 	reached      bool
+	keepUntil    int64 // see pruneEnded
 }
 
 // New returns the line of a group that has read nothing yet. An ordered line hands out no message of a group
@@ -95,7 +114,7 @@ func New(ordered bool) *Line {
 }
 
 func (l *Line) empty() {
-	l.known, l.orderedKeys, l.readyKeys, l.batches = make(map[uint64]*message), make(map[uint64]*orderedKey), make(map[uint64]*readyKey), make(map[uint64]*batch)
+	l.known, l.orderedKeys, l.ring.byKey, l.batches = make(map[uint64]*message), make(map[uint64]*orderedKey), make(map[uint64]*ringKey), make(map[uint64]*batch)
 }
 
 // CountEach has each message count by itself. In an ordered line, a message that goes back is then offered again while
@@ -106,8 +125,8 @@ func (l *Line) CountEach() {
 		return
 	}
 	l.each = true
-	for key, k := range l.orderedKeys {
-		l.offer(key, k)
+	for _, m := range l.known {
+		l.reschedule(m)
 	}
 }
 
@@ -146,20 +165,34 @@ func (l *Line) Hold(now int64, p Pause) bool {
 // Held reports whether the line is paused.
 func (l *Line) Held(now int64) bool { return l.pause.Until > now }
 
-// SetLimit says after how many failures a message becomes a dead letter; 0 is never.
+// SetLimit says after how many failures a message becomes a dead letter; 0 is never. When a limit replaces 0, earlier
+// failures do not count towards it, except with CountEach: SQS compares the total receive count.
 func (l *Line) SetLimit(n int) {
+	if l.unlimited != (n == 0) && !l.each {
+		l.do(Op{Do: finish, Unlimited: new(n == 0)})
+	}
 	if l.limit == n {
 		return
 	}
 	l.limit = n
 	l.dying = nil
-	for seq, m := range l.known {
+	for _, m := range l.known {
 		if m.in == nil && m.failures > 0 {
-			l.offerAgain(seq)
+			l.reschedule(m)
 			l.checkFailures(m)
 		}
 	}
 	slices.Sort(l.dying)
+}
+
+func (l *Line) applyUnlimited(unlimited bool) {
+	if l.unlimited && !unlimited {
+		for _, m := range l.known {
+			m.exempt = m.failures
+			l.reschedule(m)
+		}
+	}
+	l.unlimited = unlimited
 }
 
 // Gen is how often the position of the group was moved.
@@ -204,7 +237,7 @@ func (l *Line) GiveMoreTime(now, more int64) {
 
 // KnownFrom is how many messages the line remembers from the sequence on, and how many of them are handed out.
 func (l *Line) KnownFrom(first uint64) (known, out int) {
-	if first <= l.floor+1 {
+	if first = max(first, l.purged+1); first <= l.floor+1 {
 		return len(l.known) + int(l.backlogs.messages), l.out
 	}
 	known = int(l.backlogs.from(first))
@@ -286,24 +319,13 @@ func (l *Line) makeAvailable(m *message) {
 	m.in = nil
 	switch {
 	case !l.ordered:
-		l.makeReady(m)
+		l.enlist(m)
 	case m.seq <= l.read:
 		k := l.orderedKey(m.key)
-		if i, waits := slices.BinarySearch(k.waiting, m.seq); !waits {
-			k.waiting = slices.Insert(k.waiting, i, m.seq)
-		}
-		l.offer(m.key, k)
+		k.waiting.add(m.seq)
+		l.keyChanged(m.key, k)
 	}
 	l.checkFailures(m)
-}
-
-// offerAgain has Next consider a message once more.
-func (l *Line) offerAgain(seq uint64) {
-	if m := l.known[seq]; m != nil && !l.ordered {
-		l.makeReady(m)
-	} else {
-		l.ready.push(seq)
-	}
 }
 
 func (l *Line) checkFailures(m *message) {
@@ -313,9 +335,14 @@ func (l *Line) checkFailures(m *message) {
 }
 
 // offeredFrom is when the message can be handed out first.
-func (m *message) offeredFrom() int64 { return max(m.from, m.due) }
+func (m *message) offeredFrom() int64 {
+	if m.ticket != 0 {
+		return m.from
+	}
+	return m.due
+}
 
-func (l *Line) dies(m *message) bool { return l.limit > 0 && m.failures >= l.limit }
+func (l *Line) dies(m *message) bool { return l.limit > 0 && m.failures-m.exempt >= l.limit }
 
 func (l *Line) orderedKey(key uint64) *orderedKey {
 	n := l.orderedKeys[key]
@@ -324,16 +351,6 @@ func (l *Line) orderedKey(key uint64) *orderedKey {
 		l.orderedKeys[key] = n
 	}
 	return n
-}
-
-// offer has Next consider the first message of a key.
-func (l *Line) offer(key uint64, k *orderedKey) {
-	switch {
-	case len(k.waiting)+len(k.out) == 0:
-		delete(l.orderedKeys, key)
-	case len(k.waiting) > 0 && l.canFollow(k, k.waiting[0]):
-		l.ready.push(k.waiting[0])
-	}
 }
 
 // canFollow reports whether a message of the key can be handed out, as far as the others that are handed out go.
@@ -347,36 +364,26 @@ func (k *orderedKey) waitingBefore(seq uint64) int {
 	return n
 }
 
-// stopWaiting notes that a message of the key does not wait any more. That is mostly the first of very many, which are not moved.
-func (k *orderedKey) stopWaiting(seq uint64) {
-	switch i, waits := slices.BinarySearch(k.waiting, seq); {
-	case !waits:
-	case i == 0:
-		k.waiting = k.waiting[1:]
-	default:
-		k.waiting = slices.Delete(k.waiting, i, i+1)
-	}
-}
-
-// giveBack notes that a message of the key is not handed out any more.
-func (k *orderedKey) giveBack(seq uint64) {
-	if i, is := slices.BinarySearch(k.out, seq); is {
-		k.out = slices.Delete(k.out, i, i+1)
-	}
+// occupyKey records that a message of an ordered line is in flight.
+func (l *Line) occupyKey(m *message) {
+	k := l.orderedKey(m.key)
+	k.waiting.remove(m.seq)
+	k.out.add(m.seq)
+	l.keyChanged(m.key, k)
 }
 
 // leaveKey removes a message from those of its key.
 func (l *Line) leaveKey(m *message) {
-	if !l.ordered {
+	k := l.orderedKeys[m.key]
+	if k == nil {
 		return
 	}
-	k := l.orderedKey(m.key)
 	if m.in != nil {
-		k.giveBack(m.seq)
+		k.out.remove(m.seq)
 	} else {
-		k.stopWaiting(m.seq)
+		k.waiting.remove(m.seq)
 	}
-	l.offer(m.key, k)
+	l.keyChanged(m.key, k)
 }
 
 // Waits reports whether the message is known, and not handed out.

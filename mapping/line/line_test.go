@@ -262,10 +262,10 @@ func TestKeysTakeTurns(t *testing.T) {
 	take(10)
 	arrives(2, 3)
 	arrives(3, 1)
-	if got, want := take(6), []uint64{1001, 1004, 11, 1002, 12, 1003}; !slices.Equal(got, want) {
+	if got, want := take(6), []uint64{11, 1001, 1004, 12, 1002, 13}; !slices.Equal(got, want) {
 		t.Errorf("first come %v, want %v", got, want)
 	}
-	if got, want := take(2), []uint64{13, 14}; !slices.Equal(got, want) {
+	if got, want := take(2), []uint64{1003, 14}; !slices.Equal(got, want) {
 		t.Errorf("then come %v, want %v", got, want)
 	}
 	if got, want := take(2), []uint64{15, 16}; !slices.Equal(got, want) {

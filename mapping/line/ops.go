@@ -29,6 +29,11 @@ type Op struct {
 	Labels  *Labels  `json:"labels,omitempty"`
 	Longer  []Longer `json:"longer,omitempty"`
 	Pause   *Pause   `json:"pause,omitempty"`
+
+	// Earlier versions reject unknown operations but ignore unknown fields, so these extend existing operations.
+	Purged    uint64 `json:"purged,omitempty"`    // see Line.Purged
+	Unlimited *bool  `json:"unlimited,omitempty"` // dead-lettering was disabled or enabled
+	Exempt    int    `json:"exempt,omitempty"`    // failures in Count that do not count towards the limit
 }
 
 // Longer is another time for a place of a batch.
@@ -42,7 +47,7 @@ const (
 	begin   = "begin"   // Gen, Floor
 	choose  = "choose"  // Labels
 	hold    = "hold"    // Pause
-	finish  = "finish"  // Runs
+	finish  = "finish"  // Runs, Purged, Unlimited
 	lease   = "lease"   // Batch, At, Until, Seqs, Keys
 	settle  = "settle"  // Batch, Places
 	back    = "back"    // Batch, Places, Charged, Told, Late, From, Reason
@@ -50,7 +55,7 @@ const (
 	reached = "reached" // Batch, Reason
 	// These two are in snapshots, and in what is taken over from earlier versions.
 	batchState   = "handed" // as lease, with what has become of its places, and the Reason of Late
-	messageState = "past"   // Seqs, Keys, Count, At, From, Reason
+	messageState = "past"   // Seqs, Keys, Count, Exempt, At, From, Reason
 )
 
 // Known reports whether this version knows the operation.
@@ -107,8 +112,14 @@ func (l *Line) withoutSettled(ops []Op) []Op {
 func (l *Line) Apply(o Op) {
 	switch o.Do {
 	case begin:
-		*l = Line{ordered: l.ordered, each: l.each, limit: l.limit, begun: true, labels: l.labels, pause: l.pause, crowding: l.crowding, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor}
+		*l = Line{
+			ordered: l.ordered, each: l.each, limit: l.limit, begun: true, labels: l.labels, pause: l.pause, crowding: l.crowding, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
+			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven,
+		}
 		l.empty()
+		if l.peer != nil {
+			l.peer.rescheduleKeys()
+		}
 	case choose:
 		l.labels = *o.Labels
 	case hold:
@@ -118,6 +129,12 @@ func (l *Line) Apply(o Op) {
 		for _, r := range o.Runs {
 			l.applyFinish(r)
 		}
+		if o.Purged > l.purged {
+			l.applyPurged(o.Purged)
+		}
+		if o.Unlimited != nil {
+			l.applyUnlimited(*o.Unlimited)
+		}
 	case lease:
 		l.applyLease(o, allPlaces(len(o.Seqs)))
 	case batchState:
@@ -126,10 +143,13 @@ func (l *Line) Apply(o Op) {
 		for _, longer := range o.Longer {
 			b.extend(1<<longer.Place, longer.Until)
 		}
+		l.noteIfEnded(b)
 	case messageState:
 		for i, seq := range o.Seqs {
 			m := l.remember(seq, keyAt(o, i))
 			m.failures, m.first, m.from, m.reason = o.Count, o.At, o.From, o.Reason
+			m.exempt, m.strikes = o.Exempt, max(m.strikes, uint8(min(o.Count, promptStrikes+1)))
+			l.noteReturn(m, false)
 			if m.in == nil {
 				l.makeAvailable(m)
 			}
@@ -145,7 +165,10 @@ func (l *Line) Apply(o Op) {
 func (l *Line) applyFinish(r Run) {
 	if r[0] == r[1] || len(l.known) > 0 {
 		for _, seq := range l.knownIn(r) {
-			l.forget(seq)
+			b := l.known[seq].in
+			if l.forget(seq); b != nil {
+				l.noteIfEnded(b)
+			}
 		}
 	}
 	l.backlogs.remove(r)
@@ -181,6 +204,7 @@ func (l *Line) forget(seq uint64) {
 		b.out &^= 1 << slices.Index(b.seqs, seq)
 		l.out--
 	}
+	l.unlist(m)
 	l.leaveKey(m)
 }
 
@@ -199,13 +223,8 @@ func (l *Line) applyLease(o Op, out uint16) *batch {
 			continue
 		}
 		m := l.remember(seq, keyAt(o, i))
-		if l.ordered {
-			k := l.orderedKey(m.key)
-			k.stopWaiting(seq)
-			at, _ := slices.BinarySearch(k.out, seq)
-			k.out = slices.Insert(k.out, at, seq)
-		} else {
-			l.countTurn(m)
+		if l.unlist(m); l.ordered {
+			l.occupyKey(m)
 		}
 		m.in = b
 		if m.first == 0 {
@@ -242,12 +261,14 @@ func (l *Line) applyTo(b *batch, o Op) {
 			if o.Places&b.out&bit == 0 {
 				continue
 			}
-			m := l.known[seq]
-			if l.ordered {
-				k := l.orderedKey(m.key)
-				k.giveBack(seq)
-				l.offer(m.key, k)
+			if seq <= l.purged {
+				l.forget(seq)
+				l.finish(seq, seq)
+				continue
 			}
+			m := l.known[seq]
+			l.leaveKey(m)
+			l.noteReturn(m, (o.Charged|o.Told|o.Late)&bit != 0)
 			b.out &^= bit
 			l.out--
 			m.from = max(m.from, o.From)
@@ -266,6 +287,8 @@ func (l *Line) applyTo(b *batch, o Op) {
 	}
 	if b.out|b.ended == 0 {
 		delete(l.batches, b.id) // all settled by their own handles, which is known without it
+	} else {
+		l.noteIfEnded(b)
 	}
 }
 
@@ -276,6 +299,7 @@ func (l *Line) clientHas(b *batch, reason string) {
 		if m := l.known[seq]; b.late&(1<<i) != 0 && m != nil {
 			m.charge(reason)
 			if m.in == nil {
+				l.reschedule(m)
 				l.checkFailures(m)
 			}
 		}
@@ -329,11 +353,22 @@ func (l *Line) Snapshot() []Op {
 		if m.failures == 0 && m.from == 0 {
 			continue
 		}
-		o := Op{Do: messageState, Seqs: []uint64{seq}, Count: m.failures, At: m.first, From: m.from, Reason: m.reason}
-		if m.key != 0 {
-			o.Keys = []uint64{m.key}
-		}
-		ops = append(ops, o)
+		ops = append(ops, m.state())
+	}
+	if l.purged > l.floor {
+		ops = append(ops, Op{Do: finish, Purged: l.purged})
+	}
+	if l.unlimited {
+		ops = append(ops, Op{Do: finish, Unlimited: new(true)})
 	}
 	return ops
+}
+
+// state returns the operation that restores a message's failures and delay.
+func (m *message) state() Op {
+	o := Op{Do: messageState, Seqs: []uint64{m.seq}, Count: m.failures, Exempt: m.exempt, At: m.first, From: m.from, Reason: m.reason}
+	if m.key != 0 {
+		o.Keys = []uint64{m.key}
+	}
+	return o
 }

@@ -1,13 +1,11 @@
 package line
 
-import (
-	"cmp"
-	"slices"
-)
-
 // ReadFrom is the sequence from which the home has to read next.
-func (l *Line) ReadFrom() uint64 {
-	next := max(l.read, l.floor) + 1
+func (l *Line) ReadFrom() uint64 { return l.notDoneAfter(l.read) }
+
+// notDoneAfter returns the first later sequence that is not done.
+func (l *Line) notDoneAfter(seq uint64) uint64 {
+	next := max(seq, l.floor) + 1
 	if i := l.done.after(next); i < len(l.done) && l.done[i][0] <= next {
 		next = l.done[i][1] + 1
 	}
@@ -25,6 +23,9 @@ func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	}
 	l.ReadTo(seq - 1)
 	l.read = seq
+	if len(l.ahead) > 0 {
+		l.correctKey(seq, key)
+	}
 	switch {
 	case l.reachKnown(seq):
 	case l.Done(seq):
@@ -37,6 +38,7 @@ func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	}
 	if m := l.known[seq]; m != nil && due > 0 {
 		m.due = due
+		l.reschedule(m)
 	}
 }
 
@@ -104,21 +106,4 @@ func (l *Line) Finish(all Runs) {
 	if len(all) > 0 {
 		l.do(Op{Do: finish, Runs: all})
 	}
-}
-
-// Purged says that the stream has nothing left up to the sequence. What is handed out can still be settled.
-func (l *Line) Purged(last uint64) {
-	l.ReadTo(last)
-	gone := l.backlogs.upTo(last)
-	for seq, m := range l.known {
-		if seq <= last && m.in == nil {
-			gone = append(gone, Run{seq, seq})
-		}
-	}
-	slices.SortFunc(gone, func(a, b Run) int { return cmp.Compare(a[0], b[0]) })
-	var all Runs
-	for _, r := range gone {
-		all.Add(r[0], r[1])
-	}
-	l.Finish(all)
 }

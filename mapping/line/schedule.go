@@ -1,0 +1,233 @@
+package line
+
+// The scheduler orders units. A unit is a deliverable message of an unordered line, or the first message of a deliverable key of an
+// ordered one. A strike is a message's own failure, release or timeout.
+//
+// A batch is filled from the prompt, fresh and retry lists, in that order. After a batch that took fresh units and left all retries
+// waiting, retries precede fresh units. The order is not stored: replaying the journal rebuilds it from failures and sequences.
+
+// listID names the list that holds a unit.
+type listID uint8
+
+const (
+	unlisted listID = iota
+	prompt          // returned with few strikes, or newly redriven; by sequence
+	fresh           // never delivered; by sequence if the line is ordered, otherwise in the keyRing
+	retry           // other returned units; by ticket
+	delayed         // not deliverable yet; by time
+	listCount
+)
+
+// promptStrikes is how many strikes a message may have and still be redelivered first. With CountEach it is zero.
+const promptStrikes = 3
+
+// Next returns messages that can be delivered together, in order. Only Lease advances the order.
+func (l *Line) Next(now int64, most int) []uint64 {
+	if l.Held(now) {
+		return nil
+	}
+	l.prepare(now, most)
+	order := []listID{prompt, fresh, retry}
+	if l.retryOwed {
+		order = []listID{prompt, retry, fresh}
+	}
+	peer := l.peer != nil && !l.peer.Held(now)
+	if peer {
+		l.peer.prepare(now, most)
+	}
+	var seqs []uint64
+	for _, id := range order {
+		if len(seqs) >= most || peer && l.peerLeads(id) {
+			break
+		}
+		if l.has(id) {
+			if seqs == nil {
+				seqs = make([]uint64, 0, most)
+			}
+			seqs = l.fill(seqs, id, most)
+		}
+		if peer && id != retry && l.peer.has(id) {
+			break
+		}
+	}
+	return seqs
+}
+
+// prepare brings the lists up to date for a batch of the given size.
+func (l *Line) prepare(now int64, most int) {
+	l.now = now
+	l.endDelays(now)
+	l.drawOnBacklogs(most)
+}
+
+func (l *Line) has(id listID) bool {
+	return len(l.lists[id]) > 0 || id == fresh && len(l.ring.byKey) > 0
+}
+
+// fill appends messages from one list until there are most.
+func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
+	if id == fresh && !l.ordered {
+		return l.ring.fill(seqs, most)
+	}
+	for m := range l.lists[id].ascending {
+		seqs = append(seqs, m.seq)
+		if k := l.orderedKeys[m.key]; k != nil {
+			for _, seq := range k.waiting[1:] {
+				if n := l.known[seq]; len(seqs) == most || n.offeredFrom() > l.now || l.dies(n) || !l.canFollow(k, seq) {
+					break
+				}
+				seqs = append(seqs, seq)
+			}
+		}
+		if len(seqs) == most {
+			break
+		}
+	}
+	return seqs
+}
+
+// advance records the turns taken by a batch that is about to be leased.
+func (l *Line) advance(seqs []uint64) {
+	var took [listCount]bool
+	for _, seq := range seqs {
+		m := l.known[seq]
+		if took[m.list] = true; m.list == fresh && !l.ordered {
+			l.ring.moveToBack(m.key)
+		}
+	}
+	l.retryOwed = (l.retryOwed || took[fresh]) && !took[retry] && l.retriesWait()
+	if l.peer != nil {
+		l.peer.retryOwed = l.retryOwed
+	}
+}
+
+func (l *Line) retriesWait() bool { return l.has(retry) || l.peer != nil && l.peer.has(retry) }
+
+// NeedsFresh reports whether retries would fill the next batches unless more messages are read.
+func (l *Line) NeedsFresh() bool { return l.retriesWait() && !l.has(fresh) }
+
+// reschedule updates the lists after the state of a message has changed.
+func (l *Line) reschedule(m *message) {
+	if !l.ordered {
+		l.enlist(m)
+	} else if k := l.orderedKeys[m.key]; k != nil {
+		l.scheduleKey(m.key, k)
+	}
+}
+
+func (l *Line) rescheduleKeys() {
+	for key, k := range l.orderedKeys {
+		l.scheduleKey(key, k)
+	}
+}
+
+// scheduleKey lists the first message of a key if the key is deliverable.
+func (l *Line) scheduleKey(key uint64, k *orderedKey) {
+	var head *message
+	if len(k.waiting) > 0 && l.canFollow(k, k.waiting[0]) && !l.peerBlocks(key) {
+		head = l.known[k.waiting[0]]
+	}
+	if k.head != nil && k.head != head {
+		l.unlist(k.head)
+	}
+	if k.head = head; head != nil {
+		l.enlist(head)
+	}
+}
+
+// keyChanged updates the lists of this line and its peer after a key has gained, lost or leased a message.
+func (l *Line) keyChanged(key uint64, k *orderedKey) {
+	l.scheduleKey(key, k)
+	if len(k.waiting)+len(k.out) == 0 {
+		delete(l.orderedKeys, key)
+	}
+	if l.peer != nil {
+		if other := l.peer.orderedKeys[key]; other != nil {
+			l.peer.scheduleKey(key, other)
+		}
+	}
+}
+
+// classify returns the list for a unit, and its rank there. Equal ranks are ordered by sequence.
+func (l *Line) classify(m *message) (listID, int64) {
+	switch {
+	case m.in != nil || l.dies(m):
+		return unlisted, 0
+	case m.offeredFrom() > l.now:
+		return delayed, m.offeredFrom()
+	case m.ticket == 0 && !l.redriven:
+		return fresh, 0
+	case m.strikes == 0 || m.strikes <= promptStrikes && !l.each:
+		return prompt, 0
+	}
+	return retry, m.ticket
+}
+
+func (l *Line) enlist(m *message) {
+	id, rank := l.classify(m)
+	if id == m.list && rank == m.rank {
+		return
+	}
+	l.unlist(m)
+	switch m.list, m.rank = id, rank; {
+	case id == fresh && !l.ordered:
+		l.ring.add(m)
+	case id != unlisted:
+		l.lists[id].add(m)
+	}
+}
+
+func (l *Line) unlist(m *message) {
+	switch {
+	case m.list == fresh && !l.ordered:
+		l.ring.remove(m)
+	case m.list != unlisted:
+		l.lists[m.list].remove(m)
+	}
+	m.list, m.rank = unlisted, 0
+}
+
+// endDelays makes the units deliverable whose delay ends by the given time, which is not after l.now.
+func (l *Line) endDelays(by int64) {
+	for l.has(delayed) && l.lists[delayed][0].rank <= by {
+		m := l.lists[delayed][0]
+		if m.ticket != 0 {
+			m.ticket = l.nextTicket()
+		}
+		l.enlist(m)
+	}
+}
+
+// noteReturn records that a delivery has ended. Without a strike the message keeps its ticket, and so gets ahead of the message that
+// caused its return.
+func (l *Line) noteReturn(m *message, strike bool) {
+	if strike {
+		m.strikes = min(m.strikes, promptStrikes) + 1
+	}
+	if strike || m.ticket == 0 {
+		m.ticket = l.nextTicket()
+	}
+}
+
+func (l *Line) nextTicket() int64 {
+	if l.peer != nil {
+		l.ticket = max(l.ticket, l.peer.ticket)
+	}
+	l.ticket++
+	return l.ticket
+}
+
+// OutOfTurn records that a client has answered for a delivery but skipped an earlier one of the same key and batch. The skipped message
+// gets a strike, or a client that always skips it would receive the same batch forever.
+func (l *Line) OutOfTurn(id, seq uint64) {
+	b, bit := l.find(id, seq)
+	if bit == 0 || b.out&bit == 0 {
+		return
+	}
+	for i, earlier := range b.seqs {
+		if m := l.known[earlier]; b.out&(bit-1)&(1<<i) != 0 && m.key == l.known[seq].key {
+			l.noteReturn(m, true)
+			return
+		}
+	}
+}
