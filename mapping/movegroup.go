@@ -133,7 +133,8 @@ func (s *session) moveTo(ctx context.Context, q *project.Queue, ref dms.GroupRef
 	return err
 }
 
-// forgetDeletedGroups has the home of the queue, if it is here, drop groups that are not in the queue's record any more.
+// forgetDeletedGroups has the home of the queue, if it is here, drop groups that are not in the queue's record any more, and
+// apply changed settings.
 func (s *session) forgetDeletedGroups(id dms.QueueID) {
 	q, known := s.KnownQueue(id)
 	h := s.HomeOf(id)
@@ -146,6 +147,7 @@ func (s *session) forgetDeletedGroups(id dms.QueueID) {
 		// If this fails, the next request reads the record, too.
 		if r, err := s.FreshRecord(ctx, q); err == nil {
 			_ = h.ForgetDeleted(ctx, r)
+			h.SettingsChanged()
 		}
 	})
 }

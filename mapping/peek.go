@@ -47,10 +47,7 @@ func (b *Broker) Peek(ctx context.Context, ref dms.QueueRef, p dms.Peek) (dms.Pa
 	if err != nil {
 		return dms.Page{}, project.ToError(err)
 	}
-	if err := look.begin(ctx, p); err != nil {
-		return dms.Page{}, project.ToError(err)
-	}
-	page, err := look.page(ctx, p, wanted)
+	page, err := s.peekPage(ctx, look, p, wanted)
 	return page, project.ToError(err)
 }
 
@@ -183,8 +180,7 @@ func inDead(f streams.Message) (dms.Peeked, bool) {
 	return m, ok
 }
 
-// begin moves the ends of the view to where the request, or the cursor of its earlier
-// page, begins.
+// begin moves the ends of the view to where the request begins.
 func (v *view) begin(ctx context.Context, p dms.Peek) error {
 	from := p.FromSequence
 	if !p.FromTime.IsZero() {
@@ -203,14 +199,6 @@ func (v *view) begin(ctx context.Context, p dms.Peek) error {
 	} else if from > 0 {
 		v.limit(p.Newest, from)
 	}
-	if p.Cursor == "" {
-		return nil
-	}
-	next, err := parsePeekCursor(p)
-	if err != nil {
-		return err
-	}
-	v.limit(p.Newest, next)
 	return nil
 }
 
@@ -252,13 +240,6 @@ func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (pag
 		}
 	}
 	page.Scanned = w.messages
-	if v.low <= v.high {
-		next := v.low
-		if p.Newest {
-			next = v.high
-		}
-		page.Next = peekCursor(p, next)
-	}
 	return page, nil
 }
 

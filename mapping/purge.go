@@ -21,11 +21,22 @@ import (
 // Purge removes messages and returns how many, or how many it would remove. It takes those that are there when it begins.
 //
 // The messages of a queue are removed for all its groups. One that is handed out can still be acknowledged, and is not
-// offered again. The backlog of one group is removed by moving the group to the end, and the queue keeps the messages.
+// offered again. The backlog of one group is removed by moving the group to the end, and the queue keeps the messages. Both also
+// remove redriven messages.
 func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
 	if err := p.Validate(); err != nil {
 		return 0, err
 	}
+	n, err := b.purgeSource(ctx, ref, p)
+	if err != nil || p.Source != dms.InQueue && p.Source != dms.InBacklog {
+		return n, err
+	}
+	redriven, err := b.purgeRedriven(ctx, ref, p)
+	return n + redriven, project.ToError(err)
+}
+
+// purgeSource is Purge without the redriven messages.
+func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
 	if p.Source == dms.InBacklog {
 		m, err := b.MoveGroup(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, dms.Position{To: dms.AtEnd}, p.DryRun)
 		return m.Skipped, err

@@ -28,6 +28,7 @@ type Node struct {
 	served chan struct{} // closed when groups are served
 
 	writeThrough atomic.Int32 // calls of WriteThrough that have not ended
+	cached       atomic.Int64 // bytes of messages read ahead, see budget.go
 
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*Homes // that are open

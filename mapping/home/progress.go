@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -61,7 +63,28 @@ func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g layout.Group, s
 		all := state.LastSeq - max(l.Floor, state.FirstSeq-1)
 		available = all - min(l.Done, all)
 	}
-	return available, min(uint64(l.Out), available), nil
+	var delayed uint64
+	if g.SQS && available > 0 {
+		delayed, err = s.unreadDelayed(ctx, q, l.Read, state.LastSeq)
+	}
+	return available, min(uint64(l.Out)+delayed, available), err
+}
+
+// unreadDelayed counts the messages after read, up to last, that are still hidden by the delay of a FIFO queue.
+func (s *Homes) unreadDelayed(ctx context.Context, q *project.Queue, read, last uint64) (uint64, error) {
+	delay := time.Duration(q.Delay.Load())
+	if delay == 0 || read >= last {
+		return 0, nil
+	}
+	since := time.Now().Add(-delay).UTC().Format(time.RFC3339Nano)
+	first, err := s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"start_time": since, "next_by_subj": ">"})
+	if streams.Absent(err) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return last - min(last, max(read, first.Seq-1)), nil
 }
 
 // Left is how many of the group's dead letters, or of its redriven ones, are not settled, and how many of them are

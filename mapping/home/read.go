@@ -22,9 +22,6 @@ const (
 	readAhead = 200
 	// keyedAhead is how many messages of a FIFO queue with group keys are in memory, so that each key has some.
 	keyedAhead = 2000
-	// mostAhead is about how many bytes of messages are kept for each group. Others are read again when they are
-	// handed out.
-	mostAhead = 4 << 20
 	// searchReads is how many reads in a row look for other keys behind a backlog. The next poll has the search go on.
 	searchReads = 100
 	// nearby is how far apart the sequences of messages may be that are read with one request.
@@ -54,71 +51,107 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 			g.serve()
 		}
 	}()
-	for reads := 1; ; reads++ {
-		lacking, from, backlog := append([]uint64(nil), v.withoutBody...), v.ReadFrom(), v.HasBacklog()
-		if h.endedBy != nil || len(lacking) == 0 && !v.wantsMore && (from > v.upTo || !v.endSeen.IsZero()) {
+	for reads, sequential := 1, false; h.endedBy == nil; reads++ {
+		// A prefetch alternates with reads by sequence, so that neither starves the other.
+		sequential = len(v.withoutBody) == 0 || v.prefetch && !sequential
+		var err error
+		switch {
+		case !sequential:
+			err = g.readBodies(v)
+		case v.prefetch || v.wantsMore || v.ReadFrom() <= v.upTo && v.endSeen.IsZero():
+			err = g.readNext(v)
+			v.prefetch = false
+		default:
 			return
 		}
-		h.mu.Unlock()
-		ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
-		begun := time.Now()
-		var got []streams.Message
-		var err error
-		var first uint64
-		if len(lacking) == 0 {
-			got, err = h.s.readFrom(ctx, h.Q.Ref, v, from)
-		} else if got, err = g.readBySeq(ctx, v, lacking); err == nil && backlog && lacksFirst(got, lacking) {
-			first, err = h.s.FirstSeq(ctx, h.Q.Ref)
-		}
-		cancel()
-		h.mu.Lock()
-		v.readFailed = err != nil
-		if err != nil {
-			h.s.LimitedLog.Warn(h.s.Base, "messages of a group cannot be read", slog.String("group", string(g.ref.Group)), project.ErrAttr(err))
+		if v.readFailed = err != nil; v.readFailed {
+			h.s.LimitedLog.Warn(h.s.Base, "failed to read messages for a consumer group", slog.String("group", string(g.ref.Group)), project.ErrAttr(err))
 			g.failPolls(v, cannotRead(err))
 			return
-		}
-		if v.ReadFrom() < from { // the group has moved back, and would take all before these messages for expired
-			continue
-		}
-		v.lastRead = begun
-		if len(lacking) == 0 && v.kind == dms.Live && h.Q.Mode == dms.FIFO {
-			h.lastKey.noteAll(got)
-		}
-		v.readLittle = len(lacking) == 0 && len(got) < readAhead && sizeOf(got) < dms.MaxMessageSize/2
-		for _, f := range got {
-			if len(lacking) == 0 {
-				v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f), v.dueOf(f, begun))
-			}
-			if v.Waits(f.Seq) && (len(lacking) > 0 || v.size < mostAhead) {
-				v.keepBody(f)
-			}
-		}
-		for _, seq := range lacking {
-			if _, has := v.bodies[seq]; !has && v.Waits(seq) {
-				v.Expired(seq)
-			}
-		}
-		if first > 0 { // to find a backlog expired batch by batch would take hours
-			v.Purged(first - 1)
-			v.forgetRead()
-		}
-		if len(lacking) == 0 && len(got) == 0 {
-			v.noteEnd(begun)
 		}
 		h.noteChange(v)
 		v.withoutBody, v.wantsMore = nil, false
 		g.serve()
-		if v.takesTurns() && reads < searchReads && v.endSeen.IsZero() && !v.Full() && len(v.whenIdle) == 0 {
+		if v.takesTurns() && reads < searchReads && v.canReadMore() && len(v.whenIdle) == 0 {
 			v.wantsMore = true
 		}
 	}
 }
 
-// lacksFirst reports whether the first of the wanted messages was not found.
-func lacksFirst(got []streams.Message, wanted []uint64) bool {
-	first := slices.Min(wanted)
-	return !slices.ContainsFunc(got, func(f streams.Message) bool { return f.Seq == first })
+// unlocked runs a read without h.mu, which the caller holds.
+func (h *Home) unlocked(read func(context.Context) error) error {
+	h.mu.Unlock()
+	defer h.mu.Lock()
+	ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
+	defer cancel()
+	return read(ctx)
+}
+
+// readNext reads the next messages of the stream into the line. The caller holds h.mu.
+func (g *servedGroup) readNext(v *bufferedLine) error {
+	h, from, begun := g.h, v.ReadFrom(), time.Now()
+	var got []streams.Message
+	err := h.unlocked(func(ctx context.Context) (err error) {
+		got, err = h.s.readFrom(ctx, h.Q.Ref, v, from)
+		return err
+	})
+	if err != nil || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
+		return err
+	}
+	if v.kind == dms.Live && h.Q.Mode == dms.FIFO {
+		h.lastKey.noteAll(got)
+	}
+	v.lastRead, v.readLittle = begun, len(got) < readAhead && sizeOf(got) < dms.MaxMessageSize/2
+	g.applySettings(v)
+	for _, f := range got {
+		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f), v.dueOf(f, begun))
+	}
+	if v.cache(got); len(got) == 0 {
+		v.noteEnd(begun)
+	}
+	return nil
+}
+
+// readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu.
+func (g *servedGroup) readBodies(v *bufferedLine) error {
+	h, gen, begun := g.h, v.Gen(), time.Now()
+	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), 1+2*dms.MaxMessageSize/(v.meanSize+1))])
+	if skipped, err := g.skipExpired(v); skipped || err != nil {
+		return err
+	}
+	var got []streams.Message
+	var first uint64
+	err := h.unlocked(func(ctx context.Context) (err error) {
+		if got, err = g.readBySeq(ctx, v, wanted); err == nil && v.kind == dms.Live && !hasSeq(got, slices.Min(wanted)) {
+			first, err = h.s.FirstSeq(ctx, h.Q.Ref)
+		}
+		return err
+	})
+	if err != nil || v.Gen() != gen {
+		return err
+	}
+	v.lastRead, v.readLittle = begun, false
+	v.cache(got)
+	v.dropMissing(wanted, got)
+	if first > 0 { // discovering expiry batch by batch could take hours
+		v.Purged(first - 1)
+		v.dropSettledBodies()
+	}
+	return nil
+}
+
+// cache keeps the messages that wait for delivery. The next serve enforces the budget.
+func (v *bufferedLine) cache(got []streams.Message) {
+	if len(got) == 0 {
+		return
+	}
+	v.meanSize = sizeOf(got) / len(got)
+	now := time.Now()
+	for _, f := range got {
+		if v.NoteStored(f.Seq, f.Stored.UnixMilli()) {
+			v.keepBody(body{f, now})
+		}
+	}
 }
 
 // dueOf is until when the queue delays a message, in epoch milliseconds; 0 if that has passed.
@@ -137,23 +170,15 @@ func sizeOf(all []streams.Message) (n int) {
 	return n
 }
 
+// keyOf returns the key by which the line schedules a message. Redriven messages have theirs only in the payload.
 func (v *bufferedLine) keyOf(f streams.Message) uint64 {
-	if v.kind != dms.Live {
-		return 0
+	switch {
+	case v.kind == dms.Live:
+		return layout.GroupKeyHash(f)
+	case v.kind == dms.Redriven && v.Ordered():
+		return layout.PayloadKeyHash(f.Payload)
 	}
-	return layout.GroupKeyHash(f)
-}
-
-// keepBody keeps a message until it is handed out.
-func (v *bufferedLine) keepBody(f streams.Message) {
-	v.dropBody(f.Seq)
-	v.bodies[f.Seq] = f
-	v.size += len(f.Payload)
-}
-
-func (v *bufferedLine) dropBody(seq uint64) {
-	v.size -= len(v.bodies[seq].Payload)
-	delete(v.bodies, seq)
+	return 0
 }
 
 func wantsLabels(v *bufferedLine, f streams.Message) bool {
@@ -168,10 +193,7 @@ func wantsLabels(v *bufferedLine, f streams.Message) bool {
 // failPolls answers the polls that wait for a stream that cannot be read.
 func (g *servedGroup) failPolls(v *bufferedLine, err error) {
 	v.withoutBody, v.wantsMore = nil, false
-	kind := dms.Live
-	if v.kind == dms.Dead {
-		kind = dms.Dead
-	}
+	kind := v.pollKind()
 	for _, p := range g.polls[kind] {
 		p.answer(Granted{}, err)
 	}

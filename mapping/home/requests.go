@@ -76,7 +76,7 @@ func (h *Home) consume(want ConsumeRequest, answer func(Granted, error)) {
 		}
 	}
 	g.polls[want.Kind] = append(g.polls[want.Kind], p)
-	g.serve()
+	g.recheck() // a short poll sets no timer that would do so
 }
 
 // repeatBatch answers a poll with the batch that it has already got, since the first answer was lost.
@@ -219,6 +219,9 @@ func (h *Home) move(m MoveRequest, answer func(struct{}, error)) {
 	v := g.line(m.Kind)
 	switch {
 	case m.Purged:
+		if !v.Begun() && m.Kind == dms.Redriven {
+			v.Begin(0, 1)
+		}
 		if v.Begun() {
 			v.Purged(m.Seq - 1)
 		}
@@ -238,8 +241,7 @@ func (h *Home) move(m MoveRequest, answer func(struct{}, error)) {
 
 // forgetRead drops the messages in memory, so that they are read again. What the line knows of them stays.
 func (v *bufferedLine) forgetRead() {
-	clear(v.bodies)
-	v.size = 0
+	v.dropBodies()
 	v.endSeen = time.Time{}
 }
 
@@ -332,6 +334,7 @@ func (h *Home) progress(l ProgressRequest, answer func(Progress, error)) {
 		}
 		out.Known, out.Out = v.KnownFrom(l.First)
 		if g.forSQS { // whose clients know hidden messages as in flight
+			g.applySettings(v)
 			out.Out += v.Hidden(time.Now().UnixMilli())
 		}
 		out.Behind, _ = v.KnownFrom(max(l.First, l.Seq))

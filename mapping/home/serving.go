@@ -17,6 +17,9 @@ import (
 // recheck is how often the home looks for new messages while a poll waits, in case it was not told of one.
 const recheck = 5 * time.Second
 
+// searchFor is how long after its arrival a short poll may wait for the search for a deliverable message.
+const searchFor = 3 * time.Second
+
 // Reasons of failures for which nobody gave one.
 const (
 	reasonExpired = "it was not acknowledged in time"
@@ -32,6 +35,8 @@ type servedGroup struct {
 	hasRedriven bool                 // a redrive has given dead letters back to the group
 	forSQS      bool                 // SQS clients receive from it
 	timer       *time.Timer
+	cached      int         // bytes, see budget.go
+	sweeper     *time.Timer // nil while no sweep is scheduled
 }
 
 // poll is a request to consume that waits.
@@ -110,8 +115,8 @@ func (g *servedGroup) line(kind dms.Kind) *bufferedLine {
 	}
 	q := g.h.Q
 	v = &bufferedLine{
-		Line: line.New(kind == dms.Dead || q.Mode == dms.FIFO), q: q, name: journalName(g.ref.Group, kind), kind: kind,
-		stream: layout.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]streams.Message), whenBuried: make(map[uint64][]func()),
+		Line: line.New(kind == dms.Dead || q.Mode == dms.FIFO), g: g, q: q, name: journalName(g.ref.Group, kind), kind: kind,
+		stream: layout.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), whenBuried: make(map[uint64][]func()),
 	}
 	switch kind {
 	case dms.Dead:
@@ -142,9 +147,33 @@ func (g *servedGroup) linesFor(p *poll) []*bufferedLine {
 	case p.want.Kind == dms.Dead:
 		return []*bufferedLine{g.line(dms.Dead)}
 	case g.hasRedriven:
-		return []*bufferedLine{g.line(dms.Redriven), g.line(dms.Live)}
+		redriven, live := g.line(dms.Redriven), g.line(dms.Live)
+		line.Link(live.Line, redriven.Line)
+		return []*bufferedLine{redriven, live}
 	}
 	return []*bufferedLine{g.line(dms.Live)}
+}
+
+// applySettings passes the queue's current settings to a line.
+func (g *servedGroup) applySettings(v *bufferedLine) {
+	if v.kind != dms.Dead {
+		v.SetLimit(g.h.Q.MaxConsume())
+	}
+	if v.kind == dms.Live {
+		v.SetDelay(time.Duration(g.h.Q.Delay.Load()).Milliseconds())
+	}
+}
+
+// SettingsChanged applies the queue's current settings to all groups, including idle ones and those with waiting polls.
+func (h *Home) SettingsChanged() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, g := range h.groups {
+		g.serve()
+		for _, v := range g.lines {
+			h.noteChange(v)
+		}
+	}
 }
 
 // serve ends deliveries whose time is over, and hands out messages to the polls that wait.
@@ -153,10 +182,8 @@ func (g *servedGroup) serve() {
 		return
 	}
 	now := time.Now()
-	for kind, v := range g.lines {
-		if kind != dms.Dead {
-			v.SetLimit(g.h.Q.MaxConsume())
-		}
+	for _, v := range g.lines {
+		g.applySettings(v)
 		before := v.Out()
 		v.Tick(now.UnixMilli(), reasonExpired)
 		if v.Out() != before {
@@ -179,23 +206,27 @@ func (g *servedGroup) serve() {
 		}
 		g.polls[kind] = left
 	}
+	g.evict()
 	g.setTimer(now)
 }
 
 // giveMessages answers a poll with messages. If there are none in memory, it returns false and has them read.
 func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 	for _, v := range g.linesFor(p) {
-		if g.h.Q.Mode == dms.FIFO && g.otherLineHasOut(v) {
-			continue // one batch of the group is outstanding at a time
+		seqs, wait := v.nextToHandOut(p, now)
+		if v.kind != dms.Dead {
+			g.prefetchFresh(now)
 		}
-		seqs, wait := v.nextToHandOut(now, p.want.Most)
 		if wait && len(seqs) == 0 && g.h.searchIsInVain(v, now) {
-			v.wantsMore, wait = false, false
+			v.wantsMore, wait = false, len(v.withoutBody) > 0
 		}
 		if wait {
 			g.startReading(v)
 			if now.Before(p.until) || g.awaitsRead(p) {
 				return false
+			}
+			if v.kind == dms.Redriven && v.Ordered() && v.searches(p) {
+				return false // a live message could overtake an unread redriven one
 			}
 			seqs = v.inMemory(seqs) // its time is over, so it gets what there is
 		}
@@ -215,7 +246,7 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 				p.answer(out, err)
 			})
 		}
-		if v.wantsReadAhead() && v.endSeen.IsZero() && !v.Full() {
+		if v.wantsReadAhead() && v.canReadMore() {
 			v.wantsMore = true
 			g.startReading(v)
 		}
@@ -224,11 +255,19 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 	return false
 }
 
+// prefetchFresh reads on when only retries are deliverable. They may fill every batch, and then no poll would ask for more messages.
+func (g *servedGroup) prefetchFresh(now time.Time) {
+	if v := g.line(dms.Live); v.NeedsFresh() && v.canReadMore() && !g.h.searchIsInVain(v, now) {
+		v.prefetch = true
+		g.startReading(v)
+	}
+}
+
 // awaitsRead reports whether a read is on its way, and none has succeeded since the poll came, or messages are read that it
 // could get. The poll must wait for it: while the stream cannot be read, nobody knows that there are no messages.
 func (g *servedGroup) awaitsRead(p *poll) bool {
 	return slices.ContainsFunc(g.linesFor(p), func(v *bufferedLine) bool {
-		return v.reading && (v.lastRead.Before(p.came) || len(v.withoutBody) > 0)
+		return v.reading && (v.lastRead.Before(p.came) || len(v.withoutBody) > 0 || v.searches(p) && time.Since(p.came) < searchFor)
 	})
 }
 
@@ -257,22 +296,13 @@ func (g *servedGroup) whyNothing(p *poll) error {
 	return nil
 }
 
-// otherLineHasOut reports whether messages of the queue are handed out if the line has redriven ones, and the reverse.
-func (g *servedGroup) otherLineHasOut(v *bufferedLine) bool {
-	for kind, o := range g.lines {
-		if kind != v.kind && kind != dms.Dead && v.kind != dms.Dead && o.Out() > 0 {
-			return true
-		}
-	}
-	return false
-}
-
 // grantBatch returns the answer for a batch that was handed out, and drops its messages from memory.
 func (g *servedGroup) grantBatch(v *bufferedLine, id uint64, deadline int64) Granted {
+	v.delivered = true
 	all, _ := v.Leased(id)
 	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: deadline}
 	for _, d := range all {
-		out.Messages = append(out.Messages, grantedMessage{d, v.bodies[d.Seq]})
+		out.Messages = append(out.Messages, grantedMessage{d, v.bodies[d.Seq].Message})
 		v.dropBody(d.Seq)
 	}
 	return out
@@ -289,6 +319,9 @@ func (g *servedGroup) setTimer(now time.Time) {
 	for _, v := range g.lines {
 		if at := v.Wakes(); at > 0 {
 			sooner(time.UnixMilli(at).Sub(now))
+		}
+		if oldest, at := v.nextExpiryCheck(); oldest != 0 && at.After(now) && len(g.polls[v.pollKind()]) > 0 {
+			sooner(at.Sub(now))
 		}
 	}
 	for _, polls := range g.polls {
@@ -342,8 +375,14 @@ func (g *servedGroup) newMessages(kinds ...dms.Kind) {
 // hasPolls reports whether polls wait.
 func (g *servedGroup) hasPolls() bool { return len(g.polls[dms.Live])+len(g.polls[dms.Dead]) > 0 }
 
-// endPolls answers all polls with an error.
+// endPolls answers all polls with an error, and frees the cache.
 func (g *servedGroup) endPolls(err error) {
+	for _, v := range g.lines {
+		v.dropBodies()
+	}
+	if g.sweeper != nil && g.sweeper.Stop() {
+		g.sweeper = nil
+	}
 	if g.timer != nil {
 		g.timer.Stop()
 	}

@@ -128,6 +128,7 @@ func (h *Home) settle(w SettleRequest, answer func(verdicts, error)) {
 	defer h.mu.Unlock()
 	g := h.group(w.Group)
 	v := g.line(w.Kind)
+	g.applySettings(v)
 	v.Tick(time.Now().UnixMilli(), reasonExpired)
 	out := verdicts{Refused: make([]refused, len(w.All))}
 	held := make([]bool, len(w.All))
@@ -237,6 +238,9 @@ func (v *bufferedLine) settleInOrder(w SettleRequest, held []bool) (n int) {
 	}
 	rest := w.All[n:]
 	turn := len(rest) > 0 && held[n] && v.First(batchNumber(rest[0].Batch), rest[0].Seq)
+	if len(rest) > 0 && !turn && !w.Stopped {
+		v.OutOfTurn(batchNumber(rest[0].Batch), rest[0].Seq)
+	}
 	var failures []Delivery
 	for i, o := range rest {
 		if turn && held[n+i] && !o.Success {

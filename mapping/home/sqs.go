@@ -47,10 +47,14 @@ func (h *Home) use(w UseRequest, answer func(verdicts, error)) {
 }
 
 // use deletes or hides one message. In an ordered line only who holds a message may do so. In another one a handle deletes its
-// message whenever it comes: the client has done its work, also if others have got the message meanwhile.
+// message whenever it comes: the client has done its work, also if others have got the message meanwhile. Likewise an earlier
+// handle changes the visibility of the current delivery.
 func (v *bufferedLine) use(u Use, now time.Time) refused {
 	id, until := batchNumber(u.Batch), now.Add(u.Hide).UnixMilli()
 	held := v.Fate(id, u.Seq) == line.Held
+	if !held && !u.Delete && !v.Ordered() {
+		id, held = v.BatchOf(u.Seq)
+	}
 	switch {
 	case u.Gen != v.Gen():
 		return movedSince

@@ -11,9 +11,19 @@ import (
 // keys apart. Messages of two keys with the same hash would be kept in one order.
 
 // GroupKeyHeader is the hash of a group key as the header has it.
-func GroupKeyHeader(key string) string {
+func GroupKeyHeader(key string) string { return strconv.FormatUint(hashKey(key), 16) }
+
+// PayloadKeyHash is GroupKeyHash for a message that was stored without the header.
+func PayloadKeyHash(payload []byte) uint64 {
+	if key := GroupKeyOf(payload); key != "" {
+		return hashKey(key)
+	}
+	return 0
+}
+
+func hashKey(key string) uint64 {
 	sum := sha256.Sum256([]byte(key))
-	return strconv.FormatUint(binary.BigEndian.Uint64(sum[:])|1, 16) // 0 is no key
+	return binary.BigEndian.Uint64(sum[:]) | 1 // 0 is no key
 }
 
 // GroupKeyOf reads the group key out of a payload.

@@ -1,0 +1,124 @@
+package mapping
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/filter"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+)
+
+// A group's backlog has two parts in different streams: its redriven messages, then the queue's.
+
+// redrivenCursor marks a cursor position among the redriven messages.
+const redrivenCursor = uint64(1) << 63
+
+// peekPage returns one page of a view, including the redriven messages of a group's backlog.
+func (s *session) peekPage(ctx context.Context, v *view, p dms.Peek, wanted *filter.Filter) (page dms.Page, err error) {
+	parts, err := s.remainingParts(ctx, v, p)
+	if err != nil {
+		return dms.Page{}, err
+	}
+	size := 0
+	for _, part := range parts {
+		rest := p
+		if rest.Limit -= len(page.Messages); rest.Limit > 0 && size < peekAnswer/2 {
+			more, err := part.page(ctx, rest, wanted)
+			if err != nil {
+				return dms.Page{}, err
+			}
+			page.Messages, page.Scanned = append(page.Messages, more.Messages...), page.Scanned+more.Scanned
+			for _, m := range more.Messages {
+				size += len(m.Payload)
+			}
+		}
+		if part.low > part.high {
+			continue
+		}
+		next := part.low
+		if p.Newest {
+			next = part.high
+		}
+		if part != v {
+			next |= redrivenCursor
+		}
+		page.Next = peekCursor(p, next)
+		break
+	}
+	return page, nil
+}
+
+// remainingParts returns the views to read, in order, starting at the request's cursor.
+func (s *session) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*view, error) {
+	if err := v.begin(ctx, p); err != nil {
+		return nil, err
+	}
+	redriven, err := s.redrivenView(ctx, v, p)
+	if err != nil {
+		return nil, err
+	}
+	parts := []*view{redriven, v}
+	if p.Newest {
+		slices.Reverse(parts)
+	}
+	if p.Cursor == "" {
+		return parts, nil
+	}
+	next, err := parsePeekCursor(p)
+	if err != nil {
+		return nil, err
+	}
+	current := v
+	if next&redrivenCursor != 0 {
+		current = redriven
+	}
+	current.limit(p.Newest, next&^redrivenCursor)
+	return parts[slices.Index(parts, current):], nil
+}
+
+// redrivenView returns the unsettled redriven messages that belong to a view of the queue. It is empty for sources without a group.
+func (s *session) redrivenView(ctx context.Context, of *view, p dms.Peek) (*view, error) {
+	v := &view{s: s, q: of.q, stream: layout.DeadStream, low: 1}
+	if !p.Source.NeedsGroup() {
+		return v, nil
+	}
+	if g, err := s.Group(ctx, v.q, p.Group); err != nil || !g.Redriven {
+		return v, err
+	}
+	ref := dms.GroupRef{QueueRef: v.q.Ref, Group: p.Group}
+	info, err := s.Info(ctx, v.stream, nil)
+	if streams.NoStream(err) {
+		return v, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	line, err := s.ProgressOf(ctx, v.q, ref, dms.Redriven)
+	if err != nil {
+		return nil, err
+	}
+	v.filter, v.low, v.high = layout.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
+	v.describe = func(f streams.Message) (dms.Peeked, bool) {
+		m := dms.Peeked{ID: dms.MessageID(f.Header.Get(layout.HeaderID)), Sent: layout.OriginOf(f), Payload: f.Payload, Labels: layout.LabelsOf(f.Payload)}
+		m.Sequence, _ = strconv.ParseUint(f.Header.Get(layout.HeaderSource), 10, 64) // in the queue; 0 if unknown
+		m.State, m.Until = progress{Progress: line}.state(f.Seq, nil)
+		return m, m.State != dms.Settled && (p.Source != dms.InFlight || m.State != dms.Waiting) && inPeekRange(p, m.Sequence, m.Sent)
+	}
+	return v, nil
+}
+
+// inPeekRange reports whether a message is at or beyond the request's starting point.
+func inPeekRange(p dms.Peek, seq uint64, sent time.Time) bool {
+	order := 0
+	if !p.FromTime.IsZero() {
+		order = sent.Compare(p.FromTime)
+	} else if p.FromSequence > 0 {
+		order = cmp.Compare(seq, p.FromSequence)
+	}
+	return order == 0 || (order < 0) == p.Newest
+}
