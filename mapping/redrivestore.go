@@ -76,7 +76,7 @@ func (r *redrive) storeBatch(ctx context.Context) (begun bool, err error) {
 		out[i] = r.forTarget(f)
 		size += int64(len(f.Payload)) + project.RecordOverhead
 	}
-	settle, err := r.s.Quota.Reserve(ctx, size)
+	settle, err := r.s.Quota.ReserveMove(ctx, size)
 	if err != nil {
 		return false, err
 	}

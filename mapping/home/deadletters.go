@@ -3,6 +3,7 @@ package home
 import (
 	"context"
 	"strconv"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -14,6 +15,9 @@ import (
 
 // buryAtOnce is how many dead letters of a group are stored at the same time.
 const buryAtOnce = 16
+
+// fullPause is the retry interval while the project has no room for dead letters.
+const fullPause = 2 * time.Second
 
 // startBurying makes dead letters in the background of what has failed for the last time. The caller holds h.mu.
 func (g *servedGroup) startBurying(v *bufferedLine) {
@@ -30,9 +34,9 @@ func (g *servedGroup) buryAll(v *bufferedLine) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer func() { v.burying = false }()
-	for pause := streams.FirstPause; ; pause = min(2*pause, streams.LongestPause) {
-		all := v.FirstDying(buryAtOnce)
-		if h.endedBy != nil || len(all) == 0 {
+	for pause, most := streams.FirstPause, buryAtOnce; ; pause = min(2*pause, streams.LongestPause) {
+		dying := v.FirstDying(most)
+		if h.endedBy != nil || len(dying) == 0 {
 			return
 		}
 		gen := v.Gen()
@@ -40,20 +44,32 @@ func (g *servedGroup) buryAll(v *bufferedLine) {
 		h.changed[v.name] = v.Line
 		h.whenStored(func(err error) { written <- err })
 		h.mu.Unlock()
+		stored := make([]bool, len(dying))
 		err := <-written
 		if err == nil {
-			err = runEach(len(all), v.kind == dms.Live && h.Q.Mode == dms.Normal, func(i int) error {
-				return g.buryOne(h.s.Base, v, gen, all[i].Seq, all[i].Failures, all[i].Reason)
+			err = runEach(len(dying), v.kind == dms.Live && h.Q.Mode == dms.Normal, func(i int) error {
+				err := g.buryOne(h.s.Base, v, gen, dying[i].Seq, dying[i].Failures, dying[i].Reason)
+				stored[i] = err == nil
+				return err
 			})
 		}
-		if err != nil {
-			h.s.LimitedLog.Warn(h.s.Base, "a message cannot be made a dead letter yet", project.ErrAttr(err))
-			streams.Sleep(h.s.Base, pause)
+		all := dying[:0:0]
+		for i, d := range dying {
+			if stored[i] {
+				all = append(all, d)
+			}
 		}
-		h.mu.Lock()
-		if err != nil {
+		most = buryAtOnce
+		if len(all) == 0 {
+			h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", project.ErrAttr(err))
+			if project.Has(err, dms.QuotaExceeded) {
+				pause, most = fullPause, 1
+			}
+			streams.Sleep(h.s.Base, pause)
+			h.mu.Lock()
 			continue
 		}
+		h.mu.Lock()
 		pause = streams.FirstPause
 		for _, d := range all {
 			if v.Gen() == gen { // after a move the group gets the message anew

@@ -66,7 +66,6 @@ func replicated(name string, subjects ...string) jetstream.StreamConfig {
 // have no gaps, but where messages have expired at its front.
 func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.StreamConfig {
 	c := replicated(StreamName(id), QueueSubjects(id), NameSubject(q.Name))
-	c.MaxAge = cmp.Or(q.KeepFor, dms.Retention)
 	c.AllowAtomicPublish = true
 	c.Metadata = map[string]string{
 		metaName:    q.Name,
@@ -84,11 +83,8 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 	}
 	if q.SQS != nil {
 		c.Metadata[metaSQS] = string(streams.JSON(q.SQS))
-		if q.Mode == dms.FIFO {
-			c.Duplicates = dms.OnceFor
-		}
 	}
-	c.Duplicates = min(c.Duplicates, c.MaxAge) // JetStream takes no more
+	c = WithRetention(c, cmp.Or(q.KeepFor, dms.Retention))
 	if q.Mode == dms.FIFO {
 		// JetStream tells all nodes of each new message, so that polls need not ask.
 		c.RePublish = &jetstream.RePublish{
@@ -97,6 +93,17 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 			HeadersOnly: true,
 		}
 	}
+	return c
+}
+
+// WithRetention sets the retention period of a queue's stream, and the deduplication window, which JetStream limits to
+// that period.
+func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.StreamConfig {
+	window := dedupeWindow
+	if _, sqs := c.Metadata[metaSQS]; sqs && c.Metadata[metaMode] == string(dms.FIFO) {
+		window = dms.OnceFor
+	}
+	c.MaxAge, c.Duplicates = retention, min(window, retention)
 	return c
 }
 

@@ -348,6 +348,9 @@ func StreamOf(subject string) string {
 	if strings.HasPrefix(subject, CtlPrefix) {
 		return CtlStream
 	}
+	if strings.HasPrefix(subject, asidePrefix) {
+		return AsideStream
+	}
 	if strings.HasPrefix(subject, JournalPrefix) {
 		return GroupsStream
 	}
@@ -358,6 +361,16 @@ func StreamOf(subject string) string {
 func OwnSubject(stream string) string {
 	if id, ok := ParseStreamName(stream); ok {
 		return QueueSubjects(id)
+	}
+	return ""
+}
+
+// QueueInSubject returns the queue that owns a dead letter, a delayed message or a copy, or "" if the subject names none.
+func QueueInSubject(subject string) dms.QueueID {
+	for token := range strings.SplitSeq(subject, ".") {
+		if len(token) == 32 {
+			return dms.QueueID(Hyphenate(token))
+		}
 	}
 	return ""
 }

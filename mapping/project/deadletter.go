@@ -48,6 +48,11 @@ func (s *Project) Bury(ctx context.Context, l layout.Letter) error {
 }
 
 func (s *Project) publishLetter(ctx context.Context, m *nats.Msg, id string) error {
+	settle, err := s.Quota.reserveDeadLetter(ctx, int64(len(m.Data))+RecordOverhead)
+	if err != nil {
+		return err
+	}
+	defer settle()
 	for {
 		_, err := s.Publish(ctx, m, id)
 		if err = s.takeLarger(ctx, m.Subject, err); !errors.Is(err, errGrown) || !streams.Sleep(ctx, streams.FirstPause) {

@@ -24,7 +24,7 @@ const (
 
 // quota refuses sends that a project has no room for. What this node has sent since it last asked for the usage counts
 // once for each node, since the others may have sent as much. The limit of the project's account in JetStream is higher,
-// so that acknowledgements, records and dead letters are still stored when a project is full.
+// by a reserve that reserve.go divides.
 type quota struct {
 	s       *Project
 	fullest fullest
@@ -47,8 +47,13 @@ func newQuota(s *Project) *quota { return &quota{s: s, fullest: fullest{s: s}} }
 // Reserve takes room for a send, or returns QuotaExceeded. The caller calls the returned function when the send has
 // ended. While there is plenty of room, a send does not wait for the usage to be asked for.
 func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err error) {
+	return q.reserve(ctx, size, func() bool { return q.expected(size) <= q.limit })
+}
+
+// reserve counts size bytes as used if they fit. It calls fits with q.mu held.
+func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (settle func(), err error) {
 	q.mu.Lock()
-	known := !q.asked.IsZero() && time.Since(q.asked) < usageTrusted && q.expected(size) <= q.limit
+	known := !q.asked.IsZero() && time.Since(q.asked) < usageTrusted && fits()
 	if known {
 		if time.Since(q.asked) > usageAge && !q.asking {
 			q.asking = true
@@ -70,8 +75,8 @@ func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err err
 		q.mu.Lock()
 	}
 	defer q.mu.Unlock()
-	if q.expected(size) > q.limit {
-		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage of %d bytes is used up; it recovers as messages expire or queues are deleted", q.limit)
+	if !fits() {
+		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted", q.limit)
 	}
 	q.since += size
 	q.inFlight += size
@@ -122,6 +127,7 @@ func (q *quota) ask(ctx context.Context) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.limit, q.asked, q.since = project.Limits.StoredBytes, time.Now(), unsure+q.since-before
+	q.since = max(q.since, q.inFlight+q.recent.sum(time.Now())) // concurrent calls each subtract the same bytes
 	q.used = used
 	if !known {
 		q.exempt, q.exemptAsked = apart, time.Now()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"dms/mapping/dms"
+	"dms/mapping/layout"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -26,17 +27,15 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 		if err != nil {
 			return err
 		}
-		if info.Config.MaxAge == want {
+		config := layout.WithRetention(info.Config, want)
+		if config.MaxAge == info.Config.MaxAge && config.Duplicates == info.Config.Duplicates {
 			return nil
 		}
-		config := info.Config
-		config.MaxAge = want
-		config.Duplicates = min(config.Duplicates, want) // JetStream takes no more
 		if err := s.updateStream(ctx, config); err != nil {
 			return fmt.Errorf("retention of queue %s: %w", q.Ref.Queue, err)
 		}
 	}
-	return dms.Errorf(dms.Unavailable, "the queue is being changed through another node as well: repeat the request")
+	return dms.Errorf(dms.Unavailable, "the queue is being updated concurrently on another node; retry the request")
 }
 
 const retentionTries = 5

@@ -145,7 +145,7 @@ func (s *Project) wake(ctx context.Context, id dms.QueueID, r *layout.Record) (*
 		return nil, err
 	}
 	if kept, changed := r.Attributes.KeptFor(); changed { // perhaps while it fell asleep
-		config.MaxAge, config.Duplicates = kept, min(config.Duplicates, kept)
+		config = layout.WithRetention(config, kept)
 	}
 	for {
 		if err = s.Create(ctx, config); streams.Code(err) != streams.CodeSubjectsOverlap {

@@ -1,0 +1,100 @@
+package layout
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// AsideStream holds copies of unsettled messages, so that the settled messages around them can be purged.
+const AsideStream = "aside"
+
+const (
+	asidePrefix  = "n.aside."
+	headerStored = "Dms-Stored" // when the original was stored, in epoch nanoseconds
+	storedDigits = 19
+	metaEpoch    = "dms.epoch"
+)
+
+// AsideConfig has no age limit, because each queue has its own retention period.
+func AsideConfig() jetstream.StreamConfig { return replicated(AsideStream, asidePrefix+">") }
+
+// RestoredAside returns the configuration for a restored AsideStream. Its new epoch tells queue coordinators that the
+// stream and their journals were read at different times.
+func RestoredAside(c jetstream.StreamConfig) jetstream.StreamConfig {
+	metadata := make(map[string]string)
+	maps.Copy(metadata, c.Metadata)
+	metadata[metaEpoch] = rand.Text()
+	c.Metadata = metadata
+	return c
+}
+
+// AsideEpoch identifies the latest restore of the stream. It is empty if there was none.
+func AsideEpoch(c jetstream.StreamConfig) string { return c.Metadata[metaEpoch] }
+
+// CopiesFilter matches all copies of a queue's messages.
+func CopiesFilter(id dms.QueueID) string { return asidePrefix + QueueToken(id) + ".>" }
+
+// CopyFilter matches the copy of one message.
+func CopyFilter(id dms.QueueID, seq uint64) string { return copyPrefix(id, seq) + ">" }
+
+func copyPrefix(id dms.QueueID, seq uint64) string {
+	return asidePrefix + QueueToken(id) + "." + strconv.FormatUint(seq, 10) + "."
+}
+
+// ParseCopySubject returns the sequence number and the subject of a copy's original.
+func ParseCopySubject(subject string) (seq uint64, original string, ok bool) {
+	rest, ok := strings.CutPrefix(subject, asidePrefix)
+	tokens := strings.SplitN(rest, ".", 3)
+	if !ok || len(tokens) != 3 {
+		return 0, "", false
+	}
+	seq, err := strconv.ParseUint(tokens[1], 10, 64)
+	return seq, "q." + tokens[0] + "." + tokens[2], err == nil
+}
+
+// CopyOf returns a message as AsideStream stores it. JetStream rejects a second copy.
+func CopyOf(id dms.QueueID, m streams.Message) *nats.Msg {
+	c := nats.NewMsg(copyPrefix(id, m.Seq) + strings.TrimPrefix(m.Subject, "q."+QueueToken(id)+"."))
+	c.Data = m.Payload
+	for name, values := range m.Header {
+		if !strings.HasPrefix(name, "Nats-") {
+			c.Header[name] = values
+		}
+	}
+	c.Header.Set(HeaderID, string(IDOf(m)))
+	c.Header.Set(headerStored, fmt.Sprintf("%0*d", storedDigits, m.Stored.UnixNano()))
+	c.Header.Set(jetstream.ExpectedLastSubjSeqHeader, "0")
+	return c
+}
+
+// OriginalOf is the inverse of CopyOf.
+func OriginalOf(c streams.Message) (streams.Message, error) {
+	seq, subject, ok := ParseCopySubject(c.Subject)
+	stored, err := strconv.ParseInt(c.Header.Get(headerStored), 10, 64)
+	if !ok || err != nil {
+		return streams.Message{}, fmt.Errorf("message %d of stream %q is not a valid copy", c.Seq, AsideStream)
+	}
+	return streams.Message{Seq: seq, Subject: subject, Header: c.Header, Stored: time.Unix(0, stored).UTC(), Payload: c.Payload}, nil
+}
+
+// ShiftCopy adds d to the original's time in the encoded header of a copy, in place.
+func ShiftCopy(header []byte, d time.Duration) {
+	_, value, _ := bytes.Cut(header, []byte("\r\n"+headerStored+": "))
+	if len(value) < storedDigits {
+		return
+	}
+	if stored, err := strconv.ParseInt(string(value[:storedDigits]), 10, 64); err == nil {
+		copy(value[:storedDigits], fmt.Sprintf("%0*d", storedDigits, stored+int64(d)))
+	}
+}

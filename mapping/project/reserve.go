@@ -1,0 +1,40 @@
+package project
+
+import (
+	"context"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// A project's account has a reserve above its quota. Dead letters may fill the first quarter of it. Moves, which free as
+// much as they take, may fill the first half, so that dead letters cannot block their own redrive. The second half is left
+// to journals and records: without them nothing can be consumed, acknowledged or purged.
+const (
+	deadLetterQuarters = 1
+	moveQuarters       = 2
+)
+
+func (q *quota) reserveDeadLetter(ctx context.Context, size int64) (settle func(), err error) {
+	return q.reserveAbove(ctx, size, deadLetterQuarters)
+}
+
+// ReserveMove is Reserve for messages whose originals are deleted afterwards. It also succeeds in a full project, where it
+// may wait until the reported usage reflects earlier moves.
+func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
+	for end := time.Now().Add(2 * usageLag); ; {
+		settle, err = q.reserveAbove(ctx, size, moveQuarters)
+		if !Has(err, dms.QuotaExceeded) || time.Now().After(end) || !streams.Sleep(ctx, recentSlot) {
+			return settle, err
+		}
+	}
+}
+
+func (q *quota) reserveAbove(ctx context.Context, size, quarters int64) (settle func(), err error) {
+	return q.reserve(ctx, size, func() bool {
+		reserve := tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
+		return q.expected(0)+size <= q.limit+reserve/4*quarters
+	})
+}
