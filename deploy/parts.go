@@ -71,6 +71,7 @@ func (n *Node) parts() (first, others []part) {
 		{"live figures", n.tellLiveFigures},
 		{"first messages", n.tellFirstMessages},
 		{"rest", n.tellRest},
+		{"data format", n.answerCopies},
 		{"quota usage", n.tellQuotaUsage},
 		{"consumers", n.tellConsumers},
 		{"settled messages", n.hearSettled},

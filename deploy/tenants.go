@@ -101,7 +101,7 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 		return nil, err
 	}
 	return nil, retry(ctx, n.log, "see which format the data has", func(ctx context.Context) error {
-		if err := n.control.CheckFormat(ctx, engine.Format, engine.Version); err != nil {
+		if err := n.control.CheckFormat(ctx, engine.FormatAside, engine.Version); err != nil {
 			return err
 		}
 		if err := n.beginWithHomes(ctx); err != nil {

@@ -229,7 +229,7 @@ func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project
 // moveOne stores one message at its target, under an id by which it is stored once.
 func (r *redrive) moveOne(ctx context.Context, target *project.Queue, d dms.Delivery) error {
 	m := dms.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
-	settle, err := r.s.Quota.Reserve(ctx, int64(len(m.Payload))+project.RecordOverhead)
+	settle, err := r.s.Quota.ReserveMove(ctx, int64(len(m.Payload))+project.RecordOverhead)
 	if err != nil {
 		return err
 	}

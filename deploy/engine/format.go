@@ -8,10 +8,8 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// Format is the newest format of stored data that this build reads. The format in use is written
-// beside the data and into the service's own records. A build that stores what older ones would
-// misread has a higher Format. But it writes the new number only when no node runs an older build
-// any more. In format 3 there are queues without a stream.
+// Format is the newest format of a data directory that this build reads. The cluster's records have a format too, which is
+// raised only when no node runs an older build. This build reads those up to FormatAside.
 const Format = 3
 
 // FormatHomes is the format from which on the home of a queue serves its groups.
@@ -19,6 +17,9 @@ const FormatHomes = 2
 
 // FormatSleep is the format from which on queues sleep.
 const FormatSleep = 3
+
+// FormatAside is the first format in which unsettled messages may be stored outside their queue's stream.
+const FormatAside = 4
 
 // Version is the version of the embedded server.
 const Version = server.VERSION
