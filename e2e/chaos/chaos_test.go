@@ -41,7 +41,17 @@ func TestChaos(t *testing.T) {
 		t.Fatal(err)
 	}
 	sum := newTally(s, *loadFor, flags())
-	defer func() { t.Logf("\n%v", sum) }()
+	defer func() { // also after t.Fatal
+		if t.Failed() && sum.result() == passed {
+			sum.Complaints = append(sum.Complaints, "the test failed")
+		}
+		t.Logf("\n%v", sum)
+		if *booked {
+			if err := sum.book(ledgerFile, b, time.Now()); err != nil {
+				t.Error(err)
+			}
+		}
+	}()
 	end := time.Now().Add(*loadFor)
 	rng := rand.New(rand.NewPCG(s, 0))
 	var deck []fault // a round goes on where the one before has ended, so that each fault has its turn
@@ -84,11 +94,6 @@ func TestChaos(t *testing.T) {
 	}
 	if _, late, longest := sum.deaths(); late > 0 {
 		testkit.Slow(t, "%d single-node failures paused a queue for more than %v, at worst %v", late, deathGap, longest)
-	}
-	if *booked {
-		if err := sum.book(ledgerFile, b, time.Now()); err != nil {
-			t.Error(err)
-		}
 	}
 }
 

@@ -18,6 +18,9 @@ import (
 	"dms/e2e"
 )
 
+// optimized is false if the nodes run without Raft optimizations. Bounds on failover time do not apply then.
+var optimized = true
+
 // projects is how many tenants there are.
 const projects = 2
 
@@ -133,7 +136,7 @@ func (c *cluster) configure(n *node) error {
 		"node": n.name, "data_folder": n.data(), "keys_folder": c.secrets(),
 		"api":     object{"listen": at(apiPort), "insecure_plaintext": true},
 		"admin":   object{"listen": at(adminPort)},
-		"cluster": object{"listen": at(routePort), "peers": peers},
+		"cluster": object{"listen": at(routePort), "peers": peers, "disable_raft_optimizations": !optimized},
 		// The clients are one address, and call what is not theirs on purpose.
 		"limits":      object{"failures_per_second": 0},
 		"scrub":       scrub,

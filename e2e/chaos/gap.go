@@ -13,7 +13,7 @@ import (
 const deathGap = time.Second
 
 // late reports whether the strike is a death with a longer one.
-func (s strike) late() bool { return s.Fault.death && s.Gap > deathGap }
+func (s strike) late() bool { return optimized && s.Fault.death && s.Gap > deathGap }
 
 // gap is the longest time within a strike in which clients waited for a queue and none of
 // them succeeded, be it to send or to acknowledge. One request that has bad luck while

@@ -27,6 +27,7 @@ var (
 
 // TestMain runs the tests in namespaces of their own, which needs root.
 func TestMain(m *testing.M) {
+	flag.BoolVar(&optimized, "chaos.optimizations", true, "false runs all nodes with cluster.disable_raft_optimizations")
 	flag.Parse()
 	size, zoned = *nodes, *zones
 	os.Exit(mainCode(m))
@@ -53,6 +54,9 @@ func flags() string {
 	}
 	if *nodes != 3 {
 		all += fmt.Sprintf(" -chaos.nodes=%d", *nodes)
+	}
+	if !optimized {
+		all += " -chaos.optimizations=false"
 	}
 	if *zones {
 		all += " -chaos.zones"

@@ -157,7 +157,7 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 		if s.Fault.acks && s.Acks == 0 {
 			s.Complaints = append(s.Complaints, "nobody could acknowledge meanwhile")
 		}
-		if most := s.Fault.longestGap; most > 0 && s.Gap > most {
+		if most := s.Fault.longestGap; optimized && most > 0 && s.Gap > most {
 			s.Slow = append(s.Slow, fmt.Sprintf("%s: a queue served nobody for %.1fs, want %v at most", s.Fault.title, s.Gap.Seconds(), most))
 		}
 		p.Complaints = append(p.Complaints, s.Complaints...)

@@ -1,12 +1,7 @@
 package chaos
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -94,103 +89,6 @@ func TestUnknownFaultsAreRefused(t *testing.T) {
 	if got, err := named("N02", "N99"); err == nil {
 		t.Errorf("N99 is found among %v", got)
 	}
-}
-
-func TestARunIsAddedToTheLedger(t *testing.T) {
-	run := newTally(7, time.Minute, "-chaos.rate=300")
-	file := filepath.Join(t.TempDir(), "history")
-	if err := os.WriteFile(file, []byte("a history\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	report := &history.Report{Totals: history.Totals{Stored: 1234}}
-	report.Findings = []history.Finding{{Checker: history.Checker{Name: "K1"}, Violations: make([]history.Violation, 2)}}
-	all, err := named("N02", "N06", "N16")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &played{Outcome: &workload.Outcome{Report: report, Strict: report, History: file}}
-	for _, f := range all {
-		p.Strikes = append(p.Strikes, strike{Fault: f, Worst: 99500 * time.Millisecond, Gap: time.Second})
-	}
-	if err := run.add(p); err != nil {
-		t.Fatal(err)
-	}
-	text, err := os.ReadFile(ledgerFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before := string(text)
-	enter := func(ledger string) string {
-		t.Helper()
-		got, err := run.enter(ledger, build{"v1", "abc"}, time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if strings.Count(got, "\n") != strings.Count(before, "\n") {
-			t.Error("a run makes the ledger longer")
-		}
-		return got
-	}
-	adds := func(from, to, runs string, want ...int) {
-		t.Helper()
-		for i, n := range want {
-			if added := totals(to, runs)[i] - totals(from, runs)[i]; added != n {
-				t.Errorf("a run adds %d to column %d of %s, want %d", added, i+1, runs, n)
-			}
-		}
-	}
-
-	violated := enter(before)
-	sum := sha256.Sum256([]byte("a history\n"))
-	if want := row("2026-01-31", "v1", "abc", "1m0s", 1234, 3, 1, 1, 1, "2 (K1)", 0, 0, "99.5 / 99.5 / 99.5", 7, "-chaos.rate=300", hex.EncodeToString(sum[:])) + runsEnd; !strings.Contains(violated, want) {
-		t.Errorf("the last run is not %q", want)
-	}
-	adds(before, violated, "all runs", 1234, 3, 1, 1, 1, 2, 0, 0)
-	adds(before, violated, "runs without a violation", 0, 0, 0, 0, 0, 0, 0, 0)
-	if !strings.Contains(violated, "| N02 | kill -9 of a queue's leader | 0 | 0.0 | 0 |") {
-		t.Error("a fault from before a violation under it counts as since it")
-	}
-	if run.ok() {
-		t.Error("a run with violations is called good")
-	}
-
-	run.Violations = 0
-	clean := enter(violated)
-	adds(violated, clean, "all runs", 1234, 3, 1, 1, 1, 0, 0, 0)
-	adds(violated, clean, "runs without a violation", 1234, 3, 1, 1, 1, 0, 0, 0)
-	if !strings.Contains(enter(clean), "| N02 | kill -9 of a queue's leader | 2 | 99.5 | 0 |") {
-		t.Errorf("its faults are not added up:\n%s", clean)
-	}
-
-	run.Complaints = []string{"a node did not stop"}
-	complained := enter(clean)
-	adds(clean, complained, "all runs", 1234, 3, 1, 1, 1, 0, 0, 1)
-	adds(clean, complained, "runs without a violation", 0, 0, 0, 0, 0, 0, 0, 0)
-
-	cells := 0 // of the table's lines so far
-	for line := range strings.Lines(complained) {
-		n := strings.Count(strings.ReplaceAll(line, `\|`, ""), "|")
-		if cells > 0 && n > 0 && n != cells {
-			t.Errorf("a row does not fit its table: %s", line)
-		}
-		cells = n
-	}
-	if _, err := run.enter("no tables", build{}, time.Now()); err == nil {
-		t.Error("a file without tables is taken for the ledger")
-	}
-}
-
-func totals(ledger, runs string) (all []int) {
-	_, rest, _ := strings.Cut(ledger, "| "+runs+" |")
-	line, _, _ := strings.Cut(rest, "\n")
-	for _, cell := range strings.Split(strings.Trim(line, "|"), "|") {
-		n, err := strconv.Atoi(strings.TrimSpace(cell))
-		if err != nil {
-			n = -1
-		}
-		all = append(all, n)
-	}
-	return all
 }
 
 func TestPercentilesAreNearestRanks(t *testing.T) {
