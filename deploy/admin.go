@@ -15,15 +15,22 @@ import (
 func (n *Node) adminHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if why := n.notReady(); why != "" {
-			answer(w, http.StatusServiceUnavailable, why)
-			return
-		}
-		answer(w, http.StatusOK, "ok")
-	})
+	mux.HandleFunc("GET /readyz", n.serveReady)
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) { n.monitor.Handler().ServeHTTP(w, r) })
 	return mux
+}
+
+// serveReady reports whether the node wants requests. With ?draining=404 a graceful shutdown has its own
+// status, so that HAProxy lets running requests finish but drops those to a node that is down.
+func (n *Node) serveReady(w http.ResponseWriter, r *http.Request) {
+	switch why := n.notReady(); {
+	case why == "":
+		answer(w, http.StatusOK, "ok")
+	case why == draining && r.URL.Query().Get("draining") == "404":
+		answer(w, http.StatusNotFound, why)
+	default:
+		answer(w, http.StatusServiceUnavailable, why)
+	}
 }
 
 func answer(w http.ResponseWriter, status int, text string) {
@@ -46,7 +53,7 @@ func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 		if n.draining.Load() {
 			w.Header().Set("Connection", "close")
 		}
-		(*h).ServeHTTP(w, r)
+		n.isolation.serve(*h, w, r)
 		return
 	}
 	facade.Unavailable(w, r, why)

@@ -58,6 +58,9 @@ cluster:
       # zone: room-a
     - {name: n2, address: "10.0.0.2:6222"}
     - {name: n3, address: "10.0.0.3:6222"}
+  # Turn off fast failover, coalesced heartbeats and the other optimizations that use private
+  # nats-server state. Durability is unchanged; failover takes 4 to 9 s and idle queues use more CPU.
+  disable_raft_optimizations: false
 
 # Disk usage and encryption at rest.
 disk:

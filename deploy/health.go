@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"dms/deploy/disk"
 	"dms/deploy/engine"
 )
 
@@ -67,17 +66,6 @@ func (h *health) trouble(now time.Time) error {
 	return h.why
 }
 
-// watchDisk watches how full the disk is, and takes the reserve.
-func (n *Node) watchDisk(context.Context) (_ stop, err error) {
-	n.disk, err = disk.Open(disk.Options{
-		Dir: n.config.DataFolder, KeepFree: int64(n.config.Disk.KeepFree), Reserve: int64(n.config.Disk.Reserve), Log: n.log,
-	})
-	if err != nil {
-		return nil, err
-	}
-	return closing(n.disk.Close), nil
-}
-
 // watchStorage has the node fail if its storage has failed for good.
 func (n *Node) watchStorage(context.Context) (stop, error) {
 	n.background.start(func(ctx context.Context) {
@@ -96,7 +84,9 @@ func (n *Node) watchHealth(context.Context) (stop, error) {
 		tick := time.NewTicker(healthEvery)
 		defer tick.Stop()
 		for {
-			n.health.look(n.storage.Serving(), time.Now())
+			why, now := n.storage.Serving(), time.Now()
+			n.isolation.observe(errors.Is(why, engine.ErrAlone), now)
+			n.health.look(why, now)
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
@@ -131,14 +121,16 @@ func (n *Node) starting() string {
 
 // withoutDisk reports whether the storage is lost, and cannot be started again since the disk takes no writes.
 func (n *Node) withoutDisk() bool {
-	return errors.Is(n.health.trouble(time.Now()), engine.ErrStopped) && n.disk.Broken() != nil
+	return errors.Is(n.health.trouble(time.Now()), engine.ErrStopped) && n.disks.broken() != nil
 }
+
+const draining = "draining"
 
 // notReady says why the node should get no requests, or "".
 func (n *Node) notReady() string {
 	switch {
 	case n.draining.Load():
-		return "draining"
+		return draining
 	case n.handler.Load() == nil:
 		return n.starting()
 	}
@@ -146,7 +138,7 @@ func (n *Node) notReady() string {
 		return wrong
 	}
 	// JetStream notices a broken disk only when it writes to it.
-	if err := n.disk.Broken(); err != nil {
+	if err := n.disks.broken(); err != nil {
 		return "cannot store: " + err.Error()
 	}
 	if err := n.health.trouble(time.Now()); err != nil {

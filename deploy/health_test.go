@@ -49,7 +49,7 @@ func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	n := &Node{disk: w}
+	n := &Node{disks: disks{{Watch: w, members: []string{"n1"}}}}
 	serving := http.NotFoundHandler()
 	n.handler.Store(&serving)
 	for end := time.Now().Add(time.Minute); ; {
@@ -93,6 +93,22 @@ func TestANodeWithAWrongClockAnswersNoRequests(t *testing.T) {
 		}
 		if why := n.notReady(); !strings.Contains(why, want) {
 			t.Errorf("not ready because %q, want %q", why, want)
+		}
+	}
+}
+
+func TestReadyzCanTellDrainingFromDown(t *testing.T) {
+	var n Node
+	for _, c := range []struct {
+		draining bool
+		query    string
+		want     int
+	}{{false, "?draining=404", 503}, {true, "?draining=404", 404}, {true, "", 503}} {
+		n.draining.Store(c.draining)
+		w := httptest.NewRecorder()
+		n.adminHandler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/readyz"+c.query, nil))
+		if w.Code != c.want {
+			t.Errorf("%+v: got %d", c, w.Code)
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/disk"
 	"dms/deploy/engine"
 	"dms/deploy/internal/membership"
 	"dms/deploy/internal/repair"
@@ -72,7 +71,7 @@ type Node struct {
 
 	// The parts in the order in which they start. Each is nil until then.
 	monitor                *monitor.Telemetry
-	disk                   *disk.Watch
+	disks                  disks
 	api, admin             net.Listener
 	apiServer, adminServer *http.Server
 	tls                    *listenerTLS // of the API; nil is plaintext
@@ -106,6 +105,7 @@ type Node struct {
 	sleepKnown atomic.Bool
 	joining    atomic.Pointer[engine.Supervisor] // while the start waits for other nodes
 	health     health
+	isolation  isolation
 	clock      membership.Clock
 	rotation   keyRotation
 	traffic    sample.Traffic

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"dms/deploy/disk"
 	"dms/deploy/engine"
 	"dms/monitor"
 )
@@ -46,15 +45,12 @@ func (n *Node) exportNode(context.Context) (stop, error) {
 }
 
 func (n *Node) state() monitor.Node {
-	s := monitor.Node{DiskFree: -1, ClockBehind: n.clock.Behind()}
+	s := monitor.Node{DiskFree: n.disks.fullest().Free, ClockBehind: n.clock.Behind()}
 	for _, m := range n.storage.Members() {
 		// A member that is stopping tells nothing, and its figures are missing from the sums.
 		if _, err := readMember(m, &s); err != nil && n.background.ctx.Err() == nil {
 			n.log.Warn("the state of a member cannot be read", "err", err)
 		}
-	}
-	if space, err := disk.Look(n.config.DataFolder); err == nil {
-		s.DiskFree = space.Free
 	}
 	return s
 }

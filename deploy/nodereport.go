@@ -10,7 +10,7 @@ import (
 
 // describe is the report of this node.
 func (n *Node) describe(brief bool) cluster.Node {
-	d := n.disk.State()
+	d := n.disks.fullest()
 	out := cluster.Node{
 		Name: n.config.Node, Version: Build().Version, Why: n.notReady(),
 		Uptime: int64(time.Since(n.since) / time.Second), Scrub: n.repair.State(),
@@ -25,6 +25,8 @@ func (n *Node) describe(brief bool) cluster.Node {
 		m := cluster.Member{Name: p.name, Restarts: p.restarts, Zone: n.memberZones()[p.name]}
 		if err := p.describe(&m); err != nil {
 			m.Why = err.Error()
+		} else if err := n.disks.of(p.name).Broken(); err != nil && out.Ready {
+			m.Why = err.Error() // one of several disks
 		}
 		m.Up = m.Why == ""
 		out.Members = append(out.Members, m)

@@ -21,7 +21,7 @@ const (
 // prober writes something small to the disk and to the cluster every few seconds, and measures how
 // long that takes.
 type prober struct {
-	path     string // of the file that is synced
+	disks    disks
 	key      string // of the record that is committed
 	store    *control.Store
 	probes   *monitor.Probes
@@ -35,7 +35,7 @@ func (n *Node) startProbes(context.Context) (stop, error) {
 		return nil, err
 	}
 	p := &prober{
-		path: filepath.Join(n.config.DataFolder, probeFile), key: "probe." + n.config.Node,
+		disks: n.disks, key: "probe." + n.config.Node,
 		store: n.control, probes: probes, log: n.log,
 	}
 	failing := false
@@ -50,19 +50,23 @@ func (n *Node) startProbes(context.Context) (stop, error) {
 }
 
 func (p *prober) once(ctx context.Context) error {
-	start := time.Now()
-	err := files.Write(p.path, []byte(start.UTC().Format(time.RFC3339Nano)))
-	if err == nil {
-		p.probes.Synced(ctx, time.Since(start))
+	var errs []error
+	for _, d := range p.disks {
+		start := time.Now()
+		err := files.Write(filepath.Join(d.dir, probeFile), []byte(start.UTC().Format(time.RFC3339Nano)))
+		if err == nil {
+			p.probes.Synced(ctx, time.Since(start))
+		}
+		errs = append(errs, err)
 	}
 	within, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
-	start = time.Now()
+	start := time.Now()
 	failed := p.commit(within)
 	if failed == nil {
 		p.probes.Committed(ctx, time.Since(start))
 	}
-	return errors.Join(err, failed)
+	return errors.Join(append(errs, failed)...)
 }
 
 // commit replaces the record of the node. An earlier run may have left one.

@@ -12,8 +12,11 @@ import (
 func (n *Node) watchStalledStreams(context.Context) (stop, error) {
 	n.repair = repair.New(repair.Options{
 		Supervisors: n.storage.Supervisors(), Members: n.config.Members(), Encrypted: n.config.Disk.Encrypted,
-		Disk: func(string) disk.State { return n.disk.State() }, Go: n.background.start, Log: n.log,
+		Disk: func(member string) disk.State { return n.disks.of(member).State() }, Go: n.background.start, Log: n.log,
 	})
+	if err := n.monitor.GapSkipped(n.repair.LastGapSkipped); err != nil {
+		return nil, err
+	}
 	end, err := n.repair.WatchStalls()
 	return closing(end), err
 }

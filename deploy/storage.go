@@ -93,6 +93,7 @@ func startMember(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
 		Name: c.Node, Dir: filepath.Join(c.DataFolder, memberFolder), Keys: set,
 		RouteAddr: c.Cluster.Listen, Advertise: advertise, Routes: routes, Zone: zone, Peers: peers,
 		MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted, Accounts: ownAccounts(c, set), Prepare: defuse(c, log), Log: log,
+		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
@@ -152,6 +153,7 @@ func startOneMachine(c Config, set *keys.Set, log *slog.Logger) (storage, error)
 	m, err := engine.SuperviseThree(engine.LocalClusterOptions{
 		Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,
 		Accounts: ownAccounts(c, set), Prepare: defuse(c, log), Log: log,
+		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)

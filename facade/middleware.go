@@ -2,6 +2,7 @@ package facade
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -128,7 +129,8 @@ func (a *API) finish(r *http.Request, ev *event, rec *recorder, took time.Durati
 	}
 	a.chargeRequest(ev, counted, rec.sent)
 	a.tally(ev, counted)
-	if ev.gone {
+	// A request that the node itself has canceled is a server error.
+	if _, byNode := errors.AsType[*dms.Error](context.Cause(r.Context())); ev.gone && !byNode {
 		status = statusGone
 	}
 	a.logRequest(r, ev, status, took, rec.sent)

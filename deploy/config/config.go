@@ -73,6 +73,8 @@ type AdminListener struct {
 type ClusterOptions struct {
 	Listen string `yaml:"listen"` // host:port for the other members; the traffic is mutual TLS
 	Peers  []Peer `yaml:"peers"`  // three or more, this node included; none means that this node has all replicas
+	// DisableRaftOptimizations turns off the uses of private nats-server state that only save time or CPU.
+	DisableRaftOptimizations bool `yaml:"disable_raft_optimizations"`
 }
 
 // Peer is a member, and where the others reach it.

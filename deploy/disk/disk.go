@@ -236,3 +236,14 @@ func (w *Watch) take() (err error) {
 	defer func() { err = errors.Join(err, f.Close()) }()
 	return syscall.Fallocate(int(f.Fd()), 0, 0, w.o.Reserve)
 }
+
+// OwnsFile reports whether a Watch creates a file of this name in its directory.
+func OwnsFile(name string) bool { return name == reserveFile || name == trialFile }
+
+// Release removes the reserve from a directory that is not watched, if there is one.
+func Release(dir string) error {
+	if err := os.Remove(filepath.Join(dir, reserveFile)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -98,8 +98,8 @@ func (want identity) mark(dir string) error {
 		return fmt.Errorf("look at data folder: %w", err)
 	}
 	for _, e := range entries {
-		// A crash can leave the first, and new file systems have the second.
-		if e.Name() != identityFile+".new" && e.Name() != "lost+found" {
+		// A crash can leave the first, and new file systems have the second. A disk is watched before its member starts.
+		if e.Name() != identityFile+".new" && e.Name() != "lost+found" && !disk.OwnsFile(e.Name()) {
 			return refuse(ErrForeignData, "%s is not empty and not marked as a member's", dir)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -75,6 +76,14 @@ func stallAndGoOn(t *testing.T, stalled int) {
 			status := send(via(i%deploytest.Size), queue, i)
 			return fmt.Sprintf("the answer is %d", status), status == 201
 		})
+	}
+	var metrics string
+	for i := range stalled {
+		_, text := getAdmin(t, c, i, "/metrics")
+		metrics += text
+	}
+	if !regexp.MustCompile(`(?m)^dms_node_gap_skipped_timestamp_seconds\S* [1-9]`).MatchString(metrics) {
+		t.Error("no node reports the skipped gap in its metrics")
 	}
 	for n, times := range drain(t, via(1), group, deploytest.Size) {
 		if n < 1_000 || times != 1 {

@@ -47,6 +47,10 @@ static_resources:
     - name: nodes
       type: STATIC
       connect_timeout: 2s
+      # A failed health check closes idle connections only. Keepalive probes end the active ones to a
+      # host that is down; requests to a process that hangs last until idle_timeout.
+      upstream_connection_options:
+        tcp_keepalive: {keepalive_time: 2, keepalive_interval: 2, keepalive_probes: 3}
       lb_policy: LEAST_REQUEST
       typed_extension_protocol_options:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:

@@ -29,6 +29,7 @@ type Repairer struct {
 	o        Options
 	scrub    atomic.Pointer[[]memberScrub] // nil until StartScrub
 	suspects chan struct{}                 // a reader has found a replica that looks corrupt
+	lastSkip atomic.Int64
 }
 
 // New returns a Repairer with none of its parts started.

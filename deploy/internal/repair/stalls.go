@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"dms/deploy/engine"
@@ -36,6 +37,7 @@ type stalls struct {
 	node       string
 	nodes      int
 	log        *slog.Logger
+	lastSkip   *atomic.Int64 // of the Repairer
 	// Only one goroutine uses it: the one that looks also answers.
 	seen map[stall]looks
 }
@@ -62,6 +64,9 @@ type stallReport struct {
 // WatchStalls resumes stalled streams. The caller must call stop even after an error.
 func (r *Repairer) WatchStalls() (stop func(), err error) { return r.startEach(r.watchStallsOf) }
 
+// LastGapSkipped returns the Unix time at which a stalled replica last skipped a gap, or 0.
+func (r *Repairer) LastGapSkipped() int64 { return r.lastSkip.Load() }
+
 func (r *Repairer) watchStallsOf(one *engine.Supervisor) (stop func(), err error) {
 	conn, err := one.SystemConn()
 	if err != nil {
@@ -72,7 +77,7 @@ func (r *Repairer) watchStallsOf(one *engine.Supervisor) (stop func(), err error
 		conn.Close()
 		return nil, fmt.Errorf("watch for stalled streams: %w", err)
 	}
-	s := &stalls{supervisor: one, conn: conn, node: one.Name(), nodes: r.o.Members, log: r.o.Log, seen: make(map[stall]looks)}
+	s := &stalls{supervisor: one, conn: conn, node: one.Name(), nodes: r.o.Members, log: r.o.Log, lastSkip: &r.lastSkip, seen: make(map[stall]looks)}
 	wait := r.o.Go(func(ctx context.Context) { s.run(ctx, asked) })
 	return func() { wait(); conn.Close() }, nil
 }
@@ -180,17 +185,30 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 		s.log.Warn("the nodes cannot be asked what is stalled", "err", err)
 		return
 	}
+	m := s.supervisor.Member()
+	if m == nil {
+		return
+	}
 	for k, own := range s.seen {
 		if own.times < stalledLooks || !own.forwarded.IsZero() {
 			continue
 		}
-		due := own.due(all)
+		peers, err := m.PeersOf(k.account, k.stream)
+		if err != nil {
+			s.log.Warn("failed to list the peers of a stalled stream", "stream", k.stream, "err", err)
+			continue
+		}
+		due := own.due(all, peers)
+		if own.times == stalledLooks+aloneLooks && own.allowed == 0 {
+			s.log.Warn("stream is stalled; waiting for a leader or for a report from every replica", "stream", k.stream, "replicas", len(peers))
+		}
 		if s.seen[k] = own; !due {
 			continue
 		}
 		switch err := s.supervisor.Forward(ctx, []engine.Stalled{own.Stalled}); {
 		case err == nil:
 			own.forwarded = time.Now()
+			s.lastSkip.Store(own.forwarded.Unix())
 			s.seen[k] = own
 		case !errors.Is(err, engine.ErrNotStalled) && ctx.Err() == nil:
 			s.log.Error("stalled streams cannot go on", "err", err)
@@ -200,8 +218,8 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 
 // due takes the reports of one look, and says whether the replica goes on now. Two whole ones can elect a leader by themselves,
 // whose Raft log may have what this one lacks.
-func (l *looks) due(all map[string]stallReport) bool {
-	if !mayGoOn(all, l.Stalled) {
+func (l *looks) due(all map[string]stallReport, peers []string) bool {
+	if !mayGoOn(all, peers, l.Stalled) {
 		l.allowed = 0
 		return false
 	}
@@ -215,11 +233,12 @@ func (l *looks) due(all map[string]stallReport) bool {
 	return stalled > 1 || l.allowed >= aloneLooks
 }
 
-// mayGoOn reports whether all replicas of a stream are known, and none has a message that the own one would skip. One that has
+// mayGoOn reports whether every peer of a stream has reported, and none has a message that the own one would skip. One that has
 // gone on is listed twice, as it was and as it is, and either may show that.
-func mayGoOn(all map[string]stallReport, own engine.Stalled) bool {
-	k, hasNone := stall{own.Account, own.Stream}, make(map[string]bool) // by node
-	for node, w := range all {
+func mayGoOn(all map[string]stallReport, peers []string, own engine.Stalled) bool {
+	k, hasNone := stall{own.Account, own.Stream}, make(map[string]bool) // by peer ID
+	for name, w := range all {
+		node := engine.PeerID(name)
 		for _, one := range w.Stalled {
 			if (stall{one.Account, one.Stream}) == k {
 				hasNone[node] = one.Last <= own.Last
@@ -234,13 +253,13 @@ func mayGoOn(all map[string]stallReport, own engine.Stalled) bool {
 			return false
 		}
 	}
-	return len(hasNone) >= engine.Replicas
+	return len(hasNone) >= engine.Replicas && !slices.ContainsFunc(peers, func(id string) bool { return !hasNone[id] })
 }
 
 // ask collects the reports that come in time, by node. Meanwhile it answers others, which may ask
 // at the same moment.
 func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]stallReport, error) {
-	answers := make(chan *nats.Msg, 2*s.nodes)
+	answers := make(chan *nats.Msg, max(64, 2*s.nodes))
 	inbox := s.conn.NewInbox()
 	sub, err := s.conn.ChanSubscribe(inbox, answers)
 	if err != nil {
@@ -257,7 +276,7 @@ func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]st
 	timer := time.NewTimer(stallsAnswers)
 	defer timer.Stop()
 	all := make(map[string]stallReport)
-	for len(all) < s.nodes {
+	for { // no early end: a peer may be a new node that is not in this node's configuration yet
 		select {
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
@@ -273,5 +292,4 @@ func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]st
 			all[w.Node] = w
 		}
 	}
-	return all, nil
 }

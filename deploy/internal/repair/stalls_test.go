@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"fmt"
 	"testing"
 
 	"dms/deploy/engine"
@@ -35,7 +36,7 @@ func TestAStalledReplicaGoesOnOnlyIfNobodyHasWhatItLacks(t *testing.T) {
 		"one has a leader":              {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {}}, false},
 		"another stream is, there":      {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {Stalled: []engine.Stalled{{Account: "B", Stream: "q_1"}}}}, false},
 	} {
-		if got := mayGoOn(c.all, own); got != c.want {
+		if got := mayGoOn(c.all, peers(3), own); got != c.want {
 			t.Errorf("%s: it goes on is %t", name, got)
 		}
 	}
@@ -45,15 +46,41 @@ func TestAReplicaThatIsStalledAloneLeavesTheOthersTimeToElect(t *testing.T) {
 	own := looks{Stalled: engine.Stalled{Account: "A", Stream: "q_1", Last: 7, Snapshot: 100}}
 	stalled := stallReport{Stalled: []engine.Stalled{own.Stalled}}
 	whole := stallReport{Whole: []engine.Whole{{Account: "A", Stream: "q_1", First: 1, Last: 5}}}
-	if !own.due(map[string]stallReport{"n1": stalled, "n2": stalled, "n3": whole}) {
+	if !own.due(map[string]stallReport{"n1": stalled, "n2": stalled, "n3": whole}, peers(3)) {
 		t.Error("two that are stalled wait")
 	}
-	if own.due(map[string]stallReport{"n1": stalled, "n2": stalled}) {
+	if own.due(map[string]stallReport{"n1": stalled, "n2": stalled}, peers(3)) {
 		t.Error("it goes on while a node is away")
 	}
 	for i := 1; i <= aloneLooks; i++ {
-		if got := own.due(map[string]stallReport{"n1": stalled, "n2": whole, "n3": whole}); got != (i == aloneLooks) {
+		if got := own.due(map[string]stallReport{"n1": stalled, "n2": whole, "n3": whole}, peers(3)); got != (i == aloneLooks) {
 			t.Errorf("at look %d it goes on is %t", i, got)
+		}
+	}
+}
+
+func peers(n int) (ids []string) {
+	for i := range n {
+		ids = append(ids, engine.PeerID(fmt.Sprint("n", i+1)))
+	}
+	return ids
+}
+
+func TestSkippingAGapNeedsAReportFromEveryPeer(t *testing.T) {
+	own := engine.Stalled{Account: "A", Stream: "q_1", Last: 7, Snapshot: 100}
+	same := stallReport{Stalled: []engine.Stalled{own}}
+	for name, c := range map[string]struct {
+		peers int
+		all   map[string]stallReport
+		want  bool
+	}{
+		"all four report during a move": {4, map[string]stallReport{"n1": same, "n2": same, "n3": same, "n4": same}, true},
+		"the fourth is down":            {4, map[string]stallReport{"n1": same, "n2": same, "n3": same}, false},
+		"the fourth omits the stream":   {4, map[string]stallReport{"n1": same, "n2": same, "n3": same, "n4": {}}, false},
+		"a former peer reports instead": {3, map[string]stallReport{"n1": same, "n2": same, "n4": same}, false},
+	} {
+		if got := mayGoOn(c.all, peers(c.peers), own); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
 }

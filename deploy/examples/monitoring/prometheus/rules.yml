@@ -159,6 +159,12 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has {{ $value }} corrupt replicas awaiting repair"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsreplicadamaged"
+      - alert: DMSGapSkipped
+        expr: time() - (max_over_time(dms_node_gap_skipped_timestamp_seconds[1h]) > 0) < 3600
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.instance }} resumed a stalled stream by skipping sequences"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsgapskipped"
       - alert: DMSRecordUnreadable
         expr: max by (cluster, job, record) (dms_node_record_unreadable) > 0
         labels: {severity: critical}

@@ -250,6 +250,21 @@ tests:
           - exp_labels: {severity: critical, job: dms, instance: a}
             exp_annotations: {summary: Node a has 1 corrupt replicas awaiting repair, runbook_url: /runbook#dmsreplicadamaged}
 
+  - name: a gap skipped before the first scrape, and a restart after it
+    interval: 1m
+    input_series:
+      - {series: 'dms_node_gap_skipped_timestamp_seconds{job="dms",instance="a"}', values: '_ 30x3 0x70'}
+      - {series: 'dms_node_gap_skipped_timestamp_seconds{job="dms",instance="b"}', values: '0x70'}
+    alert_rule_test:
+      - alertname: DMSGapSkipped
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dms, instance: a}
+            exp_annotations: {summary: Node a resumed a stalled stream by skipping sequences, runbook_url: /runbook#dmsgapskipped}
+      - alertname: DMSGapSkipped
+        eval_time: 62m
+        exp_alerts: []
+
   - name: a record that two nodes cannot read
     interval: 1m
     input_series:

@@ -1,0 +1,50 @@
+//go:build soak || durability
+
+package outage
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"dms/deploy"
+	"dms/deploy/deploytest"
+	"dms/deploy/engine"
+)
+
+func TestOneMachineWatchesTheDiskOfEachReplica(t *testing.T) {
+	t.Parallel()
+	const keep, reserve = 64 << 20, 8 << 20
+	data := t.TempDir()
+	var disks [engine.Replicas]string
+	for i := range disks {
+		disks[i] = smallDisk(t, 320<<20)
+		if err := os.Symlink(disks[i], filepath.Join(data, engine.LocalName(i))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := deploytest.StartNodes(t, 1, func(o *deploy.Config) { o.DataFolder, o.Disk.KeepFree, o.Disk.Reserve = data, keep, reserve })
+	via := c.Manager(t, 0)
+	queue, group := via.MakeQueue()
+	for i, dir := range disks {
+		if info, err := os.Stat(filepath.Join(dir, "reserve")); err != nil || info.Size() != reserve {
+			t.Fatalf("disk %d has no reserve: %v", i, err)
+		}
+		deploytest.WaitWithin(t, deploytest.Recovery, "a send", func() (string, bool) {
+			status := send(via, queue, i)
+			return fmt.Sprint(status), status == http.StatusCreated
+		})
+		fillDisk(t, dir, keep/2)
+		deploytest.WaitWithin(t, deploytest.Recovery, "the full disk to be reported", func() (string, bool) {
+			d := clusterState(t, c, 0).Nodes[0].Disk
+			return fmt.Sprintf("%+v", d), d.Full && d.Free < keep
+		})
+		if status := send(via, queue, -1); status != http.StatusServiceUnavailable {
+			t.Errorf("with disk %d full a send got %d, want 503", i, status)
+		}
+		drain(t, via, group, 1)
+		freeDisk(t, dir)
+	}
+}
