@@ -129,7 +129,7 @@ func TestAccessKeysOfAllNodesAreOne(t *testing.T) {
 	if t.Failed() {
 		return // it may never have begun
 	}
-	if text := <-followed; !strings.Contains(text, `{"reason":"signed_out","detail":"the access key has ended"}`) {
+	if text := <-followed; !strings.Contains(text, `{"reason":"signed_out","detail":"the access key is no longer valid"}`) {
 		t.Errorf("the stream of the deleted key ends with %s", text)
 	}
 }

@@ -191,7 +191,7 @@ func parseRoles(r *strictjson.Reader, name string) ([]tenancy.Role, error) {
 		}
 		role, err := tenancy.ParseRole(text)
 		if err != nil {
-			return dms.Errorf(dms.BadManageBody, "roles must be some of viewer, producer, consumer, manager and operator")
+			return dms.Errorf(dms.BadManageBody, "each role must be viewer, producer, consumer, manager or operator")
 		}
 		if len(roles) == 5 {
 			return dms.Errorf(dms.BadManageBody, "a role is given twice")
@@ -237,7 +237,7 @@ func parsePermissions(r *strictjson.Reader, name string) (all []tenancy.Permissi
 		}
 		p, err := tenancy.ParseQueuePermission(text)
 		if err != nil || slices.Contains(all, p) {
-			return dms.Errorf(dms.BadManageBody, "permissions must be some of observe, produce, consume, manage and inspect, each once")
+			return dms.Errorf(dms.BadManageBody, "each permission must be observe, produce, consume, manage or inspect, without duplicates")
 		}
 		all = append(all, p)
 		return nil

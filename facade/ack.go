@@ -95,7 +95,7 @@ func parseAck(r *strictjson.Reader) (dms.Ack, error) {
 			status, err = r.Text(names[i])
 			entry.Success, entry.Released = status == "success", status == "release"
 			if err == nil && !entry.Success && !entry.Released && status != "fail" {
-				err = dms.Errorf(dms.BadAckStatus, "status is %q, must be success, fail or release", shorten(status))
+				err = dms.Errorf(dms.BadAckStatus, `status is %q, must be "success", "fail" or "release"`, shorten(status))
 			}
 		case "delay":
 			delayed = true
@@ -112,7 +112,7 @@ func parseAck(r *strictjson.Reader) (dms.Ack, error) {
 		err = dms.Errorf(dms.BadFields, "an element of message has no handler")
 	}
 	if err == nil && (delayed && entry.Success || entry.Reason != "" && (entry.Success || entry.Released)) {
-		err = dms.Errorf(dms.BadFields, "delay is for the status fail or release, and reason for fail")
+		err = dms.Errorf(dms.BadFields, `delay requires status "fail" or "release"; reason requires status "fail"`)
 	}
 	return entry, err
 }

@@ -67,7 +67,7 @@ func (m *monitoring) MuteAlarm(_ context.Context, _ tenancy.ProjectID, _ alarm.I
 }
 
 func (m *monitoring) TestAlarm(context.Context, tenancy.ProjectID, alarm.ID) ([]watch.Delivery, error) {
-	return []watch.Delivery{{Notice: "test.1", Webhook: "https://example.com/", Attempt: 1, Error: "no connection could be made"}}, m.note("TestAlarm")
+	return []watch.Delivery{{Notice: "test.1", Webhook: "https://example.com/", Attempt: 1, Error: "connection failed"}}, m.note("TestAlarm")
 }
 
 func (m *monitoring) History(context.Context, tenancy.ProjectID, alarm.ID) ([]watch.Happening, error) {

@@ -87,7 +87,7 @@ func (c *call) auditQuery() (audit.Query, error) {
 	if cursor := p.single("cursor"); cursor != "" {
 		oldest, after, ok := parseAuditCursor(cursor)
 		if !ok || oldest != q.OldestFirst {
-			p.refuse(dms.Errorf(dms.BadParameters, "cursor is not one of this list"))
+			p.refuse(dms.Errorf(dms.BadParameters, "invalid cursor: use the next value of the previous page"))
 		}
 		q.After = after
 	}

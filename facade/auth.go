@@ -46,7 +46,7 @@ func (a *API) authorise(ctx context.Context, c *call) error {
 		return dms.Wrap(dms.ProjectMismatch, errors.New("the caller is not a member of the project"))
 	}
 	if claimed := c.r.Header.Get("X-Project-Id"); claimed != "" && claimed != string(id) {
-		return dms.Wrap(dms.ProjectMismatch, errors.New("X-Project-Id names another project than the URL"))
+		return dms.Wrap(dms.ProjectMismatch, errors.New("X-Project-Id does not match the project in the URL"))
 	}
 	ev := eventOf(c.ctx())
 	ev.member = true
@@ -247,7 +247,7 @@ func (a *API) verifySession(ctx context.Context, c *call) (tenancy.Identity, boo
 	}
 	site := r.Header.Get("Sec-Fetch-Site")
 	if foreign := a.crossOrigin.Check(r); foreign != nil || site != "" && site != "same-origin" && site != "none" {
-		return tenancy.Identity{}, true, dms.Errorf(dms.AccessDenied, "the request comes from another site, for which the console's session does not count")
+		return tenancy.Identity{}, true, dms.Errorf(dms.AccessDenied, "a console session cannot be used in a cross-site request")
 	}
 	switch {
 	case errors.Is(err, tenancy.ErrExpired):
@@ -290,7 +290,7 @@ func tokenError(err error) error {
 
 func (a *API) verifySignature(c *call) (tenancy.Identity, error) {
 	if a.o.Signatures == nil {
-		return tenancy.Identity{}, dms.Wrap(dms.SignatureBad, errors.New("signed requests are not served here"))
+		return tenancy.Identity{}, dms.Wrap(dms.SignatureBad, errors.New("signed requests are not supported on this endpoint"))
 	}
 	c.signed = true
 	id, err := a.o.Signatures.VerifyRequest(c.r, a.hosts(c), func() ([]byte, error) {

@@ -21,11 +21,11 @@ func (a *API) checkHolder(r *http.Request, id tenancy.Identity) error {
 	}
 	leaf := r.TLS.PeerCertificates[0]
 	if !tenancy.ThumbprintOf(leaf.Raw).Equal(id.Certificate) {
-		return fmt.Errorf("%w: the token is bound to another certificate than the connection's", tenancy.ErrUnauthenticated)
+		return fmt.Errorf("%w: the token is bound to a different client certificate", tenancy.ErrUnauthenticated)
 	}
 	// TLS has checked the certificate when the connection was made, which may be long ago.
 	if a.o.Now().After(leaf.NotAfter) {
-		return fmt.Errorf("%w: the certificate of the connection has ended", tenancy.ErrUnauthenticated)
+		return fmt.Errorf("%w: the client certificate has expired", tenancy.ErrUnauthenticated)
 	}
 	return nil
 }
@@ -36,7 +36,7 @@ func checkBound(p tenancy.Project, caller tenancy.Identity, signed bool) error {
 	if !p.BoundOnly || caller.Bound() {
 		return nil
 	}
-	err := &dms.Error{Code: dms.TokenInvalid, Message: "this project admits only tokens that are bound to a client certificate", Err: errors.New("the token is not bound")}
+	err := &dms.Error{Code: dms.TokenInvalid, Message: "this project accepts only tokens that are bound to a client certificate", Err: errors.New("the token is not bound")}
 	if signed {
 		err.Code, err.Err = dms.SignatureBad, errors.New("a signature is not bound")
 	}

@@ -98,7 +98,7 @@ func (a *API) carryOut(c *call) error {
 	if rt.stores {
 		if err := a.o.Room(); err != nil {
 			c.w.Header().Set("Retry-After", retryWhenFull)
-			return &dms.Error{Code: dms.Unavailable, Message: "the disks of the service are nearly full: nothing is stored until there is room", Err: err}
+			return &dms.Error{Code: dms.Unavailable, Message: "the service's disks are nearly full; writes are rejected until space is freed", Err: err}
 		}
 	}
 	// Signing in and operating the service use the same pool as everything else that moves no
@@ -124,12 +124,12 @@ func (a *API) carryOut(c *call) error {
 	switch rt.class {
 	case polls:
 		if !a.limiters.polls.Enter(source) {
-			return dms.Errorf(dms.TooManyRequests, "too many requests that wait for messages came from this address: wait and repeat the request")
+			return dms.Errorf(dms.TooManyRequests, "too many concurrent long polls from this address (limits.polls_per_source); retry later")
 		}
 		defer a.limiters.polls.Leave(source)
 	case streams:
 		if !a.limiters.streams.Enter(source) {
-			return dms.Errorf(dms.TooManyRequests, "too many streams of events go to this address: close one and repeat the request")
+			return dms.Errorf(dms.TooManyRequests, "too many event streams from this address (limits.streams_per_source); close one and retry")
 		}
 		defer a.limiters.streams.Leave(source)
 	}
@@ -263,7 +263,7 @@ func (c *call) readBody() error {
 		return c.tooLarge(0)
 	}
 	if err != nil {
-		return &dms.Error{Code: dms.BadRequest, Message: "the request body could not be read to its end", Err: err}
+		return &dms.Error{Code: dms.BadRequest, Message: "failed to read the complete request body", Err: err}
 	}
 	c.body = body
 	return nil

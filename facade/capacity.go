@@ -88,11 +88,11 @@ func (p *pool) enter(project tenancy.ProjectID, now time.Time) error {
 	p.retries.advance(now)
 	if p.total >= p.size {
 		p.full++
-		return dms.Errorf(dms.Unavailable, "this node is working at its limit: repeat the request")
+		return dms.Errorf(dms.Unavailable, "this node is overloaded; retry the request")
 	}
 	if p.running[project] >= p.allowance(project) {
 		p.shared++
-		return dms.Errorf(dms.TooManyRequests, "the project has too many requests running at once: wait and repeat the request")
+		return dms.Errorf(dms.TooManyRequests, "the project has too many concurrent requests; retry later")
 	}
 	p.total++
 	p.running[project]++

@@ -42,7 +42,7 @@ func (c *call) changeMember(change func(context.Context, string) error) error {
 	err := change(c.ctx(), c.item)
 	switch {
 	case errors.Is(err, cluster.ErrNoMember):
-		return &dms.Error{Code: dms.NoSuchRoute, Message: "the cluster has no member of this name", Err: err}
+		return &dms.Error{Code: dms.NoSuchRoute, Message: "the cluster has no node with this name", Err: err}
 	case errors.Is(err, cluster.ErrNotNow):
 		return dms.Errorf(dms.BadParameters, "%s", err)
 	case err != nil:

@@ -74,10 +74,10 @@ func (a *API) streamEvents(c *call) error {
 				return nil
 			}
 		case <-end.C:
-			s.bye(goodbye{"time", "the stream has lasted long enough: connect again"})
+			s.bye(goodbye{"time", "the stream reached its maximum duration; reconnect"})
 			return nil
 		case <-a.drained.Done():
-			s.bye(goodbye{"draining", "the node is stopping: connect again"})
+			s.bye(goodbye{"draining", "the node is shutting down; reconnect"})
 			return nil
 		case <-c.ctx().Done():
 			return nil
@@ -167,7 +167,7 @@ func (a *API) reauthenticate(c *call) (tenancy.Identity, error) {
 	}
 	caller, err := a.o.Current(c.caller())
 	if errors.Is(err, tenancy.ErrUnauthenticated) {
-		err = &dms.Error{Code: dms.SignatureBad, Message: "the access key has ended", Err: err}
+		err = &dms.Error{Code: dms.SignatureBad, Message: "the access key is no longer valid", Err: err}
 	}
 	return caller, err
 }

@@ -139,7 +139,7 @@ func (a *API) readProject(ctx context.Context, project tenancy.ProjectID, stored
 		}
 	}
 	if err := errors.Join(errs...); err != nil && ctx.Err() == nil {
-		a.o.Log.LogAttrs(ctx, slog.LevelDebug, "events of a project are incomplete", slog.String("project", string(project)), slog.Any("err", err))
+		a.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to read project state; live events are incomplete", slog.String("project", string(project)), slog.Any("err", err))
 	}
 	return l
 }

@@ -285,7 +285,7 @@ func TestSignedStreamsEndWithTheirKey(t *testing.T) {
 		err  error
 		want string
 	}{
-		"deleted": {tenancy.Identity{}, fmt.Errorf("secret detail: %w", tenancy.ErrUnauthenticated), `{"reason":"signed_out","detail":"the access key has ended"}`},
+		"deleted": {tenancy.Identity{}, fmt.Errorf("secret detail: %w", tenancy.ErrUnauthenticated), `{"reason":"signed_out","detail":"the access key is no longer valid"}`},
 		"changed": {tenancy.Identity{KeyID: "KEY", Grants: map[tenancy.ProjectID]tenancy.Grant{project: {Roles: []tenancy.Role{tenancy.Operator}}}}, nil, `"reason":"refused"`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -31,7 +31,7 @@ func (a *API) createToken(c *call) error {
 		id, notAfter, err = a.o.Sessions.VerifySecret(req.user, req.secret, c.r.RemoteAddr)
 		switch {
 		case errors.Is(err, tenancy.ErrUnauthenticated):
-			err = &dms.Error{Code: dms.SignatureBad, Message: "the name is not the ID of an access key, or the password does not belong to it", Err: err}
+			err = &dms.Error{Code: dms.SignatureBad, Message: "invalid access key ID or secret", Err: err}
 		case err != nil:
 			err = unavailable(err)
 		case notAfter.IsZero():
@@ -169,10 +169,10 @@ func parseAuth(body []byte) (authRequest, error) {
 	switch req.method = methods[0]; req.method {
 	case methodPassword, methodToken, methodKey:
 	default:
-		return req, dms.Errorf(dms.BadManageBody, "the method must be password, token or application_credential")
+		return req, dms.Errorf(dms.BadManageBody, `the method must be "password", "token" or "application_credential"`)
 	}
 	if !slices.Equal(given, methods) {
-		return req, dms.Errorf(dms.BadManageBody, "auth.identity must hold methods and %s", req.method)
+		return req, dms.Errorf(dms.BadManageBody, "auth.identity must contain methods and %s", req.method)
 	}
 	if req.secret = strings.TrimSpace(req.secret); req.secret == "" || req.method != methodToken && req.user == "" {
 		return req, dms.Errorf(dms.BadManageBody, "auth.identity.%s is not complete", req.method)
@@ -184,7 +184,7 @@ func parseAuth(body []byte) (authRequest, error) {
 func (q *authRequest) parseName(r *strictjson.Reader, what string) error {
 	text, err := r.Text(what)
 	if err == nil && q.user != "" && text != q.user {
-		return dms.Errorf(dms.BadManageBody, "id and name name different access keys")
+		return dms.Errorf(dms.BadManageBody, "id and name refer to different access keys")
 	}
 	q.user = text
 	return err

@@ -40,9 +40,9 @@ func (a *API) chooseProject(s scope, mine map[tenancy.ProjectID]tenancy.Grant) (
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1 && s.projectName != "":
-		return "", dms.Errorf(dms.BadManageBody, "several projects have this name: give the ID of one in auth.scope.project")
+		return "", dms.Errorf(dms.BadManageBody, "several projects have this name: set auth.scope.project.id")
 	case len(found) > 1 && s.project:
-		return "", dms.Errorf(dms.BadManageBody, "auth.scope.project names no project: give its ID or its name")
+		return "", dms.Errorf(dms.BadManageBody, "auth.scope.project requires an id or a name")
 	case len(found) > 1:
 		return "", nil
 	}
@@ -55,7 +55,7 @@ func (s *scope) parse(r *strictjson.Reader, name string) error {
 	if r.Kind() == strictjson.String {
 		text, err := r.Text(name)
 		if err == nil && text != "unscoped" {
-			err = dms.Errorf(dms.BadManageBody, "auth.scope must be an object, or unscoped")
+			err = dms.Errorf(dms.BadManageBody, `auth.scope must be an object or "unscoped"`)
 		}
 		s.unscoped = true
 		return err

@@ -25,7 +25,7 @@ type Limits struct {
 
 func (l Limits) validate() error {
 	if min(l.RequestsPerSecond, l.BytesPerSecond, l.FailuresPerSecond, l.PollsPerSource, l.PollsPerProject, l.UploadsPerSource, l.StreamsPerSource, l.StreamsPerProject) < 0 {
-		return fmt.Errorf("limits %+v: one is negative", l)
+		return fmt.Errorf("limits %+v: a limit is negative", l)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (a *API) checkFailures(c *call) error {
 		return nil
 	}
 	c.retryAfter(wait)
-	return dms.Errorf(dms.TooManyRequests, "too many requests with wrong credentials came from this address: wait and repeat the request")
+	return dms.Errorf(dms.TooManyRequests, "too many authentication failures from this address (limits.failures_per_second); retry later")
 }
 
 // checkRate counts the request for the rate limit of the project, and refuses it above the limit.
@@ -72,7 +72,7 @@ func (a *API) checkRate(c *call, project tenancy.ProjectID) error {
 		return nil
 	}
 	c.retryAfter(v.Wait)
-	return dms.Errorf(dms.TooManyRequests, "the project makes more requests, or moves more bytes, than it may: wait and repeat the request")
+	return dms.Errorf(dms.TooManyRequests, "the project exceeded its rate limit (limits.requests_per_second or limits.bytes_per_second); retry later")
 }
 
 // readBodyFirst reads the body before the request enters a pool. The sender may be unknown, or
@@ -87,7 +87,7 @@ func (a *API) readBodyFirst(c *call) error {
 	}
 	source := eventOf(c.ctx()).source
 	if !a.limiters.uploads.Take(source, int(size)) {
-		return dms.Errorf(dms.TooManyRequests, "too many request bodies are on their way from this address: wait and repeat the request")
+		return dms.Errorf(dms.TooManyRequests, "too many concurrent uploads from this address (limits.uploads_per_source); retry later")
 	}
 	defer a.limiters.uploads.Return(source, int(size))
 	return c.readBody()

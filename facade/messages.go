@@ -40,7 +40,7 @@ func (a *API) sendMessages(c *call) error {
 		return err
 	}
 	if len(sent) != len(req.messages) {
-		return dms.Wrap(dms.Internal, errors.New("the number of outcomes is not the number of messages"))
+		return dms.Wrap(dms.Internal, errors.New("result count does not match message count"))
 	}
 	_ = writeJSON(c.w, http.StatusCreated, a.appendSent(nil, sent, req.returnIDs))
 	return nil
@@ -98,7 +98,7 @@ func (c *call) receive(kind dms.Kind) (dms.Receive, error) {
 	}
 	include := q.single("include")
 	if rec.Meta = include == "meta"; include != "" && !rec.Meta {
-		q.refuse(dms.Errorf(dms.BadParameters, "include must be meta"))
+		q.refuse(dms.Errorf(dms.BadParameters, `include must be "meta"`))
 	}
 	if kind == dms.Dead {
 		return rec, q.err // dead letters are not filtered

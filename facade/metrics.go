@@ -77,7 +77,7 @@ func (c *call) metricQuery(now time.Time) (q history.Query, err error) {
 		for id := range strings.SplitSeq(value, ",") {
 			m, _, ok := sample.Find(id)
 			if !ok {
-				return q, dms.Errorf(dms.BadParameters, "metric names nothing that is measured; the request without it lists what is")
+				return q, dms.Errorf(dms.BadParameters, "unknown metric; omit the metric parameter to list the available metrics")
 			}
 			q.Metrics = append(q.Metrics, m)
 		}
@@ -132,7 +132,7 @@ func (q *parameters) moment(name string, absent time.Time) time.Time {
 	}
 	ms, err := strconv.ParseInt(v, 10, 64)
 	if err != nil || ms < 0 || ms > 1<<50 {
-		q.refuse(dms.Errorf(dms.BadParameters, "%s must be a time in milliseconds since 1970", name))
+		q.refuse(dms.Errorf(dms.BadParameters, "%s must be a Unix time in milliseconds", name))
 	}
 	return countable(time.UnixMilli(ms))
 }

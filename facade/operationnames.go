@@ -18,7 +18,7 @@ var operationNames = sync.OnceValues(func() (map[string]string, error) {
 		Paths map[string]map[string]yaml.Node
 	}
 	if err := yaml.Unmarshal(openAPI, &doc); err != nil {
-		return nil, fmt.Errorf("read the description of the API: %w", err)
+		return nil, fmt.Errorf("parse the OpenAPI document: %w", err)
 	}
 	// Parameters have longer names in the description.
 	names := strings.NewReplacer("{project_id}", "{project}", "{queue_id}", "{queue}", "{group_id}", "{group}", "{access_key_id}", "{access_key}", "{alarm_id}", "{alarm}", "{job_id}", "{job}")
@@ -50,7 +50,7 @@ func (rt *route) setAction(actions map[string]string) error {
 		}
 	}
 	if rt.action == "" {
-		return fmt.Errorf("route %s %s is not described and so has no name", rt.method, rt.pattern)
+		return fmt.Errorf("route %s %s is missing from openapi.yaml", rt.method, rt.pattern)
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func TestOperationsAnswerAsPublished(t *testing.T) {
 			{"POST", q + "/messages", `{"messages":[{"body":1}]}`, 201, `{"messages":[{"error":null,"error_code":null,"state":0}]}`},
 			{"POST", q + "/messages", `{"messages":[{"body":1},{"body":2},{"body":3}],"return_id":true}`, 201,
 				`{"messages":[{"error":null,"error_code":null,"state":0,"id":"0198c0de-0000-7000-8000-000000000001"},` +
-					`{"error":"the service cannot answer for certain at the moment: repeat the request","error_code":10250005,"state":1},` +
+					`{"error":"service temporarily unavailable; the request may have been applied; retry it","error_code":10250005,"state":1},` +
 					`{"error":null,"error_code":null,"state":0,"id":"0198c0de-0000-7000-8000-000000000001"}]}`},
 			{"POST", g + "/ack", `{"message":[{"handler":"a","status":"success"},{"handler":"b","status":"fail"},{"handler":"c"}]}`, 200, `{"success":1,"fail":2}`},
 			{"POST", g + "/ack", `{"message":[]}`, 200, `{"success":0,"fail":0}`},

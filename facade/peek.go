@@ -34,7 +34,7 @@ func (c *call) peek() (dms.Peek, error) {
 	p := dms.Peek{
 		Source: dms.Source(cmp.Or(q.single("source"), string(dms.InQueue))), Newest: q.choice("order", "oldest", "newest") == "newest",
 		FromTime: q.time("from_time"), Cursor: q.single("cursor"),
-		Search: dms.Search{Text: q.single("text"), Filter: q.single("filter"), Labels: q.labels("label")},
+		Search: dms.Search{Text: q.single("text"), Filter: q.single("filter"), Labels: q.labels("tag", "label")},
 	}
 	var err error
 	if group := q.single("group_id"); group != "" {
@@ -49,7 +49,7 @@ func (c *call) peek() (dms.Peek, error) {
 	for _, value := range q.Values["attribute"] {
 		name, want, ok := strings.Cut(value, "=")
 		if !ok {
-			q.refuse(dms.Errorf(dms.BadParameters, "attribute must be a name and a value with = between them"))
+			q.refuse(dms.Errorf(dms.BadParameters, "attribute must have the form name=value"))
 		}
 		p.Search.Attributes = append(p.Search.Attributes, dms.Attribute{Name: name, Value: want})
 	}

@@ -53,7 +53,7 @@ func (a *API) listProjects(c *call) error {
 	if cursor != "" {
 		after, err := tenancy.ParseProjectID(cursor)
 		if err != nil {
-			return dms.Errorf(dms.BadParameters, "cursor is not one of this list")
+			return dms.Errorf(dms.BadParameters, "invalid cursor: use the next value of the previous page")
 		}
 		var found bool
 		at, found = slices.BinarySearchFunc(all, after, func(p tenancy.Project, id tenancy.ProjectID) int { return cmp.Compare(p.ID, id) })
@@ -145,7 +145,7 @@ func projectError(err error) error {
 	case errors.Is(err, tenancy.ErrExists):
 		return dms.Wrap(dms.ProjectExists, err)
 	case errors.Is(err, tenancy.ErrNoRoom):
-		return &dms.Error{Code: dms.QuotaExceeded, Message: "the disks have no room for what the project is to get", Err: err}
+		return &dms.Error{Code: dms.QuotaExceeded, Message: "not enough disk space for the project's storage quota; lower the quota or raise disk.limit", Err: err}
 	case errors.Is(err, tenancy.ErrUnavailable):
 		return dms.Wrap(dms.Unavailable, err)
 	}

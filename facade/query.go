@@ -39,7 +39,7 @@ func (q *parameters) choice(name, first, second string) string {
 		return v
 	case "":
 	default:
-		q.refuse(dms.Errorf(dms.BadParameters, "%s must be %s or %s", name, first, second))
+		q.refuse(dms.Errorf(dms.BadParameters, "%s must be %q or %q", name, first, second))
 	}
 	return first
 }
@@ -94,9 +94,9 @@ func (q *parameters) time(name string) time.Time {
 }
 
 // labels reads labels of messages. Clients that cannot repeat a parameter join them with commas.
-func (q *parameters) labels(name string) (all []string) {
-	for _, value := range q.Values[name] {
-		for label := range strings.SplitSeq(value, ",") {
+func (q *parameters) labels(names ...string) (all []string) {
+	for _, name := range names {
+		for label := range strings.SplitSeq(strings.Join(q.Values[name], ","), ",") {
 			if label != "" {
 				var err error
 				all, err = addLabel(all, label)

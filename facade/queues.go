@@ -41,7 +41,7 @@ func parseNewQueue(body []byte) (dms.NewQueue, error) {
 		return q, err
 	}
 	if strings.HasPrefix(string(q.Mode), "KAFKA_") {
-		return q, dms.Errorf(dms.BadManageBody, "Kafka queues are not offered: queue_mode must be NORMAL or FIFO")
+		return q, dms.Errorf(dms.BadManageBody, "Kafka queues are not supported: queue_mode must be NORMAL or FIFO")
 	}
 	if q.MaxConsumeCount, err = maxConsumeCount(policy, maxConsume); err != nil {
 		return q, err
@@ -62,9 +62,9 @@ func maxConsumeCount(policy string, given int) (int, error) {
 	case policy == "disable":
 		return 0, nil
 	case policy != "enable":
-		return 0, dms.Errorf(dms.BadManageBody, "redrive_policy must be enable or disable")
+		return 0, dms.Errorf(dms.BadManageBody, `redrive_policy must be "enable" or "disable"`)
 	case given < 1:
-		return 0, dms.Errorf(dms.BadMaxConsume, "max_consume_count must be given, 1 to 100, when redrive_policy is enable")
+		return 0, dms.Errorf(dms.BadMaxConsume, `max_consume_count (1 to 100) is required when redrive_policy is "enable"`)
 	}
 	return given, nil
 }

@@ -45,7 +45,7 @@ func (c *call) parseRedrive() (group dms.GroupID, req dms.Redrive, err error) {
 		return "", dms.Redrive{}, err
 	}
 	if group == "" {
-		return "", dms.Redrive{}, dms.Errorf(dms.BadManageBody, "group_id must be given")
+		return "", dms.Redrive{}, dms.Errorf(dms.BadManageBody, "group_id is required")
 	}
 	return group, req, req.Validate()
 }

@@ -194,7 +194,7 @@ func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, f
 	if !ok {
 		if len(b.sessions) >= b.maxSessions && !b.evictOne() {
 			b.mu.Unlock()
-			return nil, nil, dms.Errorf(dms.Unavailable, "the node serves too many projects at this moment; try again")
+			return nil, nil, dms.Errorf(dms.Unavailable, "too many active projects on this node; retry later")
 		}
 		s = newSession(b, id)
 		b.sessions[id] = s

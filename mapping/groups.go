@@ -112,7 +112,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 	// The group is not in the record any more, so it does not exist. What is left of it cannot be reached, since its id
 	// is never used again.
 	if err := errors.Join(s.Purge(ctx, layout.DeadStream, layout.DeadFilter(ref), 0), s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(ref), 0)); err != nil {
-		s.Log.LogAttrs(ctx, slog.LevelWarn, "remains of a deleted group stay behind", slog.String("group", string(ref.Group)), slog.Any("err", err))
+		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted group; some of its data remains", slog.String("group", string(ref.Group)), slog.Any("err", err))
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func (js *jobs) watch() {
 		}
 		for _, id := range ids {
 			if err := js.takeOverIfSilent(js.s.Base, id); err != nil && js.s.Base.Err() == nil {
-				js.s.Log.LogAttrs(js.s.Base, slog.LevelWarn, "cannot look at a job", slog.String("job", string(id)), slog.Any("err", err))
+				js.s.Log.LogAttrs(js.s.Base, slog.LevelWarn, "failed to read a redrive job", slog.String("job", string(id)), slog.Any("err", err))
 			}
 		}
 		select {
@@ -129,7 +129,7 @@ func (js *jobs) takeOverIfSilent(ctx context.Context, id dms.JobID) error {
 	if err != nil {
 		return err
 	}
-	js.s.Log.LogAttrs(ctx, slog.LevelInfo, "a job goes on here", slog.String("job", string(id)))
+	js.s.Log.LogAttrs(ctx, slog.LevelInfo, "resuming a redrive job on this node", slog.String("job", string(id)))
 	js.start(id, j, revision)
 	return nil
 }
@@ -147,7 +147,7 @@ func (js *jobs) start(id dms.JobID, j layout.Job, revision uint64) {
 		delete(js.mine, id)
 		js.mu.Unlock()
 		if err != nil && js.s.Base.Err() == nil {
-			js.s.Log.LogAttrs(js.s.Base, slog.LevelWarn, "a job is interrupted", slog.String("job", string(id)), slog.Any("err", err))
+			js.s.Log.LogAttrs(js.s.Base, slog.LevelWarn, "redrive job interrupted", slog.String("job", string(id)), slog.Any("err", err))
 			js.changed(id) // whoever looks next goes on with it
 		}
 	})

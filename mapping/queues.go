@@ -200,7 +200,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 		s.Purge(ctx, layout.DelayStream, layout.DueFilter(ref.Queue), 0),
 	)
 	if err != nil {
-		s.Log.LogAttrs(ctx, slog.LevelWarn, "remains of a deleted queue stay behind", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
+		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted queue; some of its data remains", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func (s *session) resume() {
 		s.Delays.Store(true)
 	}
 	if err := s.jobs.resume(s.Base); err != nil && s.Base.Err() == nil {
-		s.Log.LogAttrs(s.Base, slog.LevelWarn, "cannot look for jobs", slog.Any("err", err))
+		s.Log.LogAttrs(s.Base, slog.LevelWarn, "failed to list redrive jobs", slog.Any("err", err))
 	}
 	s.ResumeHomes(s.Base)
 }

@@ -121,7 +121,7 @@ func (b *Broker) Consumers(ctx context.Context, ref dms.GroupRef) (dms.Consumers
 	if b.attendance.Ask != nil {
 		all, err := b.attendance.Ask(ctx, ref)
 		if err != nil {
-			s.LimitedLog.Warn(ctx, "the other nodes cannot be asked who consumes", slog.Any("err", err))
+			s.LimitedLog.Warn(ctx, "failed to query other nodes for consumers; the list is incomplete", slog.Any("err", err))
 		}
 		if len(all) > 0 {
 			told = all

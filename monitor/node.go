@@ -50,26 +50,26 @@ type Load struct {
 // Node exports the state of this node. read is called for each collection and must not block.
 func (t *Telemetry) Node(read func() Node) error {
 	i := &instruments{meter: t.provider.Meter("dms/monitor")}
-	ready := i.gauge("dms.node.ready", "", "1 while the node answers requests.")
-	groups := i.gauge("dms.node.raft.groups", "", "Replicated logs the node takes part in.")
-	most := i.gauge("dms.node.raft.groups.limit", "", "Replicated logs the node may take part in.")
-	led := i.gauge("dms.node.raft.leaders", "", "Replicated logs the node leads, by kind.")
-	replicas := i.gauge("dms.node.replicas", "", "Replicas on other nodes of what this node leads, by state.")
-	metaLeader := i.gauge("dms.node.meta.leader", "", "1 on the node that decides where queues are placed.")
-	metaQuorum := i.gauge("dms.node.meta.quorum", "", "1 while the node sees a leader of the cluster.")
-	used := i.gauge("dms.node.store.used", "By", "Bytes the node stores.")
-	limit := i.gauge("dms.node.store.limit", "By", "Bytes the node may store.")
-	free := i.gauge("dms.node.disk.free", "By", "Bytes that are free on the disk of the data folder.")
-	clock := i.seconds("dms.node.clock.behind", "How far the node's clock is behind the one in the middle of all nodes' clocks; below 0 it is ahead.")
-	running := i.gauge("dms.node.requests.running", "", "Requests the node works on; those of class polls are consumers that wait.")
-	capacity := i.gauge("dms.node.requests.capacity", "", "Requests the node works on at most.")
-	refused := i.total("dms.node.requests.shed", "", "Requests refused because the node, or the project's share of it, was full.")
-	tokens := i.total("dms.node.tokens", "", "Tokens of identity providers, by whether they were known from before or verified.")
-	older := i.gauge("dms.node.sealing.key.needed", "", "1 while something may need a sealing key that was replaced; at 0 its line can be removed.")
-	findings := i.total("dms.node.scrub.findings", "", "Replicas of the node that were not what the others are, by what became of them.")
-	unreadable := i.gauge("dms.node.record.unreadable", "", "1 for each record that the node cannot read; what it is about cannot be used. One value 0 without a record when there is none.")
-	passes := i.total("dms.node.scrub.passes", "", "Comparisons of the node's replicas with those of the others, by kind.")
-	scrubbed := i.total("dms.node.scrub.bytes", "By", "Bytes of messages whose files the node has read to compare them.")
+	ready := i.gauge("dms.node.ready", "", "1 while the node is ready to serve requests.")
+	groups := i.gauge("dms.node.raft.groups", "", "Raft groups on this node.")
+	most := i.gauge("dms.node.raft.groups.limit", "", "Maximum Raft groups on this node.")
+	led := i.gauge("dms.node.raft.leaders", "", "Raft groups led by this node, by kind.")
+	replicas := i.gauge("dms.node.replicas", "", "Followers of the Raft groups led by this node, by state.")
+	metaLeader := i.gauge("dms.node.meta.leader", "", "1 on the cluster metadata leader, which places queues.")
+	metaQuorum := i.gauge("dms.node.meta.quorum", "", "1 while the node sees a cluster leader.")
+	used := i.gauge("dms.node.store.used", "By", "Storage used by the node.")
+	limit := i.gauge("dms.node.store.limit", "By", "Storage limit of the node.")
+	free := i.gauge("dms.node.disk.free", "By", "Free space on the data directory's file system.")
+	clock := i.seconds("dms.node.clock.behind", "Lag of this node's clock behind the cluster median; negative if it is ahead.")
+	running := i.gauge("dms.node.requests.running", "", "Requests in progress, by class. The class polls counts waiting long polls.")
+	capacity := i.gauge("dms.node.requests.capacity", "", "Concurrent request limit, by class.")
+	refused := i.total("dms.node.requests.shed", "", "Requests rejected by the concurrency limit of the node or project.")
+	tokens := i.total("dms.node.tokens", "", "Identity provider tokens checked, by whether they were cached or verified.")
+	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 it can be removed.")
+	findings := i.total("dms.node.scrub.findings", "", "Replicas on this node that differed from their peers, by outcome.")
+	unreadable := i.gauge("dms.node.record.unreadable", "", "1 for each unreadable metadata record, whose resource is unavailable. A single 0 if there are none.")
+	passes := i.total("dms.node.scrub.passes", "", "Scrub comparisons of this node's replicas with their peers, by kind.")
+	scrubbed := i.total("dms.node.scrub.bytes", "By", "Message bytes read by the scrubber.")
 	flag := func(b bool) int64 {
 		if b {
 			return 1
@@ -138,11 +138,11 @@ type Probes struct {
 // Probes returns the instruments for the probes of a node.
 func (t *Telemetry) Probes() (*Probes, error) {
 	boundaries := []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10}
-	sync, err := t.durations("dms.node.sync.duration", "Time to write a few bytes to the disk of the data folder and to sync them.", boundaries...)
+	sync, err := t.durations("dms.node.sync.duration", "Latency of a small write and fsync in the data directory.", boundaries...)
 	if err != nil {
 		return nil, err
 	}
-	commit, err := t.durations("dms.node.commit.duration", "Time to store a small record on a majority of the members.", boundaries...)
+	commit, err := t.durations("dms.node.commit.duration", "Latency of a small write to a quorum of nodes.", boundaries...)
 	return &Probes{sync: sync, commit: commit}, err
 }
 

@@ -123,7 +123,7 @@ func (t *Telemetry) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lastPush)
 	defer cancel()
 	if err := errors.Join(t.traces.stop(ctx), t.provider.Shutdown(ctx)); err != nil && !errors.Is(err, sdkmetric.ErrReaderShutdown) {
-		t.log.LogAttrs(ctx, slog.LevelWarn, "the last telemetry was not delivered", slog.Any("err", err))
+		t.log.LogAttrs(ctx, slog.LevelWarn, "failed to flush telemetry at shutdown", slog.Any("err", err))
 	}
 	return nil
 }
@@ -132,5 +132,5 @@ func (t *Telemetry) Stop(ctx context.Context) error {
 type scrapeLog struct{ log *slog.Logger }
 
 func (l scrapeLog) Println(v ...any) {
-	l.log.Warn("metrics could not be collected", "problem", fmt.Sprint(v...))
+	l.log.Warn("failed to collect metrics", "problem", fmt.Sprint(v...))
 }

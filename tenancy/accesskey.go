@@ -141,7 +141,7 @@ func (k NewAccessKey) Validate(now time.Time) error {
 		return err
 	}
 	if !k.Expires.IsZero() && !k.Expires.After(now) {
-		return fmt.Errorf("the key would have expired already")
+		return fmt.Errorf("the key's expiry time is in the past")
 	}
 	return k.KeyScope.Validate()
 }

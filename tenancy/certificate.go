@@ -31,7 +31,7 @@ func ParseThumbprint(s string) (Thumbprint, error) {
 	return t, nil
 }
 
-var errBadThumbprint = errors.New("malformed thumbprint: want the SHA-256 of a certificate in base64url")
+var errBadThumbprint = errors.New("malformed thumbprint: expected the SHA-256 of a certificate in base64url")
 
 func (t Thumbprint) IsZero() bool { return t == Thumbprint{} }
 

@@ -40,7 +40,7 @@ func ParseQueuePermission(s string) (Permission, error) {
 			return p, nil
 		}
 	}
-	return 0, fmt.Errorf("unknown permission %.32q: want observe, produce, consume, manage or inspect", s)
+	return 0, fmt.Errorf("unknown permission %.32q: expected observe, produce, consume, manage or inspect", s)
 }
 
 // Role is a named set of permissions. Identity providers and access keys give roles.
@@ -59,7 +59,7 @@ func ParseRole(s string) (Role, error) {
 	case Viewer, Producer, Consumer, Manager, Operator:
 		return r, nil
 	}
-	return "", fmt.Errorf("unknown role %q: want viewer, producer, consumer, manager or operator", s)
+	return "", fmt.Errorf("unknown role %q: expected viewer, producer, consumer, manager or operator", s)
 }
 
 // Allows reports whether the role includes the permission. A manager may do everything inside the

@@ -11,7 +11,7 @@ type ProjectID string
 
 func ParseProjectID(s string) (ProjectID, error) {
 	if len(s) != 32 {
-		return "", fmt.Errorf("%w: want 32 hexadecimal digits, got %d characters", ErrBadProjectID, len(s))
+		return "", fmt.Errorf("%w: expected 32 hexadecimal digits, got %d characters", ErrBadProjectID, len(s))
 	}
 	for i := range len(s) {
 		if c := s[i]; (c < '0' || c > '9') && (c < 'a' || c > 'f') {
@@ -65,11 +65,11 @@ func (l Limits) Footprint() int64 {
 func (l Limits) Validate() error {
 	switch {
 	case l.Queues < 0 || l.Queues > 500:
-		return fmt.Errorf("limit of queues is %d, want 0 to 500", l.Queues)
+		return fmt.Errorf("the queue limit is %d, expected 0 to 500", l.Queues)
 	case l.GroupsPerQueue < 1 || l.GroupsPerQueue > 100:
-		return fmt.Errorf("limit of groups per queue is %d, want 1 to 100", l.GroupsPerQueue)
+		return fmt.Errorf("limit of groups per queue is %d, expected 1 to 100", l.GroupsPerQueue)
 	case l.StoredBytes < 1<<20:
-		return fmt.Errorf("limit of stored bytes is %d, want at least %d", l.StoredBytes, 1<<20)
+		return fmt.Errorf("limit of stored bytes is %d, expected at least %d", l.StoredBytes, 1<<20)
 	}
 	return nil
 }
@@ -78,10 +78,10 @@ var (
 	ErrBadProjectID    = errors.New("malformed project id")
 	ErrNoProject       = errors.New("no such project")
 	ErrExists          = errors.New("the project exists")
-	ErrNoRoom          = errors.New("no room for the project's quota")
+	ErrNoRoom          = errors.New("not enough disk space for the project's quota")
 	ErrUnauthenticated = errors.New("not authenticated")
 	ErrExpired         = errors.New("credential expired")
 	// ErrUnavailable means that nobody can decide at the moment, for example because a provider's
 	// keys or the project's storage are missing. A later attempt may succeed.
-	ErrUnavailable = errors.New("cannot be decided at the moment")
+	ErrUnavailable = errors.New("temporarily unavailable")
 )

@@ -25,7 +25,7 @@ func ParseBytes(s string) (Bytes, error) {
 	digits = strings.TrimSuffix(digits, " ")
 	n, err := strconv.ParseUint(digits, 10, 63)
 	if !ok || err != nil {
-		return 0, fmt.Errorf("%q is not a size: want a whole number with KiB, MiB, GiB, TiB or no unit", s)
+		return 0, fmt.Errorf("invalid size %q: expected an integer, optionally with KiB, MiB, GiB or TiB", s)
 	}
 	if int64(n) > math.MaxInt64/factor {
 		return 0, fmt.Errorf("%q is too large", s)
@@ -38,7 +38,7 @@ func (b *Bytes) UnmarshalYAML(node *yaml.Node) error {
 	v, err := ParseBytes(node.Value)
 	if node.Kind != yaml.ScalarNode || err != nil {
 		if err == nil {
-			err = fmt.Errorf("want a size")
+			err = fmt.Errorf("expected a size such as 512MiB")
 		}
 		return fmt.Errorf("line %d: %w", node.Line, err)
 	}

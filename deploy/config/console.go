@@ -32,10 +32,10 @@ func defaultConsole() ConsoleOptions {
 func (c Config) validateConsole() error {
 	var errs []error
 	if d := c.Console.SessionIdle; d < time.Second || d > 24*time.Hour {
-		errs = append(errs, fmt.Errorf("console.session_idle: %s, want 1s to 24h", d))
+		errs = append(errs, fmt.Errorf("console.session_idle: %s, expected 1s to 24h", d))
 	}
 	if d := c.Console.SessionLife; d < c.Console.SessionIdle || d > 168*time.Hour {
-		errs = append(errs, fmt.Errorf("console.session_life: %s, want session_idle to 168h", d))
+		errs = append(errs, fmt.Errorf("console.session_life: %s, expected session_idle to 168h", d))
 	}
 	for i, p := range c.IdentityProviders {
 		if p.Console == nil {
@@ -47,11 +47,11 @@ func (c Config) validateConsole() error {
 		}
 		for _, s := range p.Console.Scopes {
 			if s == "" || strings.ContainsAny(s, " \t\r\n") {
-				errs = append(errs, fmt.Errorf("%s.scopes: %q is not one scope", at, s))
+				errs = append(errs, fmt.Errorf("%s.scopes: %q must be a single scope", at, s))
 			}
 		}
 		if !c.SecureBrowsers() && !IsLoopback(c.API.Listen) {
-			errs = append(errs, fmt.Errorf("%s: browsers would send their session in plain text: give tls_cert_file and tls_key_file, or the https URL of what protects the traffic as api.public_url", at))
+			errs = append(errs, fmt.Errorf("%s: session cookies would be sent in plain text; set tls_cert_file and tls_key_file, or set api.public_url to the https URL of your TLS proxy", at))
 		}
 	}
 	return errors.Join(errs...)

@@ -53,7 +53,7 @@ func ReadSecret(path string) (string, error) {
 		return "", fmt.Errorf("%s is not a file", path)
 	}
 	if !files.Private(info) {
-		return "", fmt.Errorf("%s can be read by other users: its mode is %04o, want 0600: chmod 600 %s", path, info.Mode().Perm(), path)
+		return "", fmt.Errorf("%s can be read by other users (mode %04o); run: chmod 600 %s", path, info.Mode().Perm(), path)
 	}
 	data, err := io.ReadAll(io.LimitReader(f, maxSecret+1))
 	if err != nil {
@@ -84,7 +84,7 @@ func ReadAuthorities(path string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(b) {
-		return nil, fmt.Errorf("%s holds no certificate in PEM", path)
+		return nil, fmt.Errorf("%s contains no PEM certificate", path)
 	}
 	return pool, nil
 }

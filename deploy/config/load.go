@@ -57,7 +57,7 @@ func Check(path string, further func(Config) error) (Config, error) {
 	case 1:
 		return Config{}, fmt.Errorf("configuration %s: %s", path, found[0])
 	}
-	return Config{}, fmt.Errorf("configuration %s has %d faults:\n  %s", path, len(found), strings.Join(found, "\n  "))
+	return Config{}, fmt.Errorf("configuration %s has %d errors:\n  %s", path, len(found), strings.Join(found, "\n  "))
 }
 
 // lineIn is the line that a fault names, or 0.
@@ -94,7 +94,7 @@ func parse(data []byte) (c Config, root *yaml.Node, found faults) {
 		return c, nil, faults{plainSyntax(err)}
 	}
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return c, nil, faults{"the file holds more than one document"}
+		return c, nil, faults{"the file contains more than one document"}
 	}
 	root = document.Content[0]
 	found.check("", root, reflect.TypeFor[Config]())
@@ -107,7 +107,7 @@ func parse(data []byte) (c Config, root *yaml.Node, found faults) {
 // plainSyntax says what a person can do about the most frequent mistake.
 func plainSyntax(err error) string {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
-	return strings.Replace(text, "found character that cannot start any token", "a tab or a sign such as @ cannot stand here: indent with spaces, and put text in quotes", 1)
+	return strings.Replace(text, "found character that cannot start any token", "unexpected tab or special character such as @: indent with spaces, and quote strings", 1)
 }
 
 var wrongType = regexp.MustCompile("^(line [0-9]+): cannot unmarshal !!\\w+ (?:`(.*)` )?into (.+)$")
@@ -127,7 +127,7 @@ func plainTypes(err error) (all faults) {
 			case "bool":
 				wanted = "true or false"
 			}
-			text = fmt.Sprintf("%s: want %s, not %q", m[1], wanted, m[2])
+			text = fmt.Sprintf("%s: expected %s, not %q", m[1], wanted, m[2])
 		}
 		all = append(all, text)
 	}
@@ -153,7 +153,7 @@ func (c *Config) resolve(folder string) error {
 	var errs []error
 	for name, p := range paths {
 		if strings.HasPrefix(*p, "~") || strings.HasPrefix(*p, "$") || strings.HasPrefix(*p, "%") {
-			errs = append(errs, fmt.Errorf("%s: %s is taken as it is, and not as a shell would read it: write the whole path, or ./%s if that is its name", name, *p, *p))
+			errs = append(errs, fmt.Errorf("%s: %s is not expanded as in a shell: write the full path, or ./%s if that is the literal name", name, *p, *p))
 		}
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(folder, *p)

@@ -36,19 +36,19 @@ func (o MonitoringOptions) validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("monitoring."+format, args...)) }
 	if o.SampleEvery < 200*time.Millisecond || o.SampleEvery > 10*time.Minute {
-		bad("sample_every: %s, want 200ms to 10m", o.SampleEvery)
+		bad("sample_every: %s, expected 200ms to 10m", o.SampleEvery)
 	}
 	if o.LeaseEvery < 100*time.Millisecond || o.LeaseEvery > time.Minute {
-		bad("lease_every: %s, want 100ms to 1m", o.LeaseEvery)
+		bad("lease_every: %s, expected 100ms to 1m", o.LeaseEvery)
 	}
 	if o.HistoryLimit != 0 && o.HistoryLimit < leastHistory {
-		bad("history_limit: %d, want at least %d", o.HistoryLimit, leastHistory)
+		bad("history_limit: %d, expected at least %d", o.HistoryLimit, leastHistory)
 	}
 	if o.SeriesLimit < 100 || o.SeriesLimit > 1_000_000 {
-		bad("series_limit: %d, want 100 to 1000000", o.SeriesLimit)
+		bad("series_limit: %d, expected 100 to 1000000", o.SeriesLimit)
 	}
 	if o.AlarmsPerProject < 1 || o.AlarmsPerProject > 1000 {
-		bad("alarms_per_project: %d, want 1 to 1000", o.AlarmsPerProject)
+		bad("alarms_per_project: %d, expected 1 to 1000", o.AlarmsPerProject)
 	}
 	for i, s := range o.WebhookAllow {
 		if _, err := webhook.ParseAllowed(s); err != nil {
@@ -57,7 +57,7 @@ func (o MonitoringOptions) validate() error {
 	}
 	if s := o.AlertmanagerURL; s != "" {
 		if u, err := url.Parse(s); err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
-			bad("alertmanager_url: %q is not a URL without credentials", s)
+			bad("alertmanager_url: %q must be a URL without credentials", s)
 		}
 	}
 	return errors.Join(errs...)

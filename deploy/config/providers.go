@@ -19,7 +19,7 @@ func (c Config) validateProviders() error {
 		at := fmt.Sprintf("identity_providers[%d]", i)
 		before := len(errs)
 		if !validName(p.ID) {
-			errs = append(errs, fmt.Errorf("%s.id: %q is not a name: want 1 to 32 lower-case letters, digits and hyphens", at, p.ID))
+			errs = append(errs, fmt.Errorf("%s.id: %q must be 1 to 32 lower-case letters, digits and hyphens", at, p.ID))
 		} else if ids[p.ID] {
 			errs = append(errs, fmt.Errorf("%s.id: %s is given twice", at, p.ID))
 		}
@@ -28,11 +28,11 @@ func (c Config) validateProviders() error {
 			errs = append(errs, fmt.Errorf("%s.issuer: %w", at, err))
 		}
 		if len(p.Audience) == 0 {
-			errs = append(errs, fmt.Errorf("%s.audience: missing: without it the tokens of every other service of this issuer would be accepted", at))
+			errs = append(errs, fmt.Errorf("%s.audience: missing: without it, tokens issued for any other service would be accepted", at))
 		}
 		for _, a := range p.Audience {
 			if a == "" {
-				errs = append(errs, fmt.Errorf("%s.audience: an empty value", at))
+				errs = append(errs, fmt.Errorf("%s.audience: values must not be empty", at))
 			}
 		}
 		// The errors above say more than those of the verifier, so they come first.
@@ -53,15 +53,15 @@ func checkIssuer(issuer string) error {
 	case issuer == "":
 		return errors.New("missing")
 	case err != nil || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil:
-		return fmt.Errorf("%q is not the URL of an issuer", issuer)
+		return fmt.Errorf("%q is not a valid issuer URL", issuer)
 	case isDevelopmentIssuer(u):
-		return fmt.Errorf("%s is the development identity provider of dms dev, which is no protection: it cannot be used here", issuer)
+		return fmt.Errorf("%s is the insecure development identity provider of dms dev and cannot be used here", issuer)
 	case u.Scheme == "https":
 		return nil
 	case u.Scheme == "http" && IsLoopback(net.JoinHostPort(u.Hostname(), "0")):
 		return nil
 	}
-	return fmt.Errorf("%s: want https", issuer)
+	return fmt.Errorf("%s: must use https", issuer)
 }
 
 // isDevelopmentIssuer knows the issuer of dms dev by its path.

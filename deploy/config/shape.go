@@ -51,7 +51,7 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 			node.Value = strconv.Itoa(24*n) + "h"
 		}
 		if _, err := time.ParseDuration(node.Value); err != nil {
-			refuse("%s: %q is no time: want one such as 90s, 15m, 12h or 30d", name, node.Value)
+			refuse("%s: invalid duration %q: expected a value such as 90s, 15m, 12h or 30d", name, node.Value)
 		}
 	case pointer.Implements(readsOwn):
 		if err := reflect.New(t).Interface().(yaml.Unmarshaler).UnmarshalYAML(node); err != nil {
@@ -59,20 +59,20 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 		}
 	case pointer.Implements(readText):
 		if err := reflect.New(t).Interface().(encoding.TextUnmarshaler).UnmarshalText([]byte(node.Value)); err != nil {
-			refuse("%s: %q is not right: %v", name, node.Value, err)
+			refuse("%s: invalid value %q: %v", name, node.Value, err)
 		}
 	case t.Kind() == reflect.Pointer:
 		f.check(name, node, t.Elem())
 	case t.Kind() == reflect.Slice:
 		if node.Kind != yaml.SequenceNode {
-			refuse("%s: want a list: its parts in [ ], or each on a line that begins with a hyphen", name)
+			refuse("%s: expected a list, written as [a, b] or as lines that start with a hyphen", name)
 		}
 		for i, part := range node.Content {
 			f.check(fmt.Sprintf("%s[%d]", name, i), part, t.Elem())
 		}
 	case t.Kind() == reflect.Struct, t.Kind() == reflect.Map:
 		if node.Kind != yaml.MappingNode {
-			refuse("%s: want names with values, each on a line", name)
+			refuse("%s: expected a mapping, with one key: value pair per line", name)
 			return
 		}
 		f.checkMembers(name, node, t)
@@ -93,7 +93,7 @@ func (f *faults) checkMembers(name string, node *yaml.Node, t reflect.Type) {
 			if field, ok := fieldOf(t, key.Value); ok {
 				f.check(inside+key.Value, value, field.Type)
 			} else {
-				f.add(key.Line, "unknown key %q: there are %s", key.Value, strings.Join(keysOf(t), ", "))
+				f.add(key.Line, "unknown key %q: valid keys are %s", key.Value, strings.Join(keysOf(t), ", "))
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func ReadBounded(path string, limit int64) ([]byte, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = fmt.Errorf("%s is a pipe, and nothing has come through it for %v", path, pipeLimit)
+		err = fmt.Errorf("%s is a pipe that produced no data within %v", path, pipeLimit)
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, err
@@ -56,9 +56,9 @@ func decodeText(data []byte) ([]byte, error) {
 		r, n := utf8.DecodeRune(rest)
 		switch {
 		case r == utf8.RuneError && n == 1:
-			return nil, fmt.Errorf("line %d: it is not written in UTF-8: save the file with that encoding", line)
+			return nil, fmt.Errorf("line %d: invalid UTF-8: save the file as UTF-8", line)
 		case r == 0:
-			return nil, fmt.Errorf("line %d: it has bytes that are no text: save the file as text in UTF-8", line)
+			return nil, fmt.Errorf("line %d: binary data: save the file as UTF-8 text", line)
 		case r == '\n':
 			line++
 		}

@@ -36,7 +36,7 @@ func (c Config) Validate() error {
 func (c Config) validateNode() error {
 	var errs []error
 	if !validName(c.Node) {
-		errs = append(errs, fmt.Errorf("node: %q is not a name: want 1 to 32 lower-case letters, digits and hyphens", c.Node))
+		errs = append(errs, fmt.Errorf("node: %q must be 1 to 32 lower-case letters, digits and hyphens", c.Node))
 	}
 	if c.DataFolder == "" {
 		errs = append(errs, errors.New("data_folder: missing"))
@@ -45,25 +45,25 @@ func (c Config) validateNode() error {
 		errs = append(errs, errors.New("keys_folder: missing"))
 	}
 	if c.Stop.Limit < time.Second || c.Stop.Limit > 10*time.Minute {
-		errs = append(errs, fmt.Errorf("stop.limit: %s, want 1s to 10m", c.Stop.Limit))
+		errs = append(errs, fmt.Errorf("stop.limit: %s, expected 1s to 10m", c.Stop.Limit))
 	}
 	if c.Stop.Drain < 0 || c.Stop.Drain > 5*time.Minute {
-		errs = append(errs, fmt.Errorf("stop.drain: %s, want 0s to 5m", c.Stop.Drain))
+		errs = append(errs, fmt.Errorf("stop.drain: %s, expected 0s to 5m", c.Stop.Drain))
 	}
 	if s := c.Queues.SleepAfter; s != 0 && (s < time.Second || s > 8760*time.Hour) {
-		errs = append(errs, fmt.Errorf("queues.sleep_after: %s, want 1s to 8760h, or 0s for never", s))
+		errs = append(errs, fmt.Errorf("queues.sleep_after: %s, expected 1s to 8760h, or 0s for never", s))
 	}
 	if s := c.Scrub.AtStart; s < 0 || s > 10*time.Minute {
-		errs = append(errs, fmt.Errorf("scrub.at_start: %s, want 0s to 10m", s))
+		errs = append(errs, fmt.Errorf("scrub.at_start: %s, expected 0s to 10m", s))
 	}
 	if e := c.Scrub.Every; e < time.Second || e > time.Hour {
-		errs = append(errs, fmt.Errorf("scrub.every: %s, want 1s to 1h", e))
+		errs = append(errs, fmt.Errorf("scrub.every: %s, expected 1s to 1h", e))
 	}
 	if e := c.Scrub.ReadEvery; e < time.Second || e > 720*time.Hour {
-		errs = append(errs, fmt.Errorf("scrub.read_every: %s, want 1s to 720h", e))
+		errs = append(errs, fmt.Errorf("scrub.read_every: %s, expected 1s to 720h", e))
 	}
 	if b := c.Scrub.BytesPerSecond; b < 64<<10 {
-		errs = append(errs, fmt.Errorf("scrub.bytes_per_second: %d, want at least 64 KiB", b))
+		errs = append(errs, fmt.Errorf("scrub.bytes_per_second: %d, expected at least 64 KiB", b))
 	}
 	return errors.Join(errs...)
 }
@@ -72,7 +72,7 @@ func (c Config) validateListeners() error {
 	var errs []error
 	tls := c.API.TLSCertFile != "" && c.API.TLSKeyFile != ""
 	if (c.API.TLSCertFile == "") != (c.API.TLSKeyFile == "") {
-		errs = append(errs, errors.New("api: tls_cert_file and tls_key_file belong together"))
+		errs = append(errs, errors.New("api: tls_cert_file and tls_key_file must be set together"))
 	}
 	if c.API.ClientCAFile != "" && !tls {
 		errs = append(errs, errors.New("api.client_ca_file: client certificates need tls_cert_file and tls_key_file"))
@@ -80,23 +80,23 @@ func (c Config) validateListeners() error {
 	if err := CheckAddress(c.API.Listen, true); err != nil {
 		errs = append(errs, fmt.Errorf("api.listen: %w", err))
 	} else if !tls && !c.API.InsecurePlaintext && !IsLoopback(c.API.Listen) {
-		errs = append(errs, fmt.Errorf("api.listen: %s is reachable from outside without TLS: give tls_cert_file and tls_key_file, or insecure_plaintext: true where something else protects the traffic", c.API.Listen))
+		errs = append(errs, fmt.Errorf("api.listen: %s is reachable from outside without TLS: set tls_cert_file and tls_key_file, or insecure_plaintext: true if a proxy protects the traffic", c.API.Listen))
 	}
 	if err := CheckAddress(c.Admin.Listen, true); err != nil {
 		errs = append(errs, fmt.Errorf("admin.listen: %w", err))
 	}
 	if u, err := url.Parse(c.API.PublicURL); c.API.PublicURL != "" && (err != nil || u.Scheme != "https" && u.Scheme != "http" ||
 		u.Host == "" || u.Path != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil) {
-		errs = append(errs, fmt.Errorf("api.public_url: %q, want a scheme and a host such as https://dms.example.com: clients do not keep a path", c.API.PublicURL))
+		errs = append(errs, fmt.Errorf("api.public_url: %q must be a scheme and host without a path, such as https://dms.example.com", c.API.PublicURL))
 	}
 	if !word(c.API.Region) {
-		errs = append(errs, fmt.Errorf("api.region: %q is not a name: want 1 to 64 letters, digits, hyphens and underscores", c.API.Region))
+		errs = append(errs, fmt.Errorf("api.region: %q must be 1 to 64 letters, digits, hyphens and underscores", c.API.Region))
 	}
 	if n := len(c.API.Domain); n < 1 || n > 64 {
-		errs = append(errs, fmt.Errorf("api.domain: %d characters, want 1 to 64", n))
+		errs = append(errs, fmt.Errorf("api.domain: %d characters, expected 1 to 64", n))
 	}
 	if d := c.API.KeepIdle; d < 75*time.Second || d > time.Hour {
-		errs = append(errs, fmt.Errorf("api.keep_idle: %s, want 75s to 1h", d))
+		errs = append(errs, fmt.Errorf("api.keep_idle: %s, expected 75s to 1h", d))
 	}
 	return errors.Join(errs...)
 }
@@ -110,12 +110,12 @@ func (c Config) validateCluster() error {
 		errs = append(errs, fmt.Errorf("cluster.listen: %w", err))
 	}
 	if n := len(c.Cluster.Peers); n < Replicas {
-		errs = append(errs, fmt.Errorf("cluster.peers: %d peers, want %d or more: every message is stored on %d members", n, Replicas, Replicas))
+		errs = append(errs, fmt.Errorf("cluster.peers: %d peers, expected %d or more: every message is stored on %d nodes", n, Replicas, Replicas))
 	}
 	names, addresses := make(map[string]bool), make(map[string]bool)
 	for i, p := range c.Cluster.Peers {
 		if !validName(p.Name) {
-			errs = append(errs, fmt.Errorf("cluster.peers[%d].name: %q is not a name: want 1 to 32 lower-case letters, digits and hyphens", i, p.Name))
+			errs = append(errs, fmt.Errorf("cluster.peers[%d].name: %q must be 1 to 32 lower-case letters, digits and hyphens", i, p.Name))
 		} else if names[p.Name] {
 			errs = append(errs, fmt.Errorf("cluster.peers[%d].name: %s is given twice", i, p.Name))
 		}
@@ -127,7 +127,7 @@ func (c Config) validateCluster() error {
 		names[p.Name], addresses[p.Address] = true, true
 	}
 	if c.Node != "" && len(names) > 0 && !names[c.Node] {
-		errs = append(errs, fmt.Errorf("cluster.peers: this node, %s, is not among them", c.Node))
+		errs = append(errs, fmt.Errorf("cluster.peers: this node, %s, is not listed", c.Node))
 	}
 	return errors.Join(append(errs, c.validateZones())...)
 }
@@ -140,7 +140,7 @@ func (c Config) validateZones() error {
 		case p.Zone == "":
 			without = append(without, p.Name)
 		case !validName(p.Zone):
-			return fmt.Errorf("cluster.peers[%d].zone: %q is not a name: want 1 to 32 lower-case letters, digits and hyphens", i, p.Zone)
+			return fmt.Errorf("cluster.peers[%d].zone: %q must be 1 to 32 lower-case letters, digits and hyphens", i, p.Zone)
 		default:
 			zones[p.Zone] = true
 		}
@@ -149,9 +149,9 @@ func (c Config) validateZones() error {
 	case len(zones) == 0:
 		return nil
 	case len(without) > 0:
-		return fmt.Errorf("cluster.peers: %s has no zone, but others have: give all of them one, or none", without[0])
+		return fmt.Errorf("cluster.peers: %s has no zone: set a zone for all nodes or for none", without[0])
 	case len(zones) < Replicas:
-		return fmt.Errorf("cluster.peers: %d zones, want %d or more: every message is stored in %d of them", len(zones), Replicas, Replicas)
+		return fmt.Errorf("cluster.peers: %d zones, expected %d or more: every message is stored in %d of them", len(zones), Replicas, Replicas)
 	}
 	return nil
 }
@@ -174,11 +174,11 @@ func (c Config) validateTenants() error {
 			errs = append(errs, fmt.Errorf("tenants.bound_only: %w", err))
 		}
 		if only && c.API.ClientCAFile == "" {
-			errs = append(errs, fmt.Errorf("tenants.bound_only: nobody could reach project %s: api.client_ca_file is missing", id))
+			errs = append(errs, fmt.Errorf("tenants.bound_only: project %s would be unreachable: api.client_ca_file is missing", id))
 		}
 	}
 	if life := c.Tenants.AccessKeyLife; life < 0 || life > 0 && life < time.Hour {
-		errs = append(errs, fmt.Errorf("tenants.access_key_life: %s, want at least 1h, or 0 for no limit", life))
+		errs = append(errs, fmt.Errorf("tenants.access_key_life: %s, expected at least 1h, or 0 for no limit", life))
 	}
 	return errors.Join(errs...)
 }
@@ -193,11 +193,11 @@ func (c Config) validateRequests() error {
 		"streams_per_source": int64(c.Limits.StreamsPerSource), "streams_per_project": int64(c.Limits.StreamsPerProject),
 	} {
 		if n < 0 {
-			errs = append(errs, fmt.Errorf("limits.%s: %d, want 0 or more", name, n))
+			errs = append(errs, fmt.Errorf("limits.%s: %d, expected 0 or more", name, n))
 		}
 	}
 	if c.Audit.Keep < 24*time.Hour || c.Audit.Keep > 10*365*24*time.Hour {
-		errs = append(errs, fmt.Errorf("audit.keep: %s, want a day to ten years", c.Audit.Keep))
+		errs = append(errs, fmt.Errorf("audit.keep: %s, expected a day to ten years", c.Audit.Keep))
 	}
 	return errors.Join(errs...)
 }
@@ -208,7 +208,7 @@ func (c Config) validateAccessKeys() error {
 	for i, k := range c.AccessKeys {
 		at := fmt.Sprintf("access_keys[%d]", i)
 		if !word(k.ID) {
-			errs = append(errs, fmt.Errorf("%s.id: %q is not an access key id: want 1 to 64 letters, digits, hyphens and underscores", at, k.ID))
+			errs = append(errs, fmt.Errorf("%s.id: %q must be 1 to 64 letters, digits, hyphens and underscores", at, k.ID))
 		} else if ids[k.ID] {
 			errs = append(errs, fmt.Errorf("%s.id: %s is given twice", at, k.ID))
 		}
@@ -234,7 +234,7 @@ func (c Config) validateAccessKeys() error {
 func (c Config) validateLog() error {
 	_, err := c.Log.SlogLevel()
 	if c.Log.Format != "text" && c.Log.Format != "json" {
-		err = errors.Join(err, fmt.Errorf("log.format: %q, want text or json", c.Log.Format))
+		err = errors.Join(err, fmt.Errorf("log.format: %q, expected text or json", c.Log.Format))
 	}
 	return err
 }
@@ -251,7 +251,7 @@ func (o LogOptions) SlogLevel() (slog.Level, error) {
 	case "error":
 		return slog.LevelError, nil
 	}
-	return 0, fmt.Errorf("log.level: %q, want debug, info, warn or error", o.Level)
+	return 0, fmt.Errorf("log.level: %q, expected debug, info, warn or error", o.Level)
 }
 
 func validName(s string) bool {

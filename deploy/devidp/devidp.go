@@ -85,7 +85,7 @@ func New(o Options) (*Provider, error) {
 	}
 	u, err := url.Parse(o.Issuer)
 	if err != nil || u.Host == "" || len(u.Path) < 2 || strings.HasSuffix(u.Path, "/") || u.RawQuery != "" || u.Fragment != "" {
-		return nil, fmt.Errorf("issuer %q: want a base URL followed by a path such as %s", o.Issuer, Path)
+		return nil, fmt.Errorf("issuer %q: expected a base URL followed by a path such as %s", o.Issuer, Path)
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -142,7 +142,7 @@ func indexUsers(users []User) (map[string]User, error) {
 	index := make(map[string]User, len(users))
 	for _, u := range users {
 		if !userName.MatchString(u.Name) {
-			return nil, fmt.Errorf("user %q: want 1 to 64 lower-case letters, digits, ., _ and -", u.Name)
+			return nil, fmt.Errorf("user %q: expected 1 to 64 lower-case letters, digits, ., _ and -", u.Name)
 		}
 		if _, ok := index[u.Name]; ok {
 			return nil, fmt.Errorf("user %s occurs twice", u.Name)

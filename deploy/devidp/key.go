@@ -67,7 +67,7 @@ func parseKey(path string, b []byte) (signingKey, error) {
 		return signingKey{}, err
 	}
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
-		return signingKey{}, fmt.Errorf("%s has mode %#o: others can read it, want 0600", path, mode)
+		return signingKey{}, fmt.Errorf("%s has mode %#o: others can read it, expected 0600", path, mode)
 	}
 	block, rest := pem.Decode(b)
 	if block == nil || len(rest) != 0 {

@@ -42,8 +42,8 @@ func (l login) render(w http.ResponseWriter, r *http.Request, status int, id, me
 		err = page.Execute(&b, struct{ Action, Request, Message, Hint string }{l.path + "/login", id, message, l.hint})
 	}
 	if err != nil {
-		l.log.LogAttrs(r.Context(), slog.LevelError, "sign-in page cannot be made", slog.Any("error", err))
-		http.Error(w, "sign-in page cannot be made", http.StatusInternalServerError)
+		l.log.LogAttrs(r.Context(), slog.LevelError, "failed to render the sign-in page", slog.Any("error", err))
+		http.Error(w, "failed to render the sign-in page", http.StatusInternalServerError)
 		return
 	}
 	h := w.Header()

@@ -75,7 +75,7 @@ func (s *store) signIn(id, name, password string) error {
 	defer s.mu.Unlock()
 	r, ok := s.live(s.requests, id)
 	if !ok {
-		return errors.New("this page is too old: start again")
+		return errors.New("this page has expired: sign in again")
 	}
 	done := *r
 	done.user, done.signedIn = name, s.now()
@@ -106,7 +106,7 @@ func (s *store) put(all map[string]*session, key string, r *session) error {
 		}
 	}
 	if len(all) >= maxSessions {
-		return oidc.ErrServerError().WithDescription("too many are signing in")
+		return oidc.ErrServerError().WithDescription("too many concurrent sign-ins")
 	}
 	all[key] = r
 	return nil

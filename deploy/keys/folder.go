@@ -19,10 +19,10 @@ import (
 // What can be wrong with a folder of keys. The errors of Init and Load wrap these, and name the
 // file.
 var (
-	ErrExists  = errors.New("key material is already there and is never overwritten")
+	ErrExists  = errors.New("key material already exists and is never overwritten")
 	ErrMissing = errors.New("key material is missing")
 	ErrExposed = errors.New("key material can be read by other users")
-	ErrCorrupt = errors.New("key material is damaged")
+	ErrCorrupt = errors.New("key material is corrupt")
 )
 
 // Names of the files. All files are text, so that they can be copied by hand.
@@ -44,17 +44,17 @@ const (
 // folder has any such file, the error wraps ErrExists. If Init fails, it leaves no file.
 func Init(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make key folder: %w", err)
+		return fmt.Errorf("create key directory: %w", err)
 	}
 	for _, name := range names() {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
 			return fmt.Errorf("%s: %w", filepath.Join(dir, name), ErrExists)
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("look at key folder: %w", err)
+			return fmt.Errorf("inspect key directory: %w", err)
 		}
 	}
 	if err := os.Chmod(dir, 0o700); err != nil {
-		return fmt.Errorf("protect key folder: %w", err)
+		return fmt.Errorf("set key directory permissions: %w", err)
 	}
 	content, err := generate(time.Now())
 	if err != nil {
@@ -71,7 +71,7 @@ func Init(dir string) error {
 		}
 	}
 	if err := files.Sync(dir); err != nil {
-		return fmt.Errorf("sync key folder: %w", err)
+		return fmt.Errorf("sync key directory: %w", err)
 	}
 	return nil
 }
@@ -141,16 +141,16 @@ func writeNew(path string, data []byte) error {
 func Load(dir string) (*Set, error) {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: %w: make it with \"dms keys\"", dir, ErrMissing)
+		return nil, fmt.Errorf(`%s: %w: create it with "dms keys init"`, dir, ErrMissing)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look at key folder: %w", err)
+		return nil, fmt.Errorf("inspect key directory: %w", err)
 	}
 	if !info.IsDir() {
-		return nil, fmt.Errorf("%s: %w: it is not a folder", dir, ErrCorrupt)
+		return nil, fmt.Errorf("%s: %w: not a directory", dir, ErrCorrupt)
 	}
 	if !files.PrivateFolder(info) {
-		return nil, fmt.Errorf("%s: %w: its mode is %04o, want 0700", dir, ErrExposed, info.Mode().Perm())
+		return nil, fmt.Errorf("%s: %w: its mode is %04o, expected 0700", dir, ErrExposed, info.Mode().Perm())
 	}
 	content := make(map[string][]byte)
 	for _, name := range names() {
@@ -182,13 +182,13 @@ func read(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", path, ErrMissing)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look at key material: %w", err)
+		return nil, fmt.Errorf("inspect key material: %w", err)
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxFile {
 		return nil, fmt.Errorf("%s: %w: it is not a small regular file", path, ErrCorrupt)
 	}
 	if !files.Private(info) {
-		return nil, fmt.Errorf("%s: %w: its mode is %04o, want 0600", path, ErrExposed, info.Mode().Perm())
+		return nil, fmt.Errorf("%s: %w: its mode is %04o, expected 0600", path, ErrExposed, info.Mode().Perm())
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {

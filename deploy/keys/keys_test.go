@@ -360,7 +360,7 @@ func TestIdsOfKeysAreUsedAnew(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, fileStore), []byte(all.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Rotate(dir, Store); err == nil || !strings.Contains(err.Error(), "all ids are taken") {
+	if _, err := Rotate(dir, Store); err == nil || !strings.Contains(err.Error(), "no free key ID") {
 		t.Errorf("with all ids taken: %v", err)
 	}
 }

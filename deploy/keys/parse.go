@@ -51,7 +51,7 @@ func parse(files map[string][]byte) (*Set, string, error) {
 			return nil, fileStore, err
 		}
 		if slices.ContainsFunc(s.store, func(k seal.Key) bool { return k.ID == 0 }) {
-			return nil, fileStore, errors.New("id 0 is that of the derived key")
+			return nil, fileStore, errors.New("ID 0 is reserved for the derived key")
 		}
 	}
 	s.routeTLS, s.routePin, err = routeConfig(routeFiles{caCert: files[fileCA], cert: files[fileCert], key: files[fileCertKey]})
@@ -67,7 +67,7 @@ func parseSecret(text string) ([]byte, error) {
 		return nil, errors.New("it is not hexadecimal")
 	}
 	if len(b) != secretLen {
-		return nil, fmt.Errorf("it has %d bytes, want %d", len(b), secretLen)
+		return nil, fmt.Errorf("it has %d bytes, expected %d", len(b), secretLen)
 	}
 	return b, nil
 }
@@ -88,12 +88,12 @@ func parseSealing(text string) ([]seal.Key, error) {
 			return nil, fmt.Errorf("key %d: %w", id, err)
 		}
 		if slices.ContainsFunc(out, func(k seal.Key) bool { return k.ID == byte(id) }) {
-			return nil, fmt.Errorf("id %d is there twice", id)
+			return nil, fmt.Errorf("duplicate ID %d", id)
 		}
 		out = append(out, seal.Key{ID: byte(id), Secret: [32]byte(b)})
 	}
 	if len(out) == 0 {
-		return nil, errors.New("it has no key")
+		return nil, errors.New("the file contains no key")
 	}
 	return out, nil
 }

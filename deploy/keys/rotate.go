@@ -26,9 +26,9 @@ const (
 
 var (
 	// ErrNotRotated means that there is no such key, or that it cannot be rotated.
-	ErrNotRotated = errors.New("only the keys \"sealing\" and \"store\" are rotated")
+	ErrNotRotated = errors.New(`only the "sealing" and "store" keys can be rotated`)
 	// ErrTooSoon means that the nodes cannot have the new sealing key yet.
-	ErrTooSoon = errors.New("the nodes must have the new key before it is used: copy the folder to every one and restart them, then call again")
+	ErrTooSoon = errors.New("the nodes must have the new key before it is used: copy the directory to every node, restart them, then run this command again")
 )
 
 // knownAfter is how old a sealing key must be before it is used. No cluster restarts in less time.
@@ -52,7 +52,7 @@ func Rotate(dir string, what Rotated) (id byte, err error) {
 	if what == Sealing && announced(s.sealing) {
 		info, err := os.Stat(path)
 		if err != nil {
-			return 0, fmt.Errorf("look at key material: %w", err)
+			return 0, fmt.Errorf("inspect key material: %w", err)
 		}
 		if time.Since(info.ModTime()) < knownAfter {
 			return 0, fmt.Errorf("%s: %w", path, ErrTooSoon)
@@ -67,7 +67,7 @@ func Rotate(dir string, what Rotated) (id byte, err error) {
 		}
 	}
 	if id, ok = following(known); !ok {
-		return 0, fmt.Errorf("%s: all ids are taken: remove the lines that nothing needs any more", path)
+		return 0, fmt.Errorf("%s: no free key ID: remove the keys that are no longer needed", path)
 	}
 	made := seal.Key{ID: id, Secret: randomSecret()}
 	if what == Store {

@@ -51,7 +51,7 @@ func (s *Set) Master() []byte { return append([]byte(nil), s.master...) }
 func (s *Set) Store() ([]seal.Key, error) {
 	first, err := hkdf.Key(sha256.New, s.master, nil, "dms store", secretLen)
 	if err != nil {
-		return nil, fmt.Errorf("derive the key of the store: %w", err)
+		return nil, fmt.Errorf("derive the disk encryption key: %w", err)
 	}
 	return append(slices.Clone(s.store), seal.Key{Secret: [32]byte(first)}), nil
 }

@@ -29,11 +29,11 @@ type routeFiles struct{ caCert, caKey, cert, key []byte } // PEM
 func newRouteFiles(now time.Time) (routeFiles, error) {
 	caKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return routeFiles{}, fmt.Errorf("make authority key: %w", err)
+		return routeFiles{}, fmt.Errorf("generate CA key: %w", err)
 	}
 	nodeKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return routeFiles{}, fmt.Errorf("make node key: %w", err)
+		return routeFiles{}, fmt.Errorf("generate node key: %w", err)
 	}
 	// The certificate begins a day earlier, because clocks of hosts differ.
 	from, to := now.Add(-24*time.Hour), now.Add(routeLifetime)
@@ -86,7 +86,7 @@ func routeConfig(f routeFiles) (*tls.Config, string, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(f.caCert) {
-		return nil, "", errors.New("no certificate of the authority in its file")
+		return nil, "", errors.New("the CA file contains no certificate")
 	}
 	if _, err := pair.Leaf.Verify(x509.VerifyOptions{
 		Roots: pool, DNSName: routeName, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},

@@ -77,7 +77,7 @@ func TestTheClusterSaysHowManyNodesItCanLose(t *testing.T) {
 		t.Errorf("with one node stopped: %+v", s)
 	}
 	c.Crash(t, 1)
-	waitVerdict(t, c, 0, "0 of 3, nothing is stored") // it is up, and has nobody to agree with
+	waitVerdict(t, c, 0, "0 of 3, writes are unavailable") // it is up, and has nobody to agree with
 	deploytest.WaitWithin(t, deploytest.Recovery, "the last node not to be ready", func() (string, bool) {
 		status, body := readyz(t, c, 0)
 		return fmt.Sprintf("%d %s", status, body), status == http.StatusServiceUnavailable && strings.Contains(body, engine.ErrAlone.Error())

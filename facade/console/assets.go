@@ -87,7 +87,7 @@ func newApplication(from fs.FS) (*application, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the application: %w", err)
+		return nil, fmt.Errorf("read console assets: %w", err)
 	}
 	return a, nil
 }
@@ -131,7 +131,7 @@ func (c *Console) file(w http.ResponseWriter, r *http.Request) {
 	case c.app.page == nil:
 		c.show(w, http.StatusOK, message{
 			Title: "The console was not built",
-			Text:  "This program was built without its console. The API works all the same.",
+			Text:  "This binary was built without the console. The API is available.",
 			Hint:  "To get the console, install Node.js 20.19 or newer, run “make console” and then “make build”, and start the service again.",
 		})
 	default:

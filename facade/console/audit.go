@@ -52,7 +52,7 @@ func (c *Console) record(ctx context.Context, action string, id tenancy.Identity
 	projects := slices.Sorted(maps.Keys(id.Grants))
 	for _, project := range projects[:min(len(projects), mostTrails)] {
 		if err := c.o.Trail.Write(ctx, project, r); err != nil && !errors.Is(err, tenancy.ErrNoProject) {
-			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "a record of the console's is written later only", slog.String("action", action), slog.Any("err", err))
+			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "console audit record not written yet; retrying in the background", slog.String("action", action), slog.Any("err", err))
 		}
 	}
 }

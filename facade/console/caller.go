@@ -102,7 +102,7 @@ func (c *Console) renewed(ctx context.Context, secret string, one tenancy.Sessio
 		case left > refreshBefore, one.Refresh == "" && left > 0:
 			return one, nil
 		case one.Refresh == "":
-			return one, fmt.Errorf("%w at %s, and there is nothing to renew it with", tenancy.ErrExpired, one.Expires.Format(time.RFC3339))
+			return one, fmt.Errorf("%w at %s, and there is no refresh token", tenancy.ErrExpired, one.Expires.Format(time.RFC3339))
 		case now.Before(one.Refreshing) && left > 0:
 			return one, nil // another node is renewing it
 		case now.Before(one.Refreshing):
@@ -139,7 +139,7 @@ func (c *Console) renewed(ctx context.Context, secret string, one tenancy.Sessio
 }
 
 var (
-	errOthers = errors.New("another node renews the session")
+	errOthers = errors.New("another node is refreshing the session")
 	errLook   = errors.New("only looked")
 )
 
@@ -159,7 +159,7 @@ func (c *Console) look(ctx context.Context, secret string) (one tenancy.Session,
 func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session) (tenancy.Session, error) {
 	p := c.chosen(one.Provider)
 	if p == nil {
-		return one, fmt.Errorf("%w: its identity provider is gone", tenancy.ErrExpired)
+		return one, fmt.Errorf("%w: its identity provider is no longer configured", tenancy.ErrExpired)
 	}
 	// The refresh token works only once, so this must go on if the client leaves.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), refreshFor-time.Second)
@@ -180,7 +180,7 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 	}
 	switch {
 	case errors.Is(err, errRefused), errors.Is(err, tenancy.ErrUnauthenticated):
-		c.o.Log.LogAttrs(ctx, slog.LevelInfo, "a session ends: its tokens were not renewed", slog.Any("err", err))
+		c.o.Log.LogAttrs(ctx, slog.LevelInfo, "token refresh failed; ending the console session", slog.Any("err", err))
 		if one.Expires.After(c.o.Now()) {
 			// The tokens are still valid for a while, and cannot be renewed.
 			return c.o.Sessions.Change(ctx, secret, func(there tenancy.Session) (tenancy.Session, error) {

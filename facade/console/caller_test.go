@@ -234,11 +234,11 @@ func TestTheSessionEndsInWords(t *testing.T) {
 	c := newConsole(t, func(o *Options) { o.Sessions = ends{} })
 	at := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
 	info := c.info(tenancy.Session{Started: at, Used: at, Refresh: "r", Expires: at.Add(time.Hour)}, tenancy.Identity{})
-	if want := "The session ends at 12:30 UTC unless you do something before then, and at 00:00 UTC whatever you do."; info.Words != want {
+	if want := "The session expires at 12:30 UTC if idle, and at 00:00 UTC at the latest."; info.Words != want {
 		t.Errorf("%q, want %q", info.Words, want)
 	}
 	info = c.info(tenancy.Session{Started: at, Used: at, Expires: at.Add(10 * time.Minute)}, tenancy.Identity{})
-	if want := "The session ends at 12:10 UTC."; info.Words != want || !info.Expires.Equal(at.Add(10*time.Minute)) {
+	if want := "The session expires at 12:10 UTC."; info.Words != want || !info.Expires.Equal(at.Add(10*time.Minute)) {
 		t.Errorf("%q at %s, want %q", info.Words, info.Expires, want)
 	}
 }

@@ -133,7 +133,7 @@ func New(o Options) (*Console, error) {
 	ids := make(map[string]bool)
 	for _, p := range o.Providers {
 		if p.ID == "" || p.Issuer == "" || p.ClientID == "" || p.Client == nil || ids[p.ID] {
-			return nil, fmt.Errorf("console: identity provider %q is incomplete or there twice", p.ID)
+			return nil, fmt.Errorf("console: identity provider %q is incomplete or duplicated", p.ID)
 		}
 		ids[p.ID] = true
 		c.providers = append(c.providers, &provider{Provider: p, now: o.Now})
@@ -182,7 +182,7 @@ func (c *Console) only(w http.ResponseWriter, r *http.Request, method string, h 
 		return
 	}
 	w.Header().Set("Allow", strings.Join(append([]string{method}, others...), ", "))
-	c.problem(w, http.StatusMethodNotAllowed, "method_not_allowed", "this URL does not take this method", nil)
+	c.problem(w, http.StatusMethodNotAllowed, "method_not_allowed", "method not allowed for this URL", nil)
 }
 
 // base returns the scheme and the host of this service, as the browser sees them.

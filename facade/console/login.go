@@ -48,7 +48,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	p := c.chosen(query.Get("provider"))
 	if p == nil {
 		c.show(w, http.StatusBadRequest, message{Title: "Unknown identity provider",
-			Text: "This service has no identity provider of that name that people can sign in with."})
+			Text: "No identity provider with that name is configured for console sign-in."})
 		return
 	}
 	// The provider sends the browser back to the public host, so the cookie must be set there. This
@@ -137,30 +137,30 @@ func (c *Console) callback(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	switch {
 	case !ok:
-		c.refuse(w, r, http.StatusBadRequest, Path, "no sign-in is under way in this browser",
-			"Signing in took too long, or was not begun in this browser.")
+		c.refuse(w, r, http.StatusBadRequest, Path, "no sign-in is in progress in this browser",
+			"The sign-in timed out or was started in a different browser.")
 		return
 	case len(query["state"]) != 1 || subtle.ConstantTimeCompare([]byte(query.Get("state")), []byte(t.State)) != 1:
 		// The cookie stays, because a link from another site must not end a sign-in.
-		c.refuse(w, r, http.StatusBadRequest, t.Return, "the state is another",
-			"This is the answer to another sign-in than the one that this browser has begun last.")
+		c.refuse(w, r, http.StatusBadRequest, t.Return, "state parameter mismatch",
+			"This response does not match the latest sign-in started in this browser.")
 		return
 	}
 	c.setCookie(w, signInCookie, "", 0, http.SameSiteLaxMode)
 	p := c.chosen(t.Provider)
 	if p == nil {
-		c.refuse(w, r, http.StatusBadRequest, Path, "the provider is gone", "The identity provider is no longer one of this service.")
+		c.refuse(w, r, http.StatusBadRequest, Path, "the provider is no longer configured", "The identity provider is no longer configured.")
 		return
 	}
 	if iss, given := query["iss"]; given && (len(iss) != 1 || iss[0] != p.Issuer) { // RFC 9207
-		c.refuse(w, r, http.StatusBadRequest, t.Return, "the issuer is another", "The answer is of another identity provider than the one that was asked.")
+		c.refuse(w, r, http.StatusBadRequest, t.Return, "issuer mismatch", "The response came from an unexpected identity provider.")
 		return
 	}
 	if problem := query.Get("error"); problem != "" {
 		if !errorCode.MatchString(problem) {
 			problem = "unknown"
 		}
-		c.refuse(w, r, http.StatusForbidden, t.Return, "the provider says "+problem, "The identity provider did not let you in. It says: "+problem+".")
+		c.refuse(w, r, http.StatusForbidden, t.Return, "the provider returned "+problem, "The identity provider rejected the sign-in: "+problem+".")
 		return
 	}
 	token, err := p.exchange(ctx, query.Get("code"), t)
@@ -207,7 +207,7 @@ func (c *Console) begin(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	}
 	if old := c.cookie(r, sessionCookie); old != "" {
 		if err := c.o.Sessions.Stop(ctx, old); err != nil {
-			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "a session that was replaced ends by itself only", slog.Any("err", err))
+			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to delete a replaced session; it stays valid until it expires", slog.Any("err", err))
 		}
 	}
 	// Strict, so that no other site can cause a request with this cookie, not even by a link. The
@@ -244,12 +244,12 @@ func (c *Console) failed(w http.ResponseWriter, r *http.Request, err error, back
 	switch {
 	case nothing:
 		c.refusal(r.Context(), "no_project", none.who)
-		c.turnAway(w, r, http.StatusForbidden, back, why, "You have an account, but none of this service's projects is open to it. Ask whoever runs the service.")
+		c.turnAway(w, r, http.StatusForbidden, back, why, "Your account has no access to any project. Contact the service operator.")
 	case errors.Is(err, errRefused), errors.Is(err, tenancy.ErrUnauthenticated), errors.Is(err, tenancy.ErrExpired):
-		c.refuse(w, r, http.StatusForbidden, back, why, "The identity provider's answer is not one that this service accepts.")
+		c.refuse(w, r, http.StatusForbidden, back, why, "The identity provider's response is invalid.")
 	default:
 		w.Header().Set("Retry-After", "5")
-		c.refuse(w, r, http.StatusServiceUnavailable, back, why, "The identity provider, or this service, cannot be asked at the moment.")
+		c.refuse(w, r, http.StatusServiceUnavailable, back, why, "The identity provider or this service is temporarily unavailable.")
 	}
 }
 

@@ -21,7 +21,7 @@ func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	}
 	secret, err := c.o.Sessions.Start(ctx, tenancy.Session{Provider: one.Provider, ID: one.ID})
 	if err != nil {
-		c.o.Log.LogAttrs(ctx, slog.LevelWarn, "somebody stays signed in at the identity provider", slog.Any("err", err))
+		c.o.Log.LogAttrs(ctx, slog.LevelWarn, "provider sign-out failed; the user stays signed in at the identity provider", slog.Any("err", err))
 		return nil
 	}
 	c.setCookie(w, logoutCookie, secret, leaveWithin, http.SameSiteStrictMode)
@@ -63,7 +63,7 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.show(w, http.StatusOK, message{
-		Title: "You are signing out", Text: "You have left the console. Your identity provider is told as well.",
+		Title: "You are signing out", Text: "You have signed out of the console and are being signed out of your identity provider.",
 		Post: to, Fields: map[string]string{
 			"id_token_hint": one.ID, "client_id": p.ClientID, "post_logout_redirect_uri": c.base(r) + Path,
 		},

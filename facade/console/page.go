@@ -34,9 +34,9 @@ func (c *Console) show(w http.ResponseWriter, status int, m message) {
 		}{m, nonce, w.Header().Get("X-Request-Id")})
 	}
 	if err != nil {
-		c.o.Log.Error("a page cannot be made", slog.Any("err", err))
+		c.o.Log.Error("failed to render a console page", slog.Any("err", err))
 		b.Reset()
-		b.WriteString("<!doctype html><title>Error</title>The page cannot be made.")
+		b.WriteString("<!doctype html><title>Error</title>The page could not be rendered.")
 	}
 	h := w.Header()
 	if m.Post != "" {

@@ -167,7 +167,7 @@ func (p *provider) exchange(ctx context.Context, code string, t trip) (*oauth2.T
 		return nil, err
 	}
 	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(t.Nonce)) != 1 {
-		return nil, fmt.Errorf("%w: the ID token is of another sign-in", errRefused)
+		return nil, fmt.Errorf("%w: the ID token belongs to a different sign-in", errRefused)
 	}
 	return token, nil
 }
@@ -179,7 +179,7 @@ var errRefused = errors.New("sign-in refused")
 func (p *provider) checkID(ctx context.Context, e *endpoints, token *oauth2.Token) (*gooidc.IDToken, error) {
 	raw := idToken(token)
 	if raw == "" {
-		return nil, fmt.Errorf("%w: the provider gave no ID token", errRefused)
+		return nil, fmt.Errorf("%w: the provider returned no ID token", errRefused)
 	}
 	id, err := e.verifier.Verify(ctx, raw)
 	if err != nil {

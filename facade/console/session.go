@@ -45,7 +45,7 @@ type providerInfo struct {
 func (c *Console) showSession(w http.ResponseWriter, r *http.Request) {
 	secret := c.cookie(r, sessionCookie)
 	if secret == "" {
-		c.nobody(w, "signed_out", "nobody has signed in in this browser")
+		c.nobody(w, "signed_out", "you are not signed in")
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), signInWithin)
@@ -59,12 +59,12 @@ func (c *Console) showSession(w http.ResponseWriter, r *http.Request) {
 		return
 	case errors.Is(err, tenancy.ErrUnauthenticated):
 		c.setCookie(w, sessionCookie, "", 0, http.SameSiteStrictMode)
-		c.nobody(w, "session_refused", "the service no longer accepts what you have signed in with: sign in again")
+		c.nobody(w, "session_refused", "your credential is no longer valid: sign in again")
 		return
 	default:
-		c.o.Log.LogAttrs(ctx, slog.LevelWarn, "a session cannot be looked up", slog.Any("err", err))
+		c.o.Log.LogAttrs(ctx, slog.LevelWarn, "session lookup failed", slog.Any("err", err))
 		w.Header().Set("Retry-After", "1")
-		c.problem(w, http.StatusServiceUnavailable, "unavailable", "the service cannot tell at the moment who has signed in: try again", nil)
+		c.problem(w, http.StatusServiceUnavailable, "unavailable", "sessions are temporarily unavailable: try again", nil)
 		return
 	}
 	answer(w, http.StatusOK, "application/json", c.info(one, id))
@@ -83,9 +83,9 @@ func (c *Console) info(one tenancy.Session, id tenancy.Identity) sessionInfo {
 		info.Expires = info.Ends
 	}
 	clock := func(t time.Time) string { return t.UTC().Format("15:04 UTC") }
-	info.Words = fmt.Sprintf("The session ends at %s unless you do something before then, and at %s whatever you do.", clock(info.Expires), clock(info.Ends))
+	info.Words = fmt.Sprintf("The session expires at %s if idle, and at %s at the latest.", clock(info.Expires), clock(info.Ends))
 	if !info.Expires.Before(info.Ends) {
-		info.Words = fmt.Sprintf("The session ends at %s.", clock(info.Ends))
+		info.Words = fmt.Sprintf("The session expires at %s.", clock(info.Ends))
 	}
 	for _, project := range slices.Sorted(maps.Keys(id.Grants)) {
 		grant := id.Grants[project]
@@ -114,7 +114,7 @@ func (c *Console) nobody(w http.ResponseWriter, code, detail string) {
 // signOut ends the session here. It tells the browser where to end the session at the provider.
 func (c *Console) signOut(w http.ResponseWriter, r *http.Request) {
 	if err := c.foreign.Check(r); err != nil {
-		c.problem(w, http.StatusForbidden, "foreign_origin", "the request comes from another site", nil)
+		c.problem(w, http.StatusForbidden, "foreign_origin", "cross-site request rejected", nil)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), signInWithin)
@@ -133,9 +133,9 @@ func (c *Console) signOut(w http.ResponseWriter, r *http.Request) {
 			err = c.o.Sessions.Stop(ctx, secret)
 		}
 		if err != nil && !errors.Is(err, tenancy.ErrNoSession) {
-			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "a session could not be ended", slog.Any("err", err))
+			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to delete a session", slog.Any("err", err))
 			w.Header().Set("Retry-After", "1")
-			c.problem(w, http.StatusServiceUnavailable, "unavailable", "the session could not be ended: try again", nil)
+			c.problem(w, http.StatusServiceUnavailable, "unavailable", "sign-out failed: try again", nil)
 			return
 		}
 		c.record(ctx, signOut, who)

@@ -127,7 +127,7 @@ func (r *Reader) Object(what string, names []string, member func(i int) error) e
 			_, err = r.skip(MaxDepth)
 		} else {
 			if seen&(1<<i) != 0 && !r.Lenient {
-				return shape("member %q is given twice", names[i])
+				return shape("duplicate field %q", names[i])
 			}
 			seen |= 1 << i
 			err = r.member(names[i], func() error { return member(i) })
@@ -195,10 +195,10 @@ func (r *Reader) name(names []string) (int, error) {
 	}
 	for _, name := range names {
 		if bytes.EqualFold(got, []byte(name)) {
-			return 0, shape("member %q must be written %q", shown(got), name)
+			return 0, shape("field %q must be written %q", shown(got), name)
 		}
 	}
-	return 0, shape("unknown member %q", shown(got))
+	return 0, shape("unknown field %q", shown(got))
 }
 
 // EmptyArray reads an array without elements if one is next. It reports whether it did.
@@ -294,7 +294,7 @@ func (r *Reader) Float(what string) (float64, error) {
 		}
 		inner := NewReader([]byte(text))
 		if inner.at(0) != '-' && (inner.at(0) < '0' || inner.at(0) > '9') || inner.number() != nil || inner.pos < len(text) {
-			return 0, shape("%s must be a number, not the text %q", what, shown([]byte(text)))
+			return 0, shape("%s must be a number, not the string %q", what, shown([]byte(text)))
 		}
 		return NewReader([]byte(text)).Float(what)
 	}
@@ -307,7 +307,7 @@ func (r *Reader) Float(what string) (float64, error) {
 	}
 	f, err := strconv.ParseFloat(string(r.data[start:r.pos]), 64)
 	if err != nil && !math.IsInf(f, 0) {
-		return 0, syntax("a number cannot be read: %v", err)
+		return 0, syntax("invalid number: %v", err)
 	}
 	return f, nil
 }
@@ -329,7 +329,7 @@ func (r *Reader) Raw(maxDepth int) (raw []byte, compact int, err error) {
 func (r *Reader) End() error {
 	r.space()
 	if r.pos < len(r.data) {
-		return syntax("there is something after the JSON value, at byte %d", r.pos+1)
+		return syntax("unexpected data after the JSON value, at byte %d", r.pos+1)
 	}
 	return nil
 }
@@ -347,7 +347,7 @@ func (r *Reader) leave() { r.depth-- }
 func unescape(literal []byte) (string, error) {
 	var s string
 	if err := json.Unmarshal(literal, &s); err != nil {
-		return "", syntax("a string cannot be read")
+		return "", syntax("invalid JSON string")
 	}
 	return s, nil
 }

@@ -113,8 +113,8 @@ func TestObjectsTakeEachOfTheirNamesOnce(t *testing.T) {
 		`{"body":1,"b\u006fdy":2}`: `member "body" is given twice`,
 		`{"Body":1}`:               `member "Body" must be written "body"`,
 		`{"\u212aey":1}`:           `must be written "key"`, // the Kelvin sign
-		`{"bodies":1}`:             `unknown member "bodies"`,
-		`{"":1}`:                   `unknown member ""`,
+		`{"bodies":1}`:             `unknown field "bodies"`,
+		`{"":1}`:                   `unknown field ""`,
 		`{"` + strings.Repeat("é", 500) + `":1}`: `ééé..."`,
 		`[]`:             `it must be an object, not an array`,
 		`null`:           `it must be an object, not null`,
@@ -181,7 +181,7 @@ func TestTypedReadsSayWhatTheyWant(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f, err := NewReader(quoted).Float("n"); err == nil || !strings.Contains(err.Error(), "not the text") {
+		if f, err := NewReader(quoted).Float("n"); err == nil || !strings.Contains(err.Error(), "not the string") {
 			t.Errorf("%s is read as %v (%v)", quoted, f, err)
 		}
 	}

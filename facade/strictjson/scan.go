@@ -177,7 +177,7 @@ func (r *Reader) string() (plain bool, err error) {
 			}
 			i += n
 		case c < 0x20:
-			return false, syntax("a control character stands unescaped in a string, at byte %d of the JSON", i+1)
+			return false, syntax("unescaped control character in a string, at byte %d of the JSON", i+1)
 		case c < utf8.RuneSelf:
 			i++
 		default:

@@ -38,7 +38,7 @@ func ValidateLabel(s string) error {
 		return Errorf(BadLabel, "a tag must have 1 to 64 characters")
 	}
 	if !plainName(s) {
-		return Errorf(BadLabel, "a tag may hold only letters, digits, hyphens and underscores")
+		return Errorf(BadLabel, "a tag may contain only letters, digits, hyphens and underscores")
 	}
 	return nil
 }

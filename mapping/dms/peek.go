@@ -55,7 +55,7 @@ func (s Search) Empty() bool {
 // Validate checks all but the filter. That is checked when it is compiled.
 func (s Search) Validate() error {
 	if len(s.Labels) > MaxLabels {
-		return Errorf(BadParameters, "at most %d labels may be searched for", MaxLabels)
+		return Errorf(BadParameters, "a search can have at most %d tags", MaxLabels)
 	}
 	for _, l := range s.Labels {
 		if err := ValidateLabel(l); err != nil {
@@ -63,7 +63,7 @@ func (s Search) Validate() error {
 		}
 	}
 	if len(s.Attributes) > MaxSearchAttributes {
-		return Errorf(BadParameters, "at most %d attributes may be searched for", MaxSearchAttributes)
+		return Errorf(BadParameters, "a search can have at most %d attributes", MaxSearchAttributes)
 	}
 	for _, a := range s.Attributes {
 		if err := a.Validate(); err != nil {
@@ -98,15 +98,15 @@ func (p Peek) Validate() error {
 	switch p.Source {
 	case InQueue, InDelay:
 		if p.Group != "" {
-			return Errorf(BadParameters, "group_id cannot be given for the source %s", p.Source)
+			return Errorf(BadParameters, "group_id is not allowed with source %q", p.Source)
 		}
 	case InBacklog, InFlight:
 		if p.Group == "" {
-			return Errorf(BadParameters, "group_id must be given for the source %s", p.Source)
+			return Errorf(BadParameters, "group_id is required with source %q", p.Source)
 		}
 	case InDead:
 	default:
-		return Errorf(BadParameters, "source must be queue, backlog, in_flight, dead_letters or delayed")
+		return Errorf(BadParameters, `source must be "queue", "backlog", "in_flight", "dead_letters" or "delayed"`)
 	}
 	if p.Limit < 1 || p.Limit > MaxPeek {
 		return Errorf(BadParameters, "limit must be 1 to %d", MaxPeek)

@@ -70,7 +70,7 @@ const (
 
 func (k Keep) validate() error {
 	if k != KeepRetained && k != KeepUnread {
-		return Errorf(BadManageBody, "keep must be retention or until_consumed")
+		return Errorf(BadManageBody, `keep must be "retention" or "until_consumed"`)
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (q NewQueue) Validate() error {
 		return Errorf(BadQueueName, "the queue name must have 1 to 64 characters")
 	}
 	if !plainName(q.Name) {
-		return Errorf(BadNameChars, "the name may hold only letters, digits, hyphens and underscores")
+		return Errorf(BadNameChars, "the name may contain only letters, digits, hyphens and underscores")
 	}
 	if q.Mode != Normal && q.Mode != FIFO {
 		return Errorf(BadManageBody, "queue_mode must be NORMAL or FIFO")
@@ -139,7 +139,7 @@ type QueueChange struct {
 // Validate checks all that needs no look-up.
 func (c QueueChange) Validate() error {
 	if c == (QueueChange{}) {
-		return Errorf(BadManageBody, "the request changes nothing: give description, redrive_policy, max_consume_count, retention_hours or keep")
+		return Errorf(BadManageBody, "the update is empty: set description, redrive_policy, max_consume_count, retention_hours or keep")
 	}
 	if c.Keep != nil {
 		if err := c.Keep.validate(); err != nil {
@@ -170,20 +170,20 @@ type Purge struct {
 // Validate checks all that needs no look-up.
 func (p Purge) Validate() error {
 	if len(p.Sequences) > 0 && (p.Source != InDead || p.Group == "") {
-		return Errorf(BadManageBody, "sequences are for dead_letters, with the group_id they are of")
+		return Errorf(BadManageBody, `sequences requires source "dead_letters" and a group_id`)
 	}
 	switch p.Source {
 	case InQueue, InDelay:
 		if p.Group != "" {
-			return Errorf(BadManageBody, "group_id cannot be given for the source %s", p.Source)
+			return Errorf(BadManageBody, "group_id is not allowed with source %q", p.Source)
 		}
 	case InBacklog:
 		if p.Group == "" {
-			return Errorf(BadManageBody, "group_id must be given for the source %s", p.Source)
+			return Errorf(BadManageBody, "group_id is required with source %q", p.Source)
 		}
 	case InDead:
 	default:
-		return Errorf(BadManageBody, "source must be queue, backlog, dead_letters or delayed")
+		return Errorf(BadManageBody, `source must be "queue", "backlog", "dead_letters" or "delayed"`)
 	}
 	return nil
 }
@@ -211,17 +211,17 @@ func (p Position) Validate() error {
 	case AtBegin, AtEnd:
 	case AtTime:
 		if p.Time.IsZero() {
-			return Errorf(BadManageBody, "time must be given for the position time")
+			return Errorf(BadManageBody, `time is required for position "time"`)
 		}
 	case AtSequence:
 		if p.Sequence == 0 {
-			return Errorf(BadManageBody, "sequence must be given for the position sequence, 1 or more")
+			return Errorf(BadManageBody, `sequence (1 or more) is required for position "sequence"`)
 		}
 	default:
-		return Errorf(BadManageBody, "to must be begin, end, time or sequence")
+		return Errorf(BadManageBody, `the field "to" must be "begin", "end", "time" or "sequence"`)
 	}
 	if p.To != AtTime && !p.Time.IsZero() || p.To != AtSequence && p.Sequence != 0 {
-		return Errorf(BadManageBody, "time and sequence are for the positions of their names only")
+		return Errorf(BadManageBody, `time is only valid for position "time", and sequence for position "sequence"`)
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func ValidateGroupName(name string) error {
 		return Errorf(BadGroupName, "the group name must have 1 to 32 characters")
 	}
 	if !plainName(name) {
-		return Errorf(BadNameChars, "the name may hold only letters, digits, hyphens and underscores")
+		return Errorf(BadNameChars, "the name may contain only letters, digits, hyphens and underscores")
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (t Tag) Validate() error {
 		return Errorf(BadTagValue, "a tag value must have at most 43 characters")
 	}
 	if !tagChars(t.Value) {
-		return Errorf(BadTagValChars, `a tag value must not hold control characters or any of = * < > \ , | /`)
+		return Errorf(BadTagValChars, `a tag value must not contain control characters or any of = * < > \ , | /`)
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func ValidateTagKey(key string) error {
 		return Errorf(BadTagKey, "a tag key must have 1 to 36 characters")
 	}
 	if !tagChars(key) {
-		return Errorf(BadTagKeyChars, `a tag key must not hold control characters or any of = * < > \ , | /`)
+		return Errorf(BadTagKeyChars, `a tag key must not contain control characters or any of = * < > \ , | /`)
 	}
 	return nil
 }

@@ -69,10 +69,10 @@ func Compile(s dms.Search) (*Filter, error) {
 	}
 	ast, issues := env.Compile(s.Filter)
 	if issues != nil && issues.Err() != nil {
-		return nil, dms.Errorf(dms.BadParameters, "the filter is not understood: %s", firstLine(issues.Errors()[0].Message))
+		return nil, dms.Errorf(dms.BadParameters, "invalid filter: %s", firstLine(issues.Errors()[0].Message))
 	}
 	if t := ast.OutputType(); !t.IsExactType(cel.BoolType) && !t.IsExactType(cel.DynType) {
-		return nil, dms.Errorf(dms.BadParameters, "the filter must be true or false, and is a value of the type %s", t)
+		return nil, dms.Errorf(dms.BadParameters, "the filter must evaluate to a boolean, not %s", t)
 	}
 	f.expr, err = env.Program(ast, cel.CostLimit(costLimit), cel.InterruptCheckFrequency(checkEvery))
 	if err != nil {
@@ -141,7 +141,7 @@ func (f *Filter) evaluate(ctx context.Context, m Message, p parts) (bool, error)
 	if err != nil {
 		// The library has no type for this error.
 		if strings.Contains(err.Error(), "cost limit exceeded") {
-			return false, dms.Errorf(dms.BadParameters, "the filter takes too much work for message %d", m.Sequence)
+			return false, dms.Errorf(dms.BadParameters, "the filter exceeded its evaluation cost limit on message %d", m.Sequence)
 		}
 		return false, nil
 	}

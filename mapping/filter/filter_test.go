@@ -70,7 +70,7 @@ func TestAFilterThatCostsTooMuchIsRefused(t *testing.T) {
 	}
 	m := order()
 	m.Payload = []byte(`{"body":[` + strings.Repeat("1,", 300) + `1]}`)
-	if _, err := f.Matches(t.Context(), m); err == nil || !strings.Contains(err.Error(), "too much work") {
+	if _, err := f.Matches(t.Context(), m); err == nil || !strings.Contains(err.Error(), "cost limit") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -100,7 +100,7 @@ func FuzzCompile(f *testing.F) {
 		}
 		m := order()
 		m.Payload = payload
-		if _, err := c.Matches(t.Context(), m); err != nil && !strings.Contains(err.Error(), "too much work") {
+		if _, err := c.Matches(t.Context(), m); err != nil && !strings.Contains(err.Error(), "cost limit") {
 			t.Fatalf("%q: %v", text, err)
 		}
 	})

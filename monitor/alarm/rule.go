@@ -150,11 +150,11 @@ func (r Rule) Validate() error {
 	case r.ResolveFor < 0 || r.ResolveFor > MaxFor:
 		return fmt.Errorf("resolve_for_seconds must be 0 to %d", int(MaxFor.Seconds()))
 	case r.Resolve != nil && !r.resolves():
-		return fmt.Errorf("resolve_threshold must not be on the bad side of threshold")
+		return fmt.Errorf("resolve_threshold must not itself breach threshold")
 	case m.Level == sample.Queue && r.Group != "":
-		return fmt.Errorf("group_id must not be given: %s is a figure of queues", r.Metric)
+		return fmt.Errorf("group_id is not allowed: %s is a queue metric", r.Metric)
 	case r.Group != "" && r.Queue == "":
-		return fmt.Errorf("queue_id must be given with group_id")
+		return fmt.Errorf("group_id requires queue_id")
 	case r.Severity != Critical && r.Severity != Major && r.Severity != Minor && r.Severity != Info:
 		return fmt.Errorf("severity must be critical, major, minor or info")
 	case len(r.Webhooks) > MaxWebhooks:

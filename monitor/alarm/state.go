@@ -179,7 +179,7 @@ func (s State) Evaluate(r Rule, f sample.Frame) (State, []Change) {
 			seen[at] = true
 		}
 	}
-	next, gone := next.retire(f.At, "it does not exist any more", func(t Target) bool { return !seen[id(t.Key)] })
+	next, gone := next.retire(f.At, "the queue or group no longer exists", func(t Target) bool { return !seen[id(t.Key)] })
 	return next, append(changes, gone...)
 }
 

@@ -10,8 +10,8 @@ import (
 
 // Reasons why a member cannot be removed. Operators read the error that wraps ErrNotNow.
 var (
-	ErrNoMember = errors.New("there is no such member")
-	ErrNotNow   = errors.New("the member cannot be removed now")
+	ErrNoMember = errors.New("no such node")
+	ErrNotNow   = errors.New("the node cannot be removed now")
 )
 
 // Member is a member as its own node sees it.
@@ -144,11 +144,11 @@ func (s State) verdict(quorum, behind int, full bool) string {
 	of := fmt.Sprintf("%d of %d, ", s.Up, s.Size)
 	switch {
 	case s.Up < quorum:
-		return of + "nothing is stored"
+		return of + "writes are unavailable"
 	case full:
-		return of + "nothing is stored: the disks are nearly full"
+		return of + "writes are unavailable: the disks are nearly full"
 	case s.Up < s.Size-1:
-		return of + "queues with two replicas on the others store nothing"
+		return of + "queues with two replicas on the missing nodes are unavailable"
 	case s.Up == s.Size && behind > 0:
 		return of + fmt.Sprintf("can lose none until %s caught up", replicas(behind))
 	case s.CanLose == 0:
@@ -174,7 +174,7 @@ func (s State) MayRemove(name string) error {
 	for _, m := range s.Members() {
 		switch {
 		case m.Name == name:
-			return fmt.Errorf("%w: %s answers: stop it first", ErrNotNow, name)
+			return fmt.Errorf("%w: %s is still running: stop it first", ErrNotNow, name)
 		case s.stores(m):
 			others = append(others, m)
 		}
@@ -197,7 +197,7 @@ func (s State) MayRetire(name string) error {
 	}
 	switch {
 	case !found && slices.Contains(s.Silent, name):
-		return fmt.Errorf("%w: %s does not answer: if it is gone for good, remove it", ErrNotNow, name)
+		return fmt.Errorf("%w: %s is not responding: if it is permanently lost, remove it", ErrNotNow, name)
 	case !found:
 		return ErrNoMember
 	}

@@ -42,7 +42,7 @@ func (s State) adviseOnZones() string {
 	for _, zone := range slices.Sorted(maps.Keys(sizes)) {
 		each = append(each, fmt.Sprintf("%s has %d", zone, sizes[zone]))
 	}
-	return fmt.Sprintf("the zones have unequal numbers of nodes (%s), and the smallest limit what the cluster carries: add nodes there", strings.Join(each, ", "))
+	return fmt.Sprintf("the zones have unequal numbers of nodes (%s); add nodes to the smallest zones, which limit capacity", strings.Join(each, ", "))
 }
 
 // mayDoWithout returns why these others cannot store what a member has, or nil.
@@ -53,9 +53,9 @@ func mayDoWithout(name string, others []Member) error {
 	}
 	switch {
 	case len(others) < replicasOfQueue:
-		return fmt.Errorf("%w: without %s there are %d members that store, want %d: start the one that takes its place first", ErrNotNow, name, len(others), replicasOfQueue)
+		return fmt.Errorf("%w: without %s only %d nodes are healthy, and %d are required: start its replacement first", ErrNotNow, name, len(others), replicasOfQueue)
 	case len(places) < replicasOfQueue:
-		return fmt.Errorf("%w: without %s the members that store are in %d zones, want %d: start one in its zone first", ErrNotNow, name, len(places), replicasOfQueue)
+		return fmt.Errorf("%w: without %s the healthy nodes span %d zones, and %d are required: start a node in its zone first", ErrNotNow, name, len(places), replicasOfQueue)
 	}
 	return nil
 }

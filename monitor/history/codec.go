@@ -23,7 +23,7 @@ const (
 	maxValues = 1 << 10
 )
 
-var errFrame = errors.New("a stored sample is damaged")
+var errFrame = errors.New("a stored sample is corrupt")
 
 func encode(rows []sample.Row) ([]byte, error) {
 	b := make([]byte, 0, 16+len(rows)*64)

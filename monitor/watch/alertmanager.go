@@ -38,7 +38,7 @@ const alertmanagerTimeout = 5 * time.Second
 func NewAlertmanager(base string, every time.Duration) (*Alertmanager, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("%q is not the URL of an Alertmanager", base)
+		return nil, fmt.Errorf("%q is not a valid Alertmanager URL", base)
 	}
 	return &Alertmanager{
 		client: &http.Client{Timeout: alertmanagerTimeout},
@@ -74,17 +74,17 @@ func (m *Alertmanager) post(ctx context.Context, alarms map[string]*watchedAlarm
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.url, bytes.NewReader(mustJSON(all)))
 	if err != nil {
-		return fmt.Errorf("tell the Alertmanager: %w", err)
+		return fmt.Errorf("notify Alertmanager: %w", err)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	res, err := m.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("tell the Alertmanager: %w", err)
+		return fmt.Errorf("notify Alertmanager: %w", err)
 	}
 	defer res.Body.Close()
 	said, _ := io.ReadAll(io.LimitReader(res.Body, 1024)) // for the error only
 	if res.StatusCode/100 != 2 {
-		return fmt.Errorf("tell the Alertmanager: status %d: %s", res.StatusCode, said)
+		return fmt.Errorf("notify Alertmanager: status %d: %s", res.StatusCode, said)
 	}
 	m.told = firing
 	return nil

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrConflict means that a record has another revision than the caller expected.
-var ErrConflict = errors.New("the record was changed by somebody else")
+var ErrConflict = errors.New("the record was modified concurrently")
 
 type Record struct {
 	Key      string

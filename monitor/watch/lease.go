@@ -51,7 +51,7 @@ func (l *lease) step(ctx context.Context) bool {
 		}
 		if !l.held {
 			l.seen, l.since = 0, time.Now()
-			l.log.LogAttrs(ctx, slog.LevelWarn, "another node watches from now on", slog.Any("err", err))
+			l.log.LogAttrs(ctx, slog.LevelWarn, "this node is no longer the monitoring leader", slog.Any("err", err))
 		}
 		return l.held
 	}
@@ -70,7 +70,7 @@ func (l *lease) step(ctx context.Context) bool {
 		return false
 	}
 	l.held, l.rev, l.renewed = true, rev, begin
-	l.log.LogAttrs(ctx, slog.LevelInfo, "this node watches from now on")
+	l.log.LogAttrs(ctx, slog.LevelInfo, "this node is now the monitoring leader")
 	return true
 }
 

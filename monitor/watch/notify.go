@@ -64,7 +64,7 @@ func (r *watcher) deliver(ctx context.Context, m webhook.Message) error {
 func (r *watcher) message(a *watchedAlarm, n alarm.Notice) (webhook.Message, error) {
 	i := slices.IndexFunc(a.rule.Webhooks, func(w alarm.Webhook) bool { return w.URL == n.Webhook })
 	if i < 0 {
-		return webhook.Message{}, fmt.Errorf("the alarm has this webhook no more")
+		return webhook.Message{}, fmt.Errorf("the webhook was removed from the alarm")
 	}
 	secret, err := r.w.rules.sealer.open(a.project, a.rule.ID, a.rule.Webhooks[i].Secret)
 	if err != nil {
@@ -97,7 +97,7 @@ func (r *watcher) record(res result) bool {
 	now := r.w.o.Now()
 	next, given := res.a.state.Sent(res.n, res.err, now)
 	if err := r.save(ctx, res.a, next); err != nil {
-		r.w.log.LogAttrs(ctx, slog.LevelWarn, "it is not on record whether a notification was delivered", slog.Any("err", err))
+		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to record a notification result", slog.Any("err", err))
 		return false
 	}
 	d := &Delivery{Notice: res.n.ID, Webhook: res.n.Webhook, Attempt: res.n.Attempts + 1, GivenUp: given}
@@ -113,7 +113,7 @@ func (r *watcher) record(res result) bool {
 	}
 	id := fmt.Sprintf("%s.%s.%d", res.n.ID, res.n.Webhook, d.Attempt)
 	if err := r.addHistory(ctx, res.a, id, Happening{At: now.UTC(), Delivery: d}); err != nil {
-		r.w.log.LogAttrs(ctx, slog.LevelWarn, "a delivery is not in the history of its alarm", slog.Any("err", err))
+		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to add a notification to the alarm history", slog.Any("err", err))
 	}
 	return true
 }

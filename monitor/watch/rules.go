@@ -309,7 +309,7 @@ func unavailable(err error) error {
 func mustJSON(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("watch: a record of our own cannot be encoded: " + err.Error())
+		panic("watch: failed to encode a record: " + err.Error())
 	}
 	return b
 }

@@ -42,7 +42,7 @@ func (o Options) check() error {
 	case o.Node == "" || o.Records == nil || o.Journal == nil || o.History == nil || o.Collector == nil || o.Sender == nil || o.Log == nil:
 		return errors.New("watch: a required option is missing")
 	case o.SampleEvery <= 0 || o.LeaseEvery <= 0 || o.MostAlarms <= 0:
-		return fmt.Errorf("watch: sampling every %v, lease every %v, %d alarms: want more than 0", o.SampleEvery, o.LeaseEvery, o.MostAlarms)
+		return fmt.Errorf("watch: sampling every %v, lease every %v, %d alarms: expected more than 0", o.SampleEvery, o.LeaseEvery, o.MostAlarms)
 	}
 	return nil
 }

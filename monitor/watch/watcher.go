@@ -105,7 +105,7 @@ func (r *watcher) takeSample(ctx context.Context) {
 	defer cancel()
 	if err := r.sampleAll(ctx, begin); err != nil && ctx.Err() == nil {
 		r.w.stats.lost.Add(1)
-		r.w.log.LogAttrs(ctx, slog.LevelWarn, "a sample was lost", slog.Any("err", err))
+		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to collect or store a metrics sample", slog.Any("err", err))
 	}
 	r.send(ctx)
 }

@@ -23,11 +23,11 @@ func (s sealer) seal(project tenancy.ProjectID, id alarm.ID, secret alarm.Secret
 func (s sealer) open(project tenancy.ProjectID, id alarm.ID, sealed alarm.Secret) ([]byte, error) {
 	box, err := base64.RawStdEncoding.DecodeString(string(sealed))
 	if err != nil {
-		return nil, fmt.Errorf("the secret of a webhook: %w", err)
+		return nil, fmt.Errorf("webhook secret: %w", err)
 	}
 	secret, err := s.Open(box, sealedFor(project, id))
 	if err != nil {
-		return nil, fmt.Errorf("the secret of a webhook: %w", err)
+		return nil, fmt.Errorf("webhook secret: %w", err)
 	}
 	return secret, nil
 }
@@ -69,7 +69,7 @@ func (r *Rules) Reseal(ctx context.Context) error {
 			return r.Reseal(ctx) // another node was faster, and may have sealed all of them
 		}
 		if err != nil {
-			return fmt.Errorf("seal the webhooks of alarm %s anew: %w", stored.ID, err)
+			return fmt.Errorf("reseal the webhooks of alarm %s: %w", stored.ID, err)
 		}
 	}
 	return unread

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrForbidden means that notifications may not be sent to the address.
-var ErrForbidden = errors.New("the address is not one that notifications may be sent to")
+var ErrForbidden = errors.New("the address is not allowed for webhooks (see monitoring.webhook_allow)")
 
 // Allowed is a range of addresses that the operator allows. Public addresses are always allowed on
 // port 443.
@@ -123,7 +123,7 @@ func (s *Sender) Check(raw string) error {
 	}
 	plain := u.Scheme == "http"
 	if plain && !slices.ContainsFunc(s.guard.allowed, func(a Allowed) bool { return a.Plain }) {
-		return errors.New("it must be https")
+		return errors.New("https is required")
 	}
 	port := uint64(443)
 	if plain {

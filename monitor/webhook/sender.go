@@ -96,17 +96,17 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 	case errors.Is(err, ErrForbidden):
 		return ErrForbidden
 	case ctx.Err() != nil:
-		return fmt.Errorf("the attempt was cut short: %w", context.Cause(ctx))
+		return fmt.Errorf("the attempt was cancelled: %w", context.Cause(ctx))
 	default:
 		if timed, ok := errors.AsType[net.Error](err); ok && timed.Timeout() {
-			return fmt.Errorf("no answer within %v", timeout)
+			return fmt.Errorf("no response within %v", timeout)
 		}
-		return errors.New("no connection could be made")
+		return errors.New("connection failed")
 	}
 	defer res.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, maxAnswer)) // so that the other side can finish
 	if res.StatusCode < 200 || res.StatusCode > 299 {
-		return fmt.Errorf("it answered with status %d", res.StatusCode)
+		return fmt.Errorf("the webhook returned status %d", res.StatusCode)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ type Chain struct{ key []byte }
 // NewChain derives the project's key from a secret of at least 32 bytes.
 func NewChain(secret []byte, project tenancy.ProjectID) (*Chain, error) {
 	if len(secret) < 32 {
-		return nil, fmt.Errorf("the audit secret has %d bytes, want at least 32", len(secret))
+		return nil, fmt.Errorf("the audit secret has %d bytes, expected at least 32", len(secret))
 	}
 	key, err := hkdf.Key(sha256.New, secret, nil, "dms audit "+string(project), sha256.Size)
 	if err != nil {
@@ -68,10 +68,10 @@ func (c *Chain) Open(sequence uint64, data []byte) (e Entry, previous []byte, er
 	// The decoder ignores case, spaces and repeated names, so the record could have been changed.
 	again, err := json.Marshal(s)
 	if err != nil || !bytes.Equal(again, data) {
-		return broken("the record is not written as records are")
+		return broken("the record is not in canonical form")
 	}
 	if !hmac.Equal(s.Hash, c.hash(sequence, s.Previous, s.Record)) {
-		return broken("the record is not what was written in this place")
+		return broken("the record's hash does not match its content and position")
 	}
 	e = Entry{Sequence: sequence, Hash: s.Hash}
 	if err := json.Unmarshal(s.Record, &e.Record); err != nil {
@@ -139,7 +139,7 @@ func (v *Verifier) next(sequence uint64, data []byte) error {
 	switch {
 	case v.report.Records > 0 && !hmac.Equal(previous, v.report.Head),
 		sequence == 1 && !hmac.Equal(previous, v.chain.genesis()):
-		return &Break{Sequence: sequence, Reason: "the record does not follow the one before it"}
+		return &Break{Sequence: sequence, Reason: "the record does not chain to the previous record"}
 	}
 	if v.report.Records == 0 {
 		v.report.First, v.report.From = sequence, e.Record.Time

@@ -67,7 +67,7 @@ func (g *projectGrants) entry(v ref.Val) (id, name string, roles []tenancy.Role,
 			own = true
 			roles, err = readRoles(entry.Get(key))
 		default:
-			err = errors.New("a member is none of id, name, roles")
+			err = errors.New("unknown field: expected id, name or roles")
 		}
 		return err
 	})
@@ -118,7 +118,7 @@ func readRoles(v ref.Val) ([]tenancy.Role, error) {
 		// The error does not contain the name, because claims must not be logged.
 		r, err := tenancy.ParseRole(string(s))
 		if err != nil {
-			return errors.New("a role is none of viewer, producer, consumer, manager, operator")
+			return errors.New("unknown role: expected viewer, producer, consumer, manager or operator")
 		}
 		roles = append(roles, r)
 		return nil

@@ -78,7 +78,7 @@ func compile(env *cel.Env, field, text string, yields func(*cel.Type) string) (*
 		return nil, errors.Join(errs...)
 	}
 	if want := yields(ast.OutputType()); want != "" {
-		return nil, fmt.Errorf("%s: line 1, column 1: results in %s, want %s", field, ast.OutputType(), want)
+		return nil, fmt.Errorf("%s: line 1, column 1: results in %s, expected %s", field, ast.OutputType(), want)
 	}
 	program, err := env.Program(ast, cel.CostLimit(maxCost), cel.MemoryLimit(maxSize), cel.EvalOptions(cel.OptOptimize))
 	if err != nil {
@@ -100,5 +100,5 @@ func (x *expression) evaluate(claims map[string]any) (ref.Val, error) {
 		}
 		return nil, fmt.Errorf("%s: no value for these claims", x.field)
 	}
-	return nil, fmt.Errorf("%s: evaluation was given up", x.field)
+	return nil, fmt.Errorf("%s: evaluation was aborted", x.field)
 }

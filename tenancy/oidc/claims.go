@@ -33,14 +33,14 @@ func (v *Verifier) identity(payload []byte, o object) (tenancy.Identity, time.Ti
 		return fail(err)
 	}
 	if issuer != v.o.Issuer { // go-oidc makes an exception for one issuer
-		return fail(errors.New("issuer is another"))
+		return fail(errors.New("issuer mismatch"))
 	}
 	audience, err := o.texts("aud")
 	if err != nil {
 		return fail(err)
 	}
 	if !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(v.o.Audience, a) }) {
-		return fail(errors.New("audience is another"))
+		return fail(errors.New("audience mismatch"))
 	}
 	certificate, err := readConfirmation(o["cnf"])
 	if err != nil {
@@ -116,9 +116,9 @@ func (v *Verifier) checkTimes(o object, now time.Time) (time.Time, error) {
 	case hasStart && start.After(now.Add(v.o.Skew)):
 		return time.Time{}, errors.New("nbf is in the future")
 	case hasIssued && expires.Sub(issued) > v.o.Life:
-		return time.Time{}, fmt.Errorf("life of %s is longer than %s", expires.Sub(issued), v.o.Life)
+		return time.Time{}, fmt.Errorf("lifetime %s exceeds %s", expires.Sub(issued), v.o.Life)
 	case !hasIssued && expires.Sub(now) > v.o.Life:
-		return time.Time{}, fmt.Errorf("end is more than %s away and there is no iat", v.o.Life)
+		return time.Time{}, fmt.Errorf("exp is more than %s away and there is no iat", v.o.Life)
 	case !now.Before(end):
 		return time.Time{}, fmt.Errorf("%w at %s", tenancy.ErrExpired, expires.Format(time.RFC3339))
 	}

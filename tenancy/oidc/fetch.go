@@ -67,7 +67,7 @@ func guardedClient(base *http.Client) *http.Client {
 	client.Jar = nil
 	client.Timeout = fetchTimeout
 	client.CheckRedirect = func(*http.Request, []*http.Request) error {
-		return errors.New("identity provider redirects, which is not followed")
+		return errors.New("the identity provider returned a redirect, which is not followed")
 	}
 	if client.Transport == nil {
 		client.Transport = NewTransport(nil)

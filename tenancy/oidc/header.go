@@ -30,7 +30,7 @@ func readHeader(raw string) (header, error) {
 	}
 	parts := strings.Split(raw, ".")
 	if len(parts) != 3 {
-		return header{}, fmt.Errorf("token has %d parts, want 3", len(parts))
+		return header{}, fmt.Errorf("token has %d parts, expected 3", len(parts))
 	}
 	decoded := make([][]byte, len(parts))
 	for i, part := range parts {

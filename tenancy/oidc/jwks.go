@@ -101,7 +101,7 @@ func choose(keys []providerKey, h header) (providerKey, error) {
 		if len(keys) == 1 && fits(keys[0].JSONWebKey, h.Algorithm) {
 			return keys[0], nil
 		}
-		return providerKey{}, errors.New("no key is named and there is not exactly one")
+		return providerKey{}, errors.New("the token has no kid, and there is not exactly one signing key")
 	}
 	var found providerKey
 	for _, key := range keys {
@@ -109,7 +109,7 @@ func choose(keys []providerKey, h header) (providerKey, error) {
 			continue
 		}
 		if found.print != "" && found.print != key.print {
-			return providerKey{}, errors.New("the key's name stands for more than one")
+			return providerKey{}, errors.New("the kid matches more than one signing key")
 		}
 		found = key
 	}

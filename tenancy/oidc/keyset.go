@@ -136,7 +136,7 @@ func (k *keySet) current(missing bool) ([]providerKey, <-chan struct{}) {
 	had := !k.fetched.IsZero()
 	if had && age > k.stale && k.keys != nil {
 		k.keys = nil
-		k.log.LogAttrs(k.life, slog.LevelError, "keys of the identity provider are too old and no longer used", slog.Duration("age", age))
+		k.log.LogAttrs(k.life, slog.LevelError, "cached identity provider keys expired; its tokens cannot be verified", slog.Duration("age", age))
 	}
 	pause := firstPause
 	if had {
@@ -169,13 +169,13 @@ func (k *keySet) fetch(done chan struct{}) {
 	k.waiting = nil
 	if err != nil {
 		if !k.failing && k.life.Err() == nil { // logged once for each outage
-			k.log.LogAttrs(ctx, slog.LevelWarn, "keys of the identity provider could not be fetched", slog.Any("error", err))
+			k.log.LogAttrs(ctx, slog.LevelWarn, "failed to fetch identity provider keys", slog.Any("error", err))
 		}
 		k.failing = true
 		return
 	}
 	if k.failing {
-		k.log.LogAttrs(ctx, slog.LevelInfo, "keys of the identity provider can be fetched again")
+		k.log.LogAttrs(ctx, slog.LevelInfo, "identity provider keys are available again")
 	}
 	k.failing = false
 	if k.fetched.IsZero() {

@@ -243,7 +243,7 @@ func TestOutageIsLoggedWithoutTheToken(t *testing.T) {
 		t.Errorf("got %v, want ErrUnavailable", err)
 	}
 	v.Close()
-	if got := log.String(); !strings.Contains(got, "could not be fetched") || strings.Contains(got, "canary") || strings.Contains(got, raw[:20]) {
+	if got := log.String(); !strings.Contains(got, "failed to fetch") || strings.Contains(got, "canary") || strings.Contains(got, raw[:20]) {
 		t.Errorf("log: %s", got)
 	}
 }

@@ -88,7 +88,7 @@ func (o *Options) check() (*claims.Mapping, error) {
 			*d.value = d.normal
 		}
 		if *d.value < d.least || *d.value > d.most {
-			return nil, fmt.Errorf("identity provider %s: %s is %s, want %s to %s", o.ID, d.name, *d.value, d.least, d.most)
+			return nil, fmt.Errorf("identity provider %s: %s is %s, expected %s to %s", o.ID, d.name, *d.value, d.least, d.most)
 		}
 	}
 	mapping, err := claims.Compile(o.Claims)
@@ -207,7 +207,7 @@ func (v *Verifier) judge(ctx context.Context, raw string, exchange bool) (id ten
 		return id, expires, "", fmt.Errorf("claims: %w", err)
 	}
 	if !exchange && !h.isAccess() && o.isIDToken() {
-		return id, expires, "", errors.New("an ID token is no access token")
+		return id, expires, "", errors.New("an ID token cannot be used as an access token")
 	}
 	id, expires, err = v.identity(payload, o)
 	return id, expires, signature.key, err

@@ -54,7 +54,7 @@ func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Ti
 	}
 	v, ok := s.byIssuer[unverifiedIssuer(raw)]
 	if !ok {
-		return refuse(errors.New("token of no known issuer"))
+		return refuse(errors.New("unknown token issuer"))
 	}
 	return v.verify(ctx, raw, sum, false)
 }

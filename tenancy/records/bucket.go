@@ -25,9 +25,9 @@ const (
 
 var (
 	// ErrConflict means that the record has another revision than the caller expected.
-	ErrConflict = errors.New("the record was changed by somebody else")
+	ErrConflict = errors.New("the record was modified concurrently")
 	// ErrUnsafe means that the bucket exists with settings that could lose records.
-	ErrUnsafe = errors.New("the bucket is not replicated as it must be")
+	ErrUnsafe = errors.New("the bucket has the wrong replication settings")
 )
 
 // Config describes a bucket.
@@ -113,7 +113,7 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 		return nil, err
 	}
 	if got := stream.CachedInfo().Config; got.Replicas != replicas || got.AllowDirect || c.Lives && !got.AllowMsgTTL {
-		return nil, fmt.Errorf("%w: %s has %d replicas, direct gets %t, lives of records %t", ErrUnsafe, c.Name, got.Replicas, got.AllowDirect, got.AllowMsgTTL)
+		return nil, fmt.Errorf("%w: %s has %d replicas, direct gets %t, record TTLs %t", ErrUnsafe, c.Name, got.Replicas, got.AllowDirect, got.AllowMsgTTL)
 	}
 	b.stream = stream
 	return b, nil

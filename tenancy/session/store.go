@@ -61,7 +61,7 @@ type Store struct {
 // most.
 func Open(ctx context.Context, o Options) (*Store, error) {
 	if o.Conn == nil || o.Idle < 0 || o.Life < 0 {
-		return nil, errors.New("sessions need a connection, and times that are not negative")
+		return nil, errors.New("sessions require a connection and non-negative timeouts")
 	}
 	boxes, err := seal.New(o.Sealing)
 	if err != nil {

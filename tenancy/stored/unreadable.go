@@ -13,7 +13,7 @@ import (
 )
 
 // ErrUnreadable means that a record exists but this version cannot read it.
-var ErrUnreadable = errors.New("the record cannot be read: it is damaged, or of a newer version")
+var ErrUnreadable = errors.New("the record is unreadable: it is corrupt or was written by a newer version")
 
 // Unreadable lists the records that this node has found and cannot read, because they are damaged
 // or of a newer version. Nobody overwrites them, and what they describe cannot be used. It is safe
@@ -59,10 +59,10 @@ func (u *Unreadable) note(record string, err error, life time.Duration) error {
 	}
 	switch {
 	case err != nil && !known:
-		u.log.LogAttrs(context.Background(), slog.LevelError, "a record cannot be read, and what it is about cannot be used",
+		u.log.LogAttrs(context.Background(), slog.LevelError, "unreadable record; its resource is unavailable",
 			slog.String("record", record), slog.Any("err", err))
 	case err == nil && known:
-		u.log.LogAttrs(context.Background(), slog.LevelInfo, "a record can be read again", slog.String("record", record))
+		u.log.LogAttrs(context.Background(), slog.LevelInfo, "record is readable again", slog.String("record", record))
 	}
 	u.some.Store(len(u.all) > 0)
 	return err

@@ -50,7 +50,7 @@ func encode(id tenancy.Identity, issued, expires time.Time) ([]byte, error) {
 		return nil, ErrTooOften
 	}
 	if len(id.Grants) != 1 && !unscoped {
-		return nil, fmt.Errorf("the identity holds %d projects, want 1", len(id.Grants))
+		return nil, fmt.Errorf("the identity holds %d projects, expected 1", len(id.Grants))
 	}
 	random, err := uuid.NewRandom()
 	if err != nil {
@@ -93,7 +93,7 @@ func (c claims) read() (Opened, error) {
 		return Opened{}, errors.New("no issuer or no subject")
 	}
 	if life := c.Expires - c.Issued; life < 0 || life > int64(MaxLife/time.Second) {
-		return Opened{}, fmt.Errorf("life of %d s is out of range", life)
+		return Opened{}, fmt.Errorf("lifetime of %d s is out of range", life)
 	}
 	id := tenancy.Identity{
 		Issuer: c.Issuer, Subject: c.Subject, Name: c.Name, KeyID: c.KeyID, KeyGeneration: c.Generation, Origins: c.Origins,
@@ -106,7 +106,7 @@ func (c claims) read() (Opened, error) {
 	}
 	if c.Unscoped {
 		if c.Project != "" || len(c.Roles) > 0 || len(c.Queues) > 0 {
-			return Opened{}, errors.New("a token for no project has one")
+			return Opened{}, errors.New("an unscoped token has a project")
 		}
 		id.Offers = make(map[tenancy.ProjectID]tenancy.Grant, len(c.Offers))
 		for _, o := range c.Offers {
@@ -125,7 +125,7 @@ func (c claims) read() (Opened, error) {
 			return Opened{}, err
 		}
 		if len(c.Offers) > 0 {
-			return Opened{}, errors.New("a token of a project offers others")
+			return Opened{}, errors.New("a project-scoped token lists other projects")
 		}
 		id.Grants = map[tenancy.ProjectID]tenancy.Grant{c.Project: grant}
 	}

@@ -105,7 +105,7 @@ func (l *projectTrail) open(ctx context.Context) error {
 	case errors.Is(err, jetstream.ErrStreamNotFound):
 		_, err = js.CreateStream(ctx, streamConfig(l.t.o.Keep))
 		if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-			return fmt.Errorf("make the stream: %w", err)
+			return fmt.Errorf("create the stream: %w", err)
 		}
 		l.batches = err == nil
 	case err != nil:

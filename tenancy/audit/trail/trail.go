@@ -74,7 +74,7 @@ func New(o Options) (*Trail, error) {
 	case o.Node == "":
 		return nil, errors.New("audit trail: option Node is missing")
 	case o.Keep < 0:
-		return nil, fmt.Errorf("audit trail: records are to be kept for %s", o.Keep)
+		return nil, fmt.Errorf("audit trail: invalid retention period %s", o.Keep)
 	}
 	if _, err := audit.NewChain(o.Secret, audit.Service); err != nil {
 		return nil, err
@@ -125,7 +125,7 @@ func (t *Trail) Close(ctx context.Context) {
 		l.close()
 	}
 	if lost > 0 {
-		t.log.LogAttrs(ctx, slog.LevelWarn, "audit records could not be written before the end", slog.Int("records", lost))
+		t.log.LogAttrs(ctx, slog.LevelWarn, "failed to flush audit records before shutdown", slog.Int("records", lost))
 	}
 }
 
@@ -136,7 +136,7 @@ func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 	full, known := t.waiting >= maxPending, t.projects[project]
 	t.mu.Unlock()
 	if full {
-		return fmt.Errorf("%w: %d audit records wait to be written", tenancy.ErrUnavailable, maxPending)
+		return fmt.Errorf("%w: %d audit records are pending", tenancy.ErrUnavailable, maxPending)
 	}
 	if known != nil && known.justStored() { // it need not wait for the writes of other calls
 		return nil
@@ -239,7 +239,7 @@ func (t *Trail) writeLater(project tenancy.ProjectID, entries ...*pendingRecord)
 	defer t.mu.Unlock()
 	for _, e := range entries {
 		if t.waiting >= maxPending {
-			t.log.LogAttrs(t.base, slog.LevelError, "an audit record is lost",
+			t.log.LogAttrs(t.base, slog.LevelError, "audit record dropped",
 				slog.String("project", string(project)), slog.Any("record", e.record))
 			continue
 		}

@@ -73,7 +73,7 @@ func (t *Trail) flushProject(ctx context.Context, project tenancy.ProjectID, ent
 	case err == nil:
 	case errors.Is(err, tenancy.ErrNoProject): // and with it goes its trail
 	default:
-		t.log.LogAttrs(ctx, slog.LevelWarn, "audit records could not be written yet",
+		t.log.LogAttrs(ctx, slog.LevelWarn, "failed to write audit records; retrying",
 			slog.String("project", string(project)), slog.Int("records", len(left)), slog.Any("error", err))
 		t.writeLater(project, left...)
 	}
