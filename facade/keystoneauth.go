@@ -31,7 +31,7 @@ func (a *API) createToken(c *call) error {
 		id, notAfter, err = a.o.Sessions.VerifySecret(req.user, req.secret, c.r.RemoteAddr)
 		switch {
 		case errors.Is(err, tenancy.ErrUnauthenticated):
-			err = &dms.Error{Code: dms.SignatureBad, Message: "invalid access key ID or secret", Err: err}
+			err = &dms.Error{Code: dms.SignatureBad, Message: "invalid access key ID or password", Err: err}
 		case err != nil:
 			err = unavailable(err)
 		case notAfter.IsZero():

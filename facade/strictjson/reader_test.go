@@ -109,9 +109,9 @@ func TestObjectsTakeEachOfTheirNamesOnce(t *testing.T) {
 		}
 	}
 	for text, part := range map[string]string{
-		`{"body":1,"body":2}`:      `member "body" is given twice`,
-		`{"body":1,"b\u006fdy":2}`: `member "body" is given twice`,
-		`{"Body":1}`:               `member "Body" must be written "body"`,
+		`{"body":1,"body":2}`:      `duplicate field "body"`,
+		`{"body":1,"b\u006fdy":2}`: `duplicate field "body"`,
+		`{"Body":1}`:               `field "Body" must be written "body"`,
 		`{"\u212aey":1}`:           `must be written "key"`, // the Kelvin sign
 		`{"bodies":1}`:             `unknown field "bodies"`,
 		`{"":1}`:                   `unknown field ""`,
@@ -121,7 +121,7 @@ func TestObjectsTakeEachOfTheirNamesOnce(t *testing.T) {
 		`{"body":1,}`:    `unexpected '}' at byte 11`,
 		`{"body"}`:       `unexpected '}' at byte 8`,
 		`{"body":1`:      `ends too early`,
-		`{"body":1}x`:    `something after the JSON value, at byte 11`,
+		`{"body":1}x`:    `data after the JSON value, at byte 11`,
 		``:               `ends too early`,
 		"\xef\xbb\xbf{}": `byte order mark`,
 		`x`:              `unexpected 'x' at byte 1`,

@@ -59,14 +59,14 @@ func (r Redrive) Validate() error {
 	switch r.Target {
 	case ToGroup, ToQueue:
 		if r.Other != "" {
-			return Errorf(BadManageBody, "queue_id is for the target other")
+			return Errorf(BadManageBody, `queue_id is only valid with target "other"`)
 		}
 	case ToOther:
 		if r.Other == "" {
-			return Errorf(BadManageBody, "queue_id must be given for the target other")
+			return Errorf(BadManageBody, `queue_id is required with target "other"`)
 		}
 	default:
-		return Errorf(BadManageBody, "target must be group, queue or other")
+		return Errorf(BadManageBody, `target must be "group", "queue" or "other"`)
 	}
 	if len(r.Sequences) > MaxChosen {
 		return Errorf(BadManageBody, "sequences must have at most %d elements", MaxChosen)

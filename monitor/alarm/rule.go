@@ -154,7 +154,7 @@ func (r Rule) Validate() error {
 	case m.Level == sample.Queue && r.Group != "":
 		return fmt.Errorf("group_id is not allowed: %s is a queue metric", r.Metric)
 	case r.Group != "" && r.Queue == "":
-		return fmt.Errorf("group_id requires queue_id")
+		return fmt.Errorf("queue_id is required with group_id")
 	case r.Severity != Critical && r.Severity != Major && r.Severity != Minor && r.Severity != Info:
 		return fmt.Errorf("severity must be critical, major, minor or info")
 	case len(r.Webhooks) > MaxWebhooks:
