@@ -1,0 +1,60 @@
+package home
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"dms/mapping/dms"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+)
+
+func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
+	t.Parallel()
+	n := &Node{}
+	h := newHome(&Homes{n: n}, &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Queue: dms.NewQueueID()}}})
+	payload := make([]byte, 100_000)
+	h.mu.Lock()
+	for range 3 * nodeBudget / groupBudget {
+		g := h.group(dms.NewGroupID())
+		for v := g.line(dms.Live); v.ReadFrom() < 60; {
+			seq := v.ReadFrom()
+			v.Read(seq, 0, true)
+			v.cache([]streams.Message{{Seq: seq, Payload: payload}})
+		}
+		if g.evict(); g.cached > groupBudget {
+			t.Errorf("a group caches %d bytes", g.cached)
+		}
+	}
+	if got := n.cached.Load(); got > nodeBudget || got < nodeBudget/2 {
+		t.Errorf("the node caches %d bytes", got)
+	}
+	h.mu.Unlock()
+	for _, g := range h.groups {
+		g.sweep()
+	}
+	if got := n.cached.Load(); got != 0 {
+		t.Errorf("idle groups keep %d bytes", got)
+	}
+}
+
+func TestDeliveryContinuesWhenTheNodeBudgetIsUsedUp(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.n.cached.Add(nodeBudget)
+	sent := slices.Repeat([]string{"small", strings.Repeat("x", 300_000)}, 6)
+	a.send(t, sent...)
+	var got []string
+	for len(got) < len(sent) {
+		got = append(got, a.await(t, 10).bodies()...)
+		a.withLine(func(*bufferedLine) {
+			if over := a.n.cached.Load() - nodeBudget; over != 0 {
+				t.Errorf("%d bytes are cached beyond the budget", over)
+			}
+		})
+	}
+	if !slices.Equal(got, sent) {
+		t.Error("the messages differ from those sent")
+	}
+}
