@@ -52,7 +52,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 			case err != nil && !stopped:
 				return nil // the caller can repeat the rest
 			case err != nil:
-				s.LimitedLog.Warn(ctx, "deliveries return only after their time", slog.Any("err", err))
+				s.LimitedLog.Warn(ctx, "failed to requeue messages; they will be redelivered when ack_wait expires", slog.Any("err", err))
 			}
 			stopped = stopped || did < len(run)
 		}
@@ -123,11 +123,11 @@ func (b *Broker) openAll(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, now ti
 		case r.Ref != ref:
 			e.err = dms.Errorf(dms.HandleOfOther, "the handler belongs to another queue or consumer group")
 		case r.Kind != kind && !(kind == dms.Live && r.Kind == dms.Redriven):
-			e.err = dms.Errorf(dms.HandleOfOtherKind, "a handler of a message cannot acknowledge a dead letter, nor the reverse")
+			e.err = dms.Errorf(dms.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
 		case now.After(r.Deadline.Add(home.ClocksApart)): // the home looks closer
 			e.err = home.ErrHandleExpired
 		case slices.ContainsFunc(all[:i], func(o *entry) bool { return o.Batch == r.Batch && o.Place == r.Place }):
-			e.err = dms.Errorf(dms.HandleInvalid, "the handler is given twice")
+			e.err = dms.Errorf(dms.HandleInvalid, "the handler appears twice in the request")
 		}
 		all[i] = e
 	}

@@ -93,7 +93,7 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 	}
 }
 
-var errNothing = errors.New("nothing came in time")
+var errNothing = errors.New("the poll ended without messages")
 
 // endOfWait is the error of a poll that has ended without messages: none if its time is over or the node stops, and Unavailable
 // if the caller does not wait any more.
@@ -135,7 +135,7 @@ func (s *session) takeBack(q *project.Queue, want home.ConsumeRequest) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), streams.HoldFor)
 		defer cancel()
 		if _, err := home.Ask(ctx, s.Homes, q, home.ToCancel, home.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch}); err != nil {
-			s.LimitedLog.Warn(ctx, "a returned batch waits for its time", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to requeue an undelivered batch; it will be redelivered when ack_wait expires", project.ErrAttr(err))
 		}
 	})
 }

@@ -51,7 +51,7 @@ func (b *Broker) extended(ref dms.GroupRef, kind dms.Kind, wanted []dms.Extend, 
 	all := b.openAll(ref, kind, acks, now)
 	for _, e := range good(all, nil) {
 		if e.Kind != all[0].Kind {
-			e.err = dms.Errorf(dms.HandleOfOtherKind, "handlers of messages and of returned dead letters cannot be extended together")
+			e.err = dms.Errorf(dms.HandleOfOtherKind, "handlers of redriven messages must be extended in a separate request")
 		}
 		e.Deadline = now.Add(wanted[e.index].AckWait).Truncate(time.Millisecond)
 	}

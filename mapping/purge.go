@@ -98,7 +98,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 	}
 	if err := s.skipPurged(ctx, q, p, last); err != nil {
 		// The messages are removed, but a replica that is behind may still return some of them.
-		s.Log.LogAttrs(ctx, slog.LevelWarn, "a group may not have heard of a purge", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
+		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to notify the queue coordinator of a purge; purged messages may still be delivered", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
 	}
 	return n, nil
 }

@@ -19,22 +19,22 @@ import (
 // How a node finds the home of a queue, and asks it.
 
 // errElsewhere says that this node is not the home of the queue any more.
-var errElsewhere = errors.New("the groups of the queue are served elsewhere")
+var errElsewhere = errors.New("another node coordinates the queue")
 
 // errNotHome says the same, and that the question has had no effect.
-var errNotHome = fmt.Errorf("%w, and nothing was done", errElsewhere)
+var errNotHome = fmt.Errorf("%w; the request was not applied", errElsewhere)
 
 // errNodeGone says that the home's node has ended, perhaps after it has carried out the question.
-var errNodeGone = fmt.Errorf("%w, since their node is gone", errElsewhere)
+var errNodeGone = fmt.Errorf("%w: the previous coordinator is down", errElsewhere)
 
 // errNoAnswer says that the home has not answered, but is there.
-var errNoAnswer = errors.New("the question, or its answer, may be lost")
+var errNoAnswer = errors.New("no response from the queue coordinator")
 
 // errStillWaiting is the answer to a poll that was asked before and still waits.
-var errStillWaiting = errors.New("the poll waits")
+var errStillWaiting = errors.New("the poll is still waiting")
 
 // errNoHome ends a question that no home has answered in time.
-var errNoHome = errors.New("nobody who serves the groups of the queue answers")
+var errNoHome = errors.New("timed out waiting for a queue coordinator")
 
 // homeSearch lets one request at a time look for the home of a queue.
 type homeSearch struct {

@@ -18,7 +18,7 @@ const copyAttempts = 20
 func (s *Homes) AwaitMigrated(ctx context.Context) error {
 	for !s.migrated.Load() {
 		if !streams.Sleep(ctx, streams.LongestPause) {
-			return dms.Errorf(dms.Unavailable, "groups of an earlier version are not taken over yet")
+			return dms.Errorf(dms.Unavailable, "consumer groups of an earlier version have not been migrated yet")
 		}
 	}
 	return nil
@@ -66,7 +66,7 @@ func (s *Homes) CopyJournals(ctx context.Context, take func([]streams.Message) e
 		}
 	}
 	s.Host.Damaged()
-	return 0, dms.Wrap(dms.Unavailable, errors.New("pages of a journal are missing"))
+	return 0, dms.Wrap(dms.Unavailable, errors.New("journal pages are missing"))
 }
 
 // chain is what was read of a journal.

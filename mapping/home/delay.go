@@ -42,7 +42,7 @@ func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 		ctx, cancel := context.WithTimeout(s.Base, streams.HoldFor)
 		defer cancel()
 		if _, err := Ask(ctx, s, q, ToDelay, d); err != nil {
-			s.LimitedLog.Warn(ctx, "delayed messages may come late", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to notify the queue coordinator; delayed messages may be delivered late", project.ErrAttr(err))
 		}
 	})
 }
@@ -62,7 +62,7 @@ func (s *Homes) readDelayed(ctx context.Context, filter string, from uint64, fou
 			last = f.Seq
 			d, err := layout.NewDueMessage(f)
 			if err != nil {
-				s.LimitedLog.Warn(ctx, "a delayed message cannot be read", project.ErrAttr(err))
+				s.LimitedLog.Warn(ctx, "failed to read a delayed message", project.ErrAttr(err))
 				continue
 			}
 			found(d)

@@ -55,7 +55,7 @@ func encode(answer any) []byte {
 	return out
 }
 
-var errCutOff = errors.New("the answer of another node is cut off")
+var errCutOff = errors.New("truncated response from another node")
 
 func decode(data []byte, into any) error {
 	g, ok := into.(*Granted)

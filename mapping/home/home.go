@@ -160,7 +160,7 @@ func (h *Home) apply(pages []page) error {
 			}
 			for _, o := range ops {
 				if !o.Known() {
-					return dms.Errorf(dms.Unavailable, "the group was served by a later version")
+					return dms.Errorf(dms.Unavailable, "the consumer group's journal was written by a newer version; upgrade this node")
 				}
 				v.Apply(o)
 			}

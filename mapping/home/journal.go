@@ -83,7 +83,7 @@ type journal struct {
 }
 
 // errReplaced says that another node has written into the journal, and is the home now.
-var errReplaced = errors.New("another node serves the groups of the queue")
+var errReplaced = errors.New("another node has taken over as queue coordinator")
 
 // latestPage reads the last page of a journal from the leader. The sequence is 0 if there is none.
 func (s *Homes) latestPage(ctx context.Context, queue dms.QueueID) (p page, seq uint64, err error) {
@@ -195,7 +195,7 @@ func (j *journal) store(ctx context.Context, queue dms.QueueID, all []*nats.Msg)
 		case ctx.Err() != nil:
 			return 0, context.Cause(ctx)
 		case !streams.WrongSequence(err):
-			j.s.LimitedLog.Warn(ctx, "what groups have done cannot be stored yet", project.ErrAttr(err))
+			j.s.LimitedLog.Warn(ctx, "failed to write the consumer-group journal; retrying", project.ErrAttr(err))
 		default:
 			// Another node has written, or an earlier attempt of this write was stored, or still will be.
 			last, seq, err := j.s.latestPage(ctx, queue)

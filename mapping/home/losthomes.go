@@ -31,7 +31,7 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 			break
 		}
 		if ctx.Err() == nil {
-			s.LimitedLog.Warn(ctx, "groups cannot be taken over yet", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to migrate consumer groups; retrying", project.ErrAttr(err))
 		}
 		if !streams.Sleep(ctx, time.Second) {
 			return
@@ -41,10 +41,10 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 	for {
 		var err error
 		if quiet, err = s.openLostHomes(ctx, quiet); err != nil && ctx.Err() == nil {
-			s.LimitedLog.Warn(ctx, "cannot look for groups that nobody serves", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to scan for queues without a coordinator", project.ErrAttr(err))
 		}
 		if err := overdue.advance(ctx); err != nil && ctx.Err() == nil {
-			s.LimitedLog.Warn(ctx, "cannot look for delayed messages that are overdue", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to scan for overdue delayed messages", project.ErrAttr(err))
 		}
 		if !streams.Sleep(ctx, lostHomesEvery) {
 			return

@@ -101,7 +101,7 @@ func (h *Home) migrateGroups(ctx context.Context, r *layout.Record) error {
 		err = h.s.Records.Purge(ctx, layout.EarlierKeys(h.Q.Ref.Queue)...)
 	}
 	if err != nil { // it is never asked again, and goes with the queue
-		h.s.Log.LogAttrs(ctx, slog.LevelWarn, "remains of how groups were served stay behind", slog.String("queue", string(h.Q.Ref.Queue)), project.ErrAttr(err))
+		h.s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to delete legacy consumer-group state after migration", slog.String("queue", string(h.Q.Ref.Queue)), project.ErrAttr(err))
 	}
 	return nil
 }
@@ -258,7 +258,7 @@ func (s *Homes) unsettled(ctx context.Context, at layout.GroupGeneration, info j
 			maps.DeleteFunc(found, func(seq uint64, _ bool) bool { return seq > last }) // new ones, which nobody had
 			return slices.Sorted(maps.Keys(found)), ctx.Err()
 		}
-		s.LimitedLog.Warn(ctx, "messages that a group has in hand are still looked for",
+		s.LimitedLog.Warn(ctx, "migration is still identifying a consumer group's in-flight messages",
 			slog.String("group", string(at.Group)), slog.Int("found", len(found)), slog.Int("in_hand", info.NumAckPending))
 	}
 }

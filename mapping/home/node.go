@@ -63,7 +63,7 @@ func (n *Node) Serving() bool {
 	}
 }
 
-var errServedElsewhere = dms.Errorf(dms.Unavailable, "nodes of an earlier version serve consumer groups until all nodes are replaced; try again")
+var errServedElsewhere = dms.Errorf(dms.Unavailable, "only nodes of the earlier version serve consumer groups until all nodes are upgraded; retry the request")
 
 // awaitGroups waits until this node may serve groups, as long as a request may wait.
 func (n *Node) awaitGroups(ctx context.Context) error {

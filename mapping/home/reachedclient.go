@@ -114,7 +114,7 @@ func (r *reachTracker) tellHomes() {
 				return // the rest is left to tellAll, or to the home here
 			}
 			if err != nil && !project.Has(err, dms.QueueNotFound) {
-				r.s.LimitedLog.Warn(r.s.Base, "deliveries may be charged to nobody", project.ErrAttr(err))
+				r.s.LimitedLog.Warn(r.s.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", project.ErrAttr(err))
 			}
 			r.mu.Lock()
 			for _, b := range all {

@@ -104,7 +104,7 @@ func parseJournalName(name string) (dms.GroupID, dms.Kind, error) {
 		id, err := dms.ParseGroupID("g-" + layout.Hyphenate(key))
 		return id, dms.Kind(kind[0] - '0'), err
 	}
-	return "", 0, fmt.Errorf("the journal has a line %q", name)
+	return "", 0, fmt.Errorf("invalid consumer-group name %q in the journal", name)
 }
 
 // line returns the group's line for a kind of messages.
@@ -287,10 +287,10 @@ func (g *servedGroup) whyNothing(p *poll) error {
 	for _, v := range g.linesFor(p) {
 		switch {
 		case v.readFailed:
-			return dms.Errorf(dms.Unavailable, "the consumer group cannot be read at the moment: repeat the request")
+			return dms.Errorf(dms.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
 		case v.Ordered() && !v.Keyed(): // nothing could come before the outstanding batch is settled, however many wait
 		case v.Full():
-			return dms.Errorf(dms.ConsumeFailed, "the consumer group has as many messages in hand, or behind those, as it may (%d): acknowledge some, or let their time pass", line.MaxKnown)
+			return dms.Errorf(dms.ConsumeFailed, "the consumer group has reached its limit of %d in-flight or blocked messages; acknowledge some or wait for ack_wait to expire", line.MaxKnown)
 		}
 	}
 	return nil

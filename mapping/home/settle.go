@@ -77,7 +77,7 @@ func (r refused) Error() error {
 	case expiredBefore:
 		return ErrHandleExpired
 	case heldTooLong:
-		return dms.Errorf(dms.BadAckWait, "a delivery can be held for %d hours in all", int(dms.MaxHold.Hours()))
+		return dms.Errorf(dms.BadAckWait, "a message can stay in flight for at most %d hours per delivery", int(dms.MaxHold.Hours()))
 	}
 	return nil
 }
@@ -86,12 +86,12 @@ var (
 	ErrHandleExpired = dms.Errorf(dms.HandleInvalid, "the handler has expired")
 	errHandleUsed    = dms.Errorf(dms.HandleInvalid, "the handler has been used")
 	// errFailedBefore is about a delivery that its consumer has failed.
-	errFailedBefore = dms.Errorf(dms.HandleInvalid, "the handler has been used for a failure")
+	errFailedBefore = dms.Errorf(dms.HandleInvalid, "the handler has already been used to fail or release the message")
 	errHandleEnded  = dms.Errorf(dms.HandleInvalid, "the handler has been used, or its delivery has ended")
 )
 
 // errHandleMoved refuses what was handed out before the group's position was moved.
-var errHandleMoved = dms.Errorf(dms.HandleInvalid, "the position of the consumer group was moved since the message was handed out")
+var errHandleMoved = dms.Errorf(dms.HandleInvalid, "the consumer group's position was reset after the message was delivered")
 
 // checkDelivery reports whether a delivery is still handed out, and why it cannot be acknowledged. One that its own handle
 // has settled is neither held nor refused: the request is repeated, since its answer was lost.
