@@ -4,26 +4,27 @@ SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-# T is how long each fuzz target runs in "make fuzz".
+# T is the duration of each fuzz target in "make fuzz".
 T ?= 30s
-# N is how many operations "make model" compares, FOR how long "make faults" and "make
-# chaos" run, SEED which choices they repeat; 0 makes new ones. CHAOS is further flags,
-# such as -chaos.only=N02,N06 and -chaos.keep=/tmp/run.
+# N is the number of operations in "make model".
 N ?= 100000
+# FOR is the duration of "make faults" and "make chaos". SEED repeats a run; 0 picks a new seed.
+# CHAOS has further flags, such as -chaos.only=N02,N06 and -chaos.keep=/tmp/run. PERF=1 enforces its speed bounds.
 FOR ?= 10m
 SEED ?= 0
-# TRIES is how often "make chaos" sends a message to a queue that is just falling asleep.
+# TRIES is how often "make chaos" sends a message to a queue that is starting to hibernate.
 TRIES ?= 10000
-# P is how many packages "make test" tests at once: those with clusters mostly wait.
+# P is the number of packages tested at once. Tests with clusters mostly wait.
 P ?= 4
 
-# SOAK are the packages whose tests take minutes each, or measure.
-SOAK := dms/deploy/bench dms/deploy/outage dms/mapping/modeltest dms/e2e/chaos dms/e2e/faults dms/e2e/upgrade dms/e2e/celery dms/e2e/balancer dms/e2e/release dms/e2e/scale
-# QUICK are the other packages of the module at hand.
-QUICK = $$(go list ./... | grep -vxF $(addprefix -e ,$(SOAK)))
-GOTEST := go test -vet=off -shuffle=on -timeout 15m
-# TIMED is a test of deploy/engine that measures a pause, so nothing runs beside it.
-TIMED := WhatADeadMemberLedTakesWritesSoon
+# RELEASE is the last released commit. The exported Go API must stay compatible with it.
+RELEASE := 4438fe3d96fa63222f608074bbc96f3290c85c80
+# TAGS are the build tags of all test tiers; see deploy/docs/development/testing.md.
+TAGS := compat,recorded,durability,soak,chaos,perf
+GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
+# CONCURRENT are the packages of "make test-race". "make soak" runs the race detector on the others.
+CONCURRENT := ./facade ./facade/limit ./facade/live ./mapping ./mapping/consumers ./mapping/control ./mapping/home \
+	./mapping/project ./monitor/... ./tenancy/streams
 
 # RACE has the race detector watch all code but the engine's, which has a harmless race (see deploy/engine/DESIGN.md),
 # and three libraries that would spend a quarter of the tests' time in it. What JSON does to our values is seen in reflect.
@@ -40,7 +41,7 @@ MODULES := . $(patsubst %/go.mod,%,$(wildcard e2e/go.mod))
 
 .PHONY: help
 help: ## List the targets
-	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: tools
 tools:
@@ -51,14 +52,14 @@ packages:
 	@.ci/packages
 
 .PHONY: build
-build: tools $(if $(shell command -v npm),console) ## Build bin/dms, with the console where Node is
+build: tools $(if $(shell command -v npm),console) ## Build bin/dms (with the console if Node is installed)
 	CGO_ENABLED=0 go build -buildvcs=auto -trimpath -ldflags '$(LDFLAGS)' -o bin/dms ./cmd/dms
 
 PREFIX ?= /usr/local
 BIN ?= bin/dms
 
 .PHONY: install
-install: build files ## Install the binary, its manual and a unit for systemd (make install PREFIX=/usr DESTDIR=/tmp/root)
+install: build files ## Install the binary, man page and systemd unit (make install PREFIX=/usr DESTDIR=/tmp/root)
 
 .PHONY: files
 files:
@@ -80,64 +81,89 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 	@exec bin/dms dev
 
 .PHONY: test
-test: packages ## Check and test everything a change can break
-	@$(MAKE) --no-print-directory -j2 console vet
-	@$(MAKE) --no-print-directory -kj5 $(MODULES:%=test@%) sample overlays staticcheck console-test
-	@$(GOTEST) -run $(TIMED) ./deploy/engine
-
-.PHONY: sample overlays $(MODULES:%=test@%)
-$(MODULES:%=test@%): test@%:
-	@cd $* && $(GOTEST) -p $(P) -skip $(TIMED) $(QUICK)
-sample:
-	$(GOTEST) ./mapping/modeltest -run 'FollowsTheReference$$' -model.n 500
-# The long suites plant faults into copies of the source, at places that must still be there.
-overlays:
-	$(if $(wildcard e2e/go.mod),cd e2e && DMS_CI_ROOT= $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos)
-
-.PHONY: soak
-soak: packages tools ## Test with the race detector, and at length: nodes, disks and networks fail, releases are upgraded
-	@$(MAKE) --no-print-directory -kj1 $(MODULES:%=soak@%)
-
-# Those of SOAK go one at a time, since they measure rates and pauses. The detector is left out where it cannot see
-# a race of the service: mapping/line has no goroutines, wrong references test the reference, and most of e2e tests
-# a program that is built without it.
-.PHONY: soak@. soak@e2e
-soak@.:
-	@failed=0; \
-	$(GOTEST) $(RACE) -p 2 -skip $(TIMED) $$(grep -vx dms/mapping/line <<<"$(QUICK)") || failed=1; \
-	$(GOTEST) $(RACE) -run $(TIMED) ./deploy/engine || failed=1; \
-	$(GOTEST) $(RACE) -p 1 -skip AWrongReferenceIsFound $(filter-out dms/e2e/%,$(SOAK)) || failed=1; \
-	$(GOTEST) -run AWrongReferenceIsFound ./mapping/modeltest || failed=1; \
-	exit $$failed
-soak@e2e:
-	@failed=0; cd e2e; \
-	$(GOTEST) $(RACE) -run 'TheIsolationMatrix|ManyClientsRecordAtOnce' . ./history || failed=1; \
-	$(GOTEST) $(RACE) -p 1 ./workload ./faults || failed=1; \
-	$(GOTEST) -p 1 $(filter-out dms/e2e/faults,$(filter dms/e2e/%,$(SOAK))) || failed=1; \
-	exit $$failed
+test: tools ## Run the unit, cluster and API tests (needs only Go)
+	@failed=0; for m in $(MODULES); do (cd $$m && $(GOTEST) -p $(P) ./...) || failed=1; done; exit $$failed
 
 .PHONY: check
-check: vet staticcheck overlays ## Format, vet, staticcheck, and the rules of the house
-	go test -count=1 -run 'Imports?|Layers|Doc' ./deploy
+check: vet staticcheck api-check lint-js console-test ## Run the linters, the API check and the console's unit tests
+
+.PHONY: test-race
+test-race: tools ## Run the race detector on the concurrent packages (needs gcc)
+	@.ci/packages --check race
+	@$(GOTEST) $(RACE) -p 2 $(CONCURRENT)
+
+.PHONY: test-compat
+test-compat: tools ## Test with third-party programs: SQS clients, curl, Prometheus
+	@.ci/packages --check compat
+	@.ci/tier compat
+
+.PHONY: test-recorded
+test-recorded: tools ## Compare with recorded Amazon SQS responses (make test-recorded SQS_RECORDED=/path)
+	@.ci/tier recorded
+
+.PHONY: test-browser
+test-browser: browser build ## Run the console's acceptance tests in Chromium
+	cd $(CONSOLE) && node e2e/run.mjs acceptance.test figures.test
+
+.PHONY: test-durability
+test-durability: tools ## Test power cuts, backups and upgrades with fixed seeds (needs root)
+	@.ci/packages --check durability
+	@SEED=$(if $(filter 0,$(SEED)),1,$(SEED)) .ci/tier durability
+
+.PHONY: soak
+soak: tools ## Run the long tests that CI omits: outages, packages, load balancers (needs root)
+	@.ci/packages --check
+	@$(MAKE) --no-print-directory -kj1 soak-go soak-race console-soak
+
+.PHONY: soak-go soak-race
+soak-go:
+	@SEED=$(SEED) .ci/tier soak
+# mapping/line has no goroutines, and most of e2e tests a binary that is built without the race detector.
+soak-race:
+	@$(GOTEST) $(RACE) -p 2 $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./mapping/line)")
+	@cd e2e && $(GOTEST) $(RACE) -run 'TheIsolationMatrix|ManyClientsRecordAtOnce' . ./history
+	@cd e2e && $(GOTEST) $(RACE) -p 1 -tags durability ./workload ./faults
+
+.PHONY: perf
+perf: browser build ## Check the speed bounds (needs an idle machine)
+	@failed=0; .ci/tier perf -parallel 1 || failed=1; \
+	cd $(CONSOLE) && DMS_PERF=1 node e2e/run.mjs acceptance console.test || failed=1; \
+	exit $$failed
 
 .PHONY: vet
 vet: tools
 	@out=$$(gofmt -l $(SOURCES)); [ -z "$$out" ] || { echo "not formatted:"; echo "$$out"; exit 1; }
-	@for m in $(MODULES); do (cd $$m && go vet ./...); done
+	@for m in $(MODULES); do (cd $$m && go vet -tags $(TAGS) ./...); done
 
 .PHONY: staticcheck
 staticcheck: tools
 	@go build -o bin/staticcheck honnef.co/go/tools/cmd/staticcheck
-	@for m in $(MODULES); do (cd $$m && GOGC=400 $(CURDIR)/bin/staticcheck ./...); done
+	@for m in $(MODULES); do (cd $$m && GOGC=400 $(CURDIR)/bin/staticcheck -tags $(TAGS) ./...); done
+
+.PHONY: api-check
+api-check: tools
+	@.ci/apidiff $(RELEASE)
+
+.PHONY: lint-js
+lint-js: console
+	@.ci/lint-js
+
+# Two parts of "make test": the model sample, and the check that the fault tests' source patches still apply.
+.PHONY: sample overlays
+sample:
+	$(GOTEST) ./mapping/modeltest
+overlays:
+	cd e2e && $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos
 
 .PHONY: e2e
-e2e: tools ## Test as a customer does: three nodes, HTTP only, faults included
-	@[ -f e2e/go.mod ] || { echo "there is no e2e module"; exit 1; }
-	cd e2e && go test $(RACE) -shuffle=on -count=1 -timeout 30m ./...
+e2e: tools ## Run the end-to-end tests of the default, compat, durability and soak tiers (needs root)
+	@.ci/packages --check
+	cd e2e && $(GOTEST) -p 1 -tags compat,durability,soak ./...
 
 .PHONY: rehearsal
-rehearsal: packages tools ## Do what the manual says, as root: install, grow to five nodes, back up, destroy and restore
-	cd e2e && DMS_CI_ROOT=1 go test -count=1 -v -run AReleaseIsAllThatIsNeeded ./release
+rehearsal: tools ## Follow the manual: install, grow to five nodes, back up and restore (needs root)
+	@.ci/packages --check durability soak
+	@ONLY=e2e/release .ci/tier soak -v
 
 .PHONY: fuzz
 fuzz: tools ## Run every fuzz target for T each (make fuzz T=30s)
@@ -151,20 +177,21 @@ fuzz: tools ## Run every fuzz target for T each (make fuzz T=30s)
 	done
 
 .PHONY: model
-model: tools ## Compare the service with its reference (make model N=100000)
+model: tools ## Compare the service with its reference model (make model N=100000)
 	go test -count=1 -timeout 24h -v -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $(N) -model.worlds 64 -rapid.steps 400
 
-FAULTS = go test -count=1 -v -timeout 24h -run HistoryUnderFaults ./faults -faults.for=$(FOR) -faults.seed=$(SEED)
+FAULTS = go test -count=1 -v -timeout 24h -tags durability -run HistoryUnderFaults ./faults -faults.for=$(FOR) -faults.seed=$(SEED)
 
 .PHONY: faults
-faults: tools ## Record and judge histories under faults (make faults FOR=10m SEED=7)
+faults: tools ## Check client histories under in-process faults (make faults FOR=10m SEED=7)
 	cd e2e && $(FAULTS)
 
 .PHONY: chaos
-chaos: packages tools ## The same and real nodes, disks and networks, as root; fills e2e/LEDGER.md
+chaos: tools ## Inject process, disk and network faults, and update e2e/LEDGER.md (needs root)
+	@.ci/packages --check durability
 	failed=0; go test -count=1 -v -timeout 24h -run NothingIsLostWhereAQueueFallsAsleep ./mapping -sleep.tries=$(TRIES) || failed=1; \
 	cd e2e; $(FAULTS) || failed=1; \
-	go test -count=1 -v -timeout 24h ./chaos -chaos.for=$(FOR) -chaos.seed=$(SEED) -chaos.book $(CHAOS) || failed=1; \
+	go test -count=1 -v -timeout 24h -tags 'chaos $(if $(PERF),perf)' ./chaos -chaos.for=$(FOR) -chaos.seed=$(SEED) -chaos.book $(CHAOS) || failed=1; \
 	exit $$failed
 
 .PHONY: bench
@@ -180,11 +207,11 @@ SLEEP ?= 24h
 MESSAGES ?= 1000000
 
 .PHONY: scale
-scale: tools ## Measure what many queues cost, and their pause when a node dies (make scale QUEUES=10000 AWAKE=1000)
+scale: tools ## Measure the cost and failover time of many queues (make scale QUEUES=10000 AWAKE=1000)
 	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -callers $(CALLERS) -sleep $(SLEEP)
 
 .PHONY: backlog
-backlog: tools ## Measure what waiting messages cost (make backlog MESSAGES=10000000 QUEUES=1000)
+backlog: tools ## Measure the cost of a backlog (make backlog MESSAGES=10000000 QUEUES=1000)
 	cd e2e && go run ./scale -queues $(QUEUES) -nodes $(NODES) -backlog $(MESSAGES)
 
 .PHONY: microbench
@@ -192,14 +219,14 @@ microbench: tools ## Run the benchmarks of single functions, ten times each, for
 	go test -run '^$$' -bench . -benchmem -count 10 ./...
 
 .PHONY: golden
-golden: tools ## Write the golden files anew; look at the difference before you commit it
+golden: tools ## Regenerate golden files and reference pages; review the diff before committing
 	@go list -f '{{.Dir}}' ./... | while read -r dir; do \
 		if grep -qs 'flag.Bool("update"' "$$dir"/*_test.go; then (cd "$$dir" && go test -count=1 . -update </dev/null); fi; \
 	done
-	git status --short -- '*.golden'
+	git status --short -- '*.golden' deploy/docs/reference deploy/package/dms.1
 
 .PHONY: vuln
-vuln: tools ## Look for known vulnerabilities in what is linked (needs the network)
+vuln: tools ## Scan dependencies for known vulnerabilities (needs network access)
 	go tool govulncheck ./...
 
 # The web console is built by npm. Without Node the service is built without it and says so.
@@ -214,22 +241,23 @@ facade/console/dist/index.html: $(CONSOLE_SOURCES)
 	@cd $(CONSOLE) && { [ node_modules/.package-lock.json -nt package-lock.json ] || npm ci --no-audit --no-fund --loglevel=error; }
 	cd $(CONSOLE) && npm run --silent build
 
+.PHONY: browser
+browser:
+	@.ci/packages --check browser
+
 .PHONY: console-test
-console-test: packages console ## Test the code of the console
+console-test: console ## Run the console's unit tests
 	cd $(CONSOLE) && npm run --silent test
 
 .PHONY: console-soak
-console-soak: packages console ## Test what the console has to do, with Chromium, and that two builds are the same to the bit
+console-soak: browser build ## Run the long browser tests and check that the console build is reproducible
 	cd $(CONSOLE) && node e2e/reproducible.mjs
-	$(MAKE) --no-print-directory build
-	cd $(CONSOLE) && node e2e/run.mjs acceptance.test figures.test
+	cd $(CONSOLE) && node e2e/run.mjs acceptance-long.test console.test
 
 .PHONY: e2e-console
-e2e-console: packages console ## Drive the console with Chromium against the real binary, all of it
-	$(MAKE) --no-print-directory build
+e2e-console: browser build ## Run all browser tests
 	cd $(CONSOLE) && node e2e/run.mjs
 
 .PHONY: screenshots
-screenshots: packages console ## Take the pictures of the console that the README shows anew
-	$(MAKE) --no-print-directory build
+screenshots: browser build ## Update the screenshots of the console
 	cd $(CONSOLE) && node e2e/shots.mjs screenshots
