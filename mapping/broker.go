@@ -38,6 +38,10 @@ type Options struct {
 	IdleClose time.Duration
 	// Damaged, if set, is called when a replica seems to be damaged. It must not block.
 	Damaged func()
+	// Deprecated: Elsewhere is never called. The queue coordinator knows all deliveries.
+	Elsewhere func(ctx context.Context, group dms.GroupRef, from, to uint64) ([]Run, error)
+	// Deprecated: Tell is never called. The queue coordinator knows all acknowledgements.
+	Tell func(ctx context.Context, group dms.GroupRef, gen uint32, sequences []uint64)
 	// Unreadable, if set, collects the records that this node cannot read.
 	Unreadable *stored.Unreadable
 	// Fronts, if set, asks all nodes for the first sequence in their own replicas of a queue. It is 0 if a replica has no

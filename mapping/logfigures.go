@@ -20,6 +20,9 @@ type LogFigures struct {
 	LastAt   int64               `json:"ta,omitempty"`
 	Home     bool                `json:"h,omitempty"` // the home of the queue is on this node, which adds Groups
 	Groups   []home.GroupSummary `json:"g,omitempty"`
+
+	// Deprecated: only nodes of version 0.1.0 report Consumers. Use Groups.
+	Consumers []ConsumerFigures `json:"c,omitempty"`
 }
 
 // OfQuota reports whether the stream counts towards the project's quota. All do, but the audit trail and the journals.

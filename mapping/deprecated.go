@@ -1,0 +1,34 @@
+package mapping
+
+import "dms/mapping/dms"
+
+// Run is a range of deliveries of one group to one node.
+//
+// Deprecated: the queue coordinator makes all deliveries, so nodes no longer track them.
+type Run struct {
+	Consumer uint64 `json:"c"`           // number of the first delivery
+	Stream   uint64 `json:"s,omitempty"` // sequence of its message; 0 for redeliveries
+	Count    uint64 `json:"n"`
+}
+
+// Given returns nil, which means that this node has no record of the deliveries.
+//
+// Deprecated: the queue coordinator makes all deliveries, so nodes no longer track them.
+func (b *Broker) Given(group dms.GroupRef, from, to uint64) []Run { return nil }
+
+// ConsumerFigures has the statistics of a JetStream consumer of version 0.1.0.
+//
+// Deprecated: use LogFigures.Groups.
+type ConsumerFigures struct {
+	Name        string `json:"n"`
+	Pending     uint64 `json:"p,omitempty"` // never delivered
+	Outstanding uint64 `json:"o,omitempty"` // in flight
+	Waiting     uint64 `json:"w,omitempty"` // waiting pull requests
+	Delivered   uint64 `json:"d,omitempty"` // last delivered sequence
+	Floor       uint64 `json:"f,omitempty"` // acknowledgement floor
+}
+
+// Settled does nothing.
+//
+// Deprecated: the queue coordinator records acknowledgements, so nodes no longer notify each other.
+func (b *Broker) Settled(group dms.GroupRef, gen uint32, sequences []uint64) {}
