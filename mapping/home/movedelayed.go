@@ -94,6 +94,7 @@ type timetable struct {
 	purged  uint64               // up to which sequence the slots are empty
 	read    map[time.Time]uint64 // up to which sequence slots were read that are not over, by their beginnings
 	hours   map[time.Time]uint64 // the same of hours that were read at once
+	distant time.Time            // when some stored message is due; until then the queue is known to have delayed messages
 	// Messages of earlier versions, which JetStream moves itself: whether there are some, and until when the home looks
 	// for those that it has moved.
 	scheduled      bool
@@ -125,7 +126,7 @@ func (h *Home) moveDelayed() {
 			if ctx.Err() != nil {
 				return
 			}
-			h.s.LimitedLog.Warn(ctx, "delayed messages cannot be moved; they are tried again", project.ErrAttr(err))
+			h.s.LimitedLog.Warn(ctx, "failed to move due messages into their queue; retrying", project.ErrAttr(err))
 			next = time.Now().Add(time.Second)
 			if own := project.ToError(err); project.Has(own, dms.QuotaExceeded) {
 				next = time.Now().Add(dueAgain)
@@ -136,14 +137,26 @@ func (h *Home) moveDelayed() {
 				return
 			}
 		}
-		timer := time.NewTimer(time.Until(next))
+		h.awaitDue(ctx, next, t.scheduled)
+	}
+}
+
+// awaitDue waits until next, or until an announcement needs an earlier scan. A message that is due
+// after next does not: a scan costs time in proportion to all delayed messages.
+func (h *Home) awaitDue(ctx context.Context, next time.Time, scheduled bool) {
+	timer := time.NewTimer(time.Until(next))
+	defer timer.Stop()
+	for urgent := false; !urgent; {
 		select {
 		case <-timer.C:
-		case <-h.dueBell:
-			timer.Stop()
+			return
 		case <-ctx.Done():
-			timer.Stop()
+			return
+		case <-h.dueBell:
 		}
+		h.mu.Lock()
+		urgent = h.purged || h.scheduled != scheduled || h.dueFrom.Before(next)
+		h.mu.Unlock()
 	}
 }
 
@@ -192,10 +205,16 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 	if f, err := s.Next(ctx, layout.DelayStream, layout.DelayHour(queue, now), 1); err != nil || f != nil || now.Before(t.scheduledUntil) {
 		return next, err
 	}
-	if f, err := s.Next(ctx, layout.DelayStream, layout.DelayFilter(queue), 1); err != nil || f == nil {
-		return time.Time{}, err
+	if t.distant.Before(ahead) {
+		f, err := s.Next(ctx, layout.DelayStream, layout.DelayFilter(queue), 1)
+		if err != nil || f == nil {
+			return time.Time{}, err
+		}
+		if d, err := layout.NewDueMessage(*f); err == nil {
+			t.distant = d.Due
+		}
 	}
-	return now.Truncate(layout.SlotHour).Add(layout.SlotHour - layout.SlotLength), nil
+	return later(next, now.Truncate(layout.SlotHour).Add(layout.SlotHour-layout.SlotLength)), nil
 }
 
 // load reads the messages that are due up to a time. An hour that is over, or has few messages, is read at once.
@@ -337,7 +356,7 @@ func (h *Home) lookForDelayed() {
 		if ctx.Err() != nil {
 			return
 		}
-		h.s.LimitedLog.Warn(ctx, "cannot look for delayed messages", project.ErrAttr(err))
+		h.s.LimitedLog.Warn(ctx, "failed to scan for delayed messages; retrying", project.ErrAttr(err))
 		if !streams.Sleep(ctx, pause) {
 			return
 		}
@@ -350,7 +369,7 @@ func (h *Home) moveScheduled(ctx context.Context) error {
 	if _, err := t.readAll(ctx, layout.DueFilter(h.Q.Ref.Queue), 1); err != nil || len(t.waiting) == 0 {
 		return err
 	}
-	h.s.Log.LogAttrs(ctx, slog.LevelDebug, "delayed messages of an earlier version are moved", slog.Int("messages", len(t.waiting)))
+	h.s.Log.LogAttrs(ctx, slog.LevelDebug, "moving delayed messages stored by an earlier version", slog.Int("messages", len(t.waiting)))
 	for chunk := range slices.Chunk(t.waiting, dueAtOnce) {
 		if err := t.store(ctx, chunk); err != nil {
 			return err

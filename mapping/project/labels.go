@@ -2,7 +2,6 @@ package project
 
 import (
 	"context"
-	"math/bits"
 	"time"
 
 	"dms/mapping/dms"
@@ -17,6 +16,8 @@ type labelSets struct {
 	known map[string]struct{}
 	asked time.Time // when the stream was asked which it has
 	spare int       // how many new ones this node may add before it asks again
+
+	counts tagCounts // has its own lock
 }
 
 const (
@@ -64,43 +65,4 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 	known[subject] = struct{}{}
 	q.labels.known, q.labels.asked, q.labels.spare = known, time.Now(), (layout.MaxLabelSets-len(known))/labelShares
 	return nil
-}
-
-// CountLabelled counts the messages from the sequence on that the group's labels
-// select. Subjects that demand a set of labels are disjoint, those of two sets are
-// not, so "any of" is counted by inclusion and exclusion.
-func (s *Project) CountLabelled(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
-	if g.Match == dms.AllLabels {
-		return s.countAll(ctx, q, g.Labels, from)
-	}
-	var total int64
-	for set := uint(1); set < 1<<len(g.Labels); set++ {
-		var labels []string
-		for i, l := range g.Labels {
-			if set&(1<<i) != 0 {
-				labels = append(labels, l)
-			}
-		}
-		n, err := s.countAll(ctx, q, labels, from)
-		if err != nil {
-			return 0, err
-		}
-		if bits.OnesCount(set)%2 == 1 {
-			total += int64(n)
-		} else {
-			total -= int64(n)
-		}
-	}
-	return uint64(max(total, 0)), nil
-}
-
-func (s *Project) countAll(ctx context.Context, q *Queue, labels []string, from uint64) (total uint64, err error) {
-	for _, filter := range layout.LabelSubjects(q.Ref.Queue, labels) {
-		n, err := s.CountToEnd(ctx, layout.StreamName(q.Ref.Queue), filter, from)
-		if err != nil {
-			return 0, err
-		}
-		total += n
-	}
-	return total, nil
 }

@@ -1,0 +1,179 @@
+package project
+
+import (
+	"context"
+	"math/bits"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// To count by subject from the middle of a stream, JetStream reads every block up to the nearer
+// end, and blocks writes meanwhile. A node therefore caches such a count, and updates it by reading
+// only the messages that were sent or consumed since.
+
+const (
+	// cheapCount is how many bytes a count may read without the cache, or to update the cache.
+	cheapCount = 16 << 20
+	// maxTagCounts limits the cached counts of a queue.
+	maxTagCounts = 32
+	// replicaLag is the time after the last send from which every replica gives the same count.
+	replicaLag = time.Second
+)
+
+// tagCount is the number of messages in the sequences [from, end) that match a tag filter.
+type tagCount struct {
+	filter       layout.Group
+	from, end, n uint64
+	exact        bool // false if sends ran beside JetStream's count, which may then be off by those
+}
+
+// distance is how many messages must be read to turn c into a count of the range of to.
+func (c tagCount) distance(to tagCount) uint64 {
+	return max(c.from, to.from) - min(c.from, to.from) + to.end - c.end
+}
+
+// tagCounts is the cache of one queue, oldest entry first.
+type tagCounts struct {
+	mu  sync.Mutex
+	all []tagCount
+}
+
+// near returns the newest count from which want can be derived by reading at most limit messages.
+func (t *tagCounts) near(want tagCount, first, limit uint64) (tagCount, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range slices.Backward(t.all) {
+		same := c.filter.Match == want.filter.Match && slices.Equal(c.filter.Labels, want.filter.Labels)
+		if same && c.from >= first && c.end <= want.end && c.distance(want) <= limit {
+			return c, true
+		}
+	}
+	return tagCount{}, false
+}
+
+// put replaces the cached count of a group.
+func (t *tagCounts) put(c tagCount) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.all = append(slices.DeleteFunc(t.all, func(old tagCount) bool { return old.filter.ID == c.filter.ID }), c)
+	t.all = t.all[max(0, len(t.all)-maxTagCounts):]
+}
+
+// CountLabelled counts the messages that match the group's tags, starting at a sequence.
+func (s *Project) CountLabelled(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
+	if from <= 1 {
+		return s.countAtServer(ctx, q, g, from)
+	}
+	return s.countCached(ctx, q, g, from, cheapCount)
+}
+
+func (s *Project) countCached(ctx context.Context, q *Queue, g layout.Group, from, cheapBytes uint64) (uint64, error) {
+	info, err := s.PresentInfo(ctx, q.Ref.Queue)
+	if err != nil {
+		return 0, err
+	}
+	state := info.State
+	cheap := cheapBytes / max(1, state.Bytes/max(1, state.Msgs)) // in messages
+	if from <= state.FirstSeq+cheap || from+cheap > state.LastSeq {
+		return s.countAtServer(ctx, q, g, from)
+	}
+	c := tagCount{filter: g, from: from, end: state.LastSeq + 1}
+	old, ok := q.labels.counts.near(c, state.FirstSeq, cheap)
+	// An inexact count is repeated once sends have stopped.
+	if ok = ok && (old.exact || old.end < c.end); ok {
+		c.exact = old.exact
+		c.n, ok = s.updateCount(ctx, q, old, c)
+	}
+	if !ok {
+		if c.n, c.exact, err = s.recount(ctx, q, c, state); err != nil {
+			return 0, err
+		}
+	}
+	q.labels.counts.put(c)
+	return c.n, nil
+}
+
+// recount has JetStream count, and reports whether the stream stayed unchanged meanwhile.
+func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
+	idle := time.Since(before.LastTime) > replicaLag
+	if n, err = s.countAtServer(ctx, q, c.filter, c.from); err != nil || !idle {
+		return n, false, err
+	}
+	after, err := s.PresentInfo(ctx, q.Ref.Queue)
+	return n, after.State.LastSeq == before.LastSeq, err
+}
+
+// updateCount derives the count of the range of c from old. It reports false if a read fails.
+func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (uint64, bool) {
+	sent, ok1 := s.countByReading(ctx, q, c.filter, old.end, c.end)
+	rewound, ok2 := s.countByReading(ctx, q, c.filter, c.from, old.from)
+	passed, ok3 := s.countByReading(ctx, q, c.filter, old.from, c.from)
+	total := old.n + sent + rewound
+	return total - min(passed, total), ok1 && ok2 && ok3
+}
+
+// countByReading counts the matches in [from, end). It reads without a subject filter, because a
+// filtered read makes JetStream count. It reports false if a message cannot be read.
+func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, from, end uint64) (n uint64, ok bool) {
+	for from < end {
+		got, err := s.ScanToEnd(ctx, layout.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
+		if err != nil || len(got) == 0 {
+			return 0, false
+		}
+		for _, m := range got {
+			if m.Seq != from {
+				return 0, false
+			}
+			if layout.MatchesLabels(g.Labels, g.Match, layout.SubjectLabels(m.Subject)) {
+				n++
+			}
+			from++
+		}
+	}
+	return n, true
+}
+
+// countAtServer counts the messages from the sequence on that the group's labels
+// select. Subjects that demand a set of labels are disjoint, those of two sets are
+// not, so "any of" is counted by inclusion and exclusion.
+func (s *Project) countAtServer(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
+	if g.Match == dms.AllLabels {
+		return s.countAll(ctx, q, g.Labels, from)
+	}
+	var total int64
+	for set := uint(1); set < 1<<len(g.Labels); set++ {
+		var labels []string
+		for i, l := range g.Labels {
+			if set&(1<<i) != 0 {
+				labels = append(labels, l)
+			}
+		}
+		n, err := s.countAll(ctx, q, labels, from)
+		if err != nil {
+			return 0, err
+		}
+		if bits.OnesCount(set)%2 == 1 {
+			total += int64(n)
+		} else {
+			total -= int64(n)
+		}
+	}
+	return uint64(max(total, 0)), nil
+}
+
+func (s *Project) countAll(ctx context.Context, q *Queue, labels []string, from uint64) (total uint64, err error) {
+	for _, filter := range layout.LabelSubjects(q.Ref.Queue, labels) {
+		n, err := s.CountToEnd(ctx, layout.StreamName(q.Ref.Queue), filter, from)
+		if err != nil {
+			return 0, err
+		}
+		total += n
+	}
+	return total, nil
+}
