@@ -41,6 +41,12 @@ type Options struct {
 	SleepAfter time.Duration
 	// First has the nodes run the first release, until Upgrade.
 	First bool
+	// Binary, if set, is the program that the nodes run. They then get only settings that every release knows.
+	Binary string
+	// Operator gives the key of the first project the operator role, too.
+	Operator bool
+	// SampleEvery is the interval of queue statistics; 0 is the default.
+	SampleEvery time.Duration
 }
 
 // Cluster is processes on addresses of the loopback network.
@@ -75,9 +81,12 @@ func Start(ctx context.Context, o Options) (c *Cluster, err error) {
 		}
 		c.temp = true
 	}
-	if o.First {
+	switch {
+	case o.Binary != "":
+		c.build = o.Binary
+	case o.First:
 		c.build, err = e2e.BuildRelease(ctx, e2e.FirstRelease)
-	} else {
+	default:
 		c.build, err = e2e.Build(ctx, c.folder)
 	}
 	if err != nil {
@@ -137,6 +146,9 @@ func (c *Cluster) configure() error {
 	for _, p := range c.Projects {
 		access = append(access, object{"id": p.Key, "secret_file": "secret", "project": p.ID, "roles": []string{"manager"}})
 	}
+	if o.Operator {
+		access[0]["roles"] = []string{"manager", "operator"}
+	}
 	for i := range c.Nodes {
 		at := func(port int) string { return fmt.Sprintf("%s.%d:%d", o.Network, i+1, port) }
 		n := &Node{name: fmt.Sprintf("n%d", i+1), Address: at(apiPort), admin: at(adminPort), routes: at(routePort)}
@@ -155,7 +167,10 @@ func (c *Cluster) configure() error {
 			"limits":  object{"requests_per_second": 0},
 			"log":     object{"level": "warn"},
 		}
-		if !o.First { // it refuses settings that it does not know
+		if o.SampleEvery > 0 {
+			config["monitoring"] = object{"sample_every": o.SampleEvery.String()}
+		}
+		if !o.First && o.Binary == "" { // it refuses settings that it does not know
 			config["queues"], config["stop"] = object{"sleep_after": o.SleepAfter.String()}, object{"drain": o.Drain.String()}
 		}
 		text, err := json.Marshal(config) // which is YAML
@@ -201,6 +216,17 @@ func (c *Cluster) Run(ctx context.Context) (took time.Duration, err error) {
 		}
 	}
 	return time.Since(begin), nil
+}
+
+// Replace shuts a node down gracefully and restarts it with another program, which Run uses from then on.
+func (c *Cluster) Replace(ctx context.Context, node int, binary string) error {
+	n := c.Nodes[node]
+	if err := n.Process.Stop(ctx); err != nil {
+		return err
+	}
+	n.Process, c.build = nil, binary
+	_, err := c.Run(ctx)
+	return err
 }
 
 // RestartAll ends all nodes as a power cut does, and starts them.

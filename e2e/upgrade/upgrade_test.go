@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dms/e2e"
+	"dms/e2e/cluster"
 	"dms/e2e/history"
 	"dms/e2e/workload"
 )
@@ -58,7 +59,7 @@ func TestNodesOfAReleaseAreReplacedUnderLoad(t *testing.T) {
 	for name, before := range released {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			replaceNodes(t, before, name == lastRelease)
+			replaceNodes(t, before, name != firstRelease)
 		})
 	}
 }
@@ -70,23 +71,11 @@ const (
 
 // replaceNodes replaces the nodes of an earlier build. back says that one may go back to it in the end, too.
 func replaceNodes(t *testing.T, before string, back bool) {
-	c := newCluster(t, before, 3)
-	if err := c.all(func(n *node) error { return n.run(t.Context(), before) }); err != nil {
-		t.Fatal(err)
-	}
-	url := c.nodes[0].url()
-	var tokens []string
-	for _, k := range c.keys {
-		token, err := signIn(t.Context(), url, k.id, k.secret)
-		if err != nil {
-			t.Fatal(err)
-		}
-		tokens = append(tokens, token)
-	}
-	own := c.keys[0]
-	e := newEstate(newCustomer(t, url, own.project, tokens[0]), url, own.id, own.secret)
+	c := startCluster(t, before)
+	url, own := "http://"+c.Nodes[0].Address, c.Projects[0]
+	e := newEstate(newCustomer(t, url, own.ID, own.Token), url, own.Key, c.Secret)
 
-	operator := newCustomer(t, url, own.project, tokens[3])
+	operator := newCustomer(t, url, own.ID, own.Token)
 	operator.base = "/admin/v1/projects"
 	var made map[string]any
 	operator.call(&made, "POST", "", `{"name":"made by hand","limits":{"queues":7}}`)
@@ -99,11 +88,11 @@ func replaceNodes(t *testing.T, before string, back bool) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	for i, n := range c.nodes {
-		w.Place(i, n.url())
+	for i, n := range c.Nodes {
+		w.Place(i, "http://"+n.Address)
 	}
 	for i := range 2 {
-		w.Admit(c.keys[i+1].project, tokens[i+1], fmt.Sprintf("tenant%d-marked", i+1))
+		w.Admit(c.Projects[i+1].ID, c.Projects[i+1].Token, fmt.Sprintf("tenant%d-marked", i+1))
 	}
 	if err := w.SetUp(t.Context()); err != nil {
 		t.Fatal(err)
@@ -120,15 +109,12 @@ func replaceNodes(t *testing.T, before string, back bool) {
 		build string
 		look  int // a node of the earlier build, as long as there is one: it alone serves groups
 	}{{0, present, 1}, {1, present, 2}, {0, before, 0}, {2, present, 0}, {0, present, 0}} {
-		n, from := c.nodes[step.node], w.Now()
-		if err := n.stop(t.Context()); err != nil {
-			t.Error(err)
-		}
-		if err := n.run(t.Context(), step.build); err != nil {
+		from := w.Now()
+		if err := c.Replace(t.Context(), step.node, step.build); err != nil {
 			t.Fatal(err)
 		}
-		windows = append(windows, history.Window{Name: "replace " + n.name, Start: from, End: w.Now() + settle})
-		e.check(newCustomer(t, c.nodes[step.look].url(), own.project, tokens[0]))
+		windows = append(windows, history.Window{Name: fmt.Sprint("replace n", step.node+1), Start: from, End: w.Now() + settle})
+		e.check(newCustomer(t, "http://"+c.Nodes[step.look].Address, own.ID, own.Token))
 	}
 	cancel()
 	clients.Wait()
@@ -140,8 +126,8 @@ func replaceNodes(t *testing.T, before string, back bool) {
 	if !out.OK() {
 		t.Error("the history is not that of a correct service")
 	}
-	e.finish(newCustomer(t, url, own.project, tokens[0]), url)
-	goBack(t, c.nodes[0], before, back)
+	e.finish(newCustomer(t, url, own.ID, own.Token), url)
+	goBack(t, c, before, back)
 	var kept map[string]any
 	operator.call(&kept, "GET", fmt.Sprintf("/%s", made["id"]), "")
 	if all := differences("project", made, kept); len(all) > 0 {
@@ -150,18 +136,15 @@ func replaceNodes(t *testing.T, before string, back bool) {
 }
 
 // goBack runs the old build on a node after all have changed over. It must refuse to start if it would misread what they store.
-func goBack(t *testing.T, n *node, before string, allowed bool) {
+func goBack(t *testing.T, c *cluster.Cluster, before string, allowed bool) {
 	t.Helper()
-	if err := n.stop(t.Context()); err != nil {
+	if err := c.Nodes[0].Process.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.run(t.Context(), before); (err == nil) != allowed {
+	if err := c.Replace(t.Context(), 0, before); (err == nil) != allowed {
 		t.Errorf("the old build starts: %v", err)
 	}
-	if err := n.stop(t.Context()); err != nil && allowed { // otherwise it has ended by itself, which is an error
-		t.Error(err)
-	}
-	if err := n.run(t.Context(), present); err != nil {
+	if err := c.Replace(t.Context(), 0, present); err != nil {
 		t.Fatal(err)
 	}
 }
