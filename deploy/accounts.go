@@ -20,7 +20,7 @@ func ownAccounts(c Config, set *keys.Set) func(bytes int64) (map[string]string, 
 	return func(bytes int64) (map[string]string, error) {
 		public, token, err := accounts.Token(accountOptions(c, set), controlProject(c, bytes))
 		if err != nil {
-			return nil, fmt.Errorf("make the service's own account: %w", err)
+			return nil, fmt.Errorf("create the control account: %w", err)
 		}
 		return map[string]string{public: token}, nil
 	}

@@ -48,7 +48,7 @@ func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 	case h == nil:
 		why = "the node is starting"
 	case why == "" && n.withoutDisk():
-		why = "the disk of this node fails; ask another one"
+		why = "this node's disk is failing; retry on another node"
 	case why == "":
 		if n.draining.Load() {
 			w.Header().Set("Connection", "close")

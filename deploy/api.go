@@ -94,7 +94,7 @@ func (n *Node) drain(ctx context.Context) error {
 		defer cancel()
 	}
 	if err := n.apiServer.Shutdown(ctx); err != nil {
-		return fmt.Errorf("requests were cut off: %w", err)
+		return fmt.Errorf("requests were aborted during shutdown: %w", err)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func (b *background) end() error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.ctx), endWithin)
 	defer cancel()
 	if waitFor(ctx, b.running.Wait) != nil {
-		return fmt.Errorf("work in the background has not ended after %v", endWithin)
+		return fmt.Errorf("background tasks did not stop within %v", endWithin)
 	}
 	return nil
 }

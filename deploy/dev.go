@@ -120,7 +120,7 @@ func (o DevOptions) config() (Config, string, error) {
 	c.API.Listen, c.Admin.Listen = cmp.Or(o.Listen, c.API.Listen), cmp.Or(o.Admin, c.Admin.Listen)
 	folder, err := filepath.Abs(cmp.Or(o.Data, ".dms"))
 	if err != nil {
-		return Config{}, "", fmt.Errorf("data folder: %w", err)
+		return Config{}, "", fmt.Errorf("data directory: %w", err)
 	}
 	c.DataFolder, c.KeysFolder = filepath.Join(folder, "data"), filepath.Join(folder, "keys")
 	for _, address := range []string{c.API.Listen, c.Admin.Listen} {
@@ -128,7 +128,7 @@ func (o DevOptions) config() (Config, string, error) {
 			return Config{}, "", err
 		}
 		if !config.IsLoopback(address) {
-			return Config{}, "", fmt.Errorf("%s can be reached from outside: dms dev has a password that everyone knows, so it listens on 127.0.0.1 only", address)
+			return Config{}, "", fmt.Errorf("%s is not a loopback address: dms dev uses well-known passwords and listens on 127.0.0.1 only", address)
 		}
 	}
 	return c, folder, nil
@@ -228,7 +228,7 @@ func (d *Dev) WriteEnv() error {
 // programs can read the file too.
 func envFile(vars [][2]string) []byte {
 	var b strings.Builder
-	b.WriteString("# How to call the running dms dev. Written anew at each start; tokens live for 24 hours.\n")
+	b.WriteString("# Credentials for the running dms dev. Rewritten at each start; tokens expire after 24 hours.\n")
 	names := make([]string, len(vars))
 	for i, v := range vars {
 		names[i] = v[0]

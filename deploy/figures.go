@@ -74,7 +74,7 @@ func encodeFigures(run string, streams []mapping.LogFigures, traffic []sample.Co
 func readMember(m *engine.Member, state *monitor.Node) ([]mapping.LogFigures, error) {
 	info, err := m.Jsz(&server.JSzOptions{Accounts: true, Streams: true, Consumer: true, Limit: 1 << 20})
 	if err != nil {
-		return nil, fmt.Errorf("look at member %s: %w", m.Name(), err)
+		return nil, fmt.Errorf("read state of member %s: %w", m.Name(), err)
 	}
 	if state != nil {
 		state.StoreUsed += int64(info.Store)
@@ -182,7 +182,7 @@ const projectsAtOnce = 4
 func (c *collector) Collect(ctx context.Context) (watch.Collected, error) {
 	found, err := c.store.Ask(ctx, figuresTopic, c.nodes, figuresWithin)
 	if err == nil && len(found) == 0 {
-		err = errors.New("no node answers")
+		err = errors.New("no node responded")
 	}
 	if err != nil {
 		return watch.Collected{}, err

@@ -66,15 +66,15 @@ func (n *Node) followKeyRotation(context.Context) (stop, error) {
 			err = errors.Join(n.keystore.Reseal(within), n.alarms.Reseal(within))
 			if err == nil && !sealed {
 				sealed = true
-				n.log.Info("all nodes seal with the newest key, and all stored secrets are sealed with it", "older", fmt.Sprint(older))
+				n.log.Info("key rotation: all nodes and stored secrets use the newest sealing key", "older", fmt.Sprint(older))
 			}
 			if n.rotation.freed(err == nil, time.Now()) {
-				n.log.Warn("nothing needs the older sealing keys any more: take their lines out of sealing.keys", "keys", fmt.Sprint(older))
+				n.log.Warn("older sealing keys are no longer needed; remove them from sealing.keys", "keys", fmt.Sprint(older))
 			}
 		}
 		// Logged once, not at every tick of an outage.
 		if err != nil && ctx.Err() == nil && !failing {
-			n.log.LogAttrs(ctx, slog.LevelWarn, "stored secrets could not be sealed with the newest key", slog.Any("err", err))
+			n.log.LogAttrs(ctx, slog.LevelWarn, "failed to re-seal stored secrets with the newest key", slog.Any("err", err))
 		}
 		failing = err != nil
 	})

@@ -45,7 +45,7 @@ func (n *Node) fail(err error) {
 	select {
 	case n.failed <- err:
 	default:
-		n.log.Error("the node failed again", "err", err)
+		n.log.Error("additional node failure", "err", err)
 	}
 }
 
@@ -81,9 +81,9 @@ func (n *Node) Run(ctx context.Context, ready func() error) error {
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.config.Stop.Limit)
 	defer cancel()
 	if err != nil {
-		n.log.Error("the node failed and stops", "err", err)
+		n.log.Error("node failed; shutting down", "err", err)
 	} else {
-		n.log.Info("stopping as asked")
+		n.log.Info("shutting down")
 		err = n.serveOn(min(n.config.Stop.Drain, n.config.Stop.Limit/2))
 	}
 	return errors.Join(err, n.Stop(stopping))
@@ -108,7 +108,7 @@ func (n *Node) serveOn(d time.Duration) error {
 // tellSystemd tells systemd how the service is, if that has started it.
 func (n *Node) tellSystemd(state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		n.log.Warn("systemd is not told how the service is", "err", err)
+		n.log.Warn("failed to notify systemd", "err", err)
 	}
 }
 
@@ -161,7 +161,7 @@ func Serve(ctx context.Context, path string, c Config, w io.Writer, again <-chan
 	})
 	err = n.Run(ctx, func() error { return nil })
 	if errors.Is(err, ErrStuck) && ctx.Err() == nil {
-		log.Error("the process starts itself again", "err", err)
+		log.Error("re-executing the process", "err", err)
 		err = errors.Join(err, startAgain())
 	}
 	return err

@@ -32,7 +32,7 @@ type liveFigures struct {
 func (o *liveFigures) Figures(ctx context.Context, project tenancy.ProjectID) ([]dms.QueueFigures, error) {
 	found, err := o.store.AskAbout(ctx, liveTopic, string(project), o.nodes, liveWithin)
 	if err == nil && len(found) == 0 {
-		err = errors.New("no node answers")
+		err = errors.New("no node responded")
 	}
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func (n *Node) tellLiveFigures(context.Context) (stop, error) {
 		}
 		return encodeFigures("", n.broker.TellGroups(own), nil)
 	}, func(err error) {
-		n.log.Debug("this node could not tell what it stores", "err", err)
+		n.log.Debug("failed to report queue statistics", "err", err)
 	})
 	if err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func (m *migration) atHomes(ctx context.Context) (bool, error) {
 	}
 	var now served
 	if err := json.Unmarshal(r.Value, &now); err != nil {
-		return false, fmt.Errorf("read who serves groups: %w", err)
+		return false, fmt.Errorf("read the consumer-group migration state: %w", err)
 	}
 	return now.By == byHomes, nil
 }
@@ -126,7 +126,7 @@ func (n *Node) beginMigration(ctx context.Context) (stop, error) {
 	n.migration = &migration{
 		node: n.config.Node, nodes: n.apiNodes, store: n.control, shutOut: n.tenants.registry.ShutOut, prepare: n.prepareHomes, log: n.log,
 	}
-	return nil, retry(ctx, n.log, "see who serves groups", func(ctx context.Context) (err error) {
+	return nil, retry(ctx, n.log, "read the consumer-group migration state", func(ctx context.Context) (err error) {
 		n.homes, err = n.migration.begin(ctx)
 		return err
 	})
@@ -137,7 +137,7 @@ func (n *Node) beginMigration(ctx context.Context) (stop, error) {
 func (n *Node) followMigration(context.Context) (stop, error) {
 	m := n.migration
 	end, err := n.control.Serve(migrationTopic, n.config.Node, func(context.Context) ([][]byte, error) { return [][]byte{{}}, nil }, func(err error) {
-		m.log.LogAttrs(n.background.ctx, slog.LevelWarn, "this node cannot tell its version", slog.Any("err", err))
+		m.log.LogAttrs(n.background.ctx, slog.LevelWarn, "failed to report this node's version", slog.Any("err", err))
 	})
 	if err != nil {
 		return nil, err
@@ -150,11 +150,11 @@ func (n *Node) followMigration(context.Context) (stop, error) {
 			homes, err := m.attempt(ctx)
 			if homes {
 				n.broker.ServeGroups()
-				m.log.LogAttrs(ctx, slog.LevelInfo, "groups are served by homes; versions up to ca962f0 cannot be run any more")
+				m.log.LogAttrs(ctx, slog.LevelInfo, "consumer groups migrated to queue coordinators; rollback to 0.1.0 is no longer possible")
 				return
 			}
 			if err != nil && ctx.Err() == nil {
-				m.log.LogAttrs(ctx, slog.LevelWarn, "groups cannot be taken over yet", slog.Any("err", err))
+				m.log.LogAttrs(ctx, slog.LevelWarn, "cannot migrate consumer groups yet; will retry", slog.Any("err", err))
 			}
 		}
 	})

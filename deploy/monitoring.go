@@ -22,7 +22,7 @@ const (
 func (n *Node) tellFigures(context.Context) (stop, error) {
 	own := &ownFigures{members: n.storage.Members, groups: n.broker.TellGroups, traffic: &n.traffic, run: n.config.Node + "." + newRun()}
 	end, err := n.control.Serve(figuresTopic, n.config.Node, own.parts, func(err error) {
-		n.log.Warn("this node could not tell what it stores", "err", err)
+		n.log.Warn("failed to report queue statistics", "err", err)
 	})
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (n *Node) tellFigures(context.Context) (stop, error) {
 // startAlarms watches queues and evaluates alarms when this node has the lease.
 func (n *Node) startAlarms(ctx context.Context) (stop, error) {
 	var kept samples
-	err := retry(ctx, n.log, "open the streams of the monitoring", func(ctx context.Context) (err error) {
+	err := retry(ctx, n.log, "open the monitoring streams", func(ctx context.Context) (err error) {
 		kept, err = n.openSamples(ctx)
 		return err
 	})

@@ -122,8 +122,8 @@ type Node struct {
 }
 
 var (
-	errStopped = errors.New("the node is being stopped")
-	errStarted = errors.New("the node has been started before")
+	errStopped = errors.New("the node is shutting down")
+	errStarted = errors.New("the node was already started")
 )
 
 // variant is the difference between a node of a cluster and a whole cluster in one process.

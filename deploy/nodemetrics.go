@@ -49,7 +49,7 @@ func (n *Node) state() monitor.Node {
 	for _, m := range n.storage.Members() {
 		// A member that is stopping tells nothing, and its figures are missing from the sums.
 		if _, err := readMember(m, &s); err != nil && n.background.ctx.Err() == nil {
-			n.log.Warn("the state of a member cannot be read", "err", err)
+			n.log.Warn("failed to read the state of the embedded server", "err", err)
 		}
 	}
 	return s

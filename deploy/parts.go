@@ -21,8 +21,8 @@ type stop func(context.Context) error
 // starts the others, and the last one lets the API answer.
 func (n *Node) parts() (first, others []part) {
 	first = []part{
-		{"folder of dms dev", func(context.Context) (stop, error) { return n.unlock, nil }},
-		{"data folder", n.lockDataFolder},
+		{"dev directory", func(context.Context) (stop, error) { return n.unlock, nil }},
+		{"data directory", n.lockDataFolder},
 		{"departed node", n.refuseLeftFolder},
 		{"monitor", n.startMonitor},
 		{"disk", n.watchDisk}, // takes its reserve before anything is stored
@@ -34,7 +34,7 @@ func (n *Node) parts() (first, others []part) {
 		{"stalled streams", n.watchStalledStreams},
 	}
 	others = []part{
-		{"failure of the storage", n.watchStorage},
+		{"storage watcher", n.watchStorage},
 		{"certificate", n.followCertificate},
 		{"damaged records", n.yieldDamagedRecords},
 		{"cluster", n.joinCluster}, // waits for a quorum
@@ -75,10 +75,10 @@ func (n *Node) parts() (first, others []part) {
 		{"quota usage", n.tellQuotaUsage},
 		{"consumers", n.tellConsumers},
 		{"settled messages", n.hearSettled},
-		{"group migration of others", n.followMigration},
+		{"group migration watcher", n.followMigration},
 
 		{"sleeping queues", n.sleepQueues},
-		{"queues that begin asleep", n.awaitSleep},
+		{"hibernation of new queues", n.awaitSleep},
 
 		{"console", n.makeConsole},
 		{"backups", n.answerBackups},
@@ -95,7 +95,7 @@ const slowPart = 30 * time.Second
 // start starts parts one after the other until one fails. Stop stops those that were started.
 func (n *Node) start(ctx context.Context, parts []part) error {
 	for _, p := range parts {
-		slow := time.AfterFunc(slowPart, func() { n.log.Warn("the start takes long", "part", p.name) })
+		slow := time.AfterFunc(slowPart, func() { n.log.Warn("startup is slow", "part", p.name) })
 		stop, err := p.start(ctx)
 		slow.Stop()
 		if stop != nil {

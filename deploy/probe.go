@@ -43,7 +43,7 @@ func (n *Node) startProbes(context.Context) (stop, error) {
 		err := p.once(ctx)
 		// Logged once, not at every tick of an outage.
 		if err != nil && ctx.Err() == nil && !failing {
-			p.log.LogAttrs(ctx, slog.LevelWarn, "the storage could not be probed", slog.Any("err", err))
+			p.log.LogAttrs(ctx, slog.LevelWarn, "storage probe failed", slog.Any("err", err))
 		}
 		failing = err != nil
 	})), nil

@@ -88,7 +88,7 @@ func mostUsed(store *control.Store, nodes int) func(context.Context, tenancy.Pro
 		enough := nodes/2 + 1
 		all, err := noderpc.Ask[int64](ctx, store, enough, usageTopic, project)
 		if err == nil && len(all) < enough {
-			err = fmt.Errorf("%d of %d nodes say what they store", len(all), nodes)
+			err = fmt.Errorf("only %d of %d nodes reported their storage usage", len(all), nodes)
 		}
 		for _, one := range all {
 			most = max(most, one)
@@ -103,7 +103,7 @@ func mostUsedByStream(store *control.Store, nodes int) func(context.Context, ten
 	return func(ctx context.Context, project tenancy.ProjectID) (most int64, err error) {
 		all, err := noderpc.Ask[map[string]int64](ctx, store, nodes-1, streamsTopic, project)
 		if err == nil && len(all) < nodes-1 {
-			err = fmt.Errorf("%d of %d nodes say what they store", len(all), nodes)
+			err = fmt.Errorf("only %d of %d nodes reported their storage usage", len(all), nodes)
 		}
 		held := make(map[string]int64)
 		for _, one := range all {

@@ -13,14 +13,14 @@ import (
 // Certificates are read again by themselves. Of everything else that has changed it says that it needs a restart.
 func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
 	if n.handler.Load() == nil {
-		n.log.Warn("the configuration is not read again while the node starts")
+		n.log.Warn("configuration reload ignored during startup")
 		return
 	}
 	n.tellSystemd(daemon.SdNotifyReloading)
 	defer n.tellSystemd(daemon.SdNotifyReady)
 	c, err := Check(path)
 	if err != nil {
-		n.log.Error("the configuration is wrong, and the old one stays", "err", err)
+		n.log.Error("configuration is invalid; keeping the previous one", "err", err)
 		return
 	}
 	keys, err := c.ReadAccessKeys()
@@ -30,12 +30,12 @@ func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
 		}
 	}
 	if err != nil {
-		n.log.Error("the access keys of the configuration cannot be taken", "err", err)
+		n.log.Error("failed to apply the configured access keys", "err", err)
 	}
 	if wanted, err := c.Log.SlogLevel(); err == nil { // which Check has seen
 		level.Set(wanted)
 	}
-	n.log.Info("the configuration was read again", "needs_restart", strings.Join(changedSettings(n.config, c), ", "))
+	n.log.Info("configuration reloaded", "needs_restart", strings.Join(changedSettings(n.config, c), ", "))
 }
 
 // changedSettings names the sections that differ, without what reload takes.

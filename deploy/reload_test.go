@@ -98,11 +98,11 @@ access_keys: [{id: %s, secret_file: %s, project: 8f14e45fceea167a5a36dedd4bea254
 		t.Fatal(err)
 	}
 	again <- syscall.SIGHUP
-	said("the configuration is wrong, and the old one stays")
+	said("configuration is invalid")
 	write("error", "second", "one")
 	again <- syscall.SIGHUP
 	again <- syscall.SIGHUP // the first was read
-	if n := strings.Count(log.String(), "was read again"); n != 1 {
+	if n := strings.Count(log.String(), "configuration reloaded"); n != 1 {
 		t.Errorf("with the level error the log says %d times that the configuration was read, want once before", n)
 	}
 }

@@ -20,7 +20,7 @@ const (
 	retryEvery = 500 * time.Millisecond
 )
 
-var errNotOpened = fmt.Errorf("the cluster could not be used for %v", retryFor)
+var errNotOpened = fmt.Errorf("the cluster was unavailable for %v", retryFor)
 
 // retry repeats a step of the start until it succeeds, fails for a cause that does not pass, or
 // takes too long.
@@ -33,7 +33,7 @@ func retry(ctx context.Context, log *slog.Logger, what string, step func(context
 			return err
 		}
 		if !told { // not at every attempt
-			log.LogAttrs(ctx, slog.LevelWarn, "the start waits until this can be done", slog.String("step", what), slog.Any("err", err))
+			log.LogAttrs(ctx, slog.LevelWarn, "startup step failed; retrying", slog.String("step", what), slog.Any("err", err))
 		}
 		if !sleep(ctx, retryEvery) {
 			return fmt.Errorf("%s: %w: %w", what, context.Cause(ctx), err)

@@ -88,12 +88,12 @@ func (n *Node) sleepQueues(context.Context) (stop, error) {
 				break
 			}
 			if _, err = n.broker.Sleep(ctx, q, min(unusedFor, after)); err != nil {
-				n.log.LogAttrs(ctx, slog.LevelWarn, "a queue cannot sleep yet", slog.String("queue", string(q.Queue)), slog.Any("err", err))
+				n.log.LogAttrs(ctx, slog.LevelWarn, "cannot hibernate a queue yet", slog.String("queue", string(q.Queue)), slog.Any("err", err))
 				err = nil
 			}
 		}
 		if err != nil && ctx.Err() == nil {
-			n.log.LogAttrs(ctx, slog.LevelWarn, "queues cannot sleep yet", slog.Any("err", err))
+			n.log.LogAttrs(ctx, slog.LevelWarn, "cannot enable queue hibernation yet", slog.Any("err", err))
 		}
 	})), nil
 }

@@ -78,7 +78,7 @@ func (m oneMember) Ready(ctx context.Context) error { return m.ReadyToServe(ctx,
 
 func startMember(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
 	if there(c, engine.LocalName(0)) && !there(c, memberFolder) {
-		return nil, fmt.Errorf("data folder: it has a cluster of one machine: move its folder %s to %s, and likewise on the other nodes", c.Node, memberFolder)
+		return nil, fmt.Errorf("data directory holds a single-machine cluster: rename its subdirectory %s to %s, and do the same on the other nodes", c.Node, memberFolder)
 	}
 	var routes []string
 	var peers []engine.Peer
@@ -148,7 +148,7 @@ type oneMachine struct{ *engine.OneMachine }
 
 func startOneMachine(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
 	if there(c, memberFolder) {
-		return nil, errors.New("data folder: it is that of a node of a cluster: cluster.peers is missing")
+		return nil, errors.New("data directory belongs to a multi-node cluster, but cluster.peers is missing")
 	}
 	m, err := engine.SuperviseThree(engine.LocalClusterOptions{
 		Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,
@@ -158,7 +158,7 @@ func startOneMachine(c Config, set *keys.Set, log *slog.Logger) (storage, error)
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
-	log.Warn("all replicas are on this machine: with its disks everything is lost, and while it is down nothing answers")
+	log.Warn("all replicas are on this machine; there is no failover, and losing its disks loses all data")
 	return oneMachine{m}, nil
 }
 

@@ -68,7 +68,7 @@ func (n *Node) openAccounts(ctx context.Context) (stop, error) {
 		return nil, err
 	}
 	n.tenants.accounts = all
-	return closing(all.Close), retry(ctx, n.log, "ask how much is stored at most", func(context.Context) (err error) {
+	return closing(all.Close), retry(ctx, n.log, "read the storage limit", func(context.Context) (err error) {
 		n.maxStore, err = n.storage.MaxStore()
 		return err
 	})
@@ -76,13 +76,13 @@ func (n *Node) openAccounts(ctx context.Context) (stop, error) {
 
 // connectOwnAccount makes the account for what the service stores for itself.
 func (n *Node) connectOwnAccount(ctx context.Context) (stop, error) {
-	err := retry(ctx, n.log, "provision the service's own account", func(ctx context.Context) error {
+	err := retry(ctx, n.log, "provision the control account", func(ctx context.Context) error {
 		return n.tenants.accounts.Provision(ctx, controlProject(n.config, n.maxStore))
 	})
 	if err != nil {
 		return nil, err
 	}
-	err = retry(ctx, n.log, "connect to the service's own account", func(ctx context.Context) (err error) {
+	err = retry(ctx, n.log, "connect to the control account", func(ctx context.Context) (err error) {
 		n.own, err = n.tenants.accounts.Connect(ctx, accounts.Control)
 		return err
 	})
@@ -100,7 +100,7 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, retry(ctx, n.log, "see which format the data has", func(ctx context.Context) error {
+	return nil, retry(ctx, n.log, "check the data format", func(ctx context.Context) error {
 		if err := n.control.CheckFormat(ctx, engine.FormatAside, engine.Version); err != nil {
 			return err
 		}
@@ -148,7 +148,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 		return closing(all.Close), err
 	}
 	n.background.start(all.Finish) // to finish earlier changes may take long
-	return closing(all.Close), retry(ctx, n.log, "make the projects of the configuration", n.admitConfigured)
+	return closing(all.Close), retry(ctx, n.log, "create the configured projects", n.admitConfigured)
 }
 
 // removeProject removes what belongs to a project. A new project with the same id must not be open

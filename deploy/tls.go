@@ -89,7 +89,7 @@ func (t *listenerTLS) load() (changed bool, err error) {
 	if t.clientCAFile != "" {
 		pool := x509.NewCertPool()
 		if !pool.AppendCertsFromPEM(content[2]) {
-			return false, errors.New("api client authorities: the file holds no certificate in PEM")
+			return false, errors.New("api.client_ca_file: no PEM certificate found")
 		}
 		c.ClientAuth, c.ClientCAs = tls.VerifyClientCertIfGiven, pool
 		// With a resumed session, a client certificate could outlive a change of the authorities.
@@ -106,10 +106,10 @@ func (t *listenerTLS) follow(ctx context.Context) {
 		changed, err := t.load()
 		switch {
 		case err != nil && err.Error() != said: // said once
-			t.log.LogAttrs(ctx, slog.LevelWarn, "certificate of the API could not be read again; the old one stays", slog.Any("error", err))
+			t.log.LogAttrs(ctx, slog.LevelWarn, "failed to reload the API certificate; keeping the previous one", slog.Any("error", err))
 			said = err.Error()
 		case changed:
-			t.log.LogAttrs(ctx, slog.LevelInfo, "certificate of the API was read again", slog.Time("ends", t.current.Load().Certificates[0].Leaf.NotAfter))
+			t.log.LogAttrs(ctx, slog.LevelInfo, "API certificate reloaded", slog.Time("ends", t.current.Load().Certificates[0].Leaf.NotAfter))
 		}
 		if err == nil {
 			said = ""

@@ -219,7 +219,7 @@ func TestABrokenCertificateChangesNothing(t *testing.T) {
 	work.Go(func() { s.tls.follow(ctx) })
 	deadline, tick := time.Now().Add(time.Minute), time.NewTicker(10*time.Millisecond)
 	defer tick.Stop()
-	for !strings.Contains(log.String(), "could not be read again") && time.Now().Before(deadline) {
+	for !strings.Contains(log.String(), "failed to reload") && time.Now().Before(deadline) {
 		<-tick.C
 	}
 	certtest.WriteFile(t, s.files.ClientCAFile, s.authority.PEM())
@@ -227,7 +227,7 @@ func TestABrokenCertificateChangesNothing(t *testing.T) {
 	s.until("good")
 	cancel()
 	work.Wait()
-	if got := log.String(); strings.Count(got, "could not be read again") != 1 || !strings.Contains(got, "was read again") || strings.Contains(got, "PRIVATE") {
+	if got := log.String(); strings.Count(got, "failed to reload") != 1 || !strings.Contains(got, "certificate reloaded") || strings.Contains(got, "PRIVATE") {
 		t.Errorf("log: %s", got)
 	}
 }

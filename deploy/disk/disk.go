@@ -25,7 +25,7 @@ type Space struct {
 func Look(dir string) (Space, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
-		return Space{}, fmt.Errorf("look at the disk of %s: %w", dir, err)
+		return Space{}, fmt.Errorf("read disk usage of %s: %w", dir, err)
 	}
 	return Space{Total: int64(s.Blocks) * s.Bsize, Used: int64(s.Blocks-s.Bfree) * s.Bsize, Free: int64(s.Bavail) * s.Bsize}, nil
 }
@@ -153,7 +153,7 @@ func (w *Watch) Full() error {
 	if !s.Full {
 		return nil
 	}
-	return fmt.Errorf("%w: %d MiB of %d MiB are free, and %d MiB are kept free", ErrFull, s.Free>>20, s.Total>>20, s.KeepFree>>20)
+	return fmt.Errorf("%w: %d MiB of %d MiB are free; disk.keep_free is %d MiB", ErrFull, s.Free>>20, s.Total>>20, s.KeepFree>>20)
 }
 
 // margin is how much more than KeepFree must be free before a full disk has room again.
@@ -169,7 +169,7 @@ func (w *Watch) set(s State) {
 func (w *Watch) look() {
 	now, err := w.o.Look()
 	if err != nil {
-		w.o.Log.Error("the disk cannot be looked at", "err", err)
+		w.o.Log.Error("failed to read disk usage", "err", err)
 		return
 	}
 	before := w.State()
@@ -187,16 +187,16 @@ func (w *Watch) look() {
 	w.set(after)
 	if after.Full != before.Full {
 		if after.Full {
-			w.o.Log.Error("the disk is nearly full: nothing is stored until there is room", "free", now.Free, "total", now.Total, "keep_free", w.o.KeepFree)
+			w.o.Log.Error("disk is nearly full; rejecting sends until space is freed", "free", now.Free, "total", now.Total, "keep_free", w.o.KeepFree)
 		} else {
-			w.o.Log.Warn("the disk has room again", "free", now.Free, "total", now.Total)
+			w.o.Log.Warn("disk has free space again", "free", now.Free, "total", now.Total)
 		}
 	}
 	switch {
 	case after.Reserve < before.Reserve:
-		w.o.Log.Warn("the reserve of the disk was given up", "free", now.Free)
+		w.o.Log.Warn("released the disk reserve", "free", now.Free)
 	case after.Reserve > before.Reserve:
-		w.o.Log.Info("the reserve of the disk was taken", "reserve", after.Reserve, "free", now.Free)
+		w.o.Log.Info("allocated the disk reserve", "reserve", after.Reserve, "free", now.Free)
 	}
 }
 
@@ -208,14 +208,14 @@ func (w *Watch) reserve(held int64, now Space) int64 {
 	switch {
 	case held > 0 && (now.Free < w.o.KeepFree/4 || w.o.Reserve < 0):
 		if err := os.Remove(w.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			w.o.Log.Error("the reserve of the disk cannot be given up", "err", err)
+			w.o.Log.Error("failed to release the disk reserve", "err", err)
 			return held
 		}
 		w.given = max(w.o.Reserve, 0)
 		return 0
 	case held == 0 && w.o.Reserve > 0 && now.Free >= w.o.KeepFree+w.margin()+w.o.Reserve:
 		if err := w.take(); err != nil {
-			w.o.Log.Warn("the reserve of the disk cannot be taken", "err", err)
+			w.o.Log.Warn("failed to allocate the disk reserve; continuing without one", "err", err)
 			w.o.Reserve = -1 // a file system without it; the rest works
 			_ = os.Remove(w.path())
 			w.given = 0

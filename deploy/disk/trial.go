@@ -20,7 +20,7 @@ const (
 )
 
 // ErrBroken says that the disk takes no writes.
-var ErrBroken = errors.New("the disk fails")
+var ErrBroken = errors.New("the disk is failing")
 
 // Broken returns an error that wraps ErrBroken while the disk takes no writes. A full disk is not
 // broken.
@@ -31,7 +31,7 @@ func (w *Watch) Broken() error {
 	case w.broken != nil:
 		return fmt.Errorf("%w: %w", ErrBroken, w.broken)
 	case !w.tried.IsZero() && time.Since(w.tried) > stuckAfter:
-		return fmt.Errorf("%w: a write has taken %v", ErrBroken, time.Since(w.tried).Truncate(time.Second))
+		return fmt.Errorf("%w: a write has been blocked for %v", ErrBroken, time.Since(w.tried).Truncate(time.Second))
 	}
 	return nil
 }
@@ -51,9 +51,9 @@ func (w *Watch) try() {
 	w.mu.Unlock()
 	switch {
 	case before == nil && err != nil:
-		w.o.Log.Error("the disk fails: the node gets no requests until it takes writes again", "err", err)
+		w.o.Log.Error("disk write failed; its replicas are unavailable until writes succeed", "err", err)
 	case before != nil && err == nil:
-		w.o.Log.Warn("the disk takes writes again")
+		w.o.Log.Warn("disk accepts writes again")
 	}
 }
 

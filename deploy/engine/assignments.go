@@ -28,7 +28,7 @@ func (m *Member) finishAssignments() {
 	}
 	decided, err := natspriv.OpenApplyQueue(node)
 	if err != nil {
-		m.log.LogAttrs(context.Background(), slog.LevelWarn, "files of streams that are being opened may stay open", slog.Any("err", err))
+		m.log.LogAttrs(context.Background(), slog.LevelWarn, "cannot read the nats-server apply queue; Raft logs may stay open after shutdown", slog.Any("err", err))
 		return
 	}
 	t := time.NewTicker(pollEvery)

@@ -29,7 +29,7 @@ func (m *Member) overhear(ctx context.Context) *awaited {
 	ctx, a.stop = context.WithCancel(ctx)
 	m.watcher.Go(func() {
 		if err := m.overhearInto(ctx, a); err != nil {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "queues that were idle get their leaders in any order", slog.Any("err", err))
+			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot observe stream requests; failover will not prioritize requested queues", slog.Any("err", err))
 		}
 	})
 	return a

@@ -30,7 +30,7 @@ func (m *Member) spareBusyRoutes(ctx context.Context) {
 		}
 		members, err := natspriv.RoutesOf(m.server)
 		if err != nil {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "an overload may close routes to other members: the engine is another one", slog.Any("err", err))
+			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read nats-server route state; routes may time out under overload", slog.Any("err", err))
 			return
 		}
 		now := make(map[uint64]routeHistory, len(before))

@@ -22,14 +22,14 @@ func (o Options) repair(engine string) error {
 		return err
 	}
 	if later && len(damaged) > 0 {
-		return refuse(ErrNewerData, "%s cannot be read by the engine %s, and %s has written there; run the version that was here, or a newer one. Nothing was changed", damaged[0], Version, engine)
+		return refuse(ErrNewerData, "%s is unreadable for nats-server %s and may have been written by %s; run that version or a newer one. Nothing was changed", damaged[0], Version, engine)
 	}
 	for _, path := range damaged {
 		to, err := o.moveDamaged(path)
 		if err != nil {
-			return fmt.Errorf("put a damaged file aside: %w", err)
+			return fmt.Errorf("quarantine a corrupt file: %w", err)
 		}
-		o.Log.LogAttrs(context.Background(), slog.LevelError, "a file is damaged: it is put aside and made anew", slog.String("file", path), slog.String("aside", to))
+		o.Log.LogAttrs(context.Background(), slog.LevelError, "quarantined a corrupt file; it will be recreated", slog.String("file", path), slog.String("aside", to))
 	}
 	if later {
 		return nil
@@ -68,7 +68,7 @@ func (o Options) damaged() ([]string, error) {
 func (o Options) unless(pattern string, whole func(path string, text []byte) (bool, error)) (bad []string, err error) {
 	all, err := filepath.Glob(filepath.Join(o.storeDir(), "jetstream", pattern))
 	if err != nil {
-		return nil, fmt.Errorf("look for damaged files: %w", err)
+		return nil, fmt.Errorf("scan for corrupt files: %w", err)
 	}
 	for _, path := range all {
 		text, err := os.ReadFile(path)
@@ -76,7 +76,7 @@ func (o Options) unless(pattern string, whole func(path string, text []byte) (bo
 			continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("look for damaged files: %w", err)
+			return nil, fmt.Errorf("scan for corrupt files: %w", err)
 		}
 		ok, err := whole(path, text)
 		if err != nil {

@@ -30,10 +30,10 @@ func newer(a, b string) bool { return semver.Compare("v"+a, "v"+b) > 0 }
 // readable refuses data that a newer build or server has written, if this one may misread it.
 func (have identity) readable(dir string) error {
 	if have.Format > Format {
-		return refuse(ErrNewerData, "%s has data of format %d, and this version reads up to %d; run the version that was here, or a newer one. Nothing was changed", dir, have.Format, Format)
+		return refuse(ErrNewerData, "%s has data format %d, but this version supports up to %d; run the version that wrote it, or a newer one. Nothing was changed", dir, have.Format, Format)
 	}
 	if semver.Compare(semver.Major("v"+have.Engine), semver.Major("v"+Version)) > 0 {
-		return refuse(ErrNewerData, "%s was written by the engine %s, and this version has %s; run the version that was here, or a newer one. Nothing was changed", dir, have.Engine, Version)
+		return refuse(ErrNewerData, "%s was written by nats-server %s, but this version embeds %s; run the version that wrote it, or a newer one. Nothing was changed", dir, have.Engine, Version)
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func (have identity) sign(dir string, log *slog.Logger) identity {
 		return have
 	}
 	if err := next.write(dir); err != nil { // the start goes on with a full disk
-		log.LogAttrs(context.Background(), slog.LevelWarn, "the data folder does not say which version writes there", slog.Any("err", err))
+		log.LogAttrs(context.Background(), slog.LevelWarn, "failed to record the nats-server version in the data directory", slog.Any("err", err))
 	}
 	return next
 }

@@ -48,7 +48,7 @@ func (m *Member) HandOver(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("hand over: %w: of %d streams and consumers nobody else has the lead yet", context.Cause(ctx), left)
+			return fmt.Errorf("transfer leadership: %w: %d streams and consumers have no new leader yet", context.Cause(ctx), left)
 		case <-time.After(min(max(4*time.Since(begin), leastPause), mostPause)):
 		}
 	}
@@ -111,7 +111,7 @@ func (h *handover) look() (left int, err error) {
 func (h *handover) give(g raftGroup) {
 	h.given[g.name] = true
 	if err := g.stepDown(); err != nil { // it has just lost the lead, or is being deleted
-		h.member.log.LogAttrs(context.Background(), slog.LevelDebug, "could not step down", slog.String("group", g.name), slog.Any("err", err))
+		h.member.log.LogAttrs(context.Background(), slog.LevelDebug, "failed to step down", slog.String("group", g.name), slog.Any("err", err))
 	}
 }
 

@@ -29,12 +29,12 @@ const (
 func (m *Member) beat(ctx context.Context) {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "idle queues will cost more: the engine is another one", slog.Any("err", err))
+		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read nats-server Raft state; idle queues will use more CPU", slog.Any("err", err))
 		return
 	}
 	calls, err := m.openRollCalls(nodes)
 	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "idle queues will cost more", slog.Any("err", err))
+		m.log.LogAttrs(ctx, slog.LevelWarn, "failed to start coalesced heartbeats; idle queues will use more CPU", slog.Any("err", err))
 		return
 	}
 	defer calls.conn.Close()

@@ -50,7 +50,7 @@ func (have identity) MarshalJSON() ([]byte, error) {
 // key may be an older one.
 func (want identity) claim(dir string) (have identity, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return have, fmt.Errorf("make data folder: %w", err)
+		return have, fmt.Errorf("create data directory: %w", err)
 	}
 	path := filepath.Join(dir, identityFile)
 	data, err := os.ReadFile(path)
@@ -58,23 +58,23 @@ func (want identity) claim(dir string) (have identity, err error) {
 		return want, want.mark(dir)
 	}
 	if err != nil {
-		return have, fmt.Errorf("read identity of the data folder: %w", err)
+		return have, fmt.Errorf("read identity of the data directory: %w", err)
 	}
 	if err := json.Unmarshal(data, &have); err != nil {
-		return have, refuse(ErrForeignData, "%s is damaged: %v", path, err)
+		return have, refuse(ErrForeignData, "%s is corrupt: %v", path, err)
 	}
 	if err := have.readable(dir); err != nil {
 		return have, err
 	}
 	switch {
 	case have.Cluster != want.Cluster:
-		return have, refuse(ErrForeignData, "%s holds data of the cluster %s, this is %s", dir, have.Cluster, want.Cluster)
+		return have, refuse(ErrForeignData, "%s belongs to cluster %s, not %s", dir, have.Cluster, want.Cluster)
 	case have.Name != want.Name:
-		return have, refuse(ErrForeignData, "%s holds data of the member %s, this is %s", dir, have.Name, want.Name)
+		return have, refuse(ErrForeignData, "%s belongs to member %s, not %s", dir, have.Name, want.Name)
 	case have.Encrypted && !want.Encrypted:
-		return have, refuse(ErrEncrypted, "%s holds encrypted data, and encryption is off", dir)
+		return have, refuse(ErrEncrypted, "%s holds encrypted data, but disk.encrypted is false", dir)
 	case want.Encrypted && !have.Encrypted:
-		return have, refuse(ErrEncrypted, "%s holds data that is not encrypted, and encryption is on: start with an empty folder", dir)
+		return have, refuse(ErrEncrypted, "%s holds unencrypted data, but disk.encrypted is true; start with an empty directory", dir)
 	}
 	return have, nil
 }
@@ -89,18 +89,18 @@ func (have identity) storeKey(dir string, all []seal.Key) (string, error) {
 			return hex.EncodeToString(k.Secret[:]), nil
 		}
 	}
-	return "", refuse(ErrEncrypted, "%s is encrypted under the key %d, which is not among the keys", dir, have.Key)
+	return "", refuse(ErrEncrypted, "%s is encrypted with key %d, which is missing from the keys directory", dir, have.Key)
 }
 
 func (want identity) mark(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return fmt.Errorf("look at data folder: %w", err)
+		return fmt.Errorf("list data directory: %w", err)
 	}
 	for _, e := range entries {
 		// A crash can leave the first, and new file systems have the second. A disk is watched before its member starts.
 		if e.Name() != identityFile+".new" && e.Name() != "lost+found" && !disk.OwnsFile(e.Name()) {
-			return refuse(ErrForeignData, "%s is not empty and not marked as a member's", dir)
+			return refuse(ErrForeignData, "%s is not empty and has no member.json", dir)
 		}
 	}
 	return want.write(dir)
@@ -112,7 +112,7 @@ func (want identity) write(dir string) error {
 		err = files.Replace(filepath.Join(dir, identityFile), append(data, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("mark data folder: %w", err)
+		return fmt.Errorf("mark data directory: %w", err)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (o Options) budget() (int64, error) {
 		budget = share(space.Total, o.SharedBy)
 	}
 	if budget < least {
-		return 0, refuse(ErrDiskTooSmall, "%s leaves %d MiB for messages, want at least %d MiB", o.Dir, budget>>20, least>>20)
+		return 0, refuse(ErrDiskTooSmall, "%s allows %d MiB for messages; at least %d MiB are required", o.Dir, budget>>20, least>>20)
 	}
 	return budget, nil
 }

@@ -28,7 +28,7 @@ func (m *Member) awaitLearners(ctx context.Context) {
 	var once sync.Once
 	warn := func(err error) {
 		once.Do(func() {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "a queue that moves may have two replicas for a time", slog.Any("err", err))
+			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot track Raft learners; a moving queue may briefly have only two replicas", slog.Any("err", err))
 		})
 	}
 	nodes, err := raftNodesOf(m.server)

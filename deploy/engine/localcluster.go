@@ -204,7 +204,7 @@ func (c *LocalCluster) Restart(i int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.members[i] != nil {
-		return fmt.Errorf("restart member %d: it runs", i)
+		return fmt.Errorf("restart member %d: already running", i)
 	}
 	for attempt := 1; ; attempt++ {
 		m, err := Start(c.options(i))

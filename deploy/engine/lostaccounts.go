@@ -36,7 +36,7 @@ func readAccounts(dir string, log *slog.Logger) (map[string]bool, error) {
 			had[public] = true
 			continue
 		}
-		log.LogAttrs(context.Background(), slog.LevelWarn, "the file of an account is damaged and put aside", slog.String("file", path))
+		log.LogAttrs(context.Background(), slog.LevelWarn, "quarantined a corrupt account file", slog.String("file", path))
 		if err := os.Rename(path, path+".damaged"); err != nil {
 			return nil, err
 		}
@@ -76,7 +76,7 @@ func (m *Member) restore(ctx context.Context, tokens map[string]string) (again b
 	}
 	r, ok := m.server.AccountResolver().(*resolver)
 	if !ok {
-		return false, errors.New("the member keeps no accounts")
+		return false, errors.New("the member has no account resolver")
 	}
 	var lost []string
 	for public, token := range tokens {
@@ -88,7 +88,7 @@ func (m *Member) restore(ctx context.Context, tokens map[string]string) (again b
 		if have, err := r.LoadAcc(public); err == nil && readable(public, have) {
 			continue // a peer had it
 		}
-		m.log.LogAttrs(ctx, slog.LevelWarn, "an account was lost and is restored", slog.String("account", public))
+		m.log.LogAttrs(ctx, slog.LevelWarn, "restoring a lost account", slog.String("account", public))
 		if err := r.Store(public, token); err != nil {
 			return false, fmt.Errorf("restore account: %w", err)
 		}
@@ -136,7 +136,7 @@ func (s *Supervisor) Restore(ctx context.Context, tokens map[string]string) erro
 }
 
 func (s *Supervisor) findStreams(ctx context.Context) error {
-	s.log.LogAttrs(ctx, slog.LevelWarn, "the member runs anew to find the streams of accounts that it had lost")
+	s.log.LogAttrs(ctx, slog.LevelWarn, "restarting the embedded server to load the streams of restored accounts")
 	return s.Work(ctx, func(string) error { return nil })
 }
 

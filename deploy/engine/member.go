@@ -76,7 +76,7 @@ func Start(o Options) (*Member, error) {
 	unowned, err := o.unowned(had)
 	if err != nil {
 		resolver.Close()
-		return nil, fmt.Errorf("look for the streams of lost accounts: %w", err)
+		return nil, fmt.Errorf("find the streams of lost accounts: %w", err)
 	}
 	so, err := o.serverOptions(budget, resolver, storeKey)
 	if err != nil {
@@ -126,7 +126,7 @@ func probePort(addr string) error {
 func (m *Member) run(so *server.Options) error {
 	s, err := server.NewServer(so)
 	if err != nil {
-		return fmt.Errorf("make embedded server: %w", err)
+		return fmt.Errorf("create embedded server: %w", err)
 	}
 	m.server = s
 	diverged := make(chan string, mostDiverged)
@@ -181,9 +181,9 @@ func (m *Member) awaitListeners(started <-chan struct{}) error {
 			due.Reset(limit)
 		case <-due.C:
 			if started == nil {
-				return refuse(ErrFailed, "it does not listen after %v", limit)
+				return refuse(ErrFailed, "not listening after %v", limit)
 			}
-			m.log.LogAttrs(context.Background(), slog.LevelWarn, "the member still reads what it has stored", slog.Duration("for", time.Since(begin).Round(time.Second)))
+			m.log.LogAttrs(context.Background(), slog.LevelWarn, "still recovering stored data", slog.Duration("for", time.Since(begin).Round(time.Second)))
 		default:
 		}
 	}
@@ -197,10 +197,10 @@ func (m *Member) verify() error {
 		return fmt.Errorf("read storage state: %w", err)
 	}
 	if info.Disabled {
-		return refuse(ErrStorageLost, "storage is off right after the start")
+		return refuse(ErrStorageLost, "JetStream is disabled immediately after startup")
 	}
 	if !info.Config.SyncAlways {
-		return refuse(ErrNotSynced, "the server reports that syncing is off")
+		return refuse(ErrNotSynced, "the server reports that fsync is disabled")
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func (m *Member) Stop(ctx context.Context) error {
 	}
 	// The server has its own way for those that are left.
 	if err := m.HandOver(ctx); err != nil {
-		m.log.LogAttrs(ctx, slog.LevelInfo, "not all was handed over", slog.Any("err", err))
+		m.log.LogAttrs(ctx, slog.LevelInfo, "leadership transfer incomplete; remaining streams will hold elections", slog.Any("err", err))
 	}
 	done := make(chan struct{})
 	go func() { // ends with the server; awaited by shut
@@ -287,7 +287,7 @@ func (m *Member) shut(also <-chan struct{}) error {
 		return nil
 	case <-limit.C:
 		err := refuse(ErrStuck, "member %s", m.opts.Name)
-		m.log.LogAttrs(context.Background(), slog.LevelError, "the member does not end", slog.Any("err", err))
+		m.log.LogAttrs(context.Background(), slog.LevelError, "embedded server did not shut down", slog.Any("err", err))
 		return err
 	}
 }

@@ -98,12 +98,12 @@ func (o Options) check() error {
 	case o.Name == "" || strings.ContainsAny(o.Name, " .*>/\\\t\r\n"):
 		return refuse(ErrOptions, "the member's name %q must be one word", o.Name)
 	case o.Dir == "":
-		return refuse(ErrOptions, "the data folder is not set")
+		return refuse(ErrOptions, "the data directory is not set")
 	case o.Keys == nil:
 		return refuse(ErrOptions, "the key material is not set")
 	}
 	if len(o.Routes) < replicas {
-		return refuse(ErrTooFewReplicas, "%d members are listed, want at least %d", len(o.Routes), replicas)
+		return refuse(ErrTooFewReplicas, "%d members are listed; at least %d are required", len(o.Routes), replicas)
 	}
 	seen := make(map[string]bool)
 	for _, r := range append([]string{o.RouteAddr}, o.Routes...) {

@@ -26,7 +26,7 @@ func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error
 		due = time.Now().Add(lookEvery)
 		unled, err := m.healthyWhereLed()
 		if err == nil && unled > 0 {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "the node serves although some of its streams have no leader", slog.Int("streams", unled))
+			m.log.LogAttrs(ctx, slog.LevelWarn, "serving requests although some streams have no leader", slog.Int("streams", unled))
 		}
 		return err
 	})
@@ -135,7 +135,7 @@ func (m *Member) Serving() error {
 		return err
 	}
 	if m.silent.Load() {
-		return errors.New("storage: it does not answer")
+		return errors.New("storage: not responding")
 	}
 	if len(m.routes()) == 0 { // the server itself goes on to believe in its leader for up to 10 s
 		return fmt.Errorf("cluster: %w", ErrAlone)

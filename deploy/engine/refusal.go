@@ -8,16 +8,16 @@ import (
 // Reasons why a member does not start, or stops by itself. Start adds a sentence for the operator.
 var (
 	ErrOptions        = errors.New("the options are incomplete")
-	ErrNotSynced      = errors.New("writes would not be synced to disk before they are confirmed")
+	ErrNotSynced      = errors.New("writes would be confirmed without fsync")
 	ErrTooFewReplicas = errors.New("there are too few replicas")
-	ErrForeignData    = errors.New("the data folder belongs to another member")
-	ErrNewerData      = errors.New("the data is of a newer version")
-	ErrEncrypted      = errors.New("the data folder is encrypted otherwise than configured")
-	ErrPortTaken      = errors.New("the port is taken")
+	ErrForeignData    = errors.New("the data directory belongs to another member")
+	ErrNewerData      = errors.New("the data was written by a newer version")
+	ErrEncrypted      = errors.New("the data directory's encryption does not match the configuration")
+	ErrPortTaken      = errors.New("the port is in use")
 	ErrDiskTooSmall   = errors.New("the disk is too small")
-	ErrStorageLost    = errors.New("the member has stopped using its storage")
+	ErrStorageLost    = errors.New("the member has lost its storage")
 	ErrStopped        = errors.New("the member has stopped")
-	ErrStuck          = errors.New("the embedded server does not end, so that its process has to")
+	ErrStuck          = errors.New("the embedded server is stuck and the process must restart")
 	ErrFailed         = errors.New("the embedded server failed")
 )
 

@@ -20,7 +20,7 @@ var refusals = []struct {
 	said *regexp.Regexp
 	why  string
 }{
-	{regexp.MustCompile(`TLS route handshake error: `), "a node has other keys, or none: all nodes need the same keys folder"},
+	{regexp.MustCompile(`TLS route handshake error: `), "a node has other keys, or none: all nodes need the same keys directory"},
 	{regexp.MustCompile(`Remote server has a duplicate name: "(.*)"`), "two nodes have the name $1"},
 }
 

@@ -80,11 +80,11 @@ func (m *Member) HeldByStream(account string, counts func(stream string) bool) (
 		return nil, err
 	}
 	if m.silent.Load() {
-		return nil, errors.New("the storage does not answer")
+		return nil, errors.New("storage is not responding")
 	}
 	info, err := m.server.JszAccount(&server.JSzOptions{Account: account, Streams: true})
 	if err != nil {
-		return nil, fmt.Errorf("look at what member %s stores: %w", m.opts.Name, err)
+		return nil, fmt.Errorf("read storage usage of member %s: %w", m.opts.Name, err)
 	}
 	held = make(map[string]int64, len(info.Streams))
 	for _, s := range info.Streams {

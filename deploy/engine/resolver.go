@@ -48,10 +48,10 @@ func (o Options) accountsDir() string { return filepath.Join(o.Dir, "accounts") 
 func openResolver(o Options, budget int64) (*resolver, map[string]bool, error) {
 	dir := o.accountsDir()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, nil, fmt.Errorf("make folder of accounts: %w", err)
+		return nil, nil, fmt.Errorf("create accounts directory: %w", err)
 	}
 	if err := keepSynced(dir); err != nil {
-		o.Log.LogAttrs(context.Background(), slog.LevelWarn, "new accounts may be lost when all nodes lose their power at once; the start restores them", slog.Any("err", err))
+		o.Log.LogAttrs(context.Background(), slog.LevelWarn, "cannot enable synchronous writes for account files; any lost in a power cut are restored at startup", slog.Any("err", err))
 	}
 	had, err := readAccounts(dir, o.Log)
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 func (m *Member) reunite(ctx context.Context) {
 	system, err := m.SystemConn()
 	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "after a fault of the network no queues will be made for up to 10 s", slog.Any("err", err))
+		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot announce capacity; queue creation may fail for up to 10 s after a partition", slog.Any("err", err))
 		return
 	}
 	defer system.Close()
@@ -35,7 +35,7 @@ func (m *Member) reunite(ctx context.Context) {
 		case now := <-t.C:
 			if unreached == nil {
 				if unreached = m.countAbsent(&routes); unreached != nil {
-					m.log.LogAttrs(ctx, slog.LevelWarn, "no queues will wake while a member is down that was so at the start", slog.Any("err", unreached))
+					m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read the nats-server member list; queues may not resume while a node has been down since startup", slog.Any("err", unreached))
 				}
 			}
 			if made := routes.newest(now); made.After(newest) {

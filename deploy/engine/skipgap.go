@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNotStalled means that a replica has got a leader, or more messages, since it was seen stalled.
-var ErrNotStalled = errors.New("the replica is not stalled any more")
+var ErrNotStalled = errors.New("the replica is no longer stalled")
 
 // Forward lets stalled replicas go on after their snapshots. What they lack up to there counts as
 // removed. So it is only for replicas of which no other member has any of that.
@@ -25,7 +25,7 @@ func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 			errs = append(errs, fmt.Errorf("stream %s: %w", one.Stream, err))
 			continue
 		}
-		s.log.LogAttrs(ctx, slog.LevelError, "a stream that no member could lead goes on", slog.String("account", one.Account),
+		s.log.LogAttrs(ctx, slog.LevelError, "skipped a gap that no replica could fill; the stalled stream resumes", slog.String("account", one.Account),
 			slog.String("stream", one.Stream), slog.Uint64("from", one.Last), slog.Uint64("to", one.Snapshot))
 	}
 	return errors.Join(errs...)

@@ -247,7 +247,7 @@ func TestAStartWaitsForAStoreThatTakesLongToRead(t *testing.T) {
 		switch {
 		case strings.HasSuffix(line, "Starting JetStream"):
 			<-reading.Done()
-		case strings.Contains(line, "still reads"):
+		case strings.Contains(line, "still recovering"):
 			said()
 		}
 	}})

@@ -29,10 +29,10 @@ func (m *Member) watch(ctx context.Context) {
 		silent := answers.look()
 		m.silent.Store(silent >= silentFor)
 		if silent == silentFor {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "the storage does not answer")
+			m.log.LogAttrs(ctx, slog.LevelWarn, "storage is not responding")
 		}
 		if reads.look(silent >= silentFor, heapSize()) {
-			err := refuse(ErrStuck, "it goes over all sequences up to one that is damaged")
+			err := refuse(ErrStuck, "a corrupt sequence number caused an unbounded scan")
 			m.fail(errors.Join(err, m.opts.wantSearch()))
 			return
 		}
@@ -46,7 +46,7 @@ func (m *Member) storage() error {
 	case !m.server.Running():
 		return refuse(ErrStopped, "the embedded server is not running")
 	case !m.server.JetStreamEnabled():
-		return refuse(ErrStorageLost, "storage was switched off, as happens when the disk is full or fails")
+		return refuse(ErrStorageLost, "JetStream was disabled, usually because the disk is full or failing")
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (m *Member) succeed(ctx context.Context) {
 		_, err = nodes.followers()
 	}
 	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "when a member dies, what it led will wait for seconds: the engine is another one", slog.Any("err", err))
+		m.log.LogAttrs(ctx, slog.LevelWarn, "fast failover unavailable: cannot read nats-server Raft state; using the 4-9 s election timeout", slog.Any("err", err))
 		return
 	}
 	near := neighbours{size: len(m.opts.Routes)}
@@ -59,7 +59,7 @@ func (m *Member) succeed(ctx context.Context) {
 		now := time.Now()
 		died, majority := near.look(now, routes.members(now))
 		for _, name := range died {
-			m.log.LogAttrs(ctx, slog.LevelInfo, "another member has ended or cannot be reached", slog.String("gone", name))
+			m.log.LogAttrs(ctx, slog.LevelInfo, "peer is down or unreachable", slog.String("gone", name))
 		}
 		deposed.add(s.look(ctx, now, &near, majority, len(died) > 0))
 		quorums.look(now, len(died) > 0)
@@ -149,7 +149,7 @@ func (s *succession) look(ctx context.Context, now time.Time, near *neighbours, 
 		under++
 	}
 	if len(s.vacant) == 0 && s.asked > 0 {
-		s.log.LogAttrs(ctx, slog.LevelInfo, "what it led has other leaders", slog.Int("asked_for", s.asked), slog.Duration("after", now.Sub(s.since)))
+		s.log.LogAttrs(ctx, slog.LevelInfo, "leader failover complete", slog.Int("asked_for", s.asked), slog.Duration("after", now.Sub(s.since)))
 	}
 	return won
 }
@@ -187,7 +187,7 @@ func (s *succession) search(ctx context.Context, now time.Time) {
 	s.searched = now
 	groups, err := s.groups()
 	if err != nil {
-		s.log.LogAttrs(ctx, slog.LevelWarn, "what the member led waits for seconds: the engine is another one", slog.Any("err", err))
+		s.log.LogAttrs(ctx, slog.LevelWarn, "fast failover unavailable: cannot read nats-server Raft state; using the 4-9 s election timeout", slog.Any("err", err))
 		return
 	}
 	if len(s.vacant) == 0 {

@@ -97,7 +97,7 @@ func (s *Supervisor) keep(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case err := <-m.Failed():
-			s.log.LogAttrs(ctx, slog.LevelError, "the member failed and is started again when it can run", slog.Any("err", err))
+			s.log.LogAttrs(ctx, slog.LevelError, "embedded server failed; it will restart when its disk is usable", slog.Any("err", err))
 			s.leave(err)
 			if !errors.Is(err, ErrStuck) {
 				err = m.Abort()
@@ -107,7 +107,7 @@ func (s *Supervisor) keep(ctx context.Context) {
 				return
 			}
 		case j := <-s.jobs:
-			s.leave(errors.New("its folder is being worked on"))
+			s.leave(errors.New("stopped for repair"))
 			stopping, cancel := context.WithTimeout(ctx, handOver)
 			err := m.Stop(stopping)
 			cancel()
@@ -117,7 +117,7 @@ func (s *Supervisor) keep(ctx context.Context) {
 				return
 			}
 			if err != nil {
-				s.log.LogAttrs(ctx, slog.LevelWarn, "the member was cut short", slog.Any("err", err))
+				s.log.LogAttrs(ctx, slog.LevelWarn, "graceful shutdown of the embedded server timed out", slog.Any("err", err))
 			}
 			j.done <- j.f(s.opts.storeDir())
 			atOnce = true
@@ -185,14 +185,14 @@ func (s *Supervisor) fill(ctx context.Context, pause *time.Duration, atOnce bool
 			s.member, s.down = m, nil
 			s.restarts++
 			s.mu.Unlock()
-			s.log.LogAttrs(ctx, slog.LevelWarn, "the member runs again")
+			s.log.LogAttrs(ctx, slog.LevelWarn, "embedded server restarted")
 			if len(m.unowned) > 0 {
 				s.work.Go(func() { s.awaitAccounts(ctx, m) })
 			}
 			return true
 		}
 		s.leave(err)
-		s.log.LogAttrs(ctx, slog.LevelWarn, "the member cannot run yet", slog.Any("err", err), slog.Duration("next", *pause))
+		s.log.LogAttrs(ctx, slog.LevelWarn, "failed to restart the embedded server; will retry", slog.Any("err", err), slog.Duration("next", *pause))
 	}
 }
 
@@ -203,18 +203,18 @@ func (o Options) storeDir() string { return filepath.Join(o.Dir, "store") }
 // know.
 func (o Options) fit() error {
 	if _, err := os.Stat(filepath.Join(o.Dir, identityFile)); err != nil {
-		return refuse(ErrForeignData, "the mark of the data folder cannot be read: %v", err)
+		return refuse(ErrForeignData, "cannot read member.json; check that the disk is mounted: %v", err)
 	}
 	space, err := disk.Look(o.Dir)
 	if err != nil {
 		return err
 	}
 	if space.Free < restartFree {
-		return refuse(ErrStorageLost, "%d MiB are free, want %d MiB to start with", space.Free>>20, int64(restartFree)>>20)
+		return refuse(ErrStorageLost, "%d MiB are free; %d MiB are required to start", space.Free>>20, int64(restartFree)>>20)
 	}
 	path := filepath.Join(o.Dir, "try")
 	if err := errors.Join(files.Write(path, make([]byte, 4096)), os.Remove(path)); err != nil {
-		return refuse(ErrStorageLost, "the data folder takes no files: %v", err)
+		return refuse(ErrStorageLost, "the data directory is not writable: %v", err)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func keepSynced(dir string) error {
 		err = setFlags(dir, flagSync)
 	}
 	if err != nil {
-		return fmt.Errorf("sync what is written to %s: %w", dir, err)
+		return fmt.Errorf("enable synchronous writes for %s: %w", dir, err)
 	}
 	return nil
 }

@@ -20,11 +20,11 @@ func (m *Member) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 func dialSystem(p nats.InProcessConnProvider, set *keys.Set, opts []nats.Option) (*nats.Conn, error) {
 	user, err := nkeys.CreateUser()
 	if err != nil {
-		return nil, fmt.Errorf("make system user: %w", err)
+		return nil, fmt.Errorf("create system user: %w", err)
 	}
 	pub, err := user.PublicKey()
 	if err != nil {
-		return nil, fmt.Errorf("make system user: %w", err)
+		return nil, fmt.Errorf("create system user: %w", err)
 	}
 	mint := func() (string, error) {
 		claims := jwt.NewUserClaims(pub)

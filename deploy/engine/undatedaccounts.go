@@ -18,26 +18,26 @@ import (
 func signUndated(token string, signing nkeys.KeyPair) (string, error) {
 	parts := strings.Split(token, ".") // header, claims, signature
 	if len(parts) != 3 {
-		return "", errors.New("sign account anew: it is no token")
+		return "", errors.New("re-sign account: malformed JWT")
 	}
 	text, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil {
-		return "", fmt.Errorf("sign account anew: %w", err)
+		return "", fmt.Errorf("re-sign account: %w", err)
 	}
 	var claims map[string]any
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber() // limits are large
 	if err := d.Decode(&claims); err != nil {
-		return "", fmt.Errorf("sign account anew: %w", err)
+		return "", fmt.Errorf("re-sign account: %w", err)
 	}
 	claims["iat"], claims["jti"] = 1, claims["sub"]
 	if text, err = json.Marshal(claims); err != nil {
-		return "", fmt.Errorf("sign account anew: %w", err)
+		return "", fmt.Errorf("re-sign account: %w", err)
 	}
 	signed := parts[0] + "." + base64.RawURLEncoding.EncodeToString(text)
 	signature, err := signing.Sign([]byte(signed))
 	if err != nil {
-		return "", fmt.Errorf("sign account anew: %w", err)
+		return "", fmt.Errorf("re-sign account: %w", err)
 	}
 	return signed + "." + base64.RawURLEncoding.EncodeToString(signature), nil
 }

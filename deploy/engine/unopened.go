@@ -32,7 +32,7 @@ func (s *Supervisor) reopen(ctx context.Context, all <-chan unopened) {
 			continue
 		}
 		tried[r] = true
-		s.log.LogAttrs(ctx, slog.LevelError, "a damaged stream cannot be opened: the member checks its files and starts again", slog.String("stream", r.stream))
+		s.log.LogAttrs(ctx, slog.LevelError, "cannot open a corrupt stream; checking its files and restarting the embedded server", slog.String("stream", r.stream))
 		err := s.Work(ctx, func(store string) error {
 			_, err := s.opts.moveDamaged(filepath.Join(store, "jetstream", r.account, "streams", r.stream, "msgs", "index.db"))
 			if errors.Is(err, fs.ErrNotExist) {
@@ -41,7 +41,7 @@ func (s *Supervisor) reopen(ctx context.Context, all <-chan unopened) {
 			return errors.Join(err, s.opts.wantSearch())
 		})
 		if err != nil && ctx.Err() == nil {
-			s.log.LogAttrs(ctx, slog.LevelError, "the stream stays closed", slog.String("stream", r.stream), slog.Any("err", err))
+			s.log.LogAttrs(ctx, slog.LevelError, "failed to recover a corrupt stream; its replica stays offline", slog.String("stream", r.stream), slog.Any("err", err))
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (s *Scrubber) compare(ctx context.Context) {
 			s.repairAll(ctx) // a reading has found damage: repair that first
 		}
 		if err := s.pass(ctx); err != nil && ctx.Err() == nil {
-			s.o.Log.LogAttrs(ctx, slog.LevelDebug, "replicas could not be compared", slog.Any("err", err))
+			s.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to compare replicas", slog.Any("err", err))
 		}
 		s.repairAll(ctx)
 	}
@@ -114,13 +114,13 @@ func (s *Scrubber) pass(ctx context.Context) error {
 	return nil
 }
 
-var errSilent = errors.New("not all nodes tell what they store")
+var errSilent = errors.New("not all nodes reported their replicas")
 
 // others asks the other nodes. With errSilent it returns the answers that have come.
 func (s *Scrubber) others(ctx context.Context, about *Question) ([]Words, error) {
 	others, err := s.o.Others(ctx, about)
 	if err == nil && len(others) != s.o.Nodes {
-		err = fmt.Errorf("%w: %d of %d others do", errSilent, len(others), s.o.Nodes)
+		err = fmt.Errorf("%w: %d of %d peers responded", errSilent, len(others), s.o.Nodes)
 	}
 	return others, err
 }

@@ -30,7 +30,7 @@ func Defuse(store string, within time.Duration, log *slog.Logger) error {
 	for _, kind := range []string{"streams", "_js_"} { // logs are files of the same kind
 		found, err := filepath.Glob(filepath.Join(store, "jetstream", "*", kind, "*", "msgs", "*.blk"))
 		if err != nil {
-			return fmt.Errorf("look for damaged sequences: %w", err)
+			return fmt.Errorf("scan for corrupt sequence numbers: %w", err)
 		}
 		paths = append(paths, found...)
 	}
@@ -46,7 +46,7 @@ func Defuse(store string, within time.Duration, log *slog.Logger) error {
 			break
 		}
 		if err := defuseFile(path, log); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("look for damaged sequences: %w", err)
+			return fmt.Errorf("scan for corrupt sequence numbers: %w", err)
 		}
 	}
 	return nil
@@ -81,11 +81,11 @@ func defuseFile(path string, log *slog.Logger) error {
 		}
 		if (r.gone || r.seq != last+1) && !whole(at) {
 			if last > 0 && r.seq > last+farAway {
-				report("a damaged sequence would stop the storage; its file is cut there", at)
+				report("found a corrupt sequence number; truncating the block there", at)
 				return overwrite(path, at, make([]byte, 4))
 			}
 			if right, found := rightSequence(data[at:r.next], last+1, check); found {
-				report("a record has a damaged sequence, which is mended", at)
+				report("repairing the corrupt sequence number of a record", at)
 				field := data[at+sequenceAt:][:8]
 				binary.LittleEndian.PutUint64(field, right)
 				if err := overwrite(path, at+sequenceAt, field); err != nil {
@@ -95,7 +95,7 @@ func defuseFile(path string, log *slog.Logger) error {
 			}
 		}
 		if field, right, wrong := r.wrongHeaderLength(); wrong && whole(at) { // the checksum covers all else
-			report("a record has a damaged length, which is mended", at)
+			report("repairing the corrupt header length of a record", at)
 			if err := overwrite(path, at+field, binary.LittleEndian.AppendUint32(nil, right)); err != nil {
 				return err
 			}

@@ -74,7 +74,7 @@ func suspect(own Replica, others []Replica, now time.Time, slack time.Duration) 
 				return suspicion{}, false
 			}
 		}
-		return suspicion{what: fmt.Sprintf("it lacks %d messages that the other replicas have", own.holes()), looks: 2}, true
+		return suspicion{what: fmt.Sprintf("the replica lacks %d messages that the other replicas have", own.holes()), looks: 2}, true
 	}
 	if own.Whole {
 		// A purge reaches one replica before the others, but not for long.
@@ -85,7 +85,7 @@ func suspect(own Replica, others []Replica, now time.Time, slack time.Duration) 
 			}
 		}
 		if late == len(others) {
-			return suspicion{what: fmt.Sprintf("it lacks the messages before %d, which the other replicas have", own.First), looks: 4}, true
+			return suspicion{what: fmt.Sprintf("the replica lacks the messages before %d, which the other replicas have", own.First), looks: 4}, true
 		}
 	}
 	// Replicas remove expired messages at different times, and a deleted message leaves the last
@@ -100,7 +100,7 @@ func suspect(own Replica, others []Replica, now time.Time, slack time.Duration) 
 	if own.First != a.First || own.Last != a.Last || same {
 		return suspicion{}, false
 	}
-	return suspicion{what: fmt.Sprintf("at sequence %d it holds %d messages in %d bytes, the other replicas %d in %d",
+	return suspicion{what: fmt.Sprintf("at sequence %d the replica holds %d messages in %d bytes, the other replicas %d in %d",
 		own.Last, own.Messages, own.Bytes, a.Messages, a.Bytes), looks: 3, lasting: !own.Whole}, true
 }
 
@@ -129,7 +129,7 @@ func differ(own []Sum, others [][]Sum) string {
 		case s.Bad != "":
 			return s.Bad
 		case s.From == a.From && s.To == a.To && s.Sum != a.Sum:
-			return fmt.Sprintf("messages %d to %d are not what the other replicas hold", s.From, s.To)
+			return fmt.Sprintf("messages %d to %d differ from the other replicas", s.From, s.To)
 		}
 	}
 	return ""

@@ -19,7 +19,7 @@ func (s *Scrubber) read(ctx context.Context) {
 	comparing := time.NewTicker(min(s.o.ReadEvery, compareEvery))
 	defer comparing.Stop()
 	if err := s.readAtStart(ctx); err != nil && ctx.Err() == nil {
-		s.o.Log.LogAttrs(ctx, slog.LevelWarn, "what was read after the start could not be compared", slog.Any("err", err))
+		s.o.Log.LogAttrs(ctx, slog.LevelWarn, "startup scrub failed to compare replicas", slog.Any("err", err))
 	}
 	for {
 		var err error
@@ -39,7 +39,7 @@ func (s *Scrubber) read(ctx context.Context) {
 			err = s.readAll(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			s.o.Log.LogAttrs(ctx, slog.LevelWarn, "not all files of the store could be read and compared", slog.Any("err", err))
+			s.o.Log.LogAttrs(ctx, slog.LevelWarn, "scrub failed to read or compare some files", slog.Any("err", err))
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (s *Scrubber) readAtStart(ctx context.Context) error {
 	failed = errors.Join(failed, s.confirmAll(ctx, later...))
 	select {
 	case <-s.first:
-		s.o.Log.LogAttrs(ctx, slog.LevelInfo, "replicas were read and compared after the start", slog.Int("read", streams), slog.Duration("took", time.Since(began)))
+		s.o.Log.LogAttrs(ctx, slog.LevelInfo, "startup scrub complete", slog.Int("read", streams), slog.Duration("took", time.Since(began)))
 	case <-ctx.Done():
 	}
 	return failed
@@ -147,7 +147,7 @@ func (s *Scrubber) examine(ctx context.Context, stream string) error {
 		return nil
 	}
 	if s.o.Unreadable {
-		s.found(r.Key, r.Project, "the storage cannot read a message of it")
+		s.found(r.Key, r.Project, "JetStream cannot read a message of the replica")
 		s.Now()
 		return nil
 	}
@@ -177,7 +177,7 @@ func (s *Scrubber) confirmAll(ctx context.Context, all ...damage) (failed error)
 
 // confirm asks the others to read a stream that this node cannot read whole.
 func (s *Scrubber) confirm(ctx context.Context, r Replica, bad string) error {
-	s.o.Log.LogAttrs(ctx, slog.LevelWarn, "a replica cannot be read whole", slog.String("stream", r.Stream), slog.String("what", bad))
+	s.o.Log.LogAttrs(ctx, slog.LevelWarn, "replica is partly unreadable", slog.String("stream", r.Stream), slog.String("what", bad))
 	for try := range confirmTries {
 		// It asks again, because a node that has just started may not listen yet.
 		if _, err := s.others(ctx, &Question{Key: r.Key, Read: try%3 == 0}); err != nil && !errors.Is(err, errSilent) {

@@ -33,14 +33,14 @@ func (s *Scrubber) repairAll(ctx context.Context) {
 		err := s.repair(ctx, f.Key)
 		switch {
 		case err == nil:
-			s.o.Log.Warn("a replica was rebuilt from the others", "stream", f.Key.Stream, "took", time.Since(began))
+			s.o.Log.Warn("replica rebuilt from its peers", "stream", f.Key.Stream, "took", time.Since(began))
 			s.mark(f.Key, Repaired)
 			delete(s.removed, f.Key)
 		case errors.Is(err, errGone):
 			s.mark(f.Key, Repaired)
 			delete(s.removed, f.Key)
 		case ctx.Err() == nil:
-			s.o.Log.LogAttrs(ctx, slog.LevelError, "a damaged replica is not rebuilt yet", slog.String("stream", f.Key.Stream), slog.Any("err", err))
+			s.o.Log.LogAttrs(ctx, slog.LevelError, "corrupt replica is not rebuilt yet", slog.String("stream", f.Key.Stream), slog.Any("err", err))
 			s.mark(f.Key, Failed)
 		}
 	}
@@ -63,8 +63,8 @@ func (s *Scrubber) mark(k Key, state string) {
 
 var (
 	errGone    = errors.New("the stream was deleted")
-	errAbsent  = errors.New("this node has no replica of it at present")
-	errHealthy = errors.New("there are not two healthy replicas to rebuild from")
+	errAbsent  = errors.New("this node currently has no replica of the stream")
+	errHealthy = errors.New("a rebuild needs two healthy replicas")
 )
 
 // repair rebuilds a replica if both others are sound and this one does not lead. Then it waits
@@ -144,7 +144,7 @@ func (s *Scrubber) theirs(ctx context.Context, k Key) ([]Replica, error) {
 	}
 	theirs := trustedReplicas(others)[k]
 	if len(theirs) != otherReplicas {
-		return nil, errors.Join(fmt.Errorf("%w: not all others have it and trust it", errHealthy), err)
+		return nil, errors.Join(fmt.Errorf("%w: a peer's replica is missing or suspect", errHealthy), err)
 	}
 	return theirs, nil
 }
@@ -170,11 +170,11 @@ func sound(own Replica, before, now []Replica, at time.Time, slack time.Duration
 		}
 		switch {
 		case r.Made != own.Made:
-			return fmt.Errorf("%w: the stream was made anew", errHealthy)
+			return fmt.Errorf("%w: the stream was recreated", errHealthy)
 		case r.Whole && r.holes() > 0:
 			return fmt.Errorf("%w: one lacks %d messages", errHealthy, r.holes())
 		case r.Last < last:
-			return fmt.Errorf("%w: one has got to message %d of %d", errHealthy, r.Last, last)
+			return fmt.Errorf("%w: one has only reached message %d of %d", errHealthy, r.Last, last)
 		}
 		if r.Led {
 			leads++
@@ -197,7 +197,7 @@ func (s *Scrubber) follows(ctx context.Context, k Key) (Replica, error) {
 			return own, err
 		}
 		if err := sleep(ctx, lookEvery); err != nil {
-			return own, fmt.Errorf("no other replica takes the lead: %w", err)
+			return own, fmt.Errorf("no other replica became leader: %w", err)
 		}
 	}
 }
@@ -238,11 +238,11 @@ func (s *Scrubber) equal(ctx context.Context, k Key) error {
 	}
 	for _, o := range theirs {
 		if own.Last < o.Last || own.First > o.First && own.Messages < o.Messages {
-			return fmt.Errorf("it has messages %d to %d, another replica %d to %d", own.First, own.Last, o.First, o.Last)
+			return fmt.Errorf("the replica has messages %d to %d, another has %d to %d", own.First, own.Last, o.First, o.Last)
 		}
 	}
 	if own.Whole && own.holes() > 0 {
-		return fmt.Errorf("it lacks %d messages", own.holes())
+		return fmt.Errorf("the replica lacks %d messages", own.holes())
 	}
 	return nil
 }

@@ -241,7 +241,7 @@ func (s *Scrubber) found(k Key, project, what string) {
 	s.forget()
 	s.counts.Found++
 	s.mu.Unlock()
-	s.o.Log.Error("a replica is damaged: it is kept from leading and rebuilt", "stream", k.Stream, "project", project, "what", what)
+	s.o.Log.Error("replica is corrupt; preventing it from leading and rebuilding it", "stream", k.Stream, "project", project, "what", what)
 	s.stepDown(k)
 }
 
@@ -269,7 +269,7 @@ func (s *Scrubber) forget() {
 
 func (s *Scrubber) stepDown(k Key) {
 	if err := s.o.StepDown(k); err != nil {
-		s.o.Log.Warn("a damaged replica could not give up the lead", "stream", k.Stream, "err", err)
+		s.o.Log.Warn("corrupt replica failed to step down", "stream", k.Stream, "err", err)
 	}
 }
 

@@ -126,7 +126,7 @@ type summing struct {
 func newSumming(first uint64) (*summing, error) {
 	sum, err := highwayhash.New64(make([]byte, highwayhash.Size)) // damage chooses no collisions, so the key need not be secret
 	if err != nil {
-		return nil, fmt.Errorf("sum records: %w", err)
+		return nil, fmt.Errorf("checksum records: %w", err)
 	}
 	return &summing{first: first, hash: sum, reached: max(first, 1) - 1}, nil
 }

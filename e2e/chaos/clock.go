@@ -52,7 +52,7 @@ func (f *field) judged(ctx context.Context, n *node, by int) error {
 		if err == nil {
 			return fmt.Errorf("%s serves", n.name)
 		}
-		if !strings.Contains(err.Error(), "the clock of this node") {
+		if !strings.Contains(err.Error(), "this node's clock") {
 			return err
 		}
 		return nil

@@ -39,10 +39,10 @@ var (
 	firstStream   = "_1"
 	newMetaLeader = []byte("Self is new JetStream cluster metadata leader")
 
-	wasRead    = []byte(`"replicas were read and compared after the start"`)
-	isDamaged  = []byte(`"a replica is damaged: it is kept from leading and rebuilt"`)
-	wasRebuilt = []byte(`"a replica was rebuilt from the others"`)
-	isReplaced = []byte(`"the process starts itself again"`)
+	wasRead    = []byte(`"startup scrub complete"`)
+	isDamaged  = []byte(`"replica is corrupt; preventing it from leading and rebuilding it"`)
+	wasRebuilt = []byte(`"replica rebuilt from its peers"`)
+	isReplaced = []byte(`"re-executing the process"`)
 )
 
 // breakdown finds what the language's own runtime says before it ends a program.

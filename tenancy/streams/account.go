@@ -130,7 +130,7 @@ func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.Strea
 
 // errLeaderless says that a member has answered that knows no leader of the stream. It tells what it has itself, which may
 // be nothing yet.
-var errLeaderless = fmt.Errorf("%w: only a member without a leader answers", jetstream.ErrNoStreamResponse)
+var errLeaderless = fmt.Errorf("%w: only a leaderless replica responded", jetstream.ErrNoStreamResponse)
 
 func checkLeader(info *jetstream.StreamInfo) error {
 	if info.Cluster != nil && info.Cluster.Leader == "" {
@@ -298,7 +298,7 @@ func (a *Account) ConsumerInfo(ctx context.Context, stream, consumer string) (je
 func JSON(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("a request of our own cannot be encoded: " + err.Error())
+		panic("cannot encode an internal request: " + err.Error())
 	}
 	return b
 }

@@ -17,7 +17,7 @@ import (
 const LedPrefix = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED."
 
 // errNewLeader ends the wait for a reply of the former leader.
-var errNewLeader = errors.New("another member leads since then")
+var errNewLeader = errors.New("the stream's leader has changed")
 
 // unled is an error that the next leader of a stream may end. Hold does not pause for longer than until then.
 type unled struct {

@@ -149,7 +149,7 @@ func (a *Account) Get(ctx context.Context, stream string, seq uint64) (Message, 
 	return a.Find(ctx, stream, map[string]any{"seq": seq})
 }
 
-var errBehind = MayPass(errors.New("who answers as the leader lacks a message that was stored"))
+var errBehind = MayPass(errors.New("the responding leader lacks a committed message"))
 
 // GetStored is Get for a sequence at which a message is known to have been stored. A leader that has hung or was cut off answers
 // until it hears of its successor, and lacks what that has stored. So its word that the message is gone is not enough.

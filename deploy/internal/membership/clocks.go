@@ -54,7 +54,7 @@ func (c *Clock) Compare(ctx context.Context, o ClockOptions) {
 	asked := time.Now()
 	all, err := noderpc.Ask[clockReport](ctx, o.Store, o.Nodes, clockTopic, struct{}{})
 	if err != nil {
-		o.Log.Debug("clocks could not be compared", "err", err)
+		o.Log.Debug("failed to compare clocks", "err", err)
 		return
 	}
 	// An answer was given at some time between the question and now. The middle is wrong by half a
@@ -79,9 +79,9 @@ func (c *Clock) Observe(ctx context.Context, ahead []time.Duration, log *slog.Lo
 	c.behind.Store(&behind)
 	switch before := c.off.Swap(int64(off)); {
 	case before == 0 && off != 0:
-		log.LogAttrs(ctx, slog.LevelError, "the clock of this node is wrong, so it answers no requests", slog.Duration("others_ahead", off))
+		log.LogAttrs(ctx, slog.LevelError, "clock skew exceeds the limit; rejecting requests", slog.Duration("others_ahead", off))
 	case before != 0 && off == 0:
-		log.LogAttrs(ctx, slog.LevelWarn, "the clock of this node is right again")
+		log.LogAttrs(ctx, slog.LevelWarn, "clock skew is within the limit again")
 	}
 }
 
@@ -115,9 +115,9 @@ func middleClock(ahead []time.Duration) time.Duration {
 func (c *Clock) Wrong() string {
 	switch off := time.Duration(c.off.Load()).Round(time.Second); {
 	case off > 0:
-		return fmt.Sprintf("the clock of this node is %v behind those of the others", off)
+		return fmt.Sprintf("this node's clock is %v behind the other nodes", off)
 	case off < 0:
-		return fmt.Sprintf("the clock of this node is %v ahead of those of the others", -off)
+		return fmt.Sprintf("this node's clock is %v ahead of the other nodes", -off)
 	}
 	return ""
 }

@@ -34,7 +34,7 @@ func readDepartures(ctx context.Context, store *control.Store) (departures, uint
 	all := make(departures)
 	if len(r.Value) > 0 {
 		if err := json.Unmarshal(r.Value, &all); err != nil {
-			return nil, 0, fmt.Errorf("read who leaves the cluster: %w", err)
+			return nil, 0, fmt.Errorf("decode the list of retired nodes: %w", err)
 		}
 	}
 	return all, r.Revision, nil
@@ -80,7 +80,7 @@ func (d departures) anyLeaving() bool {
 }
 
 // ErrLeft stops a node that has left the cluster, and refuses its start.
-var ErrLeft = errors.New("this node has left the cluster for good: to use its machine again, start it under another name and with an empty data folder")
+var ErrLeft = errors.New("this node has left the cluster permanently; to reuse the machine, start it with a new name and an empty data directory")
 
 // leftFile marks the data folder of a node that has left. Without it, each start would join the cluster
 // before it is refused.

@@ -104,7 +104,7 @@ func (m *Mover) leave(ctx context.Context, member *engine.Member) error {
 	if err := changeDepartures(ctx, m.o.Store, func(d departures) error { d.leave(m.o.Node); return nil }); err != nil {
 		return err
 	}
-	m.o.Log.LogAttrs(ctx, slog.LevelWarn, "this node has left the cluster: all it stored is on other nodes")
+	m.o.Log.LogAttrs(ctx, slog.LevelWarn, "this node has left the cluster; all its replicas have moved to other nodes")
 	m.o.Left()
 	m.o.Left = nil
 	return nil

@@ -117,7 +117,7 @@ func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
 		known, cancel := context.WithTimeout(ctx, clusterWithin) // without a leader nobody answers
 		defer cancel()
 		if leaving, _, err = readDepartures(known, p.o.Store); err != nil {
-			p.o.Log.LogAttrs(ctx, slog.LevelDebug, "it is not known who leaves the cluster", slog.Any("err", err))
+			p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to read the list of retired nodes", slog.Any("err", err))
 		}
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return leaving[name].Left })
 	}
@@ -181,7 +181,7 @@ func (p *Tracker) forget(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("remove member %s: %w", name, err)
 	}
-	p.o.Log.Warn("a member was removed", "member", name)
+	p.o.Log.Warn("removed a member from the cluster", "member", name)
 	return nil
 }
 
@@ -217,7 +217,7 @@ func (p *Tracker) others(now time.Time) error {
 		}
 	}
 	if full > 0 && roomy < p.o.Nodes-1 {
-		return fmt.Errorf("%w: %d of %d have room", errOthersFull, roomy, p.o.Nodes)
+		return fmt.Errorf("%w: %d of %d have free space", errOthersFull, roomy, p.o.Nodes)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func Serve[Q, A any](store *control.Store, node string, log *slog.Logger, topic 
 		}
 		b, err := json.Marshal(a)
 		return [][]byte{b}, err
-	}, func(err error) { log.Debug("this node could not answer another one", "topic", topic, "err", err) })
+	}, func(err error) { log.Debug("failed to respond to another node", "topic", topic, "err", err) })
 }
 
 // Ask asks all nodes about a topic and returns the answers that come in time.
@@ -51,7 +51,7 @@ func DecodeParts[P any](answers ...control.Answer) (all []P, err error) {
 		for _, raw := range a.Parts {
 			var one P
 			if err := json.Unmarshal(raw, &one); err != nil {
-				return nil, fmt.Errorf("answer of %s: %w", a.Node, err)
+				return nil, fmt.Errorf("decode response of %s: %w", a.Node, err)
 			}
 			all = append(all, one)
 		}

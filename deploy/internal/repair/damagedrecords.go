@@ -36,9 +36,9 @@ func (r *Repairer) YieldDamagedRecords(ctx context.Context, account string) erro
 			k := scrub.Key{Account: account, Stream: filepath.Base(folder)}
 			switch bad, err := scrub.Check(ctx, one.Store(), k); {
 			case err != nil: // the scrubber tries again
-				r.o.Log.LogAttrs(ctx, slog.LevelWarn, "the service's own records could not be checked", slog.String("stream", k.Stream), slog.Any("err", err))
+				r.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to verify a metadata replica", slog.String("stream", k.Stream), slog.Any("err", err))
 			case bad != "":
-				r.o.Log.LogAttrs(ctx, slog.LevelWarn, "a replica of the service's own records is damaged, and kept from leading", slog.String("stream", k.Stream), slog.String("what", bad))
+				r.o.Log.LogAttrs(ctx, slog.LevelWarn, "metadata replica is corrupt; preventing it from leading", slog.String("stream", k.Stream), slog.String("what", bad))
 				r.o.Go(func(ctx context.Context) { r.yield(ctx, one, k) })
 			}
 		}

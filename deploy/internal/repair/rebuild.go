@@ -57,7 +57,7 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 			return context.Cause(ctx) // others may repair by now
 		}
 		if err := moveAside(scrub.StreamFolder(store, k), b.aside(k)); err != nil {
-			return fmt.Errorf("move the replica aside: %w", err)
+			return fmt.Errorf("quarantine the replica: %w", err)
 		}
 		moved = true
 		// Otherwise each further start would remove from the new replica what the old one lacked.
@@ -71,7 +71,7 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 		return errors.Join(err, ran)
 	}
 	if err := os.RemoveAll(b.aside(k)); err != nil {
-		return fmt.Errorf("remove the damaged replica: %w", err)
+		return fmt.Errorf("remove the corrupt replica: %w", err)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func moveAside(from, to string) error {
 	return nil
 }
 
-var errNoRoom = errors.New("the disk has no room for the replica a second time")
+var errNoRoom = errors.New("not enough disk space for a second copy of the replica")
 
 // room checks that the disk has room for a second copy of the replica.
 func (b *scrubbing) room(k scrub.Key) error {
@@ -112,7 +112,7 @@ func (b *scrubbing) room(k scrub.Key) error {
 		}
 	}
 	if d := b.disk(b.node); d.Free < size+d.KeepFree {
-		return fmt.Errorf("%w: it has %d MiB, and %d MiB are free", errNoRoom, size>>20, d.Free>>20)
+		return fmt.Errorf("%w: %d MiB needed, %d MiB free", errNoRoom, size>>20, d.Free>>20)
 	}
 	return nil
 }

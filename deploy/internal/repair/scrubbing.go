@@ -77,7 +77,7 @@ func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.S
 	b := &scrubbing{supervisor: one, disk: r.o.Disk, store: o.Store, node: one.Name(), nodes: r.o.Members, run: o.Run}
 	// The member is ready, so the replicas of an earlier rebuild are whole.
 	if err := os.RemoveAll(b.allAside()); err != nil {
-		return nil, nil, fmt.Errorf("remove a damaged replica: %w", err)
+		return nil, nil, fmt.Errorf("remove quarantined replicas: %w", err)
 	}
 	s, err := scrub.Start(scrub.Options{
 		Replicas: b.replicas, Store: one.Store(), Others: b.others, Nodes: b.nodes - 1,
@@ -88,7 +88,7 @@ func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.S
 		return nil, nil, err
 	}
 	answered, err := o.Store.ServeAbout(scrubTopic, b.node, func(_ context.Context, about string) ([][]byte, error) { return encodeReport(s, about) },
-		func(err error) { r.o.Log.Debug("this node could not tell what it stores", "err", err) })
+		func(err error) { r.o.Log.Debug("failed to report replica state", "err", err) })
 	if err != nil {
 		s.Close()
 		return nil, nil, err
@@ -227,7 +227,7 @@ func (r *Repairer) passOn(ctx context.Context, store *control.Store, s *scrub.Sc
 		case <-r.suspects:
 		}
 		if _, err := store.Ask(ctx, suspectTopic, r.o.Members, scrubWithin); err != nil && ctx.Err() == nil {
-			r.o.Log.Warn("the nodes cannot be asked to compare what they store", "err", err)
+			r.o.Log.Warn("failed to request a scrub on all nodes", "err", err)
 		}
 		if !streams.Sleep(ctx, suspectEvery) {
 			return

@@ -107,7 +107,7 @@ func (s *stalls) look() (long bool) {
 	}
 	all, err := m.Stalled()
 	if err != nil {
-		s.log.Debug("cannot look for stalled streams", "err", err)
+		s.log.Debug("failed to list stalled streams", "err", err)
 		return false
 	}
 	now := make(map[stall]looks)
@@ -150,7 +150,7 @@ func (s *stalls) wholeOf(question []byte) []engine.Whole {
 	}
 	_, whole, err := m.Leaderless()
 	if err != nil {
-		s.log.Debug("cannot look for streams without a leader", "err", err)
+		s.log.Debug("failed to list leaderless streams", "err", err)
 	}
 	asked := make(map[stall]uint64)
 	for _, one := range other.Stalled {
@@ -173,7 +173,7 @@ func (s *stalls) answer(m *nats.Msg) {
 		err = m.Respond(text)
 	}
 	if err != nil {
-		s.log.Debug("cannot say what is stalled", "err", err)
+		s.log.Debug("failed to report stalled streams", "err", err)
 	}
 }
 
@@ -182,7 +182,7 @@ func (s *stalls) answer(m *nats.Msg) {
 func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 	all, err := s.ask(ctx, asked)
 	if err != nil {
-		s.log.Warn("the nodes cannot be asked what is stalled", "err", err)
+		s.log.Warn("failed to collect reports of stalled streams", "err", err)
 		return
 	}
 	m := s.supervisor.Member()
@@ -211,7 +211,7 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 			s.lastSkip.Store(own.forwarded.Unix())
 			s.seen[k] = own
 		case !errors.Is(err, engine.ErrNotStalled) && ctx.Err() == nil:
-			s.log.Error("stalled streams cannot go on", "err", err)
+			s.log.Error("failed to resume a stalled stream", "err", err)
 		}
 	}
 }
@@ -287,7 +287,7 @@ func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]st
 		case m := <-answers:
 			var w stallReport
 			if err := json.Unmarshal(m.Data, &w); err != nil {
-				return nil, fmt.Errorf("what a node says of stalled streams: %w", err)
+				return nil, fmt.Errorf("decode a report of stalled streams: %w", err)
 			}
 			all[w.Node] = w
 		}

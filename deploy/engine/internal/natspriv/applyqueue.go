@@ -28,7 +28,7 @@ func OpenApplyQueue(n server.RaftNode) (ApplyQueue, error) {
 	q.next, errs[1] = fieldOf[int](v, "pos")
 	q.taken, errs[2] = fieldOf[int64](v, "inprogress")
 	if err := errors.Join(errs[:]...); err != nil {
-		return q, fmt.Errorf("open what the cluster has decided: %w", err)
+		return q, fmt.Errorf("open the apply queue: %w", err)
 	}
 	return q, nil
 }

@@ -11,7 +11,7 @@ import (
 func fieldOf[T any](of reflect.Value, name string) (*T, error) {
 	f := fieldNamed(of, name)
 	if !f.IsValid() || f.Type() != reflect.TypeFor[T]() {
-		return nil, fmt.Errorf("%v has no %s of type %v", of.Type(), name, reflect.TypeFor[T]())
+		return nil, fmt.Errorf("%v has no field %s of type %v", of.Type(), name, reflect.TypeFor[T]())
 	}
 	return (*T)(f.Addr().UnsafePointer()), nil
 }

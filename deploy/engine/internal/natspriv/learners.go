@@ -23,7 +23,7 @@ func ExpectLearners(node server.RaftNode, members []string, silence time.Duratio
 	learners := fieldNamed(reflect.ValueOf(node).Elem(), "observed")
 	lock, locks := node.(sync.Locker)
 	if !locks || !learners.IsValid() || learners.Type() != n.peers.Type() {
-		return fmt.Errorf("%T has no learners that are as its peers", node)
+		return fmt.Errorf("%T has no lock, or no field observed of the same type as peers", node)
 	}
 	learners = reflect.NewAt(learners.Type(), learners.Addr().UnsafePointer()).Elem()
 	lock.Lock()

@@ -36,7 +36,7 @@ func OpenRaft(n server.RaftNode) (*Raft, error) {
 	lock, ok := n.(raftLock)
 	v := reflect.ValueOf(n)
 	if !ok || v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
-		return nil, fmt.Errorf("%T is no struct with a lock", n)
+		return nil, fmt.Errorf("%T is not a struct with a lock", n)
 	}
 	v = v.Elem()
 	r := &Raft{lock: lock, node: n, peers: fieldNamed(v, "peers")}
@@ -46,7 +46,7 @@ func OpenRaft(n server.RaftNode) (*Raft, error) {
 	r.leader, errs[2] = fieldOf[string](v, "leader")
 	r.vote, errs[3] = fieldOf[string](v, "vote")
 	if r.peers.Kind() != reflect.Map || r.peers.Type().Key() != reflect.TypeFor[string]() {
-		errs[4] = fmt.Errorf("%v has no peers by name", v.Type())
+		errs[4] = fmt.Errorf("%v has no map field peers", v.Type())
 	}
 	r.log, errs[5] = openRaftLog(v)
 	r.last, errs[6] = fieldOf[uint64](v, "pindex")
@@ -68,7 +68,7 @@ func openRaftLog(node reflect.Value) (raftLog, error) {
 	}
 	v := reflect.ValueOf(*wal)
 	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
-		return raftLog{}, fmt.Errorf("%T is no struct", *wal)
+		return raftLog{}, fmt.Errorf("%T is not a struct", *wal)
 	}
 	lock, noLock := fieldOf[sync.RWMutex](v.Elem(), "mu")
 	state, none := fieldOf[server.StreamState](v.Elem(), "state")

@@ -30,7 +30,7 @@ func RoutesOf(s *server.Server) (members [][]Route, err error) {
 	}
 	all := fieldNamed(v, "routes")
 	if all.Kind() != reflect.Map || all.Type().Elem() != reflect.SliceOf(reflect.TypeOf(s.GetClient).Out(0)) {
-		return nil, fmt.Errorf("%v has no routes by member", v.Type())
+		return nil, fmt.Errorf("%v has no map field routes", v.Type())
 	}
 	lock.RLock()
 	defer lock.RUnlock()
@@ -54,7 +54,7 @@ func RoutesOf(s *server.Server) (members [][]Route, err error) {
 func openRoute(client reflect.Value) (Route, error) {
 	ping := fieldNamed(client, "ping")
 	if ping.Kind() != reflect.Struct {
-		return Route{}, fmt.Errorf("%v has no pings", client.Type())
+		return Route{}, fmt.Errorf("%v has no struct field ping", client.Type())
 	}
 	var r Route
 	var errs [4]error

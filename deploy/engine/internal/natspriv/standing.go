@@ -29,14 +29,14 @@ type settledNode struct {
 	standing string
 }
 
-var errUnsettled = errors.New("the node is busy, has another role, or has something under way")
+var errUnsettled = errors.New("the Raft node is locked, has another role, or is not idle")
 
 // lockSettled returns a node that the caller has to unlock.
 func lockSettled(n server.RaftNode, role server.RaftState) (s settledNode, err error) {
 	lock, ok := n.(raftLock)
 	v := reflect.ValueOf(n)
 	if !ok || v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
-		return s, fmt.Errorf("%T is no struct with a lock", n)
+		return s, fmt.Errorf("%T is not a struct with a lock", n)
 	}
 	if !lock.TryLock() {
 		return s, errUnsettled
