@@ -102,6 +102,7 @@ func NewDev(ctx context.Context, o DevOptions, log *slog.Logger) (*Dev, error) {
 	if o.AnyCredentials {
 		demo := d.accessKeys[0].Identity()
 		d.anyCaller = &demo
+		log.WarnContext(ctx, "SQS credentials are not verified (--any-credentials); any local process can read and delete queues")
 	}
 	return d, nil
 }
@@ -247,4 +248,12 @@ func quoteShell(s string) string {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// keyIdentity returns the identity of an access key without verifying a secret, or the zero value if the key is unknown.
+func (n *Node) keyIdentity(id string) tenancy.Identity {
+	if key, ok := n.keystore.AccessKey(id); ok {
+		return key.Identity()
+	}
+	return tenancy.Identity{}
 }

@@ -331,7 +331,7 @@ func TestSQSFIFOQueuesGoOnAfterDeadLetters(t *testing.T) {
 	q.send("2", inGroup("g"), id)
 	q.wantBodies(q.receive(10, 30), "2")
 	m := dead.wantBodies(dead.receive(10, 30), "1")[0]
-	if m.Attributes["MessageGroupId"] != "g" || m.Attributes["MessageDeduplicationId"] != "1" {
+	if m.Attributes["MessageGroupId"] != "g" || m.Attributes["MessageDeduplicationId"] != *m.MessageId {
 		t.Errorf("the dead letter has the attributes %v", m.Attributes)
 	}
 }

@@ -75,6 +75,11 @@ type Options struct {
 	// AnyCaller is the caller of all these requests, whatever their credentials are. It is for development only; nil means that
 	// requests have to be signed.
 	AnyCaller *tenancy.Identity
+	// KeyIdentity, if set, returns the identity of an access key, or the zero value. It is used only with AnyCaller, so that a
+	// key of another project acts in its own project.
+	KeyIdentity func(keyID string) tenancy.Identity
+	// Encrypted reports whether stored data is encrypted on disk.
+	Encrypted bool
 
 	// Room, if set, returns why nothing more may be stored at the moment, or nil. Operations that
 	// store call it; all others go on. It must not block.

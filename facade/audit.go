@@ -21,7 +21,7 @@ const recordTime = 13 * time.Second
 func (a *API) runRecorded(c *call) error {
 	trail := c.trail()
 	if err := a.o.Audit.Ready(c.ctx(), trail); err != nil {
-		return dms.Wrap(dms.Unavailable, fmt.Errorf("nothing may be changed now, for it could not be recorded: %w", err))
+		return dms.Wrap(dms.Unavailable, fmt.Errorf("change rejected because the audit trail is unavailable: %w", err))
 	}
 	held := &heldAnswer{header: make(http.Header)}
 	w := c.w
@@ -42,7 +42,7 @@ func (a *API) runRecorded(c *call) error {
 		}
 	}
 	if failed := a.record(c, trail, status, code); err == nil && failed != nil {
-		return dms.Wrap(dms.Unavailable, fmt.Errorf("the change was made and is not recorded yet: %w", failed))
+		return dms.Wrap(dms.Unavailable, fmt.Errorf("the change was applied, but its audit record is not stored yet: %w", failed))
 	}
 	if err != nil {
 		return err

@@ -294,8 +294,10 @@ func (a *API) verifySignature(c *call) (tenancy.Identity, error) {
 	}
 	c.signed = true
 	id, err := a.o.Signatures.VerifyRequest(c.r, a.hosts(c), func() ([]byte, error) {
-		err := a.readBodyFirst(c)
-		return c.body, err
+		if err := a.readBodyFirst(c); err != nil {
+			return nil, err
+		}
+		return c.body, c.checkBodySigned()
 	})
 	if off, ok := errors.AsType[*accesskey.DateError](err); ok {
 		return tenancy.Identity{}, &dms.Error{Code: dms.SignatureBad, Message: off.Error(), Err: err}
@@ -307,6 +309,15 @@ func (a *API) verifySignature(c *call) (tenancy.Identity, error) {
 		return tenancy.Identity{}, dms.Wrap(dms.SignatureBad, err)
 	}
 	return tenancy.Identity{}, unavailable(err)
+}
+
+// checkBodySigned rejects UNSIGNED-PAYLOAD where the body selects the action or its object: in SQS requests and in management
+// requests. The REST routes that send and acknowledge messages name both in the URL.
+func (c *call) checkBodySigned() error {
+	if accesskey.BodyUnsigned(c.r.Header) && (eventOf(c.ctx()).sqs || c.route.class == admin && len(c.body) > 0) {
+		return dms.Errorf(dms.SignatureBad, "UNSIGNED-PAYLOAD is not accepted for this operation: sign the request body")
+	}
+	return nil
 }
 
 // hosts returns host names that the client may have signed although the request carries another

@@ -82,19 +82,21 @@ type queueItem struct {
 	MaxConsume  int         `json:"max_consume_count,omitempty"`
 	Keep        dms.Keep    `json:"keep,omitempty"` // absent for the usual
 
-	SQS sqs.Attributes `json:"sqs_attributes,omitzero"` // nil if no SQS client has made the queue
+	SQS      sqs.Attributes `json:"sqs_attributes,omitzero"` // nil if no SQS client has made the queue
+	Warnings []string       `json:"warnings,omitempty"`
 }
 
 // newQueueItem describes a queue. Its settings for dead letters are there only if the client has
 // asked for them.
-func newQueueItem(q dms.Queue, deadLetters bool) queueItem {
+func (a *API) newQueueItem(q dms.Queue, deadLetters bool) queueItem {
 	item := queueItem{
 		ID: q.Ref.Queue, Name: q.Name, Description: q.Description, Mode: q.Mode,
 		Reservation: reservation(q), Created: millis(q.Created), EffDate: millis(q.Created),
 		MaxSize: dms.MaxMessageSize, Produced: count(q.Messages), Groups: count(q.Groups), Keep: q.Keep,
 	}
 	if configuredBySQS(q) {
-		item.SQS = sqsAttributes(q)
+		item.SQS = sqsSettings(q)
+		item.Warnings = item.SQS.Warnings(a.o.Encrypted)
 	}
 	if deadLetters {
 		item.Redrive = redrivePolicy(q)

@@ -147,7 +147,10 @@ func parseAuth(body []byte) (authRequest, error) {
 	owner := members{{"id", ignoreText}, {"name", ignoreText}, {"domain", ignoreDomain}}
 	identity := members{
 		{"methods", func(r *strictjson.Reader, name string) error {
-			return r.Array(name, func(int) error {
+			return r.Array(name, func(i int) error {
+				if i > 0 {
+					return dms.Errorf(dms.BadManageBody, "auth.identity.methods must name one method")
+				}
 				m, err := r.Text("a method")
 				methods = append(methods, m)
 				return err

@@ -3642,6 +3642,8 @@ components:
             queues: {type: array, items: {type: string}, description: The queues affected by a batch operation.}
             groups: {type: array, items: {type: string}}
             member: {type: string, description: The affected cluster node.}
+            destination: {type: string, description: 'ID of the queue that messages are moved to, or `sources` if they return to their source queues.'}
+            attributes: {type: array, items: {type: string}, description: 'SQS attributes that were set, each as `name=value` truncated to 256 bytes.'}
             alarm: {type: string}
             access_key: {type: string}
             token: {type: string, description: Token ID.}
@@ -3772,8 +3774,12 @@ components:
           $ref: '#/components/schemas/Count'
         redrive_policy:
           $ref: '#/components/schemas/RedrivePolicy'
-        max_consume_count: {type: integer, minimum: 1, maximum: 100, description: Absent when redrive_policy is disable.}
+        max_consume_count: {type: integer, minimum: 1, maximum: 1000, description: Above 100 only if an SQS client has set it. Absent when redrive_policy is disable.}
         keep: {type: string, const: until_consumed, description: Absent when messages are kept for the whole retention.}
+        warnings:
+          type: array
+          items: {type: string}
+          description: One entry for each SQS attribute that is stored but not enforced, such as Policy or KmsMasterKeyId. Absent if there are none.
         sqs_attributes:
           type: object
           additionalProperties: {type: string}

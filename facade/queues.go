@@ -99,7 +99,7 @@ func (a *API) listQueues(c *call) error {
 	}
 	list := queueList{Total: count(len(queues)), Queues: make([]queueItem, len(queues))}
 	for i, q := range queues {
-		list.Queues[i] = newQueueItem(q, dead)
+		list.Queues[i] = a.newQueueItem(q, dead)
 	}
 	return c.encode(http.StatusOK, list)
 }
@@ -113,7 +113,7 @@ func (a *API) showQueue(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.encode(http.StatusOK, newQueueItem(q, dead))
+	return c.encode(http.StatusOK, a.newQueueItem(q, dead))
 }
 
 func (a *API) deleteQueue(c *call) error {

@@ -123,10 +123,16 @@ func parseGroupKey(r *strictjson.Reader) (string, error) {
 	return key, err
 }
 
+// maxLabelElements limits a list of message tags before duplicates are removed.
+const maxLabelElements = 100
+
 // parseLabels reads the tags of a message. A repeated tag counts once.
 func parseLabels(r *strictjson.Reader, name string) ([]string, error) {
 	var labels []string
-	err := r.Array(name, func(int) error {
+	err := r.Array(name, func(i int) error {
+		if i == maxLabelElements {
+			return dms.Errorf(dms.BadLabel, "%s must have at most %d elements, including repeated ones", name, maxLabelElements)
+		}
 		label, err := r.Text("a tag")
 		if err != nil {
 			return err

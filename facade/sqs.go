@@ -60,6 +60,9 @@ func sqsOperations() map[string]sqsOperation {
 // sqsBody is the largest request: a batch of 1 MiB, of which a client may write each byte as three.
 const sqsBody = 3<<20 + 64<<10
 
+// unknownSQSAction is the audited action of a request that is rejected before its action is known.
+const unknownSQSAction = "SQSRequest"
+
 var sqsQueuePath = regexp.MustCompile(`^/[0-9]{12}/[^/]+/?$`)
 
 // isSQS reports whether a request comes from an SQS client: no other route has these URLs.
@@ -75,7 +78,10 @@ func (a *API) passSQS(next http.Handler) http.Handler {
 			return
 		}
 		ev := eventOf(r.Context())
-		ev.sqs = true
+		ev.sqs, ev.action = true, unknownSQSAction
+		if claimed := sqs.ClaimedAction(r); a.sqs[claimed].handle != nil {
+			ev.action = claimed
+		}
 		if ev.route = "/"; r.URL.Path != "/" {
 			ev.route = "/{account}/{queue}"
 		}
@@ -133,8 +139,12 @@ func (a *API) runSQS(c *call) error {
 func (a *API) sqsCaller(c *call) (tenancy.Identity, error) {
 	switch {
 	case a.o.AnyCaller != nil:
+		caller, err := a.anyCaller(c.r)
+		if err != nil {
+			return caller, err
+		}
 		c.signed = true
-		return *a.o.AnyCaller, a.readBodyFirst(c)
+		return caller, a.readBodyFirst(c)
 	case c.r.Header.Get("Authorization") == "" && !c.r.URL.Query().Has("X-Amz-Signature"):
 		return tenancy.Identity{}, &dms.Error{Code: dms.TokenMissing}
 	}

@@ -178,6 +178,9 @@ func (a *API) receivedSQS(c *call, in sqs.ReceiveInput, d dms.Delivery) (m sqs.R
 	}
 	if d.Meta.DeadFrom != "" {
 		system["DeadLetterQueueSourceArn"] = a.sqsARN(c, d.Meta.DeadFrom)
+		if content.DeduplicationID != "" { // under its original ID, the source would drop a dead letter that is sent back
+			system["MessageDeduplicationId"] = m.MessageID
+		}
 	}
 	m.Attributes = make(sqs.Attributes)
 	for name, value := range system {

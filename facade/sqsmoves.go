@@ -1,6 +1,7 @@
 package facade
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"slices"
@@ -17,6 +18,9 @@ type moveHandle struct {
 	Task   string `json:"taskId"`
 	Source string `json:"sourceArn"`
 }
+
+// maxTaskHandle limits a decoded task handle, in bytes.
+const maxTaskHandle = 1024
 
 func (a *API) startSQSMove(c *call, in sqs.MoveInput) (any, error) {
 	rate, err := in.MaxNumberOfMessagesPerSecond.Within("MaxNumberOfMessagesPerSecond", 1, 500, 0)
@@ -38,7 +42,16 @@ func (a *API) startSQSMove(c *call, in sqs.MoveInput) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	sources := slices.DeleteFunc(queues, func(q dms.Queue) bool { return q.SQS[dms.SQSDeadQueue] != string(c.queue.Queue) })
+	dead, err := a.o.Queues.Queue(c.ctx(), c.queue)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(queues, func(q dms.Queue) bool { return q.Ref == to && q.Mode == dms.FIFO && dead.Mode != dms.FIFO }) {
+		// The messages have no order, and may lack the group and deduplication IDs that FIFO consumers rely on.
+		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Messages cannot be moved from a standard queue to a FIFO queue.")
+	}
+	eventOf(c.ctx()).object.Destination = cmp.Or(string(to.Queue), string(dms.ToSources))
+	sources := slices.DeleteFunc(queues, func(q dms.Queue) bool { return !q.DeadLettersGoTo(dead) })
 	if len(sources) == 0 {
 		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
 	}
@@ -103,7 +116,7 @@ func (a *API) listSQSMoves(c *call, in sqs.MoveInput) (any, error) {
 	var answer sqs.MoveTasks
 	for _, j := range tasks[:min(most, len(tasks))] {
 		one := sqs.MoveTask{
-			SourceArn: in.SourceArn, Status: moveStates[j.State], StartedTimestamp: j.Created.UnixMilli(), Moved: j.Moved, ToMove: j.Total, Rate: j.Request.Rate,
+			SourceArn: in.SourceArn, Status: moveStates[j.State], StartedTimestamp: j.Created.UnixMilli(), Moved: j.Moved, ToMove: j.Total - j.Skipped, Rate: j.Request.Rate,
 		}
 		if j.Request.Other != "" {
 			one.DestinationArn = a.sqsARN(c, j.Request.OtherName)
@@ -111,6 +124,8 @@ func (a *API) listSQSMoves(c *call, in sqs.MoveInput) (any, error) {
 		switch {
 		case j.State == dms.JobRunning:
 			one.TaskHandle = taskHandle(j, in.SourceArn)
+		case j.State == dms.JobFailed && j.Problem == dms.ProblemOverQuota:
+			one.FailureReason = sqs.OverLimit.Code
 		case j.State == dms.JobFailed && j.Request.Other != "":
 			one.FailureReason = sqs.QueueDoesNotExist.Code
 		case j.State == dms.JobFailed:
@@ -126,7 +141,7 @@ var moveStates = map[dms.JobState]string{dms.JobRunning: "RUNNING", dms.JobDone:
 func (a *API) cancelSQSMove(c *call, in sqs.TaskHandle) (any, error) {
 	var h moveHandle
 	text, err := base64.StdEncoding.DecodeString(in.TaskHandle)
-	if err != nil || json.Unmarshal(text, &h) != nil || h.Task == "" {
+	if err != nil || len(text) > maxTaskHandle || json.Unmarshal(text, &h) != nil || h.Task == "" {
 		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Value for parameter TaskHandle is invalid.")
 	}
 	if _, err := a.findSQSResource(c, "SourceArn", h.Source); err != nil {

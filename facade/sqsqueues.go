@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
@@ -17,27 +16,8 @@ import (
 
 // What SQS clients do with queues.
 
-// sqsAttributes are the attributes that an SQS client has set, or could have set for a queue of the REST API.
-func sqsAttributes(q dms.Queue) sqs.Attributes {
-	all := make(sqs.Attributes, len(q.SQS)+1)
-	for name, value := range q.SQS {
-		if !strings.HasPrefix(name, "dms.") {
-			all[name] = value
-		}
-	}
-	if q.Mode == dms.FIFO {
-		all[sqs.FifoQueue] = "true"
-	}
-	return all
-}
-
-// configuredBySQS reports whether an SQS client has created or changed the queue. A purge does not count.
-func configuredBySQS(q dms.Queue) bool {
-	return q.SQS != nil && (len(q.SQS) != 1 || q.SQS[dms.SQSForgot] == "")
-}
-
 func (a *API) sqsQueueURL(c *call, name string) string {
-	return sqs.URL(a.publicURL(c.r), sqs.Account(string(c.project.ID)), name)
+	return sqs.URL(a.sqsBaseURL(c.r), sqs.Account(string(c.project.ID)), name)
 }
 
 // sqsARN names a queue in the region that the client believes in.
@@ -50,10 +30,6 @@ func (a *API) createSQSQueue(c *call, in sqs.CreateQueueInput) (any, error) {
 	if err := sqs.CheckName(in.QueueName, fifo); err != nil {
 		return nil, err
 	}
-	attributes, err := sqs.Attributes(nil).Set(in.Attributes, true)
-	if err != nil {
-		return nil, err
-	}
 	if len(in.Tags) > 0 { // before there is a queue
 		if err := in.Tags.Check(); err != nil {
 			return nil, err
@@ -62,6 +38,10 @@ func (a *API) createSQSQueue(c *call, in sqs.CreateQueueInput) (any, error) {
 	answer := sqs.QueueURL{QueueUrl: a.sqsQueueURL(c, in.QueueName)}
 	if found, err := a.sameSQSQueue(c, in); found || err != nil {
 		return answer, err
+	}
+	attributes, err := sqs.Attributes(nil).Set(in.Attributes, true)
+	if err != nil {
+		return nil, err
 	}
 	kept := attributes.Seconds(sqs.RetentionPeriod)
 	wanted := dms.NewQueue{Name: in.QueueName, Mode: dms.Normal, Keep: dms.KeepUnread, KeepFor: kept, MaxConsumeCount: int(attributes.Redrive().Most), SQS: attributes}
@@ -84,6 +64,7 @@ func (a *API) createSQSQueue(c *call, in sqs.CreateQueueInput) (any, error) {
 		return nil, err
 	}
 	c.noteObject(q.Ref.Queue)
+	a.noteSQSAttributes(c, in.Attributes, attributes)
 	if _, err := a.o.SQS.MakeSQSGroup(c.ctx(), q.Ref); err != nil {
 		return nil, err
 	}
@@ -116,12 +97,14 @@ func (a *API) sameSQSQueue(c *call, in sqs.CreateQueueInput) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return true, sqsAttributes(q).Differs(in.Attributes)
+	c.noteObject(ref.Queue)
+	return true, sqsSettings(q).Differs(in.Attributes)
 }
 
 // setDeadQueue notes in the attributes which queue their redrive policy means.
 func (a *API) setDeadQueue(c *call, attributes sqs.Attributes, name string, fifo bool) error {
 	delete(attributes, dms.SQSDeadQueue)
+	delete(attributes, dms.SQSDeadQueueARN)
 	policy := attributes.Redrive()
 	if policy.Target == "" {
 		return nil
@@ -131,7 +114,7 @@ func (a *API) setDeadQueue(c *call, attributes sqs.Attributes, name string, fifo
 	}
 	target, ok := sqs.QueueOfARN(sqs.Account(string(c.project.ID)), policy.Target)
 	if !ok {
-		return refuse("Dead letter target owned by another account, or no queue.")
+		return refuse("Dead letter target is not the ARN of a queue in this account.")
 	}
 	ref, err := a.o.SQS.QueueNamed(c.ctx(), c.project.ID, target, true)
 	if err == nil {
@@ -154,6 +137,9 @@ func (a *API) setDeadQueue(c *call, attributes sqs.Attributes, name string, fifo
 		return refuse("Queue is not permitted to use the dead-letter queue.")
 	}
 	attributes[dms.SQSDeadQueue] = string(ref.Queue)
+	if !c.limited {
+		attributes[dms.SQSDeadQueueARN] = policy.Target
+	}
 	return nil
 }
 
@@ -178,7 +164,11 @@ func (a *API) listSQSQueues(c *call, in sqs.ListInput) (any, error) {
 }
 
 func (a *API) listSQSSources(c *call, in sqs.ListInput) (any, error) {
-	urls, next, err := a.sqsPage(c, in, func(q dms.Queue) bool { return q.SQS[dms.SQSDeadQueue] == string(c.queue.Queue) })
+	target, err := a.o.Queues.Queue(c.ctx(), c.queue)
+	if err != nil {
+		return nil, err
+	}
+	urls, next, err := a.sqsPage(c, in, func(q dms.Queue) bool { return q.DeadLettersGoTo(target) })
 	if urls == nil {
 		urls = []string{}
 	}
@@ -227,8 +217,7 @@ func (a *API) getSQSAttributes(c *call, in sqs.QueueInput) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	own := sqsAttributes(q)
-	own[sqs.RetentionPeriod] = strconv.Itoa(int(q.Retention / time.Second))
+	own := sqsSettings(q).WithEncryption(a.o.Encrypted)
 	created := strconv.FormatInt(q.Created.Unix(), 10)
 	more := sqs.Attributes{sqs.QueueArn: a.sqsARN(c, q.Name), sqs.CreatedTimestamp: created, sqs.LastModified: cmp.Or(q.SQS[sqsModified], created)}
 	if slices.ContainsFunc(in.AttributeNames, sqs.Counts) {
@@ -270,7 +259,8 @@ func (a *API) changeSQS(c *call, f func(sqs.Attributes) (sqs.Attributes, error))
 	if err != nil {
 		return err
 	}
-	return a.o.SQS.ChangeSQS(c.ctx(), c.queue, func(have map[string]string) (change dms.SQSChange, err error) {
+	var given, stored sqs.Attributes
+	err = a.o.SQS.ChangeSQS(c.ctx(), c.queue, func(have map[string]string) (change dms.SQSChange, err error) {
 		q.SQS = have
 		own := sqsAttributes(q)
 		wanted, err := f(own)
@@ -298,9 +288,11 @@ func (a *API) changeSQS(c *call, f func(sqs.Attributes) (sqs.Attributes, error))
 			change.Retention = &kept
 		}
 		next[sqsModified] = strconv.FormatInt(a.o.Now().Unix(), 10)
-		change.Attributes = next
+		change.Attributes, given, stored = next, wanted, next
 		return change, nil
 	})
+	a.noteSQSAttributes(c, given, stored) // also after an error, which may have followed the write
+	return err
 }
 
 func (a *API) addSQSPermission(c *call, in sqs.PermissionInput) (any, error) {

@@ -22,9 +22,11 @@ func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group
 				return c, project.ToError(err)
 			}
 		}
-		available, outstanding, err := s.Backlog(ctx, q, g, state)
-		if err != nil {
-			return c, project.ToError(err)
+		var available, outstanding uint64
+		if state.Msgs > 0 { // asking the coordinator of an empty queue would keep the queue from hibernating
+			if available, outstanding, err = s.Backlog(ctx, q, g, state); err != nil {
+				return c, project.ToError(err)
+			}
 		}
 		available = min(available, meant)
 		c.Available, c.OutstandingNow = int64(available), int64(outstanding)

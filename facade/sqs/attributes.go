@@ -73,7 +73,14 @@ func (a Attributes) Set(change Attributes, created bool) (Attributes, error) {
 		delete(next, kmsReuse)
 	}
 	for _, name := range slices.Sorted(maps.Keys(change)) {
-		value, err := checked(name, change[name], fifo, created)
+		if stored := a[name]; stored != "" && stored == change[name] { // valid, even if it predates a limit
+			next[name] = stored
+			continue
+		}
+		if err := checkAttributeSize(name, change[name], a[name]); err != nil {
+			return nil, err
+		}
+		value, err := checked(name, change[name], fifo)
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +100,7 @@ func (a Attributes) Set(change Attributes, created bool) (Attributes, error) {
 }
 
 // checked returns a value as it is kept, or why the queue cannot have it.
-func checked(name, value string, fifo, created bool) (string, error) {
+func checked(name, value string, fifo bool) (string, error) {
 	unknown := Errorf(InvalidAttributeName, "Unknown Attribute %s.", name)
 	invalid := Errorf(InvalidAttributeValue, "Invalid value for the parameter %s.", name)
 	switch {
@@ -141,7 +148,13 @@ func (a Attributes) Redrive() (r Redrive) {
 }
 
 func checkText(name, value string) error {
-	if value == "" || name == Policy || name == kmsKey {
+	if value == "" || name == kmsKey {
+		return nil
+	}
+	if name == Policy {
+		if !strings.HasPrefix(strings.TrimSpace(value), "{") || !json.Valid([]byte(value)) {
+			return errInvalidPolicy
+		}
 		return nil
 	}
 	if name == RedrivePolicy {
@@ -212,7 +225,7 @@ func (a Attributes) All(more Attributes) Attributes {
 	}
 	maps.Copy(all, a)
 	maps.Copy(all, more)
-	if all[kmsReuse] == strconv.Itoa(numbers[kmsReuse].usual) {
+	if all[kmsKey] == "" && all[kmsReuse] == strconv.Itoa(numbers[kmsReuse].usual) {
 		delete(all, kmsReuse)
 	}
 	return all
@@ -256,19 +269,4 @@ func (a Attributes) Select(names []string) (Attributes, error) {
 		}
 	}
 	return some, nil
-}
-
-// Differs returns an error if a queue that exists is not what somebody wants to create.
-func (a Attributes) Differs(wanted Attributes) error {
-	have := a.All(nil)
-	want, err := Attributes{FifoQueue: a[FifoQueue]}.Set(wanted, true)
-	if err != nil {
-		return err
-	}
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if have[name] != want[name] {
-			return Errorf(QueueNameExists, "A queue already exists with the same name and a different value for attribute %s", name)
-		}
-	}
-	return nil
 }

@@ -12,7 +12,7 @@ func CheckBatch[T any](all []T, id func(T) string) error {
 		return Errorf(EmptyBatchRequest, "There should be at least one entry in the request.")
 	}
 	if len(all) > mostEntries {
-		return Errorf(TooManyEntriesInBatch, "Maximum number of entries per request are %d. You have sent %d.", mostEntries, len(all))
+		return tooManyEntries(len(all))
 	}
 	seen := make(map[string]bool)
 	for _, one := range all {
@@ -26,6 +26,10 @@ func CheckBatch[T any](all []T, id func(T) string) error {
 		}
 	}
 	return nil
+}
+
+func tooManyEntries(n int) error {
+	return Errorf(TooManyEntriesInBatch, "Maximum number of entries per request are %d. You have sent %d.", mostEntries, n)
 }
 
 // Fail is the answer for an entry of a batch.

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 
 	"dms/tenancy/accesskey"
 )
@@ -78,8 +80,14 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Code + ": " + e.Message }
 
-// Errorf returns an error of a kind.
+// Errorf returns an error of a kind. It truncates long string arguments, which may come from the request.
 func Errorf(k Kind, format string, args ...any) *Error {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if text, ok := arg.(string); ok && len(text) > maxQuoted {
+			args[i] = strings.ToValidUTF8(text[:maxQuoted], "") + "..."
+		}
+	}
 	return &Error{k, fmt.Sprintf(format, args...)}
 }
 

@@ -31,15 +31,15 @@ var emptyMembers = []string{
 	"Attributes", "Tags", "MessageAttributes", "MessageSystemAttributes",
 }
 
-// structured returns the members of a form.
-func structured(action string, form url.Values) map[string]any {
+// structured returns the members of a form. entry is the prefix of batch entries, or "" within an entry: they do not nest.
+func structured(entry string, form url.Values) (map[string]any, error) {
 	out := make(map[string]any)
 	groups := make(map[string]map[int]url.Values) // parts of lists, maps and entries, by name and number
 	for name, values := range form {
 		first, rest, _ := strings.Cut(name, ".")
 		_, isList := listMembers[first]
 		_, isMap := mapMembers[first]
-		if !isList && !isMap && first != action+"RequestEntry" {
+		if !isList && !isMap && (entry == "" || first != entry) {
 			if !slices.Contains(emptyMembers, name) {
 				out[name] = values[0]
 			}
@@ -65,7 +65,7 @@ func structured(action string, form url.Values) map[string]any {
 		}
 		slices.SortFunc(numbers, cmp.Compare)
 		if member, ok := listMembers[name]; ok {
-			var all []string
+			var all []any
 			for _, n := range numbers {
 				all = append(all, parts[n].Get(""))
 			}
@@ -80,18 +80,25 @@ func structured(action string, form url.Values) map[string]any {
 			out[m.member] = all
 			continue
 		}
+		if len(numbers) > mostEntries {
+			return nil, tooManyEntries(len(numbers))
+		}
 		var entries []any
 		for _, n := range numbers {
-			entries = append(entries, structured("", parts[n]))
+			fields, err := structured("", parts[n])
+			if err != nil {
+				return nil, err
+			}
+			entries = append(entries, fields)
 		}
 		out["Entries"] = entries
 	}
-	return out
+	return out, nil
 }
 
 // valueOf is the value of a map's entry: a text, or an object if it has parts.
 func valueOf(parts url.Values, name string) any {
-	object := make(map[string]string)
+	object := make(map[string]any)
 	for part, values := range parts {
 		if member, ok := strings.CutPrefix(part, name+"."); ok {
 			object[member] = values[0]

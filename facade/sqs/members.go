@@ -9,6 +9,9 @@ import (
 // Requests with the bodies of messages are read by strictjson, which goes over them once. For them encoding/json took a tenth of
 // all the time that sending takes.
 
+// storedDepth is how deeply the body or the attributes of a message from the REST API may nest.
+const storedDepth = 1000
+
 // member is a member of a JSON object, and where its value goes, or a function that reads it.
 type member struct {
 	name string
@@ -28,10 +31,10 @@ func readMembers(r *strictjson.Reader, all ...member) error {
 		case func() error:
 			err = to()
 		case *json.RawMessage:
-			*to, _, err = r.Raw(strictjson.MaxDepth)
+			*to, _, err = r.Raw(storedDepth)
 		default:
 			var raw []byte
-			if raw, _, err = r.Raw(strictjson.MaxDepth); err == nil {
+			if raw, _, err = r.Raw(storedDepth); err == nil {
 				err = json.Unmarshal(raw, to)
 			}
 		}

@@ -48,7 +48,7 @@ func (a MessageAttributes) Check() error {
 }
 
 func checkAttributeName(name string) error {
-	lower := strings.ToLower(name)
+	lower := strings.ToLower(name[:min(len(name), longestName)])
 	good := name != "" && len(name) <= longestName && !strings.HasPrefix(name, ".") && !strings.HasSuffix(name, ".") && !strings.Contains(name, "..") &&
 		!strings.HasPrefix(lower, "aws.") && !strings.HasPrefix(lower, "amazon.") &&
 		!strings.ContainsFunc(name, func(r rune) bool {
@@ -66,7 +66,7 @@ func (a MessageAttribute) check(name string) error {
 		return Errorf(InvalidParameterValue, "The message attribute '%s' %s", name, why)
 	}
 	switch {
-	case a.DataType == "" || len(a.DataType) > longestName || !slices.Contains([]string{"String", "Number", "Binary"}, kind):
+	case a.DataType == "" || len(a.DataType) > longestName || !utf8.ValidString(a.DataType) || !slices.Contains([]string{"String", "Number", "Binary"}, kind):
 		return invalid("has an invalid message attribute type, the set of supported type prefixes is Binary, Number, and String.")
 	case kind == "Binary" && len(a.BinaryValue) == 0, kind != "Binary" && a.text() == "":
 		return Errorf(InvalidParameterValue, "Message (user) attribute '%s' must contain a non-empty value of type '%s'.", name, kind)

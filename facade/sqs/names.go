@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -44,12 +45,11 @@ func ARN(region, account, name string) string {
 // QueueOf reads which queue of the account a request means, by a URL, a path or the name alone. Only the last two parts count,
 // since clients may reach the service by another name.
 func QueueOf(account, url string) (name string, err error) {
-	parts := strings.Split(strings.TrimSuffix(url, "/"), "/")
-	name = parts[len(parts)-1]
+	parent, name := path.Split(strings.TrimSuffix(url, "/"))
 	if name == "" {
 		return "", Errorf(InvalidAddress, "The address %s is not valid for this endpoint.", url)
 	}
-	if len(parts) > 1 && parts[len(parts)-2] != account {
+	if parent != "" && parent != account+"/" && !strings.HasSuffix(parent, "/"+account+"/") {
 		return "", ErrNoQueue
 	}
 	return name, nil
@@ -57,7 +57,7 @@ func QueueOf(account, url string) (name string, err error) {
 
 // QueueOfARN reads the name of a queue of the account. Any region will do, since clients put in the one they are set to.
 func QueueOfARN(account, arn string) (name string, ok bool) {
-	parts := strings.Split(arn, ":")
+	parts := strings.SplitN(arn, ":", 7)
 	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" || parts[4] != account || parts[5] == "" {
 		return "", false
 	}

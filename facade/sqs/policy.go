@@ -1,16 +1,35 @@
 package sqs
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"strings"
 )
 
 // Policies are kept and shown, and permit nothing: what a caller may do hangs on its access key.
 
+// policy preserves the fields and statements that it does not change.
 type policy struct {
-	Version   string      `json:"Version"`
-	ID        string      `json:"Id"`
-	Statement []statement `json:"Statement"`
+	fields     map[string]json.RawMessage
+	statements []json.RawMessage
+}
+
+var errInvalidPolicy = Errorf(InvalidAttributeValue, "Invalid value for the parameter Policy.")
+
+func parsePolicy(text string) (p policy, err error) {
+	if json.Unmarshal([]byte(text), &p.fields) != nil || p.fields == nil {
+		return policy{}, errInvalidPolicy
+	}
+	switch raw := p.fields["Statement"]; {
+	case len(raw) == 0:
+	case raw[0] == '{': // a single statement needs no list
+		p.statements = []json.RawMessage{raw}
+	case json.Unmarshal(raw, &p.statements) != nil:
+		return policy{}, errInvalidPolicy
+	}
+	return p, nil
 }
 
 type statement struct {
@@ -25,9 +44,12 @@ const mostActions = 7
 
 // AddPermission returns the policy with one more statement.
 func (a Attributes) AddPermission(arn string, in PermissionInput) (string, error) {
-	p := policy{Version: "2008-10-17", ID: arn + "/SQSDefaultPolicy"}
-	if a[Policy] != "" && json.Unmarshal([]byte(a[Policy]), &p) != nil {
-		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter Policy.")
+	p, err := parsePolicy(cmp.Or(a[Policy], fmt.Sprintf(`{"Version":"2008-10-17","Id":%q}`, arn+"/SQSDefaultPolicy")))
+	if err != nil {
+		return "", err
+	}
+	if err := checkAttributeSize(Policy, strings.Join(slices.Concat(in.Accounts, in.Actions, []string{in.Label}), ""), ""); err != nil {
+		return "", err
 	}
 	switch {
 	case in.Label == "" || len(in.Accounts) == 0 || len(in.Actions) == 0:
@@ -44,30 +66,39 @@ func (a Attributes) AddPermission(arn string, in PermissionInput) (string, error
 	for _, action := range in.Actions {
 		what = append(what, "SQS:"+action)
 	}
-	p.Statement = append(p.Statement, statement{Sid: in.Label, Effect: "Allow", Principal: map[string]any{"AWS": oneOrAll(who)}, Action: oneOrAll(what), Resource: arn})
+	added, err := json.Marshal(statement{Sid: in.Label, Effect: "Allow", Principal: map[string]any{"AWS": oneOrAll(who)}, Action: oneOrAll(what), Resource: arn})
+	if err != nil {
+		return "", err
+	}
+	p.statements = append(p.statements, added)
 	return p.text()
 }
 
 // RemovePermission returns the policy without a statement, "" if none is left.
 func (a Attributes) RemovePermission(label string) (string, error) {
-	var p policy
-	_ = json.Unmarshal([]byte(a[Policy]), &p) // a policy that cannot be read has no such statement
+	p, _ := parsePolicy(a[Policy]) // a policy that cannot be read has no such statement
 	i := p.find(label)
 	if i < 0 {
 		return "", Errorf(InvalidParameterValue, "Value %s for parameter Label is invalid. Reason: can't find label.", label)
 	}
-	if p.Statement = slices.Delete(p.Statement, i, i+1); len(p.Statement) == 0 {
+	if p.statements = slices.Delete(p.statements, i, i+1); len(p.statements) == 0 {
 		return "", nil
 	}
 	return p.text()
 }
 
 func (p policy) find(label string) int {
-	return slices.IndexFunc(p.Statement, func(s statement) bool { return s.Sid == label })
+	return slices.IndexFunc(p.statements, func(raw json.RawMessage) bool {
+		var s struct{ Sid string }
+		return json.Unmarshal(raw, &s) == nil && s.Sid == label
+	})
 }
 
-func (p policy) text() (string, error) {
-	text, err := json.Marshal(p)
+func (p policy) text() (_ string, err error) {
+	if p.fields["Statement"], err = appendJSON(nil, p.statements); err != nil {
+		return "", err
+	}
+	text, err := appendJSON(nil, p.fields)
 	return string(text), err
 }
 

@@ -1,12 +1,16 @@
 package sqs
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"reflect"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"dms/facade/strictjson"
@@ -23,7 +27,8 @@ type Request struct {
 	JSON   bool
 	// Path is the path of a queue that the request came to, "" if that was the root. A queue in the request wins.
 	Path    string
-	members json.RawMessage
+	members json.RawMessage // of the JSON protocol
+	form    url.Values      // of the Query protocol
 }
 
 // IsJSON reports whether a request is one of the JSON protocol. The content type tells, since some clients send the header of
@@ -42,19 +47,40 @@ func (r Request) Unknown() error {
 
 // Region is the region that a request was signed for, "" if that is no name of one.
 func Region(r *http.Request) string {
-	_, credential, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
-	if credential == "" {
-		credential = r.URL.Query().Get("X-Amz-Credential")
-	}
-	if parts := strings.SplitN(credential, "/", 4); len(parts) == 4 && regionName.MatchString(parts[2]) {
+	if parts := strings.SplitN(credentialOf(r), "/", 4); len(parts) == 4 && regionName.MatchString(parts[2]) {
 		return parts[2]
 	}
 	return ""
 }
 
+// KeyID returns the access key ID that a request claims, without verifying it.
+func KeyID(r *http.Request) string {
+	id, _, _ := strings.Cut(credentialOf(r), "/")
+	return id
+}
+
+func credentialOf(r *http.Request) string {
+	if _, credential, _ := strings.Cut(r.Header.Get("Authorization"), "Credential="); credential != "" {
+		return credential
+	}
+	return r.URL.Query().Get("X-Amz-Credential")
+}
+
+// ClaimedAction returns the action that a request names in its headers or URL, without verifying it or reading the body.
+func ClaimedAction(r *http.Request) string {
+	if IsJSON(r) {
+		return strings.TrimPrefix(r.Header.Get("X-Amz-Target"), targetPrefix)
+	}
+	return r.URL.Query().Get("Action")
+}
+
 var regionName = regexp.MustCompile(`^[a-z]{2}[a-z-]*-[0-9]{1,2}$`)
 
-// Read reads a request. The path is that of the URL.
+// errMixedProtocols rejects a request that could be read in both protocols. Some clients do not sign Content-Type, so changing
+// that header must never turn one valid request into another.
+var errMixedProtocols = Errorf(InvalidParameterValue, "The Content-Type header does not match the protocol of the request.")
+
+// Read finds the action of a request. Decode reads the rest, once the caller is authorised.
 func Read(r *http.Request, body []byte) (Request, error) {
 	out := Request{Path: strings.Trim(r.URL.Path, "/")}
 	if IsJSON(r) {
@@ -63,22 +89,18 @@ func Read(r *http.Request, body []byte) (Request, error) {
 		if !ok {
 			return out, ErrUnknownOperation
 		}
+		if r.URL.Query().Has("Action") {
+			return out, errMixedProtocols
+		}
 		out.Action, out.members = action, body
 		if len(body) == 0 {
 			out.members = json.RawMessage("{}")
 		}
 		return out, nil
 	}
-	form, err := url.ParseQuery(r.URL.RawQuery)
-	if err == nil && r.Method == http.MethodPost {
-		var more url.Values
-		more, err = url.ParseQuery(string(body))
-		for name, values := range more {
-			form[name] = values
-		}
-	}
+	form, err := readForm(r, body)
 	if err != nil {
-		return out, Errorf(InvalidParameterValue, "The parameters cannot be read: %v", err)
+		return out, err
 	}
 	switch out.Action = form.Get("Action"); {
 	case out.Action == "" && out.Path != "":
@@ -86,8 +108,38 @@ func Read(r *http.Request, body []byte) (Request, error) {
 	case out.Action == "":
 		return out, Errorf(MissingAction, "The request must contain the parameter Action.")
 	}
-	out.members, err = json.Marshal(structured(out.Action, form))
-	return out, err
+	out.form = form
+	return out, nil
+}
+
+// readForm returns the parameters of the URL and of a POST body.
+func readForm(r *http.Request, body []byte) (url.Values, error) {
+	if bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
+		return nil, errMixedProtocols
+	}
+	if r.Method != http.MethodPost {
+		body = nil
+	}
+	if strings.Count(r.URL.RawQuery, "&")+bytes.Count(body, []byte("&")) >= maxValues {
+		return nil, errTooManyValues
+	}
+	form, inURL := url.ParseQuery(r.URL.RawQuery)
+	more, inBody := url.ParseQuery(string(body))
+	if err := errors.Join(inURL, inBody); err != nil {
+		return nil, Errorf(InvalidParameterValue, "The parameters cannot be read: %v", err)
+	}
+	for name, values := range form {
+		if len(slices.Compact(values)) > 1 { // signatures do not cover the order of repeated parameters
+			return nil, Errorf(InvalidParameterValue, "The parameter %s has more than one value.", name)
+		}
+	}
+	maps.Copy(form, more)
+	for name := range form {
+		if len(name) > maxFieldName {
+			return nil, errLongName
+		}
+	}
+	return form, nil
 }
 
 // Decode reads the members of the request.
@@ -97,7 +149,7 @@ func (r Request) Decode(into any) error {
 		return err
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return Errorf(InvalidParameterValue, "Value for parameter %s is invalid. Reason: Must not be a %s.", wrong.Field, wrong.Value)
+		return wrongType(wrong.Field, wrong.Value)
 	}
 	if err != nil {
 		return Errorf(InvalidParameterValue, "The request cannot be read: %v", err)
@@ -106,6 +158,16 @@ func (r Request) Decode(into any) error {
 }
 
 func (r Request) decode(into any) error {
+	if r.form != nil {
+		fields, err := structured(r.Action+"RequestEntry", r.form)
+		if err != nil {
+			return err
+		}
+		return assign(reflect.ValueOf(into), r.Action, fields)
+	}
+	if err := checkJSONLimits(r.Action, r.members); err != nil {
+		return err
+	}
 	own, ok := into.(interface {
 		read(r *strictjson.Reader) error
 	})
@@ -125,10 +187,13 @@ type Int int
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (n *Int) UnmarshalJSON(b []byte) error {
-	text := strings.Trim(string(b), `"`)
-	var v int32
-	if _, err := fmt.Sscanf(text, "%d", &v); err != nil || fmt.Sprint(v) != text {
-		return Errorf(InvalidParameterValue, "The value %.20s is no whole number.", text)
+	return n.parse(strings.Trim(string(b), `"`))
+}
+
+func (n *Int) parse(text string) error {
+	v, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || strconv.FormatInt(v, 10) != text {
+		return Errorf(InvalidParameterValue, "The value %.20s is not an integer.", text)
 	}
 	*n = Int(v)
 	return nil

@@ -16,7 +16,7 @@ const (
 
 // TraceOf is the trace that the headers of a request tell, as far as it is text.
 func TraceOf(h http.Header) string {
-	if trace := h.Get("X-Amzn-Trace-Id"); isText(trace) {
+	if trace := h.Get("X-Amzn-Trace-Id"); len(trace) <= maxTrace && isText(trace) {
 		return trace
 	}
 	return ""
@@ -65,7 +65,9 @@ func (a Attributes) Accept(in SendInput) (c Content, delay time.Duration, err er
 		if name != TraceHeader || one.DataType != "String" || one.text() == "" || !isText(one.text()) {
 			return c, 0, Errorf(InvalidParameterValue, "The message system attribute %.64q is invalid: only AWSTraceHeader can be given, as a String.", name)
 		}
-		c.Trace = one.text()
+		if c.Trace = one.text(); len(c.Trace) > maxTrace {
+			return c, 0, Errorf(InvalidParameterValue, "The message system attribute AWSTraceHeader must have at most %d bytes.", maxTrace)
+		}
 	}
 	seconds, err := in.DelaySeconds.Within(DelaySeconds, 0, 900, a.Number(DelaySeconds))
 	if err != nil {

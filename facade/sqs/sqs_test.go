@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http/httptest"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -110,7 +109,7 @@ func TestAttributesAreAnsweredAsTheyWereSet(t *testing.T) {
 	got, err := a.All(Attributes{QueueArn: "arn"}).Select([]string{"All"})
 	want := Attributes{
 		FifoQueue: "true", ContentDedupe: "true", DeduplicationScope: "queue", throughputLimit: "perQueue", RedrivePolicy: `{ "deadLetterTargetArn":"a", "maxReceiveCount":"3" }`,
-		kmsKey: "k", managedEncryption: "false", QueueArn: "arn", DelaySeconds: "0", MaximumMessageSize: "1048576", RetentionPeriod: "345600", WaitTimeSeconds: "0", VisibilityTimeout: "30",
+		kmsKey: "k", kmsReuse: "300", managedEncryption: "false", QueueArn: "arn", DelaySeconds: "0", MaximumMessageSize: "1048576", RetentionPeriod: "345600", WaitTimeSeconds: "0", VisibilityTimeout: "30",
 	}
 	if d := cmp.Diff(want, got); err != nil || d != "" {
 		t.Errorf("the attributes are others (%v, -want +got):\n%s", err, d)
@@ -189,7 +188,7 @@ func TestAttributesOfQueuesAreChecked(t *testing.T) {
 		created      bool
 		want         string
 	}{
-		{nil, Attributes{DelaySeconds: "900", "Policy": "x"}, true, ""},
+		{nil, Attributes{DelaySeconds: "900", "Policy": "{}"}, true, ""},
 		{nil, Attributes{DelaySeconds: "901"}, true, InvalidAttributeValue.Shape},
 		{nil, Attributes{DelaySeconds: "1x"}, true, InvalidAttributeValue.Shape},
 		{nil, Attributes{"Foo": "1"}, true, InvalidAttributeName.Shape},
@@ -330,20 +329,4 @@ func TestErrorsHaveDetailsAsClientsCompareThem(t *testing.T) {
 			t.Errorf("an error of %s has details: %v, want %v", action, got, want)
 		}
 	}
-}
-
-func FuzzForms(f *testing.F) {
-	f.Add("Action=SendMessageBatch&SendMessageBatchRequestEntry.1.Id=a&Attribute.1=&Tag..=&MessageAttribute.1.Value.x=")
-	f.Fuzz(func(t *testing.T, form string) {
-		if _, err := url.ParseQuery(form); err != nil {
-			return
-		}
-		in := httptest.NewRequest("POST", "/", nil)
-		r, err := Read(in, []byte(form))
-		if err != nil {
-			return
-		}
-		var send SendBatch
-		_ = r.Decode(&send) // whatever it is, it must not panic
-	})
 }

@@ -56,7 +56,7 @@ func parseAuthorization(s string) (authorization, error) {
 	}
 	a := authorization{}
 	if a.form, ok = formOf(algorithm, name); !ok {
-		return authorization{}, fmt.Errorf("no signature form %.32q with %.32q", algorithm, name)
+		return authorization{}, fmt.Errorf("unsupported signing scheme %.32q with %.32q", algorithm, name)
 	}
 	if err := a.readCredential(credential); err != nil {
 		return authorization{}, err
@@ -109,7 +109,7 @@ func (a *authorization) readCredential(s string) error {
 		return errors.New("credential has the wrong number of parts")
 	}
 	if strings.Trim(strings.Join(parts[:3], ""), wordLetters) != "" {
-		return errors.New("credential has a character out of place")
+		return errors.New("credential contains an invalid character")
 	}
 	a.date = parts[0]
 	return nil

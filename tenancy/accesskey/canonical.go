@@ -81,11 +81,9 @@ func (d draft) canonicals(body []byte) ([]string, error) {
 		return all, nil
 	}
 	join(quirkyQuery(d.query), payload)
-	if d.r.Method == http.MethodPost && len(body) == 0 {
-		if len(d.r.Header.Values(d.form.contentHeader())) == 0 {
-			payload = hashHex([]byte(d.query.Encode()))
-		}
-		join("", payload)
+	// With a declared body hash, nothing in this variant would cover the query.
+	if d.r.Method == http.MethodPost && len(body) == 0 && len(d.r.Header.Values(d.form.contentHeader())) == 0 {
+		join("", hashHex([]byte(d.query.Encode())))
 	}
 	return all, nil
 }

@@ -29,11 +29,11 @@ func parsePresigned(query url.Values) (a authorization, date string, lasts time.
 	}
 	var ok bool
 	if a.form, ok = formOf(query.Get(presignedAlgorithm), "Credential"); !ok || !a.form.amazon {
-		return a, "", 0, errors.New("a URL cannot be signed in this form")
+		return a, "", 0, errors.New("presigned URLs require AWS4-HMAC-SHA256")
 	}
 	seconds, err := strconv.Atoi(query.Get(presignedExpires))
-	if lasts = time.Duration(seconds) * time.Second; err != nil || seconds < 1 || lasts > longestPresigned {
-		return a, "", 0, errors.New("the URL is signed for no time, or for more than a week")
+	if lasts = time.Duration(seconds) * time.Second; err != nil || seconds < 1 || seconds > int(longestPresigned/time.Second) {
+		return a, "", 0, errors.New("X-Amz-Expires must be 1 to 604800 seconds")
 	}
 	if err := a.readCredential(query.Get(presignedCredential)); err != nil {
 		return a, "", 0, err

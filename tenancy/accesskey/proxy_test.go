@@ -120,7 +120,7 @@ func TestADateThatIsOffIsTold(t *testing.T) {
 	if !ok || !errors.Is(err, tenancy.ErrUnauthenticated) {
 		t.Fatalf("got %v", err)
 	}
-	const want = "the request was signed at 2026-11-22T12:00:00Z and it is 2026-11-22T12:17:00Z here: they may be 15 minutes apart"
+	const want = "the request was signed at 2026-11-22T12:00:00Z but the server time is 2026-11-22T12:17:00Z: clocks may be at most 15 minutes apart"
 	if off.Error() != want {
 		t.Errorf("got %q, want %q", off, want)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Sign signs a request like the official SDKs. It sets X-Sdk-Date and Authorization. It signs the
-// host, the date and, if they are set, the headers for content type, project and hash of the body.
+// host, the date and, if they are set, the headers for content type, project, action, subject token and body hash.
 // Other headers may still change. The body must be sent byte for byte.
 func Sign(r *http.Request, body []byte, id string, secret Secret, at time.Time) error {
 	f, _ := formOf(sdkAlgorithm, "Access")
@@ -30,7 +30,7 @@ func signAs(f form, r *http.Request, body []byte, id string, secret Secret, scop
 		r.Host = r.URL.Host
 	}
 	signed := []string{"host", f.dateHeader()}
-	for _, name := range []string{"content-type", "x-project-id", "x-amz-target", strings.ToLower(f.contentHeader())} {
+	for _, name := range []string{"content-type", "x-project-id", "x-amz-target", "x-subject-token", strings.ToLower(f.contentHeader())} {
 		if len(r.Header.Values(name)) > 0 {
 			signed = append(signed, name)
 		}

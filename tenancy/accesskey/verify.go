@@ -72,10 +72,17 @@ func New(keys []Key, now func() time.Time) (*Verifier, error) {
 
 // DateError means that the date of a signed request is too far from our clock. Everybody may read
 // it, because the time is no secret.
-type DateError struct{ Signed, Now time.Time }
+type DateError struct {
+	Signed, Now time.Time
+	Expired     time.Time // when a presigned URL expired; zero for other errors
+}
 
 func (e *DateError) Error() string {
-	return fmt.Sprintf("the request was signed at %s and it is %s here: they may be %d minutes apart",
+	if !e.Expired.IsZero() {
+		return fmt.Sprintf("the presigned URL expired at %s; the server time is %s",
+			e.Expired.UTC().Format(time.RFC3339), e.Now.UTC().Format(time.RFC3339))
+	}
+	return fmt.Sprintf("the request was signed at %s but the server time is %s: clocks may be at most %d minutes apart",
 		e.Signed.UTC().Format(time.RFC3339), e.Now.UTC().Format(time.RFC3339), int(maxSkew.Minutes()))
 }
 
@@ -151,11 +158,18 @@ func (v *Verifier) read(r *http.Request, hosts []string) (c signedRequest, err e
 	if err != nil || at.Format(dateLayout) != c.date {
 		return c, errors.New("date is malformed")
 	}
-	if now := v.o.Now(); now.Before(at.Add(-maxSkew)) || now.After(at.Add(late)) {
+	if err := c.checkCoverage(r.Header); err != nil {
+		return c, err
+	}
+	now := v.o.Now()
+	if c.presigned && now.After(at.Add(late)) {
+		return c, &DateError{Signed: at, Now: now, Expired: at.Add(late)}
+	}
+	if now.Before(at.Add(-maxSkew)) || now.After(at.Add(late)) {
 		return c, &DateError{Signed: at, Now: now}
 	}
 	if c.form.scoped && c.authorization.date != c.date[:8] {
-		return c, errors.New("credential is of another day than the request")
+		return c, errors.New("credential date differs from the request date")
 	}
 	if c.draft, err = newDraft(r, hosts, c.headers, c.form); err != nil {
 		return c, err
@@ -209,7 +223,7 @@ func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (te
 	}
 	until, ok := key.Until(generation, now)
 	if !ok {
-		return tenancy.Identity{}, time.Time{}, fmt.Errorf("access key %s, or its former secret, has ended at %s", keyID, until.Format(time.RFC3339))
+		return tenancy.Identity{}, time.Time{}, fmt.Errorf("access key %s, or its previous secret, expired at %s", keyID, until.Format(time.RFC3339))
 	}
 	v.o.Used(keyID)
 	return key.identity(generation), until, nil

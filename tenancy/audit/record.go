@@ -47,6 +47,9 @@ type Object struct {
 	Member    string            `json:"member,omitempty"`     // of the storage cluster
 	AccessKey string            `json:"access_key,omitempty"` // its id
 	Token     string            `json:"token,omitempty"`      // its id
+
+	Destination string   `json:"destination,omitempty"` // of moved messages: a queue ID, or "sources"
+	Attributes  []string `json:"attributes,omitempty"`  // SQS attributes that were set, each as a clipped "name=value"
 }
 
 // Count is the number of calls of one kind. An empty field stands for several values.

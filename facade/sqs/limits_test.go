@@ -1,0 +1,173 @@
+package sqs
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func decodeBody(isJSON bool, body []byte, into any) error {
+	in := httptest.NewRequest("POST", "/", nil)
+	if isJSON {
+		in.Header.Set("Content-Type", "application/x-amz-json-1.0")
+		in.Header.Set("X-Amz-Target", "AmazonSQS.SendMessageBatch")
+	}
+	r, err := Read(in, body)
+	if err != nil {
+		return err
+	}
+	return r.Decode(into)
+}
+
+// validate runs the checks that follow decoding.
+func validate(in any) (err error) {
+	switch in := in.(type) {
+	case *SendInput:
+		_, _, err = Attributes{}.Accept(*in)
+	case *QueueInput:
+		if _, err = (Attributes{}).Set(in.Attributes, true); err == nil {
+			_, err = QueueOf("1", in.QueueURL)
+		}
+	case *PermissionInput:
+		_, err = Attributes{}.AddPermission("arn", *in)
+	case *MoveInput:
+		QueueOfARN("1", in.SourceArn)
+	}
+	return err
+}
+
+// fuzzDecoder repeats the middle part of a body, and bounds the bytes allocated to decode, validate and reject it.
+func fuzzDecoder(f *testing.F, isJSON bool, seeds [][3]string) {
+	for _, s := range seeds {
+		f.Add(s[0], s[1], s[2], uint32(64))
+		f.Add(s[0], s[1], s[2], uint32(1<<20))
+	}
+	f.Fuzz(func(t *testing.T, head, repeated, tail string, size uint32) {
+		body := []byte(head + strings.Repeat(repeated, int(size%(3<<20))/max(len(repeated), 1)) + tail)
+		for _, in := range []any{new(SendInput), new(SendBatch), new(BatchInput[HandleInput]), new(QueueInput), new(PermissionInput), new(MoveInput)} {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			err := decodeBody(isJSON, body, in)
+			if err == nil {
+				err = validate(in)
+			}
+			if err != nil {
+				own, ok := errors.AsType[*Error](err)
+				if !ok || !own.Sender() {
+					t.Fatalf("%T: got %.200v, want a client error", in, err)
+				}
+				if err := (Request{JSON: isJSON}).WriteError(httptest.NewRecorder(), own, "id"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			runtime.ReadMemStats(&after)
+			if got, most := after.TotalAlloc-before.TotalAlloc, uint64(4*len(body)+2<<20); got > most {
+				t.Fatalf("%T: %d bytes allocated for a body of %d bytes, want at most %d", in, got, len(body), most)
+			}
+		}
+	})
+}
+
+func FuzzJSON(f *testing.F) {
+	fuzzDecoder(f, true, [][3]string{
+		{`{"Entries":[`, `{},`, `{}]}`},
+		{`{`, `"entries":[{}],`, `"a":1}`},
+		{`{"TagKeys":[`, `"",`, `""]}`},
+		{`{"MessageAttributes":{`, `"a":{},`, `"b":{}}}`},
+		{`{"a":`, `[`, ``},
+		{`{"`, `a`, `":1}`},
+		{`{"QueueUrl":"`, `/`, `"}`},
+		{`{"QueueUrl":"`, "\xff", `"}`},
+		{`{"SourceArn":"`, `:`, `"}`},
+		{`{"DelaySeconds":`, `1`, `}`},
+		{`{"MessageBody":"x","MessageGroupId":"\n`, `<`, `"}`},
+		{`{"Attributes":{"RedriveAllowPolicy":"{\"sourceQueueArns\":[`, `1,`, `1]}"}}`},
+		{`{"Actions":["*"],"AWSAccountIds":["1"],"Label":"`, `<`, `"}`},
+	})
+}
+
+func FuzzForms(f *testing.F) {
+	fuzzDecoder(f, false, [][3]string{
+		{"Action=X&X", "RequestEntry.", "a=1"},
+		{"Action=X", "&a", ""},
+		{"Action=X&MessageBody=", "\x01", ""},
+		{"Action=X&MessageBody=x&MessageAttribute.1.Value.DataType=String&MessageAttribute.1.Name=+", "\xff", ""},
+		{"Action=X&Attribute.1.Name=", "<", ""},
+		{"Action=X&DelaySeconds=+", "1", ""},
+		{"Action=X&XRequestEntry.1.Id=a&Attribute.1=&Tag..=&MessageAttribute.1.Value.BinaryValue=", "AAAA", ""},
+	})
+}
+
+func TestLargestBatchDecodesAlikeInBothProtocols(t *testing.T) {
+	var want SendBatch
+	form := "Action=SendMessageBatch"
+	for i := 1; i <= mostEntries+1; i++ {
+		delay, prefix := Int(i), fmt.Sprintf("&SendMessageBatchRequestEntry.%d.", i)
+		entry := SendInput{ID: "a", MessageBody: `[,"\`, DelaySeconds: &delay, MessageGroupID: text("g"), MessageAttributes: MessageAttributes{}}
+		form += fmt.Sprintf(`%[1]sId=a%[1]sMessageBody=[,"\%[1]sDelaySeconds=%[2]d%[1]sMessageGroupId=g`, prefix, i)
+		for n := range mostAttributes {
+			entry.MessageAttributes[fmt.Sprint(n)] = MessageAttribute{DataType: "Binary", BinaryValue: []byte("abc")}
+			form += fmt.Sprintf("%[1]sName=%[2]d%[1]sValue.DataType=Binary%[1]sValue.BinaryValue=YWJj", fmt.Sprintf("%sMessageAttribute.%d.", prefix, n+1), n)
+		}
+		want.Entries = append(want.Entries, entry)
+		asJSON, err := json.Marshal(want)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for isJSON, body := range map[bool][]byte{true: asJSON, false: []byte(form)} {
+			var got SendBatch
+			err := decodeBody(isJSON, body, &got)
+			if i > mostEntries {
+				if err == nil || !strings.Contains(err.Error(), "You have sent 11.") {
+					t.Errorf("JSON %v, 11 entries: got %v", isJSON, err)
+				}
+			} else if d := cmp.Diff(want, got); err != nil || d != "" {
+				t.Fatalf("JSON %v: %v (-want +got):\n%s", isJSON, err, d)
+			}
+		}
+	}
+}
+
+func TestAmbiguousRequestsAreRejected(t *testing.T) {
+	for _, c := range []struct{ url, contentType, body string }{
+		{"/", "text/plain", `{"MessageBody":"&Action=DeleteQueue&QueueUrl=q&"}`},
+		{"/?Action=SendMessage", "application/x-amz-json-1.0", ""},
+		{"/?Action=SendMessage&QueueUrl=a&QueueUrl=b", "", ""},
+	} {
+		in := httptest.NewRequest("POST", c.url, nil)
+		in.Header.Set("Content-Type", c.contentType)
+		in.Header.Set("X-Amz-Target", "AmazonSQS.SendMessage")
+		if r, err := Read(in, []byte(c.body)); err == nil {
+			t.Errorf("%v is accepted as %s", c, r.Action)
+		}
+	}
+}
+
+func TestAttributeLimitsSpareStoredValues(t *testing.T) {
+	long := strings.Repeat("0", 8192)
+	for _, a := range []Attributes{{Policy: "not json"}, {Policy: `{"Id":"` + long + `"}`}, {kmsKey: long}, {DelaySeconds: long}} {
+		if _, err := (Attributes{}).Set(a, true); err == nil {
+			t.Errorf("%.20v is accepted", a)
+		}
+		if _, err := a.Set(Attributes{VisibilityTimeout: "1"}, false); err != nil || a.Differs(a) != nil {
+			t.Errorf("stored %.20v: change: %v; repeated CreateQueue: %v", a, err, a.Differs(a))
+		}
+	}
+	traced := SendInput{MessageBody: "x", MessageSystemAttributes: MessageAttributes{TraceHeader: {DataType: "String", StringValue: &long}}}
+	if validate(&traced) == nil {
+		t.Error("an oversized trace header is accepted")
+	}
+}
+
+func TestDeeplyNestedRESTMessageCanBeReceived(t *testing.T) {
+	body := strings.Repeat("[", 1000) + strings.Repeat("]", 1000)
+	if c, err := ReadContent([]byte(`{"body":` + body + `}`)); err != nil || c.Body != body {
+		t.Errorf("got %.20s, %v", c.Body, err)
+	}
+}
