@@ -16,7 +16,7 @@ import (
 func TestSQSAndRESTShareQueueRules(t *testing.T) {
 	t.Parallel()
 	log := new(deploytest.Log)
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, nil)), func(c *deploy.Config) { c.Tenants.Limits.Stored = 16 << 20 })
+	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, nil)), func(c *deploy.Config) { c.Tenants.Limits.Stored = 6 << 20 })
 	run := func(name string, project int, test func(twoAPIs)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -36,6 +36,7 @@ func TestSQSAndRESTShareQueueRules(t *testing.T) {
 	run("reading attributes does not resume a queue", 0, twoAPIs.testAttributesDoNotResume)
 	run("unenforced attributes cause warnings", 0, twoAPIs.testWarnings)
 	run("audit records name their objects", 0, twoAPIs.testAuditObjects)
+	run("poll ends with its queue", 0, twoAPIs.testPollOfDeletedQueue)
 	run("queue URL keeps the port", 0, twoAPIs.testURLPort)
 }
 
@@ -139,7 +140,7 @@ func (a twoAPIs) testMoveWhenFull() {
 	a.create("full-dead")
 	a.create("full", "RedrivePolicy", a.policy("full-dead", 1))
 	// Recent sends count once per node, so the last messages are accepted only after a retry.
-	const fit = 14
+	const fit = 4
 	send := func() any {
 		return a.try("SendMessage", "QueueUrl", "full-dead", "MessageBody", strings.Repeat("x", 1_000_000)).Error
 	}
@@ -218,4 +219,20 @@ func (a twoAPIs) testURLPort() {
 	want := a.do("CreateQueue", "QueueName", "port").QueueURL
 	a.host = "127.0.0.1"
 	a.equal("URL", a.do("GetQueueUrl", "QueueName", "port").QueueURL, want)
+}
+
+func (a twoAPIs) testPollOfDeletedQueue() {
+	queue := a.create("polled")
+	a.send("polled", "x")
+	a.receive("polled") // so that the poll starts to wait at once
+	ended := make(chan string, 1)
+	go func() {
+		var got sqsResponse
+		defer func() { ended <- got.Error }()
+		for got.Error == "" {
+			got = a.try("ReceiveMessage", "QueueUrl", "polled", "WaitTimeSeconds", 20)
+		}
+	}()
+	a.rest.Must(204, "DELETE", queue, "", nil)
+	a.equal("error of the poll", <-ended, "QueueDoesNotExist")
 }

@@ -105,7 +105,7 @@ func TestAClockThatIsOffIsTold(t *testing.T) {
 	s, _ := behindProxy(t, func(*facade.Options, string) {})
 	signed := time.Now().Add(-17 * time.Minute)
 	got := s.signed(s.server.URL, signed)
-	const told = "the request was signed at %s and it is "
+	const told = "the request was signed at %s but the server time is "
 	if want := fmt.Sprintf(told, signed.UTC().Format(time.RFC3339)); got.status != 401 || got.code() != "APIGW.0301" || !strings.Contains(got.body, want) {
 		t.Errorf("got %d %s, want it to say %q", got.status, got.body, want)
 	}

@@ -199,7 +199,9 @@ func aboutQueue[In interface{ URL() string }](handle func(*API, *call, In) (any,
 			return nil, err
 		}
 		// A name may have been given to another queue since this node has looked for it.
+		request := c.r
 		for sure := false; ; sure = true {
+			c.r = request // a poll leaves a cancelled context behind
 			if err := a.findSQSQueue(c, name, sure); err != nil {
 				return nil, err
 			}

@@ -1,12 +1,14 @@
 package facade_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"dms/facade"
+	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 )
@@ -22,14 +24,16 @@ func TestFailedSQSSignaturesAreAudited(t *testing.T) {
 		r.Header.Set("Authorization", "AWS4-HMAC-SHA256 wrong")
 		s.api.Handler().ServeHTTP(httptest.NewRecorder(), r)
 		got := f.recorded()
-		if len(got) != 1 || got[0].Kind != audit.Refusal || got[0].Counts[0].Action != action || got[0].Counts[0].Code != "SignatureDoesNotMatch" {
+		if len(got) != 1 || got[0].record.Kind != audit.Refusal || got[0].record.Counts[0].Action != action || got[0].record.Counts[0].Code != "SignatureDoesNotMatch" {
 			t.Errorf("%s is recorded as %+v, want a rejected %s", url, got, action)
 		}
 	}
 }
 
 func TestAnyCredentialsRejectsCrossSiteRequests(t *testing.T) {
-	s := serve(t, &fake{}, func(o *facade.Options, server *http.Server) {
+	f := &fake{}
+	f.queues = func(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return nil, nil }
+	s := serve(t, f, func(o *facade.Options, server *http.Server) {
 		withSQS(o, server)
 		o.AnyCaller = new(identity(project, tenancy.Manager))
 	})
@@ -58,6 +62,7 @@ func TestAnyCredentialsRejectsCrossSiteRequests(t *testing.T) {
 
 func TestUnsignedBodyCannotSelectAnObject(t *testing.T) {
 	f := &fake{}
+	f.send = func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) { return []dms.Sent{{}}, nil }
 	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
 	s := serve(t, f, withSQS)
 	for _, c := range []struct {
@@ -84,6 +89,24 @@ func TestRESTListsStopAtTheirLimit(t *testing.T) {
 		// A decoder that reads to the end reports the truncated JSON instead.
 		if got := s.with(s.plain, "POST", path, c.start+strings.Repeat(`"a",`, 1000)); got.status != 400 || !strings.Contains(got.body, c.want) {
 			t.Errorf("%s: got %d %s, want %q", path, got.status, got.body, c.want)
+		}
+	}
+}
+
+func TestAnyCredentialsKeepsKnownKeysInTheirProject(t *testing.T) {
+	var used tenancy.ProjectID
+	s := serve(t, &fake{}, func(o *facade.Options, server *http.Server) {
+		withSQS(o, server)
+		o.AnyCaller = new(identity(project, tenancy.Manager))
+		keys := map[string]tenancy.Identity{"SECOND": identity(foreign, tenancy.Manager)}
+		o.KeyIdentity = func(id string) tenancy.Identity { return keys[id] }
+		o.Observe = func(_ context.Context, seen facade.Observation) { used = seen.Project }
+	})
+	for key, want := range map[string]tenancy.ProjectID{"SECOND": foreign, "unknown": project} {
+		r := httptest.NewRequest("POST", "/?Action=ListQueues", nil)
+		r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+key+"/20260101/x/sqs/aws4_request")
+		if s.api.Handler().ServeHTTP(httptest.NewRecorder(), r); used != want {
+			t.Errorf("key %s acts in project %s, want %s", key, used, want)
 		}
 	}
 }

@@ -36,6 +36,7 @@ export default function QueueSettings({ queue }: TabProps) {
     <SpaceBetween size="l">
       <General key={queue.id} queue={queue} />
       <Container header={<Header variant="h2" description={t('settings.purgetext')} actions={<Button disabled={!can('manage')} onClick={() => setPurging(true)}>{t('settings.purge')}…</Button>}>{t('settings.purge')}</Header>} />
+      {queue.warnings && <Alert type="warning">{queue.warnings.map((warning) => <div key={warning}>{warning}</div>)}</Alert>}
       {queue.sqs_attributes && (
         <Container header={<Header variant="h2" description={t('settings.sqstext')}>{t('settings.sqs')}</Header>}>
           {Object.keys(queue.sqs_attributes).length > 0 && <KeyValuePairs columns={3} items={Object.entries(queue.sqs_attributes).sort().map(([label, value]) => ({ label, value: <Visible text={value} /> }))} />}
