@@ -21,11 +21,12 @@ func newDev() *cobra.Command {
 	log := deploy.LogOptions{Format: "text"}
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run the whole service on this machine, for development",
-		Long: `Run three replicas in one process, with an identity provider and two projects to
-play with. Data and keys are kept in the data folder. When the service answers, how to
-call it is written to dev.env in that folder.`,
-		Args: noArgs,
+		Short: "Run a complete local service for development",
+		Long: `Run three replicas in one process, with an identity provider and two demo projects.
+Data and keys persist in the data directory. When the service is ready, its endpoint
+and credentials are written to dev.env in that directory.`,
+		Example: example("dms dev", "dms dev --listen 127.0.0.1:9324 --any-credentials"),
+		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			logger, err := deploy.NewLogger(log, cmd.ErrOrStderr())
 			if err != nil {
@@ -44,11 +45,11 @@ call it is written to dev.env in that folder.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&o.Listen, "listen", "127.0.0.1:8080", "address of the API; port 0 takes a free one")
-	cmd.Flags().BoolVar(&o.AnyCredentials, "any-credentials", false, "take any credentials of SQS clients, for the demo project")
-	cmd.Flags().StringVar(&o.Admin, "admin", "127.0.0.1:9090", "address of /metrics, /livez and /readyz")
-	cmd.Flags().StringVar(&o.Data, "data", ".dms", "folder for data, keys and dev.env")
-	cmd.Flags().StringVar(&log.Level, "log-level", "warn", "debug, info, warn or error")
+	cmd.Flags().StringVar(&o.Listen, "listen", "127.0.0.1:8080", "API listen address; port 0 picks a free port")
+	cmd.Flags().BoolVar(&o.AnyCredentials, "any-credentials", false, "accept any SQS credentials, for the demo project")
+	cmd.Flags().StringVar(&o.Admin, "admin", "127.0.0.1:9090", "listen address for /metrics, /livez and /readyz")
+	cmd.Flags().StringVar(&o.Data, "data", ".dms", "directory for data, keys and dev.env")
+	cmd.Flags().StringVar(&log.Level, "log-level", "warn", "log level: debug, info, warn or error")
 	return cmd
 }
 
@@ -56,12 +57,13 @@ call it is written to dev.env in that folder.`,
 func configured(name, short string, run func(cmd *cobra.Command, path string, c deploy.Config) error) *cobra.Command {
 	var path string
 	cmd := &cobra.Command{
-		Use:   name + " --config dms.yaml",
-		Short: short,
-		Args:  noArgs,
+		Use:     name + " --config dms.yaml",
+		Short:   short,
+		Example: example("dms " + name + " --config /etc/dms/dms.yaml"),
+		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if path == "" {
-				return usage("--config is missing")
+				return usage("--config is required")
 			}
 			c, err := deploy.Check(path)
 			if err != nil {
@@ -84,8 +86,8 @@ func newServe() *cobra.Command {
 }
 
 func newCheck() *cobra.Command {
-	return configured("check", "Say all that is wrong with a configuration, without starting anything", func(cmd *cobra.Command, path string, c deploy.Config) error {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is right: node %s, data in %s\n", path, c.Node, c.DataFolder)
+	return configured("check", "Validate a configuration file and report all errors", func(cmd *cobra.Command, path string, c deploy.Config) error {
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %s, data in %s\n", path, c.Node, c.DataFolder)
 		return err
 	})
 }
@@ -93,19 +95,20 @@ func newCheck() *cobra.Command {
 func newKeys() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keys",
-		Short: "Make the keys of a cluster",
+		Short: "Create and rotate cluster keys",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var dir, secret string
 	var unlessThere bool
 	initKeys := &cobra.Command{
-		Use:   "init --dir keys",
-		Short: "Make new keys in a folder; copy it to every node of the cluster",
-		Args:  noArgs,
+		Use:     "init --dir keys",
+		Short:   "Create the key directory that all nodes share",
+		Example: example("dms keys init --dir keys --secret keys/firstkey"),
+		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dir == "" {
-				return usage("--dir is missing")
+				return usage("--dir is required")
 			}
 			if _, err := keys.Load(dir); unlessThere && err == nil {
 				return nil
@@ -118,13 +121,13 @@ func newKeys() *cobra.Command {
 					return err
 				}
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "keys are in %s: copy the folder to every node, and keep a copy in a safe place\n", dir)
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "created keys in %s: copy the directory to every node, and back it up securely\n", dir)
 			return err
 		},
 	}
-	initKeys.Flags().StringVar(&dir, "dir", "", "folder for the keys, made when it is absent")
-	initKeys.Flags().StringVar(&secret, "secret", "", "also make the secret of an access key, in this file")
-	initKeys.Flags().BoolVar(&unlessThere, "unless-there", false, "do nothing if the folder has keys")
+	initKeys.Flags().StringVar(&dir, "dir", "", "key directory; created if it does not exist")
+	initKeys.Flags().StringVar(&secret, "secret", "", "also write a new access key secret to this file")
+	initKeys.Flags().BoolVar(&unlessThere, "unless-there", false, "do nothing if the directory already has keys")
 	cmd.AddCommand(initKeys, newRotate())
 	return cmd
 }
@@ -133,16 +136,24 @@ func newRotate() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "rotate --dir keys sealing|store",
-		Short: "Do the next step to a newer key for handlers, tokens and stored secrets, or for encrypted disks",
+		Short: "Rotate the sealing key or the disk encryption key",
+		Long: `Rotate the sealing key or the disk encryption key ("store"). After each run, copy the
+key directory to every node and restart the nodes one at a time.
+
+The sealing key protects receipt handles, tokens and stored secrets. Rotating it takes
+two runs: the first adds the new key, and the second activates it.
+
+A new store key applies only to data directories created afterwards.`,
+		Example: example("dms keys rotate --dir keys sealing"),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usage("say what is to be rotated: sealing or store")
+				return usage("specify the key to rotate: sealing or store")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir == "" {
-				return usage("--dir is missing")
+				return usage("--dir is required")
 			}
 			id, err := keys.Rotate(dir, keys.Rotated(args[0]))
 			if errors.Is(err, keys.ErrNotRotated) {
@@ -154,11 +165,11 @@ func newRotate() *cobra.Command {
 			if args[0] == string(keys.Sealing) {
 				return explainSealing(cmd.OutOrStdout(), dir, id)
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "key %d is the newest now: copy the folder to every node, and restart one after the other\n", id)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "key %d is the newest: copy the directory to every node, and restart the nodes one at a time\n", id)
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "", "folder with the keys")
+	cmd.Flags().StringVar(&dir, "dir", "", "key directory")
 	return cmd
 }
 
@@ -170,19 +181,18 @@ func explainSealing(w io.Writer, dir string, id byte) error {
 	}
 	newest, older := set.SealingIDs()
 	if newest != id {
-		_, err = fmt.Fprintf(w, `key %d is made, and not used yet.
-1. Copy the folder to every node, and restart one after the other.
-2. When all are ready again, call this command once more.
+		_, err = fmt.Fprintf(w, `key %d was created but is not active yet.
+1. Copy the directory to every node, and restart the nodes one at a time.
+2. When all nodes are ready, run this command again.
 `, id)
 		return err
 	}
-	_, err = fmt.Fprintf(w, `key %d is the one that seals now.
-1. Copy the folder to every node, and restart one after the other.
-2. Keep the lines of older keys (%s) in sealing.keys for as long as they are needed:
-   the metric dms_node_sealing_key_needed of a node says 0 when all that is stored has
-   been sealed anew, and all tokens and sessions of these keys have ended: 25 hours
-   later, or an hour after console.session_life if that is longer. Then take them out,
-   in all copies of the folder.
+	_, err = fmt.Fprintf(w, `key %d is now active.
+1. Copy the directory to every node, and restart the nodes one at a time.
+2. Keep the older keys (%s) in sealing.keys until dms_node_sealing_key_needed is 0.
+   By then stored secrets are resealed and older tokens and sessions have expired,
+   which takes 25 hours, or console.session_life plus an hour if that is longer.
+3. Remove the older keys from every copy of the directory.
 `, id, strings.Trim(fmt.Sprint(older), "[]"))
 	return err
 }
@@ -190,18 +200,22 @@ func explainSealing(w io.Writer, dir string, id byte) error {
 func newVersion() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use:   "version",
-		Short: "Say what this binary is made of",
-		Args:  noArgs,
+		Use:     "version",
+		Short:   "Show version information",
+		Example: example("dms version -o json"),
+		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b := deploy.Build()
 			if asJSON {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(b)
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "dms %s (%s, nats-server %s)\n", b.Version, b.Go, b.Storage)
-			return err
+			p, err := newPrinter(cmd)
+			if err != nil {
+				return err
+			}
+			return p.show(b, [][]string{{fmt.Sprintf("dms %s (%s, nats-server %s)", b.Version, b.Go, b.Storage)}})
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "answer as one JSON object")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON on one line")
 	return cmd
 }

@@ -33,7 +33,11 @@ var errUsage = errors.New("usage")
 
 // run executes a command line and returns the exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	root := newRoot(stdout, stderr)
+	return runRoot(ctx, newRoot(stdout, stderr), args)
+}
+
+func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
+	stderr := root.ErrOrStderr()
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	switch {
@@ -43,14 +47,28 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "dms: %v\nSee \"%s --help\".\n", err, cmd.CommandPath())
 		return exitUsage
 	}
-	fmt.Fprintf(stderr, "dms: %v\n", err)
+	fmt.Fprintf(stderr, "dms: %s\n", escapeUnprintable(err.Error(), goEscape))
 	return exitFailure
 }
 
 func newRoot(stdout, stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
-		Use:           "dms",
-		Short:         "Queues over REST on three replicas",
+		Use:   "dms",
+		Short: "Self-hosted, multi-tenant message queue with REST and Amazon SQS APIs",
+		Long: `DMS is a self-hosted, multi-tenant message queue with REST and Amazon SQS APIs.
+
+Client commands connect with the first of these:
+
+  1. The profile named by --profile.
+  2. The environment, if DMS_ENDPOINT is set: DMS_PROJECT_ID, DMS_ACCESS_KEY and
+     DMS_SECRET_KEY (or DMS_TOKEN), and optionally DMS_CA_FILE.
+  3. The current profile, saved by "dms login".
+
+Queues, groups, alarms and projects can be given by name or ID. Destructive client
+commands ask for confirmation only on a terminal.
+
+The exit status is 0 on success, 1 on failure (including partial failure), and 2
+for an invalid command line.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noArgs,
@@ -61,22 +79,31 @@ func newRoot(stdout, stderr io.Writer) *cobra.Command {
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err.Error()) })
-	root.AddGroup(&cobra.Group{ID: forOperators, Title: "Run a service:"}, &cobra.Group{ID: forPeople, Title: "Use a service:"})
-	for _, cmd := range []*cobra.Command{newDev(), newServe(), newCheck(), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion()} {
-		cmd.GroupID = forOperators
-		root.AddCommand(cmd)
-	}
-	root.AddCommand(newLogin(), newStatus(), newQueue(), newGroup(), newMessage(), newKey(), newAlarm(), newProject(), newCluster())
-	root.PersistentFlags().String("profile", "", "of dms login, for the commands that use a service")
-	root.PersistentFlags().StringP("output", "o", "table", "of these commands: table, json or yaml")
+	addGroup(root, "Server commands:", newDev(), newServe(), newCheck(), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
+	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newMessage(), newJob(),
+		newKey(), newAlarm(), newAudit(), newProject(), newCluster(), newNode(), newToken(), newAPI())
+	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)
+	root.PersistentFlags().String("ca", "", "PEM `file` with additional CAs for client commands to trust")
+	root.PersistentFlags().StringP("output", "o", "table", "output format of client commands: table, json or yaml")
 	return root
 }
 
-func noArgs(_ *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return usage(fmt.Sprintf("%q is not understood here", args[0]))
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
 	}
-	return nil
+}
+
+func noArgs(cmd *cobra.Command, args []string) error {
+	switch {
+	case len(args) == 0:
+		return nil
+	case cmd.HasSubCommands():
+		return usage(fmt.Sprintf("unknown command %q", args[0]))
+	}
+	return usage(fmt.Sprintf("unexpected argument %q", args[0]))
 }
 
 // usage is an error of the command line. Only its text is shown.
@@ -94,5 +121,5 @@ func startAgain() error {
 	if err == nil {
 		err = syscall.Exec(path, os.Args, os.Environ())
 	}
-	return fmt.Errorf("start the process again: %w", err)
+	return fmt.Errorf("re-exec: %w", err)
 }

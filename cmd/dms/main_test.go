@@ -45,18 +45,20 @@ func TestExitCodesTellUsageFromFailure(t *testing.T) {
 		{"--help", exitOK, ""},
 		{"version", exitOK, ""},
 		{"keys", exitOK, ""},
-		{"nonsense", exitUsage, `"nonsense" is not understood here`},
-		{"version extra", exitUsage, `"extra" is not understood here`},
+		{"nonsense", exitUsage, `unknown command "nonsense"`},
+		{"version extra", exitUsage, `unexpected argument "extra"`},
 		{"version --nonsense", exitUsage, "unknown flag"},
-		{"keys init", exitUsage, "--dir is missing"},
+		{"keys init", exitUsage, "--dir is required"},
 		{"keys rotate --dir " + dir + "/keys", exitUsage, "sealing or store"},
-		{"keys rotate store", exitUsage, "--dir is missing"},
+		{"keys rotate store", exitUsage, "--dir is required"},
 		{"keys rotate --dir " + dir + "/absent store", exitFailure, "key material is missing"},
-		{"keys nonsense", exitUsage, `"nonsense" is not understood here`},
-		{"serve", exitUsage, "--config is missing"},
+		{"keys nonsense", exitUsage, `unknown command "nonsense"`},
+		{"login a b", exitUsage, `unexpected argument "b"`},
+		{"queue list -o xml", exitUsage, "--output"},
+		{"serve", exitUsage, "--config is required"},
 		{"serve --config " + dir + "/absent.yaml", exitFailure, "no such file"},
 		{"serve --config " + broken, exitFailure, `line 1: unknown key "nod"`},
-		{"check", exitUsage, "--config is missing"},
+		{"check", exitUsage, "--config is required"},
 		{"check --config " + broken, exitFailure, `line 1: unknown key "nod"`},
 		{"dev --listen 0.0.0.0:0 --data " + dir + "/dev", exitFailure, "127.0.0.1 only"},
 		{"dev --log-level loud --data " + dir + "/dev", exitUsage, "log.level"},
@@ -76,6 +78,9 @@ func TestVersionSpeaksToPrograms(t *testing.T) {
 	}
 	if got != deploy.Build() {
 		t.Errorf("got %+v, want %+v", got, deploy.Build())
+	}
+	if _, stdout, _ := execute(t, "version", "-o", "json"); !json.Valid([]byte(stdout)) {
+		t.Errorf("-o json prints %q", stdout)
 	}
 	if !strings.HasPrefix(got.Go, "go1.") {
 		t.Errorf("the Go version is %q", got.Go)
@@ -104,14 +109,14 @@ func TestTheSealingKeyIsRotatedInSteps(t *testing.T) {
 			t.Errorf("exit code %d, %q, %q, want %d and %q", code, stdout, stderr, want, said)
 		}
 	}
-	rotate(exitOK, "key 2 is made, and not used yet")
+	rotate(exitOK, "key 2 was created but is not active yet")
 	rotate(exitFailure, "the nodes must have the new key before it is used")
 	then := time.Now().Add(-time.Hour) // the nodes were restarted meanwhile
 	if err := os.Chtimes(filepath.Join(dir, "sealing.keys"), then, then); err != nil {
 		t.Fatal(err)
 	}
-	rotate(exitOK, "Keep the lines of older keys (1) in sealing.keys")
-	rotate(exitOK, "key 3 is made, and not used yet")
+	rotate(exitOK, "Keep the older keys (1) in sealing.keys")
+	rotate(exitOK, "key 3 was created but is not active yet")
 }
 
 // dev says when it serves, does so, and ends in order when it is asked to.
@@ -171,7 +176,12 @@ func TestASupportBundleHasNoSecrets(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, stderr := execute(t, "support-bundle", "--config", file, "--out", out); code != 0 {
+	t.Setenv("PATH", "")
+	log := writeTemp(t, "a line of the log")
+	if _, _, stderr := execute(t, "support-bundle", "--config", file, "--out", out+"2"); !strings.Contains(stderr, "log.txt is incomplete") {
+		t.Errorf("no warning without journalctl: %q", stderr)
+	}
+	if code, _, stderr := execute(t, "support-bundle", "--config", file, "--out", out, "--log", log); code != 0 || strings.Contains(stderr, "log.txt") {
 		t.Fatal(stderr)
 	}
 	packed, err := os.Open(out)
@@ -187,7 +197,7 @@ func TestASupportBundleHasNoSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"dms/dms.yaml", "dms/version.json", "connection refused", "access_keys"} {
+	for _, want := range []string{"dms/dms.yaml", "dms/version.json", "connection refused", "access_keys", "a line of the log"} {
 		if !bytes.Contains(all, []byte(want)) {
 			t.Errorf("the bundle lacks %q", want)
 		}

@@ -66,7 +66,7 @@ func TestPeopleUseAServiceFromTheCommandLine(t *testing.T) {
 	want("orders  billing  3", "status")
 	want("one", "message", "consume", "orders", "billing", "--ack")
 	want("billing  0", "group", "list", "orders")
-	want("0 of 0 moved", "message", "redrive", "orders", "billing", "--dry-run")
+	want("0 of 0 would be moved", "message", "redrive", "orders", "billing", "--dry-run")
 	var queues []struct{ Name, Description string }
 	if err := json.Unmarshal([]byte(want("", "queue", "list", "-o", "json")), &queues); err != nil || len(queues) != 1 || queues[0].Description != "\x1b[31mred" {
 		t.Errorf("the queues are %+v, %v", queues, err)

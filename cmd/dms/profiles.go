@@ -1,30 +1,20 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"net/http"
+	"maps"
 	"os"
 	"path/filepath"
-	"strings"
-	"sync"
-	"time"
+	"slices"
 
 	"dms/deploy/files"
-	"dms/facade/client"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 )
-
-// Which service the commands for people call, and as whom.
 
 // profile is a project of a service, and the access key for it.
 type profile struct {
@@ -32,6 +22,7 @@ type profile struct {
 	Project   string `yaml:"project"`
 	AccessKey string `yaml:"access_key"`
 	Secret    string `yaml:"secret"`
+	CA        string `yaml:"ca_file,omitempty"`
 	token     string // of the environment
 }
 
@@ -58,7 +49,7 @@ func readProfiles() (p profiles, err error) {
 		err = yaml.Unmarshal(text, &p)
 	}
 	if err != nil {
-		return p, fmt.Errorf("profiles: %w", err)
+		return p, fmt.Errorf("read %s: %w", path, err)
 	}
 	return p, nil
 }
@@ -66,7 +57,7 @@ func readProfiles() (p profiles, err error) {
 // fromEnvironment is what dms dev writes into dev.env.
 func fromEnvironment() profile {
 	return profile{
-		Endpoint: os.Getenv("DMS_ENDPOINT"), Project: os.Getenv("DMS_PROJECT_ID"),
+		Endpoint: os.Getenv("DMS_ENDPOINT"), Project: os.Getenv("DMS_PROJECT_ID"), CA: os.Getenv("DMS_CA_FILE"),
 		AccessKey: os.Getenv("DMS_ACCESS_KEY"), Secret: os.Getenv("DMS_SECRET_KEY"), token: os.Getenv("DMS_TOKEN"),
 	}
 }
@@ -86,108 +77,93 @@ func choose(name string) (profile, error) {
 	case ok:
 		return p, nil
 	case name != "":
-		return p, fmt.Errorf("there is no profile %s: dms login makes one", name)
+		return p, unknownProfile(name)
 	}
-	return p, errors.New("no service is chosen: make a profile with dms login, or load the dev.env of dms dev")
+	return p, errors.New(`no service configured: run "dms login", or load the dev.env file of "dms dev"`)
 }
 
-// caller gives up on a service that hangs. Consuming waits for up to a minute.
-var caller = &http.Client{Timeout: 90 * time.Second}
-
-func (p profile) client() (*client.Client, error) {
-	o := client.Options{Endpoint: p.Endpoint, Project: p.Project, Token: client.Fixed(p.token), HTTP: caller}
-	if p.AccessKey != "" {
-		var once sync.Once
-		var token string
-		var err error
-		o.Token = func(ctx context.Context) (string, error) {
-			once.Do(func() { token, err = p.signIn(ctx) })
-			return token, err
-		}
-	}
-	return client.New(o)
+func unknownProfile(name string) error {
+	return fmt.Errorf(`profile %q not found; create it with "dms login"`, name)
 }
 
-// signIn exchanges the access key for a token.
-func (p profile) signIn(ctx context.Context) (string, error) {
-	type object = map[string]any
-	body, err := json.Marshal(object{"auth": object{"identity": object{
-		"methods": []string{"application_credential"}, "application_credential": object{"id": p.AccessKey, "secret": p.Secret},
-	}}})
-	if err != nil {
-		return "", err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(p.Endpoint, "/")+"/v3/auth/tokens", bytes.NewReader(body))
-	if err != nil {
-		return "", err
-	}
-	r.Header.Set("Content-Type", "application/json")
-	answer, err := caller.Do(r)
-	if err != nil {
-		return "", err
-	}
-	defer answer.Body.Close() //nolint:errcheck // only the header counts
-	if answer.StatusCode != http.StatusCreated {
-		return "", fmt.Errorf("the access key %s is refused with status %d", p.AccessKey, answer.StatusCode)
-	}
-	return answer.Header.Get("X-Subject-Token"), nil
+func caFile(cmd *cobra.Command, fallback string) string {
+	return cmp.Or(cmd.Flag("ca").Value.String(), fallback)
 }
 
-func newLogin() *cobra.Command {
-	var p profile
-	cmd := &cobra.Command{
-		Use:     "login [PROFILE]",
-		Short:   "Keep a service, a project and an access key for the commands below",
-		GroupID: forPeople,
-		Long: `Keep a service, a project and an access key in a file that only you can read. The
-secret is read from standard input. The profile is used from then on; --profile
-chooses another one for a single command.`,
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if p.Endpoint == "" || p.Project == "" || p.AccessKey == "" {
-				return usage("--endpoint, --project and --access-key are needed")
-			}
-			fmt.Fprint(cmd.ErrOrStderr(), "secret: ")
-			secret, err := bufio.NewReader(io.LimitReader(cmd.InOrStdin(), 4096)).ReadString('\n')
-			if err != nil && !errors.Is(err, io.EOF) {
-				return err
-			}
-			p.Secret = strings.TrimSpace(secret)
-			if _, err := p.signIn(cmd.Context()); err != nil {
-				return err
-			}
+func (p profiles) save() error {
+	path, err := profilesFile()
+	if err != nil {
+		return err
+	}
+	text, err := yaml.Marshal(p)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return files.Replace(path, text)
+}
+
+// use saves the profiles with a new current one, and reports whether commands will use it.
+func (p profiles) use(cmd *cobra.Command, name string) error {
+	p.Current = name
+	if err := p.save(); err != nil {
+		return err
+	}
+	if fromEnvironment().Endpoint != "" {
+		cmd.PrintErrf("warning: profile %[1]q is saved, but DMS_ENDPOINT overrides it; unset DMS_ENDPOINT or pass --profile %[1]q\n", name)
+		return nil
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "the current profile is now %q\n", name)
+	return err
+}
+
+func newProfile() *cobra.Command {
+	existing := func(run func(p profiles, cmd *cobra.Command, name string) error) func(*cobra.Command, []string) error {
+		return func(cmd *cobra.Command, args []string) error {
 			all, err := readProfiles()
 			if err != nil {
 				return err
 			}
-			if all.All == nil {
-				all.All = make(map[string]profile)
+			if _, ok := all.All[args[0]]; !ok {
+				return unknownProfile(args[0])
 			}
-			all.Current = "default"
-			if len(args) > 0 {
-				all.Current = args[0]
-			}
-			all.All[all.Current] = p
-			path, err := profilesFile()
-			if err != nil {
-				return err
-			}
-			text, err := yaml.Marshal(all)
-			if err == nil {
-				err = os.MkdirAll(filepath.Dir(path), 0o700)
-			}
-			if err == nil {
-				err = files.Replace(path, text)
-			}
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "profile %s is used from now on\n", all.Current)
-			return err
-		},
+			return run(all, cmd, args[0])
+		}
 	}
-	cmd.Flags().StringVar(&p.Endpoint, "endpoint", "", "URL of the service")
-	cmd.Flags().StringVar(&p.Project, "project", "", "id of the project")
-	cmd.Flags().StringVar(&p.AccessKey, "access-key", "", "id of the access key")
-	return cmd
+	list := command("list", "List profiles, without their secrets", listProfiles, "dms profile list")
+	use := command("use PROFILE", "Set the current profile", existing(profiles.use), "dms profile use production")
+	remove := command("delete PROFILE", "Delete a profile; its access key stays valid", existing(func(p profiles, _ *cobra.Command, name string) error {
+		delete(p.All, name)
+		if p.Current == name {
+			p.Current = ""
+		}
+		return p.save()
+	}), "dms profile delete production")
+	return family("profile", "Manage connection profiles", list, use, remove)
+}
+
+func listProfiles(cmd *cobra.Command, _ []string) error {
+	out, err := newPrinter(cmd)
+	if err != nil {
+		return err
+	}
+	all, err := readProfiles()
+	if err != nil {
+		return err
+	}
+	list, table := []object{}, [][]string{{"NAME", "ACTIVE", "ENDPOINT", "PROJECT", "ACCESS KEY"}}
+	add := func(name string, p profile, active bool) {
+		list = append(list, object{"name": name, "active": active, "endpoint": p.Endpoint, "project": p.Project, "access_key": p.AccessKey})
+		table = append(table, []string{name, fmt.Sprint(active), p.Endpoint, p.Project, p.AccessKey})
+	}
+	env := fromEnvironment()
+	if env.Endpoint != "" {
+		add("(environment)", env, true)
+	}
+	for _, name := range slices.Sorted(maps.Keys(all.All)) {
+		add(name, all.All[name], env.Endpoint == "" && name == all.Current)
+	}
+	return out.show(list, table)
 }

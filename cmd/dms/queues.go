@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 
 	"dms/facade/client"
@@ -15,87 +16,141 @@ func newQueue() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		table := [][]string{{"NAME", "MODE", "MESSAGES", "GROUPS", "KEPT", "CREATED"}}
+		table := [][]string{{"NAME", "MODE", "MESSAGES", "GROUPS", "RETENTION", "CREATED"}}
 		for _, q := range queues {
 			table = append(table, []string{q.Name, q.Mode, number(q.Messages), number(q.Groups), q.Retention().String(), moment(time.UnixMilli(q.CreatedMillis))})
 		}
 		return s.show(queues, table)
-	})
+	}, "dms queue list")
 	var made client.NewQueue
-	create := call("create NAME", "Make a queue", func(s *session, args []string) error {
+	create := call("create NAME", "Create a queue", func(s *session, args []string) error {
+		if made.MaxConsumeCount < 0 {
+			return errNegativeCount
+		}
 		made.Name = args[0]
 		id, err := s.CreateQueue(s.cmd.Context(), made)
 		if err != nil {
 			return err
 		}
 		return s.show(map[string]string{"id": id, "name": args[0]}, [][]string{{id}})
-	})
-	create.Flags().BoolVar(&made.FIFO, "fifo", false, "keep the order of messages strictly")
-	create.Flags().StringVar(&made.Description, "description", "", "what the queue is for")
-	create.Flags().IntVar(&made.MaxConsumeCount, "max-consume-count", 0, "after how many failures a message becomes a dead letter; 0 is never")
-	create.Flags().BoolVar(&made.UntilConsumed, "until-consumed", false, "drop messages when all groups have acknowledged them")
-	remove := call("delete QUEUE", "Delete a queue with all it holds", func(s *session, args []string) error {
+	}, "dms queue create orders --max-consume-count 5", "dms queue create payments --fifo")
+	create.Flags().BoolVar(&made.FIFO, "fifo", false, "preserve message order within each group key")
+	queueFlags(create, &made)
+	remove := call("delete QUEUE", "Delete a queue with its messages and groups", func(s *session, args []string) error {
 		q, err := s.queue(args[0])
 		if err != nil {
+			return err
+		}
+		if err := s.confirm("Delete queue %q with its messages and groups", q.Name); err != nil {
 			return err
 		}
 		return s.DeleteQueue(s.cmd.Context(), q.ID)
-	})
-	var dryRun bool
-	purge := call("purge QUEUE", "Remove all messages of a queue", func(s *session, args []string) error {
+	}, "dms queue delete orders")
+	destructive(remove)
+	show := call("show QUEUE", "Show a queue's settings", func(s *session, args []string) error {
 		q, err := s.queue(args[0])
 		if err != nil {
 			return err
 		}
-		n, err := s.Purge(s.cmd.Context(), q.ID, "queue", "", dryRun)
-		if err != nil {
-			return err
-		}
-		return s.show(map[string]int64{"messages": n}, [][]string{{fmt.Sprintf("%d messages", n)}})
-	})
-	purge.Flags().BoolVar(&dryRun, "dry-run", false, "only count them")
-	return family("queue", "List, make, empty and delete queues", list, create, purge, remove)
+		return s.showResponse(http.MethodGet, "/queues/"+q.ID+"?include_deadletter=true", nil)
+	}, "dms queue show orders")
+	return family("queue", "Manage queues", list, show, create, newUpdateQueue(), newQueueTag(), newPurge(), remove)
 }
 
-func newGroup() *cobra.Command {
-	list := call("list QUEUE", "List the consumer groups of a queue", func(s *session, args []string) error {
+func queueFlags(cmd *cobra.Command, q *client.NewQueue) {
+	cmd.Flags().StringVar(&q.Description, "description", "", "description of the queue")
+	cmd.Flags().IntVar(&q.MaxConsumeCount, "max-consume-count", 0, "failed deliveries before a message is dead-lettered; 0 is never")
+	cmd.Flags().BoolVar(&q.UntilConsumed, "until-consumed", false, "delete messages once all groups have acknowledged them")
+}
+
+var errNegativeCount = usage("--max-consume-count must not be negative")
+
+// ifChanged returns nil unless the flag is on the command line.
+func ifChanged[T any](s *session, flag string, value T) *T {
+	if s.changed(flag) {
+		return &value
+	}
+	return nil
+}
+
+func newUpdateQueue() *cobra.Command {
+	var o client.NewQueue
+	var retention time.Duration
+	cmd := call("update QUEUE", "Update a queue's settings", func(s *session, args []string) error {
+		change := client.QueueChange{
+			Description:     ifChanged(s, "description", o.Description),
+			MaxConsumeCount: ifChanged(s, "max-consume-count", o.MaxConsumeCount),
+			UntilConsumed:   ifChanged(s, "until-consumed", o.UntilConsumed),
+			Retention:       ifChanged(s, "retention", retention),
+		}
+		if change == (client.QueueChange{}) {
+			return errNoChange
+		}
+		if o.MaxConsumeCount < 0 {
+			return errNegativeCount
+		}
 		q, err := s.queue(args[0])
 		if err != nil {
 			return err
 		}
-		groups, err := s.Groups(s.cmd.Context(), q.ID)
+		if change.Retention != nil && retention < q.Retention() {
+			if err := s.confirm("Delete the messages of queue %q that are older than %s", q.Name, retention); err != nil {
+				return err
+			}
+		}
+		if q, err = s.UpdateQueue(s.cmd.Context(), q.ID, change); err != nil {
+			return err
+		}
+		return s.showDetails(q)
+	}, "dms queue update orders --retention 168h --until-consumed=false")
+	queueFlags(cmd, &o)
+	cmd.Flags().DurationVar(&retention, "retention", 0, "retention period in whole hours, 1h to 336h")
+	destructive(cmd)
+	return cmd
+}
+
+func newPurge() *cobra.Command {
+	var from source
+	var dryRun bool
+	cmd := call("purge QUEUE", "Purge messages, dead letters or a group's backlog", func(s *session, args []string) error {
+		if s.changed("group") && from.group == "" { // an unset shell variable must not widen the purge
+			return usage("--group must not be empty")
+		}
+		q, g, err := from.resolve(s, args[0])
 		if err != nil {
 			return err
 		}
-		table := [][]string{{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}}
-		for _, g := range groups {
-			table = append(table, []string{g.Name, number(g.Available), number(g.Consumed), number(g.DeadAvailable)})
+		what := map[string]string{
+			"queue": "all messages", "delayed": "the delayed messages", "dead_letters": "the dead letters", "backlog": "the backlog",
+		}[from.name()]
+		if g != "" {
+			what += fmt.Sprintf(" of group %q", from.group)
 		}
-		return s.show(groups, table)
-	})
-	var newest bool
-	create := call("create QUEUE NAME", "Make a consumer group", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
+		if err := s.confirm("Purge %s in queue %q", what, args[0]); err != nil {
 			return err
 		}
-		var at *client.Position
-		if newest {
-			at = &client.Position{To: "end"}
+		sources := []string{from.name()}
+		if from == (source{}) {
+			sources = []string{"delayed", "queue"} // in this order, so that none escapes by becoming due
 		}
-		id, err := s.CreateGroup(s.cmd.Context(), q.ID, args[1], at)
-		if err != nil {
-			return err
+		var total int64
+		for _, name := range sources {
+			n, err := s.Purge(s.cmd.Context(), q, name, g, dryRun)
+			if err != nil {
+				return fmt.Errorf("after %d messages: %w", total, err)
+			}
+			total += n
 		}
-		return s.show(map[string]string{"id": id, "name": args[1]}, [][]string{{id}})
-	})
-	create.Flags().BoolVar(&newest, "newest", false, "begin with messages that come from now on")
-	remove := call("delete QUEUE GROUP", "Delete a group with its dead letters", func(s *session, args []string) error {
-		q, g, err := s.group(args[0], args[1])
-		if err != nil {
-			return err
+		summary := fmt.Sprintf("%d messages", total)
+		if dryRun {
+			summary += " would be purged"
 		}
-		return s.DeleteGroup(s.cmd.Context(), q, g.ID)
-	})
-	return family("group", "List, make and delete consumer groups", list, create, remove)
+		return s.show(map[string]int64{"messages": total}, [][]string{{summary}})
+	}, "dms queue purge orders --dry-run", "dms queue purge orders --dead --group billing")
+	cmd.Long = `Delete all messages of a queue, including delayed ones. Dead letters are purged only
+with --dead. Purging a group's backlog does not affect other groups.`
+	from.flags(cmd)
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "count the messages without purging them")
+	destructive(cmd)
+	return cmd
 }

@@ -7,6 +7,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -26,8 +27,8 @@ import (
 const bundleLimit = 32 << 20
 
 func newSupportBundle() *cobra.Command {
-	var out string
-	cmd := configured("support-bundle", "Collect what helps to find a fault on this machine, without secrets and messages", func(cmd *cobra.Command, path string, c deploy.Config) error {
+	var out, logFile string
+	cmd := configured("support-bundle", "Collect this node's diagnostics, without secrets or messages", func(cmd *cobra.Command, path string, c deploy.Config) error {
 		if out == "" {
 			out = fmt.Sprintf("dms-%s-%s.tar.gz", c.Node, time.Now().UTC().Format("20060102-150405"))
 		}
@@ -38,13 +39,19 @@ func newSupportBundle() *cobra.Command {
 		zip := gzip.NewWriter(file)
 		b := &bundle{tar: tar.NewWriter(zip), now: time.Now()}
 		b.collect(cmd.Context(), path, c)
+		log, err := readLog(cmd.Context(), logFile)
+		b.add("log.txt", log, err)
 		if err := cmp.Or(b.err, b.tar.Close(), zip.Close(), file.Close()); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s has the configuration, the state, the metrics and the log of node %s; look through it before you give it away\n", out, c.Node)
+		for _, warning := range b.warnings {
+			cmd.PrintErrln("warning:", warning)
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s contains the diagnostics of node %s; review it before sharing\n", out, c.Node)
 		return err
 	})
-	cmd.Flags().StringVar(&out, "out", "", "file to write; by default one in this folder")
+	cmd.Flags().StringVar(&out, "out", "", "output file; defaults to dms-NODE-TIME.tar.gz")
+	cmd.Flags().StringVar(&logFile, "log", "", "log file to include instead of the systemd journal")
 	return cmd
 }
 
@@ -53,10 +60,13 @@ type bundle struct {
 	tar *tar.Writer
 	now time.Time
 	err error // of the archive itself
+
+	warnings []string
 }
 
 func (b *bundle) add(name string, data []byte, err error) {
 	if err != nil {
+		b.warnings = append(b.warnings, fmt.Sprintf("%s is incomplete: %v", name, err))
 		data = fmt.Appendf(data, "\n%v\n", err)
 	}
 	if b.err == nil {
@@ -77,17 +87,42 @@ func (b *bundle) collect(ctx context.Context, path string, c deploy.Config) {
 	}
 	b.add("files.txt", []byte(sizes(c.DataFolder)), nil)
 	for name, command := range map[string][]string{
-		"log.txt":     {"journalctl", "--no-pager", "--output=short-iso-precise", "--lines=50000", "--unit=dms"},
 		"disks.txt":   {"df", "-hT"},
 		"memory.txt":  {"free", "-m"},
 		"network.txt": {"ss", "-tin"},
 		"system.txt":  {"uname", "-a"},
 	} {
-		soon, cancel := context.WithTimeout(ctx, 20*time.Second)
-		said, err := exec.CommandContext(soon, command[0], command[1:]...).Output()
-		cancel()
-		b.add(name, said[max(0, len(said)-bundleLimit):], err)
+		data, err := commandOutput(ctx, command...)
+		b.add(name, data, err)
 	}
+}
+
+func commandOutput(ctx context.Context, command ...string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	data, err := exec.CommandContext(ctx, command[0], command[1:]...).Output()
+	return data[max(0, len(data)-bundleLimit):], err
+}
+
+// readLog returns the end of the log file or, without a path, of the journal.
+func readLog(ctx context.Context, path string) ([]byte, error) {
+	if path == "" {
+		data, err := commandOutput(ctx, "journalctl", "--quiet", "--no-pager", "--output=short-iso-precise", "--lines=50000", "--unit=dms")
+		if err == nil && len(data) == 0 {
+			err = errors.New("the journal has no readable entries for unit dms")
+		}
+		if err != nil {
+			err = fmt.Errorf("%w; use --log to include a log file", err)
+		}
+		return data, err
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()                         //nolint:errcheck // read only
+	_, _ = f.Seek(-bundleLimit, io.SeekEnd) // fails for pipes and shorter files, which are read from the start
+	return io.ReadAll(io.LimitReader(f, bundleLimit))
 }
 
 // ask adds a page of the admin listener.

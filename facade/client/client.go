@@ -70,7 +70,11 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	return fmt.Sprintf("%d %s: %s (request %s)", e.Status, e.Code, e.Message, e.RequestID)
+	text := strings.TrimSpace(fmt.Sprintf("%d %s", e.Status, e.Code)) + ": " + e.Message
+	if e.RequestID != "" {
+		text += " (request " + e.RequestID + ")"
+	}
+	return text
 }
 
 // largestAnswer is how many bytes of an answer are read.
@@ -86,7 +90,7 @@ func (c *Client) call(ctx context.Context, method, path string, query url.Values
 	var body []byte
 	if in != nil {
 		var err error
-		if body, err = json.Marshal(in); err != nil {
+		if body, err = encode(in); err != nil {
 			return fmt.Errorf("%s %s: %w", method, path, err)
 		}
 	}
@@ -119,7 +123,7 @@ func (c *Client) call(ctx context.Context, method, path string, query url.Values
 	defer res.Body.Close() //nolint:errcheck // it is read to its end, or of no use
 	answer, err := io.ReadAll(io.LimitReader(res.Body, largestAnswer))
 	if err != nil {
-		return fmt.Errorf("%s %s: read the answer: %w", method, path, err)
+		return fmt.Errorf("%s %s: read the response: %w", method, path, err)
 	}
 	if res.StatusCode >= 300 {
 		return refusal(res, answer)
@@ -128,9 +132,21 @@ func (c *Client) call(ctx context.Context, method, path string, query url.Values
 		return nil
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("%s %s: the answer: %w", method, path, err)
+		return fmt.Errorf("%s %s: decode the response: %w", method, path, err)
 	}
 	return nil
+}
+
+// encode is json.Marshal without HTML escaping. It returns a json.RawMessage unchanged.
+func encode(v any) ([]byte, error) {
+	if raw, ok := v.(json.RawMessage); ok && raw != nil {
+		return raw, json.Unmarshal(raw, new(json.RawMessage))
+	}
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
 func refusal(res *http.Response, answer []byte) error {
@@ -142,6 +158,10 @@ func refusal(res *http.Response, answer []byte) error {
 	// A proxy may answer in another form.
 	if json.Unmarshal(answer, &told) == nil && told.Code != "" {
 		e.Code, e.Message = told.Code, told.Message
+	}
+	var problem struct{ Code, Detail string } // RFC 9457, used by /admin
+	if json.Unmarshal(answer, &problem) == nil && problem.Detail != "" {
+		e.Code, e.Message = problem.Code, problem.Detail
 	}
 	if s, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil && s > 0 {
 		e.RetryAfter = time.Duration(s) * time.Second

@@ -1,10 +1,13 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -18,13 +21,22 @@ type Message struct {
 	Delay      time.Duration  `json:"-"`
 }
 
-// MarshalJSON writes the message as a send takes it.
+// MarshalJSON writes the message for a send request. A json.RawMessage body is preserved byte for byte.
 func (m Message) MarshalJSON() ([]byte, error) {
+	body, err := encode(m.Body)
+	if err != nil {
+		return nil, err
+	}
+	m.Body = nil // encoding/json would compact it
 	type bare Message
-	return json.Marshal(struct {
+	rest, err := encode(struct {
 		bare
 		Delay int64 `json:"delay_time,omitempty"`
 	}{bare(m), m.Delay.Milliseconds()})
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat([]byte(`{"body":`), body, rest[len(`{"body":null`):]), nil
 }
 
 // Sent is the outcome of one message: an id, or why it was refused.
@@ -45,7 +57,14 @@ func WithKey(ctx context.Context, key string) context.Context {
 // Send stores up to 10 messages and returns one outcome for each.
 func (c *Client) Send(ctx context.Context, queue string, messages ...Message) ([]Sent, error) {
 	var answer struct{ Messages []Sent }
-	body := map[string]any{"messages": messages, "return_id": true}
+	encoded := make([][]byte, len(messages))
+	for i, m := range messages {
+		var err error
+		if encoded[i], err = m.MarshalJSON(); err != nil {
+			return nil, fmt.Errorf("encode message %d: %w", i+1, err)
+		}
+	}
+	body := json.RawMessage(fmt.Appendf(nil, `{"messages":[%s],"return_id":true}`, bytes.Join(encoded, []byte(","))))
 	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/messages", nil, body, &answer)
 	return answer.Messages, err
 }

@@ -8,9 +8,9 @@ import (
 
 func TestTheLineOfANodeTellsItsZoneAndHowFarItHasLeft(t *testing.T) {
 	for want, n := range map[string]cluster.Node{
-		"":                           {Members: []cluster.Member{{Groups: 13}}},
-		"draining":                   {Why: "draining"},
-		"zone a; leaves: 12 to move": {Members: []cluster.Member{{Groups: 13, Zone: "a", Leaving: true}}},
+		"":                                      {Members: []cluster.Member{{Groups: 13}}},
+		"draining":                              {Why: "draining"},
+		"zone a; retiring: 12 replicas to move": {Members: []cluster.Member{{Groups: 13, Zone: "a", Leaving: true}}},
 	} {
 		if got := remarks(n); got != want {
 			t.Errorf("%q, want %q", got, want)

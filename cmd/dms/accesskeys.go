@@ -1,0 +1,112 @@
+package main
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+func newKey() *cobra.Command {
+	list := call("list", "List the project's access keys", func(s *session, _ []string) error {
+		return s.showList("/access-keys", "access_keys", "id", "roles", "description", "last_used_at", "expires_at")
+	}, "dms key list")
+	show := call("show KEY", "Show an access key and its permissions", func(s *session, args []string) error {
+		return s.showResponse(http.MethodGet, keyPath(args[0]), nil)
+	}, `dms key show "$KEY"`)
+	var o keyOptions
+	create := call("create", "Create an access key; the secret is shown once", func(s *session, _ []string) error {
+		body, err := o.request(s)
+		if err != nil {
+			return err
+		}
+		return s.issueSecret("/access-keys", body)
+	}, "dms key create --role producer --description shop --expires-in 2160h", "dms key create --queue orders --permission observe,consume")
+	o.flags(create, "producer", "consumer")
+	var change keyOptions
+	update := call("update KEY", "Update an access key", func(s *session, args []string) error {
+		body, err := change.request(s)
+		if err != nil {
+			return err
+		}
+		if len(body) == 0 {
+			return errNoChange
+		}
+		return s.showResponse(http.MethodPatch, keyPath(args[0]), body)
+	}, `dms key update "$KEY" --expires-in 24h`)
+	change.flags(update)
+	var overlap time.Duration
+	rotate := call("rotate KEY", "Rotate an access key's secret", func(s *session, args []string) error {
+		return s.issueSecret(keyPath(args[0])+"/rotate", object{"overlap_seconds": overlap.Seconds()})
+	}, `dms key rotate "$KEY" --overlap 1h`)
+	rotate.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the previous secret stays valid")
+	remove := call("delete KEY", "Delete an access key and revoke its tokens", func(s *session, args []string) error {
+		if err := s.confirm("Delete access key %q", args[0]); err != nil {
+			return err
+		}
+		return s.showResponse(http.MethodDelete, keyPath(args[0]), nil)
+	}, `dms key delete "$KEY"`)
+	destructive(remove)
+	return family("key", "Manage access keys", list, show, create, update, rotate, remove)
+}
+
+func keyPath(id string) string { return "/access-keys/" + url.PathEscape(id) }
+
+func (s *session) issueSecret(path string, body object) error {
+	var key struct {
+		ID     string `json:"id"`
+		Secret string `json:"secret"`
+	}
+	if err := s.Call(s.cmd.Context(), http.MethodPost, path, body, &key); err != nil {
+		return err
+	}
+	return s.show(key, [][]string{{"ID", "SECRET"}, {key.ID, key.Secret}})
+}
+
+type keyOptions struct {
+	description                string
+	roles, queues, permissions []string
+	lifetime                   time.Duration
+}
+
+func (o *keyOptions) flags(cmd *cobra.Command, defaultRoles ...string) {
+	f := cmd.Flags()
+	f.StringVar(&o.description, "description", "", "description of the key")
+	f.StringSliceVar(&o.roles, "role", defaultRoles, "viewer, producer, consumer, manager or operator; repeatable")
+	f.StringSliceVar(&o.queues, "queue", nil, "restrict the key to this queue instead of granting roles; repeatable")
+	f.StringSliceVar(&o.permissions, "permission", nil, "with --queue: observe, produce, consume, inspect or manage; repeatable")
+	f.DurationVar(&o.lifetime, "expires-in", 0, "time until the key expires; 0 is never, if the service allows that")
+}
+
+func (o *keyOptions) request(s *session) (object, error) {
+	body := object{}
+	switch {
+	case s.changed("queue") && s.changed("role"):
+		return nil, usage("--queue cannot be combined with --role")
+	case s.changed("queue") || s.changed("permission"):
+		if len(o.queues) == 0 || len(o.permissions) == 0 {
+			return nil, usage("--queue and --permission must be set together")
+		}
+		var grants []object
+		for _, name := range o.queues {
+			q, err := s.queue(name)
+			if err != nil {
+				return nil, err
+			}
+			grants = append(grants, object{"queue_id": q.ID, "permissions": o.permissions})
+		}
+		body["queues"] = grants
+	case len(o.roles) > 0:
+		body["roles"] = o.roles
+	}
+	if s.changed("description") {
+		body["description"] = o.description
+	}
+	if o.lifetime != 0 {
+		body["expires_at"] = time.Now().Add(o.lifetime).UTC().Format(time.RFC3339)
+	} else if s.changed("expires-in") {
+		body["expires_at"] = nil
+	}
+	return body, nil
+}

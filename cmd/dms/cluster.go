@@ -1,0 +1,84 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"dms/monitor/cluster"
+
+	"github.com/spf13/cobra"
+)
+
+func newCluster() *cobra.Command {
+	cmd := call("cluster", "Show cluster health (operator role)", func(s *session, _ []string) error {
+		var state cluster.State
+		if err := s.Call(s.cmd.Context(), http.MethodGet, "/admin/v1/cluster", nil, &state); err != nil {
+			return err
+		}
+		table := [][]string{{"NODE", "READY", "VERSION", "UPTIME", "DISK FREE", ""}}
+		for _, n := range state.Nodes {
+			ready := "yes"
+			if !n.Ready {
+				ready = "no"
+			}
+			free := number(n.Disk.Free>>30) + " GiB"
+			table = append(table, []string{n.Name, ready, n.Version, (time.Duration(n.Uptime) * time.Second).String(), free, remarks(n)})
+		}
+		for _, name := range state.Silent {
+			table = append(table, []string{name, "no", "-", "-", "-", "not responding"})
+		}
+		if state.Advice != "" {
+			table = append(table, []string{state.Advice})
+		}
+		if err := s.show(state, append([][]string{{state.Verdict}}, table...)); err != nil || state.Stores {
+			return err
+		}
+		return errors.New("the cluster cannot accept writes")
+	}, "dms cluster")
+	cmd.Long = `Show each node's state and how many node failures the cluster can tolerate. Exits
+with 1 if the cluster cannot accept writes. Requires the operator role.`
+	return cmd
+}
+
+// remarks are what else there is to say of a node.
+func remarks(n cluster.Node) string {
+	var all []string
+	if n.Why != "" {
+		all = append(all, n.Why)
+	}
+	for _, m := range n.Members {
+		if m.Zone != "" {
+			all = append(all, "zone "+m.Zone)
+		}
+		if m.Leaving {
+			all = append(all, fmt.Sprintf("retiring: %d replicas to move", max(m.Groups-1, 0))) // but for the cluster's own group
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+func newNode() *cobra.Command {
+	const path = "/admin/v1/cluster/members/"
+	retire := call("retire NODE", "Move a running node's replicas away, then remove the node", func(s *session, args []string) error {
+		if err := s.confirm("Retire node %q permanently", args[0]); err != nil {
+			return err
+		}
+		if err := s.Call(s.cmd.Context(), http.MethodPost, path+url.PathEscape(args[0])+"/retire", nil, nil); err != nil {
+			return err
+		}
+		s.cmd.PrintErrln(`retirement started; "dms cluster" shows the progress`)
+		return nil
+	}, "dms node retire dms-4")
+	remove := call("remove NODE", "Remove a permanently lost node; start its replacement first", func(s *session, args []string) error {
+		if err := s.confirm("Remove node %q permanently", args[0]); err != nil {
+			return err
+		}
+		return s.showResponse(http.MethodDelete, path+url.PathEscape(args[0]), nil)
+	}, "dms node remove dms-2")
+	destructive(retire, remove)
+	return family("node", "Retire and remove nodes (operator role)", retire, remove)
+}

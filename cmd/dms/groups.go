@@ -1,0 +1,134 @@
+package main
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"dms/facade/client"
+
+	"github.com/spf13/cobra"
+)
+
+func newGroup() *cobra.Command {
+	list := call("list QUEUE", "List the consumer groups of a queue", func(s *session, args []string) error {
+		q, err := s.queue(args[0])
+		if err != nil {
+			return err
+		}
+		groups, err := s.Groups(s.cmd.Context(), q.ID)
+		if err != nil {
+			return err
+		}
+		table := [][]string{{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}}
+		for _, g := range groups {
+			table = append(table, []string{g.Name, number(g.Available), number(g.Consumed), number(g.DeadAvailable)})
+		}
+		return s.show(groups, table)
+	}, "dms group list orders")
+	var newest bool
+	create := call("create QUEUE NAME", "Create a consumer group", func(s *session, args []string) error {
+		q, err := s.queue(args[0])
+		if err != nil {
+			return err
+		}
+		var at *client.Position
+		if newest {
+			at = &client.Position{To: "end"}
+		}
+		id, err := s.CreateGroup(s.cmd.Context(), q.ID, args[1], at)
+		if err != nil {
+			return err
+		}
+		return s.show(map[string]string{"id": id, "name": args[1]}, [][]string{{id}})
+	}, "dms group create orders billing")
+	create.Flags().BoolVar(&newest, "newest", false, "start after the newest message instead of at the oldest")
+	remove := call("delete QUEUE GROUP", "Delete a group with its dead letters", func(s *session, args []string) error {
+		q, g, err := s.group(args[0], args[1])
+		if err != nil {
+			return err
+		}
+		if err := s.confirm("Delete group %q of queue %q with its dead letters", g.Name, args[0]); err != nil {
+			return err
+		}
+		return s.DeleteGroup(s.cmd.Context(), q, g.ID)
+	}, "dms group delete orders billing")
+	destructive(remove)
+	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", listConsumers, "dms group consumers orders billing")
+	return family("group", "Manage consumer groups", list, create, consumers, newSeek(), remove)
+}
+
+func listConsumers(s *session, args []string) error {
+	q, g, err := s.group(args[0], args[1])
+	if err != nil {
+		return err
+	}
+	found, err := s.Consumers(s.cmd.Context(), q, g.ID)
+	if err != nil {
+		return err
+	}
+	if !found.Complete {
+		s.cmd.PrintErrln("warning: the list is incomplete: a node did not respond or exceeded its tracking limits")
+	}
+	table := [][]string{{"SUBJECT", "ADDRESS", "WAITING POLLS", "IN FLIGHT", "LAST POLL"}}
+	for _, c := range found.Consumers {
+		last := ""
+		if c.LastPoll != nil {
+			last = moment(*c.LastPoll)
+		}
+		table = append(table, []string{c.Actor.Subject, c.Address, number(c.Waiting), number(c.InFlight), last})
+	}
+	return s.show(found, table)
+}
+
+func newSeek() *cobra.Command {
+	var dryRun bool
+	cmd := call("seek QUEUE GROUP POSITION", "Replay or skip messages by resetting a group's position", func(s *session, args []string) error {
+		to, err := parsePosition(args[2])
+		if err != nil {
+			return err
+		}
+		q, g, err := s.group(args[0], args[1])
+		if err != nil {
+			return err
+		}
+		if err := s.confirm("Reset group %q of queue %q to position %s", g.Name, args[0], args[2]); err != nil {
+			return err
+		}
+		move, err := s.Move(s.cmd.Context(), q, g.ID, to, dryRun)
+		if err != nil {
+			return err
+		}
+		summary := fmt.Sprintf("%d to replay, %d skipped", move.Repeated, move.Skipped)
+		if !move.Exact {
+			summary = "about " + summary
+		}
+		if dryRun {
+			summary += " (dry run)"
+		}
+		return s.show(move, [][]string{{summary}})
+	}, "dms group seek orders billing begin --dry-run", "dms group seek orders billing 2h")
+	cmd.Long = `Reset a group's position to replay or skip messages. POSITION is "begin", "end", a
+sequence number, an RFC 3339 time, or a duration such as 2h for that long ago.
+Receipt handles of in-flight messages become invalid.`
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without seeking")
+	destructive(cmd)
+	return cmd
+}
+
+func parsePosition(text string) (client.Position, error) {
+	if text == "begin" || text == "end" {
+		return client.Position{To: text}, nil
+	}
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > 0 {
+		return client.Position{To: "sequence", Sequence: n}, nil
+	}
+	if t, err := time.Parse(time.RFC3339, text); err == nil {
+		return client.Position{To: "time", Time: t}, nil
+	}
+	if d, err := time.ParseDuration(text); err == nil && d > 0 {
+		return client.Position{To: "time", Time: time.Now().Add(-d)}, nil
+	}
+	return client.Position{}, usage(fmt.Sprintf(
+		`invalid position %q: expected "begin", "end", a sequence number, a time such as 2026-01-31T12:00:00Z, or a duration`, text))
+}

@@ -1,0 +1,186 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+	"unicode/utf16"
+
+	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
+)
+
+// printer writes results in the format selected by --output.
+type printer struct {
+	out    io.Writer
+	format string
+}
+
+func newPrinter(cmd *cobra.Command) (printer, error) {
+	p := printer{cmd.OutOrStdout(), cmd.Flag("output").Value.String()}
+	if p.format != "table" && p.format != "json" && p.format != "yaml" {
+		return p, usage(`--output must be "table", "json" or "yaml"`)
+	}
+	return p, nil
+}
+
+// show writes either the result or its table, whose first row is the header.
+func (p printer) show(result any, table [][]string) error {
+	if p.format == "table" {
+		w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
+		for _, row := range table {
+			for i := range row {
+				row[i] = plain(row[i])
+			}
+			if _, err := fmt.Fprintln(w, strings.Join(row, "\t")); err != nil {
+				return err
+			}
+		}
+		return w.Flush()
+	}
+	text, err := toJSON(result)
+	if err == nil && p.format == "yaml" {
+		text, err = toYAML(text)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(p.out, text)
+	return err
+}
+
+// showNext writes one item of an endless stream as its own row or document.
+func (p printer) showNext(item any, row []string) error {
+	if p.format == "yaml" {
+		if _, err := io.WriteString(p.out, "---\n"); err != nil {
+			return err
+		}
+	}
+	return p.show(item, [][]string{row})
+}
+
+// showDetails writes a nested result. YAML stands in for a table.
+func (p printer) showDetails(result any) error {
+	if p.format == "table" {
+		p.format = "yaml"
+	}
+	return p.show(result, nil)
+}
+
+// showRaw writes a body unchanged, except that control characters are escaped on a terminal.
+func (p printer) showRaw(body json.RawMessage, end string) error {
+	text := bodyOf(body)
+	if isTerminal(p.out) {
+		text, end = escapeUnprintable(text, goEscape), "\n"
+	}
+	_, err := io.WriteString(p.out, text+end)
+	return err
+}
+
+func toJSON(v any) (string, error) {
+	var b strings.Builder
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	err := e.Encode(v)
+	return escapeUnprintable(b.String(), func(r rune) (escaped string) {
+		for _, unit := range utf16.AppendRune(nil, r) {
+			escaped += fmt.Sprintf(`\u%04x`, unit)
+		}
+		return escaped
+	}), err
+}
+
+// toYAML converts JSON, preserving field order and the digits of numbers.
+func toYAML(text string) (string, error) {
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	node, err := yamlNode(d)
+	if err != nil {
+		return "", err
+	}
+	var b bytes.Buffer
+	e := yaml.NewEncoder(&b)
+	e.SetIndent(2)
+	err = errors.Join(e.Encode(node), e.Close())
+	return escapeUnprintable(b.String(), goEscape), err // Go's escapes are valid in double-quoted YAML
+}
+
+func yamlNode(d *json.Decoder) (*yaml.Node, error) {
+	token, err := d.Token()
+	if err != nil {
+		return nil, err
+	}
+	node := &yaml.Node{Kind: yaml.ScalarNode}
+	switch v := token.(type) {
+	case json.Delim:
+		if node.Kind = yaml.SequenceNode; v == '{' {
+			node.Kind = yaml.MappingNode
+		}
+		for d.More() {
+			child, err := yamlNode(d)
+			if err != nil {
+				return nil, err
+			}
+			node.Content = append(node.Content, child)
+		}
+		_, err = d.Token()
+	case string:
+		if node.Tag, node.Value = "!!str", v; plain(v) != v {
+			node.Style = yaml.DoubleQuotedStyle
+		}
+	case nil:
+		node.Value = "null"
+	default:
+		node.Value = fmt.Sprint(v)
+	}
+	return node, err
+}
+
+// escapeUnprintable replaces the characters that could control a terminal, except newlines.
+func escapeUnprintable(text string, escape func(rune) string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if r == '\n' || unicode.IsPrint(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(escape(r))
+		}
+	}
+	return b.String()
+}
+
+func goEscape(r rune) string { return plain(string(r)) }
+
+// plain escapes untrusted text for one line of a terminal.
+func plain(s string) string {
+	if strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
+		return s
+	}
+	quoted := strconv.Quote(s)
+	return quoted[1 : len(quoted)-1]
+}
+
+// bodyOf returns a JSON string's value, and any other JSON unchanged.
+func bodyOf(raw json.RawMessage) (text string) {
+	if json.Unmarshal(raw, &text) == nil {
+		return text
+	}
+	return string(raw)
+}
+
+func number[N int | int64 | uint64](n N) string { return fmt.Sprint(n) }
+
+func moment(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Local().Format(time.DateTime)
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"dms/facade/client"
+
+	"github.com/spf13/cobra"
+)
+
+func newRedrive() *cobra.Command {
+	var r client.Redrive
+	cmd := call("redrive QUEUE GROUP", "Redrive a group's dead letters and wait for the job", func(s *session, args []string) error {
+		q, g, err := s.group(args[0], args[1])
+		if err != nil {
+			return err
+		}
+		if r.Group = g.ID; r.Target != "group" && r.Target != "queue" {
+			other, err := s.queue(r.Target)
+			if err != nil {
+				return err
+			}
+			r.Target, r.Other = "other", other.ID
+		}
+		job, err := s.Redrive(s.cmd.Context(), q, r)
+		if err != nil {
+			return err
+		}
+		verb := "would be moved"
+		if !r.DryRun {
+			verb = "moved"
+			job, err = s.awaitJob(job)
+		}
+		summary := fmt.Sprintf("%d of %d %s %s", job.Moved, job.Total, verb, job.Problem)
+		return errors.Join(err, s.show(job, [][]string{{strings.TrimSpace(summary)}}))
+	}, "dms message redrive orders billing --dry-run", "dms message redrive orders billing --rate 100")
+	cmd.Flags().StringVar(&r.Target, "to", "group", `target: "group" (this group), "queue" (all groups) or another queue's name`)
+	cmd.Flags().IntVar(&r.Rate, "rate", 0, "maximum messages per second; 0 is unlimited")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the dead letters without moving them")
+	searchFlags(cmd, &r.Search)
+	return cmd
+}
+
+// awaitJob returns the job's last known state, and an error unless the job succeeded completely.
+func (s *session) awaitJob(job client.Job) (client.Job, error) {
+	ctx, p := s.cmd.Context(), newProgress(s.cmd)
+	defer p.clear()
+	for job.State == "running" {
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+		}
+		latest, err := s.Job(ctx, job.ID)
+		if err != nil {
+			return job, fmt.Errorf(`stopped waiting, but the job continues; see "dms job show %s": %w`, job.ID, err)
+		}
+		job = latest
+		p.update("%d of %d moved", job.Moved, job.Total)
+	}
+	if job.State != "done" || job.Failed > 0 {
+		return job, fmt.Errorf("job %s ended in state %q with %d failed messages", job.ID, job.State, job.Failed)
+	}
+	return job, nil
+}
+
+func newJob() *cobra.Command {
+	list := call("list", "List redrive jobs, newest first", func(s *session, _ []string) error {
+		return s.showList("/jobs", "jobs", "id", "state", "moved", "skipped", "failed", "total", "created")
+	}, "dms job list")
+	show := call("show JOB", "Show a redrive job", func(s *session, args []string) error {
+		return s.showResponse(http.MethodGet, "/jobs/"+url.PathEscape(args[0]), nil)
+	}, `dms job show "$JOB"`)
+	cancel := call("cancel JOB", "Cancel a redrive job; moved messages stay moved", func(s *session, args []string) error {
+		return s.showResponse(http.MethodPost, "/jobs/"+url.PathEscape(args[0])+"/cancel", nil)
+	}, `dms job cancel "$JOB"`)
+	return family("job", "Manage redrive jobs", list, show, cancel)
+}

@@ -1,0 +1,215 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/facade/client"
+	"dms/mapping/dms"
+
+	"github.com/spf13/cobra"
+)
+
+// linger is how long an incomplete batch waits for more input.
+const linger = 50 * time.Millisecond
+
+func newSend() *cobra.Command {
+	var b sender
+	var attributes, files []string
+	cmd := call("send QUEUE [BODY...]", "Send messages", func(s *session, args []string) (err error) {
+		if len(files) > 0 && len(args) > 1 {
+			return usage("--file cannot be combined with BODY arguments")
+		}
+		if b.template.Attributes, err = parseAttributes(attributes); err != nil {
+			return err
+		}
+		if err := checkText(b.template.GroupKey, false); err != nil {
+			return usage("--group-key: " + err.Error())
+		}
+		q, err := s.queue(args[0])
+		if err != nil {
+			return err
+		}
+		b.client, b.queue, b.progress = s.Client, q.ID, newProgress(s.cmd)
+		err = b.sendAll(s.cmd.Context(), bodies(args[1:], files, s.cmd.InOrStdin()))
+		b.progress.clear()
+		if err != nil {
+			err = fmt.Errorf("after %d messages: %w", b.sent, err)
+		}
+		return errors.Join(err, s.show(map[string]int{"sent": b.sent}, [][]string{{fmt.Sprintf("%d sent", b.sent)}}))
+	}, `dms message send orders "first order" -a priority=high`,
+		`dms message send orders --json < orders.jsonl`,
+		`dms message send orders --json --file order.json`)
+	cmd.Long = `Send one message per BODY argument, per --file, or per line of standard input.
+
+Input must be UTF-8, or UTF-16 with a byte order mark. Lines may end in LF or CRLF
+(or CR, if there is no LF), and blank lines are skipped. With --file, line endings
+and blank lines are preserved. JSON values are stored exactly as written.
+
+Sending stops at the first error. The count is always the number of messages that
+the service confirmed, and the error names the input to resume from.`
+	f := cmd.Flags()
+	f.StringArrayVarP(&attributes, "attribute", "a", nil, "attribute as `name=value`; repeatable, or a CSV list of pairs")
+	f.StringArrayVar(&files, "file", nil, "send this `file` as one message (- for standard input); repeatable")
+	f.StringSliceVar(&b.template.Labels, "tag", nil, "message tag; repeatable")
+	f.StringVar(&b.template.GroupKey, "group-key", "", "group key; FIFO queues preserve order within a key")
+	f.DurationVar(&b.template.Delay, "delay", 0, "delay before the messages become visible")
+	f.BoolVar(&b.isJSON, "json", false, "treat bodies as JSON instead of text")
+	return cmd
+}
+
+// parseAttributes takes each value literally, unless it is a CSV record of name=value pairs.
+func parseAttributes(values []string) (map[string]any, error) {
+	attributes := make(map[string]any)
+	for _, value := range values {
+		if err := checkText(value, false); err != nil {
+			return nil, usage("--attribute: " + err.Error())
+		}
+		pairs, err := csv.NewReader(strings.NewReader(value)).Read()
+		notPair := func(p string) bool { return !strings.Contains(p, "=") }
+		if err != nil || strings.ContainsAny(value, "\r\n") || slices.ContainsFunc(pairs, notPair) {
+			pairs = []string{value}
+		}
+		for _, pair := range pairs {
+			name, text, ok := strings.Cut(pair, "=")
+			if !ok {
+				return nil, usage(fmt.Sprintf("--attribute %q must have the form name=value", pair))
+			}
+			attributes[name] = text
+		}
+	}
+	return attributes, nil
+}
+
+func bodies(args, files []string, stdin io.Reader) iter.Seq[input] {
+	if len(args)+len(files) == 0 {
+		return readLines(stdin)
+	}
+	return func(yield func(input) bool) {
+		for i, text := range args {
+			if !yield(input{"body " + number(i+1), text, checkText(text, false)}) {
+				return
+			}
+		}
+		for _, path := range files {
+			if text, err := readFile(path, stdin); !yield(input{"file " + path, text, err}) {
+				return
+			}
+		}
+	}
+}
+
+// sender batches messages by count, size and time.
+type sender struct {
+	client   *client.Client
+	queue    string
+	template client.Message
+	isJSON   bool
+	progress *progress
+
+	batch   []client.Message
+	origins []string // of the batch's messages
+	size    int      // encoded size of the batch
+	sent    int      // messages confirmed by the service
+}
+
+func (b *sender) sendAll(ctx context.Context, all iter.Seq[input]) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	inputs := make(chan input)
+	go func() { // not awaited: a read from stdin cannot be interrupted
+		defer close(inputs)
+		for in := range all {
+			select {
+			case inputs <- in:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	var due <-chan time.Time
+	for {
+		var err error
+		select {
+		case in, ok := <-inputs:
+			if !ok {
+				return cmp.Or(b.flush(ctx), context.Cause(ctx))
+			}
+			if err = b.add(ctx, in); len(b.batch) == 1 {
+				due = time.After(linger)
+			}
+		case <-due:
+			err = b.flush(ctx)
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// add appends a message to the batch. If the input is invalid, it sends the messages before it.
+func (b *sender) add(ctx context.Context, in input) error {
+	m := b.template
+	if m.Body = in.text; b.isJSON && in.err == nil {
+		var raw json.RawMessage
+		if err := json.Unmarshal([]byte(in.text), &raw); err != nil {
+			in.err = fmt.Errorf("invalid JSON in %.40q: %w (expected one value per line, or per --file)", in.text, err)
+		}
+		m.Body = raw
+	}
+	encoded, err := m.MarshalJSON()
+	if err = cmp.Or(in.err, err); err != nil {
+		return cmp.Or(b.flush(ctx), fmt.Errorf("%s: %w", in.origin, err))
+	}
+	if len(b.batch) == dms.MaxBatch || b.size+len(encoded) > dms.MaxMessageSize {
+		if err := b.flush(ctx); err != nil {
+			return err
+		}
+	}
+	b.batch, b.origins, b.size = append(b.batch, m), append(b.origins, in.origin), b.size+len(encoded)
+	return nil
+}
+
+func (b *sender) flush(ctx context.Context) error {
+	if len(b.batch) == 0 {
+		return nil
+	}
+	batch, origins := b.batch, b.origins
+	b.batch, b.origins, b.size = nil, nil, 0
+	// An interrupt lets the request finish, so that the count is exact.
+	results, err := b.client.Send(context.WithoutCancel(ctx), b.queue, batch...)
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Status < http.StatusInternalServerError {
+		return fmt.Errorf("nothing was stored from %s on: %w", origins[0], err)
+	}
+	if err == nil && len(results) != len(batch) {
+		err = fmt.Errorf("the response has %d results", len(results))
+	}
+	if err != nil {
+		return fmt.Errorf("%d more, from %s on, may or may not be stored: %w", len(batch), origins[0], err)
+	}
+	var failures []string
+	for i, r := range results {
+		if r.State == 0 {
+			b.sent++
+		} else {
+			failures = append(failures, origins[i]+": "+r.Error)
+		}
+	}
+	if len(failures) > 0 {
+		return fmt.Errorf("stopped after %s; not confirmed:\n  %s", origins[len(origins)-1], strings.Join(failures, "\n  "))
+	}
+	b.progress.update("%d sent", b.sent)
+	return nil
+}

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strings"
+
+	"dms/facade/client"
+
+	"github.com/spf13/cobra"
+)
+
+// session is the connection and output of a client command.
+type session struct {
+	*client.Client
+	printer
+	cmd     *cobra.Command
+	profile profile
+	token   func(context.Context) (string, error)
+}
+
+// command creates a command whose arguments are declared by use: [X] is optional, and X... is repeatable.
+func command(use, short string, run func(cmd *cobra.Command, args []string) error, examples ...string) *cobra.Command {
+	names := strings.Fields(use)[1:]
+	least, most := 0, len(names)
+	for _, name := range names {
+		if !strings.HasPrefix(name, "[") {
+			least++
+		}
+		if strings.Contains(name, "...") {
+			most = math.MaxInt
+		}
+	}
+	return &cobra.Command{
+		Use: use, Short: short, Example: example(examples...), RunE: run,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) < least {
+				return usage("missing argument: expected " + strings.Join(names, " "))
+			}
+			return noArgs(cmd, args[min(most, len(args)):])
+		},
+	}
+}
+
+func example(lines ...string) string { return "  " + strings.Join(lines, "\n  ") }
+
+// call creates a command that calls the service.
+func call(use, short string, run func(s *session, args []string) error, examples ...string) *cobra.Command {
+	cmd := command(use, short, func(cmd *cobra.Command, args []string) error {
+		s, err := open(cmd)
+		if err != nil {
+			return err
+		}
+		return run(s, args)
+	}, examples...)
+	if !strings.HasSuffix(use, " FILE") {
+		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+			return complete(cmd, strings.Fields(use)[1:], args), cobra.ShellCompDirectiveNoFileComp
+		}
+	}
+	return cmd
+}
+
+// open selects the service. It does not connect.
+func open(cmd *cobra.Command) (_ *session, err error) {
+	s := &session{cmd: cmd}
+	if s.printer, err = newPrinter(cmd); err != nil {
+		return nil, err
+	}
+	if s.profile, err = choose(cmd.Flag("profile").Value.String()); err != nil {
+		return nil, err
+	}
+	s.profile.CA = caFile(cmd, s.profile.CA)
+	c, err := s.profile.httpClient()
+	if err != nil {
+		return nil, err
+	}
+	s.token = s.profile.tokenSource(c)
+	s.Client, err = client.New(client.Options{Endpoint: s.profile.Endpoint, Project: s.profile.Project, Token: s.token, HTTP: c})
+	return s, err
+}
+
+// changed reports whether the flag is on the command line.
+func (s *session) changed(flag string) bool { return s.cmd.Flags().Changed(flag) }
+
+var errNoChange = usage("nothing to update: set at least one flag")
+
+// complete offers the names of queues and groups to a shell.
+func complete(cmd *cobra.Command, names, args []string) (found []string) {
+	s, err := open(cmd)
+	if err != nil || len(args) >= len(names) {
+		return nil
+	}
+	switch names[len(args)] {
+	case "QUEUE":
+		queues, _ := s.Queues(cmd.Context()) // the shell has no place for an error
+		for _, q := range queues {
+			found = append(found, q.Name)
+		}
+	case "GROUP":
+		if q, err := s.queue(args[len(args)-1]); err == nil {
+			groups, _ := s.Groups(cmd.Context(), q.ID)
+			for _, g := range groups {
+				found = append(found, g.Name)
+			}
+		}
+	}
+	return found
+}
+
+// queue finds a queue by its name or id.
+func (s *session) queue(name string) (client.Queue, error) {
+	queues, err := s.Queues(s.cmd.Context())
+	if err != nil {
+		return client.Queue{}, err
+	}
+	for _, q := range queues {
+		if q.Name == name || q.ID == name {
+			return q, nil
+		}
+	}
+	return client.Queue{}, fmt.Errorf("queue %q not found", name)
+}
+
+// group finds a queue and one of its groups by their names or ids.
+func (s *session) group(queue, name string) (string, client.Group, error) {
+	q, err := s.queue(queue)
+	if err != nil {
+		return "", client.Group{}, err
+	}
+	groups, err := s.Groups(s.cmd.Context(), q.ID)
+	if err != nil {
+		return "", client.Group{}, err
+	}
+	for _, g := range groups {
+		if g.Name == name || g.ID == name {
+			return q.ID, g, nil
+		}
+	}
+	return "", client.Group{}, fmt.Errorf("consumer group %q not found in queue %q", name, queue)
+}
+
+// family puts commands about one kind of thing below a common one.
+func family(use, short string, commands ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd.AddCommand(commands...)
+	return cmd
+}

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+)
+
+func newStatus() *cobra.Command {
+	return call("status", "Show backlogs and dead letters", func(s *session, _ []string) error {
+		type line struct {
+			Queue   string `json:"queue"`
+			Group   string `json:"group"`
+			Waiting int64  `json:"waiting"`
+			Dead    int64  `json:"dead_letters"`
+		}
+		queues, err := s.Queues(s.cmd.Context())
+		if err != nil {
+			return err
+		}
+		all, table := []line{}, [][]string{{"QUEUE", "GROUP", "WAITING", "DEAD LETTERS"}}
+		for _, q := range queues {
+			groups, err := s.Groups(s.cmd.Context(), q.ID)
+			if err != nil {
+				return err
+			}
+			if len(groups) == 0 && q.Messages > 0 {
+				all = append(all, line{Queue: q.Name, Waiting: q.Messages})
+				table = append(table, []string{q.Name, "(none)", number(q.Messages), "0"})
+			}
+			for _, g := range groups {
+				if g.Available > 0 || g.DeadAvailable > 0 {
+					all = append(all, line{q.Name, g.Name, g.Available, g.DeadAvailable})
+					table = append(table, []string{q.Name, g.Name, number(g.Available), number(g.DeadAvailable)})
+				}
+			}
+		}
+		if len(all) == 0 {
+			table = [][]string{{"no backlog and no dead letters"}}
+		}
+		return s.show(all, table)
+	}, "dms status")
+}

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"dms/tenancy/testkit"
+
+	"golang.org/x/sys/unix"
+)
+
+// onTerminal runs a command on a pseudo-terminal, types a reply after the prompt, and returns the screen.
+func onTerminal(t *testing.T, line, prompt, reply string) string {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	check(err)
+	defer master.Close()
+	check(unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
+	n, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
+	check(err)
+	tty, err := os.OpenFile("/dev/pts/"+number(n), os.O_RDWR|unix.O_NOCTTY, 0)
+	check(err)
+	go func() {
+		defer tty.Close()
+		runWith(t.Context(), tty, tty, tty, line)
+	}()
+	var screen testkit.Buffer
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		_, _ = io.Copy(&screen, master) // fails when the command closes the terminal
+	}()
+	testkit.Eventually(t, func() (string, bool) { return screen.String(), strings.Contains(screen.String(), prompt) })
+	if reply != "" {
+		_, err = master.WriteString(reply)
+		check(err)
+	}
+	<-closed
+	return screen.String()
+}
+
+func TestDeletionIsConfirmedOnATerminal(t *testing.T) {
+	for _, tt := range []struct {
+		flag, prompt, reply string
+		deleted             bool
+	}{{"", testProject, "\r", false}, {"", "[y/N]", "y\r", true}, {"--yes", "", "", true}} {
+		requests := cannedService(t, map[string]string{"q": ""})
+		screen := onTerminal(t, "queue delete q "+tt.flag, tt.prompt, tt.reply)
+		if strings.Contains(requests.String(), "DELETE") != tt.deleted {
+			t.Errorf("%+v: requests %q, screen %q", tt, requests.String(), screen)
+		}
+	}
+}
+
+func TestLoginDoesNotEchoTheSecret(t *testing.T) {
+	requests := cannedService(t, map[string]string{})
+	screen := onTerminal(t, "login --access-key K --endpoint "+os.Getenv("DMS_ENDPOINT"), "secret:", "canary\r")
+	if strings.Contains(screen, "canary") || !strings.Contains(requests.String(), "/v3/auth/tokens") {
+		t.Errorf("screen %q, requests %q", screen, requests.String())
+	}
+}
