@@ -4,7 +4,8 @@
 # are resolved against this file's directory. Secrets are kept in separate files.
 
 # This node's name, one of cluster.peers. Never change it once the node has data: the cluster
-# would not recognize the node. Defaults to the host name, so that all nodes can share one file.
+# would not recognize the node. Defaults to the host name, so that all nodes can share one file
+# (or to dms-1, without peers).
 node: n1
 
 # Directory for messages and all other state.
@@ -50,7 +51,7 @@ cluster:
   # Listen address for traffic between nodes.
   listen: 0.0.0.0:6222
   # Three or more nodes; use the same list on every node. If nodes share failure domains, give
-  # each node a zone.
+  # each node a zone. Without peers, this node runs all three replicas.
   peers:
     - name: n1 # Node name.
       address: "10.0.0.1:6222" # Address at which the other nodes reach this node.
@@ -84,7 +85,7 @@ scrub:
   every: 1m
   # Interval between full reads of all stored messages, 1s to 720h.
   read_every: 24h
-  # Rate limit of a full read.
+  # Rate limit of a full read, at least 64KiB.
   bytes_per_second: 5MiB
 
 # Projects and their quotas.
@@ -103,7 +104,7 @@ tenants:
   # start; projects that are not listed keep their setting.
   # bound_only:
   #   8f14e45fceea167a5a36dedd4bea2543: true
-  # Maximum lifetime of access keys created through the API, such as 2160h. 0s means unlimited.
+  # Maximum lifetime of access keys created through the API, at least 1h. 0s means unlimited.
   access_key_life: 0s
 
 # Queue hibernation.
@@ -136,7 +137,7 @@ limits:
 
 # The audit trail records every change, and counts rejected requests and message operations.
 audit:
-  # Retention period. At most 64 MiB are retained per project.
+  # Retention period, one day to ten years. At most 64 MiB are retained per project.
   keep: 2160h
 
 # OpenID Connect providers. CEL expressions, validated at startup, map token claims to projects
@@ -152,16 +153,19 @@ identity_providers:
     # ca_file: tls/login-ca.pem
     # Reject bearer tokens whose type is not at+jwt.
     require_access_type: false
-    # Tolerated clock difference. 0s means 1m.
+    # Tolerated clock difference, 1s to 5m. 0s means 1m.
     clock_skew: 0s
-    # Maximum token lifetime. 0s means 24h.
+    # Maximum token lifetime, 1m to 720h. 0s means 24h.
     max_lifetime: 0s
-    # How long cached signing keys are used while the issuer is unreachable. 0s means 24h.
+    # How long cached signing keys are used while the issuer is unreachable, 24h to 720h.
+    # 0s means 24h.
     stale_keys: 0s
     # CEL expressions over the token's claims.
     claims:
-      # The caller's name, a string. Defaults to claims.sub.
+      # The caller's unique ID, a string. Defaults to claims.sub.
       subject: claims.sub
+      # The caller's display name. Defaults to the name or preferred_username claim.
+      # name: claims.name
       # The caller's projects: a list such as [{"id": "8f14...", "name": "shop", "roles":
       # ["manager"]}], a list of IDs, or a map from IDs to roles. Defaults to the dms_projects claim.
       projects: claims.?dms_projects.orValue([])
@@ -170,7 +174,7 @@ identity_providers:
       # Conditions that every token must meet.
       rules:
         - expression: claims.?email_verified.orValue(true) == true # Must evaluate to true.
-          message: the address is not verified # Reason given for a rejected token.
+          message: the address is not verified # Logged for a rejected token.
 
     # Console sign-in through this provider; omit it to disable that. Register the service's
     # /console/callback URL as the redirect URI.
@@ -186,9 +190,9 @@ identity_providers:
 
 # Console sessions.
 console:
-  # Idle timeout.
+  # Idle timeout, 1s to 24h.
   session_idle: 30m
-  # Maximum session lifetime.
+  # Maximum session lifetime, from session_idle to 168h.
   session_life: 12h
 
 # Static access keys, for clients without an identity provider.
@@ -207,15 +211,16 @@ access_keys:
 monitoring:
   # Sampling interval, 200ms to 10m.
   sample_every: 10s
-  # Lease renewal interval of the monitoring leader. Another node takes over after five intervals.
+  # Lease renewal interval of the monitoring leader, 100ms to 1m.
+  # Another node takes over after five intervals.
   lease_every: 3s
   # Storage for the metric history of all projects; the oldest samples are evicted first. 0 means
   # a fiftieth of disk.limit, at most 1 GiB.
   history_limit: 0
   # Maximum queues or groups exported per metric and node. Those with the fewest messages are
-  # dropped first.
+  # dropped first. 100 to 1000000.
   series_limit: 5000
-  # Maximum alarms per project.
+  # Maximum alarms per project, 1 to 1000.
   alarms_per_project: 100
   # Webhook destinations allowed in addition to public HTTPS addresses on port 443: a network, an
   # address or address:port. The prefix http:// allows plain HTTP.
@@ -226,8 +231,9 @@ monitoring:
 # Graceful shutdown.
 stop:
   # How long a stopping node keeps serving, so that load balancers can take it out of rotation.
+  # 0s to 5m, capped at half of stop.limit.
   drain: 10s
-  # Timeout of a graceful shutdown.
+  # Timeout of a graceful shutdown, 1s to 10m.
   limit: 45s
 
 # The service log, written to standard error.

@@ -36,7 +36,8 @@ func newAlarm() *cobra.Command {
 	}, "dms alarm create backlog.json")
 	create.Long = `Create an alarm from a JSON file (- for standard input), such as:
 
-    {"name": "backlog", "metric": "available_messages", "comparison": ">", "threshold": 1000}
+    {"name": "backlog", "metric": "available_messages",
+     "comparison": ">", "threshold": 1000}
 
 See NewAlarm in /openapi.yaml for all fields, and "dms api GET /metrics" for the metrics.`
 	replace := call("replace ALARM FILE", "Replace an alarm's definition", onAlarm(func(s *session, path string, args []string) error {

@@ -60,8 +60,8 @@ func newRoot(stdout, stderr io.Writer) *cobra.Command {
 Client commands connect with the first of these:
 
   1. The profile named by --profile.
-  2. The environment, if DMS_ENDPOINT is set: DMS_PROJECT_ID, DMS_ACCESS_KEY and
-     DMS_SECRET_KEY (or DMS_TOKEN), and optionally DMS_CA_FILE.
+  2. The environment, if DMS_ENDPOINT is set: DMS_PROJECT_ID,
+     DMS_ACCESS_KEY and DMS_SECRET_KEY (or DMS_TOKEN), DMS_CA_FILE.
   3. The current profile, saved by "dms login".
 
 Queues, groups, alarms and projects can be given by name or ID. Destructive client
