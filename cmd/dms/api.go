@@ -36,13 +36,18 @@ func newAPI() *cobra.Command {
 	return cmd
 }
 
-// readRequest reads a request body, which the service validates.
+// readRequest reads a JSON request body.
 func (s *session) readRequest(path string) (json.RawMessage, error) {
 	text, err := interruptible(s.cmd.Context(), func() (string, error) { return readFile(path, s.cmd.InOrStdin()) })
 	if err != nil {
 		return nil, fmt.Errorf("file %s: %w", path, err)
 	}
-	return json.RawMessage(text), nil
+	var body json.RawMessage
+	err = json.Unmarshal([]byte(text), &body)
+	if e, ok := errors.AsType[*json.SyntaxError](err); ok {
+		err = fmt.Errorf("file %s: line %d: invalid JSON: %w", path, 1+strings.Count(text[:max(e.Offset-1, 0)], "\n"), err)
+	}
+	return body, err
 }
 
 func newToken() *cobra.Command {

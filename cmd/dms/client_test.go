@@ -156,6 +156,7 @@ func testOperations(t *testing.T, _ string) {
 
 	const alarm = `{"name":"backlog","metric":"available_messages","comparison":">","threshold":%d}`
 	expect(t, fmt.Sprintf(alarm, 1000), exitOK, "threshold: 1000", "alarm create -")
+	expect(t, "{\n,}", exitFailure, "line 2: invalid JSON", "alarm create -")
 	succeeds(t, "", "alarm replace backlog", writeTemp(t, fmt.Sprintf(alarm, 2000)))
 	succeeds(t, "threshold: 2000", "alarm show backlog")
 	succeeds(t, "backlog  ok", "alarm list")
