@@ -65,6 +65,7 @@ func (v *bufferedLine) dropBodies() {
 	for seq := range v.bodies {
 		v.dropBody(seq)
 	}
+	v.refillFrom = 0
 	v.bodies = make(map[uint64]body) // an emptied map keeps its memory
 }
 
@@ -92,6 +93,7 @@ func (g *servedGroup) evict() {
 				return
 			}
 			if !awaited || !slices.Contains(v.next, seq) {
+				v.noteEvicted(seq)
 				v.dropBody(seq)
 			}
 		}

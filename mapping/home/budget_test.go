@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
@@ -56,5 +57,27 @@ func TestDeliveryContinuesWhenTheNodeBudgetIsUsedUp(t *testing.T) {
 	}
 	if !slices.Equal(got, sent) {
 		t.Error("the messages differ from those sent")
+	}
+}
+
+func TestEvictedMessagesAreReadAgainInBulk(t *testing.T) {
+	t.Parallel()
+	const n = 3000
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.n.cached.Add(nodeBudget - freeShare<<20) // leaves 1 MiB for the group
+	a.sendKeyed(t, strings.Repeat("k", 1000), n)
+	a.await(t, 1)
+	a.awaitLine(t, func(v *bufferedLine) bool { return v.ReadFrom() > n })
+	misses := 0
+	for left := n - 1; left > 0; left -= len(a.await(t, 10).Messages) {
+		a.awaitLine(t, func(v *bufferedLine) bool {
+			if next := v.Next(time.Now().UnixMilli(), 10); len(v.inMemory(next)) < len(next) {
+				misses++
+			}
+			return true
+		})
+	}
+	if misses > n/10/2 {
+		t.Errorf("%d of %d batches were not cached", misses, n/10)
 	}
 }

@@ -26,12 +26,14 @@ type bufferedLine struct {
 	withoutBody []uint64        // messages that have to be read before they can be handed out next
 	wantsMore   bool            // new messages have to be read
 	prefetch    bool            // likewise, although retries fill every batch
-	upTo        uint64          // read at least up to this sequence
-	endSeen     time.Time       // when the end of the stream was reached; zero is that there may be more
-	toldOfNew   time.Time       // when the home was last told of new messages
-	lastRead    time.Time       // when the latest successful read began
-	lastEnd     time.Time       // when the latest read began that found no more messages
-	oldestSeen  time.Time       // when a read last found the oldest message
+	refillFrom  uint64          // the first sequence that was read but did not fit into the cache; 0 if none
+	wantsRefill bool
+	upTo        uint64    // read at least up to this sequence
+	endSeen     time.Time // when the end of the stream was reached; zero is that there may be more
+	toldOfNew   time.Time // when the home was last told of new messages
+	lastRead    time.Time // when the latest successful read began
+	lastEnd     time.Time // when the latest read began that found no more messages
+	oldestSeen  time.Time // when a read last found the oldest message
 	reading     bool
 	readFailed  bool     // the last read has failed
 	readLittle  bool     // the last read has brought few messages

@@ -52,12 +52,14 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 		}
 	}()
 	for reads, sequential := 1, false; h.endedBy == nil; reads++ {
-		// A prefetch alternates with reads by sequence, so that neither starves the other.
-		sequential = len(v.withoutBody) == 0 || v.prefetch && !sequential
+		// A prefetch or refill alternates with reads by sequence, so that neither starves the other.
+		sequential = len(v.withoutBody) == 0 || (v.prefetch || v.wantsRefill) && !sequential
 		var err error
 		switch {
 		case !sequential:
 			err = g.readBodies(v)
+		case v.wantsRefill:
+			err = g.refill(v)
 		case v.prefetch || v.wantsMore || v.ReadFrom() <= v.upTo && v.endSeen.IsZero():
 			err = g.readNext(v)
 			v.prefetch = false
@@ -106,7 +108,13 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 	for _, f := range got {
 		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f), v.dueOf(f, begun))
 	}
-	if v.cache(got); len(got) == 0 {
+	v.cache(got)
+	if v.refillFrom != 0 { // the room is needed for earlier messages
+		for _, f := range got {
+			v.dropBody(f.Seq)
+		}
+	}
+	if len(got) == 0 {
 		v.noteEnd(begun)
 	}
 	return nil

@@ -246,6 +246,7 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 				p.answer(out, err)
 			})
 		}
+		g.startRefill(v)
 		if v.wantsReadAhead() && v.canReadMore() {
 			v.wantsMore = true
 			g.startReading(v)
