@@ -28,12 +28,14 @@ type bufferedLine struct {
 	prefetch    bool            // likewise, although retries fill every batch
 	refillFrom  uint64          // the first sequence that was read but did not fit into the cache; 0 if none
 	wantsRefill bool
-	upTo        uint64    // read at least up to this sequence
-	endSeen     time.Time // when the end of the stream was reached; zero is that there may be more
-	toldOfNew   time.Time // when the home was last told of new messages
-	lastRead    time.Time // when the latest successful read began
-	lastEnd     time.Time // when the latest read began that found no more messages
-	oldestSeen  time.Time // when a read last found the oldest message
+	upTo        uint64        // read at least up to this sequence
+	endSeen     time.Time     // when the end of the stream was reached; zero is that there may be more
+	toldOfNew   time.Time     // when the home was last told of new messages
+	lastRead    time.Time     // when the latest successful read began
+	lastEnd     time.Time     // when the latest read began that found no more messages
+	oldestSeen  time.Time     // when a read last found the oldest message
+	retention   time.Duration // as last applied
+	doubted     time.Time     // see doubtRetention; zero once the oldest message was found again
 	reading     bool
 	readFailed  bool     // the last read has failed
 	readLittle  bool     // the last read has brought few messages
@@ -97,8 +99,12 @@ func (v *bufferedLine) nextToHandOut(p *poll, now time.Time) (seqs []uint64, wai
 	}
 	seqs = v.Next(now.UnixMilli(), p.want.Most)
 	v.next = seqs
-	if oldest, at := v.nextExpiryCheck(); oldest != 0 && !now.Before(at) && !slices.Contains(seqs, oldest) {
-		v.withoutBody = append(v.withoutBody, oldest)
+	if oldest, at := v.nextExpiryCheck(); oldest != 0 && !now.Before(at) {
+		if !slices.Contains(seqs, oldest) {
+			v.withoutBody = append(v.withoutBody, oldest)
+		} else if !v.doubted.IsZero() {
+			v.dropBody(oldest)
+		}
 	}
 	size := 0
 	for i, seq := range seqs {

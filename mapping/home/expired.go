@@ -27,9 +27,21 @@ func (v *bufferedLine) mayHaveExpired(b body, p *poll, now time.Time) bool {
 	return now.Sub(b.Stored) > v.keptFor() && (b.read.Before(p.came) || now.Sub(b.read) > expiryCheckEvery)
 }
 
+// doubtRetention makes the next poll check the oldest message, whatever its age. It may have expired under a shorter retention that has
+// been raised again.
+func (v *bufferedLine) doubtRetention() {
+	if oldest, _ := v.Oldest(); oldest != 0 && v.kind == dms.Live {
+		v.doubted = time.Now()
+	}
+}
+
 // nextExpiryCheck returns the oldest message of an ordered line, or 0, and when to check that it is still stored. While it is in flight
 // or delayed it blocks its key, and no delivery would discover that it has expired.
 func (v *bufferedLine) nextExpiryCheck() (seq uint64, at time.Time) {
+	if !v.doubted.IsZero() {
+		seq, _ = v.Oldest()
+		return seq, time.Time{}
+	}
 	if !v.Ordered() {
 		return 0, time.Time{}
 	}
@@ -71,12 +83,14 @@ func (g *servedGroup) skipExpired(v *bufferedLine) (skipped bool, err error) {
 }
 
 // dropMissing drops the wanted messages that a read by sequence did not find.
-func (v *bufferedLine) dropMissing(wanted []uint64, got []streams.Message) {
+func (v *bufferedLine) dropMissing(wanted []uint64, got []streams.Message, begun time.Time) {
 	oldest, _ := v.Oldest()
 	for _, seq := range wanted {
 		switch found := hasSeq(got, seq); {
 		case found && seq == oldest:
-			v.oldestSeen = time.Now()
+			if v.oldestSeen = time.Now(); begun.After(v.doubted) {
+				v.doubted = time.Time{}
+			}
 		case found:
 		case v.Waits(seq):
 			v.Expired(seq)

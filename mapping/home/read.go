@@ -140,7 +140,7 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 	}
 	v.lastRead, v.readLittle = begun, false
 	v.cache(got)
-	v.dropMissing(wanted, got)
+	v.dropMissing(wanted, got, begun)
 	if first > 0 { // discovering expiry batch by batch could take hours
 		v.Purged(first - 1)
 		v.dropSettledBodies()

@@ -102,6 +102,10 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 			a.expireAll(t)
 			if !takeover {
 				a.consume(t, 1, 0)
+				a.awaitLine(t, func(v *bufferedLine) bool {
+					known, _ := v.KnownFrom(0)
+					return known == 0
+				})
 			}
 			a.setRetention(t, 3600) // so that the next message cannot expire
 			if takeover {
@@ -114,6 +118,24 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 			}
 			a.settle(t, held, 0) // its visibility timeout has not ended
 		})
+	}
+}
+
+func TestRaisingTheRetentionDoesNotReviveExpiredMessages(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+		a, _ := twoNodes(t, dms.NewQueue{Mode: mode})
+		a.setRetention(t, 3600)
+		a.sendKeyed(t, "key", 2)
+		held := a.await(t, 1)
+		a.expireAll(t)
+		a.setRetention(t, 3600)
+		a.HomeOf(a.q.Ref.Queue).SettingsChanged()
+		a.sendKeyed(t, "key", 1)
+		if got := a.await(t, 1); got.Messages[0].Seq != 3 {
+			t.Errorf("%s: received message %d", mode, got.Messages[0].Seq)
+		}
+		a.settle(t, held, 0)
 	}
 }
 

@@ -156,6 +156,10 @@ func (g *servedGroup) linesFor(p *poll) []*bufferedLine {
 
 // applySettings passes the queue's current settings to a line.
 func (g *servedGroup) applySettings(v *bufferedLine) {
+	if kept := v.keptFor(); kept != v.retention {
+		v.retention = kept
+		v.doubtRetention()
+	}
 	if v.kind != dms.Dead {
 		v.SetLimit(g.h.Q.MaxConsume())
 	}
@@ -169,10 +173,11 @@ func (h *Home) SettingsChanged() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, g := range h.groups {
-		g.serve()
 		for _, v := range g.lines {
+			v.doubtRetention() // two quick changes may look like none
 			h.noteChange(v)
 		}
+		g.serve()
 	}
 }
 
