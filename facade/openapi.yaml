@@ -390,6 +390,10 @@ paths:
       operationId: consumeMessages
       tags: [messages]
       summary: Consume messages
+      description: |
+        A message that was failed, released or timed out up to three times is redelivered before new
+        messages. After that its retries alternate with new messages, so that it cannot block them.
+        On a FIFO queue it still blocks its own group key.
       parameters:
         - $ref: '#/components/parameters/MaxMsgs'
         - $ref: '#/components/parameters/TimeWait'
@@ -2511,6 +2515,8 @@ paths:
       description: |
         Browsing does not affect counters, ordering or delivery. Each request scans a limited number of
         messages, so continue while the response has `next`, even if the page is empty.
+        `backlog` and `in_flight` begin with the messages redriven to the group, under their original
+        sequence numbers.
       parameters:
         - name: source
           in: query
@@ -2635,7 +2641,8 @@ paths:
       summary: Purge messages
       description: |
         Messages sent during the purge are kept. Purging a backlog affects only that group: the queue
-        retains the messages. `dry_run` counts messages without purging them.
+        retains the messages. `dry_run` counts messages without purging them. Purging a queue or a
+        backlog also removes redriven messages. A purged in-flight message no longer blocks its group key.
       requestBody:
         required: true
         content:
