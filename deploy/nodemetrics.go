@@ -36,6 +36,7 @@ func (n *Node) exportNode(context.Context) (stop, error) {
 		last.OlderKeys = n.olderKeys()
 		last.Unreadable = n.unreadable.Records()
 		last.TokensRecalled, last.TokensVerified = n.credentials.providers.Verified()
+		last.PurgedEarly = int64(n.broker.PurgedEarly())
 		last.Load = nil
 		for _, l := range n.facade.Load() {
 			last.Load = append(last.Load, monitor.Load(l))

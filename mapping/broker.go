@@ -71,6 +71,8 @@ type Options struct {
 	Rest func(context.Context, RestQuestion) ([]Rest, error)
 	// MadeAsleep, if set, reports whether a new queue has no stream until it is used. All nodes must know queues that sleep.
 	MadeAsleep func() bool
+	// AllowCopies, if set, must succeed before a project first stores unsettled messages outside their queue's stream.
+	AllowCopies func(context.Context, tenancy.ProjectID) error
 }
 
 // Broker carries out the operations of all projects on one node.
@@ -114,7 +116,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{
 		Host: project.NewHost(project.Host{
 			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), Damaged: o.Damaged, Unreadable: o.Unreadable,
-			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full,
+			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, AllowCopies: o.AllowCopies,
 		}),
 		sealer:      layout.Sealer{Sealer: boxes},
 		log:         o.Log.With("component", "mapping"),

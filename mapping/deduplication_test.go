@@ -1,9 +1,12 @@
 package mapping
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
+	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 )
 
@@ -23,7 +26,8 @@ func TestTheDeduplicationWindowFollowsTheRetentionBothWays(t *testing.T) {
 		f := fixture{p: newProject(t)}
 		f.b = newBroker(t, f.p, 0, 1)
 		f.b.madeAsleep = func() bool { return true } // so the first change is applied when the queue resumes
-		f.queue, _ = newQueue(t, f.b, f.p, dms.NewQueue{Mode: mode, KeepFor: time.Minute, SQS: map[string]string{}})
+		name := map[dms.Mode]string{dms.FIFO: "orders.fifo"}[mode]
+		f.queue, _ = newQueue(t, f.b, f.p, dms.NewQueue{Name: name, Mode: mode, KeepFor: time.Minute, SQS: map[string]string{}})
 		s, _ := f.opened(t)
 		full := map[dms.Mode]time.Duration{dms.Normal: 2 * time.Minute, dms.FIFO: 5 * time.Minute}[mode]
 		for _, retention := range []time.Duration{time.Hour, time.Minute, time.Hour} {
@@ -34,4 +38,99 @@ func TestTheDeduplicationWindowFollowsTheRetentionBothWays(t *testing.T) {
 			}
 		}
 	})
+}
+
+func awaitMessages(t testing.TB, b *Broker, queue dms.QueueRef, want int64) {
+	t.Helper()
+	enginetest.Wait(t, func() string {
+		if q, err := b.Queue(t.Context(), queue); err != nil || q.Messages != want {
+			return fmt.Sprintf("the queue has %d messages, want %d: %v", q.Messages, want, err)
+		}
+		return ""
+	})
+}
+
+func setDeduplicationWindow(t testing.TB, f fixture, window time.Duration) {
+	t.Helper()
+	s, _ := f.opened(t)
+	info, err := s.StreamInfo(t.Context(), f.queue.Queue, nil)
+	if err == nil {
+		info.Config.Duplicates = window
+		_, err = s.JS.UpdateStream(t.Context(), info.Config)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestConsumedMessagesAreDeduplicatedAcrossRestarts(t *testing.T) {
+	t.Parallel()
+	own := enginetest.Start(t)
+	f := fixture{p: enginetest.NewProject()}
+	own.Provision(t, f.p)
+	f.b = newBrokerOf(t, own, f.p, 0, 1)
+	f.queue, f.group = newQueue(t, f.b, f.p, dms.NewQueue{Name: "orders.fifo", Mode: dms.FIFO, Keep: dms.KeepUnread, SQS: map[string]string{}})
+	sendBoth := func() (ids []dms.MessageID) {
+		t.Helper()
+		for _, req := range []dms.Send{
+			{Key: "key", Messages: []dms.Message{{Payload: payload("rest")}}},
+			{InOrder: true, Messages: []dms.Message{{Payload: payload("sqs"), Once: "id"}}},
+		} {
+			sent, err := f.b.Send(t.Context(), f.queue, req)
+			if err != nil || sent[0].Err != nil {
+				t.Fatalf("send: %v, %v", sent, err)
+			}
+			ids = append(ids, sent[0].ID)
+		}
+		return ids
+	}
+	first := sendBoth()
+	for range first {
+		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+	}
+	awaitMessages(t, f.b, f.queue, 0)
+	sendBoth()
+	for i := range 3 {
+		own.Kill(i)
+		own.Restart(t, i)
+	}
+	if again := sendBoth(); !slices.Equal(again, first) {
+		t.Errorf("the retries return the ids %v, want %v", again, first)
+	}
+	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "key", Messages: []dms.Message{{Payload: payload("other")}}})
+	wantCode(t, err, dms.KeyReused)
+	send(t, f.b, f.queue, "new")
+	for _, group := range []dms.GroupRef{f.group, addGroup(t, f.b, f.queue, "late")} {
+		if got := bodies(receiveExactly(t, f.b, group, 1)); got[0] != "new" {
+			t.Errorf("received %v, want only the new message", got)
+		}
+	}
+	if got := peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 10})); len(got) != 1 {
+		t.Errorf("peek returns %v, want only the new message", got)
+	}
+}
+
+func TestConsumedMessagesArePurgedAfterTheWindowWithoutRequests(t *testing.T) {
+	t.Parallel()
+	const window = 3 * time.Second
+	f := newFixture(t, dms.NewQueue{Keep: dms.KeepUnread})
+	setDeduplicationWindow(t, f, window)
+	began := time.Now()
+	send(t, f.b, f.queue, "consumed", "waiting")
+	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+	awaitMessages(t, f.b, f.queue, 1)
+	if err := f.b.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	f.b = newBroker(t, f.p, 1, 1)
+	s, _ := f.opened(t)
+	enginetest.Wait(t, func() string {
+		if info, err := s.StreamInfo(t.Context(), f.queue.Queue, nil); err != nil || info.State.Msgs != 1 {
+			return fmt.Sprintf("the stream has %d messages: %v", info.State.Msgs, err)
+		}
+		return ""
+	})
+	if took := time.Since(began); took < window || f.b.PurgedEarly() > 0 {
+		t.Errorf("purged within the window, after %v", took)
+	}
 }

@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -231,7 +232,12 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 		if standings, err = f.withoutHome(ctx, q, r, log.First, again.journal); err != nil {
 			return out, project.ToError(err)
 		}
+		if journal := f.unserved[q.Ref.Queue].journal; journal != nil {
+			log.Extent = journal.Extent()
+		}
 	}
+	visible := log.visible()
+	out.Messages, out.First, out.Last = int64(visible.Messages), visible.First, visible.Last
 	for _, g := range r.Groups {
 		at := home.GroupSummary{}
 		if i := slices.IndexFunc(standings, func(s home.GroupSummary) bool { return s.ID == g.ID }); i >= 0 {
@@ -276,8 +282,8 @@ func (f *figures) withoutHome(ctx context.Context, q *project.Queue, r *layout.R
 }
 
 // group returns the figures of one group.
-func (f *figures) group(ctx context.Context, q *project.Queue, g layout.Group, log *LogFigures, at home.GroupSummary) (out dms.GroupFigures, err error) {
-	l := at.Live
+func (f *figures) group(ctx context.Context, q *project.Queue, g layout.Group, stream *LogFigures, at home.GroupSummary) (out dms.GroupFigures, err error) {
+	l, log := at.Live, stream.visible()
 	if !l.Begun {
 		l.Floor = max(g.Start, 1) - 1
 	}
@@ -293,9 +299,9 @@ func (f *figures) group(ctx context.Context, q *project.Queue, g layout.Group, l
 		}
 		out.Available = have.available
 	case log.Messages > 0 && l.Floor < log.Last:
-		out.Available = max(int64(log.Last-max(l.Floor, log.First-1))-int64(l.Done), 0)
+		out.Available = min(max(int64(log.Last-max(l.Floor, log.First-1))-int64(l.Done), 0), int64(log.Messages))
 	}
-	out.Oldest, err = f.oldest(ctx, q, g, out, log)
+	out.Oldest, err = f.oldest(ctx, q, g, out, stream)
 	return out, err
 }
 
@@ -337,16 +343,27 @@ func (f *figures) leftIn(ctx context.Context, q *project.Queue, ref dms.GroupRef
 // it is a guess between the queue's first and last message; the message itself is read
 // when the group stands still, which is when its age matters.
 func (f *figures) oldest(ctx context.Context, q *project.Queue, g layout.Group, now dms.GroupFigures, log *LogFigures) (time.Time, error) {
+	visible := log.visible()
+	if log.Extent.Removed > 0 {
+		now.Floor = max(now.Floor, visible.First-1)
+	}
+	copied := now.Floor < log.Extent.Removed
 	before, seen := f.firsts[g.ID]
 	h := firstUnsettled{floor: now.Floor}
 	switch {
-	case now.Available == 0 || log.Messages == 0:
+	case now.Available == 0 || visible.Messages == 0:
 		f.firsts[g.ID] = h
 		return time.Time{}, nil
-	case now.Floor < log.First:
+	case now.Floor < log.First && !copied:
 		h.known, h.at = true, time.UnixMilli(log.FirstAt)
 	case seen && before.known && before.floor == now.Floor:
 		h = before
+	case copied:
+		m, err := f.s.ReadCopy(ctx, q.Ref.Queue, now.Floor+1)
+		if err != nil && !errors.Is(err, project.ErrNoCopy) {
+			return time.Time{}, project.ToError(err)
+		}
+		h.known, h.at = err == nil, m.Stored
 	case (!seen || before.floor == now.Floor) && f.ageReads > 0:
 		f.ageReads--
 		at, err := f.storedAt(ctx, q, g, now.Floor+1)

@@ -83,6 +83,9 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 	if err != nil {
 		return dms.Queue{}, nil, err
 	}
+	if state, err = s.VisibleState(ctx, q, state); err != nil {
+		return dms.Queue{}, nil, err
+	}
 	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
 	r.Attributes.Apply(&found)
 	groups := make([]dms.Group, len(r.Groups))

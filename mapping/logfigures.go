@@ -20,6 +20,7 @@ type LogFigures struct {
 	LastAt   int64               `json:"ta,omitempty"`
 	Home     bool                `json:"h,omitempty"` // the home of the queue is on this node, which adds Groups
 	Groups   []home.GroupSummary `json:"g,omitempty"`
+	Extent   home.Extent         `json:"e,omitzero"` // set with Groups
 
 	// Deprecated: only nodes of version 0.1.0 report Consumers. Use Groups.
 	Consumers []ConsumerFigures `json:"c,omitempty"`
@@ -53,8 +54,10 @@ func mergeLogs(logs []LogFigures) map[string]*LogFigures {
 		}
 		if before != nil && before.Home {
 			merged[l.Name].Home, merged[l.Name].Groups = true, before.Groups
+			merged[l.Name].Extent = before.Extent
 		} else if l.Home {
 			merged[l.Name].Home, merged[l.Name].Groups = true, l.Groups
+			merged[l.Name].Extent = l.Extent
 		}
 	}
 	return merged
@@ -73,7 +76,7 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 	for i := range logs {
 		l := &logs[i]
 		if h := here[l.Project][l.Name]; h != nil {
-			l.Home, l.Groups = true, h.Summaries(l.First)
+			l.Home, l.Groups, l.Extent = true, h.Summaries(l.First), h.Extent()
 			delete(here[l.Project], l.Name)
 		}
 	}

@@ -53,7 +53,7 @@ func (s *session) move(ctx context.Context, q *project.Queue, ref dms.GroupRef, 
 
 // sequenceOf is the sequence of the first message to read.
 func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Position) (uint64, error) {
-	info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
+	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return 0, err
 	}
@@ -69,13 +69,17 @@ func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Posit
 		}
 		return max(to.Sequence, first), nil
 	}
-	at, err := s.sequenceAt(ctx, layout.StreamName(q.Ref.Queue), to.Time)
+	c, err := s.ContentsOf(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	at, err := s.visibleAt(ctx, c, layout.StreamName(q.Ref.Queue), to.Time)
 	return min(max(at, first), end), err
 }
 
 // previewMove counts how many messages a move would skip and repeat.
 func (s *session) previewMove(ctx context.Context, q *project.Queue, g layout.Group, place uint64) (dms.Move, error) {
-	info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
+	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return dms.Move{}, err
 	}
@@ -105,7 +109,8 @@ func (s *session) countBetween(ctx context.Context, q *project.Queue, g layout.G
 		return 0, nil
 	}
 	if len(g.Labels) == 0 {
-		return int64(to - from), nil
+		c, err := s.ContentsOf(ctx, q)
+		return int64(c.CountBetween(from, to-1)), err
 	}
 	upper, err := s.CountLabelled(ctx, q, g, from)
 	if err != nil {

@@ -57,8 +57,9 @@ type view struct {
 	q        *project.Queue
 	stream   string
 	filter   string
-	low      uint64 // the first sequence of the range
-	high     uint64 // the last; below low when there is nothing
+	low      uint64        // the first sequence of the range
+	high     uint64        // the last; below low when there is nothing
+	contents home.Contents // if the stream is the queue's
 	describe func(streams.Message) (dms.Peeked, bool)
 	cursors  map[dms.GroupID]*home.Progress // of the groups in their dead letters
 }
@@ -98,6 +99,12 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 	}
 	if err != nil {
 		return nil, err
+	}
+	if v.stream == layout.StreamName(q.Ref.Queue) {
+		if v.contents, err = s.ContentsOf(ctx, q); err != nil {
+			return nil, err
+		}
+		info.State = v.contents.Visible(info.State)
 	}
 	v.low, v.high = max(info.State.FirstSeq, 1), info.State.LastSeq
 	switch {
@@ -189,7 +196,7 @@ func (v *view) begin(ctx context.Context, p dms.Peek) error {
 			at = at.Add(time.Nanosecond) // what was stored at the very moment is part of it
 		}
 		var err error
-		if from, err = v.s.sequenceAt(ctx, v.stream, at); err != nil {
+		if from, err = v.s.visibleAt(ctx, v.contents, v.stream, at); err != nil {
 			return err
 		}
 		if p.Newest {

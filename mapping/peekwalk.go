@@ -53,6 +53,12 @@ func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]str
 
 // read reads messages from the sequence on up to the view's end.
 func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Message, error) {
+	if copies, err := w.contents.ScanCopies(ctx, from, w.high, most); err != nil || len(copies) > 0 {
+		return copies, err
+	}
+	if from = max(from, w.contents.Removed+1); from > w.high {
+		return nil, nil
+	}
 	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, most, peekRead)
 	if streams.NoStream(err) {
 		return nil, nil // deleted a moment ago

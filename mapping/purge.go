@@ -79,7 +79,13 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 			return 0, project.ToError(err)
 		}
 	}
-	n, last, err := s.purgeUpTo(ctx, stream, filter, p.DryRun)
+	var n int64
+	var last uint64
+	if p.Source == dms.InQueue {
+		n, last, err = s.purgeQueue(ctx, q, p.DryRun)
+	} else {
+		n, last, err = s.purgeUpTo(ctx, stream, filter, p.DryRun)
+	}
 	if streams.NoStream(err) && stream != layout.StreamName(ref.Queue) {
 		return 0, nil // there has never been anything
 	}
@@ -198,11 +204,9 @@ func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bo
 	if err != nil {
 		return 0, 0, err
 	}
-	n := info.State.Msgs
-	if filter != "" {
-		if n, err = s.CountToEnd(ctx, stream, filter, 1); err != nil {
-			return 0, 0, err
-		}
+	n, err := s.CountToEnd(ctx, stream, filter, 1)
+	if err != nil {
+		return 0, 0, err
 	}
 	if count || n == 0 {
 		return int64(n), info.State.LastSeq, nil

@@ -131,6 +131,9 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue,
 	if err != nil {
 		return nil, err
 	}
+	if err := s.countVisible(ctx, all); err != nil {
+		return nil, err
+	}
 	queues := make([]dms.Queue, len(all))
 	for i, q := range all {
 		queues[i] = q.Queue
@@ -159,6 +162,9 @@ func (b *Broker) Queue(ctx context.Context, ref dms.QueueRef) (dms.Queue, error)
 	}
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
+		return dms.Queue{}, err
+	}
+	if state, err = s.VisibleState(ctx, q, state); err != nil {
 		return dms.Queue{}, err
 	}
 	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
@@ -196,6 +202,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 		s.Purge(ctx, layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(ref.Queue), 0),
 		s.Purge(ctx, layout.DeadStream, layout.DeadQueueFilter(ref.Queue), 0),
 		s.Purge(ctx, layout.DeadStream, layout.RedrivenQueueFilter(ref.Queue), 0),
+		s.Purge(ctx, layout.AsideStream, layout.CopiesFilter(ref.Queue), 0),
 		s.Purge(ctx, layout.DelayStream, layout.DelayFilter(ref.Queue), 0),
 		s.Purge(ctx, layout.DelayStream, layout.DueFilter(ref.Queue), 0),
 	)

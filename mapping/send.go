@@ -52,7 +52,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	}
 	settle, err := s.Quota.Reserve(ctx, size)
 	if err != nil {
-		return nil, err
+		return nil, s.explainQuota(ctx, err)
 	}
 	defer settle()
 	if len(later) > 0 {

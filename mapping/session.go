@@ -40,6 +40,8 @@ type session struct {
 	counting   *semaphore.Weighted // of the one who counts them
 	queueCount recentCount
 
+	holder cachedHolder
+
 	queueNames sync.Map // ids of queues by their names, as SQS clients ask for them
 }
 

@@ -124,6 +124,9 @@ func (s *session) sleep(ctx context.Context, ref dms.QueueRef, config jetstream.
 	if err := s.awaitRest(ctx, ref, r.Stream.Users, unused); err != nil {
 		return err // whoever uses the queue next ends the attempt
 	}
+	if e, err := s.ExtentOf(ctx, q.Queue, r); err != nil || e.Count > 0 {
+		return errors.Join(err, errNoSleep)
+	}
 	seq, err := s.lastSequence(ctx, ref)
 	if err != nil {
 		return err

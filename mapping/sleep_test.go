@@ -27,7 +27,10 @@ func fallAsleep(ctx context.Context, b *Broker, ref dms.QueueRef) (bool, error) 
 	}
 	defer release()
 	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)
-	if asleep != nil || streams.NoStream(err) || err == nil && info.State.Msgs > 0 {
+	if err == nil && info.State.Msgs > 0 {
+		return false, endDeduplicationWindow(ctx, s, ref)
+	}
+	if asleep != nil || streams.NoStream(err) {
 		return asleep != nil, nil
 	}
 	if err == nil {
@@ -333,4 +336,20 @@ func TestNothingIsLostWhereAQueueFallsAsleep(t *testing.T) {
 	if slept == 0 || slept == *sleepTries {
 		t.Error("the queue has slept always or never")
 	}
+}
+
+// endDeduplicationWindow purges the consumed messages that a stream keeps only for their deduplication ids.
+func endDeduplicationWindow(ctx context.Context, s *session, ref dms.QueueRef) error {
+	q, r, err := s.queueWithRecord(ctx, ref.Queue)
+	if err != nil {
+		return err
+	}
+	e, err := s.ExtentOf(ctx, q.Queue, r)
+	if err != nil || e.Removed == 0 || e.Count > 0 {
+		return err
+	}
+	if err := s.Purge(ctx, layout.StreamName(ref.Queue), "", e.Removed+1); err != nil {
+		return err
+	}
+	return s.skipPurged(ctx, q, dms.Purge{Source: dms.InQueue}, e.Removed)
 }

@@ -26,6 +26,7 @@ type Node struct {
 	ClockBehind *time.Duration
 	Load        []Load
 	Scrubbed    Scrubbed
+	PurgedEarly int64    // consumed messages deleted within their deduplication window
 	Unreadable  []string // names of the records that the node cannot read
 	// Tokens of identity providers that were remembered, and those that were verified.
 	TokensRecalled, TokensVerified int64
@@ -64,6 +65,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	running := i.gauge("dms.node.requests.running", "", "Requests in progress, by class. The class polls counts waiting long polls.")
 	capacity := i.gauge("dms.node.requests.capacity", "", "Concurrent request limit, by class.")
 	refused := i.total("dms.node.requests.shed", "", "Requests rejected by the concurrency limit of the node or project.")
+	purgedEarly := i.total("dms.node.messages.purged_early", "", "Consumed messages deleted within their deduplication window because the project was nearly full.")
 	tokens := i.total("dms.node.tokens", "", "Identity provider tokens checked, by whether they were cached or verified.")
 	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 it can be removed.")
 	findings := i.total("dms.node.scrub.findings", "", "Replicas on this node that differed from their peers, by outcome.")
@@ -114,6 +116,7 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(passes, n.Scrubbed.Passes, with("kind", "state"))
 		o.ObserveInt64(passes, n.Scrubbed.Readings, with("kind", "content"))
 		o.ObserveInt64(scrubbed, n.Scrubbed.Bytes)
+		o.ObserveInt64(purgedEarly, n.PurgedEarly)
 		o.ObserveInt64(tokens, n.TokensRecalled, with("from", "memory"))
 		o.ObserveInt64(tokens, n.TokensVerified, with("from", "signature"))
 		for id, needed := range n.OlderKeys {

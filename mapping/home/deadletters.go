@@ -2,6 +2,7 @@ package home
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -124,9 +125,9 @@ func (g *servedGroup) readDying(ctx context.Context, v *bufferedLine, seq uint64
 	case v.kind != dms.Live:
 		return nil, nil
 	}
-	got, err := g.h.s.AddMissing(ctx, g.h.Q.Ref, []uint64{seq}, nil)
+	got, err := g.h.readLive(ctx, []uint64{seq})
 	if project.Has(err, dms.QueueNotFound) {
 		return nil, nil
 	}
-	return got, err
+	return slices.DeleteFunc(got, func(m streams.Message) bool { return m.Seq != seq }), err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"dms/mapping/dms"
@@ -36,8 +35,7 @@ type Home struct {
 	mustWrite   bool                  // those in awaitStored need a write, also without changes
 	lastKey     lastKey
 
-	removedUpTo atomic.Uint64 // messages up to it were removed from the stream
-	nextRemoval time.Time     // only write uses it
+	space space
 
 	// Delayed messages, see movedelayed.go.
 	movesDelayed bool      // moveDelayed runs
@@ -120,12 +118,16 @@ func (h *Home) open(ctx context.Context, last page, seq uint64) error {
 	if err := h.apply(pages); err != nil {
 		return err
 	}
+	if err := h.openExtent(ctx, record, last); err != nil {
+		return err
+	}
 	h.base, h.stop = context.WithCancelCause(h.s.Base)
 	h.s.Spawn(func() { h.write(h.base) })
 	if err := h.readGroups(ctx, record); err != nil {
 		h.end(err)
 		return err
 	}
+	h.wakeWriter() // which resumes the removal of settled messages
 	h.subscribeSent(h.base)
 	h.s.Spawn(h.lookForDelayed)
 	h.mu.Lock()
@@ -150,6 +152,7 @@ func newHome(s *Homes, q *project.Queue) *Home {
 // apply applies the operations in the pages of the journal.
 func (h *Home) apply(pages []page) error {
 	for _, p := range pages {
+		h.space.extent = h.space.extent.followedBy(p)
 		if p.LastKey != nil {
 			h.lastKey.keyRuns = *p.LastKey
 		}
@@ -172,6 +175,7 @@ func (h *Home) apply(pages []page) error {
 // readGroups reads from the queue's record which groups have redriven messages or serve SQS clients, takes over groups from earlier
 // versions, and drops those that were deleted while the queue had no home.
 func (h *Home) readGroups(ctx context.Context, r *layout.Record) error {
+	h.mu.Lock()
 	for _, g := range r.Groups {
 		if g.Redriven {
 			h.group(g.ID).hasRedriven = true
@@ -180,6 +184,7 @@ func (h *Home) readGroups(ctx context.Context, r *layout.Record) error {
 			h.group(g.ID).serveSQS()
 		}
 	}
+	h.mu.Unlock()
 	if !h.s.migrated.Load() {
 		if err := h.migrateGroups(ctx, r); err != nil {
 			return err
@@ -244,7 +249,6 @@ func (h *Home) write(ctx context.Context) {
 			return
 		}
 		lines, waiting, like, due := h.takeChanges(false)
-		floor := h.allSettledUpTo()
 		begun := time.Now()
 		var err error
 		writes := due || like.Out && !h.saidOut
@@ -268,7 +272,7 @@ func (h *Home) write(ctx context.Context) {
 		if err != nil {
 			return
 		}
-		h.removeSettled(floor)
+		h.startRemoving()
 	}
 }
 
@@ -331,16 +335,16 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 			}
 		}
 	}
-	like = page{Out: h.anyOut(), Snapshot: snapshot, Ended: last}
+	like = page{Out: h.anyOut(), Snapshot: snapshot, Ended: last, Extent: h.extentToStore(snapshot)}
 	if due = due || len(lines) > 0; due {
 		like.LastKey = h.lastKey.toStore(snapshot)
 	}
 	return lines, waiting, like, due
 }
 
-// anyOut reports whether messages are handed out, delayed, or have to become dead letters. The caller holds h.mu.
+// anyOut reports whether messages are handed out, delayed, or have to be dead-lettered or deleted. The caller holds h.mu.
 func (h *Home) anyOut() bool {
-	if h.movesDelayed {
+	if h.movesDelayed || h.space.pending() {
 		return true
 	}
 	for _, g := range h.groups {

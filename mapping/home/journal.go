@@ -52,6 +52,7 @@ type page struct {
 	Ended    bool   `json:"ended,omitempty"`    // the home serves nobody any more
 
 	Lines   map[string][]line.Op `json:"lines,omitempty"`
+	Extent  Extent               `json:"extent,omitzero"`
 	LastKey *keyRuns             `json:"last_key,omitempty"` // now and then; a home can do without
 }
 
@@ -101,7 +102,7 @@ func (s *Homes) latestPage(ctx context.Context, queue dms.QueueID) (p page, seq 
 // claim writes a page, from when on no other node can write.
 func (j *journal) claim(ctx context.Context, queue dms.QueueID, last page, seq uint64) error {
 	j.last, j.from, j.claimed = seq, last.snapshotSeq(seq), time.Now()
-	return j.put(ctx, queue, []page{{Out: last.Out}}, false)
+	return j.put(ctx, queue, []page{{Out: last.Out, Extent: last.Extent.summary()}}, false)
 }
 
 // takeOver returns all pages, after claim. To read them before would not be enough, since the previous home could still write.
@@ -130,6 +131,7 @@ func splitPages(lines map[string][]line.Op, like page) []page {
 		}
 		if size += n; size > maxPage {
 			like.Part++
+			like.Extent = like.Extent.summary()
 			pages, size = append(pages, like), n
 		}
 		p := &pages[len(pages)-1]

@@ -62,6 +62,13 @@ func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g layout.Group, s
 	if state.Msgs > 0 && l.Floor < state.LastSeq {
 		all := state.LastSeq - max(l.Floor, state.FirstSeq-1)
 		available = all - min(l.Done, all)
+		if hasCopies := state.Msgs <= state.LastSeq-state.FirstSeq; hasCopies && !l.Begun {
+			c, err := s.ContentsOf(ctx, q)
+			if err != nil {
+				return 0, 0, err
+			}
+			available = c.CountBetween(max(l.Floor+1, state.FirstSeq), state.LastSeq)
+		}
 	}
 	var delayed uint64
 	if g.SQS && available > 0 {

@@ -94,7 +94,7 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 	h, from, begun := g.h, v.ReadFrom(), time.Now()
 	var got []streams.Message
 	err := h.unlocked(func(ctx context.Context) (err error) {
-		got, err = h.s.readFrom(ctx, h.Q.Ref, v, from)
+		got, err = h.readOn(ctx, v, from)
 		return err
 	})
 	if err != nil || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
@@ -131,7 +131,7 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 	var first uint64
 	err := h.unlocked(func(ctx context.Context) (err error) {
 		if got, err = g.readBySeq(ctx, v, wanted); err == nil && v.kind == dms.Live && !hasSeq(got, slices.Min(wanted)) {
-			first, err = h.s.FirstSeq(ctx, h.Q.Ref)
+			first, err = h.firstSeq(ctx)
 		}
 		return err
 	})
@@ -219,11 +219,10 @@ func cannotRead(err error) error {
 
 // readBySeq reads messages of a line by their sequences, from whichever replica has them.
 func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uint64) ([]streams.Message, error) {
-	got, err := g.h.s.readMessages(ctx, v.stream, v.filter, seqs)
-	if err == nil && v.kind == dms.Live {
-		return g.h.s.AddMissing(ctx, g.h.Q.Ref, seqs, got)
+	if v.kind == dms.Live {
+		return g.h.readLive(ctx, seqs)
 	}
-	return got, err
+	return g.h.s.readMessages(ctx, v.stream, v.filter, seqs)
 }
 
 // readMessages reads messages of a stream by their sequences. It leaves out those that are not there any more.

@@ -2,75 +2,140 @@ package home
 
 import (
 	"context"
-	"math"
+	"errors"
+	"slices"
 	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
 )
 
-// If a queue keeps messages only until they are consumed, its home removes those that all groups have settled.
+// If a queue keeps messages only until they are consumed, its coordinator removes those that all groups have settled. Each
+// round first shrinks the queue's Extent, and then deletes the data outside it (freespace.go).
 
-// removeEvery is how often messages are removed at most.
+// removeEvery is the pause between two rounds.
 const removeEvery = time.Second
 
-// allSettledUpTo is the sequence up to which all groups that are served here have settled everything.
-func (h *Home) allSettledUpTo() uint64 {
-	if !h.Q.Trims.Load() {
-		return 0
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	floor := uint64(math.MaxUint64)
-	for _, g := range h.groups {
-		if v := g.lines[dms.Live]; v != nil && v.Begun() {
-			floor = min(floor, v.Floor())
-		}
-	}
-	return floor
+// space is a coordinator's state for removing messages. Home.mu guards it.
+type space struct {
+	extent      Extent
+	purged      uint64 // the stream has no messages up to this sequence
+	listUnsaved bool   // the journal lacks the current list of copies
+	sweepDue    bool   // copies outside the extent may be stored
+	unlisted    bool   // copies above Extent.Removed may be stored
+	running     bool   // rounds are running
+	written     bool   // the journal writer has run since the last round began
+	remover     remover
+
+	purgedRedriven map[dms.GroupID]uint64 // up to which sequence
 }
 
-// removeSettled removes messages up to the floor in the background. The journal must say already that they are settled.
-func (h *Home) removeSettled(floor uint64) {
-	if !h.Q.Trims.Load() || floor <= h.removedUpTo.Load() || floor == math.MaxUint64 {
-		return
+// pending reports whether the coordinator has work to do even without requests.
+func (s *space) pending() bool {
+	return s.extent.Count > 0 || s.purged < s.extent.Removed || s.sweepDue
+}
+
+// remover is the state that only the rounds use, so it needs no lock.
+type remover struct {
+	lastSettled uint64    // the highest settled sequence in the previous round
+	measured    uint64    // the end of the prefix for which meanSize was read
+	meanSize    uint64    // of the stream's messages
+	nextPurge   time.Time // unless space is tight
+	nextCopy    time.Time // after a failure
+	oldest      uint64    // the first copy,
+	oldestAt    time.Time // and when its original was stored
+}
+
+// startRemoving starts the rounds unless they are running.
+func (h *Home) startRemoving() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s := &h.space
+	if s.written = true; !s.running && (h.Q.Trims.Load() || s.pending() || len(h.settledRedriven()) > 0) {
+		s.running, s.written = true, false
+		h.s.Spawn(h.runRounds)
 	}
-	if wait := time.Until(h.nextRemoval); wait > 0 {
-		time.AfterFunc(wait, h.wakeWriter)
-		return
-	}
-	h.nextRemoval = time.Now().Add(removeEvery)
-	h.s.Spawn(func() {
-		ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
-		defer cancel()
-		if err := h.removeUpTo(ctx, floor); err != nil && ctx.Err() == nil {
-			h.s.LimitedLog.Warn(ctx, "consumed messages are not thrown away yet", project.ErrAttr(err))
+}
+
+func (h *Home) runRounds() {
+	for more := true; more; {
+		var pinned bool
+		var failed error
+		for _, step := range []func(context.Context) error{
+			func(ctx context.Context) error { return h.removeSettled(ctx, h.settledByAll(), copied{}) },
+			func(ctx context.Context) (err error) { pinned, err = h.setAside(ctx); return err },
+			h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeRedriven,
+		} {
+			ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
+			failed = errors.Join(failed, step(ctx))
+			cancel()
 		}
+		if failed != nil && h.base.Err() == nil {
+			h.s.LimitedLog.Warn(h.base, "cannot free the space of consumed messages; retrying", project.ErrAttr(failed))
+		}
+		if !streams.Sleep(h.base, removeEvery) {
+			h.sweepIfDeleted()
+			return
+		}
+		h.mu.Lock()
+		more = pinned || failed != nil || h.space.written || h.space.pending()
+		h.space.running, h.space.written = more, false
+		h.mu.Unlock()
+	}
+}
+
+// settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.
+func (h *Home) settledByAll() line.Runs {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.settledByAllLocked()
+}
+
+func (h *Home) settledByAllLocked() (all line.Runs) {
+	if !h.Q.Trims.Load() {
+		return nil
+	}
+	first := true
+	for _, v := range h.liveLines {
+		if own := v.Settled(2 * maxCopies); first {
+			all, first = own, false
+		} else {
+			all = all.Intersect(own)
+		}
+	}
+	return all
+}
+
+// allBegun reports whether the queue has groups, and all of them have begun here. The caller holds h.mu.
+func (h *Home) allBegun(r *layout.Record) bool {
+	return len(r.Groups) > 0 && !slices.ContainsFunc(r.Groups, func(g layout.Group) bool {
+		served := h.groups[g.ID]
+		return served == nil || served.lines[dms.Live] == nil || !served.lines[dms.Live].Begun()
 	})
 }
 
-// removeUpTo removes messages up to the floor, but none that a group needs which has begun since. It removes nothing if the
-// queue has a group that has not begun here. A group that is made from now on gets only messages that are sent later.
-func (h *Home) removeUpTo(ctx context.Context, floor uint64) error {
+// removeSettled shrinks the extent by the messages that were settled before the call and still are. It reads the record
+// afterwards, so a group that the record lacks was created after they were settled.
+func (h *Home) removeSettled(ctx context.Context, settled line.Runs, c copied) error {
+	if e := h.currentExtent(); e.advance(settled.Union(c.expired), c.seqs).equal(e) {
+		return nil
+	}
 	r, err := h.s.FreshRecord(ctx, h.Q)
 	if err != nil {
 		return err
 	}
 	h.mu.Lock()
-	all := len(r.Groups) > 0
-	for _, g := range r.Groups {
-		v := h.group(g.ID).line(dms.Live)
-		all = all && v.Begun()
-		floor = min(floor, v.Floor())
-	}
-	h.mu.Unlock()
-	if !all || floor <= h.removedUpTo.Load() {
+	defer h.mu.Unlock()
+	if h.endedBy != nil || !h.allBegun(r) {
 		return nil
 	}
-	if err = h.s.Purge(ctx, layout.StreamName(h.Q.Ref.Queue), "", floor+1); err == nil {
-		h.removedUpTo.Store(floor)
+	next := h.space.extent.advance(settled.Intersect(h.settledByAllLocked()).Union(c.expired), c.seqs)
+	if len(c.seqs) > 0 {
+		next.Epoch = c.epoch
 	}
-	return err
+	h.setExtent(next)
+	return nil
 }

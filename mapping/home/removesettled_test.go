@@ -28,21 +28,20 @@ func TestWhatAGroupNeedsStaysWhenItHasJustBegun(t *testing.T) {
 	a.send(t, "1", "2")
 	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
 	h := a.HomeOf(a.q.Ref.Queue)
-	settled := h.allSettledUpTo()
-	if settled != 2 {
-		t.Fatalf("the first group has settled up to %d", settled)
+	settled := h.settledByAll()
+	if settled.Count(0) != 2 {
+		t.Fatalf("the first group has settled %v", settled)
 	}
 	got := b.consume(t, 1, 5*time.Second).bodies()
-	if err := h.removeUpTo(t.Context(), settled); err != nil {
+	if err := h.removeSettled(t.Context(), settled, copied{}); err != nil {
 		t.Fatal(err)
 	}
 	got = append(got, b.consume(t, 1, 5*time.Second).bodies()...)
 	if d := cmp.Diff([]string{"1", "2"}, got); d != "" {
 		t.Errorf("the second group gets (-want +got):\n%s", d)
 	}
-	state, err := a.Info(t.Context(), layout.StreamName(a.q.Ref.Queue), nil)
-	if err != nil || state.State.Msgs != 2 {
-		t.Errorf("%d messages are left: %v", state.State.Msgs, err)
+	if e := h.Extent(); e.Removed != 0 {
+		t.Errorf("messages up to %d were removed", e.Removed)
 	}
 }
 
@@ -58,10 +57,10 @@ func TestADeletedGroupKeepsNoMessages(t *testing.T) {
 	}
 	b.settle(t, b.consume(t, 1, 5*time.Second), 0)
 	enginetest.Wait(t, func() string {
-		info, err := b.Info(t.Context(), layout.StreamName(b.q.Ref.Queue), nil)
+		e, err := b.extentOf(t.Context(), b.q)
 		if err != nil {
 			return err.Error()
 		}
-		return cmp.Diff(uint64(0), info.State.Msgs)
+		return cmp.Diff(uint64(1), e.Removed)
 	})
 }

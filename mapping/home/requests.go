@@ -52,6 +52,7 @@ func (h *Home) consume(want ConsumeRequest, answer func(Granted, error)) {
 				start = 1
 			}
 			v.Begin(0, start)
+			h.skipRemoved(v)
 		}
 		if all, until := v.Leased(want.id()); len(all) > 0 {
 			g.repeatBatch(v, p, all, until)
@@ -219,6 +220,9 @@ func (h *Home) move(m MoveRequest, answer func(struct{}, error)) {
 	v := g.line(m.Kind)
 	switch {
 	case m.Purged:
+		if m.Kind == dms.Live {
+			h.notePurged(m.Seq - 1)
+		}
 		if !v.Begun() && m.Kind == dms.Redriven {
 			v.Begin(0, 1)
 		}
@@ -227,6 +231,7 @@ func (h *Home) move(m MoveRequest, answer func(struct{}, error)) {
 		}
 	default:
 		v.Begin(v.Gen()+1, m.Seq)
+		h.skipRemoved(v)
 		v.Choose(line.Labels{Chosen: m.Chosen})
 		for _, p := range g.polls[dms.Live] {
 			p.answer(Granted{}, ErrMoved)

@@ -41,7 +41,7 @@ func (h *Home) Summaries(first uint64) (all []GroupSummary) {
 			}
 			from := uint64(0)
 			if kind == dms.Live {
-				from = first
+				from = h.space.extent.firstSeq(first)
 			}
 			_, out := v.KnownFrom(from)
 			*to = LineSummary{Begun: true, Floor: v.Floor(), Done: v.DoneFrom(from), Out: out}

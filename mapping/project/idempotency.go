@@ -167,11 +167,16 @@ func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 // one, or is not there any more.
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
 	m, err := s.GetStored(ctx, stream, at)
+	if queue, ok := layout.ParseStreamName(stream); ok && streams.Code(err) == streams.CodeNoMessage {
+		if copied, failed := s.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
+			m, err = copied, failed
+		}
+	}
 	switch {
 	case streams.Code(err) == streams.CodeNoMessage && stream == layout.DelayStream:
 		return s.compareMoved(ctx, o)
 	case streams.Code(err) == streams.CodeNoMessage:
-		return dms.Errorf(dms.KeyReused, "the Idempotency-Key was used less than two minutes ago, and what was stored then has been purged: nothing was stored now")
+		return dms.Errorf(dms.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
 	case err != nil:
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 type Listed struct {
 	dms.Queue // as it was made, with the number of its messages
 	Record    *layout.Record
+	LastSeq   uint64 // of its stream
 }
 
 // List reads all queues, newest first. It asks the leader of each stream. The list of JetStream would take
@@ -58,14 +59,14 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	}
 	queues := make([]Listed, 0, len(ids))
 	for i, id := range ids {
-		q, err := s.listed(ctx, dms.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
+		q, last, err := s.listed(ctx, dms.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
 		if Has(err, dms.QueueNotFound) || Unreadable(err) {
 			continue // the others can be listed
 		}
 		if err != nil {
 			return nil, err
 		}
-		queues = append(queues, Listed{q, records[i]})
+		queues = append(queues, Listed{q, records[i], last})
 	}
 	slices.SortFunc(queues, func(a, b Listed) int {
 		return cmp.Or(b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name))
@@ -74,7 +75,7 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 }
 
 // listed returns a queue whose stream has this info, or that has none.
-func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.StreamInfo, r *layout.Record) (q dms.Queue, err error) {
+func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.StreamInfo, r *layout.Record) (q dms.Queue, last uint64, err error) {
 	var state jetstream.StreamState
 	switch {
 	case info != nil:
@@ -91,7 +92,7 @@ func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.
 		q, state, err = s.ReadQueue(ctx, ref)
 	}
 	q.Messages = int64(state.Msgs)
-	return q, ToError(err)
+	return q, state.LastSeq, ToError(err)
 }
 
 // ListQueues is List without records.

@@ -43,6 +43,11 @@ type Host struct {
 	Node       string // its name, the same after each start
 	Process    string // another one after each start
 
+	// AllowCopies, if set, must succeed before a project gets its layout.AsideStream.
+	AllowCopies func(context.Context, tenancy.ProjectID) error
+
+	purgedEarly *atomic.Uint64
+
 	began time.Time
 	uses  *streamUses
 
@@ -65,7 +70,7 @@ func NewHost(h Host) *Host {
 	if h.Full == nil {
 		h.Full = func() bool { return false }
 	}
-	h.began = time.Now()
+	h.began, h.purgedEarly = time.Now(), new(atomic.Uint64)
 	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
 	h.turns, h.upgrades, h.creations = semaphore.NewWeighted(nodeTurns), semaphore.NewWeighted(1), &streams.ResponseTimes{}
 	return &h

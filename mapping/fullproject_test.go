@@ -1,0 +1,152 @@
+package mapping
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+)
+
+// largeBody fills a small quota with few messages.
+var largeBody = strings.Repeat("x", 500_000)
+
+func projectWithQuota(t testing.TB, quota int64) tenancy.Project {
+	t.Helper()
+	p := enginetest.NewProject()
+	p.Limits.StoredBytes, p.Limits.GroupsPerQueue = quota, 20
+	cluster.Provision(t, p)
+	return p
+}
+
+func addGroup(t testing.TB, b *Broker, queue dms.QueueRef, name string) dms.GroupRef {
+	t.Helper()
+	made, err := b.CreateGroups(t.Context(), queue, []string{name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return made[0].Ref
+}
+
+// sendWhenThereIsRoom retries a send that the quota rejects.
+func sendWhenThereIsRoom(t testing.TB, b *Broker, queue dms.QueueRef, m dms.Message) {
+	t.Helper()
+	enginetest.Wait(t, func() string {
+		sent, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{m}})
+		if project.Has(err, dms.QuotaExceeded) {
+			return err.Error()
+		}
+		if err != nil || sent[0].Err != nil {
+			t.Fatalf("send: %v, %v", sent, err)
+		}
+		return ""
+	})
+}
+
+func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
+	t.Parallel()
+	const quota, messages = 4 << 20, 6
+	p := projectWithQuota(t, quota)
+	b := newBroker(t, p, 0, 1)
+	healthy, readers := newQueue(t, b, p, dms.NewQueue{Name: "healthy"})
+	send(t, b, healthy, "a")
+	queue, first := newQueue(t, b, p, dms.NewQueue{MaxConsumeCount: 1})
+	for range messages {
+		sendWhenThereIsRoom(t, b, queue, dms.Message{Payload: payload(largeBody)})
+	}
+	s, _ := (&fixture{b: b, p: p, queue: queue}).opened(t)
+	kill(t, b, first, 2)
+
+	// Another group's dead letters take all the room that dead letters get.
+	filler := addGroup(t, b, queue, "filler")
+	letter := layout.Letter{At: layout.GroupGeneration{GroupRef: filler}, Seq: 100, Payload: payload(largeBody)}
+	enginetest.Wait(t, func() string {
+		letter.Seq++
+		err := s.Bury(t.Context(), letter)
+		info, _ := s.Info(t.Context(), layout.DeadStream, nil)
+		used := int(info.State.Bytes) + messages*len(largeBody)
+		if used > quota+24<<20 {
+			t.Fatalf("dead letters fill the reserve: %d bytes are used", used)
+		}
+		if !project.Has(err, dms.QuotaExceeded) || used+len(largeBody) < quota+16<<20 {
+			return fmt.Sprintf("%d bytes are used: %v", used, err)
+		}
+		return ""
+	})
+	kill(t, b, first, 1)
+	if c := counters(t, b, first); c.DeadAvailable != 2 || c.Available != messages-2 {
+		t.Errorf("a message without room for its dead letter must stay in the queue: %+v", c)
+	}
+
+	acknowledge(t, b, readers, dms.Live, acks(receiveExactly(t, b, readers, 1)), 1)
+	acknowledge(t, b, first, dms.Dead, acks(receive(t, b, first, dead(1, time.Minute))), 1)
+	job, err := b.Redrive(t.Context(), first, dms.Redrive{Target: dms.ToOther, Other: healthy.Queue, Stop: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if job = finished(t, b, first, job.ID); job.State != dms.JobDone || job.Moved != 1 {
+		t.Errorf("redrive in a full project: %+v", job)
+	}
+	awaitQuotaError(t, b, healthy, `dead letters use the most space and the oldest belong to queue "orders", consumer group "readers"`)
+	if _, err := b.Purge(t.Context(), queue, dms.Purge{Source: dms.InDead, Group: filler.Group}); err != nil {
+		t.Fatal(err)
+	}
+	if got := receive(t, b, first, dead(1, time.Minute)); len(got) != 1 {
+		t.Error("the waiting message was not dead-lettered after the purge")
+	}
+}
+
+// awaitQuotaError sends until the quota rejects a message with the given text.
+func awaitQuotaError(t testing.TB, b *Broker, queue dms.QueueRef, want string) {
+	t.Helper()
+	enginetest.Wait(t, func() string {
+		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
+		if !project.Has(err, dms.QuotaExceeded) || !strings.Contains(err.Error(), want) {
+			return fmt.Sprintf("error is %v, want %s", err, want)
+		}
+		return ""
+	})
+}
+
+func TestAQuotaErrorNamesTheQueueAndGroupToCallersWhoMaySeeThem(t *testing.T) {
+	t.Parallel()
+	p := projectWithQuota(t, 2<<20)
+	b := newBroker(t, p, 0, 1)
+	other, _ := newQueue(t, b, p, dms.NewQueue{Name: "other"})
+	queue, group := newQueue(t, b, p, dms.NewQueue{Keep: dms.KeepUnread})
+	addGroup(t, b, queue, "idle")
+	send(t, b, queue, "a")
+	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), 1)
+	awaitQuotaError(t, b, queue, `queue "orders" uses the most space and its consumer group "idle"`)
+
+	grant := tenancy.Grant{Queues: map[string][]tenancy.Permission{string(other.Queue): {tenancy.Produce}}}
+	ctx := tenancy.NewContext(t.Context(), tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{p.ID: grant}})
+	m := dms.Message{Payload: payload(largeBody)}
+	_, err := b.Send(ctx, other, dms.Send{Messages: []dms.Message{m, m, m, m}})
+	if !project.Has(err, dms.QuotaExceeded) || strings.Contains(err.Error(), "orders") {
+		t.Errorf("a caller that is limited to another queue gets: %v", err)
+	}
+}
+
+func TestSettledRedrivenMessagesFreeTheirSpace(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	send(t, f.b, f.queue, "a", "b")
+	kill(t, f.b, f.group, 2)
+	s, _ := f.opened(t)
+	awaitStored(t, s, layout.DeadStream, 2)
+	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup})
+	if err != nil {
+		t.Fatal(err)
+	}
+	finished(t, f.b, f.group, job.ID)
+	for _, left := range []uint64{1, 0} {
+		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+		awaitStored(t, s, layout.DeadStream, left)
+	}
+}

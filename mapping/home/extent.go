@@ -1,0 +1,181 @@
+package home
+
+import (
+	"context"
+	"slices"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/line"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Extent says which messages remain in a queue that deletes consumed messages: those above Removed in its stream, and those
+// that were copied to layout.AsideStream. The stream keeps removed messages for its deduplication window.
+//
+// An extent only shrinks, and is journaled before any data is deleted. So deleting what is outside a journaled extent is
+// safe at any time, even for a coordinator that has been replaced.
+type Extent struct {
+	Removed uint64 `json:"removed,omitempty"`
+	Count   uint64 `json:"count,omitempty"` // of the copies
+	First   uint64 `json:"first,omitempty"` // sequence of the first copy
+	Epoch   string `json:"epoch,omitempty"` // of the stream that holds the copies
+	// Copies is never modified in place. Journal pages omit it while it is unchanged.
+	Copies line.Runs `json:"copies,omitempty"`
+}
+
+func (e Extent) withCopies(copies line.Runs) Extent {
+	e.Copies, e.Count, e.First = copies, copies.Count(0), 0
+	if len(copies) > 0 {
+		e.First = copies[0][0]
+	}
+	return e
+}
+
+// summary omits the list of copies.
+func (e Extent) summary() Extent {
+	e.Copies = nil
+	return e
+}
+
+// followedBy returns the extent after a journal page.
+func (e Extent) followedBy(p page) Extent {
+	if p.Extent.Count > 0 && p.Extent.Copies == nil {
+		return p.Extent.withCopies(e.Copies)
+	}
+	return p.Extent
+}
+
+func (e Extent) equal(other Extent) bool {
+	return e.Removed == other.Removed && e.Epoch == other.Epoch && slices.Equal(e.Copies, other.Copies)
+}
+
+// excludes reports whether the message has been removed from the queue.
+func (e Extent) excludes(seq uint64) bool { return seq <= e.Removed && !e.Copies.Has(seq) }
+
+// advance raises Removed for as long as messages are settled or copied, and drops the settled copies.
+func (e Extent) advance(settled, copied line.Runs) Extent {
+	before := e.Removed
+	covered := settled.Union(copied)
+	if covered.Add(1, before); covered.Has(1) {
+		e.Removed = covered[0][1]
+	}
+	return e.withCopies(e.Copies.Union(copied.Within(before+1, e.Removed)).Intersect(settled.Gaps(1, e.Removed)))
+}
+
+// firstSeq returns the queue's first sequence, given that of its stream.
+func (e Extent) firstSeq(inStream uint64) uint64 {
+	switch {
+	case e.Count > 0:
+		return e.First
+	case e.Removed > 0:
+		return max(inStream, e.Removed+1)
+	}
+	return inStream
+}
+
+// Visible converts the sequences and the message count of a queue's stream to those of the queue.
+func (e Extent) Visible(state jetstream.StreamState) jetstream.StreamState {
+	state.LastSeq = max(state.LastSeq, e.Removed)
+	state.Msgs = min(state.Msgs, state.LastSeq-e.Removed) + e.Count
+	state.FirstSeq = e.firstSeq(state.FirstSeq)
+	return state
+}
+
+// mayHaveExtent reports whether a queue deletes consumed messages, or may have done so.
+func mayHaveExtent(q dms.Queue, r *layout.Record) bool {
+	return q.Keep == dms.KeepUnread || r.Attributes.Keep != nil
+}
+
+// Extent returns the queue's extent without the list of copies.
+func (h *Home) Extent() Extent { return h.currentExtent().summary() }
+
+func (h *Home) currentExtent() Extent {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.space.extent
+}
+
+// setExtent changes the extent, and has the next journal write store it. The caller holds h.mu.
+func (h *Home) setExtent(e Extent) {
+	s := &h.space
+	if e.equal(s.extent) {
+		return
+	}
+	changed := !slices.Equal(e.Copies, s.extent.Copies)
+	s.extent, s.listUnsaved, s.sweepDue = e, s.listUnsaved || changed, s.sweepDue || changed || s.unlisted
+	h.mustWrite = true
+	h.wakeWriter()
+}
+
+// extentToStore returns the extent for the next journal write. The caller holds h.mu.
+func (h *Home) extentToStore(snapshot bool) Extent {
+	if !snapshot && !h.space.listUnsaved {
+		return h.space.extent.summary()
+	}
+	h.space.listUnsaved = false
+	return h.space.extent
+}
+
+// journaledExtent returns the current extent once the journal has it. With prove it forces a write, which fails if this
+// coordinator has been replaced.
+func (h *Home) journaledExtent(ctx context.Context, prove bool) (Extent, error) {
+	written := make(chan error, 1)
+	h.mu.Lock()
+	e := h.space.extent
+	if h.endedBy != nil {
+		written <- h.endedBy
+	} else {
+		h.mustWrite = h.mustWrite || prove
+		h.whenStored(func(err error) { written <- err })
+	}
+	h.mu.Unlock()
+	select {
+	case err := <-written:
+		return e, err
+	case <-ctx.Done():
+		return e, context.Cause(ctx)
+	}
+}
+
+// skipRemoved marks the removed messages as done in a line that has just begun or moved. The caller holds h.mu.
+func (h *Home) skipRemoved(v *bufferedLine) {
+	if e := h.space.extent; v.kind == dms.Live && v.Floor() < e.Removed {
+		v.Finish(e.Copies.Gaps(v.Floor()+1, e.Removed))
+		h.noteChange(v)
+	}
+}
+
+// removeThrough removes all messages up to last, because they have expired or were purged. The caller holds h.mu.
+func (h *Home) removeThrough(last uint64) {
+	e := h.space.extent
+	next := e.advance(line.Runs{{1, last}}, nil)
+	if next.equal(e) {
+		return
+	}
+	h.setExtent(next)
+	for g, v := range h.liveLines {
+		v.Purged(last)
+		v.forgetRead()
+		h.noteChange(v)
+		g.serve()
+	}
+}
+
+// notePurged records that the queue's stream was purged up to last. The caller holds h.mu.
+func (h *Home) notePurged(last uint64) {
+	if h.Q.Trims.Load() || h.space.extent.Removed > 0 {
+		h.space.purged = max(h.space.purged, last)
+		h.removeThrough(last)
+	}
+}
+
+// liveLines yields the groups that have begun to read the queue. The caller holds h.mu.
+func (h *Home) liveLines(yield func(*servedGroup, *bufferedLine) bool) {
+	for _, g := range h.groups {
+		if v := g.lines[dms.Live]; v != nil && v.Begun() && !yield(g, v) {
+			return
+		}
+	}
+}

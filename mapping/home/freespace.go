@@ -1,0 +1,138 @@
+package home
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Deletion of the data outside a queue's journaled Extent.
+
+const (
+	// purgesPerWindow is how often a stream is purged during one deduplication window.
+	purgesPerWindow = 12
+	// sweepAtOnce is how many copies are deleted concurrently.
+	sweepAtOnce = 16
+)
+
+// purgeRemoved purges removed messages from the queue's stream. A restarted replica rebuilds its deduplication ids from the
+// stored messages, so they stay for the deduplication window unless space is tight.
+func (h *Home) purgeRemoved(ctx context.Context) error {
+	h.mu.Lock()
+	due := h.space.purged < h.space.extent.Removed
+	h.mu.Unlock()
+	if !due {
+		return nil
+	}
+	_, tight, err := h.s.Quota.Pressure(ctx)
+	if err != nil || !tight && time.Now().Before(h.space.remover.nextPurge) {
+		return err
+	}
+	e, err := h.journaledExtent(ctx, false)
+	if err != nil {
+		return err
+	}
+	info, err := h.s.StreamInfo(ctx, h.Q.Ref.Queue, nil)
+	if err != nil {
+		return err
+	}
+	interval := info.Config.Duplicates / purgesPerWindow
+	old, err := h.lastStoredBefore(ctx, info, time.Now().Add(-info.Config.Duplicates-min(interval, ClocksApart)))
+	if err != nil {
+		return err
+	}
+	last := e.Removed
+	if !tight {
+		last = min(last, old)
+	}
+	if last >= max(info.State.FirstSeq, 1) {
+		if err := h.s.Purge(ctx, info.Config.Name, "", last+1); err != nil {
+			return err
+		}
+		h.s.Host.CountPurgedEarly(last - min(last, old))
+	}
+	h.space.remover.nextPurge = time.Now().Add(interval)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.space.purged = max(h.space.purged, last)
+	return nil
+}
+
+// lastStoredBefore returns the sequence up to which a stream has only messages that were stored before the time.
+func (h *Home) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, at time.Time) (uint64, error) {
+	switch state := info.State; {
+	case state.Msgs == 0 || state.LastTime.Before(at):
+		return state.LastSeq, nil
+	case !state.FirstTime.Before(at):
+		return state.FirstSeq - 1, nil
+	}
+	m, err := h.s.Find(ctx, info.Config.Name, map[string]any{"start_time": at.UTC().Format(time.RFC3339Nano), "next_by_subj": ">"})
+	if streams.Absent(err) { // purged meanwhile
+		return info.State.FirstSeq - 1, nil
+	}
+	return max(m.Seq, 1) - 1, err
+}
+
+// sweepCopies deletes the stored copies that are outside the extent.
+func (h *Home) sweepCopies(ctx context.Context) error {
+	h.mu.Lock()
+	due := h.space.sweepDue
+	h.mu.Unlock()
+	if !due {
+		return nil
+	}
+	e, err := h.journaledExtent(ctx, false)
+	if err != nil {
+		return err
+	}
+	stored, err := h.s.ListCopies(ctx, h.Q.Ref.Queue)
+	if err != nil {
+		return err
+	}
+	var garbage []string
+	unlisted := false
+	for seq, subject := range stored.Subjects {
+		if e.excludes(seq) {
+			garbage = append(garbage, subject)
+		}
+		unlisted = unlisted || seq > e.Removed
+	}
+	// One purge does for all, unless a successor has stored copies that a lagging or corrupt leader does not list.
+	if len(garbage) > sweepAtOnce && e.Count == 0 && !unlisted {
+		if _, err := h.journaledExtent(ctx, true); err != nil {
+			return err
+		}
+		garbage = []string{layout.CopiesFilter(h.Q.Ref.Queue)}
+	}
+	began := time.Now()
+	for some := range slices.Chunk(garbage, sweepAtOnce) {
+		err := runEach(len(some), true, func(i int) error { return h.s.Purge(ctx, layout.AsideStream, some[i], stored.End+1) })
+		if err != nil || time.Since(began) > copyTime {
+			return err
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.space.unlisted, h.space.sweepDue = unlisted, !e.equal(h.space.extent)
+	return nil
+}
+
+// sweepIfDeleted deletes the copies that an ended coordinator may have stored while its queue was being deleted.
+func (h *Home) sweepIfDeleted() {
+	h.mu.Lock()
+	due := h.space.unlisted && project.Has(h.endedBy, dms.QueueNotFound)
+	h.mu.Unlock()
+	if !due {
+		return
+	}
+	if err := h.s.Purge(h.s.Base, layout.AsideStream, layout.CopiesFilter(h.Q.Ref.Queue), 0); err != nil {
+		h.s.LimitedLog.Warn(h.s.Base, "cannot delete the copied messages of a deleted queue", project.ErrAttr(err))
+	}
+}

@@ -1,0 +1,90 @@
+package mapping
+
+import (
+	"context"
+	"time"
+
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
+)
+
+// A queue that deletes consumed messages differs from its stream; see home.Extent. These helpers give the view of users.
+
+// extentsAtOnce is how many journals a listing reads concurrently.
+const extentsAtOnce = 32
+
+// countVisible corrects the message counts of listed queues.
+func (s *session) countVisible(ctx context.Context, all []project.Listed) error {
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(extentsAtOnce)
+	for i, q := range all {
+		if q.Record == nil || q.LastSeq == 0 {
+			continue
+		}
+		readers.Go(func() error {
+			e, err := s.ExtentOf(ctx, q.Queue, q.Record)
+			all[i].Messages = int64(e.Visible(jetstream.StreamState{Msgs: uint64(q.Messages), LastSeq: q.LastSeq}).Msgs)
+			return err
+		})
+	}
+	return readers.Wait()
+}
+
+func (s *session) visibleInfo(ctx context.Context, q *project.Queue) (jetstream.StreamInfo, error) {
+	info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
+	if err == nil {
+		info.State, err = s.VisibleState(ctx, q, info.State)
+	}
+	return info, err
+}
+
+func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint64) (m streams.Message, found bool, err error) {
+	m, err = s.Get(ctx, layout.StreamName(q.Ref.Queue), seq)
+	if found = err == nil; !found && streams.Code(err) != streams.CodeNoMessage {
+		return m, false, err
+	}
+	c, err := s.ContentsOf(ctx, q) // afterwards, in case the message is just being copied
+	if err != nil || seq > c.Removed {
+		return m, found, err
+	}
+	copies, err := c.ScanCopies(ctx, seq, seq, 1)
+	if len(copies) == 0 {
+		return m, false, err
+	}
+	return copies[0], true, nil
+}
+
+// visibleAt is sequenceAt for a stream with these contents.
+func (s *session) visibleAt(ctx context.Context, c home.Contents, stream string, at time.Time) (uint64, error) {
+	seq, err := c.CopyAt(ctx, at)
+	if err != nil || seq > 0 {
+		return seq, err
+	}
+	seq, err = s.sequenceAt(ctx, stream, at)
+	return max(seq, c.Removed+1), err
+}
+
+// purgeQueue deletes a queue's messages, or only counts them. It also returns the last sequence.
+func (s *session) purgeQueue(ctx context.Context, q *project.Queue, dryRun bool) (n int64, last uint64, err error) {
+	info, err := s.visibleInfo(ctx, q)
+	n, last = int64(info.State.Msgs), info.State.LastSeq
+	if err != nil || dryRun || n == 0 && info.State.Bytes == 0 {
+		return n, last, err
+	}
+	if err := s.Purge(ctx, info.Config.Name, "", last+1); err != nil {
+		return 0, 0, err
+	}
+	return n, last, s.PurgeCopies(ctx, q, last)
+}
+
+// visible converts the sequences and the message count of a stream to those of its queue.
+func (l LogFigures) visible() *LogFigures {
+	state := l.Extent.Visible(jetstream.StreamState{FirstSeq: l.First, LastSeq: l.Last, Msgs: l.Messages})
+	l.First, l.Last, l.Messages = state.FirstSeq, state.LastSeq, state.Msgs
+	return &l
+}
