@@ -134,7 +134,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 	var all *registry.Registry
 	err := retry(ctx, n.log, "open the list of projects", func(ctx context.Context) (err error) {
 		all, err = registry.Open(ctx, registry.Options{
-			Conn: n.own, Provision: n.tenants.accounts.Provision, Remove: n.removeProject,
+			Conn: n.own, Provision: n.tenants.accounts.Provision, Remove: n.removeProject, Invalidate: n.tenants.accounts.Disconnect,
 			Defaults: n.projectLimits(), AutoProvision: n.config.Tenants.AutoProvision,
 			TotalBytes: n.maxStore - n.config.Monitoring.HistoryBytes(n.maxStore), Unreadable: n.unreadable, Log: n.log,
 		})

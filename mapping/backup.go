@@ -16,31 +16,36 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// How a project is read whole while it is used. DESIGN.md says why in this order.
+// A backup reads a project that is in use. It is complete because every move stores the message at its destination before it
+// settles or removes the source:
+//
+//  1. The journals are read first. Whatever they record as settled had reached its destination before any later read.
+//  2. A message that was copied stays in the backup, even if it is removed afterwards.
+//  3. If messages were removed before they could be copied, every stream that they can have moved to is read again.
 
 const (
-	// copyAtOnce and copyBytes are how much is read at once.
-	copyAtOnce = 1000
-	copyBytes  = 4 << 20
-	// copyRounds is how often everything but the messages of queues is read anew, because a redrive was started meanwhile.
+	// copyRounds limits how often a backup restarts from the journals because queues have changed.
 	copyRounds = 10
+	// copyReads limits how often a round reads one stream.
+	copyReads = 100
 )
 
 // BackedUp is a stream as a backup has it.
 type BackedUp struct {
 	Config      jetstream.StreamConfig
 	First, Last uint64    // sequences; First is Last+1 if there are no messages
-	Messages    uint64    // about how many there are
-	Bytes       uint64    // and how large they are
-	Begun       time.Time // when this node began to read what the stream had at last
+	Messages    uint64    // approximate
+	Bytes       uint64    // approximate
+	Begun       time.Time // when the final round began to read the stream
+	Created     time.Time // when the stream was created or restored
 }
 
 // TakeMessages takes messages of a stream for a backup, in their order. With anew, what it took of the stream before does not
 // count.
 type TakeMessages func(stream string, anew bool, all []streams.Message) error
 
-// Backup passes on everything that a project stores. Have says for streams of queues up to which sequence the caller has their
-// messages already. A message whose sending was answered before the call, and that nobody has consumed, is always in it.
+// Backup passes everything that a project stores to take. For queue streams, have gives the last sequence that the caller already
+// holds. The backup contains every message that was accepted before the call and has not been consumed, purged or expired.
 func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take TakeMessages) ([]BackedUp, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
@@ -64,205 +69,121 @@ func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[stri
 type copying struct {
 	*session
 	take TakeMessages
-	last map[string]uint64 // up to which sequence messages of a stream were taken
+	last map[string]uint64 // the last sequence read, by stream
+
+	// State of the current round.
+	queues  []string                       // queue streams
+	copied  map[string]*BackedUp           // by stream
+	records map[dms.QueueID]*layout.Record // as copied
+	oldJobs map[dms.JobID]bool             // finished before the round
 }
+
+// errQueuesChanged restarts the round: the copied records no longer describe the streams that hold the messages.
+var errQueuesChanged = errors.New("queues were created, changed, hibernated or resumed")
 
 func (c *copying) run(ctx context.Context) ([]BackedUp, error) {
-	// This takes longest, and the rest is a short look at what has changed since.
-	queues, err := c.Names(ctx, layout.QueuePrefixSubject)
-	if err != nil {
+	if err := c.catchUp(ctx); err != nil { // the bulk of the data
 		return nil, err
-	}
-	for _, name := range queues {
-		if _, err := c.more(ctx, name); err != nil {
-			return nil, err
-		}
 	}
 	for range copyRounds {
-		before, err := c.jobIDs(ctx)
-		if err != nil {
-			return nil, err
-		}
-		all, err := c.round(ctx)
-		if errors.Is(err, errSleepChanged) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		after, err := c.jobIDs(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(after, func(id dms.JobID) bool { return !slices.Contains(before, id) }) {
-			return all, nil
+		if all, err := c.round(ctx); !errors.Is(err, errQueuesChanged) {
+			return all, err
 		}
 	}
-	return nil, dms.Wrap(dms.Unavailable, errors.New("redrives are started all the time, or queues fall asleep"))
+	return nil, dms.Errorf(dms.Unavailable, "no consistent backup after %d attempts: %v during each", copyRounds, errQueuesChanged)
 }
 
-// round reads all streams, each before those into which its messages may move.
-func (c *copying) round(ctx context.Context) (all []BackedUp, err error) {
-	names, err := c.Names(ctx, ">")
-	if err != nil {
-		return nil, err
-	}
-	var queues, others []string
-	for _, name := range names {
-		switch _, isQueue := layout.ParseStreamName(name); {
-		case isQueue:
-			queues = append(queues, name)
-		case name != layout.GroupsStream && name != layout.CtlStream:
-			others = append(others, name)
-		}
-	}
-	ordered := append([]string{layout.GroupsStream, layout.CtlStream}, others...)
-	for _, name := range ordered {
-		if !slices.Contains(names, name) {
-			continue
-		}
-		if err := c.take(name, true, nil); err != nil {
-			return nil, err
-		}
-		delete(c.last, name)
-	}
-	ordered = append(ordered, c.sourcesFirst(ctx, queues)...)
-	ordered = append(ordered, layout.DeadStream) // again, for what has died meanwhile
-	found := make(map[string]int)
-	for _, name := range ordered {
-		if !slices.Contains(names, name) {
-			continue
-		}
-		one, err := c.more(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		if one.Config.Name == "" {
-			continue // it was deleted
-		}
-		if at, again := found[name]; again {
-			if before := all[at]; before.Messages > 0 { // what a redrive has removed since may have reached its queue too late
-				one.First = min(one.First, before.First)
-			}
-			all[at] = one
-			continue
-		}
-		found[name] = len(all)
-		all = append(all, one)
-	}
-	return all, c.checkSleep(ctx, names)
-}
-
-// errSleepChanged says that a queue has fallen asleep or woken since the records were read, which say which stream it has.
-var errSleepChanged = errors.New("a queue has another stream")
-
-func (c *copying) checkSleep(ctx context.Context, names []string) error {
-	now, err := c.Names(ctx, layout.QueuePrefixSubject)
-	if err != nil {
+// catchUp copies the new messages of all queues, and starts each queue at its current first sequence.
+func (c *copying) catchUp(ctx context.Context) (err error) {
+	if c.queues, err = c.Names(ctx, layout.QueuePrefixSubject); err != nil {
 		return err
 	}
-	for _, name := range now {
-		if _, number, _ := layout.ParseNumberedStream(name); number > 0 && !slices.Contains(names, name) {
-			return errSleepChanged
-		}
-	}
-	for _, name := range names {
-		id, isQueue := layout.ParseStreamName(name)
-		if !isQueue || slices.Contains(now, name) {
-			continue
-		}
-		if _, _, err := c.ReadQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id}); !project.Has(err, dms.QueueNotFound) {
-			return cmp.Or(err, errSleepChanged)
+	c.copied = make(map[string]*BackedUp)
+	for _, name := range c.queues {
+		if _, err := c.read(ctx, name); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// sourcesFirst puts each queue before the one that takes its dead letters.
-func (c *copying) sourcesFirst(ctx context.Context, names []string) []string {
-	seen := make(map[string]bool)
-	var ordered []string
-	var visit func(name string)
-	visit = func(name string) {
-		if seen[name] || !slices.Contains(names, name) {
-			return
+// serviceStreams are the streams other than queues, in reading order. Any of them may be created during the backup.
+var serviceStreams = []string{layout.GroupsStream, layout.CtlStream, layout.AuditStream, layout.DelayStream, layout.AsideStream, layout.DeadStream}
+
+func (c *copying) round(ctx context.Context) (all []BackedUp, err error) {
+	if err := c.catchUp(ctx); err != nil {
+		return nil, err
+	}
+	if err := c.noteOldJobs(ctx); err != nil {
+		return nil, err
+	}
+	c.records = make(map[dms.QueueID]*layout.Record)
+	for _, name := range serviceStreams {
+		if err := c.take(name, true, nil); err != nil {
+			return nil, err
 		}
-		seen[name] = true
-		id, _ := layout.ParseStreamName(name)
-		if q, err := c.Queue(ctx, id); err == nil {
-			if target := q.DeadQueue(); target != "" {
-				visit(c.PresentStream(target))
-			}
-		}
-		ordered = append(ordered, name)
+		delete(c.last, name)
+	}
+	names := slices.Concat(serviceStreams, c.queues)
+	if err := c.follow(ctx, slices.Clone(names)); err != nil {
+		return nil, err
 	}
 	for _, name := range names {
-		visit(name)
+		if one := c.copied[name]; one != nil {
+			all = append(all, *one)
+		}
 	}
-	slices.Reverse(ordered)
-	return ordered
+	return all, c.checkSleep(ctx)
 }
 
-// more takes what a stream has beyond what was taken of it. If the stream is gone, the result is empty.
-func (c *copying) more(ctx context.Context, name string) (one BackedUp, err error) {
-	begun := time.Now()
-	info, err := c.Info(ctx, name, nil)
-	if streams.NoStream(err) {
-		return BackedUp{}, nil
-	}
-	if err != nil {
-		return BackedUp{}, err
-	}
-	one = BackedUp{Begun: begun, Config: info.Config, First: info.State.FirstSeq, Last: info.State.LastSeq, Messages: info.State.Msgs, Bytes: info.State.Bytes}
-	switch name {
-	case layout.GroupsStream:
-		one.Last, err = c.CopyJournals(ctx, func(all []streams.Message) error { return c.take(name, false, all) })
-	case layout.CtlStream:
-		one.Last, err = c.records(ctx)
-	default:
-		err = c.upTo(ctx, name, info.State)
-	}
-	one.First = min(one.First, one.Last+1)
-	return one, err
-}
-
-// records takes all records of the project. One that is changed meanwhile is found again further on.
-func (c *copying) records(ctx context.Context) (last uint64, err error) {
-	for {
-		next, err := c.Next(ctx, layout.CtlStream, ">", last+1)
-		if err != nil || next == nil {
-			return last, err
+// follow reads the pending streams, and then the destinations of messages that it missed, until none is left.
+func (c *copying) follow(ctx context.Context, pending []string) error {
+	reads := make(map[string]int)
+	for len(pending) > 0 {
+		name := pending[0]
+		pending = pending[1:]
+		if reads[name]++; reads[name] > copyReads {
+			return dms.Errorf(dms.Unavailable, "messages move between queues faster than the backup can read them; use a faster connection or stop the redrive")
 		}
-		if err := c.take(layout.CtlStream, false, []streams.Message{*next}); err != nil {
-			return 0, err
-		}
-		last = next.Seq
-	}
-}
-
-// upTo takes the messages of a stream up to its last one in this state.
-func (c *copying) upTo(ctx context.Context, name string, state jetstream.StreamState) error {
-	queue, isQueue := layout.ParseStreamName(name)
-	for from := max(c.last[name]+1, state.FirstSeq); from <= state.LastSeq; from = c.last[name] + 1 {
-		got, err := c.ScanToEnd(ctx, name, ">", from, copyAtOnce, copyBytes)
-		if err == nil && isQueue {
-			got, err = c.FillGap(ctx, dms.QueueRef{Project: c.ID, Queue: queue}, from, got)
-		}
-		if streams.NoStream(err) {
-			return nil // it was deleted
-		}
+		missed, err := c.read(ctx, name)
 		if err != nil {
 			return err
 		}
-		got = slices.DeleteFunc(got, func(m streams.Message) bool { return m.Seq > state.LastSeq })
-		if len(got) == 0 {
-			break
+		if !missed {
+			continue
 		}
-		if err := c.take(name, false, got); err != nil {
+		next, err := c.destinations(ctx, name)
+		if err != nil {
 			return err
 		}
-		c.last[name] = got[len(got)-1].Seq
+		for _, name := range next {
+			if !slices.Contains(pending, name) {
+				pending = append(pending, name)
+			}
+		}
 	}
-	c.last[name] = max(c.last[name], state.LastSeq)
+	return nil
+}
+
+// checkSleep returns errQueuesChanged if a queue has hibernated or resumed during the round.
+func (c *copying) checkSleep(ctx context.Context) error {
+	now, err := c.Names(ctx, layout.QueuePrefixSubject)
+	if err != nil {
+		return err
+	}
+	for _, name := range now {
+		if _, number, _ := layout.ParseNumberedStream(name); number > 0 && !slices.Contains(c.queues, name) {
+			return errQueuesChanged
+		}
+	}
+	for _, name := range c.queues {
+		id, isQueue := layout.ParseStreamName(name)
+		if !isQueue || slices.Contains(now, name) {
+			continue
+		}
+		if _, _, err := c.ReadQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id}); !project.Has(err, dms.QueueNotFound) {
+			return cmp.Or(err, errQueuesChanged)
+		}
+	}
 	return nil
 }

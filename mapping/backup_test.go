@@ -137,3 +137,20 @@ func TestABackupKeepsDeadLettersThatGoWhileItReads(t *testing.T) {
 		t.Errorf("the backup has the dead letter %d times: %v", got, err)
 	}
 }
+
+// After a restore, a move task can meet a new message at a sequence that it has already moved.
+func TestAMoveTaskTellsMessagesWithTheSameSequenceApart(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	s, target := f.opened(t)
+	job := &redrive{s: s, id: "job"}
+	for _, sent := range []int64{1, 1, 2} {
+		d := dms.Delivery{Payload: payload(fmt.Sprint(sent)), Meta: &dms.Meta{Sequence: 7, Sent: time.Unix(sent, 0)}}
+		if err := job.moveOne(t.Context(), target, d); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := bodies(receiveExactly(t, f.b, f.group, 2)); !slices.Equal(got, []string{"1", "2"}) {
+		t.Errorf("the destination has %v, want each message once", got)
+	}
+}

@@ -145,6 +145,7 @@ func (s *session) makeBatch(q *project.Queue, ref dms.GroupRef, got home.Granted
 	r := layout.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
+	q.Restored.Load().Stamp(&r)
 	out := dms.Batch{ID: r.BatchKey(), Deliveries: make([]dms.Delivery, len(got.Messages))}
 	for i, m := range got.Messages {
 		r.Place, r.Seq, r.Deliveries = byte(i), m.Seq, uint32(m.Failures+1)

@@ -234,7 +234,9 @@ func (r *redrive) moveOne(ctx context.Context, target *project.Queue, d dms.Deli
 		return err
 	}
 	defer settle()
-	out := project.NewOutgoing(target, m, redriveID(r.id, d.Meta.Sequence))
+	// The sequence alone does not identify a message, because a restored queue reuses sequences.
+	id := project.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano()))
+	out := project.NewOutgoing(target, m, id)
 	if err := r.s.Store(ctx, target, []*project.Outgoing{out}, nil); err != nil {
 		return err
 	}

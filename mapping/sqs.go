@@ -150,6 +150,8 @@ func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.Ha
 			all[i] = &entry{index: i}
 			if all[i].Receipt, err = b.sealer.Open(ref.Project, u.Handle); err != nil || all[i].Ref != ref {
 				all[i].err = dms.Wrap(dms.HandleOfOther, err)
+			} else if q.Restored.Load().Outdates(all[i].Receipt) {
+				all[i].err = dms.Errorf(dms.HandleInvalid, "the receipt handle was issued before the queue was restored")
 			}
 		}
 		for _, kind := range []dms.Kind{dms.Live, dms.Redriven} {

@@ -107,7 +107,7 @@ func (s *service) RestoreStream(_ context.Context, _ tenancy.ProjectID, one back
 			return err
 		}
 		if h.Sequence == 0 {
-			all = append(all, string(data))
+			all = append(all, strings.Replace(string(data), fmt.Sprint(`"bytes":`, one.Bytes), `"bytes":0`, 1))
 			continue
 		}
 		header, body := string(data[:h.HeaderSize]), string(data[h.HeaderSize:])
@@ -127,7 +127,7 @@ func (s *service) FinishRestore(_ context.Context, _ tenancy.ProjectID, settings
 }
 
 // serve serves backups, through a handler that may interfere.
-func serve(t *testing.T, s *service, between func(http.Handler) http.Handler) (client *backup.Client, keysFolder string) {
+func serve(t *testing.T, s backup.Service, between func(http.Handler) http.Handler) (client *backup.Client, keysFolder string) {
 	t.Helper()
 	keysFolder = filepath.Join(t.TempDir(), "keys")
 	if err := keys.Init(keysFolder); err != nil {

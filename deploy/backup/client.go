@@ -17,12 +17,17 @@ type Client struct {
 	URL        string
 	HTTP       *http.Client
 	Credential *Credential
-	// Tell is called with a line for people now and then.
+	// Tell receives progress lines and notices for the operator.
 	Tell func(string)
+
+	legacy bool // use protocol 1
 }
 
 // errRefused says that another try would have the same answer.
-var errRefused = errors.New("refused")
+var errRefused = errors.New("rejected")
+
+// errOldNode means that the node knows only protocol 1. It can be backed up, but its restores would replace keys and audit records.
+var errOldNode = errors.New("the node runs an earlier version of dms; upgrade all nodes before restoring")
 
 // do sends a request below Path, and returns the answer if it is a success. The caller closes its body.
 func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
@@ -30,18 +35,21 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 	if err != nil {
 		return nil, err
 	}
-	c.Credential.sign(r)
+	c.Credential.sign(r, c.legacy)
 	answer, err := c.HTTP.Do(r)
 	if err != nil || answer.StatusCode == http.StatusOK {
 		return answer, err
 	}
 	defer answer.Body.Close() //nolint:errcheck // it is of no use any more
+	if answer.StatusCode == http.StatusUnauthorized && answer.Header.Get(protocolHeader) == "" && !c.legacy {
+		return nil, fmt.Errorf("%w: %w", errRefused, errOldNode)
+	}
 	var why struct {
 		Message string `json:"detail"`
 	}
 	text, err := io.ReadAll(io.LimitReader(answer.Body, 1<<16))
 	if err == nil && json.Unmarshal(text, &why) != nil || why.Message == "" {
-		why.Message = "the answer is no answer of dms"
+		why.Message = "the response is not from a DMS node"
 	}
 	err = fmt.Errorf("%s: %s", answer.Status, why.Message)
 	if answer.StatusCode < http.StatusInternalServerError {
@@ -50,16 +58,34 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 	return nil, err
 }
 
-// ask is do for a question and an answer in JSON.
+// ask is exchange with a JSON body. A GET request has no body.
 func (c *Client) ask(ctx context.Context, method, path string, in, out any) error {
-	question, err := json.Marshal(in)
+	if method == http.MethodGet {
+		return c.exchange(ctx, method, path, nil, out)
+	}
+	body, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
-	answer, err := c.do(ctx, method, path, bytes.NewReader(question))
+	return c.exchange(ctx, method, path, bytes.NewReader(body), out)
+}
+
+// exchange sends a request and decodes the JSON response.
+func (c *Client) exchange(ctx context.Context, method, path string, body io.Reader, out any) error {
+	answer, err := c.do(ctx, method, path, body)
 	if err != nil {
 		return err
 	}
 	defer answer.Body.Close() //nolint:errcheck // it was read
 	return json.NewDecoder(answer.Body).Decode(out)
+}
+
+// withFallback calls f, and again with protocol 1 if the node requires it.
+func (c *Client) withFallback(f func(*Client) error) error {
+	if err := f(c); !errors.Is(err, errOldNode) {
+		return err
+	}
+	old := *c
+	old.legacy = true
+	return f(&old)
 }

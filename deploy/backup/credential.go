@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -13,19 +14,24 @@ import (
 	"dms/tenancy/seal"
 )
 
-// Whoever has the keys of a cluster can read everything in it. So they are also the credential for backups: each request is
-// sealed with them.
+// The cluster's keys give access to all its data, so they are also the credential for backups. Each request carries a sealed box
+// that is bound to its method and path and is accepted once. The box holds the time and, since protocol 2, a random key that
+// authenticates the body.
 
 const (
 	scheme = "DMS-Backup "
-	// goodFor is how long the credential of a request is good, and how much clocks may differ.
+	// goodFor is the lifetime of a credential, and the largest accepted clock difference.
 	goodFor = 2 * time.Minute
+	// protocolHeader is on every response of a node that knows protocol 2.
+	protocolHeader = "Dms-Backup-Protocol"
+	timeSize       = 8
+	bodyKeySize    = 32
 )
 
 // Credential signs requests for backups, and checks them.
 type Credential struct{ boxes *seal.Sealer }
 
-// NewCredential makes the credential of the keys of a cluster.
+// NewCredential derives the credential from the keys of a cluster.
 func NewCredential(set *keys.Set) (*Credential, error) {
 	sealing, err := set.Sealing("backup")
 	if err != nil {
@@ -33,38 +39,52 @@ func NewCredential(set *keys.Set) (*Credential, error) {
 	}
 	boxes, err := seal.New(sealing)
 	if err != nil {
-		return nil, fmt.Errorf("credential for backups: %w", err)
+		return nil, fmt.Errorf("backup credential: %w", err)
 	}
 	return &Credential{boxes}, nil
 }
 
-func (c *Credential) sign(r *http.Request) {
-	now := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Unix()))
-	r.Header.Set("Authorization", scheme+base64.RawURLEncoding.EncodeToString(c.boxes.Append(nil, now, signed(r))))
+// sign authenticates a request. With legacy it uses protocol 1.
+func (c *Credential) sign(r *http.Request, legacy bool) {
+	content := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Unix()))
+	if !legacy {
+		key := make([]byte, bodyKeySize)
+		rand.Read(key)
+		content = append(content, key...)
+		if r.Body != nil {
+			r.Body, r.GetBody, r.ContentLength = signBody(r.Body, key), nil, -1
+		}
+	}
+	r.Header.Set("Authorization", scheme+base64.RawURLEncoding.EncodeToString(c.boxes.Append(nil, content, signed(r))))
 }
 
-var errCredential = errors.New("the request is not sealed with the keys of this cluster")
+var errCredential = errors.New("the request is not signed with the keys of this cluster")
 
-func (c *Credential) check(r *http.Request) error {
+// check authenticates a request and returns the credential's unique ID. From then on the body yields only authenticated bytes.
+func (c *Credential) check(r *http.Request) (id string, err error) {
 	text, ok := strings.CutPrefix(r.Header.Get("Authorization"), scheme)
 	if !ok {
-		return errCredential
+		return "", errCredential
 	}
 	box, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
-		return errCredential
+		return "", errCredential
 	}
-	at, err := c.boxes.Open(box, signed(r))
-	if err != nil || len(at) != 8 {
-		return errCredential
+	id = sum(box)
+	content, err := c.boxes.Open(box, signed(r))
+	if err != nil || len(content) != timeSize && len(content) != timeSize+bodyKeySize {
+		return "", errCredential
 	}
-	if off := time.Since(time.Unix(int64(binary.BigEndian.Uint64(at)), 0)).Abs(); off > goodFor {
-		return fmt.Errorf("the clocks differ by %s", off.Round(time.Second))
+	if off := time.Since(time.Unix(int64(binary.BigEndian.Uint64(content)), 0)).Abs(); off > goodFor {
+		return "", fmt.Errorf("the clocks of client and node differ by %s; at most %s is allowed", off.Round(time.Second), goodFor)
 	}
-	return nil
+	if key := content[timeSize:]; len(key) > 0 {
+		r.Body = verifyBody(r.Body, key)
+	}
+	return id, nil
 }
 
-// signed is what a credential is good for.
+// signed is the data that a credential is bound to.
 func signed(r *http.Request) []byte {
 	return []byte("dms backup 1 " + r.Method + " " + r.URL.EscapedPath())
 }

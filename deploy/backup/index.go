@@ -1,18 +1,25 @@
 package backup
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Format is the version of the format of backups.
+// Format is the format of backups that all versions can restore.
 const Format = 1
+
+// formatAside is the format of backups that contain layout.AsideStream. Earlier versions would lose its messages.
+const formatAside = 2
 
 const (
 	indexName = "backup.json"
@@ -28,6 +35,10 @@ type Index struct {
 	Ended    time.Time  `json:"ended,omitzero"`
 	Files    int        `json:"files"` // with parts of streams
 	Projects []*Project `json:"projects"`
+	// Revocations are the revoked tokens of the whole service.
+	Revocations []Setting `json:"revocations,omitempty"`
+	// Sum is the SHA-256 of the compact index with an empty Sum. Earlier versions wrote none.
+	Sum string `json:"index_sum"`
 }
 
 // Project is a project as it was when its backup ended.
@@ -40,6 +51,8 @@ type Project struct {
 	Streams   []*Stream         `json:"streams"`
 	// Settings are records of the service about the project: access keys and alarms, with secrets that are sealed.
 	Settings []Setting `json:"settings,omitempty"`
+
+	revocations []Setting // of the index
 }
 
 // Limits are those of tenancy.
@@ -64,6 +77,7 @@ type Stream struct {
 	Messages uint64                 `json:"messages"` // about
 	Bytes    uint64                 `json:"bytes"`
 	Begun    time.Time              `json:"begun,omitzero"` // when it was read last, by the clock of the node
+	Created  time.Time              `json:"created,omitzero"`
 	Parts    []Part                 `json:"parts,omitempty"`
 }
 
@@ -105,21 +119,50 @@ func (p *Project) stream(name string) *Stream {
 	return s
 }
 
+// AsOf returns the time of the oldest project in the backup.
+func (x *Index) AsOf() time.Time {
+	oldest := x.Ended
+	for _, p := range x.Projects {
+		if !p.Ended.IsZero() && p.Ended.Before(oldest) {
+			oldest = p.Ended
+		}
+	}
+	return oldest
+}
+
+// encode sets the format and the checksum, and returns the index as it is stored.
+func (x *Index) encode() []byte {
+	x.Format, x.Sum = Format, ""
+	for _, p := range x.Projects {
+		p.revocations = x.Revocations
+		if slices.ContainsFunc(p.Streams, func(s *Stream) bool { return s.Config.Name == layout.AsideStream && s.Last > 0 }) {
+			x.Format = formatAside
+		}
+	}
+	x.Sum = sum(streams.JSON(x))
+	return streams.JSON(x)
+}
+
 func parseIndex(data []byte) (*Index, error) {
 	x := &Index{}
 	if err := json.Unmarshal(data, x); err != nil {
-		return nil, fmt.Errorf("the index of the backup: %w", err)
+		return nil, fmt.Errorf("the backup index is corrupt: %w", err)
 	}
-	if x.Format < 1 || x.Format > Format {
-		return nil, fmt.Errorf("the backup has format %d, and this version of dms takes up to %d", x.Format, Format)
+	if x.Format < 1 || x.Format > formatAside {
+		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, formatAside)
+	}
+	var compact bytes.Buffer
+	if x.Sum != "" && (json.Compact(&compact, data) != nil || sum(bytes.Replace(compact.Bytes(), []byte(x.Sum), nil, 1)) != x.Sum) {
+		return nil, errors.New("the backup index is corrupt: checksum mismatch")
 	}
 	for _, p := range x.Projects {
 		if p == nil {
-			return nil, errors.New("the index of the backup is damaged")
+			return nil, errors.New("the backup index is corrupt: empty project")
 		}
+		p.revocations = x.Revocations
 		for _, s := range p.Streams {
 			if s == nil || s.First > s.Last+1 {
-				return nil, errors.New("the index of the backup is damaged")
+				return nil, errors.New("the backup index is corrupt: invalid stream")
 			}
 		}
 	}

@@ -38,8 +38,7 @@ func (w *partWriter) add(m streams.Message) error {
 	header := m.StoredHeader()
 	w.size += len(m.Subject) + len(header) + len(m.Payload) + 32
 	w.last = m.Seq
-	return writeEntry(w.entries, archive.Header{Name: m.Subject, Sequence: m.Seq, Timestamp: m.Stored.UnixNano(),
-		HeaderSize: int64(len(header)), PayloadSize: int64(len(m.Payload))}, header, m.Payload)
+	return writeMessage(w.entries, m, header)
 }
 
 func (w *partWriter) full() bool { return w.size >= maxPart }
@@ -50,39 +49,23 @@ func (w *partWriter) finish() ([]byte, error) {
 	return w.out.Bytes(), err
 }
 
-func writeEntry(w *archive.Writer, h archive.Header, pieces ...[]byte) error {
-	if err := w.WriteHeader(&h); err != nil {
-		return err
-	}
-	for _, b := range pieces {
-		if _, err := w.Write(b); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func sum(part []byte) string {
 	s := sha256.Sum256(part)
 	return hex.EncodeToString(s[:])
 }
 
-// readPart calls f with each entry of a part, and its header and body in one.
-func readPart(part []byte, f func(h archive.Header, data []byte) error) error {
-	r := archive.NewReader(s2.NewReader(bytes.NewReader(part)))
+// readPart calls f with each message of a part.
+func readPart(part []byte, f func(streams.Message) error) error {
+	r := newArchiveReader(bytes.NewReader(part))
 	for {
-		h, err := r.Next()
+		m, err := r.next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err != nil {
-			return err
+		if err == nil {
+			err = f(m)
 		}
-		data, err := io.ReadAll(r)
 		if err != nil {
-			return err
-		}
-		if err := f(*h, data); err != nil {
 			return err
 		}
 	}

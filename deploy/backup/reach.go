@@ -52,10 +52,10 @@ func Reach(a Address) (*Client, error) {
 	}
 	u, err := url.Parse(a.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("%q is no http or https URL", a.URL)
+		return nil, fmt.Errorf("%q is not an http or https URL", a.URL)
 	}
 	if ip, err := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && u.Hostname() != "localhost" && (err != nil || !ip.IsLoopback()) {
-		return nil, errors.New("messages are not sent in plain text to another machine: use https")
+		return nil, errors.New("plain HTTP is allowed only on loopback; use an https URL")
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if a.CertFile != "" {
@@ -78,7 +78,7 @@ func trust(file, host string) (pool *x509.CertPool, name string, err error) {
 		pool = x509.NewCertPool()
 	}
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, "", fmt.Errorf("%s has no certificate", file)
+		return nil, "", fmt.Errorf("%s contains no PEM certificate", file)
 	}
 	block, _ := pem.Decode(text)
 	first, err := x509.ParseCertificate(block.Bytes)

@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -22,12 +25,15 @@ type bucket struct {
 	name, prefix string
 }
 
-// OpenStore opens the store that a person names: a folder, or s3://bucket/prefix. For the latter, the environment has the
-// credentials, the region and the endpoint, under the names that tools of AWS use.
-func OpenStore(name string) (Store, error) {
+// OpenStore opens a directory or s3://bucket/prefix. For S3 it takes the region, the endpoint and the CA bundle from the standard AWS
+// environment variables, and credentials from the environment, the shared credentials file, or a pod, task or instance role.
+func OpenStore(name string) (Store, error) { return OpenStoreTrusting(name, "") }
+
+// OpenStoreTrusting is OpenStore with a PEM file of additional CA certificates. The file name may be empty.
+func OpenStoreTrusting(name, caFile string) (Store, error) {
 	if !strings.HasPrefix(name, "s3://") {
 		if name == "" || strings.Contains(name, "://") {
-			return nil, fmt.Errorf("%q is neither a folder nor s3://bucket/prefix", name)
+			return nil, fmt.Errorf("%q is neither a directory nor s3://bucket/prefix", name)
 		}
 		return Folder(name), nil
 	}
@@ -37,12 +43,17 @@ func OpenStore(name string) (Store, error) {
 	}
 	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
 	if err != nil || endpoint.Host == "" {
-		return nil, errors.New("AWS_ENDPOINT_URL_S3 is no URL")
+		return nil, errors.New("AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL is not a valid URL")
+	}
+	transport, err := s3Transport(caFile, os.Getenv("AWS_CA_BUNDLE"))
+	if err != nil {
+		return nil, err
 	}
 	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds:  credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}),
-		Secure: endpoint.Scheme == "https",
-		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		Creds:     s3Credentials(transport),
+		Transport: transport,
+		Secure:    endpoint.Scheme == "https",
+		Region:    cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
@@ -50,8 +61,54 @@ func OpenStore(name string) (Store, error) {
 	return &bucket{client: client, name: u.Host, prefix: strings.Trim(u.Path, "/")}, nil
 }
 
+func s3Transport(caFiles ...string) (*http.Transport, error) {
+	transport, err := minio.DefaultTransport(true)
+	if err != nil {
+		return nil, err
+	}
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	for _, file := range caFiles {
+		if file == "" {
+			continue
+		}
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		if !pool.AppendCertsFromPEM(text) {
+			return nil, fmt.Errorf("%s contains no PEM certificate", file)
+		}
+		transport.TLSClientConfig.RootCAs = pool
+	}
+	return transport, nil
+}
+
+// roleTimeout limits each request for the credentials of a role.
+const roleTimeout = 5 * time.Second
+
+// s3Credentials uses a role only if the environment names its source, so machines outside AWS never wait for a metadata service.
+func s3Credentials(transport *http.Transport) *credentials.Credentials {
+	chain := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
+	role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: roleTimeout}}
+	switch {
+	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
+		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
+	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
+	case os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT") != "":
+		role.Endpoint = os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")
+	default:
+		return credentials.NewChainCredentials(chain)
+	}
+	return credentials.NewChainCredentials(append(chain, role))
+}
+
 func (b *bucket) Write(ctx context.Context, name string, data []byte) error {
-	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{ContentType: "application/octet-stream"})
+	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{
+		ContentType: "application/octet-stream", SendContentMd5: true, DisableMultipart: true,
+	})
 	return b.explain(name, err)
 }
 
@@ -79,8 +136,11 @@ func (b *bucket) explain(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+	switch minio.ToErrorResponse(err).Code {
+	case minio.NoSuchKey:
 		err = ErrAbsent
+	case minio.AccessDenied:
+		err = fmt.Errorf("%w: %w", errDenied, err)
 	}
 	return fmt.Errorf("%s/%s: %w", b, name, err)
 }

@@ -1,20 +1,18 @@
 package backup
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"log/slog"
 	"net/http"
 	"time"
 
-	"dms/facade"
+	"dms/facade/limit"
 	"dms/mapping"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/audit"
 	"dms/tenancy/streams"
 )
 
@@ -37,6 +35,19 @@ type Service interface {
 	FinishRestore(ctx context.Context, id tenancy.ProjectID, settings []Setting) (left int, err error)
 }
 
+// FullService is a Service that also plans restores, restores single queues, and exports token revocations.
+type FullService interface {
+	Service
+	// StartRestore replaces BeginRestore.
+	StartRestore(ctx context.Context, req RestoreRequest) (RestorePlan, error)
+	// RestoreQueue is that of mapping.Broker.
+	RestoreQueue(ctx context.Context, id tenancy.ProjectID, q mapping.QueueBackup) (mapping.RestoredQueue, error)
+	// AwaitReplicas waits until at least a quorum has a stream up to the sequence.
+	AwaitReplicas(ctx context.Context, id tenancy.ProjectID, stream string, last uint64) error
+	// Revocations lists the revoked tokens, as settings for FinishRestore.
+	Revocations(ctx context.Context) ([]Setting, error)
+}
+
 // stallLimit is how long a client may take to read or write a little.
 const stallLimit = time.Minute
 
@@ -52,44 +63,72 @@ type frame struct {
 }
 
 type server struct {
-	service Service
-	log     *slog.Logger
+	Guard
+	service    Service
+	full       FullService // nil if service is not one
+	credential *Credential
+	log        *slog.Logger
+	failures   *limit.Failures
+	spent      spentSet
 }
 
-// NewHandler answers the requests of a Client.
+// NewHandler is NewGuardedHandler without an audit trail and limits.
 func NewHandler(s Service, c *Credential, log *slog.Logger) http.Handler {
-	h := &server{s, log}
-	mux := http.NewServeMux()
-	for pattern, answer := range map[string]func(http.ResponseWriter, *http.Request) error{
-		"GET " + Path:                         h.projects,
-		"POST " + Path + "/{project}":         h.take,
-		"PUT " + Path + "/{project}":          h.begin,
-		"PUT " + Path + "/{project}/{stream}": h.restore,
-		"POST " + Path + "/{project}/{$}":     h.finish,
-	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			if err := answer(w, r); err != nil {
-				log.LogAttrs(r.Context(), slog.LevelWarn, "a request for a backup fails", slog.String("path", r.URL.Path), slog.Any("err", err))
-				facade.Refuse(w, r, asAnswer(err))
-			}
-		})
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := c.check(r); err != nil {
-			facade.Refuse(w, r, dms.Errorf(dms.TokenInvalid, "%v", err))
-			return
-		}
-		mux.ServeHTTP(w, r)
-	})
+	return NewGuardedHandler(s, c, log, Guard{})
 }
 
-// asAnswer says to the operator who asks what went wrong.
-func asAnswer(err error) error {
-	code := dms.Unavailable
-	if own, ok := errors.AsType[*dms.Error](err); ok {
-		code = own.Code
+// NewGuardedHandler serves the requests of a Client.
+func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http.Handler {
+	h := &server{Guard: g, service: s, credential: c, log: log, failures: limit.NewFailures(g.FailuresPerSecond)}
+	h.full, _ = s.(FullService)
+	h.spent.seen = make(map[string]time.Time)
+	mux := http.NewServeMux()
+	mux.Handle("GET "+Path, h.route(ActionBackup, h.projects))
+	mux.Handle("GET "+Path+"/revocations", h.route(ActionBackup, h.revocations))
+	mux.Handle("POST "+Path+"/{project}", h.route(ActionBackup, h.take))
+	mux.Handle("PUT "+Path+"/{project}", h.route(ActionStartRestore, h.begin))
+	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.restore))
+	mux.Handle("POST "+Path+"/{project}/{$}", h.route(ActionRestore, h.finish))
+	mux.Handle("POST "+Path+"/{project}/queues", h.route(ActionRestoreQueue, h.restoreQueue))
+	return mux
+}
+
+func (h *server) route(action string, serve func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(protocolHeader, "2")
+		r = r.WithContext(r.Context()) // a copy, because admit replaces the body
+		if err := h.admit(w, r); err != nil {
+			h.reject(w, r, action, err)
+		} else if err := serve(w, r); err != nil {
+			h.log.WarnContext(r.Context(), "backup or restore request failed", "path", r.URL.Path, "err", err)
+			h.reject(w, r, action, err)
+		}
 	}
-	return dms.Errorf(code, "%v", err)
+}
+
+// maxRequest limits a JSON request body.
+const maxRequest = 64 << 20
+
+// readRequest decodes the JSON body of a request and returns the project that the URL names.
+func readRequest(r *http.Request, into any) (tenancy.ProjectID, error) {
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxRequest))
+	if err != nil {
+		return "", err
+	}
+	if err := json.Unmarshal(body, into); err != nil {
+		return "", dms.Errorf(dms.BadManageBody, "%v", err)
+	}
+	return projectOf(r)
+}
+
+func (h *server) revocations(w http.ResponseWriter, r *http.Request) (err error) {
+	var all []Setting
+	if h.full != nil {
+		if all, err = h.full.Revocations(r.Context()); err != nil {
+			return err
+		}
+	}
+	return answerJSON(w, all)
 }
 
 func answerJSON(w http.ResponseWriter, answer any) error {
@@ -111,15 +150,12 @@ func projectOf(r *http.Request) (tenancy.ProjectID, error) {
 
 // take answers with everything that a project stores.
 func (h *server) take(w http.ResponseWriter, r *http.Request) error {
-	id, err := projectOf(r)
-	if err != nil {
-		return err
-	}
 	var asked struct {
 		Have map[string]uint64 `json:"have"`
 	}
-	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
-		return dms.Errorf(dms.BadManageBody, "%v", err)
+	id, err := readRequest(r, &asked)
+	if err != nil {
+		return err
 	}
 	var project Project
 	for _, p := range h.service.BackedUpProjects() {
@@ -130,7 +166,8 @@ func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 	if project.ID == "" {
 		return &dms.Error{Code: dms.ProjectNotFound}
 	}
-	h.log.LogAttrs(r.Context(), slog.LevelInfo, "a backup is taken", slog.String("project", string(id)), slog.String("for", r.RemoteAddr))
+	h.log.LogAttrs(r.Context(), slog.LevelInfo, "backup started", slog.String("project", string(id)), slog.String("client", r.RemoteAddr))
+	h.record(r, ActionBackup, audit.Object{Project: id}, nil) // before any data leaves the node
 	out := &frames{w: w, control: http.NewResponseController(w), part: newPartWriter()}
 	all, err := h.service.Backup(r.Context(), id, asked.Have, out.take)
 	if err == nil {
@@ -143,13 +180,13 @@ func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 		if !out.begun {
 			return err
 		}
-		h.log.LogAttrs(r.Context(), slog.LevelWarn, "a backup ends early", slog.String("project", string(id)), slog.Any("err", err))
+		h.log.LogAttrs(r.Context(), slog.LevelWarn, "backup interrupted", slog.String("project", string(id)), slog.Any("err", err))
 		_ = out.send(frame{Error: err.Error()}, nil) // the client may be gone
 		return nil
 	}
 	project.Ended = time.Now().UTC()
 	for _, s := range all {
-		project.Streams = append(project.Streams, &Stream{Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes, Begun: s.Begun})
+		project.Streams = append(project.Streams, &Stream{Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes, Begun: s.Begun, Created: s.Created})
 	}
 	_ = out.send(frame{End: &project}, nil) // a client that does not get it asks again
 	return nil
@@ -216,87 +253,4 @@ func (f *frames) flush() error {
 	line := frame{Stream: f.stream, Size: int64(len(part)), Sum: sum(part), Last: f.part.last}
 	f.part = newPartWriter()
 	return f.send(line, part)
-}
-
-func (h *server) begin(w http.ResponseWriter, r *http.Request) error {
-	id, err := projectOf(r)
-	if err != nil {
-		return err
-	}
-	var p Project
-	if err := json.NewDecoder(r.Body).Decode(&p); err != nil {
-		return dms.Errorf(dms.BadManageBody, "%v", err)
-	}
-	p.ID = id
-	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(2 * stallLimit)); err != nil {
-		return err
-	}
-	if err := h.service.BeginRestore(r.Context(), p); err != nil {
-		return err
-	}
-	h.log.LogAttrs(r.Context(), slog.LevelWarn, "a project is restored", slog.String("project", string(id)), slog.String("for", r.RemoteAddr))
-	return answerJSON(w, struct{}{})
-}
-
-// patient reads a body whose sender may take any time in all, but not long for a little.
-type patient struct {
-	io.Reader
-	control *http.ResponseController
-}
-
-func (p patient) Read(b []byte) (int, error) {
-	if err := errors.Join(p.control.SetReadDeadline(time.Now().Add(stallLimit)), p.control.SetWriteDeadline(time.Now().Add(2*stallLimit))); err != nil {
-		return 0, err
-	}
-	return p.Reader.Read(b)
-}
-
-// restore makes a stream. The body begins with a line that describes it.
-func (h *server) restore(w http.ResponseWriter, r *http.Request) error {
-	id, err := projectOf(r)
-	if err != nil {
-		return err
-	}
-	body := bufio.NewReader(patient{r.Body, http.NewResponseController(w)})
-	line, err := body.ReadBytes('\n')
-	if err != nil {
-		return err
-	}
-	var s Stream
-	if err := json.NewDecoder(bytes.NewReader(line)).Decode(&s); err != nil {
-		return dms.Errorf(dms.BadManageBody, "%v", err)
-	}
-	if s.Config.Name != r.PathValue("stream") {
-		return dms.Errorf(dms.BadManageBody, "the stream has another name")
-	}
-	if err := h.service.RestoreStream(r.Context(), id, s, body); err != nil {
-		return err
-	}
-	return answerJSON(w, struct{}{})
-}
-
-func (h *server) finish(w http.ResponseWriter, r *http.Request) error {
-	id, err := projectOf(r)
-	if err != nil {
-		return err
-	}
-	var settings []Setting
-	if err := json.NewDecoder(r.Body).Decode(&settings); err != nil {
-		return dms.Errorf(dms.BadManageBody, "%v", err)
-	}
-	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(finishLimit)); err != nil {
-		return err
-	}
-	left, err := h.service.FinishRestore(r.Context(), id, settings)
-	if err != nil {
-		return err
-	}
-	return answerJSON(w, finished{Left: left})
-}
-
-// finishLimit is how long the last step of a restore may take, in which replicas are copied.
-const finishLimit = time.Hour
-
-type finished struct {
-	Left int `json:"left"`
 }

@@ -23,7 +23,10 @@ type Store interface {
 }
 
 // ErrAbsent says that a store has no such file.
-var ErrAbsent = errors.New("there is no such file")
+var ErrAbsent = errors.New("file not found")
+
+// errDenied means that an object store has denied access.
+var errDenied = errors.New("access denied")
 
 // Folder is a store on a disk.
 type Folder string

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -37,88 +38,153 @@ type taking struct {
 	to    Store
 	index *Index
 	file  bytes.Buffer // the next one
+
+	progress *progress
+	// inherited are the streams of the current project that have parts from an earlier run.
+	inherited map[string]bool
 }
 
-// Take stores a backup of all projects, or of some. If the store has an unfinished one, it goes on with that.
+// Take stores a backup of all projects, or of some. If the store holds an unfinished backup, Take reuses its messages and brings
+// every project up to date.
 func (c *Client) Take(ctx context.Context, to Store, version string, only []tenancy.ProjectID) (*Index, error) {
-	if _, err := to.Read(ctx, indexName, 0, maxIndex); err == nil {
-		return nil, fmt.Errorf("%s has a backup already", to)
-	} else if !errors.Is(err, ErrAbsent) {
+	t := &taking{Client: c, to: to, index: &Index{Begun: time.Now().UTC()}}
+	if err := t.resume(ctx); err != nil {
 		return nil, err
 	}
-	var projects []Project
-	if err := c.ask(ctx, "GET", "", nil, &projects); err != nil {
+	if err := t.selectProjects(ctx, only); err != nil {
 		return nil, err
 	}
-	for _, id := range only {
-		if !slices.ContainsFunc(projects, func(p Project) bool { return p.ID == id }) {
-			return nil, fmt.Errorf("the service has no project %s", id)
-		}
-	}
-	t := &taking{Client: c, to: to, index: &Index{Format: Format, Version: version, Begun: time.Now().UTC()}}
-	data, err := to.Read(ctx, unfinishedName, 0, maxIndex)
-	if err == nil {
-		t.index, err = parseIndex(data)
-	}
-	if err != nil && !errors.Is(err, ErrAbsent) {
-		return nil, err
-	}
-	for _, p := range projects {
-		if len(only) > 0 && !slices.Contains(only, p.ID) {
-			continue
-		}
-		own := t.index.Project(p.ID)
-		if own == nil {
-			own = &Project{ID: p.ID}
-			t.index.Projects = append(t.index.Projects, own)
-		}
-		if !own.Ended.IsZero() {
-			continue // it was finished before
-		}
-		if err := t.project(ctx, own); err != nil {
+	t.index.Version = version
+	for _, p := range t.index.Projects {
+		t.progress = newProgress(c.Tell, fmt.Sprintf("project %s: copied", p.ID), nil)
+		if err := t.project(ctx, p); err != nil {
 			return nil, fmt.Errorf("project %s: %w", p.ID, err)
 		}
+	}
+	if err := c.ask(ctx, "GET", "/revocations", nil, &t.index.Revocations); errors.Is(err, errOldNode) {
+		c.Tell("warning: the node runs an earlier version of dms; the backup does not include token revocations")
+	} else if err != nil {
+		return nil, err
 	}
 	if err := t.writeFile(ctx); err != nil {
 		return nil, err
 	}
 	t.index.Ended = time.Now().UTC()
-	if err := t.to.Write(ctx, indexName, streams.JSON(t.index)); err != nil {
+	if err := to.Write(ctx, indexName, t.index.encode()); err != nil {
 		return nil, err
 	}
-	return t.index, t.to.Remove(ctx, unfinishedName)
+	if err := to.Remove(ctx, unfinishedName); err != nil {
+		c.Tell(fmt.Sprintf("warning: the backup is complete, but its checkpoint could not be deleted: %v", err))
+	}
+	return t.index, nil
+}
+
+// resume loads the checkpoint of an unfinished backup, if there is one. It fails if the store holds a finished backup.
+func (t *taking) resume(ctx context.Context) error {
+	_, err := t.readIfPresent(ctx, indexName)
+	if err == nil {
+		return fmt.Errorf("%s already contains a backup; choose another location", t.to)
+	}
+	var data []byte
+	if errors.Is(err, ErrAbsent) {
+		data, err = t.readIfPresent(ctx, unfinishedName)
+	}
+	if errors.Is(err, ErrAbsent) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if t.index, err = parseIndex(data); err != nil {
+		return err
+	}
+	t.Tell("resuming the backup started at " + t.index.Begun.Format(time.RFC3339))
+	return nil
+}
+
+// probeName is a file that proves that the store can be read.
+const probeName = "access-check"
+
+// readIfPresent reads a whole file. Without s3:ListBucket, S3 denies access to a missing object. A denial therefore counts as
+// ErrAbsent, but only if a file written here can be read: otherwise a finished backup could be overwritten.
+func (t *taking) readIfPresent(ctx context.Context, name string) ([]byte, error) {
+	data, err := t.to.Read(ctx, name, 0, maxIndex)
+	if !errors.Is(err, errDenied) {
+		return data, err
+	}
+	if err = t.to.Write(ctx, probeName, []byte("dms\n")); err == nil {
+		_, err = t.to.Read(ctx, probeName, 0, maxIndex)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%v; a backup requires s3:GetObject and s3:PutObject", err)
+	}
+	_ = t.to.Remove(ctx, probeName) // s3:DeleteObject is optional
+	return nil, ErrAbsent
+}
+
+// selectProjects makes the index list exactly the wanted projects that exist now.
+func (t *taking) selectProjects(ctx context.Context, only []tenancy.ProjectID) error {
+	var projects []Project
+	if err := t.withFallback(func(c *Client) error { return c.ask(ctx, "GET", "", nil, &projects) }); err != nil {
+		return err
+	}
+	for _, id := range only {
+		if !slices.ContainsFunc(projects, func(p Project) bool { return p.ID == id }) {
+			return fmt.Errorf("the service has no project %s", id)
+		}
+	}
+	var selected []*Project
+	for _, p := range projects {
+		if len(only) == 0 || slices.Contains(only, p.ID) {
+			selected = append(selected, cmp.Or(t.index.Project(p.ID), &Project{ID: p.ID}))
+		}
+	}
+	t.index.Projects = selected
+	return nil
 }
 
 // project takes a project. If the connection ends, it goes on where that was.
 func (t *taking) project(ctx context.Context, p *Project) error {
+	p.Ended, t.inherited = time.Time{}, make(map[string]bool)
+	for name := range p.copiedUpTo() {
+		t.inherited[name] = true
+	}
 	for failures := 0; ; failures++ {
-		before := t.index.Files*maxFile + t.file.Len()
-		err := t.ask1(ctx, p)
+		before := p.copiedUpTo()
+		err := t.withFallback(func(c *Client) error { return t.fetch(ctx, c, p) })
 		if err == nil || errors.Is(err, errRefused) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		}
-		if t.index.Files*maxFile+t.file.Len() > before {
+		if !errors.Is(err, errNodeFailed) && !maps.Equal(before, p.copiedUpTo()) {
 			failures = 0
 		}
 		if failures == takeAttempts {
 			return err
 		}
-		t.Tell(fmt.Sprintf("project %s: %v; trying again", p.ID, err))
+		t.Tell(fmt.Sprintf("project %s: %v; retrying", p.ID, err))
 		if !streams.Sleep(ctx, takePause) {
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// ask1 asks once for what is missing of a project.
-func (t *taking) ask1(ctx context.Context, p *Project) error {
+// errNodeFailed marks a failure that the node has reported. Unlike a lost connection, it uses up an attempt even after progress.
+var errNodeFailed = errors.New("the node failed")
+
+// copiedUpTo returns the last copied sequence of each queue stream.
+func (p *Project) copiedUpTo() map[string]uint64 {
 	have := make(map[string]uint64)
 	for _, s := range p.Streams {
 		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && len(s.Parts) > 0 {
 			have[s.Config.Name] = s.Parts[len(s.Parts)-1].Last
 		}
 	}
-	answer, err := t.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(streams.JSON(map[string]any{"have": have})))
+	return have
+}
+
+// fetch requests the missing data of a project once.
+func (t *taking) fetch(ctx context.Context, c *Client, p *Project) error {
+	answer, err := c.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(streams.JSON(map[string]any{"have": p.copiedUpTo()})))
 	if err != nil {
 		return err
 	}
@@ -135,22 +201,21 @@ func (t *taking) ask1(ctx context.Context, p *Project) error {
 		}
 		switch {
 		case f.Error != "":
-			return errors.New(f.Error)
+			return fmt.Errorf("%w: %s", errNodeFailed, f.Error)
 		case f.End != nil:
-			t.end(p, f.End)
-			return nil
+			return t.end(p, f.End)
 		case f.Anew:
 			p.stream(f.Stream).Parts = nil
 			continue
 		case f.Size < 1 || f.Size > maxFrame:
-			return fmt.Errorf("a part of %d bytes", f.Size)
+			return fmt.Errorf("invalid part size %d", f.Size)
 		}
 		part := make([]byte, f.Size)
 		if _, err := io.ReadFull(body, part); err != nil {
 			return noEnd(err)
 		}
 		if sum(part) != f.Sum {
-			return errors.New("a part was damaged on its way")
+			return errors.New("checksum mismatch in data received from the node")
 		}
 		if err := t.add(ctx, p.stream(f.Stream), Part{Size: f.Size, Sum: f.Sum, Last: f.Last}, part); err != nil {
 			return fmt.Errorf("%w: %w", errRefused, err)
@@ -169,6 +234,7 @@ func noEnd(err error) error {
 func (t *taking) add(ctx context.Context, s *Stream, p Part, data []byte) error {
 	p.File, p.At = t.index.Files, int64(t.file.Len())
 	t.file.Write(data)
+	t.progress.add(p.Size)
 	s.Parts = append(s.Parts, p)
 	if t.file.Len() < maxFile {
 		return nil
@@ -176,7 +242,7 @@ func (t *taking) add(ctx context.Context, s *Stream, p Part, data []byte) error 
 	if err := t.writeFile(ctx); err != nil {
 		return err
 	}
-	return t.to.Write(ctx, unfinishedName, streams.JSON(t.index))
+	return t.to.Write(ctx, unfinishedName, t.index.encode())
 }
 
 // writeFile stores the parts that were collected.
@@ -192,13 +258,23 @@ func (t *taking) writeFile(ctx context.Context) error {
 	return nil
 }
 
-// end notes what the project was like in the end. Streams that are gone by then are left out.
-func (t *taking) end(p, end *Project) {
+// end records the final state of a project, without the streams that were deleted meanwhile. It fails if a queue was restored since
+// an earlier run copied from it, because its sequences may then stand for other messages.
+func (t *taking) end(p, end *Project) (err error) {
 	var bytes uint64
 	for _, s := range end.Streams {
-		s.Parts = p.stream(s.Config.Name).Parts
+		own := p.stream(s.Config.Name)
+		if t.inherited[s.Config.Name] && s.Created.After(t.index.Begun) {
+			own.Parts, err = nil, errors.New("queues were created or restored after the backup started and must be copied again")
+			delete(t.inherited, s.Config.Name)
+		}
+		s.Parts = own.Parts
 		bytes += s.Bytes
 	}
+	if err != nil {
+		return err
+	}
 	*p = *end
-	t.Tell(fmt.Sprintf("project %s: %d streams, %.1f MB", p.ID, len(p.Streams), float64(bytes)/1e6))
+	t.Tell(fmt.Sprintf("project %s: backed up %d streams, %s", p.ID, len(p.Streams), megabytes(int64(bytes))))
+	return nil
 }

@@ -1,7 +1,6 @@
 package layout
 
 import (
-	"bytes"
 	"crypto/rand"
 	"fmt"
 	"maps"
@@ -86,15 +85,4 @@ func OriginalOf(c streams.Message) (streams.Message, error) {
 		return streams.Message{}, fmt.Errorf("message %d of stream %q is not a valid copy", c.Seq, AsideStream)
 	}
 	return streams.Message{Seq: seq, Subject: subject, Header: c.Header, Stored: time.Unix(0, stored).UTC(), Payload: c.Payload}, nil
-}
-
-// ShiftCopy adds d to the original's time in the encoded header of a copy, in place.
-func ShiftCopy(header []byte, d time.Duration) {
-	_, value, _ := bytes.Cut(header, []byte("\r\n"+headerStored+": "))
-	if len(value) < storedDigits {
-		return
-	}
-	if stored, err := strconv.ParseInt(string(value[:storedDigits]), 10, 64); err == nil {
-		copy(value[:storedDigits], fmt.Sprintf("%0*d", storedDigits, stored+int64(d)))
-	}
 }

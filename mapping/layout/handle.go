@@ -21,8 +21,8 @@ import (
 //
 // base64url without padding and strictly decoded, so that one delivery has one handle.
 //
-// Version 2 has two more: the generation of the group's position 4, and the time when the message was first
-// handed out 8. It is used only if one of them is not 0, so that nodes of an earlier version can open all
+// Version 2 has two more: the generation of the group's position 4, and the origin 8.
+// It is used only if one of them is not 0, so that nodes of an earlier version can open all
 // other handles.
 const (
 	handleVersion  = 1
@@ -43,7 +43,7 @@ type Receipt struct {
 	ConsumerSeq uint64 // 0 but in handles of earlier versions
 	Deadline    time.Time
 	Gen         uint32    // how often the position had been moved
-	origin      time.Time // when it was handed out, if its time was extended since
+	origin      time.Time // when the queue was last restored; in earlier versions, when an extended delivery began
 }
 
 // version is that of the handle that says all of it.

@@ -17,6 +17,7 @@ type Record struct {
 	// What was changed of the attributes the queue was made with.
 	Attributes Attributes `json:"attributes,omitzero"`
 	Stream     Stream     `json:"stream,omitzero"`
+	Restored   *Restored  `json:"restored,omitempty"`
 
 	stored.Members `json:"-"`
 }

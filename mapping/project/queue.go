@@ -16,14 +16,15 @@ import (
 type Queue struct {
 	dms.Queue // as it was made, without counters
 	labels    labelSets
-	most      atomic.Int64  // failures that make a dead letter; 0: there are none
-	hadLimit  atomic.Bool   // dead-lettering is enabled, or may have been
-	KeptFor   atomic.Int64  // how long messages are stored, in nanoseconds
-	Trims     atomic.Bool   // they go when all groups have settled them
-	Delay     atomic.Int64  // of all messages of a FIFO queue, in nanoseconds
-	deadQueue atomic.Value  // a dms.QueueID: the queue that gets the dead letters; "" is the store of each group
-	slept     atomic.Bool   // when its record was read last
-	next      atomic.Uint64 // see NextSequence
+	most      atomic.Int64                    // failures that make a dead letter; 0: there are none
+	hadLimit  atomic.Bool                     // dead-lettering is enabled, or may have been
+	KeptFor   atomic.Int64                    // how long messages are stored, in nanoseconds
+	Trims     atomic.Bool                     // they go when all groups have settled them
+	Delay     atomic.Int64                    // of all messages of a FIFO queue, in nanoseconds
+	deadQueue atomic.Value                    // a dms.QueueID: the queue that gets the dead letters; "" is the store of each group
+	slept     atomic.Bool                     // when its record was read last
+	next      atomic.Uint64                   // see NextSequence
+	Restored  atomic.Pointer[layout.Restored] // nil unless the queue was restored from a backup
 	combiner  sendCombiner
 
 	mu     sync.Mutex
@@ -175,6 +176,7 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, er
 func (q *Queue) keep(r *layout.Record, version uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.Restored.Store(r.Restored) // the same in every revision
 	if q.version == version {
 		q.record = r
 		q.Learn(r)

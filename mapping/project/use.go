@@ -5,8 +5,8 @@ import (
 	"errors"
 	"math"
 	"sync"
-	"sync/atomic"
 	"time"
+	"weak"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -27,10 +27,17 @@ type streamUses struct {
 }
 
 type streamUse struct {
-	users    int       // guarded by streamUses.mu
-	ended    time.Time // when there was the last one
-	admitted atomic.Bool
+	users int       // guarded by streamUses.mu
+	ended time.Time // when there was the last one
+	// admitted holds a weak pointer to the admitted Project, by project ID. A restore replaces the Project and the record,
+	// and a restored copy of a project has the same queue IDs.
+	admitted sync.Map
 	asking   chan struct{} // holds a value while one caller writes into the record
+}
+
+func (u *streamUse) admits(s *Project) bool {
+	admitted, ok := u.admitted.Load(s.ID)
+	return ok && admitted.(weak.Pointer[Project]).Value() == s
 }
 
 func (u *streamUses) begin(id dms.QueueID) *streamUse {
@@ -75,7 +82,7 @@ func (h *Host) ReleaseStream(id dms.QueueID, unused time.Duration) bool {
 func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err error) {
 	u := s.Host.uses.begin(id)
 	done = func() { s.Host.uses.end(u) }
-	if u.admitted.Load() {
+	if u.admits(s) {
 		return done, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
@@ -98,7 +105,7 @@ var errAsleep = errors.New("the queue sleeps")
 
 // admit writes this process into the queue's record.
 func (s *Project) admit(ctx context.Context, id dms.QueueID, u *streamUse) error {
-	for !u.admitted.Load() {
+	for !u.admits(s) {
 		r, revision, err := s.Records.Of(ctx, id)
 		switch {
 		case err != nil:
@@ -121,7 +128,7 @@ func (s *Project) admit(ctx context.Context, id dms.QueueID, u *streamUse) error
 		default:
 			s.LearnStream(id, r.Stream.Number)
 			s.firsts.Store(id, r.Stream.First)
-			u.admitted.Store(true)
+			u.admitted.Store(s.ID, weak.Make(s))
 		}
 	}
 	return nil

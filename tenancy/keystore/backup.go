@@ -2,12 +2,15 @@ package keystore
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"dms/tenancy"
 	"dms/tenancy/records"
+	"dms/tenancy/streams"
 )
 
 // Records returns the records of a project's access keys by their ids, as they are stored: with sealed secrets.
@@ -31,7 +34,7 @@ func (s *Store) Records(ctx context.Context, project tenancy.ProjectID) (map[str
 	return all, nil
 }
 
-// Restore stores the record of an access key. It returns false if nobody could use the key here: its secret is sealed with
+// Restore stores the record of an access key, unless the key exists. It returns false if nobody could use the key here: its secret is sealed with
 // another cluster's keys, or it is no key of the project.
 func (s *Store) Restore(ctx context.Context, project tenancy.ProjectID, id string, data []byte) (bool, error) {
 	for {
@@ -42,6 +45,10 @@ func (s *Store) Restore(ctx context.Context, project tenancy.ProjectID, id strin
 		if e := entryOf(s.boxes, id, records.Item{Data: data}); e.unusable != nil || e.rec.Project != project {
 			return false, nil
 		}
+		if now.Data != nil {
+			s.learn(now)
+			return true, nil
+		}
 		i, err := s.bucket.Write(ctx, kindKey+id, data, now.Revision, 0)
 		if err == nil {
 			s.learn(i)
@@ -51,4 +58,48 @@ func (s *Store) Restore(ctx context.Context, project tenancy.ProjectID, id strin
 			return false, explain(fmt.Errorf("restore access key %s: %w", id, err))
 		}
 	}
+}
+
+// Revocations returns the records of the revoked tokens that have not expired, by token ID.
+func (s *Store) Revocations(ctx context.Context) (map[string][]byte, error) {
+	if err := s.scan(ctx); err != nil {
+		return nil, explain(fmt.Errorf("read revocations: %w", err))
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	all := make(map[string][]byte)
+	for id, r := range s.mirror.revoked {
+		if r.until.After(s.opts.Now()) {
+			all[id] = streams.JSON(revoked{Until: r.until, By: r.by})
+		}
+	}
+	return all, nil
+}
+
+// RestoreRevocation stores a record from Revocations, unless its token has expired or is revoked already.
+func (s *Store) RestoreRevocation(ctx context.Context, tokenID string, data []byte) error {
+	var r revoked
+	if !isTokenID(tokenID) || json.Unmarshal(data, &r) != nil {
+		return fmt.Errorf("restore revocation of token %.80q: malformed record", tokenID)
+	}
+	if !r.Until.After(s.opts.Now()) || s.Revoked(tokenID) {
+		return nil
+	}
+	i, err := s.bucket.Put(ctx, kindRevoked+tokenID, data, s.revokedLife(r.Until))
+	if err != nil {
+		return explain(fmt.Errorf("restore revocation: %w", err))
+	}
+	s.learn(i)
+	return nil
+}
+
+// Spend marks a single-use credential as used, on all nodes, for the given time. It returns false if it was used before. The ID
+// consists of letters and digits.
+func (s *Store) Spend(ctx context.Context, id string, life time.Duration) (first bool, err error) {
+	// The random value lets a retried write recognise its own record.
+	_, err = s.bucket.Write(ctx, kindSpent+id, streams.JSON(rand.Text()), 0, life)
+	if errors.Is(err, records.ErrConflict) {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -48,6 +48,7 @@ const (
 	kindKey     = "k."
 	kindRevoked = "r."
 	kindUsed    = "u."
+	kindSpent   = "s."
 )
 
 func bucket() records.Config {

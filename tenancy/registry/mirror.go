@@ -76,6 +76,9 @@ func (r *Registry) note(id tenancy.ProjectID, e entry) {
 		if e.since = old.since; e.revision > old.revision {
 			e.since = time.Now()
 		}
+		if r.opts.Invalidate != nil && e.restoredSince(old) {
+			r.opts.Invalidate(id)
+		}
 		r.mirror[id] = e
 		_ = r.opts.Unreadable.Note("project "+string(id), e.unreadable) // which the entry has
 	}

@@ -20,7 +20,9 @@ type record struct {
 	// BoundOnly is that of tenancy.Project. A version that does not know it would admit too many
 	// callers. So it may be set only when all nodes know it.
 	BoundOnly bool      `json:"bound_only,omitempty"`
-	Restoring bool      `json:"restoring,omitempty"` // from a backup; nobody is admitted until that has ended
+	Restoring bool      `json:"restoring,omitempty"`  // from a backup; nobody is admitted until that has ended
+	RestoreID string    `json:"restore_id,omitempty"` // random, of the latest restore
+	Kept      Kept      `json:"kept,omitzero"`        // while Restoring
 	Created   time.Time `json:"created"`
 
 	stored.Members `json:"-"`

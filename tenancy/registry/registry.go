@@ -42,6 +42,9 @@ type Options struct {
 	Provision func(context.Context, tenancy.Project) error
 	// Remove removes the project's storage with all data. It may be called again.
 	Remove func(context.Context, tenancy.ProjectID) error
+	// Invalidate, if set, discards what this node has cached of a project's storage. It is called when a restore has started or
+	// ended, before any caller is admitted. It must not call the registry.
+	Invalidate func(tenancy.ProjectID)
 	// Defaults are the limits of the projects that Admit creates.
 	Defaults tenancy.Limits
 	// AutoProvision lets Admit create a project when it is used for the first time.

@@ -2,52 +2,124 @@ package registry
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/stored"
+	"dms/tenancy/streams"
 )
 
 // ErrRestoring means that a project is being restored from a backup, and cannot be used yet.
 var ErrRestoring = fmt.Errorf("%w: it is being restored from a backup", tenancy.ErrUnavailable)
 
-// BeginRestore makes a project with empty storage that nobody is admitted to until EndRestore. What the project has stored is
-// deleted. It may be called again to start over.
-func (r *Registry) BeginRestore(ctx context.Context, p tenancy.Project) error {
-	if _, err := tenancy.ParseProjectID(string(p.ID)); err != nil {
-		return fmt.Errorf("restore project: %w", err)
+// Kept lists what an existing project keeps during a restore. It is stored, so that a repeated restore decides the same way.
+type Kept struct {
+	Limits   bool `json:"limits,omitempty"`
+	Settings bool `json:"settings,omitempty"` // access keys and alarms
+	Trail    bool `json:"trail,omitempty"`
+
+	stored.Members `json:"-"`
+}
+
+type plainKept Kept
+
+func (k *Kept) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainKept)(k), &k.Members) }
+func (k Kept) MarshalJSON() ([]byte, error)  { return stored.Write(plainKept(k), k.Members) }
+
+// RestoreTarget is the state of a project before a restore.
+type RestoreTarget struct {
+	Current     *tenancy.Project // nil if the project has no storage
+	Interrupted *Kept            // set if an earlier restore has not finished
+	Restored    bool             // the project has been the target of a restore
+	Room        int64            // the largest footprint that the project can have
+}
+
+// Restore supplies the steps of StartRestore.
+type Restore struct {
+	// Plan decides on the project's name and limits. If it fails, nothing changes.
+	Plan func(context.Context, RestoreTarget) (tenancy.Project, Kept, error)
+	// Confirm, if set, runs for a project that was in use, once no node admits callers. If it fails, the project is reopened unchanged.
+	Confirm func(context.Context) error
+}
+
+// StartRestore closes a project to callers until EndRestore, and creates it if necessary. It deletes nothing. It may be called again.
+func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps Restore) error {
+	if _, err := tenancy.ParseProjectID(string(id)); err != nil {
+		return err
 	}
-	if err := p.Limits.Validate(); err != nil {
-		return fmt.Errorf("restore project %s: %w", p.ID, err)
-	}
-	err := r.editAny(ctx, p.ID, func(ctx context.Context, e entry) error {
+	return r.editAny(ctx, id, func(ctx context.Context, e entry) error {
 		if e.rec != nil && e.rec.Deleting {
 			return fmt.Errorf("%w: it is being deleted", tenancy.ErrUnavailable)
 		}
-		was := e.footprint()
 		if err := r.scan(ctx); err != nil {
 			return err
 		}
-		if all := r.used() - was + p.Limits.Footprint(); all > r.opts.TotalBytes {
-			return fmt.Errorf("%w: projects would hold %d of %d bytes", ErrFull, all, r.opts.TotalBytes)
-		}
-		_, err := r.write(ctx, p.ID, e.revision, record{
-			Name: p.Name, Limits: limits{}.as(p.Limits), BoundOnly: p.BoundOnly, Restoring: true, Created: time.Now().UTC().Truncate(time.Second),
-		})
+		target := e.restoreTarget(id, r.opts.TotalBytes-r.used())
+		p, kept, err := steps.Plan(ctx, target)
 		if err != nil {
 			return err
 		}
-		// Other nodes admit callers until they have read the record.
-		select {
-		case <-time.After(2 * refreshEvery):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		if err := r.opts.Remove(ctx, p.ID); err != nil {
+		if err := p.Limits.Validate(); err != nil {
 			return err
+		}
+		if p.Limits.Footprint() > target.Room {
+			return fmt.Errorf("%w: the project needs %d bytes and %d are available", ErrFull, p.Limits.Footprint(), target.Room)
+		}
+		rec := record{Created: time.Now().UTC().Truncate(time.Second)}
+		if e.rec != nil {
+			rec = *e.rec
+		}
+		rec.Name, rec.Limits, rec.BoundOnly, rec.Applied = p.Name, rec.Limits.as(p.Limits), p.BoundOnly, nil
+		rec.Restoring, rec.RestoreID, rec.Kept = true, rand.Text(), kept
+		closed, err := r.write(ctx, id, e.revision, rec)
+		if err != nil {
+			return err
+		}
+		if e.usable() {
+			if err := confirmClosed(ctx, steps); err != nil {
+				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), admitWithin)
+				defer cancel()
+				_, failed := r.write(ctx, id, closed.revision, *e.rec)
+				return errors.Join(err, failed)
+			}
 		}
 		return r.opts.Provision(ctx, p)
 	})
+}
+
+func (e entry) restoreTarget(id tenancy.ProjectID, unreserved int64) RestoreTarget {
+	t := RestoreTarget{Room: max(unreserved, 0) + e.footprint()}
+	if e.rec != nil && (e.usable() || e.rec.Restoring) {
+		t.Current, t.Restored = new(e.wanted(id)), e.rec.RestoreID != ""
+		if e.rec.Restoring {
+			t.Interrupted = new(e.rec.Kept)
+		}
+	}
+	return t
+}
+
+func confirmClosed(ctx context.Context, steps Restore) error {
+	if !streams.Sleep(ctx, 2*refreshEvery) { // other nodes admit callers until they have read the record
+		return context.Cause(ctx)
+	}
+	if steps.Confirm == nil {
+		return nil
+	}
+	return steps.Confirm(ctx)
+}
+
+// BeginRestore is StartRestore for a project that keeps nothing: it deletes everything that the project has stored.
+func (r *Registry) BeginRestore(ctx context.Context, p tenancy.Project) error {
+	err := r.StartRestore(ctx, p.ID, Restore{Plan: func(context.Context, RestoreTarget) (tenancy.Project, Kept, error) { return p, Kept{}, nil }})
+	if err == nil {
+		err = r.opts.Remove(ctx, p.ID)
+	}
+	if err == nil {
+		err = r.opts.Provision(ctx, p)
+	}
 	if err != nil {
 		return fmt.Errorf("restore project %s: %w", p.ID, explain(err))
 	}
@@ -65,18 +137,32 @@ func (r *Registry) EndRestore(ctx context.Context, id tenancy.ProjectID) error {
 		}
 		rec := *e.rec
 		applied := rec.Limits
-		rec.Restoring, rec.Applied, rec.Layout = false, &applied, tenancy.Layout
+		rec.Restoring, rec.Kept, rec.Applied, rec.Layout = false, Kept{}, &applied, tenancy.Layout
 		_, err := r.write(ctx, id, e.revision, rec)
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("end the restore of project %s: %w", id, explain(err))
+		return fmt.Errorf("finish the restore of project %s: %w", id, explain(err))
 	}
 	return nil
 }
 
-// Restoring reports whether the project is between BeginRestore and EndRestore.
+// Restoring reports whether the project is being restored, according to this node's cache.
 func (r *Registry) Restoring(id tenancy.ProjectID) bool {
 	e := r.get(id)
 	return e.rec != nil && e.rec.Restoring
+}
+
+// RestoreState reads from the leader whether the project is being restored, and what it keeps.
+func (r *Registry) RestoreState(ctx context.Context, id tenancy.ProjectID) (kept Kept, restoring bool, err error) {
+	e, err := r.read(ctx, id)
+	if err != nil || e.rec == nil {
+		return Kept{}, false, err
+	}
+	return e.rec.Kept, e.rec.Restoring && !e.rec.Deleting, nil
+}
+
+// restoredSince reports whether a restore has started or ended since the old entry.
+func (e entry) restoredSince(old entry) bool {
+	return e.rec != nil && old.rec != nil && (e.rec.RestoreID != old.rec.RestoreID || e.rec.Restoring != old.rec.Restoring)
 }

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -59,5 +60,20 @@ func TestARestoreThatIsGivenUpCanBeDeleted(t *testing.T) {
 	}
 	if r.Restoring(p.ID) {
 		t.Error("the project without room is there")
+	}
+}
+
+func TestAnUnconfirmedRestoreReopensTheProject(t *testing.T) {
+	r, id, inUse := newService().open(t, 0, nil), newID(), errors.New("a queue was created")
+	mustAdmit(t, r, id)
+	before, _ := r.Project(id)
+	err := r.StartRestore(t.Context(), id, Restore{
+		Plan: func(context.Context, RestoreTarget) (tenancy.Project, Kept, error) {
+			return tenancy.Project{ID: id, Name: "other", Limits: small()}, Kept{}, nil
+		},
+		Confirm: func(context.Context) error { return inUse },
+	})
+	if after, closed := r.Project(id); !errors.Is(err, inUse) || closed != nil || after != before {
+		t.Errorf("after %v the project is %+v, %v; want %+v", err, after, closed, before)
 	}
 }

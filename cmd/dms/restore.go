@@ -1,0 +1,184 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/deploy/backup"
+	"dms/tenancy"
+
+	"github.com/spf13/cobra"
+)
+
+// restoreOptions are the flags of dms restore.
+type restoreOptions struct {
+	to                      reached
+	from, as, queue, rename string
+	projects                []string
+	list, verify            bool
+}
+
+func newRestore() *cobra.Command {
+	var o restoreOptions
+	cmd := &cobra.Command{
+		Use:   "restore --from LOCATION",
+		Short: "Restore projects or one queue from a backup, or verify a backup",
+		Long: `Restore projects from a backup into a running service. Checksums are verified before
+anything changes.
+
+A project is restored only if it does not exist or has no queues, and it is unavailable
+until the restore completes. Run the command again after an interruption. An existing
+project keeps its access keys, alarms, limits and audit trail; a project that a new cluster
+has only just created gets those of the backup. If the data fits on the disks but the old
+quota does not, the quota is lowered.
+
+With --queue, one queue is added to a project that stays in use, with its consumer groups,
+dead letters and delayed messages. The queue and its groups keep their names and get new IDs.
+
+See "dms backup --help" for S3 settings.`,
+		Example: `  # Verify a backup; this needs no running service
+  dms restore --from /backups/monday --verify
+
+  # Restore all projects
+  dms restore --config /etc/dms/dms.yaml --from s3://backups/dms/monday
+
+  # Restore a deleted queue
+  dms restore --config /etc/dms/dms.yaml --from /backups/monday --project 8f14e45fceea167a5a36dedd4bea2543 --queue orders`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
+	}
+	o.to.flags(cmd)
+	cmd.Flags().StringVar(&o.from, "from", "", "location of the backup: a directory or s3://bucket/prefix")
+	cmd.Flags().StringSliceVar(&o.projects, "project", nil, "ID of a project in the backup; repeatable (default: all projects)")
+	cmd.Flags().StringVar(&o.as, "as", "", "restore one project under this ID, without its access keys, alarms and audit trail")
+	cmd.Flags().StringVar(&o.queue, "queue", "", "restore only the queue with this name, into a live project")
+	cmd.Flags().StringVar(&o.rename, "rename", "", "new name for the queue selected with --queue")
+	cmd.Flags().BoolVar(&o.list, "list", false, "list the projects in the backup; restore nothing")
+	cmd.Flags().BoolVar(&o.verify, "verify", false, "verify the checksums of the backup; restore nothing")
+	return cmd
+}
+
+func (o *restoreOptions) run(cmd *cobra.Command) error {
+	if o.queue == "" && (o.rename != "" || cmd.Flags().Changed("queue")) {
+		return usage("specify the name of a queue with --queue")
+	}
+	store, err := backup.OpenStoreTrusting(o.from, o.to.CertFile)
+	if err != nil {
+		return usage("--from: " + err.Error())
+	}
+	index, err := backup.Open(cmd.Context(), store)
+	if err != nil {
+		return err
+	}
+	if o.list {
+		if err := listBackup(cmd, index); err != nil || !o.verify {
+			return err
+		}
+	}
+	projects, err := o.selectProjects(index)
+	if err != nil {
+		return err
+	}
+	if o.verify {
+		if _, err = o.verifyAll(cmd, store, projects); err == nil {
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Verified %s: all checksums of the selected data match\n", store)
+		}
+		return err
+	}
+	client, err := o.to.client(cmd)
+	if err != nil {
+		return err
+	}
+	verified, err := o.verifyAll(cmd, store, projects)
+	if err != nil {
+		return fmt.Errorf("%w\nnothing was changed; use --project or --queue to restore the intact parts", err)
+	}
+	if o.queue != "" {
+		return o.restoreQueue(cmd, client, verified[0], o.target(projects[0]))
+	}
+	return o.restoreProjects(cmd, client, projects, verified)
+}
+
+func (o *restoreOptions) target(p *backup.Project) tenancy.ProjectID {
+	return cmp.Or(tenancy.ProjectID(strings.TrimSpace(o.as)), p.ID)
+}
+
+func (o *restoreOptions) selectProjects(index *backup.Index) ([]*backup.Project, error) {
+	wanted, err := parseProjects(o.projects)
+	if err == nil {
+		_, err = parseProjects(strings.Fields(o.as))
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range wanted {
+		if index.Project(id) == nil {
+			return nil, fmt.Errorf("the backup has no project %s; use --list to see its projects", id)
+		}
+	}
+	selected := slices.DeleteFunc(slices.Clone(index.Projects), func(p *backup.Project) bool { return len(wanted) > 0 && !slices.Contains(wanted, p.ID) })
+	if (o.as != "" || o.queue != "") && len(selected) != 1 {
+		return nil, usage("--as and --queue require exactly one --project")
+	}
+	return selected, nil
+}
+
+func (o *restoreOptions) verifyAll(cmd *cobra.Command, store backup.Store, projects []*backup.Project) ([]*backup.Verified, error) {
+	verified, failed := make([]*backup.Verified, len(projects)), make([]error, len(projects))
+	for i, p := range projects {
+		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.Ended.Format(time.RFC3339))
+		verified[i], failed[i] = backup.Verify(cmd.Context(), store, p, o.queue, func(line string) { cmd.PrintErrln(line) })
+	}
+	return verified, errors.Join(failed...)
+}
+
+// restoreProjects continues with the next project if one cannot be restored.
+func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Client, projects []*backup.Project, verified []*backup.Verified) error {
+	var failed []error
+	for i, p := range projects {
+		if err := client.RestoreProject(cmd.Context(), verified[i], o.target(p), verified[i+1:]); err != nil {
+			failed = append(failed, err)
+		}
+	}
+	if len(failed) > 0 {
+		return fmt.Errorf("%d of %d projects were not restored: %w", len(failed), len(projects), errors.Join(failed...))
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Restored %d projects\n", len(projects))
+	return err
+}
+
+func (o *restoreOptions) restoreQueue(cmd *cobra.Command, client *backup.Client, v *backup.Verified, id tenancy.ProjectID) error {
+	q, err := client.RestoreQueue(cmd.Context(), v, id, o.rename)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("Restored queue %s with the new ID %s\n", cmp.Or(o.rename, o.queue), q.ID)
+	for _, name := range slices.Sorted(maps.Keys(q.Groups)) {
+		text += fmt.Sprintf("  group %s: %s\n", name, q.Groups[name])
+	}
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), text+"Update the clients, access keys and alarms that refer to the old IDs.")
+	return err
+}
+
+func listBackup(cmd *cobra.Command, index *backup.Index) error {
+	out := cmd.OutOrStdout()
+	if _, err := fmt.Fprintf(out, "taken by dms %s, as of %s\n", index.Version, index.AsOf().Format(time.RFC3339)); err != nil {
+		return err
+	}
+	for _, p := range index.Projects {
+		var messages, bytes uint64
+		for _, s := range p.Streams {
+			messages += s.Messages
+			bytes += s.Bytes
+		}
+		if _, err := fmt.Fprintf(out, "%s  %8.1f MB  %9d records  %s  %s\n", p.ID, float64(bytes)/1e6, messages, p.Ended.Format(time.RFC3339), p.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"dms/facade"
+	"dms/facade/limit"
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/audit"
+	"dms/tenancy/streams"
+)
+
+// Actions in the audit trail.
+const (
+	ActionBackup       = "createBackup"
+	ActionStartRestore = "startRestore"
+	ActionRestore      = "restoreProject"
+	ActionRestoreQueue = "restoreQueue"
+)
+
+// Guard connects the backup routes to the service's audit trail and limits. All fields are optional.
+type Guard struct {
+	Audit facade.Audit
+	// Spend marks a credential as used on all nodes, and reports whether this is its first use.
+	Spend             func(ctx context.Context, id string, life time.Duration) (bool, error)
+	Proxies           limit.Proxies
+	FailuresPerSecond int // rejected credentials per address; 0 means no limit
+}
+
+// spentFor covers the whole validity of a credential from a client whose clock is ahead.
+const spentFor = 2*goodFor + time.Minute
+
+// spentSet holds the valid credentials that this node has seen within spentFor.
+type spentSet struct {
+	mu    sync.Mutex
+	seen  map[string]time.Time
+	swept time.Time
+}
+
+func (s *spentSet) add(id string) (first bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.swept) > goodFor {
+		maps.DeleteFunc(s.seen, func(_ string, at time.Time) bool { return time.Since(at) > spentFor })
+		s.swept = time.Now()
+	}
+	_, again := s.seen[id]
+	s.seen[id] = time.Now()
+	return !again
+}
+
+var errReplayed = errors.New("the credential has already been used")
+
+// admit authenticates a request.
+func (h *server) admit(w http.ResponseWriter, r *http.Request) error {
+	source := limit.Source(h.Proxies.Client(r))
+	if wait, ok := h.failures.Allowed(source, time.Now()); !ok {
+		w.Header().Set("Retry-After", strconv.FormatInt(max(limit.Seconds(wait), 1), 10))
+		return dms.Errorf(dms.TooManyRequests, "too many requests with invalid credentials from this address; retry later")
+	}
+	id, err := h.credential.check(r)
+	if err == nil && !h.firstUse(r.Context(), id) {
+		err = errReplayed
+	}
+	if err != nil {
+		h.failures.Failed(source, time.Now())
+		return dms.Errorf(dms.TokenInvalid, "%v", err)
+	}
+	return nil
+}
+
+// firstUse falls back on this node's memory if the cluster cannot store anything, because backups must work on full disks.
+func (h *server) firstUse(ctx context.Context, id string) bool {
+	if first := h.spent.add(id); !first || h.Spend == nil {
+		return first
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.HoldFor)
+	defer cancel()
+	first, err := h.Spend(ctx, id, spentFor)
+	if err != nil {
+		h.log.WarnContext(ctx, "failed to store a used backup credential; only this node rejects its reuse", "err", err)
+	}
+	return first || err != nil
+}
+
+// reject responds with an error, and counts a rejection in the service's audit trail.
+func (h *server) reject(w http.ResponseWriter, r *http.Request, action string, err error) {
+	code := dms.Unavailable
+	if own, ok := errors.AsType[*dms.Error](err); ok {
+		code = own.Code
+	}
+	err = dms.Errorf(code, "%v", err) // the operator gets the whole cause
+	if status, published := facade.Published(err); h.Audit != nil && status < http.StatusInternalServerError {
+		count := audit.Count{Action: action, Code: published}
+		count.Target, _ = tenancy.ParseProjectID(r.PathValue("project")) // empty if there is none
+		if source := limit.Source(h.Proxies.Client(r)); source.IsSingleIP() {
+			count.Source = source.Addr().String()
+		} else if source.IsValid() {
+			count.Source = source.String()
+		}
+		h.Audit.Note(audit.Service, audit.Refusal, count)
+	}
+	facade.Refuse(w, r, err)
+}
+
+// auditReady fails if a restore could not be recorded.
+func (h *server) auditReady(ctx context.Context) error {
+	if h.Audit == nil {
+		return nil
+	}
+	return h.Audit.Ready(ctx, audit.Service)
+}
+
+// record writes the outcome of an action to the service's audit trail, and to the project's unless the project is closed. A rejected
+// request has changed nothing and gets no record. The trail retries a record that it cannot store at once.
+func (h *server) record(r *http.Request, action string, object audit.Object, outcome error) {
+	record := audit.Record{Time: time.Now().UTC(), Kind: audit.Change, Actor: audit.Actor{Subject: "cluster-keys"}, Action: action, Object: object, Status: http.StatusOK}
+	if outcome != nil {
+		record.Status, record.Code = facade.Published(outcome)
+	}
+	if h.Audit == nil || outcome != nil && record.Status < http.StatusInternalServerError {
+		return
+	}
+	if address := h.Proxies.Client(r); address.IsValid() {
+		record.Source = address.String()
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), streams.HoldFor)
+	defer cancel()
+	err := h.Audit.Write(ctx, audit.Service, record)
+	if closed := action == ActionStartRestore || action == ActionRestore && outcome != nil; !closed {
+		record.Object.Project = ""
+		err = errors.Join(err, h.Audit.Write(ctx, object.Project, record))
+	}
+	if err != nil {
+		h.log.WarnContext(ctx, "failed to write an audit record; it will be retried", "action", action, "project", object.Project, "err", err)
+	}
+}

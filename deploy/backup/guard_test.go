@@ -1,0 +1,73 @@
+package backup_test
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"dms/deploy/backup"
+	"dms/facade"
+	"dms/tenancy"
+	"dms/tenancy/audit"
+)
+
+func TestCredentialCoversTheBody(t *testing.T) {
+	s := &service{n: 10}
+	client, _ := serve(t, s, nil)
+	folder := backup.Folder(t.TempDir())
+	index, err := client.Take(t.Context(), folder, "1", nil)
+	must(t, err)
+	for old, changed := range map[string]string{`"key":"K"`: `"key":"X"`, `"first":3`: `"first":4`} {
+		altered := intercepted(*client, func(_ *http.Request, body []byte) []byte { return bytes.Replace(body, []byte(old), []byte(changed), 1) })
+		contains(t, fmt.Sprint(altered.Restore(t.Context(), folder, index.Project(project), project)), "401", "signature")
+	}
+	restoreAll(t, backup.Legacy(*client), s, folder)
+}
+
+type refusals struct {
+	facade.Audit
+	counts []audit.Count
+}
+
+func (r *refusals) Note(trail tenancy.ProjectID, kind audit.Kind, c audit.Count) {
+	if trail == audit.Service && kind == audit.Refusal {
+		r.counts = append(r.counts, c)
+	}
+}
+
+func TestRejectedCredentialsAreCountedAndLimited(t *testing.T) {
+	client, _ := serve(t, &service{}, nil)
+	trail := &refusals{}
+	h := backup.NewGuardedHandler(&service{}, client.Credential, slog.New(slog.DiscardHandler), backup.Guard{Audit: trail, FailuresPerSecond: 1})
+	statuses := make(map[int]int)
+	for range 100 {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, backup.Path+"/"+string(project), nil))
+		statuses[w.Code]++
+	}
+	if statuses[401] == 0 || statuses[429] == 0 || len(trail.counts) != 100 {
+		t.Fatalf("statuses %v, %d counted; want 401 and 429, and all counted", statuses, len(trail.counts))
+	}
+	if c := trail.counts[0]; c.Action != backup.ActionBackup || c.Target != project || c.Source == "" || c.Code == "" {
+		t.Errorf("counted as %+v", c)
+	}
+}
+
+func TestOlderNodeIsBackedUpButNotRestoredTo(t *testing.T) {
+	client, _ := serve(t, &service{n: 10}, func(h http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if len(r.Header.Get("Authorization")) > 100 { // it has a body key
+				w.WriteHeader(http.StatusUnauthorized)
+				return
+			}
+			h.ServeHTTP(w, r)
+		})
+	})
+	folder := backup.Folder(t.TempDir())
+	index, err := client.Take(t.Context(), folder, "1", nil)
+	must(t, err)
+	contains(t, fmt.Sprint(client.Restore(t.Context(), folder, index.Project(project), project)), "upgrade all nodes")
+}

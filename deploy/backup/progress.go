@@ -1,0 +1,47 @@
+package backup
+
+import (
+	"fmt"
+	"sync"
+	"time"
+)
+
+// progressEvery is the shortest interval between two progress lines.
+var progressEvery = 2 * time.Second
+
+// progress reports how many bytes of a backup's files have been processed. It is safe for concurrent use.
+type progress struct {
+	tell  func(string)
+	label string
+	total int64 // 0 if unknown
+
+	mu   sync.Mutex
+	done int64
+	told time.Time
+}
+
+func newProgress(tell func(string), label string, all []*Stream) *progress {
+	p := &progress{tell: tell, label: label, told: time.Now()}
+	for _, s := range all {
+		for _, part := range s.Parts {
+			p.total += part.Size
+		}
+	}
+	return p
+}
+
+func (p *progress) add(bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.done += bytes; time.Since(p.told) < progressEvery {
+		return
+	}
+	p.told = time.Now()
+	if done := min(p.done, p.total); p.total > 0 { // retries count twice
+		p.tell(fmt.Sprintf("%s %s of %s (%d%%)", p.label, megabytes(done), megabytes(p.total), 100*done/p.total))
+	} else {
+		p.tell(p.label + " " + megabytes(p.done))
+	}
+}
+
+func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }

@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+)
+
+// rewriter adapts the messages of a backup to the time of the restore, and reconciles streams that were read at different times.
+type rewriter struct {
+	*Verified
+	now time.Time
+	// age is added to the time of everything that expires, so that the time since the backup does not count towards retention.
+	age  time.Duration
+	last map[dms.GroupID]uint64 // the last sequence of each group's queue
+}
+
+func newRewriter(v *Verified) *rewriter {
+	r := &rewriter{Verified: v, now: time.Now(), age: time.Since(v.project.Ended), last: make(map[dms.GroupID]uint64)}
+	for _, q := range v.queues {
+		for _, g := range q.record.Groups {
+			r.last[g.ID] = q.stream.Last
+		}
+	}
+	return r
+}
+
+// rewrite changes a message of a stream, and reports whether to restore it.
+func (r *rewriter) rewrite(s *Stream, m *streams.Message) bool {
+	switch s.Config.Name {
+	case layout.AuditStream, layout.GroupsStream:
+	case layout.CtlStream:
+		r.rewriteRecord(m)
+	case layout.DelayStream:
+		return !r.moved[m.Subject[strings.LastIndexByte(m.Subject, '.')+1:]]
+	case layout.AsideStream:
+		return r.rewriteCopy(m)
+	default:
+		if r.couldMatchNew(s, *m) {
+			layout.Detach(m)
+		}
+		if s.Config.MaxAge > 0 {
+			m.Stored = m.Stored.Add(r.age)
+		}
+	}
+	return true
+}
+
+// couldMatchNew reports whether a different message could be discarded as a duplicate of m after the restore.
+func (r *rewriter) couldMatchNew(s *Stream, m streams.Message) bool {
+	if group, seq, isLetter := layout.LetterSource(m); isLetter {
+		return seq > r.last[group]
+	}
+	expired := r.now.Sub(m.Stored) - s.Config.Duplicates // for this long; adding the age would revive the ID
+	return expired > 0 && expired < r.age+clocksApart && layout.HasClientID(m)
+}
+
+// rewriteRecord marks a queue's record as restored. It also removes the processes that used the queue, which would prevent hibernation.
+func (r *rewriter) rewriteRecord(m *streams.Message) {
+	var record layout.Record
+	id, _ := layout.QueueOfRecord(m.Subject)
+	if q := r.queues[id]; q != nil && json.Unmarshal(m.Payload, &record) == nil {
+		record.Stream.Users = nil
+		if len(record.Groups) > 0 {
+			record.Restored = &layout.Restored{At: r.now.UnixMilli(), Last: q.stream.Last}
+		}
+		m.Payload = streams.JSON(record)
+	}
+}
+
+// rewriteCopy drops the copy of a message that was sent after its queue was read, because its sequence will be used again.
+func (r *rewriter) rewriteCopy(m *streams.Message) bool {
+	original, err := layout.OriginalOf(*m)
+	q := r.queues[ownerOf(m.Subject)]
+	if err != nil || q == nil || original.Seq > q.stream.Last {
+		return false
+	}
+	original.Stored = original.Stored.Add(r.age)
+	m.Header = layout.CopyOf(q.id, original).Header
+	return true
+}

@@ -1,0 +1,175 @@
+package backup
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"dms/mapping"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy"
+	"dms/tenancy/audit"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// RestoreRequest starts the restore of a project. Clients of earlier versions send only the ID, name, limits and BoundOnly.
+type RestoreRequest struct {
+	Project                             // without streams and settings
+	Bytes   int64                       `json:"bytes"`              // of the data, without the audit trail
+	Queues  int                         `json:"queues"`             // that have a stream
+	NoTrail bool                        `json:"no_trail,omitempty"` // no audit trail will be sent
+	Later   map[tenancy.ProjectID]int64 `json:"later,omitempty"`    // Bytes of the projects that are restored next
+}
+
+// RestorePlan is the node's response to a RestoreRequest.
+type RestorePlan struct {
+	Limits        Limits `json:"limits"`
+	KeepsLimits   bool   `json:"keeps_limits,omitempty"`
+	KeepsSettings bool   `json:"keeps_settings,omitempty"`
+	KeepsTrail    bool   `json:"keeps_trail,omitempty"`
+}
+
+type finished struct {
+	Left int `json:"left"`
+}
+
+// queueHead is the first line of a request that restores one queue.
+type queueHead struct {
+	Name   string        `json:"name"`
+	Stream Stream        `json:"stream"`
+	Record layout.Record `json:"record"`
+	Bytes  int64         `json:"bytes"`
+}
+
+const (
+	// finishLimit is how long a restore may wait for replication.
+	finishLimit = time.Hour
+	// maxHead limits the line before an archive.
+	maxHead = 8 << 20
+)
+
+func (h *server) begin(w http.ResponseWriter, r *http.Request) error {
+	var req RestoreRequest
+	id, err := readRequest(r, &req)
+	if err != nil {
+		return err
+	}
+	req.ID = id
+	if err := errors.Join(http.NewResponseController(w).SetWriteDeadline(time.Now().Add(finishLimit)), h.auditReady(r.Context())); err != nil {
+		return err
+	}
+	plan := RestorePlan{Limits: req.Limits}
+	if h.full != nil {
+		plan, err = h.full.StartRestore(r.Context(), req)
+	} else {
+		err = h.service.BeginRestore(r.Context(), req.Project)
+	}
+	if h.record(r, ActionStartRestore, audit.Object{Project: id}, err); err != nil {
+		return err
+	}
+	h.log.WarnContext(r.Context(), "restore started; the project is unavailable until it completes", "project", id, "client", r.RemoteAddr)
+	return answerJSON(w, plan)
+}
+
+// patient reads a body of any duration, as long as its sender does not stall.
+type patient struct {
+	io.Reader
+	control *http.ResponseController
+}
+
+func (p patient) Read(b []byte) (int, error) {
+	if err := errors.Join(p.control.SetReadDeadline(time.Now().Add(stallLimit)), p.control.SetWriteDeadline(time.Now().Add(finishLimit))); err != nil {
+		return 0, err
+	}
+	n, err := p.Reader.Read(b)
+	_ = p.control.SetReadDeadline(time.Time{}) // an expired deadline would cancel the request while the node works on it
+	return n, err
+}
+
+// readUpload decodes the first line of a request and returns the archive that follows it.
+func readUpload(w http.ResponseWriter, r *http.Request, head any) (tenancy.ProjectID, io.Reader, error) {
+	id, err := projectOf(r)
+	if err != nil {
+		return "", nil, err
+	}
+	body := patient{r.Body, http.NewResponseController(w)}
+	start := bufio.NewReader(io.LimitReader(body, maxHead))
+	line, err := start.ReadBytes('\n')
+	if err != nil {
+		return "", nil, err
+	}
+	if err := json.Unmarshal(line, head); err != nil {
+		return "", nil, dms.Errorf(dms.BadManageBody, "%v", err)
+	}
+	return id, io.MultiReader(start, body), nil
+}
+
+func (h *server) restore(w http.ResponseWriter, r *http.Request) error {
+	var s Stream
+	id, archive, err := readUpload(w, r, &s)
+	if err != nil {
+		return err
+	}
+	if s.Config.Name != r.PathValue("stream") {
+		return dms.Errorf(dms.BadManageBody, "the stream name %q does not match the URL", s.Config.Name)
+	}
+	if err := h.service.RestoreStream(r.Context(), id, s, archive); err != nil {
+		return err
+	}
+	return answerJSON(w, struct{}{})
+}
+
+func (h *server) finish(w http.ResponseWriter, r *http.Request) error {
+	var settings []Setting
+	id, err := readRequest(r, &settings)
+	if err != nil {
+		return err
+	}
+	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(finishLimit)); err != nil {
+		return err
+	}
+	left, err := h.service.FinishRestore(r.Context(), id, settings)
+	if h.record(r, ActionRestore, audit.Object{Project: id}, err); err != nil {
+		return err
+	}
+	return answerJSON(w, finished{Left: left})
+}
+
+// restoreQueue reads an archive that holds the messages of a queue and then its entries in the shared streams.
+func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) error {
+	if h.full == nil {
+		return errors.ErrUnsupported
+	}
+	var head queueHead
+	id, body, err := readUpload(w, r, &head)
+	if err != nil {
+		return err
+	}
+	if err := h.auditReady(r.Context()); err != nil {
+		return err
+	}
+	in, state := newArchiveReader(body), head.Stream.State()
+	load := func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error {
+		write := func(w io.Writer) error { return in.copyTo(w, state, rewrite) }
+		if err := pipe(write, func(archive io.Reader) error { return a.Restore(ctx, c, state, archive) }); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, finishLimit)
+		defer cancel()
+		return h.full.AwaitReplicas(ctx, id, c.Name, state.LastSeq)
+	}
+	restored, err := h.full.RestoreQueue(r.Context(), id, mapping.QueueBackup{
+		Name: head.Name, Config: head.Stream.Config, State: state, Record: head.Record, Bytes: head.Bytes, Load: load, Related: in.rest,
+	})
+	if h.record(r, ActionRestoreQueue, audit.Object{Project: id, Queue: string(restored.ID)}, err); err != nil {
+		return err
+	}
+	return answerJSON(w, restored)
+}

@@ -1,0 +1,203 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Verified is a project of a backup, or one of its queues, whose data has passed verification.
+type Verified struct {
+	from    Store
+	project *Project
+	streams []*Stream // to restore, with exact bounds and sizes
+	only    *savedQueue
+	queues  map[dms.QueueID]*savedQueue
+	moved   map[string]bool // IDs of queued messages that the backup may also hold as delayed
+}
+
+// savedQueue is a queue in a backup.
+type savedQueue struct {
+	id     dms.QueueID
+	name   string
+	stream *Stream // without parts if the queue was hibernating
+	record layout.Record
+}
+
+// Verify reads all data of a project in a backup, checks the checksums, and decodes every message. If queue is not empty, it reads
+// only what the queue with that name needs. It reports progress to tell.
+func Verify(ctx context.Context, from Store, p *Project, queue string, tell func(string)) (*Verified, error) {
+	v := &Verified{from: from, project: p, queues: make(map[dms.QueueID]*savedQueue), moved: make(map[string]bool)}
+	for _, s := range p.Streams {
+		v.streams = append(v.streams, new(*s))
+	}
+	err := v.findQueues(ctx)
+	if err == nil && queue != "" {
+		err = v.selectQueue(queue)
+	}
+	progress := newProgress(tell, fmt.Sprintf("project %s: verified", p.ID), v.streams)
+	for _, s := range v.streams {
+		if err == nil {
+			err = v.measure(ctx, s, progress)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("project %s: %w", p.ID, err)
+	}
+	return v, nil
+}
+
+// Bytes returns the storage that the data needs, without the audit trail.
+func (v *Verified) Bytes() (total int64) {
+	for _, s := range v.streams {
+		if s.Config.Name != layout.AuditStream {
+			total += int64(s.Bytes)
+		}
+	}
+	return total
+}
+
+func (v *Verified) stream(name string) *Stream {
+	if i := slices.IndexFunc(v.streams, func(s *Stream) bool { return s.Config.Name == name }); i >= 0 {
+		return v.streams[i]
+	}
+	return &Stream{}
+}
+
+// findQueues collects the queues from their streams and records.
+func (v *Verified) findQueues(ctx context.Context) error {
+	records := make(map[dms.QueueID]layout.Record)
+	err := v.each(ctx, v.stream(layout.CtlStream), func(int64) {}, func(m streams.Message) error {
+		var r layout.Record
+		if id, ok := layout.QueueOfRecord(m.Subject); ok && json.Unmarshal(m.Payload, &r) == nil {
+			records[id] = r
+		}
+		return nil
+	})
+	add := func(s *Stream) {
+		if id, ok := layout.ParseStreamName(s.Config.Name); ok {
+			q, _ := layout.ParseQueueConfig(dms.QueueRef{}, s.Config) // an unreadable queue has no name
+			v.queues[id] = &savedQueue{id: id, name: q.Name, stream: s, record: records[id]}
+		}
+	}
+	for _, r := range records {
+		if config, err := r.Stream.NextConfig(); err == nil {
+			add(&Stream{Config: config, First: config.FirstSeq, Last: config.FirstSeq - 1})
+		}
+	}
+	for _, s := range v.streams {
+		add(s)
+	}
+	return err
+}
+
+// selectQueue narrows the streams to that of one queue, followed by the shared ones in the order in which a node needs them.
+func (v *Verified) selectQueue(name string) error {
+	var names []string
+	for _, q := range v.queues {
+		if _, number, _ := layout.ParseNumberedStream(q.stream.Config.Name); number > q.record.Stream.Number && !q.record.Stream.Asleep() {
+			continue // left by an unfinished restore
+		}
+		if names = append(names, q.name); q.name == name {
+			v.only = q
+		}
+	}
+	if v.only == nil {
+		slices.Sort(names)
+		return fmt.Errorf("the backup has no queue %q; it has %q", name, names)
+	}
+	v.streams = []*Stream{v.only.stream, v.stream(layout.GroupsStream), v.stream(layout.DeadStream), v.stream(layout.AsideStream), v.stream(layout.DelayStream)}
+	return nil
+}
+
+const (
+	// storedOverhead is the size of a JetStream record without subject, header and payload.
+	storedOverhead = 34
+	// clocksApart is the largest expected clock difference between nodes.
+	clocksApart = time.Minute
+)
+
+// measure verifies a stream and sets its exact size. A queue is made to start after its last gap. Backups of earlier versions have
+// gaps where a purge overtook the copy, and consumers would stop at them.
+func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) error {
+	id, isQueue := layout.ParseStreamName(s.Config.Name)
+	delayed, moved := v.stream(layout.DelayStream), make(map[string]bool)
+	s.First, s.Messages, s.Bytes = max(s.First, 1), 0, 0
+	var skipped uint64
+	expect := func(seq uint64) {
+		if isQueue && seq != s.First+s.Messages {
+			skipped += seq - s.First
+			s.First, s.Messages, s.Bytes = seq, 0, 0
+			clear(moved)
+		}
+	}
+	err := v.each(ctx, s, progress.add, func(m streams.Message) error {
+		expect(m.Seq)
+		s.Messages++
+		s.Bytes += uint64(storedOverhead + len(m.Subject) + len(m.StoredHeader()) + len(m.Payload))
+		if isQueue && len(delayed.Parts) > 0 && m.Stored.After(delayed.Begun.Add(-clocksApart)) && len(v.moved)+len(moved) < maxMoved {
+			moved[m.Header.Get(jetstream.MsgIDHeader)] = true
+		}
+		return nil
+	})
+	if err != nil && isQueue {
+		return fmt.Errorf("queue %q: %w", v.queues[id].name, err)
+	}
+	if expect(s.Last + 1); skipped > 0 {
+		progress.tell(fmt.Sprintf("warning: queue %q: skipping %d messages that were removed from it while the backup ran", v.queues[id].name, skipped))
+	}
+	maps.Copy(v.moved, moved)
+	return err
+}
+
+// maxMoved limits the IDs kept for a project, at about 100 bytes each. Beyond it a delayed message may be restored twice.
+const maxMoved = 1 << 20
+
+// each calls f with the messages of a stream that belong to the selection, and read with the size of each part.
+func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func(streams.Message) error) error {
+	next := s.First
+	for _, p := range s.Parts {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		part, err := v.from.Read(ctx, fileName(p.File), p.At, p.Size)
+		if err != nil {
+			return err
+		}
+		if sum(part) != p.Sum {
+			return fmt.Errorf("%s in %s is corrupt or truncated: checksum mismatch at offset %d", fileName(p.File), v.from, p.At)
+		}
+		err = readPart(part, func(m streams.Message) error {
+			if m.Seq < next || m.Seq > s.Last || v.only != nil && ownerOf(m.Subject) != v.only.id {
+				return nil
+			}
+			next = m.Seq + 1
+			return f(m)
+		})
+		if err != nil {
+			return err
+		}
+		read(p.Size)
+	}
+	return nil
+}
+
+// ownerOf returns the queue that a stored message belongs to. In every subject, the queue's ID is the first ID.
+func ownerOf(subject string) dms.QueueID {
+	for token := range strings.SplitSeq(subject, ".") {
+		if len(token) == 32 {
+			return dms.QueueID(layout.Hyphenate(token))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,144 @@
+package mapping
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+)
+
+// destinations returns the streams to which messages can have moved from a stream since the round began.
+func (c *copying) destinations(ctx context.Context, name string) (next []string, err error) {
+	var sources []string
+	switch name {
+	case layout.AuditStream:
+		return nil, nil
+	case layout.DelayStream:
+		return c.queues, nil
+	case layout.DeadStream:
+		return c.jobDestinations(ctx, func(j layout.Job) bool { return !j.Request.Queued })
+	case layout.AsideStream:
+		sources = c.queues
+	default:
+		sources, next = []string{name}, []string{layout.AsideStream}
+	}
+	var ids []dms.QueueID
+	for _, source := range sources {
+		id, _ := layout.ParseStreamName(source)
+		targets, err := c.deadLetterStreams(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		ids, next = append(ids, id), append(next, targets...)
+	}
+	targets, err := c.jobDestinations(ctx, func(j layout.Job) bool { return j.Request.Queued && slices.Contains(ids, j.Queue) })
+	return append(next, targets...), err
+}
+
+// deadLetterStreams returns the streams that receive the dead letters of a queue. It returns errQueuesChanged if the copied record
+// lacks a group or a setting that decides where messages go, or whether they are found there.
+func (c *copying) deadLetterStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
+	q, err := c.ExistingQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id})
+	var record *layout.Record
+	if err == nil {
+		record, err = c.FreshRecord(ctx, q)
+	}
+	if project.Has(err, dms.QueueNotFound) || project.Unreadable(err) {
+		return c.queueStreams(ctx, "")
+	}
+	if err != nil {
+		return nil, err
+	}
+	copied, then, now := cmp.Or(c.records[id], &layout.Record{}), q.Queue, q.Queue
+	copied.Attributes.Apply(&then)
+	record.Attributes.Apply(&now)
+	changed := slices.ContainsFunc(record.Groups, func(g layout.Group) bool {
+		old := copied.Find(g.ID)
+		return old == nil || old.Redriven != g.Redriven
+	})
+	if changed || !maps.Equal(then.SQS, now.SQS) {
+		return nil, errQueuesChanged
+	}
+	var next []string
+	if target := dms.QueueID(now.SQS[dms.SQSDeadQueue]); target != "" {
+		next, err = c.queueStreams(ctx, target)
+	}
+	return append(next, layout.DeadStream), err
+}
+
+// queueStreams returns the stream of a queue if it has one, or the streams of all queues if id is empty.
+func (c *copying) queueStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
+	subject := layout.QueuePrefixSubject
+	if id != "" {
+		subject = layout.QueueSubjects(id)
+	}
+	names, err := c.Names(ctx, subject)
+	if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(c.queues, name) }) {
+		return nil, errQueuesChanged
+	}
+	return names, err
+}
+
+// jobDestinations returns the streams to which the selected jobs can have written during the round.
+func (c *copying) jobDestinations(ctx context.Context, selected func(layout.Job) bool) (next []string, err error) {
+	jobs, err := c.recentJobs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, j := range jobs {
+		var targets []string
+		switch {
+		case !selected(j):
+		case j.Request.Target == dms.ToGroup:
+			targets, err = c.deadLetterStreams(ctx, j.Queue)
+		case j.Request.Target == dms.ToQueue:
+			targets, err = c.queueStreams(ctx, j.Queue)
+		default:
+			targets, err = c.queueStreams(ctx, j.Request.Other)
+		}
+		if err != nil {
+			return nil, err
+		}
+		next = append(next, targets...)
+	}
+	return next, nil
+}
+
+// jobLingers is how long a job can still move messages after it has ended: a cancelled job finishes its step, and clocks differ.
+const jobLingers = time.Minute
+
+// noteOldJobs excludes from the round the jobs that can no longer move messages.
+func (c *copying) noteOldJobs(ctx context.Context) error {
+	c.oldJobs = make(map[dms.JobID]bool)
+	jobs, err := c.recentJobs(ctx)
+	for id, j := range jobs {
+		c.oldJobs[id] = j.Ended() && time.Since(time.UnixMilli(j.Updated)) > jobLingers
+	}
+	return err
+}
+
+func (c *copying) recentJobs(ctx context.Context) (map[dms.JobID]layout.Job, error) {
+	ids, err := c.jobIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	jobs := make(map[dms.JobID]layout.Job)
+	for _, id := range ids {
+		if c.oldJobs[id] {
+			continue
+		}
+		j, revision, err := c.readJob(ctx, id)
+		if err != nil && !project.Unreadable(err) {
+			return nil, err
+		}
+		if revision > 0 {
+			jobs[id] = j
+		}
+	}
+	return jobs, nil
+}

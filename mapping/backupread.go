@@ -1,0 +1,131 @@
+package mapping
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// copyAtOnce and copyBytes limit one read of a backup.
+const (
+	copyAtOnce = 1000
+	copyBytes  = 4 << 20
+)
+
+// read copies the new messages of a stream. It reports whether any were removed before they could be copied.
+func (c *copying) read(ctx context.Context, name string) (missed bool, err error) {
+	missed, err = c.readExisting(ctx, name)
+	if streams.NoStream(err) || project.Has(err, dms.QueueNotFound) {
+		_, missed = c.copied[name]
+		delete(c.copied, name)
+		return missed, nil
+	}
+	return missed, err
+}
+
+func (c *copying) readExisting(ctx context.Context, name string) (missed bool, err error) {
+	begun := time.Now()
+	info, err := c.Info(ctx, name, nil)
+	if err != nil {
+		return false, err
+	}
+	one := c.copied[name]
+	if one == nil {
+		one = &BackedUp{Begun: begun, First: max(info.State.FirstSeq, 1)}
+		c.copied[name] = one
+	}
+	one.Config, one.Created, one.Messages, one.Bytes = info.Config, info.Created, info.State.Msgs, info.State.Bytes
+	switch name {
+	case layout.GroupsStream:
+		one.Last, err = c.CopyJournals(ctx, func(all []streams.Message) error { return c.take(name, false, all) })
+	case layout.CtlStream:
+		one.Last, err = c.readRecords(ctx)
+	default:
+		var gapEnd uint64
+		gapEnd, err = c.readMessages(ctx, name, info.State)
+		one.Last, missed = max(one.Last, info.State.LastSeq), gapEnd > 0
+		if _, isQueue := layout.ParseStreamName(name); isQueue { // readers treat a gap inside a queue as corruption
+			one.First = max(one.First, gapEnd+1)
+		}
+	}
+	one.First = min(one.First, one.Last+1)
+	return missed, err
+}
+
+// readRecords copies all records of the project. A record that changes meanwhile is found again at a later sequence.
+func (c *copying) readRecords(ctx context.Context) (last uint64, err error) {
+	for {
+		next, err := c.Next(ctx, layout.CtlStream, ">", last+1)
+		if err != nil || next == nil {
+			return last, err
+		}
+		if id, ok := layout.QueueOfRecord(next.Subject); ok {
+			if r := new(layout.Record); json.Unmarshal(next.Payload, r) == nil {
+				c.records[id] = r
+			}
+		}
+		if err := c.take(layout.CtlStream, false, []streams.Message{*next}); err != nil {
+			return 0, err
+		}
+		last = next.Seq
+	}
+}
+
+// readMessages copies a stream up to the last sequence of the state. It returns the highest sequence that was missing, or 0.
+func (c *copying) readMessages(ctx context.Context, name string, state jetstream.StreamState) (gapEnd uint64, err error) {
+	for c.last[name] < state.LastSeq {
+		got, err := c.readBatch(ctx, name, max(c.last[name]+1, state.FirstSeq), state.LastSeq)
+		if err != nil {
+			return 0, err
+		}
+		got = slices.DeleteFunc(got, func(m streams.Message) bool { return m.Seq > state.LastSeq })
+		if len(got) == 0 {
+			c.last[name] = state.LastSeq
+			return state.LastSeq, nil
+		}
+		for _, m := range got {
+			if m.Seq > c.last[name]+1 {
+				gapEnd = m.Seq - 1
+			}
+			c.last[name] = m.Seq
+		}
+		if err := c.take(name, false, got); err != nil {
+			return 0, err
+		}
+	}
+	return gapEnd, nil
+}
+
+// readBatch reads the next messages of a stream. In a queue it skips only messages that all replicas have removed.
+func (c *copying) readBatch(ctx context.Context, name string, from, last uint64) ([]streams.Message, error) {
+	id, isQueue := layout.ParseStreamName(name)
+	queue := dms.QueueRef{Project: c.ID, Queue: id}
+	for from <= last {
+		got, err := c.ScanToEnd(ctx, name, ">", from, copyAtOnce, copyBytes)
+		if err != nil || !isQueue {
+			return got, err
+		}
+		if got, err = c.FillGap(ctx, queue, from, got); err != nil || len(got) > 0 {
+			return got, err
+		}
+		first, err := c.FirstSeq(ctx, queue)
+		if err != nil {
+			return nil, err
+		}
+		if first <= from {
+			if got, err = c.ReadFromOthers(ctx, queue, from, from); err != nil || len(got) > 0 {
+				return got, err
+			}
+		}
+		from = max(first, from+1)
+	}
+	return nil, nil
+}

@@ -1,0 +1,249 @@
+package mapping
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+
+	"github.com/google/uuid"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// QueueBackup is one queue of a backup.
+type QueueBackup struct {
+	Name   string // for the restored queue
+	Config jetstream.StreamConfig
+	State  jetstream.StreamState
+	Record layout.Record
+	Bytes  int64 // including Related
+	// Load creates the stream from the queue's messages, each changed by rewrite, and waits until it is replicated. It is not
+	// called if State has no messages.
+	Load func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error
+	// Related yields the queue's journal, followed by its entries in the other shared streams. It is read after Load.
+	Related iter.Seq2[streams.Message, error]
+}
+
+// RestoredQueue gives the new IDs of a restored queue and its consumer groups.
+type RestoredQueue struct {
+	ID     dms.QueueID            `json:"id"`
+	Groups map[string]dms.GroupID `json:"groups"` // by name
+}
+
+// RestoreQueue adds a backed-up queue to a live project. The queue appears complete or not at all. It and its groups get new IDs,
+// so no cache, receipt handle or deduplication entry of the original applies to them.
+func (b *Broker) RestoreQueue(ctx context.Context, id tenancy.ProjectID, from QueueBackup) (RestoredQueue, error) {
+	s, release, err := b.session(ctx, id)
+	if err != nil {
+		return RestoredQueue{}, err
+	}
+	defer release()
+	r, err := newQueueRestore(s, from)
+	if err != nil {
+		return RestoredQueue{}, err
+	}
+	if err := r.run(ctx); err != nil {
+		return RestoredQueue{}, project.ToError(err)
+	}
+	return r.result, nil
+}
+
+type queueRestore struct {
+	QueueBackup
+	s       *session
+	old     dms.QueueID
+	groups  map[dms.GroupID]dms.GroupID // new IDs by old ones
+	tokens  *strings.Replacer           // the same for subjects, and the queue's
+	journal *home.JournalImport
+	result  RestoredQueue
+}
+
+func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
+	old, ok := layout.ParseStreamName(from.Config.Name)
+	q, err := layout.ParseQueueConfig(dms.QueueRef{}, from.Config)
+	if !ok || err != nil {
+		return nil, dms.Errorf(dms.BadManageBody, "stream %q is not a queue", from.Config.Name)
+	}
+	if q.Name != from.Name {
+		q.Name = from.Name
+		if err := q.Validate(); err != nil {
+			return nil, err
+		}
+	}
+	r := &queueRestore{
+		QueueBackup: from, s: s, old: old, groups: make(map[dms.GroupID]dms.GroupID),
+		result: RestoredQueue{ID: dms.NewQueueID(), Groups: make(map[string]dms.GroupID)},
+	}
+	tokens := []string{layout.QueueToken(old), layout.QueueToken(r.result.ID)}
+	r.Record.Groups = slices.Clone(r.Record.Groups)
+	for i, g := range r.Record.Groups {
+		id := dms.NewGroupID()
+		r.Record.Groups[i].ID, r.groups[g.ID], r.result.Groups[g.Name] = id, id, id
+		tokens = append(tokens, layout.GroupToken(g.ID), layout.GroupToken(id))
+	}
+	r.Record.Stream, r.Record.Restored = layout.Stream{Number: 1, First: 1}, nil
+	r.Config = layout.RestoredConfig(r.Config, r.result.ID, r.Name)
+	if kept, changed := r.Record.Attributes.KeptFor(); changed {
+		r.Config = layout.WithRetention(r.Config, kept)
+	}
+	r.tokens, r.journal = strings.NewReplacer(tokens...), s.ImportJournal(r.result.ID, r.groups)
+	return r, nil
+}
+
+func (r *queueRestore) run(ctx context.Context) error {
+	s, id := r.s, r.result.ID
+	if err := s.CheckNameFree(ctx, r.Name); err != nil {
+		return err
+	}
+	marker, err := s.MarkRestore(ctx, r.Name, id)
+	if err != nil {
+		return err
+	}
+	cleanup := context.WithoutCancel(ctx) // each call below has its own timeout
+	if err := r.store(ctx); err != nil {
+		r.warnIncomplete(s.DeleteUnpublished(cleanup, id))
+		return err
+	}
+	if err := s.PublishRestore(ctx, r.Name, id, &r.Record, marker); err != nil {
+		_, failed := s.DiscardRestore(cleanup, r.Name, id, marker)
+		r.warnIncomplete(failed)
+		return err
+	}
+	q, err := s.Queue(ctx, id)
+	if err == nil {
+		_, err = home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{})
+	}
+	if err != nil {
+		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to start the coordinator of a restored queue; its delayed messages may be late", project.ErrAttr(err))
+	}
+	return nil
+}
+
+func (r *queueRestore) warnIncomplete(err error) {
+	if err != nil {
+		r.s.Log.Warn("failed to delete an incomplete queue restore; its data stays until the queue is restored again", "queue", r.Name, "err", err)
+	}
+}
+
+// store writes everything but the queue's record.
+func (r *queueRestore) store(ctx context.Context) error {
+	if err := r.checkLimits(ctx); err != nil {
+		return err
+	}
+	settle, err := r.s.Quota.Reserve(ctx, r.Bytes/int64(r.s.Host.Nodes)) // Reserve counts the size once for each node
+	if err != nil {
+		return err
+	}
+	settle() // from here on the data counts as usage
+	if r.State.Msgs == 0 {
+		r.Config.FirstSeq = r.State.LastSeq + 1
+		err = r.s.Create(ctx, r.Config)
+	} else {
+		err = r.Load(ctx, r.s.Account, r.Config, r.rewrite)
+	}
+	if err != nil {
+		return err
+	}
+	for m, err := range r.Related {
+		if err == nil {
+			err = r.storeRelated(ctx, m)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *queueRestore) checkLimits(ctx context.Context) error {
+	p, err := r.s.b.Tenants.Project(ctx, r.s.ID)
+	if err != nil {
+		return err
+	}
+	existing, err := r.s.countQueues(ctx, p.Limits.Queues, false)
+	switch {
+	case err != nil:
+		return err
+	case existing >= p.Limits.Queues:
+		return dms.Errorf(dms.QuotaExceeded, "the project has reached its limit of %d queues", p.Limits.Queues)
+	case r.s.b.crowded != nil && r.s.b.crowded():
+		return project.ErrNoRoom
+	}
+	return r.s.prepareHomes(ctx, existing)
+}
+
+// rewrite changes a message of the old queue into one of the new queue, with the same message ID.
+func (r *queueRestore) rewrite(m *streams.Message) {
+	if _, _, isLetter := layout.LetterSource(*m); isLetter || layout.HasClientID(*m) {
+		layout.Detach(m)
+	}
+	m.Subject = r.tokens.Replace(m.Subject)
+}
+
+func (r *queueRestore) storeRelated(ctx context.Context, m streams.Message) (err error) {
+	switch layout.StreamOf(m.Subject) {
+	case layout.GroupsStream:
+		ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+		defer cancel()
+		return r.journal.Add(ctx, m.Payload)
+	case layout.DeadStream:
+		if !r.unsettled(m) {
+			return nil
+		}
+		err = r.s.DeadStore.Ensure(ctx)
+	case layout.DelayStream:
+		if err = r.reschedule(&m); err == nil {
+			err = r.s.DelayStore.Ensure(ctx)
+		}
+	case layout.AsideStream:
+		_, err = r.s.PrepareCopies(ctx)
+	default:
+		err = dms.Errorf(dms.BadManageBody, "unexpected subject %q in the backup of a queue", m.Subject)
+	}
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(m.Header, func(name string, _ []string) bool { return strings.HasPrefix(name, "Nats-") })
+	_, err = r.s.Publish(ctx, &nats.Msg{Subject: r.tokens.Replace(m.Subject), Header: m.Header, Data: m.Payload}, uuid.NewString())
+	return err
+}
+
+// unsettled reports whether a dead letter or a redriven message still waits for one of the queue's groups.
+func (r *queueRestore) unsettled(m streams.Message) bool {
+	filter := m.Subject[:strings.LastIndexByte(m.Subject, '.')] + ".*"
+	for id := range r.groups {
+		switch ref := (dms.GroupRef{QueueRef: dms.QueueRef{Queue: r.old}, Group: id}); filter {
+		case layout.DeadFilter(ref):
+			return !r.journal.Settled(id, dms.Dead, m.Seq)
+		case layout.RedrivenFilter(ref):
+			return !r.journal.Settled(id, dms.Redriven, m.Seq)
+		}
+	}
+	return false
+}
+
+// reschedule addresses a delayed message to the new queue. An overdue one becomes due now, because coordinators do not search the
+// slots from long before a message was stored.
+func (r *queueRestore) reschedule(m *streams.Message) error {
+	d, err := layout.NewDueMessage(*m)
+	if err != nil {
+		return err
+	}
+	due := max(d.Due.UnixMilli(), time.Now().UnixMilli())
+	m.Subject = layout.DelaySubject(r.result.ID, layout.IDOf(*m), time.UnixMilli(due))
+	m.Header.Set(layout.HeaderDue, strconv.FormatInt(due, 10))
+	m.Header.Set(layout.HeaderSubject, r.tokens.Replace(m.Header.Get(layout.HeaderSubject)))
+	return nil
+}
