@@ -121,7 +121,7 @@ func (b *Broker) openAll(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, now ti
 		case err != nil:
 			e.err = dms.Wrap(dms.HandleInvalid, err)
 		case r.Ref != ref:
-			e.err = dms.Errorf(dms.HandleOfOther, "the handler belongs to another queue or consumer group")
+			e.err = dms.Errorf(dms.HandleOfOther, "the receipt handle (handler) belongs to another queue or consumer group")
 		case r.Kind != kind && !(kind == dms.Live && r.Kind == dms.Redriven):
 			e.err = dms.Errorf(dms.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
 		case now.After(r.Deadline.Add(home.ClocksApart)): // the home looks closer

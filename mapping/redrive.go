@@ -92,7 +92,7 @@ func (s *session) mayStart(ctx context.Context) error {
 		}
 	}
 	if running >= dms.MaxRunningJobs || len(ids) >= dms.MaxJobs {
-		return dms.Errorf(dms.TooManyRequests, "the project may have %d running jobs, and %d started within a week", dms.MaxRunningJobs, dms.MaxJobs)
+		return dms.Errorf(dms.TooManyRequests, "job limit reached: a project can have %d running jobs and start %d per week", dms.MaxRunningJobs, dms.MaxJobs)
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (r *redrive) count(ctx context.Context) error {
 	end := time.Now().Add(peekTime * 5)
 	for r.Through < r.End {
 		if time.Now().After(end) {
-			r.Problem = "there is too much to count in one request; the counts are of what was looked at"
+			r.Problem = "too many dead letters for one dry run; the counts cover only those scanned"
 			return nil
 		}
 		_, err := r.choose(ctx)
@@ -265,9 +265,9 @@ func (r *redrive) run(ctx context.Context) error {
 
 // failed decides whether the job ends after a step that has failed.
 func (r *redrive) failed(err error) {
-	r.s.Log.LogAttrs(r.s.Base, slog.LevelWarn, "a job cannot go on at the moment", slog.String("job", string(r.id)), slog.Any("err", err))
+	r.s.Log.LogAttrs(r.s.Base, slog.LevelWarn, "redrive step failed", slog.String("job", string(r.id)), slog.Any("err", err))
 	own, known := errors.AsType[*dms.Error](project.ToError(err))
-	r.Problem = "the service cannot store messages at the moment"
+	r.Problem = "storage is temporarily unavailable"
 	if known && own.Message != "" {
 		r.Problem = own.Message
 	}
@@ -306,4 +306,4 @@ func (r *redrive) save(ctx context.Context) error {
 	}
 }
 
-var errJobTaken = errors.New("another node works on the job")
+var errJobTaken = errors.New("another node is running the job")

@@ -187,7 +187,7 @@ func threeEach(t *testing.T, c *deploytest.Cluster) map[string][]string {
 func TestOneMachineGrowsToThreeNodes(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := deploytest.StartNodes(t, 1)
-	waitVerdict(t, c, 0, "one machine: with its disks everything is lost")
+	waitVerdict(t, c, 0, "one machine: no redundancy if its disks are lost")
 	q := makeQueues(c.Manager(t, 0), 2)
 	end := q.load(c.Manager(t, 0))
 	deploytest.WaitWithin(t, deploytest.Recovery, "the replicas to be compared", func() (string, bool) {

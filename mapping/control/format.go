@@ -14,7 +14,7 @@ import (
 const formatKey = "format"
 
 // ErrNewerData means that this build would misread the stored data.
-var ErrNewerData = errors.New("the data of the cluster is of a newer version")
+var ErrNewerData = errors.New("the cluster's data was written by a newer version")
 
 // needs is that record. Without it, the data has the format of the first release.
 type needs struct {
@@ -41,10 +41,10 @@ func (s *Store) CheckFormat(ctx context.Context, format int, engine string) erro
 		}
 		var n needs
 		if err := json.Unmarshal(r.Value, &n); err != nil {
-			return fmt.Errorf("%w: what it needs cannot be read: %w", ErrNewerData, err)
+			return fmt.Errorf("%w: cannot read its format requirements: %w", ErrNewerData, err)
 		}
 		if n.Format > format || semver.Compare("v"+n.Engine, "v"+engine) > 0 {
-			return fmt.Errorf("%w: it has format %d and needs the engine %s, while this version reads up to format %d and has the engine %s; run the version that the other nodes run",
+			return fmt.Errorf("%w: it has format %d and needs nats-server %s, but this version reads up to format %d and embeds nats-server %s; run the same version as the other nodes",
 				ErrNewerData, n.Format, n.Engine, format, engine)
 		}
 		return nil
@@ -71,7 +71,7 @@ func (s *Store) RaiseFormat(ctx context.Context, format int) error {
 		n := firstNeeds()
 		if r.Revision > 0 {
 			if err := json.Unmarshal(r.Value, &n); err != nil {
-				return fmt.Errorf("raise the format: %w", err)
+				return fmt.Errorf("upgrade the data format: %w", err)
 			}
 		}
 		if n.Format >= format {

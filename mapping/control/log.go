@@ -142,7 +142,7 @@ func (l *Log) Forget(ctx context.Context, pattern string) error {
 		return stream.Purge(ctx, jetstream.WithPurgeSubject(logSubjects+l.name+"."+pattern))
 	})
 	if err != nil {
-		return fmt.Errorf("forget log %s: %w", l.name, err)
+		return fmt.Errorf("purge log %s: %w", l.name, err)
 	}
 	return nil
 }

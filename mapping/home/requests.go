@@ -199,7 +199,7 @@ func (h *Home) extend(x ExtendRequest, answer func(verdicts, error)) {
 }
 
 // ErrMoved says that the group's position was moved while a poll waited.
-var ErrMoved = errors.New("the position of the group was moved")
+var ErrMoved = errors.New("the consumer group's position was reset")
 
 // MoveRequest has a group go on at another sequence of the queue, or skip what was purged.
 type MoveRequest struct {

@@ -83,11 +83,11 @@ func (r refused) Error() error {
 }
 
 var (
-	ErrHandleExpired = dms.Errorf(dms.HandleInvalid, "the handler has expired")
-	errHandleUsed    = dms.Errorf(dms.HandleInvalid, "the handler has been used")
+	ErrHandleExpired = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) has expired")
+	errHandleUsed    = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) was already used")
 	// errFailedBefore is about a delivery that its consumer has failed.
 	errFailedBefore = dms.Errorf(dms.HandleInvalid, "the handler has already been used to fail or release the message")
-	errHandleEnded  = dms.Errorf(dms.HandleInvalid, "the handler has been used, or its delivery has ended")
+	errHandleEnded  = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) was already used, or the message is no longer in flight")
 )
 
 // errHandleMoved refuses what was handed out before the group's position was moved.

@@ -102,7 +102,7 @@ func appendHex(b []byte, s string) []byte {
 	return append(b, raw[:]...)
 }
 
-var errHandle = errors.New("not a handle of this project")
+var errHandle = errors.New("the receipt handle does not belong to this project")
 
 // Open returns what the handle says, or errHandle for anything that Seal did not make for this project. The
 // caller checks deadline, queue and group.

@@ -146,7 +146,7 @@ func (r *Record) AddGroups(groups []Group, limit int) error {
 		}
 		for _, have := range added {
 			if have.Name == g.Name {
-				return dms.Errorf(dms.GroupExists, "a consumer group with the name %s exists already", g.Name)
+				return dms.Errorf(dms.GroupExists, "a consumer group named %s already exists", g.Name)
 			}
 		}
 		added = append(added, g)
@@ -197,9 +197,9 @@ func (g *Group) CheckLabels(labels []string, match dms.Match) error {
 		return nil
 	}
 	if len(g.Labels) == 0 {
-		return dms.Errorf(dms.ConsumeFailed, "the consumer group has consumed without tags, and goes on without until its position is moved")
+		return dms.Errorf(dms.ConsumeFailed, "the consumer group has no tag filter; reset its position to set one")
 	}
-	return dms.Errorf(dms.ConsumeFailed, "the consumer group consumes the tags %s until its position is moved", strings.Join(g.Labels, ", "))
+	return dms.Errorf(dms.ConsumeFailed, "the consumer group filters by the tags %s; reset its position to change them", strings.Join(g.Labels, ", "))
 }
 
 // PutTags adds tags, replacing the values of keys that are there.

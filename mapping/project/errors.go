@@ -52,7 +52,7 @@ func ToError(err error) error {
 }
 
 // ErrNoRoom refuses what needs one more replicated stream or consumer than JetStream may have.
-var ErrNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster carries as many queues as it can: delete some, or ask its operator for room")
+var ErrNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster has reached its limit of active queues: delete queues, or ask the operator to add nodes")
 
 // Has reports whether the error has the code, whatever it says besides.
 func Has(err error, c dms.Code) bool {

@@ -29,7 +29,7 @@ const (
 	stepDownFor = 2 * time.Second
 )
 
-var errMissing = errors.New("no replica that was asked has all of them")
+var errMissing = errors.New("no queried replica has all the messages")
 
 // FillGap takes what was read of a queue from a sequence on, and returns the messages before the first gap. If the gap
 // is right at the beginning, it returns the messages of the gap, from another replica.
@@ -57,7 +57,7 @@ func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, 
 func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, to uint64) ([]streams.Message, error) {
 	all := make(map[uint64]streams.Message)
 	err := s.gatherAll(ctx, queue, from, to, all)
-	s.Log.LogAttrs(ctx, slog.LevelError, "a replica lacks messages it should have, which are read from another one",
+	s.Log.LogAttrs(ctx, slog.LevelError, "replica is missing messages; reading them from another replica",
 		slog.String("queue", string(queue.Queue)), slog.Uint64("from", from), slog.Uint64("to", to), slog.Int("found", len(all)), ErrAttr(err))
 	if err != nil {
 		return nil, dms.Wrap(dms.Unavailable, err)

@@ -19,7 +19,7 @@ const (
 	minReplicasAsked = 2
 )
 
-var errTooFewReplicas = dms.Wrap(dms.Unavailable, errors.New("too few replicas tell where the queue begins"))
+var errTooFewReplicas = dms.Wrap(dms.Unavailable, errors.New("too few replicas reported the queue's first sequence"))
 
 // FirstSeq is the sequence of the first message of a queue. A leader that has lost its first messages would say that
 // they have expired. So all replicas are asked, and the lowest sequence counts, if it is still there a moment later.

@@ -48,7 +48,7 @@ func (f *fullest) ask() int64 {
 		if !f.told {
 			again = usageTrusted
 		}
-		f.s.Log.LogAttrs(ctx, slog.LevelDebug, "too few nodes tell what they store", slog.Any("err", err))
+		f.s.Log.LogAttrs(ctx, slog.LevelDebug, "too few nodes reported their storage usage", slog.Any("err", err))
 	}
 	f.stored, f.until = stored, time.Now().Add(again)
 	return stored

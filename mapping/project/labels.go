@@ -60,7 +60,7 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 	}
 	_, ok := known[subject]
 	if !ok && len(known) >= layout.MaxLabelSets {
-		return dms.Errorf(dms.BadLabel, "the queue holds messages with %d different sets of tags, which is the most it may", len(known))
+		return dms.Errorf(dms.BadLabel, "the queue has reached its limit of %d distinct tag sets", len(known))
 	}
 	known[subject] = struct{}{}
 	q.labels.known, q.labels.asked, q.labels.spare = known, time.Now(), (layout.MaxLabelSets-len(known))/labelShares

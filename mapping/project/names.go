@@ -264,5 +264,5 @@ func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, pu
 }
 
 func NameTaken(name string) error {
-	return dms.Errorf(dms.QueueExists, "a queue with the name %s exists already", name)
+	return dms.Errorf(dms.QueueExists, "a queue named %s already exists", name)
 }

@@ -37,7 +37,7 @@ type Outgoing struct {
 func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) error {
 	// White space inside a body is kept but not counted by the published limit.
 	if len(m.Payload) > layout.LargestPayload {
-		return dms.Errorf(dms.MessageTooBig, "it takes %d bytes with its white space, more than the %d that can be stored", len(m.Payload), layout.LargestPayload)
+		return dms.Errorf(dms.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)
 	}
 	return s.CheckLabels(ctx, q, m.Labels)
 }

@@ -101,7 +101,7 @@ func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err err
 	return done, nil
 }
 
-var errAsleep = errors.New("the queue sleeps")
+var errAsleep = errors.New("the queue is hibernated")
 
 // admit writes this process into the queue's record.
 func (s *Project) admit(ctx context.Context, id dms.QueueID, u *streamUse) error {

@@ -66,27 +66,27 @@ const (
 func Metrics(level Level) []Metric {
 	if level == Queue {
 		return []Metric{
-			{"queued_messages", Queue, Gauge, "count", "Messages the queue retains.", "dms_queue_messages"},
+			{"queued_messages", Queue, Gauge, "count", "Messages retained in the queue.", "dms_queue_messages"},
 			{"message_size", Queue, Gauge, "bytes", "Bytes of messages sent in the last minute.", "dms_queue_message_size_bytes"},
 			{"request_count", Queue, Gauge, "count", "Requests to send, consume and acknowledge in the last minute.", "dms_queue_request_count"},
-			{"stored_bytes", Queue, Gauge, "bytes", "Bytes the queue's messages take, counted once and not per replica.", "dms_queue_stored_bytes"},
+			{"stored_bytes", Queue, Gauge, "bytes", "Size of the retained messages, excluding replication.", "dms_queue_stored_bytes"},
 			{"produced_messages", Queue, Total, "count", "Messages ever stored in the queue.", "dms_queue_produced_messages_total"},
 			{"sent_bytes", Queue, Total, "bytes", "Bytes of messages ever sent.", "dms_queue_sent_bytes_total"},
 		}
 	}
 	return []Metric{
-		{"available_messages", Group, Gauge, "count", "Messages the group has not settled, in flight or not; dead letters are not among them.", "dms_group_messages_available"},
-		{"in_flight_messages", Group, Gauge, "count", "Messages handed out and not acknowledged yet.", "dms_group_messages_in_flight"},
+		{"available_messages", Group, Gauge, "count", "Unsettled messages of the group, including in-flight messages and excluding dead letters.", "dms_group_messages_available"},
+		{"in_flight_messages", Group, Gauge, "count", "Messages delivered and not yet acknowledged.", "dms_group_messages_in_flight"},
 		{"consumed_messages", Group, Total, "count", "Messages the group has settled, dead letters included.", "dms_group_consumed_messages_total"},
 		{"skipped_messages", Group, Total, "count", "Messages that expired before the group settled them.", "dms_group_skipped_messages_total"},
-		{"dead_avail_messages", Group, Gauge, "count", "Dead letters that nobody has acknowledged.", "dms_group_dead_letters"},
-		{"dead_his_messages", Group, Total, "count", "Dead letters the group has ever made.", "dms_group_dead_letters_made_total"},
-		{"delivered_messages", Group, Total, "count", "Messages handed to consumers, repetitions included.", "dms_group_delivered_messages_total"},
-		{"failed_messages", Group, Total, "count", "Deliveries that consumers answered with fail.", "dms_group_failed_messages_total"},
+		{"dead_avail_messages", Group, Gauge, "count", "Unacknowledged dead letters.", "dms_group_dead_letters"},
+		{"dead_his_messages", Group, Total, "count", "Messages dead-lettered by the group.", "dms_group_dead_letters_made_total"},
+		{"delivered_messages", Group, Total, "count", "Messages delivered to consumers, including redeliveries.", "dms_group_delivered_messages_total"},
+		{"failed_messages", Group, Total, "count", "Deliveries that consumers reported as failed.", "dms_group_failed_messages_total"},
 		{"oldest_message_age", Group, Gauge, "seconds", "Age of the oldest message the group has not settled.", "dms_group_oldest_message_age_seconds"},
-		{"time_to_drain", Group, Gauge, "seconds", "Time until nothing is left at the pace of the last minute; 2592000 if the backlog does not shrink.", "dms_group_time_to_drain_seconds"},
-		{"growing_without_consumer", Group, Gauge, "boolean", "1 while messages arrive and nobody consumes.", "dms_group_growing_without_consumer"},
-		{"stuck_for", Group, Gauge, "seconds", "For how long messages have waited and the group has settled none; 0 while it settles some, or nothing waits.", "dms_group_stuck_seconds"},
+		{"time_to_drain", Group, Gauge, "seconds", "Estimated time to clear the backlog at the last minute's rate; 2592000 if it is not shrinking.", "dms_group_time_to_drain_seconds"},
+		{"growing_without_consumer", Group, Gauge, "boolean", "1 while messages arrive and no consumer is active.", "dms_group_growing_without_consumer"},
+		{"stuck_for", Group, Gauge, "seconds", "Time for which the group has had a backlog without settling a message.", "dms_group_stuck_seconds"},
 	}
 }
 

@@ -24,9 +24,9 @@ const Control = tenancy.Control
 var (
 	// ErrUnavailable means that too few nodes answered. They may have done what was asked, or not.
 	// It is safe to ask again.
-	ErrUnavailable = errors.New("too few nodes of the cluster answered")
+	ErrUnavailable = errors.New("too few cluster nodes responded")
 	// ErrRefused means that a node refused, and would refuse again.
-	ErrRefused = errors.New("the cluster refused")
+	ErrRefused = errors.New("the cluster rejected the request")
 )
 
 type Options struct {

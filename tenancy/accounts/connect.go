@@ -55,7 +55,7 @@ func (a *Accounts) Connect(ctx context.Context, id tenancy.ProjectID) (*nats.Con
 	settled, cancel := context.WithTimeout(ctx, storageWithin)
 	defer cancel()
 	if err := a.Settle(settled, id); err != nil {
-		a.log.LogAttrs(ctx, slog.LevelWarn, "a node cannot store for a project yet", slog.String("project", string(id)), slog.Any("error", err))
+		a.log.LogAttrs(ctx, slog.LevelWarn, "project storage is not ready on a node yet", slog.String("project", string(id)), slog.Any("error", err))
 	}
 	return nc, nil
 }
@@ -118,18 +118,18 @@ func (a *Accounts) renew(ctx context.Context, id tenancy.ProjectID) error {
 	if len(known) == 0 {
 		return tenancy.ErrNoProject
 	}
-	a.log.LogAttrs(ctx, slog.LevelInfo, "a node refuses an account that exists; telling it anew", slog.String("project", string(id)))
+	a.log.LogAttrs(ctx, slog.LevelInfo, "node rejected an existing account; provisioning it again", slog.String("project", string(id)))
 	return a.push(ctx, slices.MaxFunc(known, func(a, b *jwt.AccountClaims) int { return cmp.Compare(a.IssuedAt, b.IssuedAt) }))
 }
 
 func (a *Accounts) userOptions(id tenancy.ProjectID, k accountKeys) ([]nats.Option, error) {
 	user, err := nkeys.CreateUser()
 	if err != nil {
-		return nil, fmt.Errorf("make user: %w", err)
+		return nil, fmt.Errorf("create user: %w", err)
 	}
 	pub, err := user.PublicKey()
 	if err != nil {
-		return nil, fmt.Errorf("make user: %w", err)
+		return nil, fmt.Errorf("create user: %w", err)
 	}
 	mint := func() (string, error) {
 		c := jwt.NewUserClaims(pub)

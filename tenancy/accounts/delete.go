@@ -105,7 +105,7 @@ func (a *Accounts) askPurge(ctx context.Context, public string) error {
 	defer cancel()
 	m, err := a.opts.System.RequestWithContext(ctx, fmt.Sprintf(subjectPurge, public), nil)
 	if err != nil {
-		return fmt.Errorf("ask the cluster's leader: %w", err)
+		return fmt.Errorf("query the cluster leader: %w", err)
 	}
 	return refused(m)
 }
@@ -131,7 +131,7 @@ type replica struct {
 func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, nodes int, err error) {
 	question, err := json.Marshal(map[string]any{"account": public, "streams": true})
 	if err != nil {
-		return nil, 0, fmt.Errorf("ask for streams: %w", err)
+		return nil, 0, fmt.Errorf("list streams: %w", err)
 	}
 	var bad error
 	silent := 0
@@ -145,7 +145,7 @@ func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, 
 			} `json:"data"`
 		}
 		if err := json.Unmarshal(m.Data, &r); err != nil {
-			bad = fmt.Errorf("read what a node stores: %w", err)
+			bad = fmt.Errorf("read a node's storage usage: %w", err)
 			return
 		}
 		if r.Data.Disabled || refused(m) != nil { // it may have streams

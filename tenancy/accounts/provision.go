@@ -111,7 +111,7 @@ func refused(m *nats.Msg) error {
 		} `json:"error"`
 	}
 	if err := json.Unmarshal(m.Data, &r); err != nil {
-		return fmt.Errorf("%w: unreadable answer: %w", ErrRefused, err)
+		return fmt.Errorf("%w: invalid response: %w", ErrRefused, err)
 	}
 	if r.Error != nil {
 		return fmt.Errorf("%w: %s", ErrRefused, r.Error.Description)

@@ -29,7 +29,7 @@ func (a *Accounts) Replicated(ctx context.Context, id tenancy.ProjectID, least i
 	}
 	for name, n := range same {
 		if n < least {
-			return fmt.Errorf("%w: stream %s has %d whole replicas", ErrUnavailable, name, n)
+			return fmt.Errorf("%w: stream %s has %d complete replicas", ErrUnavailable, name, n)
 		}
 	}
 	return nil

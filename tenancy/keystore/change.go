@@ -104,7 +104,7 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 		}
 		if c.Expires != nil {
 			if !c.Expires.IsZero() && !c.Expires.After(now) {
-				return dms.Errorf(dms.BadManageBody, "the key would have expired already: delete it instead")
+				return dms.Errorf(dms.BadManageBody, "the expiry time is in the past: delete the key instead")
 			}
 			var err error
 			if rec.Expires, err = s.boundedEnd(by, *c.Expires, now); err != nil {
@@ -184,7 +184,7 @@ func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string
 			return entry{}, err
 		}
 		if e.unusable != nil {
-			return entry{}, dms.Errorf(dms.BadManageBody, "the key is damaged: delete it")
+			return entry{}, dms.Errorf(dms.BadManageBody, "the key is corrupt: delete it")
 		}
 		if err := mayGive(by, project, e.scope); err != nil {
 			return entry{}, err
@@ -270,7 +270,7 @@ func mayGive(by tenancy.Identity, project tenancy.ProjectID, scope tenancy.KeySc
 	if scope.Within(by, project) {
 		return nil
 	}
-	return dms.Errorf(dms.AccessDenied, "an access key cannot permit more than the caller's own roles do")
+	return dms.Errorf(dms.AccessDenied, "an access key cannot have more permissions than the caller")
 }
 
 // boundedEnd returns when a key ends that is to end at the wanted time. Zero means never, or as
@@ -283,11 +283,11 @@ func (s *Store) boundedEnd(by tenancy.Identity, wanted, now time.Time) (time.Tim
 	if by.KeyID != "" {
 		k, ok := s.AccessKey(by.KeyID)
 		if !ok {
-			return time.Time{}, dms.Wrap(dms.AccessDenied, errors.New("the key that asks is gone"))
+			return time.Time{}, dms.Wrap(dms.AccessDenied, errors.New("the calling access key was deleted"))
 		}
 		until, ok := k.Until(by.KeyGeneration, now)
 		if !ok {
-			return time.Time{}, dms.Wrap(dms.AccessDenied, errors.New("the key that asks has ended"))
+			return time.Time{}, dms.Wrap(dms.AccessDenied, errors.New("the calling access key has expired"))
 		}
 		if !until.IsZero() && (latest.IsZero() || until.Before(latest)) {
 			latest = until
@@ -299,7 +299,7 @@ func (s *Store) boundedEnd(by tenancy.Identity, wanted, now time.Time) (time.Tim
 	case wanted.IsZero():
 		return latest, nil
 	case wanted.After(latest):
-		return time.Time{}, dms.Errorf(dms.BadManageBody, "the key must end by %s", latest.Format(time.RFC3339))
+		return time.Time{}, dms.Errorf(dms.BadManageBody, "the key must expire by %s", latest.Format(time.RFC3339))
 	}
 	return wanted, nil
 }

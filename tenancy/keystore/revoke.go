@@ -53,7 +53,7 @@ func (s *Store) Revoke(ctx context.Context, tokenID string, until time.Time, by 
 	if n, already := s.countRevoked(tokenID, who); already {
 		return nil
 	} else if n >= maxRevoked {
-		return dms.Errorf(dms.TooManyRequests, "too many tokens were revoked: they end by themselves")
+		return dms.Errorf(dms.TooManyRequests, "too many revoked tokens; retry after some have expired")
 	}
 	data, err := json.Marshal(revoked{Until: until.UTC(), By: who})
 	if err != nil {
@@ -154,10 +154,10 @@ func (s *Store) Current(id tenancy.Identity) (tenancy.Identity, error) {
 func (s *Store) keyOf(id tenancy.Identity) (accesskey.Key, error) {
 	k, ok := s.AccessKey(id.KeyID)
 	if !ok {
-		return accesskey.Key{}, fmt.Errorf("the token's access key %s is gone", id.KeyID)
+		return accesskey.Key{}, fmt.Errorf("the token's access key %s was deleted", id.KeyID)
 	}
 	if _, ok := k.Until(id.KeyGeneration, s.opts.Now()); !ok {
-		return accesskey.Key{}, fmt.Errorf("the token's access key %s, or its secret, has ended", id.KeyID)
+		return accesskey.Key{}, fmt.Errorf("the token's access key %s, or its secret, has expired", id.KeyID)
 	}
 	return k, nil
 }

@@ -58,7 +58,7 @@ func (s *Store) Reseal(ctx context.Context) error {
 			return s.Reseal(ctx) // another node was faster, and may have sealed all of them
 		}
 		if err != nil {
-			return fmt.Errorf("seal access key %s anew: %w", id, err)
+			return fmt.Errorf("reseal access key %s: %w", id, err)
 		}
 	}
 	return unread

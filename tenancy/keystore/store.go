@@ -96,7 +96,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		return nil, errors.New("keystore needs a connection")
 	}
 	if o.MaxLife < 0 {
-		return nil, fmt.Errorf("keystore: longest life is %s", o.MaxLife)
+		return nil, fmt.Errorf("keystore: invalid maximum key lifetime %s", o.MaxLife)
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -227,7 +227,7 @@ func (s *Store) refresh(ctx context.Context) {
 			close(round)
 		}
 		if err != nil && ctx.Err() == nil && !failing { // logged once for each outage
-			s.log.LogAttrs(ctx, slog.LevelWarn, "access keys and revocations could not be refreshed", slog.Any("error", err))
+			s.log.LogAttrs(ctx, slog.LevelWarn, "failed to refresh access keys and revocations", slog.Any("error", err))
 		}
 		failing = err != nil
 	}

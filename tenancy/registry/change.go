@@ -269,7 +269,7 @@ func (r *Registry) finish(ctx context.Context, every, begun time.Duration) {
 			last = ""
 		} else if ctx.Err() == nil && err.Error() != last {
 			last = err.Error()
-			r.log.LogAttrs(ctx, slog.LevelWarn, "projects are left half-way, and tried again", slog.Any("err", err))
+			r.log.LogAttrs(ctx, slog.LevelWarn, "failed to complete pending project changes; retrying", slog.Any("err", err))
 		}
 		select {
 		case <-ctx.Done():

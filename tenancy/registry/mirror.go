@@ -136,7 +136,7 @@ func (r *Registry) refresh(ctx context.Context) {
 		err := r.scan(once)
 		cancel()
 		if err != nil && ctx.Err() == nil && !failing { // logged once for each outage
-			r.log.LogAttrs(ctx, slog.LevelWarn, "list of projects could not be refreshed", slog.Any("error", err))
+			r.log.LogAttrs(ctx, slog.LevelWarn, "failed to refresh the project list", slog.Any("error", err))
 		}
 		failing = err != nil
 	}

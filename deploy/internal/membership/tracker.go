@@ -130,7 +130,7 @@ func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
 	}
 	s := cluster.Sum(names, nodes, p.others(time.Now()) != nil)
 	if p.o.Nodes == 1 && s.CanLose > 0 {
-		s.CanLose, s.Verdict = 0, "one machine: with its disks everything is lost"
+		s.CanLose, s.Verdict = 0, "one machine: no redundancy if its disks are lost"
 	}
 	return s, nil
 }
