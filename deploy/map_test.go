@@ -125,6 +125,7 @@ func checkMap(rows []mapRow, graph map[string][]string) []string {
 
 var (
 	goFile   = regexp.MustCompile("`([\\w/]+\\.go)`")
+	fileBase = regexp.MustCompile("File names on this page are in `([\\w/]+)`")
 	testName = regexp.MustCompile(`\bTest[A-Z]\w+`)
 	testFunc = regexp.MustCompile(`(?m)^func (Test[A-Z]\w+)\(`)
 )
@@ -154,8 +155,12 @@ func TestWhatPagesNameExists(t *testing.T) {
 				t.Errorf("%s names %s, which does not exist", page, name)
 			}
 		}
+		base := filepath.Dir(page)
+		if m := fileBase.FindStringSubmatch(text); m != nil {
+			base = m[1]
+		}
 		for _, m := range goFile.FindAllStringSubmatch(text, -1) {
-			_, here := os.Stat(filepath.Join(root, filepath.Dir(page), m[1]))
+			_, here := os.Stat(filepath.Join(root, base, m[1]))
 			if _, err := os.Stat(filepath.Join(root, m[1])); here != nil && err != nil {
 				t.Errorf("%s names %s, which is neither beside it nor there from the top", page, m[1])
 			}
