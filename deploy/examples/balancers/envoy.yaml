@@ -1,5 +1,5 @@
-# Three nodes of DMS behind Envoy. Clients reach it at port 443, and each node is asked at its
-# admin listener whether it wants requests.
+# Three nodes of DMS behind Envoy. Clients reach it at port 443, and health checks use each
+# node's admin listener.
 static_resources:
   listeners:
     - name: dms
@@ -29,10 +29,10 @@ static_resources:
                         - match: {prefix: /}
                           route:
                             cluster: nodes
-                            timeout: 0s # events go on for an hour
-                            idle_timeout: 90s # consumers wait for up to 60 s
+                            timeout: 0s # event streams last up to an hour
+                            idle_timeout: 90s # long polls last up to 60 s
                             retry_policy:
-                              # What did not reach a node, or what it has not begun.
+                              # Retry only requests that no node has started to process.
                               retry_on: connect-failure,refused-stream
                               num_retries: 2
                               retry_host_predicate:
