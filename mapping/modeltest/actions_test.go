@@ -199,7 +199,7 @@ func (w *world) receive(g *refGroup, i int, req dms.Receive, patient, back bool)
 			return nil
 		}
 		// The first consume of a group makes its consumer, which takes its time.
-		if must && g.served && until.Sub(from) >= req.Wait && slices.ContainsFunc(bodies, func(b string) bool { return ready[b] }) {
+		if must && !w.untimed && g.served && until.Sub(from) >= req.Wait && slices.ContainsFunc(bodies, func(b string) bool { return ready[b] }) {
 			w.deviate("consume %s: what was there from the start was held back for %v", g, req.Wait)
 			return nil
 		}
@@ -347,6 +347,7 @@ func (w *world) extend(t *rapid.T) {
 	until := time.Now()
 	w.note("node %d: extend %d of %s#%d by %v -> %v", i, len(ds), one.g, one.batch, wait, err)
 	if w.codeOf(err) != "" {
+		w.open = w.open || until.After(one.lo) // the lease may have ended meanwhile
 		w.deviate("extend: %v", err)
 		return
 	}
@@ -430,7 +431,7 @@ func (w *world) look(t *rapid.T) {
 }
 
 func (w *world) compare(i int, q *refQueue) {
-	ctx, cancel := context.WithTimeout(w.ctx, min(w.long, 15*time.Second))
+	ctx, cancel := context.WithTimeout(w.ctx, w.long)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()

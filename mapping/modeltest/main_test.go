@@ -1,18 +1,20 @@
 package modeltest
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"strconv"
 	"sync"
 	"testing"
+	"time"
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping"
+	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/seal"
@@ -22,8 +24,9 @@ import (
 
 var (
 	cluster    *enginetest.Cluster
-	worlds     = flag.Int("model.worlds", 8, "projects that are compared side by side")
+	worlds     = flag.Int("model.worlds", 16, "projects that are compared side by side")
 	operations = flag.Int("model.n", 2000, "operations to compare; the seed of a run that fails is printed, see -rapid.seed")
+	patience   = flag.Duration("model.patience", 2*time.Minute, "how long the API model waits for a condition")
 )
 
 // steps is how many operations a sequence has on average.
@@ -77,26 +80,44 @@ func control(member int) (*nats.Conn, error) {
 // tenants connects through one member of a cluster under test.
 type tenants struct {
 	*accounts.Accounts
-	project tenancy.Project
+	w *world
 }
 
 func (t tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
-	return t.project, nil
+	p := t.w.project
+	p.Limits.StoredBytes = cmp.Or(t.w.quota.Load(), p.Limits.StoredBytes)
+	return p, nil
 }
 
-func newBroker(p tenancy.Project, member, nodes int, askRest func(context.Context, mapping.RestQuestion) ([]mapping.Rest, error), log io.Writer) (*mapping.Broker, error) {
+func (w *world) newBroker(member int) (*mapping.Broker, error) {
 	between, err := control(member)
 	if err != nil {
 		return nil, err
 	}
 	return mapping.New(mapping.Options{
 		Between:     between,
-		Tenants:     tenants{cluster.AccountsVia(member), p},
+		Tenants:     tenants{cluster.AccountsVia(member), w},
 		SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1, 2, 3}}},
-		Nodes:       nodes,
+		Nodes:       len(w.nodes),
 		Node:        strconv.Itoa(member),
-		Rest:        askRest,
+		Rest:        w.askRest,
+		Fronts:      firstSequences,
 		MadeAsleep:  func() bool { return true },
-		Log:         slog.New(slog.NewTextHandler(log, nil)),
+		Log:         slog.New(slog.NewTextHandler(logLine{w, member}, nil)),
 	})
+}
+
+// firstSequences returns the first sequence of each replica of a queue, 0 for an empty one.
+func firstSequences(_ context.Context, queue dms.QueueRef) (firsts []uint64, err error) {
+	replicas, err := cluster.Replicas(queue.Project)
+	for _, r := range replicas {
+		switch {
+		case mapping.QueueOfLog(r.Stream) != queue.Queue:
+		case r.Messages == 0:
+			firsts = append(firsts, 0)
+		default:
+			firsts = append(firsts, r.First)
+		}
+	}
+	return firsts, err
 }

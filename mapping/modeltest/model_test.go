@@ -1,3 +1,5 @@
+//go:build soak
+
 package modeltest
 
 import (
@@ -132,5 +134,43 @@ func TestAWrongReferenceIsFound(t *testing.T) {
 			}
 			t.Errorf("not found within %d operations", within)
 		})
+	}
+}
+
+// TestLookingChangesNothing looks and searches 1,000 times between random operations. The
+// reference knows nothing of looking, so whatever it changes is a deviation.
+func TestLookingChangesNothing(t *testing.T) {
+	const looks = 1000
+	share := int64((looks + *worlds - 1) / *worlds)
+	var total atomic.Int64
+	t.Run("worlds", func(t *testing.T) {
+		for i := range *worlds {
+			t.Run(fmt.Sprint(i), func(t *testing.T) {
+				t.Parallel()
+				var done, looked atomic.Int64
+				failed := false
+				rapid.Check(t, func(rt *rapid.T) {
+					if looked.Load() >= share && !failed {
+						return
+					}
+					w := newWorld(t, rt, "", &done)
+					defer w.close()
+					w.looked = &looked
+					w.run(rt, false)
+					if errors.Is(w.err, errUndecided) {
+						t.Logf("%v", w.err)
+						return
+					}
+					if w.err != nil {
+						failed = true
+						rt.Fatalf("%v\n%s", w.err, w.story())
+					}
+				})
+				total.Add(looked.Load())
+			})
+		}
+	})
+	if n := total.Load(); n < looks && !t.Failed() {
+		t.Errorf("%d looks, want %d", n, looks)
 	}
 }

@@ -26,6 +26,7 @@ type world struct {
 	ctx     context.Context
 	tb      testing.TB
 	project tenancy.Project
+	quota   atomic.Int64      // overrides the stored bytes of the project unless 0
 	nodes   []*mapping.Broker // nil while its member is down
 	ref     *reference
 	handed  []*delivery // all handles, oldest first
@@ -34,6 +35,7 @@ type world struct {
 	down    int          // the member that is down, or -1
 	stopped [2]time.Time // when each node was last stopped in order
 	shaky   bool
+	untimed bool          // a slow response is no deviation
 	long    time.Duration // how long to wait for what must come; a node that stops may lose a delivery
 	serial  int
 	unsure  time.Time // until then what a member lost may still come
@@ -80,7 +82,7 @@ func bareWorld(tb testing.TB, w wrong, done *atomic.Int64) *world {
 }
 
 func (w *world) start(i int) {
-	b, err := newBroker(w.project, i, len(w.nodes), w.askRest, logLine{w, i})
+	b, err := w.newBroker(i)
 	if err != nil {
 		w.tb.Fatalf("node %d: %v", i, err)
 	}
