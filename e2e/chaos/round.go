@@ -117,6 +117,11 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
+	for i, k := range c.keys {
+		if err := w.AddSQSQueue(ctx, k.project, k.id, k.secret, i%2 == 1); err != nil {
+			return nil, err
+		}
+	}
 	f := &field{cluster: c, world: w, victim: c.nodes[r.victim], damaged: make(map[string]bool), rng: w.Random("faults")}
 	p = &played{}
 	if err := f.underLoad(ctx, r, p, log); err != nil {

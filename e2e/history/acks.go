@@ -27,10 +27,10 @@ func (r *Run) readAcks() {
 }
 
 func effectOf(c *Call, it *Item) effect {
-	switch {
-	case c.Result == Unknown && it.Negative:
+	switch open := c.Result == Unknown || it.Result == Unknown; {
+	case open && it.Negative:
 		return unsure
-	case c.Result == Unknown:
+	case open:
 		return maybe
 	case it.Result == OK:
 		return settled
@@ -110,10 +110,13 @@ func (t *track) maySettle() time.Duration {
 // lease ended, and whether it surely did so at some time.
 func (g *groupRun) released(t *track, d *delivery) (from time.Duration, surely bool) {
 	from = never
+	anyHandle := g.queue.SQS && !g.queue.KeyOrder
 	for i := range t.acks {
 		if a := &t.acks[i]; a.of == d.place && (a.effect == failed || a.effect == unsure) {
 			from = min(from, a.start)
 			surely = surely || a.effect == failed
+		} else if anyHandle && (a.effect == unsure || a.effect == failed && a.end > d.start) {
+			from = min(from, max(a.start, d.start))
 		}
 	}
 	if b := g.batches[d.call]; b.cursor && b.failed != never { // a failure ends the lease of the whole batch

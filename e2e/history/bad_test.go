@@ -288,6 +288,31 @@ var bad = []struct {
 		none(s.send("q", 0, 1, 1, 2))
 		s.count("q", 2, 0, 1, 0, 0, 0)
 	}},
+	{"overtaken within a group key", "K7", "(e) overtaken within its key", func(s *story) {
+		s.sqs()
+		withKeys(s.send("f", 0, 1, 1, 2), "a", "a")
+		s.ack(Ack, "g", s.get("f", "g", 2, 3, 1), 4, 5, "n")
+		s.yes(s.get("f", "g", 6, 7, 2), 8, 9)
+		s.yes(s.get("f", "g", 10, 11, 1), 12, 13)
+	}},
+	{"a group key reversed in a batch", "K7", "(e) overtaken within its key", func(s *story) {
+		s.sqs()
+		withKeys(s.send("f", 0, 1, 1, 2), "a", "a")
+		s.yes(s.get("f", "g", 2, 3, 2, 1), 4, 5)
+	}},
+	{"a failed message vanishes", "K17", "unsettled and never redelivered", func(s *story) {
+		s.sqs()
+		s.send("q", 0, 1, 1)
+		s.ack(Ack, "g", s.get("q", "g", 2, 3, 1), 4, 5, "n")
+	}},
+	{"a failing message starves another", "K17", "starved", func(s *story) {
+		s.sqs()
+		withKeys(s.send("q", 0, 1, 1, 2), "a", "b")
+		for at := 2.0; at < 200; at++ {
+			s.ack(Ack, "g", s.get("q", "g", at, at+.1, 1), at+.2, at+.3, "n")
+		}
+		s.yes(s.get("q", "g", 200, 201, 1, 2), 202, 203)
+	}},
 	{"one key, stored twice", "K15", "stored twice", func(s *story) {
 		twice(s)
 		s.yes(s.get("q", "g", 6, 7, 1), 8, 9)

@@ -120,6 +120,8 @@ type Item struct {
 	Corrupt string        `json:"corrupt,omitempty"`
 	ID      string        `json:"id,omitempty"` // message id that a send was answered with
 	Delay   time.Duration `json:"delay,omitempty"`
+	// GroupKey is the group key of a sent message.
+	GroupKey string `json:"group_key,omitempty"`
 	// Handle is a hash of the handle, never the handle; see HandleID. An altered handle
 	// is recorded under the hash of the genuine one, so that its message is known.
 	Handle   string `json:"handle,omitempty"`

@@ -54,6 +54,7 @@ func Checkers() []Checker {
 		{"K10", "no leak", Leaks},
 		{"K11", "accounts", Accounts},
 		{"K15", "idempotent send", Idempotence},
+		{"K17", "progress", Progress},
 	}
 }
 

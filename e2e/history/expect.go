@@ -28,6 +28,11 @@ type Tenant struct {
 type Queue struct {
 	Tenant, ID string
 	FIFO       bool
+	// KeyOrder is set instead of FIFO if the queue keeps the order only within each group key.
+	KeyOrder bool
+	// SQS is set if SQS clients consume: entries of an acknowledgement are independent, and on a
+	// standard queue an earlier receipt handle also releases the current delivery.
+	SQS bool
 	// MaxConsume is after how many failures a message becomes a dead letter; 0 means never.
 	MaxConsume int
 	Retention  time.Duration // 0 means 72 h

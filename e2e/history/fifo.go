@@ -16,14 +16,17 @@ func Order(r *Run) []Violation {
 	return append(r.order(), Linear(r).Violations...)
 }
 
-// order is (a) to (d).
+// order is (a) to (d), and keyOrder.
 func (r *Run) order() []Violation {
 	var out []Violation
 	for _, q := range r.queues {
-		if !q.FIFO {
-			continue
-		}
 		for _, g := range q.groups {
+			if q.KeyOrder {
+				out = append(out, r.keyOrder(g)...)
+			}
+			if !q.FIFO {
+				continue
+			}
 			f := &fifo{run: r, group: g}
 			f.prepare()
 			out = append(out, f.firsts()...)

@@ -257,3 +257,38 @@ func TestTheReportFitsAScreen(t *testing.T) {
 		}
 	}
 }
+
+func TestFairSchedulingIsNoViolation(t *testing.T) {
+	for name, tell := range map[string]func(*story){
+		"a new message passes a failed one": func(s *story) {
+			s.send("q", 0, 1, 1, 2)
+			s.ack(Ack, "g", s.get("q", "g", 2, 3, 1), 4, 5, "n")
+			s.yes(s.get("q", "g", 6, 7, 2, 1), 8, 9)
+		},
+		"a FIFO key passes a failed one": func(s *story) {
+			s.sqs()
+			withKeys(s.send("f", 0, 1, 1, 2, 3), "a", "a", "b")
+			s.ack(Ack, "g", s.get("f", "g", 2, 3, 1), 4, 5, "n")
+			s.yes(s.get("f", "g", 6, 7, 3, 1, 2), 8, 9)
+		},
+		"an earlier SQS handle releases the current delivery": func(s *story) {
+			s.sqs()
+			s.send("q", 0, 1, 1)
+			first := s.get("q", "g", 2, 3, 1)
+			s.get("q", "g", 40, 41, 1)
+			s.ack(Ack, "g", first, 42, 43, "n")
+			s.yes(s.get("q", "g", 44, 45, 1), 46, 47)
+		},
+		"an SQS delete with an unknown outcome took effect": func(s *story) {
+			s.sqs()
+			s.send("q", 0, 1, 1)
+			s.yes(s.get("q", "g", 2, 3, 1), 4, 5).Items[0].Result = Unknown
+		},
+	} {
+		s := newStory(t)
+		tell(s)
+		if report := Judge(s.run()); !report.OK() {
+			t.Errorf("%s:\n%v", name, report)
+		}
+	}
+}

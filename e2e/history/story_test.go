@@ -144,6 +144,22 @@ func (s *story) retry() {
 	}
 }
 
+// sqs turns "q" and "f" into SQS queues without dead letters.
+func (s *story) sqs() {
+	s.retry()
+	for i := range s.x.Queues {
+		q := &s.x.Queues[i]
+		q.SQS, q.KeyOrder, q.FIFO = true, q.FIFO, false
+	}
+}
+
+// withKeys gives the messages of a send their group keys.
+func withKeys(send *Call, keys ...string) {
+	for i, key := range keys {
+		send.Items[i].GroupKey = key
+	}
+}
+
 func (s *story) count(queue string, produced, consumed, available, inFlight, dead, deadLeft int64) {
 	s.x.Counters = append(s.x.Counters, Counters{Tenant: tenant, Queue: queue, Group: "g", Produced: produced,
 		Consumed: consumed, Available: available, InFlight: inFlight, DeadProduced: dead, DeadAvailable: deadLeft})

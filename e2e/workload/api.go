@@ -109,7 +109,8 @@ type request struct {
 	method, path, body string
 	key                string // Idempotency-Key
 	limit              time.Duration
-	again              func(outcome) bool // makes the call once more, as the same to the history; nil never
+	again              func(outcome) bool        // makes the call once more, as the same to the history; nil never
+	sign               func(*http.Request) error // turns the request into a signed one of the SQS API; nil for REST
 }
 
 // outcome is what came back; status 0 means that no whole answer did.
@@ -211,6 +212,12 @@ func (c *caller) do(ctx context.Context, at int, r request) outcome {
 	req.Header.Set("X-Auth-Token", c.tenant.token)
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)
+	}
+	if r.sign != nil {
+		if err := r.sign(req); err != nil {
+			c.w.complain("sign request: %v", err)
+			return outcome{}
+		}
 	}
 	res, err := c.exchange(req, body)
 	if err != nil {

@@ -17,7 +17,7 @@ type Reader struct {
 	FIFO         bool
 }
 
-// Queues lists the ids of all queues.
+// Queues lists the ids of all queues of REST clients.
 func (w *World) Queues() []string {
 	var all []string
 	for _, t := range w.tenants {
@@ -67,6 +67,9 @@ func (c *caller) addGroup(ctx context.Context, q *queue, name string) error {
 // Remove deletes all queues, when their history has been judged.
 func (w *World) Remove(ctx context.Context) error {
 	var errs []error
+	for _, q := range w.sqsQueues {
+		errs = append(errs, w.removeSQS(ctx, q))
+	}
 	for _, t := range w.tenants {
 		c := w.caller(t, "remove-%s", t.mark)
 		for _, q := range t.queues {

@@ -20,7 +20,15 @@ func (w *World) drain(ctx context.Context) (left []string) {
 	for _, g := range w.groups() {
 		wg.Go(func() { w.drainOne(ctx, g) })
 	}
+	for _, q := range w.sqsQueues {
+		wg.Go(func() { w.drainSQS(ctx, q) })
+	}
 	wg.Wait()
+	for _, q := range w.sqsQueues {
+		if !q.drained {
+			left = append(left, "SQS queue "+q.name)
+		}
+	}
 	for _, g := range w.groups() {
 		if !g.drained.Load() {
 			figures, err := w.caller(g.queue.tenant, "late-%s", g.id).counters(context.WithoutCancel(ctx), g)

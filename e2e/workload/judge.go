@@ -29,7 +29,7 @@ func (w *World) judge(windows []history.Window, counters []history.Counters) (wh
 
 	// The counters have been judged.
 	x.Faults, x.Counters = nil, nil
-	x.Queues = slices.DeleteFunc(x.Queues, func(q history.Queue) bool { return !q.FIFO })
+	x.Queues = slices.DeleteFunc(x.Queues, func(q history.Queue) bool { return !q.FIFO && !q.KeyOrder })
 	fifo := &history.History{Cut: h.Cut}
 	for _, c := range h.Calls {
 		if slices.ContainsFunc(x.Queues, func(q history.Queue) bool { return q.ID == c.Queue }) {
@@ -55,6 +55,9 @@ func (w *World) expect() history.Expect {
 			}
 			x.Queues = append(x.Queues, expected)
 		}
+	}
+	for _, q := range w.sqsQueues {
+		x.Queues = append(x.Queues, q.expected())
 	}
 	return x
 }

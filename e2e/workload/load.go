@@ -9,6 +9,9 @@ import (
 func (w *World) Load(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	for _, q := range w.sqsQueues {
+		wg.Go(func() { w.loadSQS(ctx, q) })
+	}
 	var queues []*queue
 	for _, t := range w.tenants {
 		queues = append(queues, t.queues...)

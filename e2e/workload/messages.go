@@ -17,11 +17,12 @@ type message struct {
 	body       history.Body
 	text       []byte // of the body
 	attributes string // a JSON object, or nothing
+	key        string // group key, for SQS queues
 	delay      time.Duration
 }
 
 func (m message) item() history.Item {
-	return history.Item{Body: m.body, Digest: history.DigestOf(m.text, []byte(m.attributes)), Delay: m.delay}
+	return history.Item{Body: m.body, Digest: history.DigestOf(m.text, []byte(m.attributes)), Delay: m.delay, GroupKey: m.key}
 }
 
 // send stores messages and returns the status.

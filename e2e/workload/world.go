@@ -88,7 +88,9 @@ type World struct {
 	path    string // of the history
 	http    *http.Client
 	tenants []*tenant
-	stored  atomic.Int64 // messages whose send succeeded
+
+	sqsQueues []*sqsQueue
+	stored    atomic.Int64 // messages whose send succeeded
 
 	mark time.Time // when the part of the run began that is under way
 	took map[string]time.Duration
