@@ -101,13 +101,13 @@ func (s *service) checkBacklog(g *apiGroup) {
 		for cursor := ""; ; {
 			var page struct {
 				Messages []struct {
-					Message struct{ Attributes struct{ Name string } }
+					Attributes struct{ Name string }
 				}
 				Next string
 			}
 			c.rest(http.MethodGet, g.q.path()+"/messages?source=backlog&group_id="+string(g.id)+cursor, nil).decode(&page)
 			for _, m := range page.Messages {
-				got = append(got, m.Message.Attributes.Name)
+				got = append(got, m.Attributes.Name)
 			}
 			if page.Next == "" {
 				slices.Sort(got)

@@ -12,26 +12,24 @@ import (
 // TestBrokerModelSample compares a few fixed sequences with the reference.
 func TestBrokerModelSample(t *testing.T) {
 	t.Parallel()
-	const attempts = 4
-	for seed := 1; seed <= 4; seed++ {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+	const samples, perSample = 3, 60
+	for first := range samples {
+		t.Run(fmt.Sprint(first), func(t *testing.T) {
 			t.Parallel()
-			var w *world
-			for range attempts {
-				w = rapid.Custom(func(rt *rapid.T) *world {
-					w := newWorld(t, rt, "", new(atomic.Int64))
+			var done atomic.Int64
+			for seed := first; done.Load() < perSample; seed += samples {
+				w := rapid.Custom(func(rt *rapid.T) *world {
+					w := newWorld(t, rt, "", &done)
 					defer w.close()
 					w.untimed = true
 					w.run(rt, false)
 					return w
 				}).Example(seed)
-				if !errors.Is(w.err, errUndecided) {
-					break
+				if errors.Is(w.err, errUndecided) && seed < 100 {
+					t.Logf("seed %d: %v", seed, w.err)
+				} else if w.err != nil {
+					t.Fatalf("seed %d: %v\n%s", seed, w.err, w.story())
 				}
-			}
-			t.Logf("%d operations", w.done.Load())
-			if w.err != nil {
-				t.Fatalf("%v\n%s", w.err, w.story())
 			}
 		})
 	}

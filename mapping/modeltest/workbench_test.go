@@ -86,16 +86,6 @@ func (g *refGroup) calm() bool {
 	return true
 }
 
-// leasing reports whether something of a FIFO queue is handed out.
-func (g *refGroup) leasing() bool {
-	for _, l := range g.lanes {
-		if len(l.lease) > 0 {
-			return true
-		}
-	}
-	return false
-}
-
 // anew forgets what the group has done. Its handles are worth nothing any more.
 func (w *world) anew(g *refGroup) {
 	g.states, g.lanes, g.order = make(map[*refMessage]*refState), make(map[string]*line), nil
@@ -140,10 +130,7 @@ func (w *world) move(t *rapid.T) {
 // purge empties a queue.
 func (w *world) purge(t *rapid.T) {
 	q := w.queue(t)
-	if w.shaky || q.delaying(time.Now()) || slices.ContainsFunc(q.groups, func(g *refGroup) bool {
-		// A FIFO group's batch stays outstanding although its messages are gone.
-		return !g.calm() || g.leasing()
-	}) {
+	if w.shaky || q.delaying(time.Now()) || slices.ContainsFunc(q.groups, func(g *refGroup) bool { return !g.calm() }) {
 		t.SkipNow()
 	}
 	for _, dryRun := range []bool{true, false} {
