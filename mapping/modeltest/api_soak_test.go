@@ -88,7 +88,8 @@ func TestJournalShrinksAfterFailures(t *testing.T) {
 		for range failures {
 			s.consume(g, 1)
 		}
-		s.drain()
+		s.drainGroup(g)
+		s.drainGroup(s.work.groups[0])
 		pass := func() {
 			s.send(s.message(good, "", 0))
 			s.consumeOnce(1)
