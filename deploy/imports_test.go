@@ -41,7 +41,7 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/..."},
-			except:   []string{"dms/deploy", "dms/deploy/backup", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/deploy/internal/membership", "dms/deploy/internal/repair", "dms/cmd/..."},
+			except:   []string{"dms/deploy", "dms/deploy/backup", "dms/deploy/internal/restoreplan", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/deploy/internal/membership", "dms/deploy/internal/repair", "dms/cmd/..."},
 			never:    natsServer,
 			why:      "a connection is enough for everyone but the package that embeds the server, and the one that writes its archives",
 		},

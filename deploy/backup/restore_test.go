@@ -176,7 +176,12 @@ func revocations(t *testing.T, s *shop) {
 	}
 	index.Revocations[0].Key = "another-token"
 	must(t, s.client.Restore(t.Context(), folder, index.Projects[0], enginetest.NewProject().ID))
-	s.Must(401, "GET", "/queues", "", nil)
+	enginetest.Wait(t, func() string { // other nodes learn of a revocation with a delay
+		if status := s.Do("GET", "/queues", "", nil); status != http.StatusUnauthorized {
+			return fmt.Sprint("the revoked token gets ", status)
+		}
+		return ""
+	})
 	folder, _ = s.backUp()
 	if index, err = backup.Open(t.Context(), folder); err != nil || len(index.Revocations) != 2 {
 		t.Errorf("after the restore the service has the revocations %v, %v; want both", index.Revocations, err)
