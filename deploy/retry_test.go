@@ -51,7 +51,7 @@ func TestAStartEndsWithAPlainSentenceAtItsDeadline(t *testing.T) {
 			if took := time.Since(began); took != retryFor {
 				t.Errorf("%s: it gave up after %v, want %v", name, took, retryFor)
 			}
-			if !errors.Is(failed, err) || !strings.HasPrefix(failed.Error(), "open the list of projects: the cluster could not be used for 5m0s: ") {
+			if !errors.Is(failed, err) || !strings.HasPrefix(failed.Error(), "open the list of projects: the cluster was unavailable for 5m0s: ") {
 				t.Errorf("%s: it ends with %v", name, failed)
 			}
 		})
