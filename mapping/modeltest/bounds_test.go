@@ -55,6 +55,7 @@ func (s *service) checkJournal() {
 // passThrough sends and consumes more bytes than the quota allows at once, past any held and failing messages.
 func (s *service) passThrough(bytes int) {
 	const size = 8 << 10
+	s.wasTight = true
 	s.setKeep(dms.KeepUnread)
 	for sent := 0; sent < bytes; sent += dms.MaxBatch * size {
 		batch := make([]*apiMessage, dms.MaxBatch)
@@ -71,6 +72,7 @@ func (s *service) passThrough(bytes int) {
 // fillQuota stores messages in another queue and lowers the quota below their size. Both APIs must then reject sends.
 func (s *service) fillQuota() {
 	const parts = 8
+	s.wasTight = true
 	s.ballast = s.createQueue(s.unique("ballast"), false)
 	s.base.quota.Store(2 * defaultQuota)
 	for range parts {

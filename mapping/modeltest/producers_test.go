@@ -132,7 +132,7 @@ func (s *service) sendVia(via protocol, messages ...*apiMessage) {
 func (s *service) resend() {
 	const safelyWithinWindow = 90 * time.Second
 	req := s.work.lastSend
-	if req == nil || time.Since(req.at) > safelyWithinWindow {
+	if req == nil || s.wasTight || time.Since(req.at) > safelyWithinWindow {
 		return
 	}
 	for i, id := range s.submit(s.work, req) {

@@ -37,6 +37,7 @@ type service struct {
 
 	work, dlq *apiQueue
 	ballast   *apiQueue // fills the quota; nil while there is room
+	wasTight  bool      // the quota was nearly used up, which lets the service purge deduplication ids early
 	serial    int
 	failures  int // failed deliveries in all groups
 	done      int // operations, without retries
