@@ -6,8 +6,11 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -107,7 +110,7 @@ func TestJournalShrinksAfterFailures(t *testing.T) {
 	})
 }
 
-// TestMemoryDoesNotGrowBehindABlockedKey measures the heap that stopping the nodes frees, which excludes the NATS servers.
+// TestMemoryDoesNotGrowBehindABlockedKey measures the heap that stopping the nodes frees.
 func TestMemoryDoesNotGrowBehindABlockedKey(t *testing.T) {
 	const backlog, size, perGroup = 40 << 20, 50 << 10, 12 << 20
 	runService(t, 1, true, func(s *service) {
@@ -133,10 +136,24 @@ func TestMemoryDoesNotGrowBehindABlockedKey(t *testing.T) {
 	})
 }
 
-func liveHeap() int {
-	runtime.GC()
-	runtime.GC() // empties the pools
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int(stats.HeapAlloc)
+// liveHeap estimates the live heap from the memory profile. It leaves out the NATS servers, whose caches expire at any time.
+func liveHeap() (bytes int) {
+	for range 3 { // pools and the profile lag by up to two collections
+		runtime.GC()
+	}
+	var records []runtime.MemProfileRecord
+	n, complete := 0, false
+	for !complete {
+		records = make([]runtime.MemProfileRecord, n+100)
+		n, complete = runtime.MemProfile(records, false)
+	}
+	inServer := func(pc uintptr) bool { return strings.Contains(runtime.FuncForPC(pc).Name(), "nats-server") }
+	for _, r := range records[:n] {
+		if r.InUseObjects() > 0 && !slices.ContainsFunc(r.Stack(), inServer) {
+			size := float64(r.InUseBytes()) / float64(r.InUseObjects())
+			sampled := 1 - math.Exp(-size/float64(runtime.MemProfileRate))
+			bytes += int(float64(r.InUseBytes()) / sampled)
+		}
+	}
+	return bytes
 }
