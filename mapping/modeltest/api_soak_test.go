@@ -110,7 +110,7 @@ func TestJournalShrinksAfterFailures(t *testing.T) {
 	})
 }
 
-// TestMemoryDoesNotGrowBehindABlockedKey measures the heap that stopping the nodes frees.
+// TestMemoryDoesNotGrowBehindABlockedKey must have the process to itself.
 func TestMemoryDoesNotGrowBehindABlockedKey(t *testing.T) {
 	const backlog, size, perGroup = 40 << 20, 50 << 10, 12 << 20
 	runService(t, 1, true, func(s *service) {
@@ -120,19 +120,15 @@ func TestMemoryDoesNotGrowBehindABlockedKey(t *testing.T) {
 		for range backlog / size {
 			s.send(s.message(good, "blocked", size), s.message(good, "free", 0))
 		}
+		before := liveHeap()
 		for _, g := range s.work.groups {
 			s.consumeGood(g, dms.MaxBatch)
 		}
-		used := liveHeap()
-		for i := range nodeCount {
-			s.stopNode(i)
-		}
-		used -= liveHeap()
+		used := liveHeap() - before
 		t.Logf("the nodes used %d KiB", used>>10)
 		if limit := perGroup * len(s.work.groups); used > limit {
 			s.violated(bounded, "the nodes used %d MiB beside a blocked backlog of %d MiB, want at most %d", used>>20, backlog>>20, limit>>20)
 		}
-		s.restartNodes()
 	})
 }
 
