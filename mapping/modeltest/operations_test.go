@@ -204,15 +204,25 @@ func (s *service) replicas(q *apiQueue) []engine.Replica {
 	return slices.DeleteFunc(all, func(r engine.Replica) bool { return mapping.QueueOfLog(r.Stream) != q.ref.Queue })
 }
 
-// hibernate tries to hibernate a queue, and reports whether it did. Reading its attributes must not resume it.
+// hibernate tries to hibernate a queue, and reports whether it did. Reading its attributes must not resume it. As no idle time
+// is required here, a node's confirmation of a recent delivery may; then both steps are repeated.
 func (s *service) hibernate(q *apiQueue) bool {
-	asleep, err := s.base.nodes[s.rng.IntN(nodeCount)].Sleep(s.t.Context(), q.ref, 0)
+	b := s.base.nodes[s.rng.IntN(nodeCount)]
+	try := func() bool {
+		asleep, err := b.Sleep(s.t.Context(), q.ref, 0)
+		s.must(err)
+		return asleep
+	}
+	asleep := try()
 	s.operation("hibernate %s -> %t", q.name, asleep)
-	s.must(err)
 	s.restartProgress()
 	if asleep {
-		s.checkCounts(q)
-		s.eventually(bounded, func() string { return mismatch("the number of replicas of a hibernating queue", len(s.replicas(q)), 0) })
+		s.eventually(bounded, func() string {
+			if try() {
+				s.checkCounts(q)
+			}
+			return mismatch("the number of replicas of a hibernating queue", len(s.replicas(q)), 0)
+		})
 	}
 	return asleep
 }
