@@ -20,7 +20,7 @@ func TestThreeNodesAreOneService(t *testing.T) {
 	t.Run("roles", func(t *testing.T) { nodesAgreeOnRoles(t, c) })
 	t.Run("stores", func(t *testing.T) { storesAreCurrentOnThreeMembers(t, c) })
 	t.Run("messages", func(t *testing.T) { messagesPassThroughAnyNode(t, c) })
-	t.Run("groups", func(t *testing.T) { groupsHaveNoConsumers(t, c) })
+	t.Run("groups", func(t *testing.T) { groupsAddNoRaftGroups(t, c) })
 	t.Run("audit", func(t *testing.T) { nodesTakeAuditRecordsOfOthers(t, c) })
 	t.Run("polls", func(t *testing.T) { stoppingANodeEndsItsLongPolls(t, c) })
 }
@@ -72,8 +72,8 @@ func nodesAgreeOnRoles(t *testing.T, c *deploytest.Cluster) {
 	}
 }
 
-// A new cluster need not wait for all of its nodes to serve groups, which have no consumers.
-func groupsHaveNoConsumers(t *testing.T, c *deploytest.Cluster) {
+// A new cluster need not wait for all of its nodes to serve groups, whose consumers are not replicated.
+func groupsAddNoRaftGroups(t *testing.T, c *deploytest.Cluster) {
 	for _, l := range c.Leads() {
 		if l.Consumer != "" && strings.HasPrefix(l.Stream, "q_") {
 			t.Errorf("the queue %s has the consumer %s", l.Stream, l.Consumer)

@@ -102,7 +102,8 @@ func readMember(m *engine.Member, state *monitor.Node) ([]mapping.LogFigures, er
 				First: s.State.FirstSeq, Last: s.State.LastSeq, FirstAt: millis(s.State.FirstTime), LastAt: millis(s.State.LastTime),
 			}
 			for _, c := range s.Consumer {
-				if countReplicas(state, c.Cluster, m.Name(), 0) && state != nil { // passing ones have one replica
+				replicated := c.Cluster != nil && c.Cluster.RaftGroup != "" // only consumers from 0.1.0 are
+				if replicated && countReplicas(state, c.Cluster, m.Name(), 0) && state != nil {
 					state.LedConsumers++
 				}
 			}

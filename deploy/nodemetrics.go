@@ -37,6 +37,7 @@ func (n *Node) exportNode(context.Context) (stop, error) {
 		last.Unreadable = n.unreadable.Records()
 		last.TokensRecalled, last.TokensVerified = n.credentials.providers.Verified()
 		last.PurgedEarly = int64(n.broker.PurgedEarly())
+		last.ReadByConsumer, last.ReadDirectly = n.broker.MessagesRead()
 		last.Load = nil
 		for _, l := range n.facade.Load() {
 			last.Load = append(last.Load, monitor.Load(l))

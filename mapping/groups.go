@@ -112,6 +112,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 	if _, err := s.Change(ctx, q, func(r *layout.Record) error { return r.RemoveGroup(ref.Group) }); err != nil {
 		return err
 	}
+	s.DeleteDurable(ref)
 	// The group is not in the record any more, so it does not exist. What is left of it cannot be reached, since its id
 	// is never used again.
 	if err := errors.Join(s.Purge(ctx, layout.DeadStream, layout.DeadFilter(ref), 0), s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(ref), 0)); err != nil {

@@ -86,7 +86,9 @@ func TestAHomeTakesOverWhatConsumersAndCursorsHaveDone(t *testing.T) {
 			t.Fatal(err)
 		}
 		for name := range stream.ConsumerNames(t.Context()).Name() {
-			t.Errorf("the consumer %s is left", name)
+			if name != "r_"+layout.GroupToken(group.Group) {
+				t.Errorf("the consumer %s is left", name)
+			}
 		}
 	})
 }

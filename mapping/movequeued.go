@@ -240,6 +240,6 @@ func (r *redrive) moveOne(ctx context.Context, target *project.Queue, d dms.Deli
 	if err := r.s.Store(ctx, target, []*project.Outgoing{out}, nil); err != nil {
 		return err
 	}
-	r.s.TellSent(target.Ref.Queue)
+	r.s.TellStored(target.Ref.Queue, []*project.Outgoing{out})
 	return out.Err
 }

@@ -85,7 +85,7 @@ func (r *redrive) storeBatch(ctx context.Context) (begun bool, err error) {
 		return true, err
 	}
 	if r.target != nil {
-		r.s.TellSent(r.target.Ref.Queue)
+		r.s.TellStored(r.target.Ref.Queue, out)
 	}
 	for i, o := range out {
 		if o.Stored {

@@ -76,7 +76,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	if err := store(); err != nil {
 		return nil, err
 	}
-	s.TellSent(ref.Queue)
+	s.TellStored(ref.Queue, now)
 	sent := make([]dms.Sent, len(out))
 	for i, o := range out {
 		sent[i] = dms.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}

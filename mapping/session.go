@@ -105,7 +105,6 @@ func (s *session) wake(m *nats.Msg) {
 	case strings.HasPrefix(m.Subject, layout.WakeQueue):
 		key, _, _ := strings.Cut(m.Subject[len(layout.WakeQueue):], ".")
 		s.HearMessage(key, m.Header)
-		s.WakeHome(key)
 	case strings.HasPrefix(m.Subject, layout.WakeCtl):
 		sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
 		if err == nil {

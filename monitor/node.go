@@ -28,6 +28,8 @@ type Node struct {
 	Scrubbed    Scrubbed
 	PurgedEarly int64    // consumed messages deleted within their deduplication window
 	Unreadable  []string // names of the records that the node cannot read
+	// Queue messages that the coordinators on this node have read, by path.
+	ReadByConsumer, ReadDirectly int64
 	// Tokens of identity providers that were remembered, and those that were verified.
 	TokensRecalled, TokensVerified int64
 	OlderKeys                      map[string]bool // by the id of a replaced sealing key: whether it is still needed
@@ -66,6 +68,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	capacity := i.gauge("dms.node.requests.capacity", "", "Concurrent request limit, by class.")
 	refused := i.total("dms.node.requests.shed", "", "Requests rejected by the concurrency limit of the node or project.")
 	purgedEarly := i.total("dms.node.messages.purged_early", "", "Consumed messages deleted within their deduplication window because the project was nearly full.")
+	reads := i.total("dms.group.read.messages", "", "Queue messages read for all groups coordinated by this node, by path: consumer (the group's durable consumer) or direct (redeliveries, rereads and fallback). Exported by every node.")
 	tokens := i.total("dms.node.tokens", "", "Identity provider tokens checked, by whether they were cached or verified.")
 	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 it can be removed.")
 	findings := i.total("dms.node.scrub.findings", "", "Replicas on this node that differed from their peers, by outcome.")
@@ -116,6 +119,8 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(passes, n.Scrubbed.Passes, with("kind", "state"))
 		o.ObserveInt64(passes, n.Scrubbed.Readings, with("kind", "content"))
 		o.ObserveInt64(scrubbed, n.Scrubbed.Bytes)
+		o.ObserveInt64(reads, n.ReadByConsumer, with("path", "consumer"))
+		o.ObserveInt64(reads, n.ReadDirectly, with("path", "direct"))
 		o.ObserveInt64(purgedEarly, n.PurgedEarly)
 		o.ObserveInt64(tokens, n.TokensRecalled, with("from", "memory"))
 		o.ObserveInt64(tokens, n.TokensVerified, with("from", "signature"))

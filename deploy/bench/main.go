@@ -88,9 +88,11 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	if o.only == "" || o.only == "wake" {
+		shares := s.readShares()
 		if err := wake(ctx, s); err != nil {
 			return fmt.Errorf("wake: %w", err)
 		}
+		fmt.Println("wake, reads by path:", shares())
 	}
 	if o.only == "" || o.only == "fair" {
 		if err := fair(ctx, s); err != nil {
@@ -105,8 +107,9 @@ func (o options) show(ctx context.Context, s *service, a, b string, all []pair) 
 	if all = o.chosen(all); len(all) == 0 {
 		return nil
 	}
-	fmt.Printf("%-16s %12s %12s %7s %7s\n", "", a+" msg/s", b+" msg/s", "ratio", "bar")
+	fmt.Printf("%-16s %12s %12s %7s %7s  %s\n", "", a+" msg/s", b+" msg/s", "ratio", "bar", "reads by path")
 	for _, p := range all {
+		shares := s.readShares()
 		first, second, err := o.compare(ctx, side{p.raw, s}, side{p.rest, s})
 		if err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
@@ -115,9 +118,23 @@ func (o options) show(ctx context.Context, s *service, a, b string, all []pair) 
 		if p.bar > 0 {
 			bar = fmt.Sprintf("%.2f", p.bar)
 		}
-		fmt.Printf("%-16s %12.0f %12.0f %7.2f %7s\n", p.name, first, second, second/first, bar)
+		fmt.Printf("%-16s %12.0f %12.0f %7.2f %7s  %s\n", p.name, first, second, second/first, bar, shares())
 	}
 	return nil
+}
+
+// readShares returns a function that describes by which paths groups have read messages since this call.
+func (s *service) readShares() func() string {
+	consumerBefore, directBefore := s.broker.MessagesRead()
+	return func() string {
+		consumer, direct := s.broker.MessagesRead()
+		consumer, direct = consumer-consumerBefore, direct-directBefore
+		if consumer+direct == 0 {
+			return "-"
+		}
+		share := 100 * float64(consumer) / float64(consumer+direct)
+		return fmt.Sprintf("%.1f%% consumer, %.1f%% direct", share, 100-share)
+	}
 }
 
 // runEncrypted measures everything over REST, on plain and on encrypted disks in turn.

@@ -161,7 +161,7 @@ func (l Lead) StepDown() error {
 	return l.Member.StepDown(l.Account, l.Stream)
 }
 
-// Leads returns all streams and consumers of all accounts that the running members
+// Leads returns all streams and replicated consumers of all accounts that the running members
 // lead at the moment. Members that are just starting or stopping are left out.
 func (c *Cluster) Leads() []Lead {
 	var out []Lead
@@ -176,7 +176,7 @@ func (c *Cluster) Leads() []Lead {
 					out = append(out, Lead{Member: m, Account: a.Id, Stream: s.Name})
 				}
 				for _, o := range s.Consumer {
-					if m.LeadsConsumer(a.Id, s.Name, o.Name) {
+					if o.Cluster != nil && o.Cluster.RaftGroup != "" && m.LeadsConsumer(a.Id, s.Name, o.Name) {
 						out = append(out, Lead{Member: m, Account: a.Id, Stream: s.Name, Consumer: o.Name})
 					}
 				}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strconv"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
 
@@ -146,29 +148,46 @@ func (h *Home) subscribeSent(ctx context.Context) {
 	if h.s.n.otherNodes == nil {
 		return
 	}
-	sub, err := h.s.n.otherNodes.Conn.Subscribe(sentPrefix+layout.QueueToken(h.Q.Ref.Queue), func(*nats.Msg) { h.newMessages() })
+	sub, err := h.s.n.otherNodes.Conn.Subscribe(sentPrefix+layout.QueueToken(h.Q.Ref.Queue), func(m *nats.Msg) {
+		last, _ := strconv.ParseUint(string(m.Data), 10, 64) // earlier versions send none
+		h.announce(last)
+	})
 	if err != nil {
 		return // the node is stopping
 	}
 	context.AfterFunc(ctx, func() { _ = sub.Unsubscribe() })
 }
 
-// newMessages has all groups read new messages.
-func (h *Home) newMessages() {
+// newMessages has all groups look for new messages.
+func (h *Home) newMessages() { h.announce(0) }
+
+// announce tells all groups that messages are stored up to a sequence; 0 if it is unknown.
+func (h *Home) announce(last uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.endedBy == nil {
-		for _, g := range h.groups {
+	if h.endedBy != nil {
+		return
+	}
+	for _, g := range h.groups {
+		if last == 0 {
 			g.newMessages(dms.Live)
+		} else if v := g.lines[dms.Live]; v != nil && last >= v.ReadFrom() {
+			v.noteStoredUpTo(last)
+			v.readLittle = false
+			g.newMessages()
 		}
 	}
 }
 
 // TellSent tells the home of a queue that messages were stored.
-func (s *Homes) TellSent(queue dms.QueueID) {
+func (s *Homes) TellSent(queue dms.QueueID) { s.TellStored(queue, nil) }
+
+// TellStored is TellSent with the messages. Their sequence saves the home from asking for the end of the stream.
+func (s *Homes) TellStored(queue dms.QueueID, out []*project.Outgoing) {
+	last := project.LastSequence(out)
 	if h := s.HomeOf(queue); h != nil {
-		h.newMessages()
+		h.announce(last)
 	} else if s.n.otherNodes != nil {
-		_ = s.n.otherNodes.Conn.Publish(sentPrefix+layout.QueueToken(queue), nil) // the home looks by itself now and then
+		_ = s.n.otherNodes.Conn.Publish(sentPrefix+layout.QueueToken(queue), strconv.AppendUint(nil, last, 10)) // the home also checks periodically
 	}
 }

@@ -30,7 +30,10 @@ type bufferedLine struct {
 	wantsRefill bool
 	upTo        uint64        // read at least up to this sequence
 	endSeen     time.Time     // when the end of the stream was reached; zero is that there may be more
-	toldOfNew   time.Time     // when the home was last told of new messages
+	toldOfNew   time.Time     // when the home was last told of new messages without their sequence
+	lastStored  uint64        // the highest sequence that was announced, or reported by the consumer
+	storedNoted time.Time     // when that last happened
+	lastDirect  time.Time     // when the latest successful sequential direct read began
 	lastRead    time.Time     // when the latest successful read began
 	lastEnd     time.Time     // when the latest read began that found no more messages
 	oldestSeen  time.Time     // when a read last found the oldest message
@@ -58,7 +61,11 @@ func (v *bufferedLine) pollKind() dms.Kind {
 }
 
 // canReadMore reports whether the stream may have unread messages and the line has room for them.
-func (v *bufferedLine) canReadMore() bool { return v.endSeen.IsZero() && !v.Full() }
+func (v *bufferedLine) canReadMore() bool { return v.mayHaveUnread() && !v.Full() }
+
+func (v *bufferedLine) mayHaveUnread() bool {
+	return v.endSeen.IsZero() || v.ReadFrom() <= v.lastStored
+}
 
 // searches reports whether the line has nothing for the poll yet, and has not reached the end of the stream since the poll arrived.
 func (v *bufferedLine) searches(p *poll) bool {
@@ -124,9 +131,16 @@ func (v *bufferedLine) nextToHandOut(p *poll, now time.Time) (seqs []uint64, wai
 	return seqs, len(v.withoutBody) > 0 || v.wantsMore && !((v.readLittle || v.HasBacklog()) && len(seqs) > 0)
 }
 
+func (v *bufferedLine) noteStoredUpTo(seq uint64) {
+	v.lastStored, v.storedNoted = max(v.lastStored, seq), time.Now()
+}
+
 // noteEnd notes that a read has found no more messages. It does not count if the home was told of new ones meanwhile.
 func (v *bufferedLine) noteEnd(begun time.Time) {
 	v.lastEnd = begun
+	if begun.After(v.storedNoted) {
+		v.lastStored = 0 // any unread messages up to there have expired or were purged
+	}
 	if begun.After(v.toldOfNew) {
 		v.endSeen = begun
 	}

@@ -45,6 +45,9 @@ func (h *Home) ForgetGroups(deleted []dms.GroupID) {
 	defer h.mu.Unlock()
 	for _, id := range deleted {
 		if g := h.groups[id]; g != nil {
+			if g.feed != nil { // it may have recreated the consumer since the deletion
+				h.s.DeleteDurable(g.ref)
+			}
 			g.endPolls(dms.Errorf(dms.GroupNotFound, "the consumer group does not exist"))
 			delete(h.groups, id)
 		}

@@ -264,6 +264,7 @@ func (h *Home) write(ctx context.Context) {
 			h.saidOut = like.Out
 			h.mu.Lock()
 			h.lastWrite = begun
+			h.ackJournaled()
 			h.mu.Unlock()
 		}
 		for _, f := range waiting {
@@ -329,6 +330,9 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	due, h.mustWrite = h.mustWrite, false
 	snapshot := (due || len(lines) > 0) && h.journal.wantsSnapshot() || last && h.journal.since > 0
 	for _, g := range h.groups {
+		if g.feed != nil {
+			g.feed.acks.writing = g.feed.v.Floor()
+		}
 		for _, v := range g.lines {
 			if snapshot {
 				lines[v.name] = v.Snapshot()

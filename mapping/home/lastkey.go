@@ -101,15 +101,17 @@ func (k *lastKey) toStore(snapshot bool) *keyRuns {
 func (s *Homes) HearMessage(queue string, header nats.Header) {
 	seq, err := strconv.ParseUint(header.Get(jetstream.SequenceHeader), 10, 64)
 	if err != nil || len(queue) != 32 {
+		s.WakeHome(queue)
 		return
 	}
 	if h := s.HomeOf(dms.QueueID(layout.Hyphenate(queue))); h != nil {
 		h.mu.Lock()
-		defer h.mu.Unlock()
 		if seq >= h.lastKey.last() {
 			h.lastKey.checked = time.Now()
 		}
 		h.lastKey.note(seq, layout.GroupKeyHash(streams.Message{Header: header}))
+		h.mu.Unlock()
+		h.announce(seq)
 	}
 }
 

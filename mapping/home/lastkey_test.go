@@ -29,7 +29,6 @@ func announced(t *testing.T, key string) (a, b testNode, held taken) {
 		if m.Header.Get(layout.HeaderKey) != layout.GroupKeyHeader("lost") {
 			queue, _, _ := strings.Cut(strings.TrimPrefix(m.Subject, layout.WakeQueue), ".")
 			a.HearMessage(queue, m.Header)
-			a.WakeHome(queue)
 			heard.Add(1)
 		}
 	})

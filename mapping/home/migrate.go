@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"dms/mapping/dms"
@@ -119,13 +120,16 @@ func (s *Homes) consumerNames(ctx context.Context, id dms.QueueID) (all []string
 	return all, names.Err()
 }
 
-// deleteConsumers deletes all consumers of a queue's groups.
+// deleteConsumers deletes the consumers that held the state of a queue's groups.
 func (s *Homes) deleteConsumers(ctx context.Context, id dms.QueueID) error {
 	all, err := s.consumerNames(ctx, id)
 	if err != nil {
 		return err
 	}
 	for _, name := range all {
+		if strings.HasPrefix(name, durablePrefix) {
+			continue
+		}
 		err := s.JS.DeleteConsumer(ctx, layout.StreamName(id), name)
 		if err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
 			return err

@@ -308,7 +308,7 @@ func (t *timetable) store(ctx context.Context, batch []*layout.DueMessage) error
 			done = append(done, d.Seq)
 		}
 	}
-	s.TellSent(t.h.Q.Ref.Queue)
+	s.TellStored(t.h.Q.Ref.Queue, out)
 	return errors.Join(err, s.Remove(ctx, layout.DelayStream, done)) // what is not removed is read again, and not stored twice
 }
 

@@ -30,6 +30,9 @@ type Node struct {
 	writeThrough atomic.Int32 // calls of WriteThrough that have not ended
 	cached       atomic.Int64 // bytes of messages read ahead, see budget.go
 
+	creating                     chan struct{} // one element for each consumer that is being created
+	readByConsumer, readDirectly atomic.Int64
+
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*Homes // that are open
 	others   map[string]homeCount         // nodes, by their keys
@@ -41,6 +44,7 @@ type Node struct {
 func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]homeCount)}
 	n.lives = make(map[string]*life)
+	n.creating = make(chan struct{}, createsAtOnce)
 	rand.Read(n.Key[:])
 	return n, n.startAnswering(toNodes)
 }
@@ -82,6 +86,11 @@ func (n *Node) awaitGroups(ctx context.Context) error {
 	case <-ctx.Done():
 		return dms.Wrap(dms.Unavailable, context.Cause(ctx))
 	}
+}
+
+// MessagesRead returns how many queue messages this node's coordinators have received from durable consumers, and read directly.
+func (n *Node) MessagesRead() (consumer, direct int64) {
+	return n.readByConsumer.Load(), n.readDirectly.Load()
 }
 
 func (n *Node) Name() string { return hex.EncodeToString(n.Key[:]) }

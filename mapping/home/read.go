@@ -60,7 +60,7 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 			err = g.readBodies(v)
 		case v.wantsRefill:
 			err = g.refill(v)
-		case v.prefetch || v.wantsMore || v.ReadFrom() <= v.upTo && v.endSeen.IsZero():
+		case v.prefetch || v.wantsMore || v.ReadFrom() <= v.upTo && v.mayHaveUnread():
 			err = g.readNext(v)
 			v.prefetch = false
 		default:
@@ -91,6 +91,14 @@ func (h *Home) unlocked(read func(context.Context) error) error {
 
 // readNext reads the next messages of the stream into the line. The caller holds h.mu.
 func (g *servedGroup) readNext(v *bufferedLine) error {
+	if v.kind == dms.Live && (!v.mayHaveUnread() || g.feed != nil && g.feed.await()) {
+		return nil
+	}
+	return g.readDirectly(v)
+}
+
+// readDirectly is readNext without the consumer, which may deliver the same messages meanwhile.
+func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	h, from, begun := g.h, v.ReadFrom(), time.Now()
 	var got []streams.Message
 	err := h.unlocked(func(ctx context.Context) (err error) {
@@ -100,10 +108,39 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 	if err != nil || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
 		return err
 	}
-	if v.kind == dms.Live && h.Q.Mode == dms.FIFO {
-		h.lastKey.noteAll(got)
-	}
 	v.lastRead, v.readLittle = begun, len(got) < readAhead && sizeOf(got) < dms.MaxMessageSize/2
+	v.lastDirect = begun
+	if len(got) == 0 {
+		v.noteEnd(begun)
+	}
+	got = v.unread(got)
+	v.countDirect(len(got))
+	if v.kind == dms.Live && g.feed != nil {
+		g.feed.noteDirect(got)
+	}
+	g.admit(v, got, begun)
+	return nil
+}
+
+// unread omits the leading messages that the line has passed.
+func (v *bufferedLine) unread(got []streams.Message) []streams.Message {
+	for from := v.ReadFrom(); len(got) > 0 && got[0].Seq < from; {
+		got = got[1:]
+	}
+	return got
+}
+
+func (v *bufferedLine) countDirect(messages int) {
+	if v.kind == dms.Live {
+		v.g.h.s.n.readDirectly.Add(int64(messages))
+	}
+}
+
+// admit adds the next messages of the stream to the line and its cache.
+func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, begun time.Time) {
+	if v.kind == dms.Live && g.h.Q.Mode == dms.FIFO {
+		g.h.lastKey.noteAll(got)
+	}
 	g.applySettings(v)
 	for _, f := range got {
 		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f), v.dueOf(f, begun))
@@ -114,10 +151,6 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 			v.dropBody(f.Seq)
 		}
 	}
-	if len(got) == 0 {
-		v.noteEnd(begun)
-	}
-	return nil
 }
 
 // readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu.
@@ -139,6 +172,7 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 		return err
 	}
 	v.lastRead, v.readLittle = begun, false
+	v.countDirect(min(len(got), len(wanted)))
 	v.cache(got)
 	v.dropMissing(wanted, got, begun)
 	if first > 0 { // discovering expiry batch by batch could take hours

@@ -35,6 +35,7 @@ func (g *servedGroup) refill(v *bufferedLine) error {
 	if v.wantsRefill = false; err != nil || position == 0 || position != v.refillFrom {
 		return err
 	}
+	v.countDirect(len(got))
 	v.cache(got)
 	if v.refillFrom = 0; len(got) > 0 && got[len(got)-1].Seq+1 < v.ReadFrom() {
 		v.refillFrom = got[len(got)-1].Seq + 1

@@ -75,6 +75,7 @@ func (h *Home) consume(want ConsumeRequest, answer func(Granted, error)) {
 		case want.Labels.Chosen > have:
 			v.Choose(want.Labels)
 		}
+		g.useFeed(now)
 	}
 	g.polls[want.Kind] = append(g.polls[want.Kind], p)
 	g.recheck() // a short poll sets no timer that would do so
@@ -230,6 +231,7 @@ func (h *Home) move(m MoveRequest, answer func(struct{}, error)) {
 			v.Purged(m.Seq - 1)
 		}
 	default:
+		g.closeFeed() // nothing may be read until the next poll has chosen the labels
 		v.Begin(v.Gen()+1, m.Seq)
 		h.skipRemoved(v)
 		v.Choose(line.Labels{Chosen: m.Chosen})

@@ -34,6 +34,7 @@ type servedGroup struct {
 	polls       map[dms.Kind][]*poll // dms.Live or dms.Dead
 	hasRedriven bool                 // a redrive has given dead letters back to the group
 	forSQS      bool                 // SQS clients receive from it
+	feed        *feed                // nil while the group is not in use
 	timer       *time.Timer
 	cached      int         // bytes, see budget.go
 	sweeper     *time.Timer // nil while no sweep is scheduled
@@ -212,6 +213,7 @@ func (g *servedGroup) serve() {
 		g.polls[kind] = left
 	}
 	g.evict()
+	g.pullForPolls()
 	g.setTimer(now)
 }
 
@@ -369,6 +371,7 @@ func (g *servedGroup) newMessages(kinds ...dms.Kind) {
 	for kind, v := range g.lines {
 		if slices.Contains(kinds, kind) {
 			v.endSeen, v.toldOfNew = time.Time{}, now
+			v.readLittle = v.readLittle && kind != dms.Live // the consumer may have delivered only some of them
 		} else if now.Sub(v.endSeen) >= recheck {
 			v.endSeen = time.Time{}
 		}
@@ -381,8 +384,9 @@ func (g *servedGroup) newMessages(kinds ...dms.Kind) {
 // hasPolls reports whether polls wait.
 func (g *servedGroup) hasPolls() bool { return len(g.polls[dms.Live])+len(g.polls[dms.Dead]) > 0 }
 
-// endPolls answers all polls with an error, and frees the cache.
+// endPolls answers all polls with an error, closes the feed and frees the cache.
 func (g *servedGroup) endPolls(err error) {
+	g.closeFeed()
 	for _, v := range g.lines {
 		v.dropBodies()
 	}

@@ -26,11 +26,12 @@ func (t *atomicBatch) store(ctx context.Context) {
 	if t.out[0].Stored || t.out[0].Err != nil {
 		return
 	}
-	err := t.publish(ctx, nil)
+	var last streams.Ack
+	err := t.publish(ctx, &last)
 	switch {
 	case err == nil:
 		for _, o := range t.out {
-			o.Stored = true
+			o.Stored, o.storedBy = true, last.Sequence
 		}
 	case streams.Code(err) == streams.CodeBatchDuplicate:
 		// One by one, in order, a stored message is answered as a duplicate, and

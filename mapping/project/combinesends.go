@@ -106,11 +106,12 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	} else {
 		t := &atomicBatch{s: s, out: all}
 		defer t.forget()
-		if t.publish(ctx, nil) != nil {
+		var last streams.Ack
+		if t.publish(ctx, &last) != nil {
 			return
 		}
 		for _, o := range all {
-			o.Stored = true
+			o.Stored, o.storedBy = true, last.Sequence
 		}
 	}
 	if all[0].Stored {

@@ -158,6 +158,7 @@ func (s *Project) storedLately(ctx context.Context, subject string, id dms.Messa
 func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 	var ack streams.Ack
 	if err := o.call.Committed(ctx, &ack); err != nil || !ack.Duplicate {
+		o.storedBy = ack.Sequence
 		return err
 	}
 	return s.compareStored(ctx, o, ack.Stream, ack.Sequence)

@@ -28,6 +28,7 @@ type Outgoing struct {
 	isQuestion bool          // it is not to be stored, but to be refused by the leader
 	placed     bool          // Sequence is wanted
 	Sequence   uint64        // its place in the queue
+	storedBy   uint64        // its sequence, or the last one of its atomic batch; 0 if unknown
 	Stored     bool
 	Err        error // final
 	Last       error // of the latest attempt
@@ -106,6 +107,18 @@ func Unknown(out []*Outgoing) error {
 	return nil
 }
 
+// LastSequence returns a sequence of the stream that none of the stored messages exceeds, or 0 if none is known.
+func LastSequence(out []*Outgoing) (last uint64) {
+	for _, o := range out {
+		seq := max(o.Sequence, o.storedBy)
+		if o.Stored && seq == 0 {
+			return 0
+		}
+		last = max(last, seq)
+	}
+	return last
+}
+
 // StoreEach publishes all messages, for the first time or again, before it waits for the
 // first answer. The caller must forget them in the end.
 func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
@@ -134,7 +147,9 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 		err = o.call.Committed(ctx, &ack)
 		o.Sequence = ack.Sequence
 	case o.request == "":
-		err = o.call.Committed(ctx, nil)
+		var ack streams.Ack
+		err = o.call.Committed(ctx, &ack)
+		o.storedBy = ack.Sequence
 	default:
 		err = s.awaitIdempotent(ctx, o)
 	}

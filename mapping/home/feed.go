@@ -1,0 +1,297 @@
+package home
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+)
+
+// A group in use receives new messages from its durable consumer. Only the message that the line needs next is accepted, so a consumer
+// in any state can cause a direct read, but cannot lose or reorder messages.
+
+const (
+	// A message that is known to be stored is read directly if a waiting pull has not delivered it within lateAfter, or a new pull
+	// within pullPatience. Further reads do not wait until the consumer responds again.
+	lateAfter    = 20 * time.Millisecond
+	pullPatience = 250 * time.Millisecond
+	// A consumer is replaced when it is stalledAfter behind a direct read, or has skipped stored messages mostGaps times in one tick.
+	stalledAfter = 5 * time.Second
+	mostGaps     = 3
+	feedTick     = 30 * time.Second
+	// createsAtOnce limits the load that one node's consumers put on the cluster's metadata leader.
+	createsAtOnce = 16
+)
+
+// feed connects a group's live line to its consumer. Home.mu guards it.
+type feed struct {
+	durable
+	v        *bufferedLine
+	ctx      context.Context // ends when the feed is closed
+	cancel   context.CancelFunc
+	ticker   *time.Timer
+	lastPoll time.Time
+
+	exists      bool      // as far as this feed knows
+	replace     bool      // the consumer has to be deleted and created
+	refused     bool      // a pull has failed, so the next attempt is delayed
+	positioning bool      // position runs
+	puller      *puller   // nil while the consumer's position is unknown
+	next        uint64    // the sequence that it delivers next
+	pulledAt    time.Time // zero while no pull is outstanding
+	tooLarge    bool      // the next message needs a pull of its own
+
+	waiter   chan struct{} // closed to wake await
+	late     bool          // reads do not wait for the consumer
+	gap      uint64        // a sequence that it skipped; no pulls until the next direct read
+	gaps     int
+	missed   uint64 // a sequence that a direct read got first, and that the consumer has not reached since
+	missedAt time.Time
+
+	acks feedAcks
+}
+
+// useFeed notes a poll for live messages, and opens the feed if necessary.
+func (g *servedGroup) useFeed(now time.Time) {
+	if g.feed == nil {
+		f := &feed{durable: g.h.s.durableOf(g.ref), v: g.line(dms.Live), late: true}
+		f.ctx, f.cancel = context.WithCancel(g.h.base)
+		f.ticker = time.AfterFunc(feedTick, f.tick)
+		g.feed = f
+		f.startPositioning()
+	}
+	g.feed.lastPoll = now
+}
+
+// closeFeed stops receiving. The consumer remains for the next feed, on any node, or expires.
+func (g *servedGroup) closeFeed() {
+	if f := g.feed; f != nil {
+		g.feed = nil
+		f.cancel()
+		f.ticker.Stop()
+		f.detach()
+		f.wake()
+	}
+}
+
+// tick closes the feed of an idle group. It keeps the consumer of any other, which may need no pull for a long time.
+func (f *feed) tick() {
+	g := f.v.g
+	g.h.mu.Lock()
+	defer g.h.mu.Unlock()
+	switch {
+	case g.feed != f:
+	case time.Since(f.lastPoll) > unusedAfter:
+		g.closeFeed()
+	default:
+		if !f.pulling() {
+			f.keepAlive()
+		}
+		f.gaps = 0
+		f.ticker.Reset(feedTick)
+	}
+}
+
+func (f *feed) pulling() bool { return !f.pulledAt.IsZero() }
+
+// detach abandons the outstanding pull and the consumer's position.
+func (f *feed) detach() {
+	if f.puller != nil {
+		_ = f.puller.sub.Unsubscribe() // fails only on a closed connection
+	}
+	f.puller, f.pulledAt, f.missed = nil, time.Time{}, 0
+}
+
+// wake reports whether a read was waiting.
+func (f *feed) wake() bool {
+	if f.waiter == nil {
+		return false
+	}
+	close(f.waiter)
+	f.waiter = nil
+	return true
+}
+
+// notify has the group served, by the waiting read if there is one.
+func (f *feed) notify() {
+	if !f.wake() {
+		f.v.g.recheck() // serving restarts the timer that would do so
+	}
+}
+
+// usable reports whether the line's next message can come from the consumer. Copies in the side stream cannot.
+func (f *feed) usable() bool {
+	return f.ctx.Err() == nil && f.gap == 0 && f.v.ReadFrom() > f.v.g.h.space.extent.Removed
+}
+
+// demand takes the next step towards an outstanding pull at the line's read position.
+func (f *feed) demand() {
+	if f.positioning || !f.usable() {
+		return
+	}
+	stalled := f.missed != 0 && time.Since(f.missedAt) > stalledAfter || f.pulling() && time.Since(f.pulledAt) > pullExpiry+stalledAfter
+	switch {
+	case stalled || f.gaps >= mostGaps:
+		f.replace, f.late, f.gaps = true, true, 0
+		f.startPositioning()
+	case f.pulling():
+	case f.puller == nil || f.next != f.v.ReadFrom():
+		f.startPositioning()
+	default:
+		f.ackThrough(f.next - min(f.next, ackWindow+1))
+		f.pulledAt = time.Now()
+		f.puller.pull(f.tooLarge || f.v.meanSize > dms.MaxMessageSize/2)
+	}
+}
+
+// pullForPolls keeps a pull outstanding while polls wait at the end of the queue.
+func (g *servedGroup) pullForPolls() {
+	if f := g.feed; f != nil && len(g.polls[dms.Live]) > 0 && !f.v.mayHaveUnread() && !f.v.Full() && !f.v.hasEnoughAhead() {
+		f.demand()
+	}
+}
+
+func (f *feed) startPositioning() {
+	f.detach()
+	f.positioning = true
+	f.s.Spawn(func() {
+		for pause := time.Second; ; pause = min(2*pause, feedTick) {
+			err := f.position()
+			if err == nil || !streams.Sleep(f.ctx, pause) {
+				return
+			}
+			f.s.LimitedLog.Warn(f.ctx, "the durable consumer of a group is unavailable; reading directly",
+				slog.String("group", string(f.v.g.ref.Group)), project.ErrAttr(err))
+		}
+	})
+}
+
+// position creates the consumer if necessary, and resets it to the line's read position. While it runs, it owns exists, replace
+// and refused.
+func (f *feed) position() error {
+	h := f.v.g.h
+	if f.refused && !streams.Sleep(f.ctx, time.Second) {
+		return nil
+	}
+	f.refused = false
+	var notCreated error // the reset can still succeed, since it needs no metadata leader
+	if !f.exists || f.replace {
+		notCreated = f.create(f.ctx, f.replace)
+	}
+	h.mu.Lock()
+	from := f.v.ReadFrom()
+	h.mu.Unlock()
+	pending, err := f.reset(f.ctx, from)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if f.ctx.Err() != nil {
+		return nil
+	}
+	var p *puller
+	if err == nil {
+		p, err = f.subscribe(f.receive)
+	}
+	if f.exists, f.replace, f.late = err == nil, err != nil, err != nil; err != nil {
+		return errors.Join(notCreated, err)
+	}
+	f.positioning, f.puller, f.next, f.acks.sent = false, p, from, from-1
+	f.v.noteStoredUpTo(from - 1 + pending)
+	f.notify()
+	return nil
+}
+
+// receive passes deliveries to the line.
+func (f *feed) receive(p *puller, got pulled) {
+	h := f.v.g.h
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if f.puller != p {
+		return
+	}
+	if got.ended {
+		f.pulledAt, f.tooLarge = time.Time{}, got.tooLarge
+	}
+	if len(got.messages) > 0 {
+		f.accept(got)
+	}
+	if f.late = got.failed; got.failed {
+		f.exists, f.refused = false, true
+	}
+	if got.failed || got.redelivered || f.gap != 0 {
+		f.detach()
+	}
+	f.notify()
+}
+
+// accept reads the messages into the line, up to the first gap.
+func (f *feed) accept(got pulled) {
+	v, now := f.v, time.Now()
+	last := got.messages[len(got.messages)-1].Seq
+	f.next, f.acks.delivery = last+1, got.delivery
+	v.noteStoredUpTo(last + got.pending)
+	if last >= f.missed {
+		f.missed = 0
+	}
+	f.scheduleAck() // a direct read may have been so much faster that they are settled already
+	fresh, from := v.unread(got.messages), v.ReadFrom()
+	for i, m := range fresh {
+		if want := from + uint64(i); m.Seq != want || !f.usable() {
+			fresh, f.gap = fresh[:i], want
+			break
+		}
+	}
+	if len(fresh) == 0 {
+		return
+	}
+	v.g.admit(v, fresh, now)
+	f.s.n.readByConsumer.Add(int64(len(fresh)))
+	v.g.h.noteChange(v)
+	// An announcement without a sequence is only answered by a direct read.
+	v.readFailed, v.readLittle = false, v.ReadFrom() > v.lastStored && !v.lastDirect.Before(v.toldOfNew)
+	if got.ended || v.readLittle {
+		v.lastRead = now
+	}
+}
+
+// await requests messages, and waits briefly if some are known to be stored. It reports whether the line has advanced.
+// The caller holds h.mu.
+func (f *feed) await() bool {
+	v, h, from, patience := f.v, f.v.g.h, f.v.ReadFrom(), pullPatience
+	if f.pulling() && from+readAhead > v.lastStored {
+		patience = lateAfter
+	}
+	timer := time.NewTimer(patience)
+	defer timer.Stop()
+	for expired := false; v.ReadFrom() == from; {
+		f.demand()
+		if f.late = f.late || expired; f.late || from > v.lastStored || !f.usable() {
+			return false
+		}
+		woken := make(chan struct{})
+		f.waiter = woken
+		h.mu.Unlock()
+		select {
+		case <-woken:
+		case <-timer.C:
+			expired = true
+		}
+		h.mu.Lock()
+		f.waiter = nil
+	}
+	return true
+}
+
+// noteDirect takes the messages that a sequential direct read got before the consumer.
+func (f *feed) noteDirect(got []streams.Message) {
+	if hasSeq(got, f.gap) {
+		f.gaps++
+	}
+	f.gap = 0
+	if len(got) > 0 && f.pulling() && f.missed == 0 {
+		f.missed, f.missedAt = got[0].Seq, time.Now()
+	}
+}
