@@ -26,7 +26,7 @@ const (
 	leastGoodput = .8 // of the peak
 	mostMemory   = 2  // times as much as at the peak
 
-	nodeThreads = 8 // the least GOMAXPROCS of a node, see cmd/dms/timerslack_linux.go
+	nodeThreads = 8 // the least GOMAXPROCS of a node, see cmd/dms/processors_linux.go
 
 	calmWithin = 10 * time.Second // after the surge
 	calmProbes = 15
