@@ -96,6 +96,14 @@ func newList() *cobra.Command {
 				break
 			}
 		}
+		if from.dead { // dead letters are numbered separately from their queue
+			table[0] = append(table[0], "SOURCE SEQUENCE", "REASON")
+			for i, m := range all {
+				if m.Dead != nil {
+					table[i+1] = append(table[i+1], number(m.Dead.Sequence), m.Dead.Reason)
+				}
+			}
+		}
 		return s.show(all, table)
 	}, "dms message list orders --text refund", "dms message list orders --dead -o json")
 	cmd.Long = `List messages, newest first, without consuming them. The table shows the first 100
@@ -111,7 +119,7 @@ func newShowMessage() *cobra.Command {
 	cmd := call("show QUEUE SEQUENCE", "Show a message and its state in each group", func(s *session, args []string) error {
 		sequence, err := strconv.ParseUint(args[1], 10, 64)
 		if err != nil {
-			return usage(`SEQUENCE must be a number from "dms message list"`)
+			return usage(`SEQUENCE must be a number from "dms message list"; for a dead letter, its source sequence`)
 		}
 		q, err := s.queue(args[0])
 		if err != nil {

@@ -81,6 +81,7 @@ func testDeadLetters(t *testing.T, q string) {
 	succeeds(t, "[]\n", "message list --dead -o json", q)
 	succeeds(t, "", "message fail --reason broken", q, "g", consumeJSON(t, q, 1, "")[0].Handler)
 	eventually(t, "reason: broken", "message list --dead -o yaml "+q)
+	succeeds(t, "broken", "message list --dead", q)
 	succeeds(t, "1 messages would be purged", "queue purge --dead --dry-run", q)
 	succeeds(t, "1 of 1 would be moved", "message redrive --dry-run", q, "g")
 	succeeds(t, "1 of 1 moved", "message redrive", q, "g")

@@ -107,7 +107,9 @@ func (q NewQueue) validateSQS() error {
 	switch {
 	case len(q.Name) > sqsNameLen || name == "":
 		return Errorf(BadQueueName, "the queue name must have 1 to %d characters", sqsNameLen)
-	case !plainName(name) || fifo != (q.Mode == FIFO):
+	case fifo != (q.Mode == FIFO):
+		return Errorf(BadNameChars, "the name of an SQS queue must end in %q if and only if it is a FIFO queue", sqsFIFO)
+	case !plainName(name):
 		return &Error{Code: BadNameChars}
 	case q.MaxConsumeCount < 0 || q.MaxConsumeCount > sqsConsume:
 		return &Error{Code: BadMaxConsume}
