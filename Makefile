@@ -119,8 +119,10 @@ soak: tools ## Run the long tests that CI omits: outages, packages, load balance
 soak-go:
 	@SEED=$(SEED) .ci/tier soak
 # mapping/line has no goroutines, and most of e2e tests a binary that is built without the race detector.
+# deploy/engine accesses private state of nats-server, so the detector watches the server there, too.
 soak-race:
-	@$(GOTEST) $(RACE) -p 2 $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./mapping/line)")
+	@$(GOTEST) $(RACE) -p 2 $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./mapping/line ./deploy/engine/...)")
+	@GORACE=suppressions=$(CURDIR)/deploy/engine/testdata/race.supp $(GOTEST) -race -tags soak ./deploy/engine/...
 	@cd e2e && $(GOTEST) $(RACE) -run 'TheIsolationMatrix|ManyClientsRecordAtOnce' . ./history
 	@cd e2e && $(GOTEST) $(RACE) -p 1 -tags durability ./workload ./faults
 
@@ -178,7 +180,8 @@ fuzz: tools ## Run every fuzz target for T each (make fuzz T=30s)
 
 .PHONY: model
 model: tools ## Compare the service with its reference model (make model N=100000)
-	go test -count=1 -timeout 24h -v -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $(N) -model.worlds 64 -rapid.steps 400
+	go test -count=1 -timeout 24h -v -tags soak -run 'TestAPIModel$$' ./mapping/modeltest -model.n $(N)
+	go test -count=1 -timeout 24h -v -tags soak -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $(N) -model.worlds 64 -rapid.steps 400
 
 FAULTS = go test -count=1 -v -timeout 24h -tags durability -run HistoryUnderFaults ./faults -faults.for=$(FOR) -faults.seed=$(SEED)
 

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/control"
 	"dms/tenancy"
 	"dms/tenancy/registry"
+	"dms/tenancy/streams"
 )
 
 // In data of format 1, consumers and cursors serve the groups. Versions up to ca962f0 write it. In
@@ -54,7 +55,7 @@ func (n *Node) beginWithHomes(ctx context.Context) error {
 		return nil
 	}
 	for i := range 2 {
-		if i > 0 && !sleep(ctx, time.Second) {
+		if i > 0 && !streams.Sleep(ctx, time.Second) {
 			return context.Cause(ctx)
 		}
 		if made, err := registry.Made(ctx, n.own); err != nil || made {
@@ -65,15 +66,6 @@ func (n *Node) beginWithHomes(ctx context.Context) error {
 		return err
 	}
 	return (&migration{store: n.control}).done(ctx)
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // begin reports whether a node that starts may serve groups. If there is no other node, it takes
@@ -146,7 +138,7 @@ func (n *Node) followMigration(context.Context) (stop, error) {
 		return closing(end), nil
 	}
 	n.background.start(func(ctx context.Context) {
-		for sleep(ctx, migrationEvery) {
+		for streams.Sleep(ctx, migrationEvery) {
 			homes, err := m.attempt(ctx)
 			if homes {
 				n.broker.ServeGroups()

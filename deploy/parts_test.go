@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dms/tenancy/streams"
 )
 
 func TestAStartSaysWhichPartTakesLong(t *testing.T) {
@@ -18,7 +20,7 @@ func TestAStartSaysWhichPartTakesLong(t *testing.T) {
 	}
 	defer log.Close()
 	taking := func(d time.Duration) func(context.Context) (stop, error) {
-		return func(ctx context.Context) (stop, error) { sleep(ctx, d); return nil, nil }
+		return func(ctx context.Context) (stop, error) { streams.Sleep(ctx, d); return nil, nil }
 	}
 	synctest.Test(t, func(t *testing.T) {
 		n := &Node{log: slog.New(slog.NewTextHandler(log, nil))}

@@ -35,7 +35,7 @@ func retry(ctx context.Context, log *slog.Logger, what string, step func(context
 		if !told { // not at every attempt
 			log.LogAttrs(ctx, slog.LevelWarn, "startup step failed; retrying", slog.String("step", what), slog.Any("err", err))
 		}
-		if !sleep(ctx, retryEvery) {
+		if !streams.Sleep(ctx, retryEvery) {
 			return fmt.Errorf("%s: %w: %w", what, context.Cause(ctx), err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/config"
+	"dms/tenancy/streams"
 )
 
 const (
@@ -102,7 +103,7 @@ func (t *listenerTLS) load() (changed bool, err error) {
 
 func (t *listenerTLS) follow(ctx context.Context) {
 	said := ""
-	for sleep(ctx, reloadEvery) {
+	for streams.Sleep(ctx, reloadEvery) {
 		changed, err := t.load()
 		switch {
 		case err != nil && err.Error() != said: // said once

@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -25,7 +26,7 @@ func TestSendsAreStoredTogetherAndAnsweredApart(t *testing.T) {
 			t.Fatal(err)
 		}
 		info.Config.MaxMsgSize = 2000
-		if _, err := s.JS.UpdateStream(t.Context(), info.Config); err != nil {
+		if _, err := s.JS.UpdateStream(testkit.Context(t), info.Config); err != nil {
 			t.Fatal(err)
 		}
 		const callers, each = 20, 10

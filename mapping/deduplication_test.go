@@ -8,6 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/tenancy/testkit"
 )
 
 func setRetention(t testing.TB, b *Broker, queue dms.QueueRef, retention time.Duration) {
@@ -56,7 +57,7 @@ func setDeduplicationWindow(t testing.TB, f fixture, window time.Duration) {
 	info, err := s.StreamInfo(t.Context(), f.queue.Queue, nil)
 	if err == nil {
 		info.Config.Duplicates = window
-		_, err = s.JS.UpdateStream(t.Context(), info.Config)
+		_, err = s.JS.UpdateStream(testkit.Context(t), info.Config)
 	}
 	if err != nil {
 		t.Fatal(err)

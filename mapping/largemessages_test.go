@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/testkit"
 )
 
 // Streams that an earlier version has made take less than today's messages.
@@ -23,7 +24,7 @@ func TestStreamsOfEarlierVersionsTakeLargeMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		info.Config.MaxMsgSize = layout.FormerMaxStored
-		if _, err := s.JS.UpdateStream(t.Context(), info.Config); err != nil {
+		if _, err := s.JS.UpdateStream(testkit.Context(t), info.Config); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -46,9 +46,7 @@ func testLog(t testing.TB) *slog.Logger {
 // newProject provisions a fresh project.
 func newProject(t testing.TB) tenancy.Project {
 	t.Helper()
-	p := enginetest.NewProject()
-	cluster.Provision(t, p)
-	return p
+	return cluster.TempProject(t)
 }
 
 // newBroker serves the project through the given member.

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy/seal"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
@@ -81,7 +82,7 @@ func TestAHomeTakesOverWhatConsumersAndCursorsHaveDone(t *testing.T) {
 			t.Errorf("dead letters are %v", got)
 		}
 		comeTo(t, b, group, dms.Counters{Produced: 6, Consumed: 6, DeadProduced: 1, DeadAvailable: 1, OutstandingNow: 0})
-		stream, err := s.JS.Stream(t.Context(), layout.StreamName(queue.Queue))
+		stream, err := s.JS.Stream(testkit.Context(t), layout.StreamName(queue.Queue))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +99,7 @@ func TestAHomeTakesOverWhatConsumersAndCursorsHaveDone(t *testing.T) {
 func leaveConsumer(t *testing.T, s *session, group dms.GroupRef) {
 	t.Helper()
 	at := layout.GroupGeneration{GroupRef: group}
-	c, err := s.JS.CreateConsumer(t.Context(), layout.StreamName(group.Queue), jetstream.ConsumerConfig{
+	c, err := s.JS.CreateConsumer(testkit.Context(t), layout.StreamName(group.Queue), jetstream.ConsumerConfig{
 		Durable: at.Consumer(), AckPolicy: jetstream.AckExplicitPolicy, AckWait: layout.ConsumerAckWait, MaxDeliver: -1, MaxAckPending: 10_000, Replicas: layout.Replicas,
 	})
 	if err != nil {

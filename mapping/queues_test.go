@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/testkit"
 )
 
 // Nodes make queues of the same name at the same moment, some with a stream and some without.
@@ -105,7 +106,7 @@ func TestAQueueIsMadeWhereRecordsWereWrittenOneByOne(t *testing.T) {
 	defer release()
 	earlier := layout.CtlConfig()
 	earlier.AllowAtomicPublish = false
-	if _, err := s.JS.UpdateStream(t.Context(), earlier); err != nil {
+	if _, err := s.JS.UpdateStream(testkit.Context(t), earlier); err != nil {
 		t.Fatal(err)
 	}
 	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "second"})

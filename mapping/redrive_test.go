@@ -11,6 +11,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -275,7 +276,7 @@ func TestAJobCountsWhatItMovedInAStepThatFailed(t *testing.T) {
 	s, _ := f.opened(t)
 	store := layout.DeadConfig()
 	store.DenyDelete = true
-	if _, err := s.JS.UpdateStream(t.Context(), store); err != nil {
+	if _, err := s.JS.UpdateStream(testkit.Context(t), store); err != nil {
 		t.Fatal(err)
 	}
 	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue})

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/seal"
+	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -67,7 +68,7 @@ func TestDelayedMessagesThatHaveNoRoomAreOneLineOfTheLog(t *testing.T) {
 		}
 		c := info.Config
 		c.MaxMsgs, c.Discard = messages, jetstream.DiscardNew
-		if _, err := s.JS.UpdateStream(t.Context(), c); err != nil {
+		if _, err := s.JS.UpdateStream(testkit.Context(t), c); err != nil {
 			t.Fatal(err)
 		}
 	}

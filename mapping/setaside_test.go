@@ -9,6 +9,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -235,7 +236,7 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 		if err := s.Purge(t.Context(), layout.AsideStream, layout.CopyFilter(f.queue.Queue, 3), 0); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.JS.UpdateStream(t.Context(), layout.RestoredAside(layout.AsideConfig())); err != nil {
+		if _, err := s.JS.UpdateStream(testkit.Context(t), layout.RestoredAside(layout.AsideConfig())); err != nil {
 			t.Fatal(err)
 		}
 		f.stopCoordinator(t)

@@ -43,9 +43,6 @@ func (t *tally) result() string {
 	if t.Left+len(t.Complaints) > 0 {
 		why = append(why, "incidents")
 	}
-	if _, late, _ := t.deaths(); late > 0 {
-		why = append(why, "slow failover")
-	}
 	if len(why) == 0 {
 		return passed
 	}

@@ -36,8 +36,7 @@ type testNode struct {
 // twoNodes makes a project with a queue, and two nodes.
 func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
 	t.Helper()
-	p := enginetest.NewProject()
-	cluster.Provision(t, p)
+	p := cluster.TempProject(t)
 	q.Name = "orders"
 	id, group := dms.NewQueueID(), layout.NewGroup("readers", time.Now())
 	var both [2]testNode

@@ -7,6 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/streams"
+	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -26,7 +27,7 @@ func TestAConsumerThatIsNotLoadedYetIsFound(t *testing.T) {
 		t.Errorf("before there is a consumer: %v, %v", found, err)
 	}
 	config := jetstream.ConsumerConfig{Durable: at.Consumer(), AckPolicy: jetstream.AckExplicitPolicy, Replicas: layout.Replicas}
-	if _, err := a.JS.CreateConsumer(t.Context(), layout.StreamName(a.q.Ref.Queue), config); err != nil {
+	if _, err := a.JS.CreateConsumer(testkit.Context(t), layout.StreamName(a.q.Ref.Queue), config); err != nil {
 		t.Fatal(err)
 	}
 	asked = 0

@@ -13,7 +13,7 @@ import (
 // again at once, without waiting for the end of its time limit.
 
 // LedPrefix begins the subjects of these events. The name of the stream follows.
-// Source: nats-server v2.15.2, server/jetstream_api.go, JSAdvisoryStreamLeaderElectedPre.
+// Source: nats-server v2.15.3, server/jetstream_api.go, JSAdvisoryStreamLeaderElectedPre.
 const LedPrefix = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED."
 
 // errNewLeader ends the wait for a reply of the former leader.

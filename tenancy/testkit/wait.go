@@ -56,3 +56,11 @@ func Wait(t testing.TB, condition func() (problem string)) {
 		return problem, problem == ""
 	})
 }
+
+// Context returns the test's context with the default limit as its deadline. It replaces a client's
+// short default timeout in the setup of a test.
+func Context(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+	t.Cleanup(cancel)
+	return ctx
+}
