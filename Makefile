@@ -6,7 +6,7 @@ SHELL := /bin/bash
 
 # T is the duration of each fuzz target in "make fuzz".
 T ?= 30s
-# N is the number of operations in "make model".
+# N is the number of operations in "make model". The slower broker model gets a tenth of them.
 N ?= 100000
 # FOR is the duration of "make faults" and "make chaos". SEED repeats a run; 0 picks a new seed.
 # CHAOS has further flags, such as -chaos.only=N02,N06 and -chaos.keep=/tmp/run. PERF=1 enforces its speed bounds.
@@ -26,7 +26,7 @@ GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
 CONCURRENT := ./facade ./facade/limit ./facade/live ./mapping ./mapping/consumers ./mapping/control ./mapping/home \
 	./mapping/project ./monitor/... ./tenancy/streams
 
-# RACE has the race detector watch all code but the engine's, which has a harmless race (see deploy/engine/DESIGN.md),
+# RACE has the race detector watch all code but the engine's, which has a harmless race (deploy/engine/testdata/race.supp),
 # and three libraries that would spend a quarter of the tests' time in it. What JSON does to our values is seen in reflect.
 # Without intrinsics the detector still hears of their atomic operations, and reports nothing that these order.
 # Nothing is inlined into them (-l), since crypto/subtle panics where it has no intrinsics.
@@ -181,7 +181,7 @@ fuzz: tools ## Run every fuzz target for T each (make fuzz T=30s)
 .PHONY: model
 model: tools ## Compare the service with its reference model (make model N=100000)
 	go test -count=1 -timeout 24h -v -tags soak -run 'TestAPIModel$$' ./mapping/modeltest -model.n $(N)
-	go test -count=1 -timeout 24h -v -tags soak -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $(N) -model.worlds 64 -rapid.steps 400
+	go test -count=1 -timeout 24h -v -tags soak -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $$(($(N) / 10)) -model.worlds 64 -rapid.steps 400
 
 FAULTS = go test -count=1 -v -timeout 24h -tags durability -run HistoryUnderFaults ./faults -faults.for=$(FOR) -faults.seed=$(SEED)
 

@@ -1,11 +1,9 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -78,22 +76,7 @@ type Transport struct {
 // RoundTrip implements http.RoundTripper. The body of the answer has been read to its
 // end when it returns.
 func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	res, err := t.Base.RoundTrip(req)
-	if err != nil {
-		return nil, err
-	}
-	body, err := io.ReadAll(res.Body)
-	if closeErr := res.Body.Close(); err == nil {
-		err = closeErr
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the answer to %s %s: %w", req.Method, req.URL.Path, err)
-	}
-	if err := t.check(req, res, body); err != nil {
-		return nil, fmt.Errorf("%s %s: status %d is not as described: %w; body: %.500s", req.Method, req.URL.Path, res.StatusCode, err, body)
-	}
-	res.Body = io.NopCloser(bytes.NewReader(body))
-	return res, nil
+	return openapitest.RoundTrip(t.Base, req, t.check)
 }
 
 func (t Transport) check(req *http.Request, res *http.Response, body []byte) error {

@@ -35,6 +35,8 @@ func OfQuota(stream string) bool {
 }
 
 // LogName is the name of the stream that a queue was made with, as in LogFigures.
+//
+// Deprecated: use layout.StreamName.
 func LogName(id dms.QueueID) string { return layout.StreamName(id) }
 
 // QueueOfLog is the queue that has a stream, "" for streams of projects.

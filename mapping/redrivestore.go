@@ -109,7 +109,7 @@ func (r *redrive) storeBatch(ctx context.Context) (begun bool, err error) {
 // is called. With halfway the time begins again instead, so that the job can repeat the batch before it is over.
 func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved line.Runs), err error) {
 	hold := home.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
-	for pause := streams.FirstPause; ; pause = min(2*pause, streams.LongestPause) {
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
 		held, err := home.Ask(ctx, r.s.Homes, r.q, home.ToHold, hold)
 		if err != nil {
 			return nil, err
@@ -117,7 +117,7 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 		if held {
 			break
 		}
-		if !streams.Sleep(ctx, pause) {
+		if !backoff.Wait(ctx) {
 			return nil, context.Cause(ctx)
 		}
 	}

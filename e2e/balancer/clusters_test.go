@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"dms/e2e"
+	"dms/tenancy/testkit"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -207,11 +208,12 @@ disk: {limit: 68719476736, keep_free: 67108864, reserve: 1048576}
 
 func waitUntil(ctx context.Context, t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for !holds() {
-		select {
-		case <-ctx.Done():
-			t.Fatal(errors.Join(errors.New(what+" did not come about"), ctx.Err()))
-		case <-time.After(20 * time.Millisecond):
+	if err := testkit.Poll(ctx, func() error {
+		if !holds() {
+			return errors.New("waiting until " + what)
 		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
 	}
 }

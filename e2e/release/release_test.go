@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dms/e2e"
+	"dms/tenancy/testkit"
 )
 
 // run runs a program to its end, and returns what it writes.
@@ -59,16 +60,17 @@ func newFolder(t *testing.T) string {
 
 func await(t *testing.T, p *e2e.Process, what string, there func() bool) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); !there(); time.Sleep(50 * time.Millisecond) {
+	testkit.Wait(t, func() string {
+		if there() {
+			return ""
+		}
 		select {
 		case <-p.Exited():
 			t.Fatalf("%s: the service has ended: %s", what, p.Log())
 		default:
 		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: waited in vain: %s", what, p.Log())
-		}
-	}
+		return what + ": " + p.Log()
+	})
 }
 
 func TestAReleaseIsAllThatIsNeeded(t *testing.T) {

@@ -53,7 +53,12 @@ var Document = sync.OnceValues(func() (*openapi3.T, error) {
 // RoundTrip implements http.RoundTripper. The body of the answer has been read to its
 // end when it returns.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	res, err := t.base.RoundTrip(req)
+	return RoundTrip(t.base, req, t.check)
+}
+
+// RoundTrip sends a request through base, reads the whole response, and fails if check rejects it.
+func RoundTrip(base http.RoundTripper, req *http.Request, check func(*http.Request, *http.Response, []byte) error) (*http.Response, error) {
+	res, err := base.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +69,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the answer to %s %s: %w", req.Method, req.URL.Path, err)
 	}
-	if err := t.check(req, res, body); err != nil {
+	if err := check(req, res, body); err != nil {
 		return nil, fmt.Errorf("%s %s: status %d is not as described: %w; body: %.500s", req.Method, req.URL.Path, res.StatusCode, err, body)
 	}
 	res.Body = io.NopCloser(bytes.NewReader(body))

@@ -189,7 +189,7 @@ func (j *journal) put(ctx context.Context, queue dms.QueueID, pages []page, snap
 func (j *journal) store(ctx context.Context, queue dms.QueueID, all []*nats.Msg) (uint64, error) {
 	c := j.s.Calls.Expect()
 	defer c.Forget()
-	for pause := streams.FirstPause / 4; ; pause = min(2*pause, 2*streams.FirstPause) { // each attempt is more work for storage that is slow
+	for backoff := streams.NewBackoff(streams.FirstPause/4, 2*streams.FirstPause); ; { // each attempt is more work for storage that is slow
 		ack, err := j.publish(ctx, c, all)
 		switch {
 		case err == nil:
@@ -214,7 +214,7 @@ func (j *journal) store(ctx context.Context, queue dms.QueueID, all []*nats.Msg)
 				}
 			}
 		}
-		if !streams.Sleep(ctx, pause) {
+		if !backoff.Wait(ctx) {
 			return 0, context.Cause(ctx)
 		}
 	}

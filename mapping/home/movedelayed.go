@@ -339,7 +339,7 @@ func (t *timetable) fetch(ctx context.Context, batch []*layout.DueMessage) error
 // lookForDelayed finds out whether the queue has delayed messages when the home begins.
 func (h *Home) lookForDelayed() {
 	ctx := h.base
-	for pause := streams.FirstPause; ; pause = min(2*pause, streams.LongestPause) {
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
 		first, err := h.s.Next(ctx, layout.DelayStream, layout.DelayFilter(h.Q.Ref.Queue), 1)
 		if err == nil {
 			err = h.moveScheduled(ctx)
@@ -357,7 +357,7 @@ func (h *Home) lookForDelayed() {
 			return
 		}
 		h.s.LimitedLog.Warn(ctx, "failed to scan for delayed messages; retrying", project.ErrAttr(err))
-		if !streams.Sleep(ctx, pause) {
+		if !backoff.Wait(ctx) {
 			return
 		}
 	}

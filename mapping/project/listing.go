@@ -142,12 +142,12 @@ func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
 func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, listedWithin)
 	defer cancel()
-	for pause := streams.FirstPause; ; pause = min(2*pause, streams.LongestPause) { // each question is more work for it
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // each question is more work for it
 		names, err := s.Names(ctx, subject)
 		if err != nil || slices.Contains(names, stream) == exists {
 			return // what cannot be asked is for the next request to meet
 		}
-		if !streams.Sleep(ctx, pause) {
+		if !backoff.Wait(ctx) {
 			return
 		}
 	}

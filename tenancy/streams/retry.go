@@ -18,14 +18,14 @@ func Retry(ctx context.Context, f func(context.Context) error) error {
 
 // RetryEach is Retry with another time limit for each attempt.
 func RetryEach(ctx context.Context, within time.Duration, f func(context.Context) error) error {
-	for pause := FirstPause; ; pause = min(2*pause, LongestPause) {
+	for backoff := NewBackoff(FirstPause, LongestPause); ; {
 		attempt, cancel := context.WithTimeout(ctx, within)
 		err := f(attempt)
 		cancel()
 		if err == nil || !PassesInTime(err) {
 			return err
 		}
-		if !Sleep(ctx, pause) {
+		if !backoff.Wait(ctx) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}
