@@ -57,7 +57,7 @@ func TestTheLedgerListsEveryRunOfTheCurrentVersion(t *testing.T) {
 	run.Violations, run.Violated = 0, nil
 	enter("v1", failed, "1 passed, 1 failed", row("N02", all[0].title, 2, 99.5, 0))
 	run.Complaints, run.Errors, run.Strikes[0].Gap = []string{"a node did not stop"}, 1, time.Minute
-	enter("v1", failed, "1 passed, 2 failed", "**failed**: unanswered sends, incidents, slow failover")
+	enter("v1", failed, "1 passed, 2 failed", "**failed**: unanswered sends, incidents")
 
 	for name, text := range map[string]string{"has no markers": "no tables", "lost a row": strings.Replace(ledger, failed, "", 1)} {
 		if _, err := run.enter(text, build{"v1", "abc"}, time.Now()); err == nil {
