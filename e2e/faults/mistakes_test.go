@@ -1,8 +1,9 @@
 package faults
 
 import (
-	"dms/e2e/overlay"
 	"testing"
+
+	"dms/e2e/overlay"
 )
 
 // mistakes are the faults of a planted build. Which of them a process has is said by its environment.
@@ -46,7 +47,7 @@ func plantedFlags(t *testing.T) []string {
 	return flags
 }
 
-// This one is quick, so that whoever changes a place where a fault is planted hears of it from "make check".
+// This one is quick, so that whoever changes a place where a fault is planted hears of it from "make test".
 func TestChangedBuildsDifferFromTheProduct(t *testing.T) {
 	if len(plantedFlags(t)) == 0 {
 		t.Error("no fault is planted")

@@ -14,7 +14,7 @@ import (
 
 // plan is a run that is made to be seen through; every client behaves.
 func (b bite) plan(seed uint64) Plan {
-	p := Plan{For: 12 * time.Second, Plan: workload.Plan{
+	p := Plan{For: 12 * time.Second, MinStored: 1000, Plan: workload.Plan{
 		Seed: seed, Rate: 200, Keyed: .5, MaxConsume: 3, Think: 100 * time.Millisecond, Drain: time.Minute}}
 	b.short(&p)
 	return p

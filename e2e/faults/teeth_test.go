@@ -41,7 +41,7 @@ func bites() []bite {
 		{"ack-unawaited", "K5", func(*Plan) {}},
 		{"settle-first", "K9", func(p *Plan) { p.MaxConsume, p.Poison = 1, 3 }},
 		{"handle-unchecked", "K8", func(p *Plan) { p.Negative, p.Misused, p.Failed = .3, .2, .8 }},
-		{"tenant-shared", "K10", func(p *Plan) { p.For, p.OneNode, p.Drain = 5*time.Second, true, 10*time.Second }},
+		{"tenant-shared", "K10", func(p *Plan) { p.For, p.MinStored, p.OneNode, p.Drain = 5*time.Second, 0, true, 10*time.Second }},
 	}
 }
 
