@@ -101,10 +101,41 @@ func (s *Homes) Left(ctx context.Context, q *project.Queue, ref dms.GroupRef, ki
 	if kind == dms.Redriven {
 		filter = layout.RedrivenFilter(ref)
 	}
+	if r, err := s.RecordOf(ctx, q); err == nil && r.Stream.Asleep() && s.HomeOf(q.Ref.Queue) == nil {
+		return s.leftInJournal(ctx, q, ref.Group, kind)
+	}
 	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: ref.Group, Kind: kind, Exact: true})
 	if err != nil {
 		return 0, 0, err
 	}
 	n, err := s.CountToEnd(ctx, layout.DeadStream, filter, l.Read+1)
 	return int64(n) + int64(l.Known), int64(l.Out), err
+}
+
+// leftInJournal is Left for a hibernating queue, which starting a coordinator would resume.
+func (s *Homes) leftInJournal(ctx context.Context, q *project.Queue, group dms.GroupID, kind dms.Kind) (left, inFlight int64, err error) {
+	journal, err := s.ReadUnserved(ctx, q, nil)
+	if err != nil {
+		return 0, 0, err
+	}
+	v := journal.group(group).line(kind)
+	p := Progress{Floor: v.Floor()}
+	_, p.Runs = v.Views()
+	from := p.Floor + 1
+	for _, settled := range p.Runs {
+		for from < settled[0] {
+			got, err := s.ScanToEnd(ctx, v.stream, v.filter, from, readAhead, dms.MaxMessageSize)
+			if err != nil || len(got) == 0 {
+				return left, int64(v.Out()), err
+			}
+			for _, m := range got {
+				if from = m.Seq + 1; !p.Settled(m.Seq) {
+					left++
+				}
+			}
+		}
+		from = max(from, settled[1]+1)
+	}
+	n, err := s.CountToEnd(ctx, v.stream, v.filter, from)
+	return left + int64(n), int64(v.Out()), err
 }

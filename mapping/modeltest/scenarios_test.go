@@ -23,6 +23,7 @@ func TestAPIModelScenarios(t *testing.T) {
 		{"full project", false, fullProject},
 		{"recreated dead-letter queue", false, recreatedDeadLetterQueue},
 		{"settings of a hibernating queue", false, idleSettings},
+		{"dead letters of a hibernating queue", false, idleDeadLetters},
 		{"metrics of both APIs", false, metricsOfBothAPIs},
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -123,6 +124,19 @@ func idleSettings(s *service) {
 		s.declare(s.work)
 	}
 	s.send(s.message(good, "a", 0))
+}
+
+// Counting dead letters and redriven messages must not resume the queue.
+func idleDeadLetters(s *service) {
+	s.enableDeadLetters(1)
+	for _, key := range []string{"a", "b", "c"} {
+		s.deadLetter(key)
+	}
+	s.redrive()
+	s.consume(s.work.groups[1], 1)
+	s.expire(func() {
+		s.eventually(bounded, func() string { return mismatch("hibernation of an empty queue", s.hibernate(s.work), true) })
+	})
 }
 
 func metricsOfBothAPIs(s *service) {
