@@ -82,6 +82,25 @@ func (g *servedGroup) skipExpired(v *bufferedLine) (skipped bool, err error) {
 	return true, nil
 }
 
+// skipUnreadExpired runs when a read has found no more messages. An in-flight message that the line knows only from the journal has
+// then expired before this coordinator could read it, and would block the redriven messages of its key. The caller holds h.mu.
+func (g *servedGroup) skipUnreadExpired(v *bufferedLine) error {
+	if v.kind != dms.Live || !v.Ordered() || v.Out() == 0 || v.LastKnown() < v.ReadFrom() {
+		return nil
+	}
+	gen := v.Gen()
+	var first uint64
+	err := g.h.unlocked(func(ctx context.Context) (err error) {
+		first, err = g.h.firstSeq(ctx)
+		return err
+	})
+	if err == nil && first > 0 && v.Gen() == gen {
+		v.Purged(first - 1)
+		v.dropSettledBodies()
+	}
+	return err
+}
+
 // dropMissing drops the wanted messages that a read by sequence did not find.
 func (v *bufferedLine) dropMissing(wanted []uint64, got []streams.Message, begun time.Time) {
 	oldest, _ := v.Oldest()

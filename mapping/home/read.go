@@ -119,6 +119,9 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 		g.feed.noteDirect(got)
 	}
 	g.admit(v, got, begun)
+	if len(got) == 0 && v.ReadFrom() == from {
+		return g.skipUnreadExpired(v)
+	}
 	return nil
 }
 

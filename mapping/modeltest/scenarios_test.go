@@ -19,6 +19,7 @@ func TestAPIModelScenarios(t *testing.T) {
 		{"new keys", false, newKeys},
 		{"purged and expired keys", true, removedKeys},
 		{"redrive beside a held key", true, redriveBesideHeldKey},
+		{"redrive behind a key that expires after a restart", true, redriveBehindExpiredKey},
 		{"quota behind stragglers", false, quotaBehindStragglers},
 		{"full project", false, fullProject},
 		{"recreated dead-letter queue", false, recreatedDeadLetterQueue},
@@ -82,6 +83,18 @@ func redriveBesideHeldKey(s *service) {
 	s.consume(g, 1)
 	s.redrive()
 	s.purgeGroup(g, dms.InBacklog)
+}
+
+func redriveBehindExpiredKey(s *service) {
+	g := s.work.groups[1]
+	s.enableDeadLetters(1)
+	s.deadLetter("a")
+	s.send(s.message(slow, "a", 0))
+	s.consume(g, 1)
+	s.redrive()
+	s.restartNodes()
+	s.expire(func() {})
+	s.consume(g, 1)
 }
 
 func quotaBehindStragglers(s *service) {
