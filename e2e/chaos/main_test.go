@@ -76,12 +76,9 @@ func builds() []string {
 	return needed
 }
 
-// folder is where a test keeps histories and logs. Those of a long run that has failed stay: nobody can repeat its timing.
+// folder is where a test keeps histories and logs. Those of a run that has failed stay: nobody can repeat its timing.
 func folder(t *testing.T) string {
 	t.Helper()
-	if *keep == "" && *loadFor == 0 {
-		return t.TempDir()
-	}
 	if *keep == "" {
 		dir, err := os.MkdirTemp("", "dms-chaos-run-")
 		if err != nil {
