@@ -226,13 +226,6 @@ var bad = []struct {
 		s.get("f", "g", 40, 41, 1)
 		s.get("f", "g", 100, 101)
 	}},
-	{"timeout not counted although the delivery was confirmed before the fault", "K9", "after its last failure", func(s *story) {
-		s.x.Unconfirmed = []Window{{Start: seconds(10), End: seconds(20)}}
-		s.send("f", 0, 1, 1)
-		s.get("f", "g", 2, 3, 1)
-		s.get("f", "g", 40, 41, 1)
-		s.yes(s.get("f", "g", 80, 81, 1), 82, 83)
-	}},
 	{"delivered once too often", "K9", "after its last failure", func(s *story) {
 		s.send("q", 0, 1, 1)
 		s.ack(Ack, "g", s.get("q", "g", 2, 3, 1), 4, 5, "n")

@@ -163,17 +163,9 @@ func (r *Run) charged(g *groupRun, t *track, i int, at time.Duration) bool {
 	}
 	if i+1 < len(t.given) {
 		next := &t.given[i+1]
-		return next.end <= at && next.end >= d.until && !r.expect.broken(d.start, next.end) && r.confirmed(d)
+		return next.end <= at && next.end >= d.until && !r.expect.broken(d.start, next.end)
 	}
 	return d.end+(d.until-d.start)+r.expect.Lag <= at
-}
-
-// confirmWithin is how long after a delivery its node confirms it to the queue coordinator.
-const confirmWithin = 2 * time.Second
-
-// confirmed reports whether the coordinator must know that a delivery reached its client.
-func (r *Run) confirmed(d *delivery) bool {
-	return !slices.ContainsFunc(r.expect.Unconfirmed, func(w Window) bool { return w.Start <= d.end+confirmWithin && d.start <= w.End })
 }
 
 // firstFailure reports whether an entry was asked to fail and is the first of its

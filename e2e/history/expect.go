@@ -15,9 +15,6 @@ type Expect struct {
 	Lag time.Duration
 	// Dedup is how long an idempotency key holds; 0 means 2 min.
 	Dedup time.Duration
-	// Unconfirmed are the times in which a node may fail to confirm that a delivery reached its
-	// client. The timeout of such a delivery need not count as a failure. They excuse nothing else.
-	Unconfirmed []Window
 }
 
 // Tenant is a project with texts that only it may see, such as a prefix of its names.

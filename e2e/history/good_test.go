@@ -14,13 +14,6 @@ func TestNothingIsSaidAgainstGoodHistories(t *testing.T) {
 	}{
 		{"nothing happened", "", func(*story) {}},
 		{"sent, delivered, settled, counted", "", func(s *story) { counted(s, 3, 3, 0, 0, 0, 0) }},
-		{"the timeout of an unconfirmed delivery is not counted", AckTimeout, func(s *story) {
-			s.x.Unconfirmed = []Window{{Start: seconds(4), End: seconds(20)}}
-			s.send("f", 0, 1, 1)
-			s.get("f", "g", 2, 3, 1)
-			s.get("f", "g", 40, 41, 1)
-			s.yes(s.get("f", "g", 80, 81, 1), 82, 83)
-		}},
 		{"an unknown send was stored", "", func(s *story) {
 			none(s.send("q", 0, 1, 1))
 			s.yes(s.get("q", "g", 2, 3, 1), 4, 5)

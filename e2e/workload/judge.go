@@ -28,7 +28,7 @@ func (w *World) judge(windows []history.Window, counters []history.Counters) (wh
 	whole = history.Judge(run)
 
 	// The counters have been judged.
-	x.Faults, x.Unconfirmed, x.Counters = nil, windows, nil
+	x.Faults, x.Counters = nil, nil
 	x.Queues = slices.DeleteFunc(x.Queues, func(q history.Queue) bool { return !q.FIFO && !q.KeyOrder })
 	fifo := &history.History{Cut: h.Cut}
 	for _, c := range h.Calls {
