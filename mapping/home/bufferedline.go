@@ -76,7 +76,7 @@ func (v *bufferedLine) searches(p *poll) bool {
 func (v *bufferedLine) wantsReadAhead() bool {
 	switch {
 	case !v.Keyed():
-		return len(v.bodies) < readAhead/2 && v.g.hasRoom()
+		return len(v.bodies) < readAhead/2 && v.g.hasRoom() && !v.feedIsStarting()
 	case v.takesTurns():
 		return true
 	}

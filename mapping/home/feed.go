@@ -23,6 +23,8 @@ const (
 	stalledAfter = 5 * time.Second
 	mostGaps     = 3
 	feedTick     = 30 * time.Second
+	// startFor is how long read-ahead is left to a consumer that is still being created.
+	startFor = 2 * time.Second
 	// createsAtOnce limits the load that one node's consumers put on the cluster's metadata leader.
 	createsAtOnce = 16
 )
@@ -35,6 +37,7 @@ type feed struct {
 	cancel   context.CancelFunc
 	ticker   *time.Timer
 	lastPoll time.Time
+	startBy  time.Time // zero after the first attempt to position the consumer
 
 	exists      bool      // as far as this feed knows
 	replace     bool      // the consumer has to be deleted and created
@@ -58,13 +61,31 @@ type feed struct {
 // useFeed notes a poll for live messages, and opens the feed if necessary.
 func (g *servedGroup) useFeed(now time.Time) {
 	if g.feed == nil {
-		f := &feed{durable: g.h.s.durableOf(g.ref), v: g.line(dms.Live), late: true}
+		f := &feed{durable: g.h.s.durableOf(g.ref), v: g.line(dms.Live), late: true, startBy: now.Add(startFor)}
 		f.ctx, f.cancel = context.WithCancel(g.h.base)
 		f.ticker = time.AfterFunc(feedTick, f.tick)
 		g.feed = f
 		f.startPositioning()
 	}
 	g.feed.lastPoll = now
+}
+
+// feedIsStarting reports whether direct reads only bridge the creation of the consumer. Scheduling by key needs read-ahead at once.
+func (v *bufferedLine) feedIsStarting() bool {
+	f := v.g.feed
+	return f != nil && f.v == v && !v.Keyed() && time.Now().Before(f.startBy)
+}
+
+// directLimit is how many messages the next direct read requests: while the consumer starts, only what the waiting polls need.
+func (v *bufferedLine) directLimit() int {
+	if !v.feedIsStarting() {
+		return readAhead
+	}
+	wanted := 0
+	for _, p := range v.g.polls[dms.Live] {
+		wanted += p.want.Most
+	}
+	return min(max(wanted, dms.MaxBatch), readAhead)
 }
 
 // closeFeed stops receiving. The consumer remains for the next feed, on any node, or expires.
@@ -191,6 +212,7 @@ func (f *feed) position() error {
 	if f.ctx.Err() != nil {
 		return nil
 	}
+	f.startBy = time.Time{}
 	var p *puller
 	if err == nil {
 		p, err = f.subscribe(f.receive)

@@ -95,6 +95,25 @@ func TestTheAckFloorStopsAtAnUnsettledMessage(t *testing.T) {
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.AckFloor.Stream == last+3 })
 }
 
+func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	last := a.store(t, "x", 2*readAhead)
+	for range createsAtOnce {
+		a.n.creating <- struct{}{}
+	}
+	begun := time.Now()
+	a.expect(t, "x", 1, 2*dms.MaxBatch)
+	if _, direct := a.n.MessagesRead(); direct != 2*dms.MaxBatch && time.Since(begun) < startFor {
+		t.Errorf("two polls read %d messages directly, want %d", direct, 2*dms.MaxBatch)
+	}
+	for range createsAtOnce {
+		<-a.n.creating
+	}
+	a.expect(t, "x", 2*dms.MaxBatch+1, last)
+	a.passThroughDurable(t, "x")
+}
+
 func TestLargeMessagesComeThroughTheConsumer(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})

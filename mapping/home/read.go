@@ -99,16 +99,16 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 
 // readDirectly is readNext without the consumer, which may deliver the same messages meanwhile.
 func (g *servedGroup) readDirectly(v *bufferedLine) error {
-	h, from, begun := g.h, v.ReadFrom(), time.Now()
+	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
 	var got []streams.Message
 	err := h.unlocked(func(ctx context.Context) (err error) {
-		got, err = h.readOn(ctx, v, from)
+		got, err = h.readOn(ctx, v, from, limit)
 		return err
 	})
 	if err != nil || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
 		return err
 	}
-	v.lastRead, v.readLittle = begun, len(got) < readAhead && sizeOf(got) < dms.MaxMessageSize/2
+	v.lastRead, v.readLittle = begun, len(got) < limit && sizeOf(got) < dms.MaxMessageSize/2
 	v.lastDirect = begun
 	if len(got) == 0 {
 		v.noteEnd(begun)
@@ -310,8 +310,8 @@ func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (streams
 }
 
 // readFrom reads the next messages of a line. Only the leader can say that there are none.
-func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLine, from uint64) ([]streams.Message, error) {
-	got, err := s.Scan(ctx, v.stream, v.filter, from, readAhead, dms.MaxMessageSize)
+func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLine, from uint64, limit int) ([]streams.Message, error) {
+	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, dms.MaxMessageSize)
 	if v.kind != dms.Live && streams.NoStream(err) {
 		return nil, nil // the project has never had a dead letter
 	}

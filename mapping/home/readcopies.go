@@ -86,17 +86,17 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (streams.Message, bool,
 }
 
 // readOn reads the next messages of a line, starting at a sequence.
-func (h *Home) readOn(ctx context.Context, v *bufferedLine, from uint64) ([]streams.Message, error) {
+func (h *Home) readOn(ctx context.Context, v *bufferedLine, from uint64, limit int) ([]streams.Message, error) {
 	if v.kind != dms.Live {
-		return h.s.readFrom(ctx, h.Q.Ref, v, from)
+		return h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
 	}
 	for e := h.currentExtent(); ; {
-		got, err := copyReader(h.readCopy).scan(ctx, e.Copies.Within(from, e.Removed), readAhead)
+		got, err := copyReader(h.readCopy).scan(ctx, e.Copies.Within(from, e.Removed), limit)
 		if err != nil || len(got) > 0 {
 			return got, err
 		}
 		from = max(from, e.Removed+1)
-		got, err = h.s.readFrom(ctx, h.Q.Ref, v, from)
+		got, err = h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
 		if e = h.currentExtent(); err != nil || e.Copies.Count(from) == 0 {
 			return got, err
 		}
