@@ -104,8 +104,11 @@ func (q NewQueue) Validate() error {
 // validateSQS is Validate for a queue of an SQS client. It may have a longer name, which ends in .fifo if the queue is one.
 func (q NewQueue) validateSQS() error {
 	name, fifo := strings.CutSuffix(q.Name, sqsFIFO)
+	name, topic := strings.CutPrefix(name, TopicPrefix)
 	switch {
-	case len(q.Name) > sqsNameLen || name == "":
+	case topic && (len(q.Name) > len(TopicPrefix)+maxTopicName || name == ""):
+		return Errorf(BadQueueName, "the topic name must have 1 to %d characters", maxTopicName)
+	case !topic && (len(q.Name) > sqsNameLen || name == ""):
 		return Errorf(BadQueueName, "the queue name must have 1 to %d characters", sqsNameLen)
 	case fifo != (q.Mode == FIFO):
 		return Errorf(BadNameChars, "the name of an SQS queue must end in %q if and only if it is a FIFO queue", sqsFIFO)
@@ -238,10 +241,11 @@ type Move struct {
 	Exact bool
 }
 
-// NewGroup is a consumer group to make. It begins at Position, or at AtBegin if that is nil.
+// NewGroup is a consumer group to make. It begins at Position. The default is AtBegin, or AtEnd for a group with a target.
 type NewGroup struct {
 	Name     string
 	Position *Position
+	Routing  Routing
 }
 
 // Queue is an existing queue.
@@ -263,6 +267,9 @@ type Group struct {
 	Labels []string
 	Match  Match
 	Counters
+	Routing Routing
+	// TargetStatus is set for a group with a target, if counters were requested.
+	TargetStatus *TargetStatus
 }
 
 // Counters of one group. They are exact when nothing is in flight.

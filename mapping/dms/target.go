@@ -1,0 +1,76 @@
+package dms
+
+import (
+	"strings"
+	"time"
+)
+
+// TopicPrefix starts the name of the queue that stores an SNS topic. No other queue name contains a colon.
+const TopicPrefix = "topic:"
+
+// Limits of topics, filters and targets.
+const (
+	MaxTopics       = 500       // per project
+	MaxTargetGroups = 100       // per queue, in addition to the groups that consumers poll
+	MaxFilterPolicy = 16 << 10  // bytes of a subscription's filter policy
+	MaxRoutingBytes = 256 << 10 // of all groups of a queue, as stored
+	maxTopicName    = 256
+)
+
+// IsTopic reports whether the queue stores an SNS topic.
+func (q NewQueue) IsTopic() bool { return strings.HasPrefix(q.Name, TopicPrefix) }
+
+// Destination is a queue that receives copies. The zero value is none.
+type Destination struct {
+	ID     QueueID // ignored if ByName
+	Name   string  // filled in by the broker unless ByName
+	ByName bool    // whichever queue has the name at the time of delivery; it need not exist
+}
+
+// GroupTarget is where the queue coordinator delivers a group's messages.
+type GroupTarget struct {
+	Queue Destination
+	// DeadLetter receives the copies of a subscription whose Queue is missing.
+	DeadLetter Destination
+	Paused     bool
+	// SNS holds the attributes of a subscription, and is empty for other targets. Only the SubscriptionCompiler interprets it.
+	SNS map[string]string
+}
+
+// IsSubscription reports whether the target is an SNS subscription.
+func (t *GroupTarget) IsSubscription() bool { return t != nil && len(t.SNS) > 0 }
+
+// Routing selects a group's messages, and says where they go.
+type Routing struct {
+	Filter string       // a CEL expression; "" selects all messages
+	Target *GroupTarget // nil for a group that consumers poll
+}
+
+// TargetStatus describes delivery to a target since the queue's coordinator started.
+type TargetStatus struct {
+	LastSuccess  time.Time
+	LastErrorAt  time.Time
+	FailingSince time.Time // zero unless the latest attempt failed
+	LastError    string    // never contains message content
+	Delivered    int64
+	Filtered     int64 // did not match
+	Discarded    int64 // by a subscription without a usable queue
+}
+
+// Published is a message of a topic as it was first stored, also after a redrive.
+type Published struct {
+	ID       MessageID
+	Sequence uint64
+	Sent     time.Time
+	Payload  []byte
+}
+
+// Subscription selects and formats messages for an SNS subscriber. It is deterministic, does no I/O and is safe for concurrent use.
+type Subscription interface {
+	Matches(payload []byte) bool
+	// Render returns the copy, of which only Payload and GroupKey are used. An error is permanent.
+	Render(m Published, target Mode) (Message, error)
+}
+
+// SubscriptionCompiler builds a Subscription from GroupTarget.SNS.
+type SubscriptionCompiler func(group GroupRef, topic Mode, attributes map[string]string) (Subscription, error)
