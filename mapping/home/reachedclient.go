@@ -108,19 +108,26 @@ func (r *reachTracker) tellHomes() {
 			queues[one.q.Ref.Queue] = one.q
 		}
 		r.mu.Unlock()
+		var wg sync.WaitGroup
 		for id, all := range due {
-			_, err := Ask(r.s.Base, r.s, queues[id], toConfirmReached, all)
-			if r.s.Base.Err() != nil {
-				return // the rest is left to tellAll, or to the home here
-			}
-			if err != nil && !project.Has(err, dms.QueueNotFound) {
-				r.s.LimitedLog.Warn(r.s.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", project.ErrAttr(err))
-			}
-			r.mu.Lock()
-			for _, b := range all {
-				delete(r.all, string(b.Batch))
-			}
-			r.mu.Unlock()
+			wg.Go(func() { r.confirm(queues[id], all) })
 		}
+		wg.Wait()
+	}
+}
+
+// confirm reports batches to their queue's coordinator, and removes them.
+func (r *reachTracker) confirm(q *project.Queue, all []Batch) {
+	_, err := Ask(r.s.Base, r.s, q, toConfirmReached, all)
+	if r.s.Base.Err() != nil {
+		return // they are left to tellAll, or to the home here
+	}
+	if err != nil && !project.Has(err, dms.QueueNotFound) {
+		r.s.LimitedLog.Warn(r.s.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", project.ErrAttr(err))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range all {
+		delete(r.all, string(b.Batch))
 	}
 }

@@ -138,10 +138,12 @@ func (h *Home) confirmReached(all []Batch, answer func(struct{}, error)) {
 		return
 	}
 	defer h.mu.Unlock()
+	changed := false
 	for _, b := range all {
-		h.confirmBatchReached(b)
+		changed = h.confirmBatchReached(b) || changed
 	}
-	if h.writesThrough() {
+	// The sender does not repeat an accepted confirmation, so one that counts towards a dead letter must survive a failover.
+	if h.writesThrough() || changed && h.Q.MaxConsume() > 0 {
 		h.whenStored(func(err error) { answer(struct{}{}, err) })
 		return
 	}
@@ -149,14 +151,16 @@ func (h *Home) confirmReached(all []Batch, answer func(struct{}, error)) {
 }
 
 // confirmBatchReached is confirmReached for one batch. The caller holds h.mu.
-func (h *Home) confirmBatchReached(b Batch) {
+func (h *Home) confirmBatchReached(b Batch) (changed bool) {
 	g := h.group(b.Group)
 	for _, v := range g.lines {
 		if v.Reached(batchNumber(b.Batch), reasonExpired) {
+			changed = true
 			h.noteChange(v)
 			g.startBurying(v)
 		}
 	}
+	return changed
 }
 
 // ExtendRequest changes when deliveries end.
