@@ -125,6 +125,8 @@ type API struct {
 	host        string                      // of the public URL, "" without one
 	sqs         map[string]sqsOperation     // by the names of actions
 
+	services map[string]map[string]sqsOperation // see queryServices
+
 	drained context.Context // cancelled when long polls shall end
 	drain   context.CancelCauseFunc
 }
@@ -166,6 +168,7 @@ func New(o Options) (*API, error) {
 	}
 	o.Log = o.Log.With(slog.String("component", "facade"))
 	a := &API{o: o, errors: newErrorTable(), pools: newPools(o.Capacity, o.Limits), limiters: newLimiters(o.Limits), sqs: sqsOperations()}
+	a.services = queryServices()
 	if public, err := url.Parse(o.PublicURL); err == nil {
 		a.host = public.Host
 	}

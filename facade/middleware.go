@@ -30,6 +30,7 @@ type event struct {
 	gone      bool   // the client went away before there was an answer
 	keystone  bool   // errors are in the shape of OpenStack's identity service
 	sqs       bool   // the client is one of Amazon SQS
+	version   string // of the Query protocol, once the body has been read
 	guessed   bool   // the credential was refused, though the status is not 401
 	received  int64
 

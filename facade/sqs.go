@@ -17,6 +17,7 @@ import (
 // sqsOperation is one action of SQS.
 type sqsOperation struct {
 	needs  tenancy.Permission
+	anyKey bool // needs no permission
 	class  class
 	stores bool // needs room on the disks
 	handle sqsHandler
@@ -73,7 +74,7 @@ func isSQS(r *http.Request) bool {
 // passSQS is the middleware that takes these requests out.
 func (a *API) passSQS(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if a.o.SQS == nil || !isSQS(r) {
+		if a.o.SQS == nil || !isSQS(r) && !a.isEmulatorURL(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -110,11 +111,12 @@ func (a *API) runSQS(c *call) error {
 		return err
 	}
 	action := c.sqs.Action
-	operation, ok := a.sqs[action]
+	ev := eventOf(c.ctx())
+	ev.version = c.sqs.Version
+	operation, ok := a.awsOperation(c.sqs)
 	if !ok || !c.sqs.JSON && c.sqs.Path != "" && (action == "CreateQueue" || action == "ListQueues") {
 		return c.sqs.Unknown()
 	}
-	ev := eventOf(c.ctx())
 	ev.action = action
 	ev.uses = operation.class != admin
 	c.route.needs, c.route.class, c.route.stores, c.route.action = operation.needs, operation.class, operation.stores, action
@@ -129,7 +131,7 @@ func (a *API) runSQS(c *call) error {
 		}
 		return c.sqs.Write(c.w, result, ev.requestID)
 	}
-	if err := a.authoriseSQS(c, caller); err != nil {
+	if err := a.authoriseSQS(c, caller, operation.anyKey); err != nil {
 		return err
 	}
 	return a.carryOut(c)
@@ -152,7 +154,7 @@ func (a *API) sqsCaller(c *call) (tenancy.Identity, error) {
 }
 
 // authoriseSQS is authorise for a caller whose access key says which project is meant.
-func (a *API) authoriseSQS(c *call, caller tenancy.Identity) (err error) {
+func (a *API) authoriseSQS(c *call, caller tenancy.Identity, anyKey bool) (err error) {
 	ctx, cancel := context.WithTimeout(c.ctx(), authTimeout)
 	defer cancel()
 	id, only := onlyProject(caller)
@@ -164,7 +166,7 @@ func (a *API) authoriseSQS(c *call, caller tenancy.Identity) (err error) {
 	if err := a.checkRate(c, id); err != nil {
 		return err
 	}
-	if !caller.Can(c.route.needs, id) {
+	if !anyKey && !caller.Can(c.route.needs, id) {
 		if c.limited = caller.Limited(id); !c.limited {
 			return &dms.Error{Code: dms.AccessDenied}
 		}
@@ -194,7 +196,7 @@ func aboutQueue[In interface{ URL() string }](handle func(*API, *call, In) (any,
 		if url == "" {
 			return nil, sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter QueueUrl.")
 		}
-		name, err := sqs.QueueOf(sqs.Account(string(c.project.ID)), url)
+		name, err := a.queueOfURL(c, url)
 		if err != nil {
 			return nil, err
 		}
@@ -236,7 +238,7 @@ func (t errorTable) writeSQS(w http.ResponseWriter, r *http.Request, err error) 
 	if own.Status == http.StatusServiceUnavailable {
 		setErrorHeaders(w.Header(), own.Status)
 	}
-	_ = sqs.Request{JSON: sqs.IsJSON(r), Action: ev.action}.WriteError(w, own, ev.requestID) // the client may be gone
+	_ = sqs.Request{JSON: sqs.IsJSON(r), Action: ev.action, Version: ev.version}.WriteError(w, own, ev.requestID) // the client may be gone
 }
 
 // forSQS is an error as SQS clients know it.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
 
@@ -27,6 +28,33 @@ func (a *API) anyCaller(r *http.Request) (tenancy.Identity, error) {
 		}
 	}
 	return *a.o.AnyCaller, nil
+}
+
+// ownsAccount reports whether an account number means the caller's project. Without verified credentials any number does,
+// because test setups hard-code the number of their emulator.
+func (a *API) ownsAccount(c *call, account string) bool {
+	return a.o.AnyCaller != nil || account == sqs.Account(string(c.project.ID))
+}
+
+// queueOfURL returns the name of the queue that a URL means in the caller's project.
+func (a *API) queueOfURL(c *call, queueURL string) (string, error) {
+	if a.o.AnyCaller != nil {
+		queueURL = path.Base(queueURL)
+	}
+	return sqs.QueueOf(sqs.Account(string(c.project.ID)), queueURL)
+}
+
+// queueOfARN is queueOfURL for an ARN.
+func (a *API) queueOfARN(c *call, arn string) (name string, ok bool) {
+	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && a.ownsAccount(c, parts[4]) {
+		return sqs.QueueOfARN(parts[4], arn)
+	}
+	return "", false
+}
+
+// isEmulatorURL reports whether a request is for a queue URL of the form /queue/NAME, which SQS emulators use.
+func (a *API) isEmulatorURL(r *http.Request) bool {
+	return a.o.AnyCaller != nil && strings.HasPrefix(r.URL.Path, "/queue/")
 }
 
 // mayBeCrossSite reports whether another web site may have caused the request.

@@ -76,7 +76,7 @@ func (a *API) startSQSMove(c *call, in sqs.MoveInput) (any, error) {
 // findSQSResource finds the queue that a parameter names, and returns its name.
 func (a *API) findSQSResource(c *call, parameter, arn string) (string, error) {
 	missing := sqs.Errorf(sqs.ResourceNotFound, "The resource that you specified for the %s parameter doesn't exist.", parameter)
-	name, ok := sqs.QueueOfARN(sqs.Account(string(c.project.ID)), arn)
+	name, ok := a.queueOfARN(c, arn)
 	if !ok {
 		return "", missing
 	}

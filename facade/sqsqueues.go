@@ -112,7 +112,7 @@ func (a *API) setDeadQueue(c *call, attributes sqs.Attributes, name string, fifo
 	refuse := func(why string) error {
 		return sqs.Errorf(sqs.InvalidParameterValue, "Value %s for parameter RedrivePolicy is invalid. Reason: %s", attributes[sqs.RedrivePolicy], why)
 	}
-	target, ok := sqs.QueueOfARN(sqs.Account(string(c.project.ID)), policy.Target)
+	target, ok := a.queueOfARN(c, policy.Target)
 	if !ok {
 		return refuse("Dead letter target is not the ARN of a queue in this account.")
 	}
@@ -133,7 +133,11 @@ func (a *API) setDeadQueue(c *call, attributes sqs.Attributes, name string, fifo
 	if (q.Mode == dms.FIFO) != fifo {
 		return refuse("Dead-letter queue must be same type of queue as the source.")
 	}
-	if allowed, err := sqsAttributes(q).Allows(a.sqsARN(c, name)); err != nil || !allowed {
+	allowed, err := sqsAttributes(q).Allows(a.sqsARN(c, name))
+	if !allowed && a.o.AnyCaller != nil { // the allow policy may use the client's own account number
+		allowed, err = sqsAttributes(q).Allows(strings.TrimSuffix(policy.Target, target) + name)
+	}
+	if err != nil || !allowed {
 		return refuse("Queue is not permitted to use the dead-letter queue.")
 	}
 	attributes[dms.SQSDeadQueue] = string(ref.Queue)
@@ -147,7 +151,7 @@ func (a *API) getSQSQueueURL(c *call, in sqs.QueueInput) (any, error) {
 	if in.QueueName == "" {
 		return nil, sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter QueueName.")
 	}
-	if in.Account != "" && in.Account != sqs.Account(string(c.project.ID)) {
+	if in.Account != "" && !a.ownsAccount(c, in.Account) {
 		return nil, &dms.Error{Code: dms.QueueNotFound}
 	}
 	if err := a.findSQSQueue(c, in.QueueName, true); err != nil {

@@ -78,10 +78,11 @@ func (r Request) Write(w http.ResponseWriter, result any, requestID string) erro
 		}
 		return r.write(w, http.StatusOK, result)
 	}
-	return writeXML(w, http.StatusOK, xmlAnswer{r.Action, result, requestID})
+	return writeXML(w, http.StatusOK, xmlAnswer{namespaceOf(r.Version), r.Action, result, requestID})
 }
 
 type xmlAnswer struct {
+	namespace string
 	action    string
 	result    any
 	requestID string
@@ -89,7 +90,7 @@ type xmlAnswer struct {
 
 // MarshalXML implements xml.Marshaler: the names of elements come of the action.
 func (a xmlAnswer) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
-	root := xml.StartElement{Name: xml.Name{Local: a.action + "Response"}, Attr: []xml.Attr{{Name: xml.Name{Local: "xmlns"}, Value: namespace}}}
+	root := xml.StartElement{Name: xml.Name{Local: a.action + "Response"}, Attr: []xml.Attr{{Name: xml.Name{Local: "xmlns"}, Value: a.namespace}}}
 	if err := e.EncodeToken(root); err != nil {
 		return err
 	}

@@ -127,7 +127,7 @@ func (r Request) WriteError(w http.ResponseWriter, e *Error, requestID string) e
 	if e.Kind == QueueDoesNotExist {
 		text = "The specified queue does not exist for this wsdl version."
 	}
-	answer := xmlError{Namespace: namespace, Type: e.fault(), Code: e.Code, Message: text, RequestID: requestID}
+	answer := xmlError{Namespace: namespaceOf(r.Version), Type: e.fault(), Code: e.Code, Message: text, RequestID: requestID}
 	if r.Action != "DeleteMessageBatch" && r.Action != "ChangeMessageVisibilityBatch" { // whose errors lack it
 		answer.Detail = new(string)
 	}

@@ -25,6 +25,8 @@ const (
 type Request struct {
 	Action string
 	JSON   bool
+	// Version selects the service in the Query protocol. It is empty in the JSON protocol.
+	Version string
 	// Path is the path of a queue that the request came to, "" if that was the root. A queue in the request wins.
 	Path    string
 	members json.RawMessage // of the JSON protocol
@@ -102,6 +104,7 @@ func Read(r *http.Request, body []byte) (Request, error) {
 	if err != nil {
 		return out, err
 	}
+	out.Version = form.Get("Version")
 	switch out.Action = form.Get("Action"); {
 	case out.Action == "" && out.Path != "":
 		return out, ErrUnknownOperation

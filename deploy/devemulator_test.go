@@ -1,0 +1,45 @@
+package deploy
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+// expectQuery sends an unsigned request of the Query protocol and checks a part of the response.
+func expectQuery(t *testing.T, target, form, want string) {
+	t.Helper()
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Post(target, "application/x-www-form-urlencoded", strings.NewReader(form))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if body, err := io.ReadAll(resp.Body); err != nil || !strings.Contains(string(body), want) {
+		t.Fatalf("%s %s: got %s, %v; want %s", target, form, body, err, want)
+	}
+}
+
+func TestDevEmulatesSQS(t *testing.T) {
+	t.Parallel()
+	d, _ := startDev(t, t.TempDir(), func(o *DevOptions) { o.AnyCredentials = true })
+	expectQuery(t, d.URL(), "Action=GetCallerIdentity&Version=2011-06-15", `xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><GetCallerIdentityResult>`+
+		"<Arn>arn:aws:iam::008965518274:user/DMSDEMOKEY1</Arn><UserId>DMSDEMOKEY1</UserId><Account>008965518274</Account>")
+	expectQuery(t, d.URL(), "Action=ListQueues&Version=2011-06-15", "InvalidAction")
+	expectQuery(t, d.URL(), "Action=GetCallerIdentity&Version=2012-11-05", "InvalidAction")
+
+	expectQuery(t, d.URL(), "Action=CreateQueue&QueueName=dlq&Attribute.1.Name=RedriveAllowPolicy&Attribute.1.Value="+
+		url.QueryEscape(`{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:us-east-1:000000000000:jobs"]}`), "<QueueUrl>")
+	expectQuery(t, d.URL(), "Action=CreateQueue&QueueName=jobs&Attribute.1.Name=RedrivePolicy&Attribute.1.Value="+
+		url.QueryEscape(`{"deadLetterTargetArn":"arn:aws:sqs:us-east-1:000000000000:dlq","maxReceiveCount":2}`), "<QueueUrl>")
+	expectQuery(t, d.URL(), "Action=GetQueueUrl&QueueName=jobs&QueueOwnerAWSAccountId=123456789012", "<QueueUrl>")
+	for _, path := range []string{"/000000000000/dlq", "/123456789012/dlq", "/queue/dlq"} {
+		expectQuery(t, d.URL()+path, "Action=ListDeadLetterSourceQueues", "/jobs</QueueUrl>")
+		expectQuery(t, d.URL(), "Action=SendMessage&MessageBody=x&QueueUrl="+d.URL()+path, "<MessageId>")
+	}
+
+	// The console has an identity provider here, so access key sign-in is off.
+	expectQuery(t, d.URL()+"/console/session", "", "method_not_allowed")
+}
