@@ -11,6 +11,7 @@ import (
 	"dms/deploy/config"
 	"dms/facade/console"
 	"dms/tenancy/oidc"
+	"dms/tenancy/registry"
 	"dms/tenancy/session"
 )
 
@@ -41,6 +42,12 @@ func (n *Node) makeConsole(context.Context) (stop, error) {
 	o := console.Options{
 		Sessions: n.sessions, Tokens: n.credentials, Trail: n.trail, Sealing: sealing, BaseURL: base,
 		Secure: n.config.SecureBrowsers(), Instance: n.instance(base), ProjectName: n.tenants.name, Log: n.log,
+	}
+	if s := n.config.Console.AccessKeySignIn; s == "true" || s != "false" && len(n.providers) == 0 {
+		o.AccessKeys = struct {
+			*credentials
+			*registry.Registry
+		}{n.credentials, n.tenants.registry}
 	}
 	for _, p := range n.providers {
 		if p.Console == nil {

@@ -194,6 +194,8 @@ console:
   session_idle: 30m
   # Maximum session lifetime, from session_idle to 168h.
   session_life: 12h
+  # Allow sign-in with an access key: true, false, or auto (only if no identity provider is configured).
+  access_key_sign_in: auto
 
 # Static access keys, for clients without an identity provider.
 access_keys:

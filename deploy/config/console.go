@@ -9,10 +9,12 @@ import (
 	"dms/tenancy/session"
 )
 
-// ConsoleOptions say how long people stay signed in to the console.
+// ConsoleOptions configure console sign-in and sessions.
 type ConsoleOptions struct {
 	SessionIdle time.Duration `yaml:"session_idle"` // without doing anything; 1s to 24h
 	SessionLife time.Duration `yaml:"session_life"` // at most; up to 168h
+	// AccessKeySignIn is "true", "false" or "auto", which enables it if there is no identity provider. Empty means "auto".
+	AccessKeySignIn string `yaml:"access_key_sign_in"`
 }
 
 // ConsoleClient is the console as a client of an identity provider. Its redirect URL there is <the
@@ -26,7 +28,7 @@ type ConsoleClient struct {
 }
 
 func defaultConsole() ConsoleOptions {
-	return ConsoleOptions{SessionIdle: session.DefaultIdle, SessionLife: session.DefaultLife}
+	return ConsoleOptions{SessionIdle: session.DefaultIdle, SessionLife: session.DefaultLife, AccessKeySignIn: "auto"}
 }
 
 func (c Config) validateConsole() error {
@@ -36,6 +38,9 @@ func (c Config) validateConsole() error {
 	}
 	if d := c.Console.SessionLife; d < c.Console.SessionIdle || d > 168*time.Hour {
 		errs = append(errs, fmt.Errorf("console.session_life: %s, expected session_idle to 168h", d))
+	}
+	if s := c.Console.AccessKeySignIn; s != "" && s != "auto" && s != "true" && s != "false" {
+		errs = append(errs, fmt.Errorf("console.access_key_sign_in: %q, expected auto, true or false", s))
 	}
 	for i, p := range c.IdentityProviders {
 		if p.Console == nil {

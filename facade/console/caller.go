@@ -36,8 +36,10 @@ func (c *Console) Caller(r *http.Request) (tenancy.Identity, bool, error) {
 	return id, true, nil
 }
 
-// Presented reports whether the request has the cookie of a session, valid or not.
-func (c *Console) Presented(r *http.Request) bool { return c.cookie(r, sessionCookie) != "" }
+// Presented reports whether the request has a credential, valid or not: a session cookie or an access key.
+func (c *Console) Presented(r *http.Request) bool {
+	return c.cookie(r, sessionCookie) != "" || r.Method == http.MethodPost && r.URL.Path == sessionPath
+}
 
 // UsedBy notes that a person uses the session of the request, so that it does not end.
 func (c *Console) UsedBy(r *http.Request) {
@@ -72,7 +74,11 @@ func (c *Console) verify(ctx context.Context, one tenancy.Session) (tenancy.Iden
 	if one.ByID {
 		return c.o.Tokens.VerifyIDToken(ctx, one.Provider, one.ID)
 	}
-	return c.o.Tokens.VerifyToken(ctx, one.Access)
+	id, expires, err := c.o.Tokens.VerifyToken(ctx, one.Access)
+	if err == nil && one.Provider == keyProvider {
+		err = c.admitKey(id)
+	}
+	return id, expires, err
 }
 
 // judge finds out which token says who the caller is. It should be the access token, but some

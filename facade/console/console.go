@@ -23,7 +23,7 @@ const Path = "/console/"
 const (
 	loginPath    = Path + "login"    // GET ?provider=ID&return=/console/...: goes to the provider
 	callbackPath = Path + "callback" // GET: the provider sends the browser back here
-	sessionPath  = Path + "session"  // GET tells who has signed in, DELETE signs out
+	sessionPath  = Path + "session"  // GET tells who has signed in, POST signs in with an access key, DELETE signs out
 	logoutPath   = Path + "logout"   // GET: goes on to sign out at the provider
 )
 
@@ -54,11 +54,12 @@ type Tokens interface {
 
 // Options are what the console needs.
 type Options struct {
-	// Providers are those with which people can sign in. Without any, the console has its pages and
-	// nobody can sign in.
+	// Providers are the identity providers with which people can sign in.
 	Providers []Provider
-	Sessions  Sessions
-	Tokens    Tokens
+	// AccessKeys, if set, enables sign-in with an access key.
+	AccessKeys AccessKeys
+	Sessions   Sessions
+	Tokens     Tokens
 	// Trail, if set, is told who signs in and out.
 	Trail Trail
 	// Sealing has the keys for what a browser carries to the provider and back. All nodes need the
@@ -90,6 +91,8 @@ type Console struct {
 	boxes     *seal.Sealer
 	app       *application
 	foreign   *http.CrossOriginProtection
+
+	keySignIns signInCounter
 }
 
 // New makes the console. It does not call the providers.
@@ -164,11 +167,16 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case logoutPath:
 		c.only(w, r, http.MethodGet, c.logout)
 	case sessionPath:
-		if r.Method == http.MethodDelete {
+		switch {
+		case r.Method == http.MethodDelete:
 			c.signOut(w, r)
-			return
+		case c.o.AccessKeys == nil:
+			c.only(w, r, http.MethodGet, c.showSession, http.MethodDelete)
+		case r.Method == http.MethodPost:
+			c.signInWithKey(w, r)
+		default:
+			c.only(w, r, http.MethodGet, c.showSession, http.MethodDelete, http.MethodPost)
 		}
-		c.only(w, r, http.MethodGet, c.showSession, http.MethodDelete)
 	default:
 		c.only(w, r, http.MethodGet, c.file, http.MethodHead)
 	}

@@ -46,6 +46,10 @@ type trip struct {
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	p := c.chosen(query.Get("provider"))
+	if p == nil && c.o.AccessKeys != nil && (query.Get("provider") == "" || query.Get("provider") == keyProvider) {
+		http.Redirect(w, r, returnTo(query.Get("return")), http.StatusFound) // the application shows the form
+		return
+	}
 	if p == nil {
 		c.show(w, http.StatusBadRequest, message{Title: "Unknown identity provider",
 			Text: "No identity provider with that name is configured for console sign-in."})
@@ -189,8 +193,7 @@ func (c *Console) once(ctx context.Context, t trip) error {
 
 var errorCode = regexp.MustCompile(`^[a-z_]{1,40}$`)
 
-// begin makes a session of the tokens. It ends the browser's earlier session, so that a session
-// never changes its owner.
+// begin makes a session of the tokens.
 func (c *Console) begin(ctx context.Context, w http.ResponseWriter, r *http.Request, p *provider, token *oauth2.Token) error {
 	one, id, err := c.judge(ctx, tenancy.Session{
 		Provider: p.ID, Access: token.AccessToken, ID: idToken(token), Refresh: token.RefreshToken,
@@ -201,6 +204,11 @@ func (c *Console) begin(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if len(id.Grants) == 0 {
 		return noProject{id}
 	}
+	return c.start(ctx, w, r, one, id)
+}
+
+// start stores a session and sets its cookie. It ends the browser's earlier session, so that a session never changes its owner.
+func (c *Console) start(ctx context.Context, w http.ResponseWriter, r *http.Request, one tenancy.Session, id tenancy.Identity) error {
 	secret, err := c.o.Sessions.Start(ctx, one)
 	if err != nil {
 		return err

@@ -34,6 +34,8 @@ type projectInfo struct {
 	ID    tenancy.ProjectID `json:"id"`
 	Name  string            `json:"name"`
 	Roles []tenancy.Role    `json:"roles"`
+	// Queues has the permissions of a queue-scoped access key, by queue ID.
+	Queues map[string][]string `json:"queues,omitempty"`
 }
 
 type providerInfo struct {
@@ -91,6 +93,7 @@ func (c *Console) info(one tenancy.Session, id tenancy.Identity) sessionInfo {
 		grant := id.Grants[project]
 		info.Projects = append(info.Projects, projectInfo{
 			ID: project, Name: cmp.Or(c.o.ProjectName(project), grant.Name, string(project)), Roles: append([]tenancy.Role{}, grant.Roles...),
+			Queues: tenancy.PermissionNames(grant.Queues),
 		})
 	}
 	slices.SortStableFunc(info.Projects, func(a, b projectInfo) int { return cmp.Compare(a.Name, b.Name) })
@@ -108,7 +111,7 @@ func (c *Console) offered() []providerInfo {
 
 // nobody answers that nobody has signed in, and lists the providers.
 func (c *Console) nobody(w http.ResponseWriter, code, detail string) {
-	c.problem(w, http.StatusUnauthorized, code, detail, map[string]any{"providers": c.offered()})
+	c.problem(w, http.StatusUnauthorized, code, detail, map[string]any{"providers": c.offered(), "access_keys": c.o.AccessKeys != nil})
 }
 
 // signOut ends the session here. It tells the browser where to end the session at the provider.

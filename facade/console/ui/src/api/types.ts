@@ -54,7 +54,7 @@ export interface Delivery {
 export interface Session {
   subject: string;
   name: string;
-  projects: { id: string; name: string; roles: Role[] }[];
+  projects: { id: string; name: string; roles: Role[]; queues?: Record<string, string[]> }[];
   operator?: boolean;
   /** When it ends if nothing is done. */
   expires_at: string;

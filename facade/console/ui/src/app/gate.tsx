@@ -2,6 +2,7 @@ import { useEffect, useState, type ReactNode } from 'react';
 import { LiveProvider } from '../live/live';
 import { useT } from '../i18n';
 import { Alert, Button, Logo, SpaceBetween } from '../plain';
+import { KeySignIn } from './KeySignIn';
 import { loginURL, SessionProvider, useStanding } from './session';
 
 /** Milliseconds after which a page that does not come yet says so, and says that it takes long. */
@@ -66,12 +67,13 @@ export function Gate({ children }: { children: ReactNode }) {
       return (
         <Card>
           <SpaceBetween size="s">
-            {standing.providers.length === 0 && <Button variant="primary" fullWidth href={loginURL()}>{t('session.signin')}</Button>}
+            {standing.providers.length === 0 && !standing.accessKeys && <Alert type="warning">{t('signin.none')}</Alert>}
             {standing.providers.map((p, i) => (
               <Button key={p.id} variant={i === 0 ? 'primary' : 'normal'} fullWidth href={loginURL(p.id)}>
                 {t('session.with', { name: p.name })}
               </Button>
             ))}
+            {standing.accessKeys && <KeySignIn primary={standing.providers.length === 0} refresh={look} />}
           </SpaceBetween>
         </Card>
       );

@@ -17,7 +17,7 @@ const grants: Record<Role, Permission[]> = {
 export interface Who {
   session: Session;
   project: Session['projects'][number];
-  /** Whether the roles in this project permit something. */
+  /** Whether the caller has a permission in this project, or on one of its queues. */
   can: (p: Permission) => boolean;
   operator: boolean;
   choose: (project: string) => void;
@@ -26,7 +26,7 @@ export interface Who {
   signOut: () => Promise<void>;
 }
 
-export type Standing = { state: 'loading' } | { state: 'nobody'; providers: Provider[] } | { state: 'unreachable' } | { state: 'somebody'; session: Session };
+export type Standing = { state: 'loading' } | { state: 'nobody'; providers: Provider[]; accessKeys: boolean } | { state: 'unreachable' } | { state: 'somebody'; session: Session };
 
 /** How long the service may take to say who is signed in. */
 const askFor = 15_000;
@@ -36,8 +36,8 @@ async function ask(): Promise<Standing> {
     const response = await fetch('/console/session', { headers: { Accept: 'application/json' }, credentials: 'same-origin', signal: AbortSignal.timeout(askFor) });
     if (response.ok) return { state: 'somebody', session: (await response.json()) as Session };
     if (response.status !== 401) return { state: 'unreachable' };
-    const nobody = (await response.json().catch(() => ({}))) as { providers?: Provider[] };
-    return { state: 'nobody', providers: nobody.providers ?? [] };
+    const nobody = (await response.json().catch(() => ({}))) as { providers?: Provider[]; access_keys?: boolean };
+    return { state: 'nobody', providers: nobody.providers ?? [], accessKeys: nobody.access_keys ?? false };
   } catch {
     return { state: 'unreachable' };
   }
@@ -93,7 +93,7 @@ export function SessionProvider({ session, look, children }: Props) {
       session,
       project,
       expired,
-      can: (p) => project.roles.some((r) => grants[r]?.includes(p)),
+      can: (p) => project.roles.some((r) => grants[r]?.includes(p)) || Object.values(project.queues ?? {}).some((given) => given.includes(p)),
       operator: session.operator ?? session.projects.some((p) => p.roles.includes('operator')),
       choose: (id) => {
         localStorage.setItem(remembered, id);

@@ -5,5 +5,6 @@ import { groups } from './groups';
 import { messages as bodies } from './bodies';
 import { project } from './project';
 import { queues } from './queues';
+import { signin } from './signin';
 
-export const messages = { ...frame, ...errors, ...queues, ...bodies, ...groups, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;
+export const messages = { ...frame, ...signin, ...errors, ...queues, ...bodies, ...groups, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;
