@@ -31,6 +31,7 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 	n.broker, err = mapping.New(mapping.Options{
 		Tenants: &n.tenants, SealingKeys: sealing, Nodes: n.apiNodes, Damaged: n.repair.Suspect, Unreadable: n.unreadable,
 		Fronts: firstMessages(n.control, n.apiNodes), Held: n.quotaUsage(), Fullest: mostUsed(n.control, n.apiNodes),
+		HasSpace:   n.hasSpace,
 		Attendance: consumersElsewhere(n.control, n.apiNodes), Later: !n.homes, Between: n.between, Full: n.full, Log: n.log,
 		Node: n.config.Node, Rest: n.askRest, Crowded: n.crowded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
 	})

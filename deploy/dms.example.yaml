@@ -65,7 +65,8 @@ cluster:
 
 # Disk usage and encryption at rest.
 disk:
-  # Maximum storage for this node. 0 means 65% of the data directory's file system.
+  # Stored data at which sends get 503, at least 256MiB. 0 means 65% of the data directory's
+  # file system.
   limit: 0
   # Encrypt stored data with a key derived from the cluster keys. Losing those keys loses the
   # data. To change this setting, empty the data directory of one node at a time.
@@ -92,14 +93,17 @@ scrub:
 tenants:
   # Create a project on the first request that has a valid credential for it.
   auto_provision: true
-  # Quotas of new projects. Existing projects keep their quotas.
+  # Quotas of new projects. Change those of existing projects with "dms project update".
   limits:
-    # Queues per project, 0 to 500.
+    # Queues per project, 0 to 5000.
     queues: 30
     # Consumer groups per queue, 1 to 100.
     groups_per_queue: 3
     # Storage per project. 0 means a tenth of disk.limit, at most 10 GiB.
     stored: 0
+  # The storage quotas of all projects may total this many times disk.limit, 1 to 1000. With 1,
+  # every project can always fill its quota.
+  overcommit: 50
   # Projects that accept only certificate-bound tokens and no access keys. Applied at each
   # start; projects that are not listed keep their setting.
   # bound_only:

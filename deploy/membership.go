@@ -48,7 +48,7 @@ func (n *Node) compareClocks(context.Context) (stop, error) {
 func (n *Node) startClusterState(context.Context) (stop, error) {
 	n.cluster = membership.NewTracker(membership.TrackerOptions{
 		Store: n.control, System: n.system, Node: n.config.Node, Nodes: n.apiNodes,
-		Members: n.memberNames(), Zones: n.memberZones(), Describe: n.describe, DiskFull: n.disks.full, Log: n.log,
+		Members: n.memberNames(), Zones: n.memberZones(), Describe: n.describe, DiskFull: n.storeFull, Log: n.log,
 	})
 	end, err := n.cluster.Serve()
 	if err != nil {

@@ -105,6 +105,8 @@ type Node struct {
 	sleepKnown atomic.Bool
 	joining    atomic.Pointer[engine.Supervisor] // while the start waits for other nodes
 	health     health
+	storeUsage storeUsage
+	configured configuredProjects
 	isolation  isolation
 	clock      membership.Clock
 	rotation   keyRotation

@@ -49,6 +49,7 @@ func (n *Node) exportNode(context.Context) (stop, error) {
 func (n *Node) state() monitor.Node {
 	s := monitor.Node{DiskFree: n.disks.fullest().Free, ClockBehind: n.clock.Behind()}
 	for _, m := range n.storage.Members() {
+		s.StoreCommitted += n.tenants.registry.Committed()
 		// A member that is stopping tells nothing, and its figures are missing from the sums.
 		if _, err := readMember(m, &s); err != nil && n.background.ctx.Err() == nil {
 			n.log.Warn("failed to read the state of the embedded server", "err", err)

@@ -16,6 +16,8 @@ func (n *Node) describe(brief bool) cluster.Node {
 		Uptime: int64(time.Since(n.since) / time.Second), Scrub: n.repair.State(),
 		Disk: cluster.Disk{Total: d.Total, Used: d.Used, Free: d.Free, KeepFree: d.KeepFree, Reserve: d.Reserve, Full: d.Full},
 	}
+	out.Disk.LimitUsed = int(n.storeUsage.own.Load())
+	out.Disk.Full = d.Full || out.Disk.LimitUsed >= sendPercent
 	out.Ready = out.Why == ""
 	if brief {
 		return out

@@ -63,6 +63,7 @@ func (n *Node) parts() (first, others []part) {
 		{"probes", n.startProbes},
 		{"clock", n.compareClocks},
 		{"cluster state", n.startClusterState},
+		{"storage limit", n.watchStoreLimit},
 		{"moves", n.startMoves},
 		{"scrub", n.startScrub},
 		{"sealing keys", n.followKeyRotation},

@@ -39,6 +39,18 @@ func (n *Node) quotaUsage() func(tenancy.ProjectID) (int64, error) {
 	}
 }
 
+// projectBytes returns how much of its quota a project uses in the cluster.
+func (n *Node) projectBytes(ctx context.Context, project tenancy.ProjectID) (int64, error) {
+	if n.apiNodes > 1 {
+		return mostUsed(n.control, n.apiNodes)(ctx, project)
+	}
+	used, err := n.quotaUsage()(project)
+	if errors.Is(err, engine.ErrBehind) {
+		return used, nil // the other members are current
+	}
+	return used, err
+}
+
 // tellQuotaUsage answers such questions of other nodes.
 func (n *Node) tellQuotaUsage(context.Context) (stop, error) {
 	usage := n.quotaUsage()

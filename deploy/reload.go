@@ -26,7 +26,8 @@ func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
 	keys, err := c.ReadAccessKeys()
 	if err == nil {
 		if err = n.keystore.Configure(keys); err == nil {
-			err = n.admitProjects(ctx, keys)
+			n.wantProjects(keys)
+			err = n.createPendingProjects(ctx)
 		}
 	}
 	if err != nil {

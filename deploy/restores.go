@@ -38,6 +38,9 @@ func (b backups) StartRestore(ctx context.Context, req backup.RestoreRequest) (b
 					return p, kept, err
 				}
 			}
+			if err := b.checkRestoreFits(req.ID, req.Bytes); err != nil {
+				return p, kept, err
+			}
 			p, kept, err = planner.Plan(target)
 			plan = backup.RestorePlan{Limits: backup.Limits(p.Limits), KeepsLimits: kept.Limits, KeepsSettings: kept.Settings, KeepsTrail: kept.Trail}
 			return p, kept, err

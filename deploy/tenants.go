@@ -2,19 +2,16 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"dms/deploy/engine"
 	"dms/mapping/control"
 	"dms/monitor/watch"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
 	"dms/tenancy/accounts"
 	"dms/tenancy/audit/trail"
 	"dms/tenancy/keystore"
 	"dms/tenancy/registry"
-	"dms/tenancy/stored"
 
 	"github.com/nats-io/nats.go"
 )
@@ -136,6 +133,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 		all, err = registry.Open(ctx, registry.Options{
 			Conn: n.own, Provision: n.tenants.accounts.Provision, Remove: n.removeProject, Invalidate: n.tenants.accounts.Disconnect,
 			Defaults: n.projectLimits(), AutoProvision: n.config.Tenants.AutoProvision,
+			Overcommit: n.config.Tenants.Overcommit, BoundOnly: n.config.Tenants.BoundOnly,
 			TotalBytes: n.maxStore - n.config.Monitoring.HistoryBytes(n.maxStore), Unreadable: n.unreadable, Log: n.log,
 		})
 		return err
@@ -148,7 +146,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 		return closing(all.Close), err
 	}
 	n.background.start(all.Finish) // to finish earlier changes may take long
-	return closing(all.Close), retry(ctx, n.log, "create the configured projects", n.admitConfigured)
+	return closing(all.Close), n.applyConfiguredProjects(ctx)
 }
 
 // removeProject removes what belongs to a project. A new project with the same id must not be open
@@ -161,55 +159,6 @@ func (n *Node) removeProject(ctx context.Context, id tenancy.ProjectID) error {
 		return err
 	}
 	return n.tenants.accounts.Delete(ctx, id)
-}
-
-// admitConfigured makes the projects of the configured access keys and of tenants.bound_only. If a
-// project is there, its limits stay as they are.
-func (n *Node) admitConfigured(ctx context.Context) error {
-	if err := n.admitProjects(ctx, n.accessKeys); err != nil {
-		return err
-	}
-	reg, limits := n.tenants.registry, n.projectLimits()
-	for id, only := range n.config.Tenants.BoundOnly {
-		_, err := reg.Project(id)
-		if errors.Is(err, tenancy.ErrNoProject) {
-			err = createAbsent(ctx, reg, tenancy.Project{ID: id, Limits: limits})
-		}
-		if err == nil {
-			err = reg.SetBoundOnly(ctx, id, only)
-		}
-		if err != nil && !errors.Is(err, stored.ErrUnreadable) && !errors.Is(err, registry.ErrRestoring) {
-			return fmt.Errorf("tenants.bound_only: %w", err)
-		}
-	}
-	return nil
-}
-
-// admitProjects makes the projects of access keys.
-func (n *Node) admitProjects(ctx context.Context, keys []accesskey.Key) error {
-	reg, limits := n.tenants.registry, n.projectLimits()
-	for _, k := range keys {
-		_, err := reg.Project(k.Project)
-		if errors.Is(err, tenancy.ErrNoProject) {
-			err = createAbsent(ctx, reg, tenancy.Project{ID: k.Project, Name: k.ProjectName, Limits: limits})
-		}
-		if err != nil && !errors.Is(err, stored.ErrUnreadable) && !errors.Is(err, registry.ErrRestoring) { // which is for others no reason to wait
-			return fmt.Errorf("project of access key %s: %w", k.ID, err)
-		}
-	}
-	return nil
-}
-
-// createAbsent creates a project that this node does not know. If it is there after all, it is finished with the limits that it has.
-func createAbsent(ctx context.Context, reg *registry.Registry, p tenancy.Project) error {
-	err := reg.Create(ctx, p)
-	if errors.Is(err, tenancy.ErrExists) {
-		_, err = reg.Admit(ctx, p.ID, p.Name)
-	}
-	if errors.Is(err, tenancy.ErrNoProject) { // it is being deleted, or a damaged replica has led for a moment
-		return fmt.Errorf("%w: %w", tenancy.ErrUnavailable, err)
-	}
-	return err
 }
 
 // projectLimits are the limits of a new project.

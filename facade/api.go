@@ -34,6 +34,8 @@ type Options struct {
 	Cluster Cluster
 	// ProjectLimits are the limits of a new project if the operator gives none.
 	ProjectLimits tenancy.Limits
+	// StoredBytes returns how much of its storage quota a project uses; nil means that usage is not reported.
+	StoredBytes func(context.Context, tenancy.ProjectID) (int64, error)
 
 	// Metrics and Alarms serve the monitoring; nil means that there is none.
 	Metrics Metrics

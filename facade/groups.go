@@ -50,7 +50,7 @@ func parseNewGroups(body []byte, most int) ([]dms.NewGroup, error) {
 			return dms.Errorf(dms.GroupExists, "consumer group %s is given twice", g.Name)
 		}
 		if len(groups) == most {
-			return dms.Errorf(dms.TooManyGroups, "a queue can have at most %d consumer groups", most)
+			return dms.Errorf(dms.TooManyGroups, "a queue can have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", most)
 		}
 		groups = append(groups, g)
 		return nil

@@ -150,7 +150,8 @@ type groupItem struct {
 
 type quotaList struct {
 	Quotas struct {
-		Resources []quotaItem `json:"resources"`
+		Resources []quotaItem   `json:"resources"`
+		Storage   *storageQuota `json:"storage,omitempty"`
 	} `json:"quotas"`
 }
 

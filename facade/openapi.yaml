@@ -556,6 +556,8 @@ paths:
       operationId: showQuotasDMS
       tags: [quotas]
       summary: Show the quotas of the project
+      parameters:
+        - $ref: '#/components/parameters/IncludeStorage'
       responses:
         "200":
           description: The quotas.
@@ -589,6 +591,8 @@ paths:
       operationId: showQuotas
       tags: [quotas]
       summary: Show the quotas of the project
+      parameters:
+        - $ref: '#/components/parameters/IncludeStorage'
       responses:
         "200":
           description: The quotas.
@@ -1663,6 +1667,7 @@ paths:
       summary: List the projects
       description: Changes made through another node appear within seconds.
       parameters:
+        - $ref: '#/components/parameters/IncludeUsage'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
       responses:
@@ -1738,6 +1743,8 @@ paths:
       operationId: showProject
       tags: [operators]
       summary: Show a project
+      parameters:
+        - $ref: '#/components/parameters/IncludeUsage'
       responses:
         "200":
           description: The project.
@@ -3110,6 +3117,16 @@ components:
       name: __Host-dms-session
       description: A console session cookie. Cross-site requests are rejected.
   parameters:
+    IncludeStorage:
+      name: include_storage
+      in: query
+      description: Also return the storage quota and its usage.
+      schema: {type: boolean, default: false}
+    IncludeUsage:
+      name: include_usage
+      in: query
+      description: Also return each project's usage.
+      schema: {type: boolean, default: false}
     ProjectID:
       name: project_id
       in: path
@@ -3463,7 +3480,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        queues: {type: integer, minimum: 0, maximum: 500}
+        queues: {type: integer, minimum: 0, maximum: 5000}
         groups_per_queue: {type: integer, minimum: 1, maximum: 100}
         stored_bytes: {type: integer, minimum: 1048576}
     Project:
@@ -3477,6 +3494,16 @@ components:
           allOf:
             - $ref: '#/components/schemas/ProjectLimits'
             - required: [queues, groups_per_queue, stored_bytes]
+        usage:
+          type: object
+          description: Present with include_usage, unless the project's storage is unavailable.
+          additionalProperties: false
+          required: [queues, stored_bytes]
+          properties:
+            queues: {type: integer, minimum: 0}
+            stored_bytes: {type: integer, minimum: 0}
+        access_key:
+          $ref: '#/components/schemas/AccessKeyWithSecret'
     ProjectList:
       type: object
       additionalProperties: false
@@ -3492,6 +3519,7 @@ components:
       additionalProperties: false
       properties:
         id: {type: string, pattern: '^[0-9a-f]{32}$', description: Generated randomly if omitted.}
+        first_key: {type: boolean, description: 'Also create an access key with the manager role, and return it with its secret as access_key.'}
         name: {type: string, maxLength: 64}
         limits:
           $ref: '#/components/schemas/ProjectLimits'
@@ -3547,6 +3575,7 @@ components:
             keep_free_bytes: {type: integer, minimum: 0, description: Sends are rejected when free space falls below this value.}
             reserve_bytes: {type: integer, minimum: 0, description: Space reserved for essential writes.}
             full: {type: boolean}
+            limit_used_percent: {type: integer, minimum: 0, description: Stored data as a percentage of disk.limit. Sends are rejected at 100. Absent if 0.}
         members:
           type: array
           items:
@@ -4034,6 +4063,14 @@ components:
           additionalProperties: false
           required: [resources]
           properties:
+            storage:
+              type: object
+              description: In bytes, for one replica. Present with include_storage.
+              additionalProperties: false
+              required: [quota, used]
+              properties:
+                quota: {type: integer, minimum: 0}
+                used: {type: integer, minimum: 0}
             resources:
               type: array
               items:

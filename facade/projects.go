@@ -23,9 +23,11 @@ import (
 const maxProjectName = 64
 
 type projectItem struct {
-	ID     tenancy.ProjectID `json:"id"`
-	Name   string            `json:"name"`
-	Limits projectLimits     `json:"limits"`
+	ID        tenancy.ProjectID `json:"id"`
+	Name      string            `json:"name"`
+	Limits    projectLimits     `json:"limits"`
+	Usage     *projectUsage     `json:"usage,omitempty"`
+	AccessKey *accessKeyItem    `json:"access_key,omitempty"` // only when the project is created
 }
 
 type projectLimits struct {
@@ -68,6 +70,9 @@ func (a *API) listProjects(c *call) error {
 	if at+size < len(all) {
 		list.Next = string(all[at+size-1].ID)
 	}
+	if err := a.addUsage(c, list.Projects); err != nil {
+		return err
+	}
 	return c.encode(http.StatusOK, list)
 }
 
@@ -80,12 +85,21 @@ func (a *API) showProject(c *call) error {
 	if err != nil {
 		return projectError(err)
 	}
-	return c.encode(http.StatusOK, newProjectItem(p))
+	items := []projectItem{newProjectItem(p)}
+	if err := a.addUsage(c, items); err != nil {
+		return err
+	}
+	return c.encode(http.StatusOK, items[0])
 }
 
 func (a *API) createProject(c *call) error {
 	p := tenancy.Project{Limits: a.o.ProjectLimits}
-	if err := c.readProject(&p, true); err != nil {
+	var withKey bool
+	fields := members{{"id", into(&p.ID, parseProjectID)}}
+	if a.o.AccessKeys != nil {
+		fields = append(fields, members{{"first_key", into(&withKey, boolean)}}...)
+	}
+	if err := c.readProject(&p, fields); err != nil {
 		return err
 	}
 	if p.ID == "" {
@@ -97,7 +111,31 @@ func (a *API) createProject(c *call) error {
 	if err := a.o.Tenants.Create(c.ctx(), p); err != nil {
 		return projectError(err)
 	}
-	return c.encode(http.StatusCreated, newProjectItem(p))
+	item := newProjectItem(p)
+	if withKey {
+		key, err := a.createFirstKey(c, p)
+		if err != nil {
+			return &dms.Error{Code: dms.Unavailable, Err: err, Message: "project " + string(p.ID) + " was created, but its key was not; delete the project and create it again"}
+		}
+		item.AccessKey = &key
+	}
+	return c.encode(http.StatusCreated, item)
+}
+
+// createFirstKey creates a manager key in the project that this request has just created, and records that in the project's own
+// audit trail. The key belongs to the tenant, so it does not expire with the operator's credential.
+func (a *API) createFirstKey(c *call, p tenancy.Project) (accessKeyItem, error) {
+	scope := tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Manager}}
+	by := tenancy.Identity{Subject: c.caller().Subject, Grants: map[tenancy.ProjectID]tenancy.Grant{p.ID: scope.Grant(p.Name)}}
+	if err := a.o.Audit.Ready(c.ctx(), p.ID); err != nil {
+		return accessKeyItem{}, err
+	}
+	key, secret, err := a.o.AccessKeys.Create(c.ctx(), p, by, tenancy.NewAccessKey{Description: "first key", KeyScope: scope})
+	if err != nil {
+		return accessKeyItem{}, err
+	}
+	eventOf(c.ctx()).object.AccessKey = key.ID
+	return newAccessKeyItem(key, secret), a.record(c, p.ID, http.StatusCreated, "")
 }
 
 func (a *API) changeProject(c *call) error {
@@ -106,7 +144,7 @@ func (a *API) changeProject(c *call) error {
 		return err
 	}
 	p, err := a.o.Tenants.Change(c.ctx(), id, func(p tenancy.Project) (tenancy.Project, error) {
-		err := c.readProject(&p, false)
+		err := c.readProject(&p, nil)
 		return p, err
 	})
 	if err != nil {
@@ -139,6 +177,9 @@ func (c *call) projectOfURL() (tenancy.ProjectID, error) {
 
 // projectError gives an error of Tenants its code.
 func projectError(err error) error {
+	if full, ok := errors.AsType[*tenancy.NoRoomError](err); ok {
+		return &dms.Error{Code: dms.QuotaExceeded, Message: full.Error(), Err: err}
+	}
 	switch {
 	case errors.Is(err, tenancy.ErrNoProject):
 		return dms.Wrap(dms.ProjectNotFound, err)
@@ -152,8 +193,8 @@ func projectError(err error) error {
 	return err
 }
 
-// readProject reads the members of a project over what it is. Only a new one has an ID.
-func (c *call) readProject(p *tenancy.Project, isNew bool) error {
+// readProject reads the members of a project over what it is. extra are the fields that only a new one has.
+func (c *call) readProject(p *tenancy.Project, extra members) error {
 	const most = 1 << 53 // up to here a JSON number is a whole one exactly
 	limits := members{
 		{"queues", into(&p.Limits.Queues, wholeNumberBetween[int](0, most))},
@@ -161,10 +202,7 @@ func (c *call) readProject(p *tenancy.Project, isNew bool) error {
 		{"stored_bytes", into(&p.Limits.StoredBytes, wholeNumberBetween[int64](0, most))},
 	}
 	all := members{{"name", into(&p.Name, parseProjectName)}, {"limits", limits.read}}
-	if isNew {
-		all = append(all, members{{"id", into(&p.ID, parseProjectID)}}...)
-	}
-	if err := parseBody(c.body, all); err != nil {
+	if err := parseBody(c.body, append(all, extra...)); err != nil {
 		return manageError(err)
 	}
 	if err := p.Limits.Validate(); err != nil {

@@ -1,18 +1,87 @@
 package facade
 
-import "net/http"
+import (
+	"context"
+	"net/http"
+	"time"
 
-// maxQueues is the largest quota of queues that an operator can give to a project.
-const maxQueues = 500
+	"dms/mapping/dms"
+	"dms/tenancy"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	// publishedMaxQueues is the highest queue quota of the original API.
+	publishedMaxQueues = 500
+
+	usageReaders = 8
+	usageTimeout = 20 * time.Second // for one page of projects
+)
+
+// storageQuota is not one of the resources, whose sizes the original SDKs decode as 32-bit integers.
+type storageQuota struct {
+	Quota int64 `json:"quota"`
+	Used  int64 `json:"used"`
+}
+
+type projectUsage struct {
+	Queues      int   `json:"queues"`
+	StoredBytes int64 `json:"stored_bytes"`
+}
 
 func (a *API) showQuotas(c *call) error {
-	queues, err := a.o.Queues.Queues(c.ctx(), c.project.ID)
+	withStorage := c.query.flag("include_storage", false) && a.o.StoredBytes != nil
+	if c.query.err != nil {
+		return c.query.err
+	}
+	used, err := a.readUsage(c.ctx(), c.project.ID, withStorage)
 	if err != nil {
 		return err
 	}
 	var list quotaList
+	limits := c.project.Limits
 	list.Quotas.Resources = []quotaItem{{
-		Type: "queue", Quota: count(c.project.Limits.Queues), Used: count(len(queues)), Min: 0, Max: maxQueues,
+		Type: "queue", Quota: count(limits.Queues), Used: count(used.Queues), Min: 0, Max: count(max(publishedMaxQueues, limits.Queues)),
 	}}
+	if withStorage {
+		list.Quotas.Storage = &storageQuota{Quota: limits.StoredBytes, Used: used.StoredBytes}
+	}
 	return c.encode(http.StatusOK, list)
+}
+
+func (a *API) readUsage(ctx context.Context, id tenancy.ProjectID, withStorage bool) (projectUsage, error) {
+	queues, err := a.o.Queues.Queues(ctx, id)
+	used := projectUsage{Queues: len(queues)}
+	if err != nil || !withStorage {
+		return used, err
+	}
+	if used.StoredBytes, err = a.o.StoredBytes(ctx, id); err != nil {
+		return used, dms.Wrap(dms.Unavailable, err)
+	}
+	return used, nil
+}
+
+// addUsage fills in the usage of projects if the request asks for it. An unavailable project gets none, and does not fail the list.
+func (a *API) addUsage(c *call, projects []projectItem) error {
+	if !c.query.flag("include_usage", false) || a.o.StoredBytes == nil {
+		return c.query.err
+	}
+	ctx, cancel := context.WithTimeout(c.ctx(), usageTimeout)
+	defer cancel()
+	var readers errgroup.Group
+	readers.SetLimit(usageReaders)
+	for i := range projects {
+		readers.Go(func() error {
+			used, err := a.readUsage(ctx, projects[i].ID, true)
+			if err == nil {
+				projects[i].Usage = &used
+			}
+			return err
+		})
+	}
+	if err := readers.Wait(); err != nil {
+		a.o.Log.WarnContext(ctx, "failed to read the usage of a project", "err", err)
+	}
+	return c.query.err
 }

@@ -63,6 +63,8 @@ type Options struct {
 	// Full, if set, reports whether this node carries as many replicated streams and
 	// consumers as it may.
 	Full func() bool
+	// HasSpace, if set, reports whether the disks can take size more bytes of messages or dead letters. It must not block.
+	HasSpace func(size int64) bool
 	// Crowded, if set, reports whether it carries so many that the rest is for queues that wake.
 	Crowded func() bool
 	// Node is the name of this node, the same after each start.
@@ -116,7 +118,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{
 		Host: project.NewHost(project.Host{
 			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), Damaged: o.Damaged, Unreadable: o.Unreadable,
-			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, AllowCopies: o.AllowCopies,
+			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
 		}),
 		sealer:      layout.Sealer{Sealer: boxes},
 		log:         o.Log.With("component", "mapping"),

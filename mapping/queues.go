@@ -43,7 +43,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 		done()
 	}
 	if existing >= limits.Limits.Queues {
-		return refuse(dms.Errorf(dms.QuotaExceeded, "the project may have at most %d queues", limits.Limits.Queues))
+		return refuse(dms.Errorf(dms.QuotaExceeded, "the project may have at most %d queues; an operator can raise the limit with \"dms project update --queues\"", limits.Limits.Queues))
 	}
 	if b.crowded != nil && b.crowded() {
 		return refuse(project.ErrNoRoom)

@@ -177,7 +177,7 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	case err != nil:
 		return err
 	case existing >= p.Limits.Queues:
-		return dms.Errorf(dms.QuotaExceeded, "the project has reached its limit of %d queues", p.Limits.Queues)
+		return dms.Errorf(dms.QuotaExceeded, "the project has reached its limit of %d queues; an operator can raise the limit with \"dms project update --queues\"", p.Limits.Queues)
 	case r.s.b.crowded != nil && r.s.b.crowded():
 		return project.ErrNoRoom
 	}

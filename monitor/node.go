@@ -20,6 +20,7 @@ type Node struct {
 	MetaQuorum               bool   // this node sees a leader of the cluster
 	MetaSees                 string // the leader that this node sees
 	StoreUsed, StoreLimit    int64
+	StoreCommitted           int64 // sum of all quotas and their reserves
 	DiskFree                 int64 // bytes on the disk of the data folder; negative is not known
 	// ClockBehind is how far the node's clock is behind the median of all nodes, to half a second.
 	// Negative is ahead; nil is not known.
@@ -62,6 +63,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	metaQuorum := i.gauge("dms.node.meta.quorum", "", "1 while the node sees a cluster leader.")
 	used := i.gauge("dms.node.store.used", "By", "Storage used by the node.")
 	limit := i.gauge("dms.node.store.limit", "By", "Storage limit of the node.")
+	committed := i.gauge("dms.node.store.committed", "By", "Storage quotas of all projects, with their reserves. Above the storage limit, quotas are overcommitted.")
 	free := i.gauge("dms.node.disk.free", "By", "Free space on the data directory's file system.")
 	clock := i.seconds("dms.node.clock.behind", "Lag of this node's clock behind the cluster median; negative if it is ahead.")
 	running := i.gauge("dms.node.requests.running", "", "Requests in progress, by class. The class polls counts waiting long polls.")
@@ -102,6 +104,7 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(metaQuorum, flag(n.MetaQuorum))
 		o.ObserveInt64(used, n.StoreUsed)
 		o.ObserveInt64(limit, n.StoreLimit)
+		o.ObserveInt64(committed, n.StoreCommitted)
 		if n.DiskFree >= 0 {
 			o.ObserveInt64(free, n.DiskFree)
 		}

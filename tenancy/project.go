@@ -40,10 +40,19 @@ type Project struct {
 
 // Limits are what a project may use. They are checked before anything is stored.
 type Limits struct {
-	Queues         int   // queues at one time, 0 to 500
+	Queues         int   // queues at one time, 0 to MaxQueues
 	GroupsPerQueue int   // consumer groups of one queue, 1 to 100
 	StoredBytes    int64 // payload and headers of all stored messages, counted once, not per replica
 }
+
+// MaxQueues is the highest queue limit of a project.
+const MaxQueues = 5000
+
+// NoRoomError is an ErrNoRoom that gives operators the sizes and the remedy.
+type NoRoomError struct{ Detail string }
+
+func (e *NoRoomError) Error() string { return ErrNoRoom.Error() + ": " + e.Detail }
+func (e *NoRoomError) Unwrap() error { return ErrNoRoom }
 
 // DefaultLimits returns the published limits of the service. A node with a small disk lowers
 // StoredBytes.
@@ -64,8 +73,8 @@ func (l Limits) Footprint() int64 {
 // Validate returns the first limit that is out of range.
 func (l Limits) Validate() error {
 	switch {
-	case l.Queues < 0 || l.Queues > 500:
-		return fmt.Errorf("the queue limit is %d, expected 0 to 500", l.Queues)
+	case l.Queues < 0 || l.Queues > MaxQueues:
+		return fmt.Errorf("the queue limit is %d, expected 0 to %d", l.Queues, MaxQueues)
 	case l.GroupsPerQueue < 1 || l.GroupsPerQueue > 100:
 		return fmt.Errorf("limit of groups per queue is %d, expected 1 to 100", l.GroupsPerQueue)
 	case l.StoredBytes < 1<<20:

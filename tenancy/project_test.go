@@ -46,7 +46,7 @@ func TestLimitsAreChecked(t *testing.T) {
 		"no queues":       {func(l *Limits) { l.Queues = 0 }, true},
 		"fewer than none": {func(l *Limits) { l.Queues = -1 }, false},
 		"most queues":     {func(l *Limits) { l.Queues = 500 }, true},
-		"too many queues": {func(l *Limits) { l.Queues = 501 }, false},
+		"too many queues": {func(l *Limits) { l.Queues = MaxQueues + 1 }, false},
 		"no groups":       {func(l *Limits) { l.GroupsPerQueue = 0 }, false},
 		"one group":       {func(l *Limits) { l.GroupsPerQueue = 1 }, true},
 		"most groups":     {func(l *Limits) { l.GroupsPerQueue = 100 }, true},

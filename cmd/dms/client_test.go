@@ -148,6 +148,8 @@ func testOperations(t *testing.T, _ string) {
 	eventually(t, "dms-1  yes", "cluster")
 	succeeds(t, "stored_bytes: 16777216", "project create second --stored 16MiB")
 	eventually(t, "16777216", "project list")
+	eventually(t, "usage:", "project show second")
+	succeeds(t, "secret: ", "project create third --first-key")
 	succeeds(t, "queues: 7", "project update second --queues 7")
 	succeeds(t, "", "project delete second")
 	fails(t, "not found", "project delete", "")

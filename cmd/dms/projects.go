@@ -1,7 +1,9 @@
 package main
 
 import (
+	"math"
 	"net/http"
+	"net/url"
 
 	"dms/deploy/config"
 
@@ -11,9 +13,22 @@ import (
 const projectsPath = "/admin/v1/projects"
 
 func newProject() *cobra.Command {
-	list := call("list", "List projects and their quotas", func(s *session, _ []string) error {
-		return s.showList(projectsPath, "projects", "id", "name", "limits.queues", "limits.groups_per_queue", "limits.stored_bytes")
+	list := call("list", "List projects with their quotas and usage", func(s *session, _ []string) error {
+		all, err := s.records(projectsPath, url.Values{"include_usage": {"true"}}, "projects", math.MaxInt)
+		if err != nil {
+			return err
+		}
+		table := tableOf(all, "id", "name", "limits.queues", "limits.groups_per_queue", "limits.stored_bytes", "usage.queues", "usage.stored_bytes")
+		table[0] = []string{"ID", "NAME", "MAX QUEUES", "MAX GROUPS", "MAX BYTES", "USED QUEUES", "USED BYTES"}
+		return s.show(all, table)
 	}, "dms project list")
+	show := call("show PROJECT", "Show a project's quotas and usage", func(s *session, args []string) error {
+		path, _, err := s.find(projectsPath, "project", args[0])
+		if err != nil {
+			return err
+		}
+		return s.showResponse(http.MethodGet, path+"?include_usage=true", nil)
+	}, "dms project show shop")
 	var o projectOptions
 	create := call("create NAME", "Create a project", func(s *session, args []string) error {
 		body, err := o.request(s)
@@ -22,9 +37,11 @@ func newProject() *cobra.Command {
 		}
 		body["name"] = args[0]
 		return s.showResponse(http.MethodPost, projectsPath, body)
-	}, "dms project create shop --stored 2GiB")
-	create.Long = `Create a project. Quotas default to tenants.limits in the configuration. Grant access
-to the project through your identity provider or access_keys in the configuration.`
+	}, "dms project create shop --first-key --stored 2GiB")
+	create.Long = `Create a project. Quotas default to tenants.limits in the configuration. Operators cannot
+create keys in an existing project: use --first-key, or grant access through your identity
+provider or access_keys in the configuration.`
+	create.Flags().BoolVar(&o.firstKey, "first-key", false, "also create a manager access key; the secret is shown once")
 	create.Flags().StringVar(&o.id, "id", "", "project ID, 32 hexadecimal digits; random by default")
 	update := call("update PROJECT", "Update a project's name or quotas", func(s *session, args []string) error {
 		body, err := o.request(s)
@@ -57,16 +74,20 @@ to the project through your identity provider or access_keys in the configuratio
 		return s.showResponse(http.MethodDelete, path, nil)
 	}, "dms project delete shop")
 	destructive(remove)
-	return family("project", "Manage projects (operator role)", list, create, update, remove)
+	return family("project", "Manage projects (operator role)", list, show, create, update, remove)
 }
 
 type projectOptions struct {
 	id, name, stored string
 	queues, groups   int
+	firstKey         bool
 }
 
 func (o *projectOptions) request(s *session) (object, error) {
 	body, limits := object{}, object{}
+	if o.firstKey {
+		body["first_key"] = true
+	}
 	if s.changed("id") {
 		body["id"] = o.id
 	}

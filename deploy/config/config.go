@@ -132,6 +132,8 @@ type TenantOptions struct {
 	// Otherwise only the projects of the configuration exist, and those that operators make.
 	AutoProvision bool         `yaml:"auto_provision"`
 	Limits        TenantLimits `yaml:"limits"`
+	// Overcommit is the factor by which the sum of all storage quotas may exceed the disk limit. 0 means 1.
+	Overcommit int `yaml:"overcommit"`
 	// BoundOnly says for single projects whether they admit only tokens that are bound to a client
 	// certificate, and so no access keys. It is set at each start. A project that is not there is
 	// made.
@@ -239,7 +241,7 @@ func Default() Config {
 		Admin:      AdminListener{Listen: "127.0.0.1:9090"},
 		Cluster:    ClusterOptions{Listen: "127.0.0.1:6222"},
 		Scrub:      ScrubOptions{AtStart: 10 * time.Second, Every: time.Minute, ReadEvery: 24 * time.Hour, BytesPerSecond: 5 << 20},
-		Tenants: TenantOptions{Limits: TenantLimits{
+		Tenants: TenantOptions{Overcommit: 50, Limits: TenantLimits{
 			Queues:         limits.Queues,
 			GroupsPerQueue: limits.GroupsPerQueue,
 		}},

@@ -169,6 +169,9 @@ func (c Config) validateTenants() error {
 	if err := l.Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("tenants.limits: %w", err))
 	}
+	if f := c.Tenants.Overcommit; f < 0 || f > 1000 {
+		errs = append(errs, fmt.Errorf("tenants.overcommit: %d, expected 1 to 1000", f))
+	}
 	for id, only := range c.Tenants.BoundOnly {
 		if _, err := tenancy.ParseProjectID(string(id)); err != nil {
 			errs = append(errs, fmt.Errorf("tenants.bound_only: %w", err))

@@ -31,6 +31,10 @@ const (
 	// syncStores is how often the files of each stream are synced and tidied, used or not. What is confirmed does not wait for that: it
 	// is in the synced Raft log, until the stream's own files are synced.
 	syncStores = time.Minute
+	// storeSlack puts the server's storage limit out of reach; the node enforces the budget on sends instead. At its own limit the
+	// server would also reject acknowledgements, and it charges each stream's MaxBytes against the limit even if the stream is empty.
+	// Source: nats-server v2.15.3, server/jetstream.go, wouldExceedLimits and checkBytesLimits.
+	storeSlack = 1 << 50
 	// zoneTag begins the tag of a member that names its zone.
 	zoneTag = "zone:"
 )
@@ -152,7 +156,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 		MaxPayload: maxPayload, MaxPending: 256 << 20, WriteDeadline: 10 * time.Second, MaxConn: 20_000,
 		JetStream: true, StoreDir: o.storeDir(),
 		JetStreamMaxMemory: 64 << 20, // explicit, for 0 means three quarters of the machine
-		JetStreamMaxStore:  budget,
+		JetStreamMaxStore:  budget + storeSlack,
 		SyncAlways:         true, SyncInterval: syncStores,
 		JetStreamKey: storeKey, JetStreamCipher: server.AES, // no key, no encryption
 		JetStreamLimits: server.JSLimitOpts{

@@ -39,7 +39,11 @@ func (m *Member) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
 	}
-	return m.server.Jsz(o)
+	info, err := m.server.Jsz(o)
+	if err == nil && !info.Disabled {
+		info.Config.MaxStore -= storeSlack
+	}
+	return info, err
 }
 
 // replica is one of the member's replicas.

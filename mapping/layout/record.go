@@ -152,7 +152,7 @@ func (r *Record) AddGroups(groups []Group, limit int) error {
 		added = append(added, g)
 	}
 	if len(added) > limit {
-		return dms.Errorf(dms.TooManyGroups, "a queue may have at most %d consumer groups", limit)
+		return dms.Errorf(dms.TooManyGroups, "a queue may have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", limit)
 	}
 	r.Groups = added
 	return nil

@@ -40,6 +40,7 @@ type Host struct {
 	Held       func(tenancy.ProjectID) (int64, error)
 	Fullest    func(context.Context, tenancy.ProjectID) (int64, error)
 	Full       func() bool
+	HasSpace   func(size int64) bool
 	Node       string // its name, the same after each start
 	Process    string // another one after each start
 

@@ -47,6 +47,9 @@ func newQuota(s *Project) *quota { return &quota{s: s, fullest: fullest{s: s}} }
 // Reserve takes room for a send, or returns QuotaExceeded. The caller calls the returned function when the send has
 // ended. While there is plenty of room, a send does not wait for the usage to be asked for.
 func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err error) {
+	if err := q.checkSpace(size * int64(q.s.Host.Nodes)); err != nil {
+		return nil, err
+	}
 	return q.reserve(ctx, size, func() bool { return q.expected(size) <= q.limit })
 }
 
@@ -76,7 +79,7 @@ func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (sett
 	}
 	defer q.mu.Unlock()
 	if !fits() {
-		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted", q.limit)
+		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted (an operator can raise it with \"dms project update --stored\")", q.limit)
 	}
 	q.since += size
 	q.inFlight += size

@@ -18,7 +18,18 @@ const (
 )
 
 func (q *quota) reserveDeadLetter(ctx context.Context, size int64) (settle func(), err error) {
+	if err := q.checkSpace(size); err != nil {
+		return nil, err
+	}
 	return q.reserveAbove(ctx, size, deadLetterQuarters)
+}
+
+// checkSpace covers overcommitted quotas, where the disks can be full before the project is.
+func (q *quota) checkSpace(size int64) error {
+	if has := q.s.Host.HasSpace; has != nil && !has(size) {
+		return dms.Errorf(dms.QuotaExceeded, "the service's storage is full (an operator can raise disk.limit)")
+	}
+	return nil
 }
 
 // ReserveMove is Reserve for messages whose originals are deleted afterwards. It also succeeds in a full project, where it

@@ -42,6 +42,8 @@ type Disk struct {
 	KeepFree int64 `json:"keep_free_bytes"` // if less is free, no messages are stored
 	Reserve  int64 `json:"reserve_bytes"`   // for what must be written even then
 	Full     bool  `json:"full"`
+	// LimitUsed is the stored data as a percentage of disk.limit.
+	LimitUsed int `json:"limit_used_percent,omitempty"`
 }
 
 // Finding is a replica that differs from the others.

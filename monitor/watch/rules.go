@@ -146,7 +146,7 @@ func (r *Rules) CreateAlarm(ctx context.Context, project tenancy.ProjectID, rule
 		return alarm.Rule{}, err
 	}
 	if len(have) >= r.most {
-		return alarm.Rule{}, dms.Errorf(dms.QuotaExceeded, "the project may have at most %d alarms", r.most)
+		return alarm.Rule{}, dms.Errorf(dms.QuotaExceeded, "the project may have at most %d alarms; an operator can raise monitoring.alarms_per_project", r.most)
 	}
 	r.sealSecrets(project, &rule)
 	err = r.write(ctx, project, rule, Record{})

@@ -118,7 +118,7 @@ func (r *Registry) edit(ctx context.Context, id tenancy.ProjectID, f func(contex
 
 // put writes the project over the record of the entry, and settles it.
 func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
-	rec := record{Created: time.Now().UTC().Truncate(time.Second)}
+	rec := record{Created: time.Now().UTC().Truncate(time.Second), BoundOnly: r.opts.BoundOnly[p.ID]}
 	if e.rec != nil {
 		if e.rec.Deleting {
 			return fmt.Errorf("%w: it is being deleted", tenancy.ErrNoProject)
@@ -153,13 +153,13 @@ func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (e
 		if err := r.scan(ctx); err != nil {
 			return entry{}, err
 		}
-		if used := r.used(); used > r.opts.TotalBytes && !e.fits() {
+		if full := r.checkRoom(e); full != nil {
 			if e.rec.Applied == nil {
 				if err := r.forget(ctx, id, e.revision); err != nil && !errors.Is(err, records.ErrConflict) {
 					return entry{}, fmt.Errorf("%w; and the record could not be removed: %w", ErrFull, err)
 				}
 			}
-			return entry{}, fmt.Errorf("%w: projects would hold %d of %d bytes", ErrFull, used, r.opts.TotalBytes)
+			return entry{}, full
 		}
 		if err := r.opts.Provision(ctx, e.wanted(id)); err != nil {
 			return entry{}, err

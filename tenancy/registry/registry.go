@@ -49,8 +49,11 @@ type Options struct {
 	Defaults tenancy.Limits
 	// AutoProvision lets Admit create a project when it is used for the first time.
 	AutoProvision bool
-	// TotalBytes limits the sum of the footprints of all projects.
+	// BoundOnly lists projects that have BoundOnly from the moment they are created.
+	BoundOnly map[tenancy.ProjectID]bool
+	// TotalBytes limits the footprint of one project. Multiplied by Overcommit, it limits the sum of all footprints.
 	TotalBytes int64
+	Overcommit int                // 0 means 1
 	Unreadable *stored.Unreadable // learns of projects whose record cannot be read; may be nil
 	Log        *slog.Logger       // nil discards
 }
@@ -144,6 +147,7 @@ func (r *Registry) Admit(ctx context.Context, id tenancy.ProjectID, name string)
 		if e = now; e.rec == nil && r.opts.AutoProvision {
 			e, err = r.write(ctx, id, e.revision, record{
 				Name: name, Limits: limits{}.as(r.opts.Defaults), Created: time.Now().UTC().Truncate(time.Second),
+				BoundOnly: r.opts.BoundOnly[id],
 			})
 			if err != nil {
 				return err

@@ -31,10 +31,11 @@ func (k Kept) MarshalJSON() ([]byte, error)  { return stored.Write(plainKept(k),
 
 // RestoreTarget is the state of a project before a restore.
 type RestoreTarget struct {
-	Current     *tenancy.Project // nil if the project has no storage
-	Interrupted *Kept            // set if an earlier restore has not finished
-	Restored    bool             // the project has been the target of a restore
-	Room        int64            // the largest footprint that the project can have
+	Current      *tenancy.Project // nil if the project has no storage
+	Interrupted  *Kept            // set if an earlier restore has not finished
+	Restored     bool             // the project has been the target of a restore
+	Room         int64            // for the footprints of this project and of further ones
+	MaxFootprint int64            // of a single project; 0 means no limit
 }
 
 // Restore supplies the steps of StartRestore.
@@ -57,7 +58,8 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 		if err := r.scan(ctx); err != nil {
 			return err
 		}
-		target := e.restoreTarget(id, r.opts.TotalBytes-r.used())
+		target := e.restoreTarget(id, r.maxCommitted()-r.used())
+		target.MaxFootprint = r.opts.TotalBytes
 		p, kept, err := steps.Plan(ctx, target)
 		if err != nil {
 			return err

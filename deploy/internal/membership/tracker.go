@@ -54,8 +54,9 @@ type Tracker struct {
 
 // heard is the last report of a node.
 type heard struct {
-	at   time.Time
-	full bool
+	at        time.Time
+	full      bool
+	limitUsed int // percent
 }
 
 // NewTracker returns a tracker that has no reports yet.
@@ -96,7 +97,7 @@ func (p *Tracker) hear(ctx context.Context, about string, nodes int) ([]cluster.
 	defer p.mu.Unlock()
 	now := time.Now()
 	for _, n := range all {
-		p.heard[n.Name] = heard{at: now, full: n.Disk.Full}
+		p.heard[n.Name] = heard{at: now, full: n.Disk.Full, limitUsed: n.Disk.LimitUsed}
 	}
 	return all, err
 }
@@ -199,27 +200,41 @@ func (p *Tracker) Room() error {
 
 // others returns an error if two replicas of a queue may lie on full disks. One full disk does no harm:
 // its member falls behind, or fails and comes back, and the others store. If a disk is full, a node
-// without a recent report counts as one that could not store.
+// without a recent report counts as one that could not store. One node at its disk.limit is enough, since nothing else
+// keeps its replicas from growing.
 func (p *Tracker) others(now time.Time) error {
 	if p.o.Nodes == 1 {
 		return p.o.DiskFull()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	full, roomy := 0, 0
+	full, roomy, atLimit := 0, 0, false
 	for _, h := range p.heard {
 		switch {
 		case now.Sub(h.at) > recently:
 		case h.full:
 			full++
+			atLimit = atLimit || h.limitUsed >= 100
 		default:
 			roomy++
 		}
 	}
-	if full > 0 && roomy < p.o.Nodes-1 {
+	if atLimit || full > 0 && roomy < p.o.Nodes-1 {
 		return fmt.Errorf("%w: %d of %d have free space", errOthersFull, roomy, p.o.Nodes)
 	}
 	return nil
+}
+
+// PeerLimitUsed returns the highest percentage of disk.limit that another node has recently reported.
+func (p *Tracker) PeerLimitUsed() (percent int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for name, h := range p.heard {
+		if name != p.o.Node && time.Since(h.at) <= recently {
+			percent = max(percent, h.limitUsed)
+		}
+	}
+	return percent
 }
 
 // Ping returns one response from each running node, of any version. It waits for at most nodes responses.

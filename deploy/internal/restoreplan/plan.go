@@ -31,6 +31,10 @@ func (p Planner) Plan(t registry.RestoreTarget) (_ tenancy.Project, _ registry.K
 	}
 	project.Limits.Queues = max(project.Limits.Queues, req.Queues)
 	project.Limits.StoredBytes, err = p.quota(t.Room)
+	if t.MaxFootprint > 0 && project.Limits.Footprint() > t.MaxFootprint {
+		largest := (t.MaxFootprint - footprint(0)) / 11 * 10
+		project.Limits.StoredBytes = max(largest, req.Bytes, minQuota)
+	}
 	return project, kept, err
 }
 
@@ -81,7 +85,7 @@ func (p Planner) quota(room int64) (int64, error) {
 	}
 	least = min(least, wanted)
 	if footprint(least) > room {
-		return 0, dms.Errorf(dms.QuotaExceeded, "the project needs %d bytes including its reserves and only %d are not reserved by other projects; add disk space or lower their quotas", footprint(least), room)
+		return 0, dms.Errorf(dms.QuotaExceeded, "the project needs %d bytes including its reserves and only %d are not reserved by other projects; lower their quotas, or raise tenants.overcommit or disk.limit", footprint(least), room)
 	}
 	share := max(room-reserved-footprint(least), 0) / int64(len(req.Later)+1)
 	return min(wanted, least+share/11*10, max(p.Defaults.StoredBytes, 2*least)), nil // a footprint grows by up to 11/10 of its quota

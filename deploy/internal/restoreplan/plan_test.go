@@ -65,3 +65,11 @@ func TestWhatAnExistingProjectKeeps(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuotaIsLoweredToTheDiskDespiteOvercommitment(t *testing.T) {
+	p := Planner{Request: backup.RestoreRequest{Project: backup.Project{Limits: backup.Limits{StoredBytes: 10 << 30}}}}
+	got, _, err := p.Plan(registry.RestoreTarget{Room: 200 << 30, MaxFootprint: 4 << 30})
+	if size := got.Limits.Footprint(); err != nil || size > 4<<30 || size < 3<<30 {
+		t.Errorf("footprint %d, %v; want nearly 4 GiB", size, err)
+	}
+}

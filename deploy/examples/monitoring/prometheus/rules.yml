@@ -178,6 +178,13 @@ groups:
         annotations:
           summary: "The clock of node {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsclockwrong"
+      - alert: DMSQuotasOvercommitted
+        expr: dms_node_store_used_bytes / dms_node_store_limit_bytes > 0.7 and dms_node_store_committed_bytes > dms_node_store_limit_bytes
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} is {{ $value | humanizePercentage }} full, and quotas allow projects to fill it"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsquotasovercommitted"
       - alert: DMSStoreNearlyFull
         expr: dms_node_store_used_bytes / dms_node_store_limit_bytes > 0.85
         for: 10m

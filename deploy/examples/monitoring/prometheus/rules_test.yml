@@ -292,6 +292,25 @@ tests:
           - exp_labels: {severity: warning, job: dms, instance: b}
             exp_annotations: {summary: The clock of node b is 3s off, runbook_url: /runbook#dmsclockwrong}
 
+  - name: overcommitted quotas matter only on a node that is filling up
+    interval: 1m
+    input_series:
+      - {series: 'dms_node_store_used_bytes{job="dms",instance="a"}', values: '75x20'}
+      - {series: 'dms_node_store_limit_bytes{job="dms",instance="a"}', values: '100x20'}
+      - {series: 'dms_node_store_committed_bytes{job="dms",instance="a"}', values: '500x20'}
+      - {series: 'dms_node_store_used_bytes{job="dms",instance="b"}', values: '10x20'}
+      - {series: 'dms_node_store_limit_bytes{job="dms",instance="b"}', values: '100x20'}
+      - {series: 'dms_node_store_committed_bytes{job="dms",instance="b"}', values: '500x20'}
+      - {series: 'dms_node_store_used_bytes{job="dms",instance="c"}', values: '75x20'}
+      - {series: 'dms_node_store_limit_bytes{job="dms",instance="c"}', values: '100x20'}
+      - {series: 'dms_node_store_committed_bytes{job="dms",instance="c"}', values: '90x20'}
+    alert_rule_test:
+      - alertname: DMSQuotasOvercommitted
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: dms, instance: a}
+            exp_annotations: {summary: "Node a is 75% full, and quotas allow projects to fill it", runbook_url: /runbook#dmsquotasovercommitted}
+
   - name: disks that fill up
     interval: 1m
     input_series:
