@@ -20,4 +20,6 @@ func TestSQSClientsInJavaScript(t *testing.T) {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}
 	}
+	newSandbox(t).run("javascript", "node", "--input-type=module", "-e",
+		`import { ListQueuesCommand, SQSClient } from "@aws-sdk/client-sqs"; await `+manualClient(t, "JavaScript")+`.send(new ListQueuesCommand({}))`)
 }
