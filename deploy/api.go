@@ -78,7 +78,12 @@ func observe(requests *monitor.Requests, tls bool) func(context.Context, facade.
 }
 
 // takeRequests lets the API answer requests until the node stops.
-func (n *Node) takeRequests(context.Context) (stop, error) {
+func (n *Node) takeRequests(ctx context.Context) (stop, error) {
+	if n.preload != nil {
+		if err := n.preload(ctx); err != nil {
+			return nil, err
+		}
+	}
 	handler := n.route(n.monitor.Trace(n.facade.Handler()))
 	n.handler.Store(&handler)
 	return n.drain, nil

@@ -32,10 +32,14 @@ type DevOptions struct {
 	DiskLimit Bytes
 	// AnyCredentials has SQS clients use the first project with any credentials, or none.
 	AnyCredentials bool
+	// AllowRemote allows listening on all interfaces.
+	AllowRemote bool
+	// Definitions, if set, is the text of a definitions file for the first project.
+	Definitions *string
 }
 
 // Dev is the whole service in one process, with an identity provider and two projects. It is for
-// development: everybody knows its password, so it listens on this machine only.
+// development: everybody knows its password, so it listens on loopback unless AllowRemote is set.
 type Dev struct {
 	*Node
 	folder   string
@@ -96,6 +100,11 @@ func NewDev(ctx context.Context, o DevOptions, log *slog.Logger) (*Dev, error) {
 		return nil, err
 	}
 	d := &Dev{Node: n, folder: folder}
+	n.preload = func(ctx context.Context) error { return d.prepareDemo(ctx, o.Definitions) }
+	n.localURL = true
+	if o.AllowRemote {
+		log.WarnContext(ctx, "remote connections are allowed (--allow-remote); anyone who can connect has full access through the well-known passwords")
+	}
 	if err := d.addCredentials(log); err != nil {
 		return nil, errors.Join(err, n.Stop(context.WithoutCancel(ctx)))
 	}
@@ -128,8 +137,8 @@ func (o DevOptions) config() (Config, string, error) {
 		if err := config.CheckAddress(address, true); err != nil {
 			return Config{}, "", err
 		}
-		if !config.IsLoopback(address) {
-			return Config{}, "", fmt.Errorf("%s is not a loopback address: dms dev uses well-known passwords and listens on 127.0.0.1 only", address)
+		if !config.IsLoopback(address) && (!o.AllowRemote || !isWildcard(address)) {
+			return Config{}, "", fmt.Errorf("%s is not a loopback address: dms dev uses well-known passwords and listens on 127.0.0.1 only, or on 0.0.0.0 with --allow-remote", address)
 		}
 	}
 	return c, folder, nil

@@ -43,3 +43,15 @@ func TestDevEmulatesSQS(t *testing.T) {
 	// The console has an identity provider here, so access key sign-in is off.
 	expectQuery(t, d.URL()+"/console/session", "", "method_not_allowed")
 }
+
+func TestDevAllowsWildcardAddressesOnRequest(t *testing.T) {
+	t.Parallel()
+	for address, want := range map[string]bool{"0.0.0.0:9324": true, "[::]:9324": true, "127.0.0.1:9324": true, "192.0.2.1:9324": false} {
+		if _, _, err := (DevOptions{Listen: address, AllowRemote: true}).config(); (err == nil) != want {
+			t.Errorf("%s: got %v, want accepted = %v", address, err, want)
+		}
+		if got := (&Node{localURL: true}).urlHost(address); want && got != "127.0.0.1:9324" {
+			t.Errorf("%s: URLs name %s", address, got)
+		}
+	}
+}

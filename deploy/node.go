@@ -68,6 +68,9 @@ type Node struct {
 	providers  []IdentityProvider
 	mounted    http.Handler      // the development identity provider; nil in serve
 	anyCaller  *tenancy.Identity // who calls as an SQS client, whatever the credentials; nil in serve
+	localURL   bool              // URLs name loopback instead of a wildcard address; false in serve
+
+	preload func(context.Context) error // runs before the API serves requests; nil in serve
 
 	// The parts in the order in which they start. Each is nil until then.
 	monitor                *monitor.Telemetry
@@ -191,11 +194,11 @@ func (n *Node) URL() string {
 	if n.tls != nil {
 		return "https://" + n.Addr()
 	}
-	return "http://" + n.Addr()
+	return "http://" + n.urlHost(n.Addr())
 }
 
 // AdminURL returns the base URL of the admin listener.
-func (n *Node) AdminURL() string { return "http://" + n.AdminAddr() }
+func (n *Node) AdminURL() string { return "http://" + n.urlHost(n.AdminAddr()) }
 
 // Members returns the JetStream members in this process, for operators and tests.
 func (n *Node) Members() []*engine.Member { return n.storage.Members() }

@@ -138,6 +138,9 @@ func reaches() map[string]reach {
 		"showToken":           {caller: true, header: []string{"X-Subject-Token", "forged"}},
 		"revokeToken":         {caller: true, header: []string{"X-Subject-Token", "forged"}},
 
+		"exportDefinitions": {own: true},
+		"applyDefinitions":  {own: true, query: "?dry_run=true", body: fixed(`{"queues":[{"name":"intruder"}]}`)},
+
 		"updateQueue":        {body: fixed(`{"description":"intruder"}`)},
 		"deleteQueues":       {own: true, names: true, body: func(v victim) string { return `{"queues":["` + v.queue + `"]}` }},
 		"peekMessages":       {},

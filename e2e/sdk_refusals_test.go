@@ -203,7 +203,7 @@ func TestSDKIsToldThatIDsAreBadOrUnknown(t *testing.T) {
 func TestSDKCannotExceedTheQuotaOfQueues(t *testing.T) {
 	t.Parallel()
 	own := ownService(t, t.TempDir())
-	c := newSDK(t, own.Env.Endpoint, byAccessKey(own.Env.Projects[0]))
+	c := newSDK(t, own.Env.Endpoint, byAccessKey(own.Env.Projects[1])) // which has the default limits
 	create := func() (string, error) {
 		made, err := c.CreateQueue(&model.CreateQueueRequest{Body: &model.CreateQueueReq{Name: name(t)}})
 		if err != nil {

@@ -44,7 +44,7 @@ func TestEveryChangeIsRecordedOnce(t *testing.T) {
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Alarms, o.Metrics, o.Figures = m, m, &figures{} })
 	changes, uses := 0, 0
 	for _, rt := range readRoutes(t) {
-		if rt.needs == "public" || strings.HasSuffix(rt.pattern, "/tags/") {
+		if rt.needs == "public" || rt.needsCluster() || strings.HasSuffix(rt.pattern, "/tags/") {
 			continue
 		}
 		body, token := rt.body(), "manager"

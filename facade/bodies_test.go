@@ -156,7 +156,7 @@ func TestEveryBodyIsReadAlike(t *testing.T) {
 	tried := 0
 	for _, rt := range readRoutes(t) {
 		schema := bodies[rt.method+" "+unnamed(rt.pattern)]
-		if schema == nil {
+		if schema == nil || rt.needsCluster() {
 			continue
 		}
 		token := "manager"

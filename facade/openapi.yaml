@@ -2421,6 +2421,90 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/definitions:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    get:
+      operationId: exportDefinitions
+      tags: [queues]
+      summary: Export definitions
+      description: |
+        Returns the project's queues, consumer groups, tags and alarms, without messages, access keys or secrets.
+      responses:
+        "200":
+          description: The definitions, sorted by name.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Definitions'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    post:
+      operationId: applyDefinitions
+      tags: [queues]
+      summary: Apply definitions
+      description: |
+        Validates the whole file, then creates and updates its objects. Nothing is deleted, and omitted fields keep their
+        values. Repeat the request until `remaining` is 0. The body is YAML or JSON of at most 1 MiB.
+      parameters:
+        - name: dry_run
+          in: query
+          description: Only validate the file and list the changes.
+          schema: {type: boolean, default: false}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/Definitions'
+          application/yaml:
+            schema:
+              $ref: '#/components/schemas/Definitions'
+      responses:
+        "200":
+          description: The changes that the file required when the request began.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AppliedDefinitions'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/delete:
     servers:
       - url: /
@@ -4802,6 +4886,95 @@ components:
         retention_hours: {type: [integer, 'null'], minimum: 1, maximum: 336}
         keep:
           $ref: '#/components/schemas/Keep'
+    Definitions:
+      type: object
+      additionalProperties: false
+      properties:
+        format: {type: integer, minimum: 1, maximum: 2}
+        queues:
+          type: array
+          items:
+            $ref: '#/components/schemas/QueueDefinition'
+        alarms:
+          type: array
+          items:
+            $ref: '#/components/schemas/AlarmDefinition'
+        omitted:
+          type: array
+          description: Settings that the export has left out. Ignored in a request.
+          items: {type: string}
+    QueueDefinition:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: {type: string}
+        queue_mode: {type: string, enum: [NORMAL, FIFO]}
+        description: {type: string}
+        retention_hours: {type: integer, minimum: 1, maximum: 336}
+        keep: {type: string, enum: [retention, until_consumed]}
+        redrive_policy: {type: string, enum: [enable, disable]}
+        max_consume_count: {type: integer, minimum: 0, maximum: 1000, description: 0 disables dead-lettering.}
+        dead_letter_queue: {type: string, description: Name of the SQS dead-letter queue.}
+        sqs_attributes: {type: object, additionalProperties: {type: string}}
+        sqs_group: {type: boolean, description: Create the consumer group of SQS clients. The default is true for SQS queues.}
+        groups:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [name]
+            properties:
+              name: {type: string}
+        tags: {type: object, additionalProperties: {type: string}}
+    AlarmDefinition:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: {type: string}
+        description: {type: string}
+        queue: {type: string, description: Queue name.}
+        group: {type: string, description: Consumer group name.}
+        metric: {type: string}
+        comparison: {type: string, enum: [">", ">=", "<", "<="]}
+        threshold: {type: number}
+        for_seconds: {type: number}
+        resolve_threshold: {type: number}
+        resolve_for_seconds: {type: number}
+        severity: {type: string, enum: [critical, major, minor, info]}
+        enabled: {type: boolean}
+        webhooks:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [url]
+            properties:
+              url: {type: string}
+              secret: {type: string, description: Never exported. A new webhook without it is skipped with a warning.}
+    AppliedDefinitions:
+      type: object
+      additionalProperties: false
+      required: [dry_run, changes, warnings, remaining]
+      properties:
+        dry_run: {type: boolean}
+        changes:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [kind, name, action, details]
+            properties:
+              kind: {type: string}
+              name: {type: string}
+              action:
+                type: string
+                enum: [create, update, unchanged, differs]
+                description: With `differs`, a setting is not applied because it is immutable or could delete messages.
+              details: {type: array, items: {type: string}}
+        warnings: {type: array, items: {type: string}}
+        remaining: {type: integer, description: Objects that the next request continues with.}
     DeleteQueues:
       type: object
       additionalProperties: false

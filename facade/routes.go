@@ -121,6 +121,7 @@ func routes() []route {
 		route{method: post, pattern: alarms + "/{alarm}/test", needs: tenancy.Manage, body: noBody, handler: (*API).testAlarm},
 		route{method: get, pattern: alarms + "/{alarm}/history", needs: tenancy.Observe, body: noBody, handler: (*API).alarmHistory},
 	)
+	all = append(all, definitionRoutes()...)
 	all = append(all, workbenchRoutes()...)
 	all = append(all, route{method: get, pattern: "/v2/{project}/events", needs: tenancy.Observe, limited: true, class: streams, body: noBody, handler: (*API).streamEvents})
 	return append(all,

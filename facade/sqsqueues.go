@@ -223,7 +223,7 @@ func (a *API) getSQSAttributes(c *call, in sqs.QueueInput) (any, error) {
 	}
 	own := sqsSettings(q).WithEncryption(a.o.Encrypted)
 	created := strconv.FormatInt(q.Created.Unix(), 10)
-	more := sqs.Attributes{sqs.QueueArn: a.sqsARN(c, q.Name), sqs.CreatedTimestamp: created, sqs.LastModified: cmp.Or(q.SQS[sqsModified], created)}
+	more := sqs.Attributes{sqs.QueueArn: a.sqsARN(c, q.Name), sqs.CreatedTimestamp: created, sqs.LastModified: cmp.Or(q.SQS[dms.SQSModified], created)}
 	if slices.ContainsFunc(in.AttributeNames, sqs.Counts) {
 		delayed, err := a.o.Workbench.Purge(c.ctx(), c.queue, dms.Purge{Source: dms.InDelay, DryRun: true})
 		if err != nil {
@@ -246,9 +246,6 @@ func (a *API) getSQSAttributes(c *call, in sqs.QueueInput) (any, error) {
 	some, err := own.All(more).Select(in.AttributeNames)
 	return sqs.QueueAttributes{Attributes: some}, err
 }
-
-// sqsModified is when an SQS client has last changed the queue, in seconds since 1970.
-const sqsModified = "dms.modified"
 
 func (a *API) setSQSAttributes(c *call, in sqs.QueueInput) (any, error) {
 	if len(in.Attributes) == 0 {
@@ -291,7 +288,7 @@ func (a *API) changeSQS(c *call, f func(sqs.Attributes) (sqs.Attributes, error))
 			kept := next.Seconds(sqs.RetentionPeriod)
 			change.Retention = &kept
 		}
-		next[sqsModified] = strconv.FormatInt(a.o.Now().Unix(), 10)
+		next[dms.SQSModified] = strconv.FormatInt(a.o.Now().Unix(), 10)
 		change.Attributes, given, stored = next, wanted, next
 		return change, nil
 	})

@@ -90,8 +90,8 @@ permissions are s3:GetObject and s3:PutObject.`,
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Backed up %d projects to %s, as of %s, in %s\n",
-				len(index.Projects), store, index.AsOf().Format(time.RFC3339), time.Since(began).Round(time.Second/10))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Backed up %s to %s, as of %s, in %s\n",
+				counted(len(index.Projects), "project"), store, index.AsOf().Format(time.RFC3339), time.Since(began).Round(time.Second/10))
 			return err
 		},
 	}

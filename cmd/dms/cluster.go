@@ -55,7 +55,7 @@ func remarks(n cluster.Node) string {
 			all = append(all, "zone "+m.Zone)
 		}
 		if m.Leaving {
-			all = append(all, fmt.Sprintf("retiring: %d replicas to move", max(m.Groups-1, 0))) // but for the cluster's own group
+			all = append(all, fmt.Sprintf("retiring: %s to move", counted(max(m.Groups-1, 0), "replica"))) // but for the cluster's own group
 		}
 	}
 	return strings.Join(all, "; ")

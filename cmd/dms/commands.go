@@ -18,6 +18,7 @@ import (
 
 func newDev() *cobra.Command {
 	var o deploy.DevOptions
+	var definitions string
 	log := deploy.LogOptions{Format: "text"}
 	cmd := &cobra.Command{
 		Use:   "dev",
@@ -25,12 +26,19 @@ func newDev() *cobra.Command {
 		Long: `Run three replicas in one process, with an identity provider and two demo projects.
 Data and keys persist in the data directory. When the service is ready, its endpoint
 and credentials are written to dev.env in that directory.`,
-		Example: example("dms dev", "dms dev --listen 127.0.0.1:9324 --any-credentials"),
+		Example: example("dms dev", "dms dev --listen 127.0.0.1:9324 --any-credentials --definitions queues.yaml"),
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			logger, err := deploy.NewLogger(log, cmd.ErrOrStderr())
 			if err != nil {
 				return usage(err.Error())
+			}
+			if definitions != "" {
+				file, err := readDefinitions(cmd, definitions)
+				if err != nil {
+					return err
+				}
+				o.Definitions = new(string(file))
 			}
 			d, err := deploy.NewDev(cmd.Context(), o, logger)
 			if err != nil {
@@ -46,7 +54,9 @@ and credentials are written to dev.env in that directory.`,
 		},
 	}
 	cmd.Flags().StringVar(&o.Listen, "listen", "127.0.0.1:8080", "API listen address; port 0 picks a free port")
-	cmd.Flags().BoolVar(&o.AnyCredentials, "any-credentials", false, "accept any SQS credentials, for the demo project")
+	cmd.Flags().BoolVar(&o.AnyCredentials, "any-credentials", false, "accept any SQS credentials and account number, for the demo project")
+	cmd.Flags().StringVar(&definitions, "definitions", "", "apply this definitions `file` to the demo project before serving requests")
+	cmd.Flags().BoolVar(&o.AllowRemote, "allow-remote", false, "allow listening on 0.0.0.0, for other containers; anyone who can connect gets full access")
 	cmd.Flags().StringVar(&o.Admin, "admin", "127.0.0.1:9090", "listen address for /metrics, /livez and /readyz")
 	cmd.Flags().StringVar(&o.Data, "data", ".dms", "directory for data, keys and dev.env")
 	cmd.Flags().StringVar(&log.Level, "log-level", "warn", "log level: debug, info, warn or error")

@@ -81,7 +81,7 @@ for an invalid command line.`,
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err.Error()) })
 	addGroup(root, "Server commands:", newDev(), newServe(), newCheck(), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
 	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newMessage(), newJob(),
-		newKey(), newAlarm(), newAudit(), newProject(), newCluster(), newNode(), newToken(), newAPI())
+		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newProject(), newCluster(), newNode(), newToken(), newAPI())
 	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)
 	root.PersistentFlags().String("ca", "", "PEM `file` with additional CAs for client commands to trust")
 	root.PersistentFlags().StringP("output", "o", "table", "output format of client commands: table, json or yaml")

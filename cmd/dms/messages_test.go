@@ -27,10 +27,10 @@ func testSendPreservesData(t *testing.T, q string) {
 
 func testSendCountsAfterErrors(t *testing.T, q string) {
 	expect(t, strings.Repeat("1\n", 13)+"oops\n2\n", exitFailure, "13 sent\ndms: after 13 messages: line 14", "message send --json", q)
-	expect(t, "a\nRen\xe9\n", exitFailure, "after 1 messages: line 2: invalid UTF-8", "message send", q)
+	expect(t, "a\nRen\xe9\n", exitFailure, "after 1 message: line 2: invalid UTF-8", "message send", q)
 	fails(t, "body 1: invalid UTF-8", "message send", q, "Ren\xe9")
 	expect(t, strings.Repeat(strings.Repeat("<", 60_000)+"\n", 10), exitOK, "10 sent", "message send", q)
-	expect(t, "a\n"+strings.Repeat("x", 600_000)+"\nb\n", exitFailure, "after 1 messages: nothing was stored from line 2", "message send", q)
+	expect(t, "a\n"+strings.Repeat("x", 600_000)+"\nb\n", exitFailure, "after 1 message: nothing was stored from line 2", "message send", q)
 	eventually(t, "produced_messages: 25\n", "queue show "+q)
 }
 
@@ -82,7 +82,7 @@ func testDeadLetters(t *testing.T, q string) {
 	succeeds(t, "", "message fail --reason broken", q, "g", consumeJSON(t, q, 1, "")[0].Handler)
 	eventually(t, "reason: broken", "message list --dead -o yaml "+q)
 	succeeds(t, "broken", "message list --dead", q)
-	succeeds(t, "1 messages would be purged", "queue purge --dead --dry-run", q)
+	succeeds(t, "1 message would be purged", "queue purge --dead --dry-run", q)
 	succeeds(t, "1 of 1 would be moved", "message redrive --dry-run", q, "g")
 	succeeds(t, "1 of 1 moved", "message redrive", q, "g")
 	job := strings.Fields(strings.Split(succeeds(t, "done", "job list"), "\n")[1])[0]

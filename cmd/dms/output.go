@@ -178,6 +178,14 @@ func bodyOf(raw json.RawMessage) (text string) {
 
 func number[N int | int64 | uint64](n N) string { return fmt.Sprint(n) }
 
+// counted returns a number with its noun, such as "1 message" or "2 messages".
+func counted[N int | int64 | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return number(n) + " " + noun
+}
+
 func moment(t time.Time) string {
 	if t.IsZero() {
 		return ""

@@ -12,14 +12,14 @@ import (
 )
 
 // service runs dms dev, and has the commands use it.
-func service(t *testing.T) {
+func service(t *testing.T, flags ...string) {
 	t.Helper()
 	dir := t.TempDir()
 	ctx, stop := context.WithCancel(t.Context())
 	var stderr bytes.Buffer
 	code := make(chan int, 1)
 	go func() { // ends through stop, and is awaited in the clean-up
-		code <- run(ctx, []string{"dev", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", dir}, &bytes.Buffer{}, &stderr)
+		code <- run(ctx, append([]string{"dev", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", dir}, flags...), &bytes.Buffer{}, &stderr)
 	}()
 	t.Cleanup(func() {
 		stop()
@@ -29,9 +29,9 @@ func service(t *testing.T) {
 	})
 	env := filepath.Join(dir, "dev.env")
 	var text []byte
-	for end := time.Now().Add(time.Minute); len(text) == 0; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("dms dev is not ready after a minute")
+	for ; len(text) == 0; time.Sleep(20 * time.Millisecond) {
+		if len(code) > 0 {
+			t.Fatal("dms dev exited before it was ready")
 		}
 		text, _ = os.ReadFile(env) // it is not there at first
 	}

@@ -137,11 +137,11 @@ func newPurge() *cobra.Command {
 		for _, name := range sources {
 			n, err := s.Purge(s.cmd.Context(), q, name, g, dryRun)
 			if err != nil {
-				return fmt.Errorf("after %d messages: %w", total, err)
+				return fmt.Errorf("after %s: %w", counted(total, "message"), err)
 			}
 			total += n
 		}
-		summary := fmt.Sprintf("%d messages", total)
+		summary := counted(total, "message")
 		if dryRun {
 			summary += " would be purged"
 		}

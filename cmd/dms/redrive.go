@@ -63,7 +63,7 @@ func (s *session) awaitJob(job client.Job) (client.Job, error) {
 		p.update("%d of %d moved", job.Moved, job.Total)
 	}
 	if job.State != "done" || job.Failed > 0 {
-		return job, fmt.Errorf("job %s ended in state %q with %d failed messages", job.ID, job.State, job.Failed)
+		return job, fmt.Errorf("job %s ended in state %q with %s", job.ID, job.State, counted(job.Failed, "failed message"))
 	}
 	return job, nil
 }

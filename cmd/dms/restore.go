@@ -146,9 +146,9 @@ func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Clie
 		}
 	}
 	if len(failed) > 0 {
-		return fmt.Errorf("%d of %d projects were not restored: %w", len(failed), len(projects), errors.Join(failed...))
+		return fmt.Errorf("%d of %s not restored: %w", len(failed), counted(len(projects), "project"), errors.Join(failed...))
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Restored %d projects\n", len(projects))
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Restored %s\n", counted(len(projects), "project"))
 	return err
 }
 

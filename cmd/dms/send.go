@@ -44,7 +44,7 @@ func newSend() *cobra.Command {
 		err = b.sendAll(s.cmd.Context(), bodies(args[1:], files, s.cmd.InOrStdin()))
 		b.progress.clear()
 		if err != nil {
-			err = fmt.Errorf("after %d messages: %w", b.sent, err)
+			err = fmt.Errorf("after %s: %w", counted(b.sent, "message"), err)
 		}
 		return errors.Join(err, s.show(map[string]int{"sent": b.sent}, [][]string{{fmt.Sprintf("%d sent", b.sent)}}))
 	}, `dms message send orders "first order" -a priority=high`,
@@ -194,7 +194,7 @@ func (b *sender) flush(ctx context.Context) error {
 		return fmt.Errorf("nothing was stored from %s on: %w", origins[0], err)
 	}
 	if err == nil && len(results) != len(batch) {
-		err = fmt.Errorf("the response has %d results", len(results))
+		err = fmt.Errorf("the response has %s", counted(len(results), "result"))
 	}
 	if err != nil {
 		return fmt.Errorf("%d more, from %s on, may or may not be stored: %w", len(batch), origins[0], err)

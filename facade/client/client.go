@@ -137,8 +137,11 @@ func (c *Client) call(ctx context.Context, method, path string, query url.Values
 	return nil
 }
 
-// encode is json.Marshal without HTML escaping. It returns a json.RawMessage unchanged.
+// encode is json.Marshal without HTML escaping. It returns a document or a json.RawMessage unchanged.
 func encode(v any) ([]byte, error) {
+	if file, ok := v.(document); ok {
+		return file, nil
+	}
 	if raw, ok := v.(json.RawMessage); ok && raw != nil {
 		return raw, json.Unmarshal(raw, new(json.RawMessage))
 	}

@@ -46,6 +46,7 @@ const (
 	SQSDelay     = "DelaySeconds"          // of a FIFO queue, for all messages
 	SQSDeadQueue = "dms.dead-letter-queue" // the id of the queue that gets what failed too often
 	SQSForgot    = "dms.forgot"            // changes when the queue forgets which messages it had
+	SQSModified  = "dms.modified"          // time of the last change, in Unix seconds
 	// SQSOnceOfGroup says that a FIFO queue takes the same message once for each group key.
 	SQSOnceOfGroup = "dms.once-of-group"
 	sqsNameLen     = 80

@@ -586,20 +586,29 @@ test('22: the definitions of a project are exported, and another one gets what i
   const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('menuitem', { name: 'Export all definitions' }).click()]);
   const text = await readFile(await file.path(), 'utf8');
   const one = JSON.parse(text).queues.find((q) => q.name === 'exported');
-  assert.deepEqual([one.groups, one.tags, one.max_consume_count], [['readers'], [{ key: 'team', value: 'billing' }], 7]);
+  assert.deepEqual([one.groups, one.tags, one.max_consume_count], [[{ name: 'readers' }], { team: 'billing' }, 7]);
   await w.api(`/queues/${queue}`, undefined, 'DELETE');
   await go('/queues');
   await page.getByRole('button', { name: 'More', exact: true }).click();
   await page.getByRole('menuitem', { name: 'Import definitions…' }).click();
-  await page.getByRole('dialog').locator('input[type=file]').setInputFiles(await file.path());
-  await page.getByRole('dialog').getByText(/1 queue is made/).waitFor();
-  await page.getByRole('dialog').getByRole('button', { name: 'Make them' }).click();
+  for (const [buffer, shown] of [
+    [Buffer.from('{"queues":[{"name":"a","description":"Café"}]}', 'latin1'), 'line 1: invalid text encoding'],
+    [Buffer.from('\ufeff{"queues":[{"name":"a"},{"name":"b"}]}', 'utf16le'), '2 to create'],
+    [Buffer.from('queues:\n- a\n- {name: b, retention_hours: 720}'), 'line 3: queue "b": retention_hours'],
+    [Buffer.from('{"queues":[{"name":"a","grops":[]}]}'), 'unknown field "grops"'],
+    [Buffer.from(text), '1 to create, 0 to update'],
+  ]) {
+    await page.getByRole('dialog').locator('input[type=file]').setInputFiles({ name: 'definitions.json', mimeType: 'application/json', buffer });
+    await page.getByRole('dialog').getByText(shown).waitFor();
+    assert.equal(await page.getByText('This file cannot be imported').count(), shown.includes('to create') ? 0 : 1);
+  }
+  await page.getByRole('dialog').getByRole('button', { name: 'Import', exact: true }).click();
   await page.getByRole('dialog').waitFor({ state: 'detached' });
   const made = (await w.api('/queues?include_deadletter=true')).queues.find((q) => q.name === 'exported');
   assert.equal(made.max_consume_count, 7);
-  assert.deepEqual((await w.api(`/queue/${made.id}/tags`)).tags, one.tags);
+  assert.deepEqual((await w.api(`/queue/${made.id}/tags`)).tags, [{ key: 'team', value: 'billing' }]);
   assert.equal((await w.api(`/queues/${made.id}/groups`)).groups[0].name, 'readers');
-  assert.deepEqual(complaints, []);
+  assert.deepEqual(complaints.filter((c) => !/400.*dry_run=true/.test(c)), []);
   await close();
 });
 

@@ -45,6 +45,8 @@ export function onExpired(f: (begun: number) => void): () => void {
 export interface Options {
   signal?: AbortSignal;
   headers?: Record<string, string>;
+  /** Sent as the body, with its own content type. */
+  file?: Blob;
 }
 
 /** send makes a request and answers the text of its response. */
@@ -58,6 +60,7 @@ export async function send(project: string, r: Request, o: Options = {}): Promis
       credentials: 'same-origin',
       headers: { Accept: 'application/json', ...(r.body === undefined ? {} : { 'Content-Type': 'application/json' }), ...o.headers },
       ...(r.body === undefined ? {} : { body: r.body }),
+      ...(o.file ? { body: o.file } : {}),
       ...(o.signal ? { signal: o.signal } : {}),
     });
   } catch (err) {

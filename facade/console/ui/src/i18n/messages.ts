@@ -1,4 +1,5 @@
 import { cluster } from './cluster';
+import { definitions } from './definitions';
 import { errors } from './errors';
 import { frame } from './frame';
 import { groups } from './groups';
@@ -7,4 +8,4 @@ import { project } from './project';
 import { queues } from './queues';
 import { signin } from './signin';
 
-export const messages = { ...frame, ...signin, ...errors, ...queues, ...bodies, ...groups, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;
+export const messages = { ...frame, ...signin, ...definitions, ...errors, ...queues, ...bodies, ...groups, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;

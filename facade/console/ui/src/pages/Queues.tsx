@@ -61,7 +61,9 @@ export default function Queues() {
   const flash = useFlash();
   const exportAll = async () => {
     try {
-      download(`${project.name || project.id}-definitions.json`, 'application/json', JSON.stringify(await readDefinitions(project.id), null, 2));
+      const file = await readDefinitions(project.id);
+      if (file.omitted) flash({ type: 'warning', content: t('definitions.omitted', { list: file.omitted.join('; ') }) });
+      download(`${project.name || project.id}-definitions.json`, 'application/json', JSON.stringify(file, null, 2));
     } catch (err) {
       flash({ type: 'error', content: sentence(t, err) });
     }
@@ -285,7 +287,7 @@ export default function Queues() {
         />
       )}
 
-      {importing && <ImportDefinitions existing={all.map((r) => r.queue.name)} onClose={() => setImporting(false)} />}
+      {importing && <ImportDefinitions onClose={() => setImporting(false)} />}
       {deleting && <DeleteQueues rows={deleting} onClose={() => { setDeleting(null); setSelected([]); }} />}
     </>
   );

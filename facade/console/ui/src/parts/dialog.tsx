@@ -19,17 +19,20 @@ interface Props {
   code?: CodeProps;
   disabled?: boolean;
   size?: 'medium' | 'large';
+  /** An error is cleared when this changes. */
+  subject?: unknown;
   /** Does it. The dialog closes when it succeeds and shows the error when not. */
   run: () => Promise<unknown>;
   onClose: () => void;
 }
 
 /** Dialog asks before something is done, does it, and says why not. */
-export function Dialog({ title, act, children, word, code, disabled, size, run, onClose }: Props) {
+export function Dialog({ title, act, children, word, code, disabled, size, subject, run, onClose }: Props) {
   const t = useT();
   const [typed, setTyped] = useState('');
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
+  useEffect(() => setError(null), [subject]);
   const form = useRef<HTMLFormElement>(null);
   // The dialog itself puts the focus on its button to close.
   useEffect(() => {

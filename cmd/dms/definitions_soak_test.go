@@ -1,0 +1,21 @@
+//go:build soak
+
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestDevHoldsAThousandQueues(t *testing.T) {
+	service(t, "--any-credentials")
+	var file strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&file, "- {name: q%d, sqs_attributes: {}}\n", i)
+	}
+	applies(t, "queues:\n"+file.String(), "q999")
+	sqsQuery(t, "Action=SendMessage&QueueUrl=q999&MessageBody=hello", "<MessageId>")
+	sqsQuery(t, "Action=ReceiveMessage&QueueUrl=q999&WaitTimeSeconds=20", "<Body>hello<")
+	sqsQuery(t, "Action=CreateQueue&QueueName=extra", "OverLimit")
+}

@@ -1,0 +1,48 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"dms/tenancy"
+)
+
+// demoQueues is the queue limit of the demo project. Test suites often create a queue for each test.
+const demoQueues = 1000
+
+// prepareDemo raises the demo project's default queue limit, also in an existing data directory, and applies definitions.
+func (d *Dev) prepareDemo(ctx context.Context, definitions *string) error {
+	var demo tenancy.Project
+	err := retry(ctx, d.log, "raise the queue limit of the demo project", func(ctx context.Context) (err error) {
+		if demo, err = d.tenants.registry.Project(devProjects()[0].ID); err != nil || demo.Limits.Queues != tenancy.DefaultLimits().Queues {
+			return nil // a project that is unavailable must not prevent the start
+		}
+		demo, err = d.tenants.registry.Change(ctx, demo.ID, func(p tenancy.Project) (tenancy.Project, error) {
+			p.Limits.Queues = demoQueues
+			return p, nil
+		})
+		return err
+	})
+	switch {
+	case err != nil || definitions == nil:
+		return err
+	case demo.ID == "":
+		return errors.New("cannot apply definitions: the demo project is unavailable")
+	}
+	return d.facade.Preload(ctx, demo, []byte(*definitions))
+}
+
+// isWildcard reports whether a listen address covers all interfaces, and therefore also loopback.
+func isWildcard(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && net.ParseIP(host).IsUnspecified()
+}
+
+// urlHost returns the host and port of a listener for URLs. The development identity provider requires a loopback URL.
+func (n *Node) urlHost(address string) string {
+	if _, port, _ := net.SplitHostPort(address); n.localURL && isWildcard(address) {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return address
+}

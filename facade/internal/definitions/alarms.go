@@ -1,0 +1,187 @@
+package definitions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/monitor/alarm"
+)
+
+// placeholder stands in during validation for stored secrets, and for IDs that do not exist yet.
+const placeholder = "assigned when applied"
+
+func compareAlarms(a, b Alarm) int {
+	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Group, b.Group),
+		cmp.Compare(a.Metric, b.Metric), cmp.Compare(valueOr(a.Threshold, 0), valueOr(b.Threshold, 0)))
+}
+
+func (p *plan) planAlarms(ctx context.Context, all []Alarm) error {
+	limit, total := max(len(p.alarms), p.Alarms.MaxAlarms()), len(all)
+	if total <= limit {
+		total = len(p.alarms)
+		for i, old := range p.matchAlarms(all) {
+			it := p.newItem("alarm", all[i].Name, all[i].position)
+			if old.ID == "" {
+				it.Action = Create
+				total++
+			}
+			if err := it.putAlarm(ctx, all[i], old); err != nil {
+				return err
+			}
+		}
+	}
+	if total > limit {
+		p.add(0, "the project's alarm limit is %d, but the file needs %d: ask the operator to raise it", p.Alarms.MaxAlarms(), total)
+	}
+	return nil
+}
+
+// matchAlarms returns the stored rule for each definition, or the zero value. Names need not be unique, so the most similar
+// pairs are matched first. An alarm on another existing queue or group is a different alarm.
+func (p *plan) matchAlarms(all []Alarm) []alarm.Rule {
+	type pair struct{ definition, rule, distance int }
+	var pairs []pair
+	for j, r := range p.alarms {
+		queue, group := p.scopeOf(r)
+		for i, d := range all {
+			if d.Name != r.Name || d.Queue != "" && queue != "" && d.Queue != queue || d.Group != "" && group != "" && d.Group != group {
+				continue
+			}
+			var trial item
+			trial.mergeRule(d, r)
+			changes(&trial, "queue", queue, d.Queue)
+			changes(&trial, "group", group, d.Group)
+			pairs = append(pairs, pair{i, j, len(trial.Details)})
+		}
+	}
+	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(a.distance, b.distance) })
+	matches, taken := make([]alarm.Rule, len(all)), make(map[int]bool)
+	for _, m := range pairs {
+		if matches[m.definition].ID == "" && !taken[m.rule] {
+			matches[m.definition], taken[m.rule] = p.alarms[m.rule], true
+		}
+	}
+	return matches
+}
+
+// set assigns a field, and notes the change.
+func set[T comparable](it *item, name string, field *T, value T) {
+	changes(it, name, *field, value)
+	*field = value
+}
+
+// mergeRule returns a rule with the settings of a definition, apart from its scope and webhooks.
+func (it *item) mergeRule(d Alarm, r alarm.Rule) alarm.Rule {
+	duration := func(seconds *float64, old time.Duration) time.Duration {
+		bounded := min(max(valueOr(seconds, old.Seconds()), -1), alarm.MaxFor.Seconds()+1) // still invalid, but cannot overflow
+		return time.Duration(math.Round(bounded*1000)) * time.Millisecond
+	}
+	r.Name = d.Name
+	set(it, "description", &r.Description, valueOr(d.Description, r.Description))
+	set(it, "metric", &r.Metric, cmp.Or(d.Metric, r.Metric))
+	set(it, "comparison", &r.Comparison, cmp.Or(d.Comparison, r.Comparison))
+	set(it, "threshold", &r.Threshold, valueOr(d.Threshold, r.Threshold))
+	set(it, "for_seconds", &r.For, duration(d.ForSeconds, r.For))
+	set(it, "resolve_for_seconds", &r.ResolveFor, duration(d.ResolveForSeconds, r.ResolveFor))
+	set(it, "severity", &r.Severity, cmp.Or(d.Severity, r.Severity, alarm.Major))
+	if changes(it, "enabled", !r.Disabled, valueOr(d.Enabled, !r.Disabled)) {
+		r.Disabled = !r.Disabled
+	}
+	if d.ResolveThreshold != nil {
+		changes(it, "resolve_threshold", valueOr(r.Resolve, r.Threshold), *d.ResolveThreshold)
+		r.Resolve = d.ResolveThreshold
+	}
+	return r
+}
+
+func (it *item) putAlarm(ctx context.Context, d Alarm, old alarm.Rule) (err error) {
+	p, rule := it.plan, it.mergeRule(d, old)
+	if it.Action == Create && d.Threshold == nil {
+		it.reject("threshold is missing")
+	}
+	if rule.Webhooks, err = it.mergeWebhooks(ctx, d.Webhooks, old); err != nil {
+		return err
+	}
+	scope := it.alarmScope(d, old)
+	trial := rule
+	trial.Queue, trial.Group = scope()
+	trial.Webhooks = slices.Clone(rule.Webhooks)
+	for i, w := range trial.Webhooks {
+		trial.Webhooks[i].Secret = cmp.Or(w.Secret, placeholder)
+	}
+	if trial.Queue != old.Queue || trial.Group != old.Group {
+		it.note("watch %s", strings.TrimSuffix(d.Queue+"/"+d.Group, "/"))
+	}
+	if it.Action != Create && len(it.Details) == 0 {
+		return nil
+	}
+	if err := p.Alarms.CheckAlarm(trial); err != nil {
+		it.reject("%s", strings.ReplaceAll(reason(err), "group_id", "group"))
+	}
+	it.do(putAlarms, func(ctx context.Context) (err error) {
+		if rule.Queue, rule.Group = scope(); old.ID == "" {
+			_, err = p.Alarms.CreateAlarm(ctx, p.ID, rule)
+		} else {
+			_, err = p.Alarms.ReplaceAlarm(ctx, p.ID, old.ID, rule)
+		}
+		return err
+	})
+	return nil
+}
+
+// alarmScope resolves the names in a definition. The returned function gives their current IDs.
+func (it *item) alarmScope(d Alarm, old alarm.Rule) func() (dms.QueueID, dms.GroupID) {
+	q := it.plan.queues[d.Queue]
+	const missing = "%s is neither in the file nor in the project"
+	switch {
+	case d.Queue == "" && d.Group != "":
+		it.reject("queue is required with group")
+	case d.Queue == "":
+	case q == nil:
+		it.reject(missing, fmt.Sprintf("queue %q", d.Queue))
+	case d.Group != "" && q.group(d.Group) == nil:
+		it.reject(missing, fmt.Sprintf("group %q of queue %q", d.Group, d.Queue))
+	case d.Group != "":
+		return func() (dms.QueueID, dms.GroupID) {
+			return cmp.Or(q.Ref.Queue, placeholder), cmp.Or(q.group(d.Group).Ref.Group, placeholder)
+		}
+	case old.Queue == "" || old.Queue != q.Ref.Queue:
+		return func() (dms.QueueID, dms.GroupID) { return cmp.Or(q.Ref.Queue, placeholder), "" }
+	}
+	return func() (dms.QueueID, dms.GroupID) { return old.Queue, old.Group }
+}
+
+// mergeWebhooks adds webhooks and replaces secrets. Messages number the webhooks, because their URLs may be secret.
+func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Rule) ([]alarm.Webhook, error) {
+	if len(given) > alarm.MaxWebhooks {
+		it.reject("webhooks must have at most %d elements", alarm.MaxWebhooks)
+		return nil, nil
+	}
+	all := slices.Clone(old.Webhooks)
+	for n, d := range given {
+		w := alarm.Webhook{URL: d.URL, Secret: d.Secret}
+		switch i := slices.IndexFunc(old.Webhooks, func(o alarm.Webhook) bool { return o.URL == w.URL }); {
+		case i < 0 && w.Secret == "":
+			it.warn("webhook %d is not added: set its secret in the file", n+1)
+		case i < 0:
+			all = append(all, w)
+			it.note("add webhook %d", n+1)
+		case w.Secret != "":
+			same, err := it.plan.Alarms.HasWebhook(ctx, it.plan.ID, old.ID, w)
+			if err != nil {
+				return nil, err
+			}
+			if !same {
+				all[i] = w
+				it.note("replace the secret of webhook %d", n+1)
+			}
+		}
+	}
+	return all, nil
+}

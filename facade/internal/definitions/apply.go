@@ -1,0 +1,109 @@
+package definitions
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Options control Apply.
+type Options struct {
+	DryRun bool
+	// Budget, unless zero, is the time after which no further object is started. At least one always is.
+	Budget time.Duration
+}
+
+// Result lists the changes that a file requires.
+type Result struct {
+	DryRun   bool     `json:"dry_run"`
+	Changes  []Change `json:"changes"`
+	Warnings []string `json:"warnings"`
+	// Remaining counts the objects that are not finished. Applying the file again continues with them.
+	Remaining int `json:"remaining"`
+	// Queues are those that may have been written to, also after an error.
+	Queues []dms.QueueID `json:"-"`
+}
+
+// StepError is a failure after validation. Other steps may have been applied.
+type StepError struct {
+	Object string
+	Err    error
+}
+
+func (e *StepError) Error() string { return e.Object + ": " + e.Err.Error() }
+func (e *StepError) Unwrap() error { return e.Err }
+
+// Apply creates and updates the objects of a file. It deletes nothing.
+func (p Project) Apply(ctx context.Context, f File, o Options) (Result, error) {
+	planned, err := newPlan(ctx, p, f)
+	if err != nil {
+		return Result{}, err
+	}
+	r := Result{DryRun: o.DryRun, Changes: []Change{}, Warnings: planned.warnings}
+	for _, it := range planned.items {
+		r.Changes = append(r.Changes, it.Change)
+	}
+	if o.DryRun {
+		return r, nil
+	}
+	r.Queues, err = planned.run(ctx, o.Budget)
+	for _, it := range planned.items {
+		if len(slices.Concat(it.steps[:]...)) > 0 {
+			r.Remaining++
+		}
+	}
+	if errors.Is(err, &dms.Error{Code: dms.QueueExists}) || errors.Is(err, &dms.Error{Code: dms.GroupExists}) {
+		err = nil // another client has just created it; the next plan accounts for that
+	}
+	return r, err
+}
+
+// run executes steps and removes the finished ones. After an error it lets running steps finish, but starts no others.
+func (p *plan) run(ctx context.Context, budget time.Duration) (written []dms.QueueID, _ error) {
+	var mu sync.Mutex
+	var deadline time.Time
+	for when := range phases {
+		running, failed := errgroup.WithContext(ctx)
+		running.SetLimit(concurrency)
+		for _, it := range p.items {
+			switch {
+			case len(it.steps[when]) == 0:
+				continue
+			case deadline.IsZero():
+				deadline = time.Now().Add(budget)
+			case failed.Err() != nil, budget > 0 && time.Now().After(deadline):
+				err := running.Wait()
+				return written, err
+			}
+			running.Go(func() error {
+				err := it.run(ctx, when)
+				mu.Lock()
+				defer mu.Unlock()
+				if q := it.queue; q != nil && q.Ref.Queue != "" && !slices.Contains(written, q.Ref.Queue) {
+					written = append(written, q.Ref.Queue)
+				}
+				return err
+			})
+		}
+		if err := running.Wait(); err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+func (it *item) run(ctx context.Context, when phase) error {
+	for _, step := range it.steps[when] {
+		if err := step(ctx); err != nil {
+			return &StepError{it.String(), err}
+		}
+	}
+	it.steps[when] = nil
+	return nil
+}

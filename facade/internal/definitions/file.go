@@ -1,0 +1,86 @@
+package definitions
+
+import (
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+	"dms/monitor/alarm"
+)
+
+const (
+	// MaxFileSize is the largest file in bytes.
+	MaxFileSize = 1 << 20
+	// format is the version that Export writes. The console wrote version 1, which is a subset.
+	format = 2
+	// keepRetained is the API's name for dms.KeepRetained.
+	keepRetained = "retention"
+)
+
+// File describes objects of a project. An omitted field keeps its current value, or gets its default in a new object.
+type File struct {
+	Format int     `json:"format"`
+	Queues []Queue `json:"queues"`
+	Alarms []Alarm `json:"alarms"`
+	// Omitted lists the settings that Export has left out. Apply ignores it.
+	Omitted []string `json:"omitted,omitempty"`
+}
+
+// position is where an object starts in the file.
+type position struct{ line int }
+
+func (p *position) setLine(line int) { p.line = line }
+
+// Queue describes a REST or SQS queue.
+type Queue struct {
+	position
+	Name            string         `json:"name"`
+	Mode            dms.Mode       `json:"queue_mode,omitempty"`
+	Description     *string        `json:"description,omitempty"`
+	RetentionHours  *int           `json:"retention_hours,omitempty"`
+	Keep            string         `json:"keep,omitempty"`
+	RedrivePolicy   string         `json:"redrive_policy,omitempty"`
+	MaxConsumeCount *int           `json:"max_consume_count,omitempty"`
+	DeadLetterQueue string         `json:"dead_letter_queue,omitempty"`
+	SQSAttributes   sqs.Attributes `json:"sqs_attributes,omitempty"`
+	// SQSGroup asks for the consumer group of SQS clients. It defaults to true for SQS queues.
+	SQSGroup *bool    `json:"sqs_group,omitempty"`
+	Groups   []Group  `json:"groups,omitempty"`
+	Tags     sqs.Tags `json:"tags,omitempty"`
+}
+
+// Group describes a consumer group.
+type Group struct {
+	position
+	Name string `json:"name"`
+}
+
+// Alarm describes an alarm rule.
+type Alarm struct {
+	position
+	Name              string           `json:"name"`
+	Description       *string          `json:"description,omitempty"`
+	Queue             string           `json:"queue,omitempty"`
+	Group             string           `json:"group,omitempty"`
+	Metric            string           `json:"metric"`
+	Comparison        alarm.Comparison `json:"comparison"`
+	Threshold         *float64         `json:"threshold"`
+	ForSeconds        *float64         `json:"for_seconds"`
+	ResolveThreshold  *float64         `json:"resolve_threshold,omitempty"`
+	ResolveForSeconds *float64         `json:"resolve_for_seconds"`
+	Severity          alarm.Severity   `json:"severity"`
+	Enabled           *bool            `json:"enabled"`
+	Webhooks          []Webhook        `json:"webhooks,omitempty"`
+}
+
+// Webhook describes a receiver of alarm notifications.
+type Webhook struct {
+	URL    string       `json:"url"`
+	Secret alarm.Secret `json:"secret,omitempty"`
+}
+
+// valueOr returns the value of an optional field.
+func valueOr[T any](field *T, omitted T) T {
+	if field == nil {
+		return omitted
+	}
+	return *field
+}

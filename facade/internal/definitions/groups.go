@@ -1,0 +1,70 @@
+package definitions
+
+import (
+	"context"
+
+	"dms/mapping/dms"
+)
+
+// The broker names the group of SQS clients sqsGroupName, or sqsGroupFallback if that is taken.
+const (
+	sqsGroupName     = "sqs"
+	sqsGroupFallback = "sqs-clients"
+)
+
+// addGroups plans the consumer groups that a queue lacks.
+func (it *item) addGroups(w wantedQueue) {
+	p, q := it.plan, it.queue
+	limit := max(len(q.groups), p.Limits.GroupsPerQueue)
+	var names []string
+	seen := make(map[string]bool)
+	for _, d := range w.Groups {
+		switch {
+		case len(q.groups) > limit: // rejected below
+		case !it.check("group "+d.Name, dms.ValidateGroupName(d.Name)):
+		case seen[d.Name]:
+			it.reject("group %s is given twice", d.Name)
+		case d.Name == sqsGroupName && w.isSQS() && w.SQSGroup == nil: // means the group of SQS clients
+		case q.group(d.Name) == nil:
+			names = append(names, it.newGroup(d.Name).Name)
+		}
+		seen[d.Name] = true
+	}
+	if len(names) > 0 {
+		it.do(putQueues, func(ctx context.Context) error {
+			created, err := p.Broker.CreateGroups(ctx, q.Ref, names)
+			for _, g := range created {
+				q.group(g.Name).Ref = g.Ref
+			}
+			return err
+		})
+	}
+	if q.sqsGroup == nil && valueOr(w.SQSGroup, w.isSQS()) {
+		it.addSQSGroup()
+	}
+	if len(q.groups) > limit {
+		it.reject("too many consumer groups: the limit is %d, including the group of SQS clients; ask the operator to raise it", p.Limits.GroupsPerQueue)
+	}
+}
+
+func (it *item) newGroup(name string) *dms.Group {
+	g := &dms.Group{Name: name}
+	it.queue.groups = append(it.queue.groups, g)
+	it.note("add group %s", name)
+	return g
+}
+
+func (it *item) addSQSGroup() {
+	q := it.queue
+	for _, name := range []string{sqsGroupName, sqsGroupFallback} {
+		if q.group(name) == nil {
+			q.sqsGroup = it.newGroup(name)
+			it.do(putQueues, func(ctx context.Context) (err error) {
+				q.sqsGroup.Ref.Group, err = it.plan.Broker.MakeSQSGroup(ctx, q.Ref)
+				return err
+			})
+			return
+		}
+	}
+	it.reject("SQS clients need one of the group names %q and %q", sqsGroupName, sqsGroupFallback)
+}

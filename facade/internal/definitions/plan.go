@@ -1,0 +1,122 @@
+package definitions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+)
+
+// Actions of a Change.
+const (
+	Create    = "create"
+	Update    = "update"
+	Unchanged = "unchanged"
+	// Differs means that a setting is not applied, because it is immutable or would delete messages. The others are applied.
+	Differs = "differs"
+)
+
+// Change is the effect of a file on one object.
+type Change struct {
+	Kind    string   `json:"kind"`
+	Name    string   `json:"name"`
+	Action  string   `json:"action"`
+	Details []string `json:"details"`
+}
+
+// phase orders steps. The steps of one phase may run concurrently for different objects.
+type phase int
+
+const (
+	putQueues phase = iota
+	linkQueues
+	putAlarms
+	phases
+)
+
+// item is the part of a plan that concerns one object.
+type item struct {
+	Change
+	position
+	plan  *plan
+	queue *queueState // nil for an alarm
+	steps [phases][]func(context.Context) error
+}
+
+// plan is a validated list of changes.
+type plan struct {
+	Project
+	state
+	problems
+	items    []*item
+	warnings []string
+}
+
+func (p *plan) newItem(kind, name string, at position) *item {
+	it := &item{Change: Change{kind, name, Unchanged, []string{}}, position: at, plan: p}
+	p.items = append(p.items, it)
+	return it
+}
+
+func (it *item) String() string { return fmt.Sprintf("%s %.80q", it.Kind, it.Name) }
+
+// reject records a problem, which prevents all changes.
+func (it *item) reject(format string, args ...any) {
+	it.plan.add(it.line, "%s: %s", it, fmt.Sprintf(format, args...))
+}
+
+// check rejects the object if a field is invalid, and reports whether it is valid.
+func (it *item) check(field string, err error) bool {
+	if err != nil {
+		it.reject("%s: %s", field, reason(err))
+	}
+	return err == nil
+}
+
+func (it *item) warn(format string, args ...any) {
+	it.plan.warnings = append(it.plan.warnings, fmt.Sprintf("%s: %s", it, fmt.Sprintf(format, args...)))
+}
+
+func (it *item) note(format string, args ...any) {
+	it.Details = append(it.Details, fmt.Sprintf(format, args...))
+}
+
+// changes reports whether a field gets a new value, and notes that for an existing object.
+func changes[T comparable](it *item, field string, from, to T) bool {
+	if from != to && it.Action != Create {
+		it.note("%s: %.60q -> %.60q", field, fmt.Sprint(from), fmt.Sprint(to))
+	}
+	return from != to
+}
+
+// keeps notes a setting that is not applied.
+func (it *item) keeps(field string, value any, why string) {
+	it.Action = Differs
+	it.note("%s stays %v: %s", field, value, why)
+}
+
+func (it *item) do(when phase, step func(context.Context) error) {
+	if it.steps[when] = append(it.steps[when], step); it.Action == Unchanged {
+		it.Action = Update
+	}
+}
+
+// newPlan validates a file against the project, including its limits.
+func newPlan(ctx context.Context, project Project, f File) (_ *plan, err error) {
+	named := make(map[string]bool)
+	for _, q := range f.Queues {
+		named[q.Name] = true
+	}
+	for _, a := range f.Alarms {
+		named[a.Queue] = true
+	}
+	p := &plan{Project: project, warnings: []string{}}
+	if p.state, err = project.read(ctx, func(name string) bool { return named[name] }); err != nil {
+		return nil, err
+	}
+	p.planQueues(slices.SortedStableFunc(slices.Values(f.Queues), func(a, b Queue) int { return cmp.Compare(a.Name, b.Name) }))
+	if err := p.planAlarms(ctx, slices.SortedStableFunc(slices.Values(f.Alarms), compareAlarms)); err != nil {
+		return nil, err
+	}
+	return p, p.err()
+}

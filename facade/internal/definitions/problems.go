@@ -1,0 +1,55 @@
+package definitions
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// maxProblems is how many problems one error lists.
+const maxProblems = 20
+
+// problems collects the errors of a file.
+type problems struct {
+	listed []string
+	more   int
+}
+
+// add records a problem. Line 0 means the whole file.
+func (p *problems) add(line int, format string, args ...any) {
+	if len(p.listed) == maxProblems {
+		p.more++
+		return
+	}
+	text := fmt.Sprintf("%.600s", fmt.Sprintf(format, args...))
+	if line > 0 {
+		text = fmt.Sprintf("line %d: %s", line, text)
+	}
+	p.listed = append(p.listed, text)
+}
+
+// err returns all problems, one per line, or nil.
+func (p *problems) err() error {
+	if len(p.listed) == 0 {
+		return nil
+	}
+	text := strings.Join(p.listed, "\n")
+	if p.more > 0 {
+		text += fmt.Sprintf("\nand %d more", p.more)
+	}
+	return dms.Errorf(dms.BadManageBody, "invalid definitions:\n%s", text)
+}
+
+// reason returns the text of a validation error without its code.
+func reason(err error) string {
+	if e, ok := errors.AsType[*sqs.Error](err); ok {
+		return e.Message
+	}
+	if e, ok := errors.AsType[*dms.Error](err); ok && e.Message != "" {
+		return e.Message
+	}
+	return err.Error()
+}

@@ -1,0 +1,144 @@
+package definitions
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+	"dms/monitor/alarm"
+	"dms/tenancy"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// concurrency is how many queues are read or changed at a time.
+const concurrency = 4
+
+// Broker reads and changes queues.
+type Broker interface {
+	Queues(context.Context, tenancy.ProjectID) ([]dms.Queue, error)
+	Groups(context.Context, dms.QueueRef, dms.GroupView) (dms.Queue, []dms.Group, error)
+	SQSQueue(context.Context, dms.QueueRef) (dms.Queue, dms.GroupID, error)
+	QueueTags(context.Context, dms.QueueRef) ([]dms.Tag, error)
+
+	CreateQueue(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error)
+	UpdateQueue(context.Context, dms.QueueRef, dms.QueueChange) (dms.Queue, error)
+	ChangeSQS(context.Context, dms.QueueRef, func(map[string]string) (dms.SQSChange, error)) error
+	CreateGroups(context.Context, dms.QueueRef, []string) ([]dms.Group, error)
+	MakeSQSGroup(context.Context, dms.QueueRef) (dms.GroupID, error)
+	PutSQSTags(context.Context, dms.QueueRef, []dms.Tag) error
+}
+
+// Alarms reads, validates and changes alarm rules.
+type Alarms interface {
+	Alarms(context.Context, tenancy.ProjectID) ([]alarm.Rule, []alarm.State, error)
+	CreateAlarm(context.Context, tenancy.ProjectID, alarm.Rule) (alarm.Rule, error)
+	ReplaceAlarm(context.Context, tenancy.ProjectID, alarm.ID, alarm.Rule) (alarm.Rule, error)
+	CheckAlarm(alarm.Rule) error
+	MaxAlarms() int
+	HasWebhook(context.Context, tenancy.ProjectID, alarm.ID, alarm.Webhook) (bool, error)
+}
+
+// Project gives access to the definitions of one project. The caller must have project-wide permissions.
+type Project struct {
+	tenancy.Project
+	Broker    Broker
+	Alarms    Alarms
+	Region    string // of new ARNs
+	Encrypted bool   // the disks are
+	// SQSSettings returns the attributes in effect, and whether an SQS client has configured the queue.
+	SQSSettings func(dms.Queue) (_ sqs.Attributes, configured bool)
+}
+
+// queueState is a stored or planned queue. Planned queues and groups have no IDs until their steps have run.
+type queueState struct {
+	dms.Queue
+	attributes sqs.Attributes
+	isSQS      bool
+	groups     []*dms.Group
+	sqsGroup   *dms.Group // one of groups, or nil
+	tags       sqs.Tags
+}
+
+func (q *queueState) group(name string) *dms.Group {
+	if i := slices.IndexFunc(q.groups, func(g *dms.Group) bool { return g.Name == name }); i >= 0 {
+		return q.groups[i]
+	}
+	return nil
+}
+
+// state is a snapshot of a project.
+type state struct {
+	queues map[string]*queueState // by name
+	alarms []alarm.Rule
+}
+
+// deadLetterQueue returns the name of the existing queue that receives the dead letters of q, or "".
+func (s state) deadLetterQueue(q *queueState) string {
+	if target := s.queues[nameInARN(q.attributes.Redrive().Target)]; target != nil && q.DeadLettersGoTo(target.Queue) {
+		return target.Name
+	}
+	return ""
+}
+
+func nameInARN(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:] }
+
+// read takes a snapshot. It includes groups and tags only for the queues that detailed selects.
+func (p Project) read(ctx context.Context, detailed func(name string) bool) (s state, err error) {
+	if s.alarms, _, err = p.Alarms.Alarms(ctx, p.ID); err != nil {
+		return s, err
+	}
+	queues, err := p.Broker.Queues(ctx, p.ID)
+	if err != nil {
+		return s, err
+	}
+	found := make([]*queueState, len(queues))
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(concurrency)
+	for i, stored := range queues {
+		reads.Go(func() (err error) {
+			q := &queueState{Queue: stored, tags: sqs.Tags{}}
+			if detailed(q.Name) {
+				err = p.readDetails(ctx, q)
+			}
+			if errors.Is(err, &dms.Error{Code: dms.QueueNotFound}) { // deleted meanwhile
+				return nil
+			}
+			q.attributes, q.isSQS = p.SQSSettings(q.Queue)
+			found[i] = q
+			return err
+		})
+	}
+	err = reads.Wait()
+	s.queues = make(map[string]*queueState, len(found))
+	for _, q := range found {
+		if q != nil {
+			s.queues[q.Name] = q
+		}
+	}
+	return s, err
+}
+
+func (p Project) readDetails(ctx context.Context, q *queueState) error {
+	_, groups, err := p.Broker.Groups(ctx, q.Ref, dms.GroupView{})
+	if err != nil {
+		return err
+	}
+	_, sqsGroup, err := p.Broker.SQSQueue(ctx, q.Ref)
+	if err != nil {
+		return err
+	}
+	for _, g := range groups {
+		if q.groups = append(q.groups, &g); g.Ref.Group == sqsGroup {
+			q.sqsGroup = &g
+		}
+	}
+	tags, err := p.Broker.QueueTags(ctx, q.Ref)
+	for _, tag := range tags {
+		q.tags[tag.Key] = tag.Value
+	}
+	return err
+}

@@ -1,0 +1,193 @@
+package definitions
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+const (
+	// The largest max_consume_count of each API.
+	maxRESTConsumes = 100
+	maxSQSConsumes  = 1000
+
+	immutable       = "it is fixed at creation"
+	deletesMessages = "the change could delete messages; update the queue directly"
+)
+
+// wantedQueue is a definition in which each setting has only one spelling.
+type wantedQueue struct {
+	Queue
+	retention time.Duration // 0 if omitted
+	keep      *dms.Keep
+}
+
+func (w wantedQueue) isSQS() bool {
+	return w.SQSAttributes != nil || w.DeadLetterQueue != "" || strings.HasSuffix(w.Name, sqs.FIFO)
+}
+
+// planQueues plans definitions that are sorted by name.
+func (p *plan) planQueues(all []Queue) {
+	var references []func() // resolved once all queues are known
+	existing := len(p.queues)
+	for i, d := range all {
+		it := p.newItem("queue", d.Name, d.position)
+		if i > 0 && all[i-1].Name == d.Name {
+			it.reject("already defined on line %d", all[i-1].line)
+			continue
+		}
+		w := it.normalize(d)
+		if it.queue = p.queues[d.Name]; it.queue == nil {
+			it.createQueue(w)
+		}
+		it.updateQueue(w)
+		it.updateAttributes(w)
+		it.addGroups(w)
+		it.putTags(w.Tags)
+		references = append(references, func() { it.linkDeadLetterQueue(w) })
+	}
+	for _, resolve := range references {
+		resolve()
+	}
+	if n := len(p.queues); n > max(existing, p.Limits.Queues) {
+		p.add(0, "the project's queue limit is %d, but the file needs %d: ask the operator to raise it", p.Limits.Queues, n)
+	}
+}
+
+// normalize validates the fields that do not depend on stored state.
+func (it *item) normalize(d Queue) wantedQueue {
+	w := wantedQueue{Queue: d}
+	if w.Mode != "" && w.Mode != dms.Normal && w.Mode != dms.FIFO {
+		it.reject("queue_mode must be NORMAL or FIFO")
+		w.Mode = ""
+	}
+	if d.Description != nil && !it.check("description", dms.QueueChange{Description: d.Description}.Validate()) {
+		w.Description = nil
+	}
+	if hours, most := d.RetentionHours, int(dms.MaxRetention/time.Hour); hours != nil {
+		if w.retention = time.Duration(*hours) * time.Hour; *hours < 1 || *hours > most {
+			it.reject("retention_hours must be 1 to %d", most)
+		}
+	}
+	switch d.Keep {
+	case "":
+	case keepRetained:
+		w.keep = new(dms.KeepRetained)
+	case string(dms.KeepUnread):
+		w.keep = new(dms.KeepUnread)
+	default:
+		it.reject(`keep must be "retention" or "until_consumed"`)
+	}
+	it.normalizeAttributes(&w)
+	switch d.RedrivePolicy {
+	case "":
+	case "disable":
+		w.MaxConsumeCount = new(0)
+	case "enable":
+		if valueOr(w.MaxConsumeCount, 0) == 0 {
+			it.reject(`max_consume_count is required when redrive_policy is "enable"`)
+		}
+	default:
+		it.reject(`redrive_policy must be "enable" or "disable"`)
+	}
+	return w
+}
+
+// createQueue plans a new queue. Settings that it cannot have from the start are then planned as updates.
+func (it *item) createQueue(w wantedQueue) {
+	p := it.plan
+	q := dms.NewQueue{Name: w.Name, Mode: cmp.Or(w.Mode, dms.Normal), Description: w.Description, KeepFor: dms.Retention}
+	fifoName := strings.HasSuffix(w.Name, sqs.FIFO)
+	if fifoName {
+		q.Mode = cmp.Or(w.Mode, dms.FIFO)
+	}
+	// A FIFO queue without the suffix is a REST queue, even if it has SQS attributes.
+	if fifoName || w.isSQS() && q.Mode != dms.FIFO {
+		it.check("name", sqs.CheckName(q.Name, q.Mode == dms.FIFO))
+		q.SQS, q.Keep, q.KeepFor = initialAttributes(w, fifoName), dms.KeepUnread, sqs.Attributes{}.Seconds(sqs.RetentionPeriod)
+	} else {
+		it.check("name", q.Validate())
+	}
+	q.Keep, q.KeepFor = valueOr(w.keep, q.Keep), cmp.Or(w.retention, q.KeepFor)
+	q.MaxConsumeCount = min(valueOr(w.MaxConsumeCount, 0), maxRESTConsumes)
+
+	it.Action, it.queue = Create, &queueState{Queue: dms.Queue{NewQueue: q, Retention: q.KeepFor}, tags: sqs.Tags{}}
+	it.queue.attributes, it.queue.isSQS = p.SQSSettings(it.queue.Queue)
+	p.queues[q.Name] = it.queue
+	it.do(putQueues, func(ctx context.Context) error {
+		created, err := p.Broker.CreateQueue(ctx, p.ID, q)
+		it.queue.Ref = created.Ref
+		return err
+	})
+}
+
+// updateQueue plans the settings that both APIs share. Values outside the ranges of the REST API are set as SQS would.
+func (it *item) updateQueue(w wantedQueue) {
+	q := it.queue
+	var rest dms.QueueChange
+	var other dms.SQSChange
+	if w.Mode != "" && w.Mode != q.Mode {
+		it.keeps("queue_mode", q.Mode, immutable)
+	}
+	if w.Description != nil && changes(it, "description", valueOr(q.Description, ""), *w.Description) {
+		rest.Description = w.Description
+	}
+	if keep := valueOr(w.keep, q.Keep); keep != q.Keep && keep == dms.KeepUnread {
+		it.keeps("keep", keepRetained, deletesMessages)
+	} else if changes(it, "keep", cmp.Or(q.Keep, keepRetained), cmp.Or(keep, keepRetained)) {
+		rest.Keep = &keep
+	}
+	switch retention := cmp.Or(w.retention, q.Retention); {
+	case retention < q.Retention:
+		it.keeps("retention", q.Retention, deletesMessages)
+	case !changes(it, "retention", q.Retention, retention):
+	case retention%time.Hour == 0:
+		rest.Retention = &retention
+	default:
+		other.Retention = &retention
+	}
+	most := maxRESTConsumes
+	if q.isSQS || w.isSQS() {
+		most = maxSQSConsumes
+	}
+	switch count := valueOr(w.MaxConsumeCount, q.MaxConsumeCount); {
+	case count < 0 || count > most:
+		it.reject("max_consume_count must be 0 to %d", most)
+	case !changes(it, "max_consume_count", q.MaxConsumeCount, count):
+	case count <= maxRESTConsumes:
+		rest.MaxConsumeCount = &count
+	default:
+		other.MaxConsumeCount = &count
+	}
+	if rest != (dms.QueueChange{}) {
+		it.do(putQueues, func(ctx context.Context) error {
+			_, err := it.plan.Broker.UpdateQueue(ctx, q.Ref, rest)
+			return err
+		})
+	}
+	// An SQS change also marks a new REST queue as configured, without which its retention would be exported in hours.
+	if other.Retention != nil || other.MaxConsumeCount != nil || it.Action == Create && w.isSQS() && !q.isSQS {
+		it.changeSQS(putQueues, other, func(stored sqs.Attributes) (sqs.Attributes, error) { return stored, nil })
+	}
+}
+
+// putTags applies the limits of the SQS API, which can tag any queue.
+func (it *item) putTags(tags sqs.Tags) {
+	q := it.queue
+	var changed []dms.Tag
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		if old, ok := q.tags[key]; !ok || old != tags[key] {
+			changed = append(changed, dms.Tag{Key: key, Value: tags[key]})
+			it.note("set tag %s", key)
+		}
+	}
+	if maps.Copy(q.tags, tags); len(changed) > 0 && it.check("tags", q.tags.Check()) {
+		it.do(putQueues, func(ctx context.Context) error { return it.plan.Broker.PutSQSTags(ctx, q.Ref, changed) })
+	}
+}
