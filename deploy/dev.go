@@ -36,6 +36,8 @@ type DevOptions struct {
 	AllowRemote bool
 	// Definitions, if set, is the text of a definitions file for the first project.
 	Definitions *string
+	// SampleEvery overrides monitoring.sample_every unless it is 0.
+	SampleEvery time.Duration
 }
 
 // Dev is the whole service in one process, with an identity provider and two projects. It is for
@@ -119,6 +121,7 @@ func NewDev(ctx context.Context, o DevOptions, log *slog.Logger) (*Dev, error) {
 func (o DevOptions) config() (Config, string, error) {
 	c := Default()
 	c.Node = "dev"
+	c.Monitoring.SampleEvery = cmp.Or(o.SampleEvery, c.Monitoring.SampleEvery)
 	c.Tenants.AutoProvision = true
 	c.Disk.Limit = o.DiskLimit
 	// A developer's disk is not kept free for the service, and may be nearly full.

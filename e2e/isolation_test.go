@@ -154,6 +154,15 @@ func reaches() map[string]reach {
 		"listJobs":           {own: true},
 		"showJob":            {},
 		"cancelJob":          {},
+
+		"showHealth":           {own: true},
+		"listBlockedKeys":      {},
+		"listDeadLetterCauses": {},
+		"skipMessage":          {},
+		"deadLetterMessage":    {body: fixed(`{}`)},
+		"createSQSQueue":       {own: true, body: func(v victim) string { return `{"name":"` + v.name + `-sqs"}` }},
+		"updateSQSAttributes":  {body: fixed(`{"attributes":{"DelaySeconds":"5"}}`)},
+		"redriveToSource":      {body: fixed(`{}`)},
 	}
 }
 
@@ -211,7 +220,7 @@ func TestNoOperationReachesIntoAnotherProject(t *testing.T) {
 				if found := v.found(a, owner); found != "" && !(row.names && found == v.queue) {
 					t.Errorf("%s tells %q of another project: %v", op.ID, found, a)
 				}
-				if path, makes := map[string]string{"createQueue": "/queues/", "createAccessKey": "/access-keys/", "createAlarm": "/alarms/"}[op.ID]; makes {
+				if path, makes := map[string]string{"createQueue": "/queues/", "createSQSQueue": "/queues/", "createAccessKey": "/access-keys/", "createAlarm": "/alarms/"}[op.ID]; makes {
 					var made struct{ ID string }
 					if err := json.Unmarshal(a.Body, &made); err != nil {
 						t.Fatal(err)

@@ -288,7 +288,8 @@ func allowed(op Operation, roles []tenancy.Role) bool {
 	case strings.HasSuffix(op.Path, "/audit") || strings.HasSuffix(op.Path, "/verify"):
 	case strings.HasSuffix(op.Path, "/messages") && op.Method == http.MethodPost:
 		needs = tenancy.Produce
-	case strings.HasSuffix(op.Path, "/queues/{queue_id}/messages") || strings.HasSuffix(op.Path, "/{sequence}"):
+	case strings.HasSuffix(op.Path, "/queues/{queue_id}/messages") || strings.HasSuffix(op.Path, "/{sequence}"),
+		op.ID == "listBlockedKeys", op.ID == "listDeadLetterCauses":
 		needs = tenancy.Inspect
 	case strings.HasSuffix(op.Path, "/messages") || strings.Contains(op.Path, "/deadletters") || strings.HasSuffix(op.Path, "/ack") || strings.HasSuffix(op.Path, "/extend"):
 		needs = tenancy.Consume

@@ -202,6 +202,8 @@ func TestACallerLimitedToQueuesDoesNothingElse(t *testing.T) {
 			want = ""
 		case strings.HasSuffix(rt.pattern, "{project}/events"):
 			continue // see TestCallersOfOneQueueHearOfThatOnly
+		case strings.HasSuffix(rt.pattern, "{project}/health"):
+			continue // see TestHealthNeedsARecentSampleAndHidesOtherQueues
 		}
 		got := s.do(rt.method, rt.path(project), rt.body(), "X-Auth-Token", "limited")
 		have := fmt.Sprint(got.status, " ", got.code())

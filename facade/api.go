@@ -42,6 +42,11 @@ type Options struct {
 	Alarms  Alarms
 	// Figures has the data for the stream of events; nil means that there is none.
 	Figures Figures
+	// Samples has the states of consumer groups, renewed every SampleEvery; nil means that they are unknown.
+	Samples     Samples
+	SampleEvery time.Duration
+	// Triage serves blocked keys, dead-letter causes and single messages; nil means that there are no such routes.
+	Triage Triage
 	// Heartbeat is how often a quiet stream gets a comment; 0 means 15 s. Its caller is checked
 	// again at least as often.
 	Heartbeat time.Duration

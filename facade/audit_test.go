@@ -37,6 +37,7 @@ func operators(id string) map[string]string {
 func TestEveryChangeIsRecordedOnce(t *testing.T) {
 	f := benched()
 	withKey(f)
+	withDeadLetterSource(f)
 	f.revoke = func(context.Context, tenancy.Token, tenancy.Identity) error { return nil }
 	f.removeTags = func(context.Context, dms.QueueRef, []dms.TagRemoval) (int, error) { return 1, nil }
 	f.tenants = []tenancy.Project{{ID: project, Limits: tenancy.DefaultLimits()}}

@@ -90,7 +90,7 @@ func (b *bodyOf) try(s *openapi3.Schema, in map[string]any) {
 		p := s.Properties[name].Value
 		set := func(v any) func() { return func() { in[name] = v } }
 		// Nothing chosen is not all.
-		if name != "sequences" {
+		if name != "sequences" && name != "cause" && (name != "group_key" || !strings.HasSuffix(b.route.pattern, "/redrive")) {
 			b.alike(in, name, func() { delete(in, name) }, set(nil))
 		}
 		switch {

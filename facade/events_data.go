@@ -9,6 +9,7 @@ import (
 
 	"dms/facade/live"
 	"dms/mapping/dms"
+	"dms/monitor/sample"
 	"dms/tenancy"
 )
 
@@ -34,12 +35,13 @@ const (
 
 // queueEvent is a queue's figures.
 type queueEvent struct {
-	ID       dms.QueueID `json:"id"`
-	Name     string      `json:"name"`
-	Mode     dms.Mode    `json:"queue_mode"`
-	Messages int64       `json:"messages"`
-	Bytes    int64       `json:"bytes"`
-	Produced uint64      `json:"produced_messages"`
+	ID        dms.QueueID `json:"id"`
+	Name      string      `json:"name"`
+	Mode      dms.Mode    `json:"queue_mode"`
+	Messages  int64       `json:"messages"`
+	Bytes     int64       `json:"bytes"`
+	Produced  uint64      `json:"produced_messages"`
+	Scheduled int64       `json:"scheduled_messages"`
 }
 
 // groupEvent is a group's figures, named like the metrics.
@@ -52,6 +54,15 @@ type groupEvent struct {
 	Dead      int64       `json:"dead_letters"`
 	Waiting   int64       `json:"waiting_consumers"`
 	Oldest    *timestamp  `json:"oldest_message_at"`
+
+	Ready       int64      `json:"ready_messages"`
+	Delayed     int64      `json:"delayed_messages"`
+	BlockedKeys int64      `json:"blocked_keys"`
+	Consumed    *int64     `json:"consumed_total"`
+	DeadQueue   bool       `json:"dead_letter_queue"`
+	State       string     `json:"state"`
+	Reason      string     `json:"reason"`
+	Since       *timestamp `json:"since"`
 }
 
 // statusEvent says whether what a topic tells is current.
@@ -94,8 +105,9 @@ func mustJSON(v any) []byte {
 // events.
 func (a *API) projectReader(subject string) func(context.Context) live.Seen {
 	turn := 0 // calls until alarms and jobs are read again
+	var latest latestSample
 	return func(ctx context.Context) live.Seen {
-		l := a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0)
+		l := a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0, &latest)
 		if turn--; turn < 0 {
 			stored := len(l.seen.Topics[topicAlarms]) + len(l.seen.Topics[topicJobs])
 			turn = max(2, stored/storedPerSecond) - 1
@@ -105,7 +117,7 @@ func (a *API) projectReader(subject string) func(context.Context) live.Seen {
 }
 
 // readProject reads the figures of queues and groups and, if stored is true, alarms and jobs.
-func (a *API) readProject(ctx context.Context, project tenancy.ProjectID, stored bool) *projectState {
+func (a *API) readProject(ctx context.Context, project tenancy.ProjectID, stored bool, latest *latestSample) *projectState {
 	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	l := &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}, unsure: make(map[dms.QueueID]bool)}
@@ -114,7 +126,7 @@ func (a *API) readProject(ctx context.Context, project tenancy.ProjectID, stored
 	}
 	queues, figuresErr := a.o.Figures.Figures(ctx, project)
 	if l.noteTopics(figuresErr, topicQueues, topicGroups) {
-		l.queues(queues)
+		l.queues(queues, a.recentRows(ctx, project, latest))
 		l.seen.Partial = map[string]bool{topicQueues: l.unknown, topicGroups: len(l.unsure) > 0}
 	}
 	errs := []error{figuresErr}
@@ -170,7 +182,7 @@ func (l *projectState) add(topic, id, owner string, v any) {
 	l.seen.Topics[topic] = append(l.seen.Topics[topic], live.Item{ID: id, Owner: owner, Data: mustJSON(v)})
 }
 
-func (l *projectState) queues(queues []dms.QueueFigures) {
+func (l *projectState) queues(queues []dms.QueueFigures, rows map[dms.GroupID]sample.Row) {
 	for _, q := range queues {
 		id := q.Ref.Queue
 		if q.Unknown || !q.Complete {
@@ -180,11 +192,9 @@ func (l *projectState) queues(queues []dms.QueueFigures) {
 			l.unknown = true
 			continue
 		}
-		l.add(topicQueues, string(id), string(id), queueEvent{id, q.Name, q.Mode, q.Messages, q.Bytes, q.Last})
+		l.add(topicQueues, string(id), string(id), newQueueEvent(q))
 		for _, g := range q.Groups {
-			l.add(topicGroups, string(g.ID), string(id), groupEvent{
-				g.ID, id, g.Name, g.Available, g.Outstanding, g.DeadWaiting, g.Waiting, timestampOrNil(g.Oldest),
-			})
+			l.add(topicGroups, string(g.ID), string(id), newGroupEvent(q, g, rows[g.ID]))
 		}
 	}
 }

@@ -84,6 +84,7 @@ type queueItem struct {
 
 	SQS      sqs.Attributes `json:"sqs_attributes,omitzero"` // nil if no SQS client has made the queue
 	Warnings []string       `json:"warnings,omitempty"`
+	sqsLinks
 }
 
 // newQueueItem describes a queue. Its settings for dead letters are there only if the client has

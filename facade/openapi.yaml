@@ -102,6 +102,7 @@ paths:
       tags: [queues]
       summary: List the queues of the project, newest first
       parameters:
+        - $ref: '#/components/parameters/IncludeSQS'
         - $ref: '#/components/parameters/IncludeDeadletter'
         - $ref: '#/components/parameters/IncludeMessagesNumIgnored'
       responses:
@@ -139,6 +140,7 @@ paths:
       tags: [queues]
       summary: Show a queue
       parameters:
+        - $ref: '#/components/parameters/IncludeSQS'
         - $ref: '#/components/parameters/IncludeDeadletter'
       responses:
         "200":
@@ -2645,6 +2647,14 @@ paths:
           in: query
           description: Alias of `tag`.
           schema: {type: array, items: {type: string}}
+        - name: group_key
+          in: query
+          description: A required group key (SQS message group ID).
+          schema: {type: string}
+        - name: cause
+          in: query
+          description: A required dead-letter cause.
+          schema: {type: string}
         - name: attribute
           in: query
           description: A required attribute, as name=value. Up to 10.
@@ -2655,7 +2665,7 @@ paths:
           schema: {type: string, maxLength: 1024}
         - name: filter
           in: query
-          description: A CEL expression over sequence, id, sent, labels, size, body, attributes and reason.
+          description: A CEL expression over sequence, id, sent, labels, size, body, attributes, group_key, reason and cause.
           schema: {type: string, maxLength: 1024}
       responses:
         "200":
@@ -2824,6 +2834,252 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/health:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    get:
+      operationId: showHealth
+      tags: [groups]
+      summary: List the state of every consumer group
+      description: |
+        Counts are current. States come from the latest sample. The `groups` event has the same items.
+      parameters:
+        - {name: queue_id, in: query, description: Only the groups of this queue., schema: {type: string}}
+      responses:
+        "200":
+          description: The groups that the caller may observe.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Health'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/sqs-queues:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    post:
+      operationId: createSQSQueue
+      tags: [queues]
+      summary: Create an SQS queue
+      description: |
+        Like the SQS action CreateQueue, except that an existing name is an error. Also creates the consumer
+        group `sqs`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NewSQSQueue'}
+      responses:
+        "201":
+          description: The new queue.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CreatedQueue'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/sqs-attributes:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    patch:
+      operationId: updateSQSAttributes
+      tags: [queues]
+      summary: Update SQS attributes
+      description: |
+        Like the SQS action SetQueueAttributes. An empty RedrivePolicy removes the policy.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SQSAttributeChange'}
+      responses:
+        "200":
+          description: The updated queue.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Queue'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/redrive-to-source:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    post:
+      operationId: redriveToSource
+      tags: [messages]
+      summary: Redrive an SQS dead-letter queue
+      description: |
+        Like the SQS action StartMessageMoveTask. The caller also needs the manage permission on the
+        destinations.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SourceRedrive'}
+      responses:
+        "202":
+          description: The job has started.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Job'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/dead-letter-causes:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    get:
+      operationId: listDeadLetterCauses
+      tags: [messages]
+      summary: Count dead letters by cause
+      description: |
+        A cause is the first line of the failure reason with numbers and IDs masked. The scan starts at the
+        oldest dead letter and stops after 100,000 dead letters, 5,000 distinct causes, 256 MiB or 8 seconds.
+        Messages in an SQS dead-letter queue are not counted.
+      parameters:
+        - {name: group_id, in: query, description: Only the dead letters of this group., schema: {type: string}}
+      responses:
+        "200":
+          description: The most frequent causes.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Causes'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/blocked-keys:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - $ref: '#/components/parameters/GroupID'
+    get:
+      operationId: listBlockedKeys
+      tags: [groups]
+      summary: List blocked group keys and the last failure
+      description: |
+        A group key of a FIFO queue is blocked while its first unsettled message has failed at least once.
+      responses:
+        "200":
+          description: The keys that have been blocked the longest.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BlockedKeys'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/messages/{sequence}/skip:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - $ref: '#/components/parameters/GroupID'
+      - $ref: '#/components/parameters/Sequence'
+    post:
+      operationId: skipMessage
+      tags: [messages]
+      summary: Skip one message
+      description: |
+        Settles a waiting, in-flight or redriven message for this group. Its group key is freed even if a
+        consumer is still processing it. Responds with 404 if the message is not in the backlog.
+      responses:
+        "204": {$ref: '#/components/responses/Done'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/messages/{sequence}/dead-letter:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - $ref: '#/components/parameters/GroupID'
+      - $ref: '#/components/parameters/Sequence'
+    post:
+      operationId: deadLetterMessage
+      tags: [messages]
+      summary: Dead-letter one message
+      description: |
+        Like skipping, but first stores the message as a dead letter, or in the dead-letter queue of an SQS
+        group. Dead-lettering must be enabled. After a 5xx response the message may be in both places; repeat
+        the request.
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ManualDeadLetter'}
+      responses:
+        "204": {$ref: '#/components/responses/Done'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/consumers:
     servers:
       - url: /
@@ -3233,6 +3489,11 @@ components:
       in: path
       required: true
       schema: {type: string}
+    IncludeSQS:
+      name: include_sqs
+      in: query
+      description: Whether to include sqs_url, sqs_arn, dead_letter_queue and dead_letter_sources.
+      schema: {type: boolean, default: false}
     IncludeDeadletter:
       name: include_deadletter
       in: query
@@ -3762,6 +4023,8 @@ components:
             queues: {type: array, items: {type: string}, description: The queues affected by a batch operation.}
             groups: {type: array, items: {type: string}}
             member: {type: string, description: The affected cluster node.}
+            queue_names: {type: array, items: {type: string}, description: Names of deleted queues.}
+            sequence: {type: integer, description: The skipped or dead-lettered message.}
             destination: {type: string, description: 'ID of the queue that messages are moved to, or `sources` if they return to their source queues.'}
             attributes: {type: array, items: {type: string}, description: 'SQS attributes that were set, each as `name=value` truncated to 256 bytes.'}
             alarm: {type: string}
@@ -3904,6 +4167,10 @@ components:
           type: object
           additionalProperties: {type: string}
           description: Attributes set through the SQS API. Absent for queues not created through it.
+        sqs_url: {type: string, description: The queue URL for SQS clients.}
+        sqs_arn: {type: string}
+        dead_letter_queue: {$ref: '#/components/schemas/QueueLink'}
+        dead_letter_sources: {type: array, items: {$ref: '#/components/schemas/QueueLink'}, description: The queues whose redrive policy names this queue.}
     QueueList:
       type: object
       additionalProperties: false
@@ -5030,6 +5297,7 @@ components:
         source_sequence: {type: integer, description: The message's sequence number in its source queue.}
         failures: {type: integer}
         reason: {type: string, description: The reason for the last failure.}
+        cause: {type: string, description: The first line of the reason with numbers and IDs masked.}
         died: {type: string, format: date-time, description: When the message was dead-lettered. Its 72-hour retention and from_time refer to this time.}
     MessagePage:
       type: object
@@ -5057,6 +5325,7 @@ components:
               state: {$ref: '#/components/schemas/MessageState'}
               leased_until: {type: string, format: date-time}
               failures: {type: integer, description: Number of recorded failed deliveries.}
+              last_error: {type: string, description: The reason for the last failure of an unsettled message.}
               dead: {$ref: '#/components/schemas/DeadLetter'}
     Purge:
       type: object
@@ -5072,6 +5341,7 @@ components:
           maxItems: 1000
           items: {type: integer, minimum: 1}
           description: Sequence numbers of the dead letters to purge. In-flight ones are skipped. If omitted, all are purged.
+        cause: {type: string, minLength: 1, description: Purge only dead letters with this cause. Needs group_id. Repeat the request if it times out.}
     Purged:
       type: object
       additionalProperties: false
@@ -5171,6 +5441,8 @@ components:
         target: {type: string, enum: [group, queue, other]}
         queue_id: {type: [string, 'null'], description: The destination queue for the target `other`. The caller needs the manage permission on it too.}
         sequences: {type: array, minItems: 1, maxItems: 1000, items: {type: integer, minimum: 1}, description: The dead letters to redrive. Omit for all. Null and an empty array are rejected.}
+        cause: {type: string, minLength: 1}
+        group_key: {type: string, minLength: 1}
         labels: {type: [array, 'null'], items: {type: string}}
         attributes: {type: [array, 'null'], maxItems: 10, items: {type: object, additionalProperties: false, properties: {name: {type: string}, value: {type: string}}}}
         text: {type: [string, 'null'], maxLength: 1024}
@@ -5211,7 +5483,7 @@ components:
     LiveQueue:
       type: object
       additionalProperties: false
-      required: [id, name, queue_mode, messages, bytes, produced_messages]
+      required: [id, name, queue_mode, messages, bytes, produced_messages, scheduled_messages]
       properties:
         id: {$ref: '#/components/schemas/QueueID'}
         name: {type: string}
@@ -5219,6 +5491,7 @@ components:
         messages: {type: integer, description: Messages the queue retains.}
         bytes: {type: integer, description: 'Size of the retained messages, excluding replication.'}
         produced_messages: {type: integer, description: Messages ever stored in the queue.}
+        scheduled_messages: {type: integer, description: Messages sent with a delay that are not due yet. Not part of `messages`.}
     LiveGroups:
       description: The data of an event `groups`.
       type: object
@@ -5231,7 +5504,8 @@ components:
     LiveGroup:
       type: object
       additionalProperties: false
-      required: [id, queue_id, name, available_messages, in_flight_messages, dead_letters, waiting_consumers, oldest_message_at]
+      required: [id, queue_id, name, available_messages, in_flight_messages, dead_letters, waiting_consumers, oldest_message_at,
+        ready_messages, delayed_messages, blocked_keys, consumed_total, dead_letter_queue, state, reason, since]
       properties:
         id: {$ref: '#/components/schemas/GroupID'}
         queue_id: {$ref: '#/components/schemas/QueueID'}
@@ -5241,6 +5515,107 @@ components:
         dead_letters: {type: integer, description: Unacknowledged dead letters.}
         waiting_consumers: {type: integer, description: Consumers that wait for messages of a NORMAL queue.}
         oldest_message_at: {type: [string, 'null'], format: date-time, description: When the oldest message that is not settled was stored.}
+        ready_messages: {type: integer, description: Unsettled messages that are neither in flight nor delayed.}
+        delayed_messages: {type: integer, description: 'Messages hidden by a send, queue or retry delay.'}
+        blocked_keys: {type: integer, description: Group keys whose first message has failed.}
+        consumed_total: {type: [integer, 'null'], description: Messages ever settled as of the latest sample.}
+        dead_letter_queue: {type: boolean, description: The backlog is the content of a dead-letter queue and is included in dead_letters.}
+        state: {$ref: '#/components/schemas/GroupState'}
+        reason: {$ref: '#/components/schemas/GroupReason'}
+        since: {type: [string, 'null'], format: date-time, description: When the problem began. Null if healthy or unknown.}
+    GroupState:
+      type: string
+      enum: [stuck, blocked, falling_behind, dead_letters, unknown, healthy]
+    GroupReason:
+      type: string
+      enum: [no_consumer, not_acknowledging, failing_message, backlog_growing, has_dead_letters, dead_letter_queue, no_recent_sample, none]
+    Health:
+      type: object
+      additionalProperties: false
+      required: [complete, threshold_seconds, queues, groups]
+      properties:
+        complete: {type: boolean, description: False if the groups of some queue are missing.}
+        threshold_seconds: {type: number, description: How long a problem must last to change a state.}
+        queues: {type: array, items: {$ref: '#/components/schemas/LiveQueue'}}
+        groups: {type: array, items: {$ref: '#/components/schemas/LiveGroup'}}
+    QueueLink:
+      type: object
+      additionalProperties: false
+      required: [id, name]
+      properties:
+        id: {$ref: '#/components/schemas/QueueID'}
+        name: {type: string}
+    NewSQSQueue:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: {type: string, minLength: 1, maxLength: 80}
+        attributes: {type: object, additionalProperties: {type: string}}
+    SQSAttributeChange:
+      type: object
+      additionalProperties: false
+      required: [attributes]
+      properties:
+        attributes: {type: object, minProperties: 1, additionalProperties: {type: string}}
+    SourceRedrive:
+      type: object
+      additionalProperties: false
+      properties:
+        queue_id: {type: [string, 'null'], description: A destination other than the source queues.}
+        rate: {type: [integer, 'null'], minimum: 0, maximum: 500, description: Maximum messages per second. 0 means unlimited.}
+    ManualDeadLetter:
+      type: object
+      additionalProperties: false
+      properties:
+        reason: {type: [string, 'null'], maxLength: 256, description: Defaults to the reason for the last failure.}
+    Causes:
+      type: object
+      additionalProperties: false
+      required: [causes, counted, other, complete]
+      properties:
+        causes: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/Cause'}}
+        counted: {type: integer}
+        other: {type: integer, description: Counted dead letters whose cause is not listed.}
+        complete: {type: boolean, description: False if a limit ended the scan.}
+    Cause:
+      type: object
+      additionalProperties: false
+      required: [cause, count, example, last_at]
+      properties:
+        cause: {type: string}
+        count: {type: integer}
+        example: {type: string, description: The reason of the newest dead letter.}
+        last_at: {type: string, format: date-time}
+    BlockedKeys:
+      type: object
+      additionalProperties: false
+      required: [total, keys, last_failure]
+      properties:
+        total: {type: integer}
+        keys: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/BlockedKey'}}
+        last_failure:
+          type: [object, 'null']
+          description: Null if the queue is empty or nothing has failed since its coordinator started.
+          additionalProperties: false
+          required: [at, reason]
+          properties:
+            at: {type: string, format: date-time}
+            reason: {type: string}
+    BlockedKey:
+      type: object
+      additionalProperties: false
+      required: [group_key, sequence, message_id, failures, last_error, messages_behind, since, in_flight, next_attempt]
+      properties:
+        group_key: {type: string, description: Empty for messages without a key.}
+        sequence: {type: integer, description: The first unsettled message of the key.}
+        message_id: {type: string}
+        failures: {type: integer}
+        last_error: {type: string}
+        messages_behind: {type: integer, description: A lower bound.}
+        since: {type: string, format: date-time, description: The first delivery of the message.}
+        in_flight: {type: boolean}
+        next_attempt: {type: [string, 'null'], format: date-time, description: When the delay or visibility timeout ends. Null if deliverable now.}
     LiveAlarms:
       description: The data of an event `alarms`.
       type: object

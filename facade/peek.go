@@ -53,6 +53,7 @@ func (c *call) peek() (dms.Peek, error) {
 		}
 		p.Search.Attributes = append(p.Search.Attributes, dms.Attribute{Name: name, Value: want})
 	}
+	p.Search = p.Search.Where("group_key", q.single("group_key")).Where("cause", q.single("cause"))
 	q.refuse(p.Validate())
 	return p, q.err
 }
@@ -109,6 +110,7 @@ type deadItem struct {
 	Sequence uint64      `json:"source_sequence"`
 	Failures int         `json:"failures"`
 	Reason   string      `json:"reason"`
+	Cause    string      `json:"cause"`
 	Died     *timestamp  `json:"died,omitempty"`
 }
 
@@ -116,7 +118,7 @@ func newDeadItem(d *dms.DeadLetter) *deadItem {
 	if d == nil {
 		return nil
 	}
-	return &deadItem{Group: d.Group, Sequence: d.Sequence, Failures: d.Deliveries, Reason: d.Reason, Died: timestampOrNil(d.Died)}
+	return &deadItem{Group: d.Group, Sequence: d.Sequence, Failures: d.Deliveries, Reason: d.Reason, Cause: dms.CauseOf(d.Reason), Died: timestampOrNil(d.Died)}
 }
 
 func appendPeeked(dst []byte, m dms.Peeked) ([]byte, error) {
@@ -138,12 +140,13 @@ func appendPeeked(dst []byte, m dms.Peeked) ([]byte, error) {
 }
 
 type groupHistory struct {
-	Group    dms.GroupID `json:"group_id"`
-	Name     string      `json:"name"`
-	State    dms.State   `json:"state"`
-	Until    *timestamp  `json:"leased_until,omitempty"`
-	Failures int         `json:"failures"`
-	Dead     *deadItem   `json:"dead,omitempty"`
+	Group     dms.GroupID `json:"group_id"`
+	Name      string      `json:"name"`
+	State     dms.State   `json:"state"`
+	Until     *timestamp  `json:"leased_until,omitempty"`
+	Failures  int         `json:"failures"`
+	LastError string      `json:"last_error,omitempty"`
+	Dead      *deadItem   `json:"dead,omitempty"`
 }
 
 // showMessage shows one message, and its state for every group.
@@ -159,7 +162,7 @@ func (a *API) showMessage(c *call) error {
 	groups := make([]groupHistory, len(h.Groups))
 	for i, g := range h.Groups {
 		groups[i] = groupHistory{
-			Group: g.Group, Name: g.Name, State: g.State, Until: timestampOrNil(g.Until), Failures: g.Failed, Dead: newDeadItem(g.Dead),
+			Group: g.Group, Name: g.Name, State: g.State, Until: timestampOrNil(g.Until), Failures: g.Failed, LastError: g.LastError, Dead: newDeadItem(g.Dead),
 		}
 	}
 	told, err := json.Marshal(groups)

@@ -28,8 +28,8 @@ func (a *API) purgeQueue(c *call) error {
 func parsePurge(body []byte) (p dms.Purge, err error) {
 	err = parseBody(body, members{
 		{"source", into(&p.Source, text)}, {"group_id", into(&p.Group, optionalGroup)}, {"dry_run", into(&p.DryRun, boolean)},
-		{"sequences", into(&p.Sequences, parseSequences)},
-	})
+		{"sequences", into(&p.Sequences, parseSequences)}, {"cause", into(&p.Cause, parseSelector)},
+	}, "cause")
 	if err != nil {
 		return p, err
 	}

@@ -3,10 +3,12 @@ package facade_test
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 	"testing"
 
+	"dms/facade"
 	"dms/facade/openapitest"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -124,12 +126,16 @@ func (n named) request(t *testing.T, queue string) (path, body string) {
 // with one queue, every request that names another somewhere else than in its path.
 func TestNoRequestNamesAQueueBeyondItsCallersRights(t *testing.T) {
 	f := stocked()
-	s := serve(t, f, nil)
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Figures = &figures{} })
 	tried := make(map[string]bool)
 	for _, n := range allNamed(t) {
 		tried[n.String()] = true
 		for queue, want := range map[string]string{seenQueue: "403 DMS.10240311", hiddenQueue: "404 DMS.10240401"} {
-			if !strings.Contains(n.pattern, "{queue}") {
+			if strings.HasSuffix(n.pattern, "/health") { // open to callers who may observe the queue
+				if queue == seenQueue {
+					continue
+				}
+			} else if !strings.Contains(n.pattern, "{queue}") {
 				want = "403 DMS.10240311" // it is about the project
 			}
 			path, body := n.request(t, queue)

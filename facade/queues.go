@@ -82,7 +82,7 @@ func parseKeep(r *strictjson.Reader, name string) (dms.Keep, error) {
 }
 
 func (a *API) listQueues(c *call) error {
-	dead := c.query.flag("include_deadletter", false)
+	dead, links := c.query.flag("include_deadletter", false), c.query.flag("include_sqs", false)
 	c.query.flag("include_messages_num", false) // counts are always given, so that this only has to be well-formed
 	if c.query.err != nil {
 		return c.query.err
@@ -101,11 +101,14 @@ func (a *API) listQueues(c *call) error {
 	for i, q := range queues {
 		list.Queues[i] = a.newQueueItem(q, dead)
 	}
+	if links {
+		a.addSQSLinks(c, list.Queues, queues)
+	}
 	return c.encode(http.StatusOK, list)
 }
 
 func (a *API) showQueue(c *call) error {
-	dead := c.query.flag("include_deadletter", false)
+	dead, links := c.query.flag("include_deadletter", false), c.query.flag("include_sqs", false)
 	if c.query.err != nil {
 		return c.query.err
 	}
@@ -113,10 +116,34 @@ func (a *API) showQueue(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.encode(http.StatusOK, a.newQueueItem(q, dead))
+	items := []queueItem{a.newQueueItem(q, dead)}
+	if links {
+		queues, err := a.o.Queues.Queues(c.ctx(), c.project.ID)
+		if err != nil {
+			return err
+		}
+		a.addSQSLinks(c, items, queues)
+	}
+	return c.encode(http.StatusOK, items[0])
+}
+
+// queueName returns a queue's name for the audit record of its deletion, or "" if it is unknown.
+func (a *API) queueName(c *call, id dms.QueueID) string {
+	if a.o.SQS == nil {
+		return ""
+	}
+	q, _, _ := a.o.SQS.SQSQueue(c.ctx(), dms.QueueRef{Project: c.project.ID, Queue: id}) // an unreadable queue can still be deleted
+	return q.Name
+}
+
+func (a *API) noteQueueName(c *call) {
+	if name := a.queueName(c, c.queue.Queue); name != "" {
+		eventOf(c.ctx()).object.QueueNames = []string{name}
+	}
 }
 
 func (a *API) deleteQueue(c *call) error {
+	a.noteQueueName(c)
 	if err := a.o.Queues.DeleteQueue(c.ctx(), c.queue); err != nil {
 		return err
 	}

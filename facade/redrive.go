@@ -29,6 +29,7 @@ func (a *API) redriveDeadLetters(c *call) error {
 var errNoneChosen = dms.Errorf(dms.BadManageBody, "sequences must have 1 to %d elements; leave it out for all dead letters", dms.MaxChosen)
 
 func (c *call) parseRedrive() (group dms.GroupID, req dms.Redrive, err error) {
+	var key, cause string
 	err = parseBody(c.body, members{
 		{"group_id", into(&group, optionalGroup)},
 		{"target", into(&req.Target, text)},
@@ -38,17 +39,29 @@ func (c *call) parseRedrive() (group dms.GroupID, req dms.Redrive, err error) {
 		{"attributes", into(&req.Search.Attributes, parseAttributes)},
 		{"text", into(&req.Search.Text, text)},
 		{"filter", into(&req.Search.Filter, text)},
+		{"group_key", into(&key, parseSelector)},
+		{"cause", into(&cause, parseSelector)},
 		{"rate", into(&req.Rate, wholeNumberBetween[int](0, dms.MaxRate))},
 		{"stop_on_failure", into(&req.Stop, boolean)},
 		{"dry_run", into(&req.DryRun, boolean)},
-	}, "sequences")
+	}, "sequences", "group_key", "cause")
 	if err != nil {
 		return "", dms.Redrive{}, err
 	}
 	if group == "" {
 		return "", dms.Redrive{}, dms.Errorf(dms.BadManageBody, "group_id is required")
 	}
+	req.Search = req.Search.Where("group_key", key).Where("cause", cause)
 	return group, req, req.Validate()
+}
+
+// parseSelector rejects an empty value, which would otherwise select all dead letters.
+func parseSelector(r *strictjson.Reader, name string) (string, error) {
+	value, err := r.Text(name)
+	if err == nil && value == "" {
+		err = dms.Errorf(dms.BadManageBody, "%s must not be empty; leave it out for all dead letters", name)
+	}
+	return value, err
 }
 
 // parseSequences reads which dead letters are chosen, at least one.

@@ -257,11 +257,12 @@ func TestEveryRefusalOfTheServiceIsPassedOn(t *testing.T) {
 		return tenancy.AccessKey{}, "", fail
 	}
 	f.deleteKey = func(context.Context, tenancy.ProjectID, string) error { return fail }
-	m := &monitoring{}
-	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Alarms, o.Metrics = m, m })
+	m, counts := &monitoring{}, &figures{}
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Alarms, o.Metrics, o.Figures = m, m, counts })
 	for code, want := range codes {
 		fail = fmt.Errorf("do it: %w", dms.Wrap(code, fmt.Errorf("secret cause")))
 		m.err, f.workbench.err = fail, fail
+		counts.set(fail)
 		for _, rt := range readRoutes(t) {
 			if rt.needsCluster() {
 				continue
@@ -324,6 +325,9 @@ func (l listed) needsCluster() bool { return strings.HasSuffix(l.pattern, "/defi
 
 // body returns a body that the route takes.
 func (l listed) body() string {
+	if strings.HasSuffix(l.pattern, "/sqs-attributes") {
+		return `{"attributes":{"DelaySeconds":"1"}}`
+	}
 	if l.method == http.MethodPatch && strings.HasSuffix(l.pattern, "/{queue}") {
 		return `{"retention_hours":1}`
 	}
@@ -343,6 +347,9 @@ func (l listed) body() string {
 		"/resource_instances/action": `{"action":"count"}`,
 		"/access-keys":               `{"roles":["viewer"]}`,
 		"/queues/delete":             `{"queues":["` + queueID + `"]}`,
+		"/sqs-queues":                `{"name":"q"}`,
+		"/redrive-to-source":         `{}`,
+		"/dead-letter":               `{}`,
 		"/purge":                     `{"source":"queue"}`,
 		"/redrive":                   `{"group_id":"` + groupID + `","target":"queue"}`,
 		"/position":                  `{"to":"end"}`,

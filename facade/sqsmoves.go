@@ -22,8 +22,11 @@ type moveHandle struct {
 // maxTaskHandle limits a decoded task handle, in bytes.
 const maxTaskHandle = 1024
 
+// maxMoveRate is the highest rate limit of a task, in messages per second.
+const maxMoveRate = 500
+
 func (a *API) startSQSMove(c *call, in sqs.MoveInput) (any, error) {
-	rate, err := in.MaxNumberOfMessagesPerSecond.Within("MaxNumberOfMessagesPerSecond", 1, 500, 0)
+	rate, err := in.MaxNumberOfMessagesPerSecond.Within("MaxNumberOfMessagesPerSecond", 1, maxMoveRate, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -38,39 +41,44 @@ func (a *API) startSQSMove(c *call, in sqs.MoveInput) (any, error) {
 	if _, err := a.findSQSResource(c, "SourceArn", in.SourceArn); err != nil {
 		return nil, err
 	}
-	queues, err := a.o.Queues.Queues(c.ctx(), c.project.ID)
-	if err != nil {
-		return nil, err
-	}
-	dead, err := a.o.Queues.Queue(c.ctx(), c.queue)
-	if err != nil {
-		return nil, err
-	}
-	if slices.ContainsFunc(queues, func(q dms.Queue) bool { return q.Ref == to && q.Mode == dms.FIFO && dead.Mode != dms.FIFO }) {
-		// The messages have no order, and may lack the group and deduplication IDs that FIFO consumers rely on.
-		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Messages cannot be moved from a standard queue to a FIFO queue.")
-	}
-	eventOf(c.ctx()).object.Destination = cmp.Or(string(to.Queue), string(dms.ToSources))
-	sources := slices.DeleteFunc(queues, func(q dms.Queue) bool { return !q.DeadLettersGoTo(dead) })
-	if len(sources) == 0 {
-		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
-	}
-	forbidden := func(q dms.Queue) bool { return !c.caller().CanOn(tenancy.Manage, c.project.ID, string(q.Ref.Queue)) }
-	if in.DestinationArn == "" && slices.ContainsFunc(sources, forbidden) { // the messages go back there
-		return nil, &dms.Error{Code: dms.AccessDenied}
-	}
-	tasks, err := a.sqsMoves(c)
-	if err != nil {
-		return nil, err
-	}
-	if slices.ContainsFunc(tasks, func(j dms.Job) bool { return j.State == dms.JobRunning }) {
-		return nil, sqs.Errorf(sqs.InvalidParameterValue, "There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
-	}
-	job, err := a.o.SQS.MoveQueued(c.ctx(), c.queue, to.Queue, name, rate)
+	job, err := a.moveDeadQueue(c, to, name, rate)
 	if err != nil {
 		return nil, err
 	}
 	return sqs.TaskHandle{TaskHandle: taskHandle(job, in.SourceArn)}, nil
+}
+
+// moveDeadQueue starts to move the messages of the call's queue to the named queue, or to their sources if to is zero.
+func (a *API) moveDeadQueue(c *call, to dms.QueueRef, name string, rate int) (dms.Job, error) {
+	queues, err := a.o.Queues.Queues(c.ctx(), c.project.ID)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	dead, err := a.o.Queues.Queue(c.ctx(), c.queue)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	if slices.ContainsFunc(queues, func(q dms.Queue) bool { return q.Ref == to && q.Mode == dms.FIFO && dead.Mode != dms.FIFO }) {
+		// The messages have no order, and may lack the group and deduplication IDs that FIFO consumers rely on.
+		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Messages cannot be moved from a standard queue to a FIFO queue.")
+	}
+	eventOf(c.ctx()).object.Destination = cmp.Or(string(to.Queue), string(dms.ToSources))
+	sources := slices.DeleteFunc(queues, func(q dms.Queue) bool { return !q.DeadLettersGoTo(dead) })
+	if len(sources) == 0 {
+		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
+	}
+	forbidden := func(q dms.Queue) bool { return !c.caller().CanOn(tenancy.Manage, c.project.ID, string(q.Ref.Queue)) }
+	if to.Queue == "" && slices.ContainsFunc(sources, forbidden) { // the messages go back there
+		return dms.Job{}, &dms.Error{Code: dms.AccessDenied}
+	}
+	tasks, err := a.sqsMoves(c)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	if slices.ContainsFunc(tasks, func(j dms.Job) bool { return j.State == dms.JobRunning }) {
+		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
+	}
+	return a.o.SQS.MoveQueued(c.ctx(), c.queue, to.Queue, name, rate)
 }
 
 // findSQSResource finds the queue that a parameter names, and returns its name.

@@ -213,6 +213,7 @@ func (a *API) sqsPage(c *call, in sqs.ListInput, wanted func(dms.Queue) bool) (u
 }
 
 func (a *API) deleteSQSQueue(c *call, _ sqs.OfQueue) (any, error) {
+	a.noteQueueName(c)
 	return nil, a.o.Queues.DeleteQueue(c.ctx(), c.queue)
 }
 

@@ -71,6 +71,7 @@ type deletedQueue struct {
 	Deleted bool   `json:"deleted"`
 	Code    string `json:"error_code,omitempty"`
 	Message string `json:"error_msg,omitempty"`
+	name    string
 }
 
 // deleteQueues deletes several queues and tells of each whether it is deleted.
@@ -108,18 +109,23 @@ func (a *API) deleteQueues(c *call) error {
 		if q.Deleted {
 			object.Queues = append(object.Queues, q.ID)
 		}
+		if q.name != "" {
+			object.QueueNames = append(object.QueueNames, q.name)
+		}
 	}
 	return c.encode(http.StatusOK, answer)
 }
 
 func (a *API) deleteOne(c *call, text string) deletedQueue {
 	id, err := c.queueID(text)
+	var name string
 	if err == nil {
+		name = a.queueName(c, id)
 		err = a.o.Queues.DeleteQueue(c.ctx(), dms.QueueRef{Project: c.project.ID, Queue: id})
 	}
 	if err != nil {
 		row, sentence := a.errors.lookup(err)
 		return deletedQueue{ID: shorten(text), Code: row.text(), Message: sentence}
 	}
-	return deletedQueue{ID: text, Deleted: true}
+	return deletedQueue{ID: text, Deleted: true, name: name}
 }

@@ -72,6 +72,16 @@ func workbenchRoutes() []route {
 		{method: post, pattern: group + "/extend", needs: tenancy.Consume, class: acks, message: true, body: ackBody, handler: of(dms.Live, (*API).extend)},
 		{method: post, pattern: group + "/deadletters/extend", needs: tenancy.Consume, class: acks, message: true, body: ackBody, handler: of(dms.Dead, (*API).extend)},
 
+		{method: get, pattern: project + "/health", needs: tenancy.Observe, limited: true, body: noBody, handler: (*API).showHealth},
+		{method: get, pattern: queue + "/dead-letter-causes", needs: tenancy.Inspect, body: noBody, handler: (*API).listCauses},
+		{method: get, pattern: group + "/blocked-keys", needs: tenancy.Inspect, body: noBody, handler: (*API).listBlockedKeys},
+		{method: post, pattern: group + "/messages/{sequence}/skip", needs: tenancy.Manage, body: noBody, handler: (*API).skipMessage},
+		{method: post, pattern: group + "/messages/{sequence}/dead-letter", needs: tenancy.Manage, body: manageBody, handler: (*API).deadLetterMessage},
+
+		{method: post, pattern: project + "/sqs-queues", needs: tenancy.Manage, body: manageBody, stores: true, handler: (*API).createQueueForSQS},
+		{method: http.MethodPatch, pattern: queue + "/sqs-attributes", needs: tenancy.Manage, body: manageBody, handler: (*API).updateSQSAttributes},
+		{method: post, pattern: queue + "/redrive-to-source", needs: tenancy.Manage, body: manageBody, stores: true, handler: (*API).redriveToSource},
+
 		{method: get, pattern: project + "/jobs", needs: tenancy.Observe, body: noBody, handler: (*API).listJobs},
 		{method: get, pattern: project + "/jobs/{job}", needs: tenancy.Observe, body: noBody, handler: (*API).showJob},
 		{method: post, pattern: project + "/jobs/{job}/cancel", needs: tenancy.Manage, body: noBody, handler: (*API).cancelJob},

@@ -76,7 +76,7 @@ func (f *fakeWorkbench) Redrive(_ context.Context, ref dms.GroupRef, r dms.Redri
 }
 
 func (f *fakeWorkbench) Jobs(_ context.Context, ref dms.QueueRef) ([]dms.Job, error) {
-	return f.jobs, f.note(ref)
+	return slices.Clone(f.jobs), f.note(ref)
 }
 
 func (f *fakeWorkbench) Job(_ context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
@@ -112,7 +112,7 @@ func benched() *fake {
 func TestTheWorkbenchAnswersAsDescribed(t *testing.T) {
 	const (
 		first  = `{"sequence":7,"id":"m-7","sent":"2026-01-31T12:00:00.123Z","size":63,"labels":["t1"],"state":"in_flight","leased_until":"2026-01-31T12:01:00.123Z","body":{"foo": "123="},"attributes":{"a":1e400}}`
-		letter = `"dead":{"group_id":"` + groupID + `","source_sequence":4,"failures":3,"reason":"no such customer","died":"2026-01-31T12:00:00.123Z"}`
+		letter = `"dead":{"group_id":"` + groupID + `","source_sequence":4,"failures":3,"reason":"no such customer","cause":"no such customer","died":"2026-01-31T12:00:00.123Z"}`
 		job    = `{"id":"` + jobID + `","type":"redrive","state":"running","queue_id":"` + queueID + `","group_id":"` + groupID + `","target":"group","rate":5,"total":9,"moved":4,"skipped":0,"failed":0,"created":"2026-01-31T12:00:00.123Z","updated":"2026-01-31T12:00:00.123Z"}`
 	)
 	hour, text, most := time.Hour, "d", 3

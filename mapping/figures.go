@@ -2,7 +2,6 @@ package mapping
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -13,9 +12,6 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/streams"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // maxAgeReads bounds how many messages one pass reads to learn how old they are.
@@ -36,14 +32,16 @@ func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []
 type figures struct {
 	s *session
 
-	passing  sync.Mutex // one pass at a time; guards all but dirty and rounds.heard
-	rounds   rounds
-	ageReads int // how many messages this pass may still read for their age
-	deadAt   uint64
-	dead     map[dms.GroupID]deadFigures
-	firsts   map[dms.GroupID]firstUnsettled
-	counted  map[dms.GroupID]labelledCount
-	unserved map[dms.QueueID]unserved
+	passing   sync.Mutex // one pass at a time; guards all but dirty and rounds.heard
+	rounds    rounds
+	ageReads  int // how many messages this pass may still read for their age
+	deadAt    uint64
+	dead      map[dms.GroupID]deadFigures
+	firsts    map[dms.GroupID]firstUnsettled
+	counted   map[dms.GroupID]labelledCount
+	unserved  map[dms.QueueID]unserved
+	scheduled map[dms.QueueID]scheduledCount
+	settings  map[dms.QueueID]queueSettings
 
 	slept []dms.QueueID // that have slept, and may have no stream
 
@@ -82,6 +80,7 @@ func newFigures(s *session) *figures {
 	return &figures{
 		s: s, dead: make(map[dms.GroupID]deadFigures), firsts: make(map[dms.GroupID]firstUnsettled), counted: make(map[dms.GroupID]labelledCount),
 		unserved: make(map[dms.QueueID]unserved), dirty: make(map[string]bool),
+		scheduled: make(map[dms.QueueID]scheduledCount), settings: make(map[dms.QueueID]queueSettings),
 	}
 }
 
@@ -189,6 +188,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 		if err != nil {
 			return nil, err
 		}
+		one.Scheduled = f.countScheduled(ctx, id, logs[name], logs[layout.DelayStream])
 		for _, g := range one.Groups {
 			live[g.ID] = true
 		}
@@ -201,7 +201,14 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 			delete(f.counted, id)
 		}
 	}
-	maps.DeleteFunc(f.unserved, func(id dms.QueueID, _ unserved) bool { return logs[f.s.PresentStream(id)] == nil })
+	for id := range f.settings {
+		if logs[f.s.PresentStream(id)] == nil {
+			delete(f.settings, id)
+			delete(f.unserved, id)
+			delete(f.scheduled, id)
+		}
+	}
+	f.markDeadQueues(all)
 	return all, nil
 }
 
@@ -219,6 +226,7 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 	}
 	now := q.Queue
 	r.Attributes.Apply(&now)
+	f.settings[q.Ref.Queue] = queueSettings{now, r}
 	out.Retention, out.Keep = now.Retention, now.Keep
 	if !f.s.b.Serving() {
 		out.Complete = false
@@ -258,6 +266,9 @@ func (f *figures) queue(ctx context.Context, q *project.Queue, log *LogFigures, 
 			one.DeadMade, one.DeadWaiting = have.made, have.waiting
 			one.Available, one.Outstanding = one.Available+have.redriven, one.Outstanding+int64(at.Redriven.Out)
 		}
+		if err := f.addActivity(ctx, q, log, at.Activity, &one); err != nil {
+			return out, err
+		}
 		out.Groups = append(out.Groups, one)
 	}
 	return out, nil
@@ -279,128 +290,4 @@ func (f *figures) withoutHome(ctx context.Context, q *project.Queue, r *layout.R
 		f.unserved[q.Ref.Queue] = known
 	}
 	return known.journal.Summaries(first), nil
-}
-
-// group returns the figures of one group.
-func (f *figures) group(ctx context.Context, q *project.Queue, g layout.Group, stream *LogFigures, at home.GroupSummary) (out dms.GroupFigures, err error) {
-	l, log := at.Live, stream.visible()
-	if !l.Begun {
-		l.Floor = max(g.Start, 1) - 1
-	}
-	out = dms.GroupFigures{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
-	switch {
-	case len(g.Labels) > 0:
-		have := f.counted[g.ID]
-		if now := (labelledCount{l, log.First, log.Last, have.available}); now != have || l.Out > 0 {
-			if have.available, err = f.labelled(ctx, q, g, l, log); err != nil {
-				return out, project.ToError(err)
-			}
-			f.counted[g.ID] = labelledCount{l, log.First, log.Last, have.available}
-		}
-		out.Available = have.available
-	case log.Messages > 0 && l.Floor < log.Last:
-		out.Available = min(max(int64(log.Last-max(l.Floor, log.First-1))-int64(l.Done), 0), int64(log.Messages))
-	}
-	out.Oldest, err = f.oldest(ctx, q, g, out, stream)
-	return out, err
-}
-
-// labelled counts what a group has not settled of the messages with its labels. Where others
-// were passed over in between, its home has to tell.
-func (f *figures) labelled(ctx context.Context, q *project.Queue, g layout.Group, l home.LineSummary, log *LogFigures) (int64, error) {
-	if l.Done == 0 {
-		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
-		return int64(n), err
-	}
-	n, _, err := f.s.Backlog(ctx, q, g, jetstream.StreamState{FirstSeq: log.First, LastSeq: log.Last, Msgs: log.Messages})
-	return int64(n), err
-}
-
-func (f *figures) deadLetters(ctx context.Context, q *project.Queue, g layout.Group, at home.GroupSummary) (d deadFigures, err error) {
-	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
-	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
-	made, err := f.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
-	if err != nil {
-		return d, err
-	}
-	d.made = int64(made)
-	if d.waiting, err = f.leftIn(ctx, q, ref, dms.Dead, layout.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
-		d.redriven, err = f.leftIn(ctx, q, ref, dms.Redriven, layout.RedrivenFilter(ref), at.Redriven)
-	}
-	return d, err
-}
-
-func (f *figures) leftIn(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind, filter string, l home.LineSummary) (int64, error) {
-	if l.Done == 0 {
-		n, err := f.s.CountToEnd(ctx, layout.DeadStream, filter, l.Floor+1)
-		return int64(n), err
-	}
-	n, _, err := f.s.Left(ctx, q, ref, kind)
-	return n, err
-}
-
-// oldest is when the group's first unsettled message was stored. For a group that moves
-// it is a guess between the queue's first and last message; the message itself is read
-// when the group stands still, which is when its age matters.
-func (f *figures) oldest(ctx context.Context, q *project.Queue, g layout.Group, now dms.GroupFigures, log *LogFigures) (time.Time, error) {
-	visible := log.visible()
-	if log.Extent.Removed > 0 {
-		now.Floor = max(now.Floor, visible.First-1)
-	}
-	copied := now.Floor < log.Extent.Removed
-	before, seen := f.firsts[g.ID]
-	h := firstUnsettled{floor: now.Floor}
-	switch {
-	case now.Available == 0 || visible.Messages == 0:
-		f.firsts[g.ID] = h
-		return time.Time{}, nil
-	case now.Floor < log.First && !copied:
-		h.known, h.at = true, time.UnixMilli(log.FirstAt)
-	case seen && before.known && before.floor == now.Floor:
-		h = before
-	case copied:
-		m, err := f.s.ReadCopy(ctx, q.Ref.Queue, now.Floor+1)
-		if err != nil && !errors.Is(err, project.ErrNoCopy) {
-			return time.Time{}, project.ToError(err)
-		}
-		h.known, h.at = err == nil, m.Stored
-	case (!seen || before.floor == now.Floor) && f.ageReads > 0:
-		f.ageReads--
-		at, err := f.storedAt(ctx, q, g, now.Floor+1)
-		if err != nil {
-			return time.Time{}, err
-		}
-		h.known, h.at = !at.IsZero(), at
-	default:
-		span := float64(log.Last - log.First)
-		part := 0.0
-		if span > 0 {
-			part = float64(min(now.Floor+1, log.Last)-log.First) / span
-		}
-		h.at = time.UnixMilli(log.FirstAt + int64(part*float64(log.LastAt-log.FirstAt)))
-	}
-	f.firsts[g.ID] = h
-	return h.at, nil
-}
-
-// storedAt reads when the group's first message from the sequence on was stored; zero if
-// there is none.
-func (f *figures) storedAt(ctx context.Context, q *project.Queue, g layout.Group, from uint64) (first time.Time, err error) {
-	filters := layout.LabelFilters(q.Ref.Queue, g.Labels, g.Match)
-	if len(filters) == 0 {
-		filters = []string{">"}
-	}
-	for _, filter := range filters {
-		m, err := f.s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"seq": from, "next_by_subj": filter})
-		if streams.Absent(err) {
-			continue
-		}
-		if err != nil {
-			return time.Time{}, project.ToError(err)
-		}
-		if at := m.Stored; first.IsZero() || at.Before(first) {
-			first = at
-		}
-	}
-	return first, nil
 }

@@ -78,6 +78,7 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 		}
 		return ""
 	})
+	wantCode(t, b.DeadLetterMessage(t.Context(), first, messages, ""), dms.QuotaExceeded)
 	kill(t, b, first, 1)
 	if c := counters(t, b, first); c.DeadAvailable != 2 || c.Available != messages-2 {
 		t.Errorf("a message without room for its dead letter must stay in the queue: %+v", c)

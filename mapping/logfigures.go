@@ -20,7 +20,8 @@ type LogFigures struct {
 	LastAt   int64               `json:"ta,omitempty"`
 	Home     bool                `json:"h,omitempty"` // the home of the queue is on this node, which adds Groups
 	Groups   []home.GroupSummary `json:"g,omitempty"`
-	Extent   home.Extent         `json:"e,omitzero"` // set with Groups
+	Extent   home.Extent         `json:"e,omitzero"`  // set with Groups
+	Delays   bool                `json:"d,omitempty"` // set with Groups: the queue may have delayed messages
 
 	// Deprecated: only nodes of version 0.1.0 report Consumers. Use Groups.
 	Consumers []ConsumerFigures `json:"c,omitempty"`
@@ -56,10 +57,10 @@ func mergeLogs(logs []LogFigures) map[string]*LogFigures {
 		}
 		if before != nil && before.Home {
 			merged[l.Name].Home, merged[l.Name].Groups = true, before.Groups
-			merged[l.Name].Extent = before.Extent
+			merged[l.Name].Extent, merged[l.Name].Delays = before.Extent, before.Delays
 		} else if l.Home {
 			merged[l.Name].Home, merged[l.Name].Groups = true, l.Groups
-			merged[l.Name].Extent = l.Extent
+			merged[l.Name].Extent, merged[l.Name].Delays = l.Extent, l.Delays
 		}
 	}
 	return merged
@@ -79,6 +80,7 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 		l := &logs[i]
 		if h := here[l.Project][l.Name]; h != nil {
 			l.Home, l.Groups, l.Extent = true, h.Summaries(l.First), h.Extent()
+			l.Delays = h.HasDelayed()
 			delete(here[l.Project], l.Name)
 		}
 	}

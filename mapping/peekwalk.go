@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -109,4 +110,22 @@ func (w *walk) back(ctx context.Context, most int) ([]streams.Message, error) {
 	}
 	slices.Reverse(batch)
 	return batch, nil
+}
+
+// all yields the view's stored messages, oldest first, without the limits of a page. It ends after an error.
+func (v *view) all(ctx context.Context) iter.Seq2[streams.Message, error] {
+	return func(yield func(streams.Message, error) bool) {
+		for w := (&walk{view: v}); w.low <= w.high; {
+			batch, err := w.next(ctx, false, peekBatch, true)
+			if err != nil {
+				yield(streams.Message{}, err)
+				return
+			}
+			for _, f := range batch {
+				if w.looked(f, false); !yield(f, nil) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -89,6 +89,13 @@ func (s *session) historyOf(ctx context.Context, q *project.Queue, g layout.Grou
 	}
 	at := layout.GroupGeneration{GroupRef: dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, Gen: p.Gen}
 	one.Failed = p.View(m.Sequence).Failures
+	if one.Failed > 0 {
+		failed, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: dms.Live, Seq: m.Sequence})
+		if err != nil {
+			return one, err
+		}
+		one.LastError = failed.Reason
+	}
 	if one.State == dms.Waiting {
 		return one, nil
 	}

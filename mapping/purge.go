@@ -59,7 +59,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 			return 0, err
 		}
 	}
-	if len(p.Sequences) > 0 {
+	if len(p.Sequences) > 0 || p.Cause != "" {
 		return s.purgeChosen(ctx, q, p)
 	}
 	stream, filter := layout.StreamName(ref.Queue), ""
@@ -116,42 +116,50 @@ func (s *session) purgeChosen(ctx context.Context, q *project.Queue, p dms.Purge
 	}
 	r := &redrive{s: s, q: q, ref: dms.GroupRef{QueueRef: q.Ref, Group: p.Group}, id: dms.JobID(uuid.NewString())}
 	r.Request.Sequences = slices.Compact(slices.Sorted(slices.Values(p.Sequences)))
+	r.Request.Search = dms.Search{}.Where("cause", p.Cause)
 	if r.wanted, err = filter.Compile(r.Request.Search); err != nil {
 		return 0, err
 	}
 	if err := r.measure(ctx); err != nil {
 		return 0, project.ToError(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, jobStep)
-	defer cancel()
-	var done line.Runs
-	if !p.DryRun {
-		release, err := r.holdDeadLetters(ctx)
-		if err != nil {
-			return 0, project.ToError(err)
-		}
-		defer func() { release(false, done) }()
-	}
 	for r.Through < r.End {
-		chosen, err := r.choose(ctx)
+		purged, err := r.purgeBatch(ctx, p.DryRun)
 		if err != nil {
 			return n, project.ToError(err)
 		}
-		places := make([]uint64, len(chosen))
-		for i, f := range chosen {
-			places[i] = f.Seq
-		}
-		if !p.DryRun {
-			if err := s.Remove(ctx, layout.DeadStream, places); err != nil {
-				return n, project.ToError(err)
-			}
-			for _, place := range places {
-				done.Add(place, place)
-			}
-		}
-		n += int64(len(chosen))
+		n += int64(purged)
 	}
 	return n, nil
+}
+
+// purgeBatch removes the next chosen dead letters, within the time for which they are held.
+func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, jobStep)
+	defer cancel()
+	var done line.Runs
+	if !dryRun {
+		release, err := r.holdDeadLetters(ctx)
+		if err != nil {
+			return 0, err
+		}
+		defer func() { release(false, done) }()
+	}
+	chosen, err := r.choose(ctx)
+	if err != nil || dryRun {
+		return len(chosen), err
+	}
+	seqs := make([]uint64, len(chosen))
+	for i, f := range chosen {
+		seqs[i] = f.Seq
+	}
+	if err := r.s.Remove(ctx, layout.DeadStream, seqs); err != nil {
+		return 0, err
+	}
+	for _, seq := range seqs {
+		done.Add(seq, seq)
+	}
+	return len(seqs), nil
 }
 
 // countDeadLetters counts the dead letters of one group, or of all, that are not acknowledged.

@@ -77,7 +77,7 @@ admin: {listen: "127.0.0.1:0"}
 cluster: {listen: %q}
 disk: {limit: 2GiB, reserve: 1MiB, keep_free: 64MiB}
 stop: {drain: 0s}
-monitoring: {webhook_allow: ["http://127.0.0.1"]}
+monitoring: {sample_every: 500ms, webhook_allow: ["http://127.0.0.1"]}
 access_keys: [{id: FIRST, secret_file: secret, project: %s, project_name: first, roles: [manager, operator]}]
 `, address, porttest.Address(t), testProject))
 	secret, err := os.ReadFile(dir + "/secret")
@@ -115,7 +115,8 @@ func TestClientCommands(t *testing.T) {
 		"exact": testSendPreservesData, "count": testSendCountsAfterErrors, "pause": testSendFlushesWhenInputPauses,
 		"consume": testConsume, "dead": testDeadLetters, "manage": testQueueManagement, "operate": testOperations,
 		"webhooks": testDefinitionWebhooks,
-		"keys":     func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
+		"causes":   testCauses, "sqs": testSQSTriage,
+		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			succeeds(t, "", "queue create --max-consume-count 1", name)

@@ -58,6 +58,7 @@ and credentials are written to dev.env in that directory.`,
 	cmd.Flags().StringVar(&definitions, "definitions", "", "apply this definitions `file` to the demo project before serving requests")
 	cmd.Flags().BoolVar(&o.AllowRemote, "allow-remote", false, "allow listening on 0.0.0.0, for other containers; anyone who can connect gets full access")
 	cmd.Flags().StringVar(&o.Admin, "admin", "127.0.0.1:9090", "listen address for /metrics, /livez and /readyz")
+	cmd.Flags().DurationVar(&o.SampleEvery, "sample-every", deploy.Default().Monitoring.SampleEvery, "metrics interval; group states change after six intervals")
 	cmd.Flags().StringVar(&o.Data, "data", ".dms", "directory for data, keys and dev.env")
 	cmd.Flags().StringVar(&log.Level, "log-level", "warn", "log level: debug, info, warn or error")
 	return cmd

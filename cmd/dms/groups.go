@@ -20,11 +20,18 @@ func newGroup() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		table := [][]string{{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}}
-		for _, g := range groups {
-			table = append(table, []string{g.Name, number(g.Available), number(g.Consumed), number(g.DeadAvailable)})
+		type listed struct {
+			client.Group
+			groupHealth
 		}
-		return s.show(groups, table)
+		health, all := s.health(q.ID), []listed{}
+		table := [][]string{append([]string{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}, healthHeader...)}
+		for _, g := range groups {
+			h := health(g.ID)
+			all = append(all, listed{g, h})
+			table = append(table, append([]string{g.Name, number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}, h.cells()...))
+		}
+		return s.show(all, table)
 	}, "dms group list orders")
 	var newest bool
 	create := call("create QUEUE NAME", "Create a consumer group", func(s *session, args []string) error {
@@ -55,7 +62,7 @@ func newGroup() *cobra.Command {
 	}, "dms group delete orders billing")
 	destructive(remove)
 	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", listConsumers, "dms group consumers orders billing")
-	return family("group", "Manage consumer groups", list, create, consumers, newSeek(), remove)
+	return family("group", "Manage consumer groups", list, create, consumers, newBlocked(), newSeek(), remove)
 }
 
 func listConsumers(s *session, args []string) error {

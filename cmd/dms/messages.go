@@ -18,6 +18,7 @@ const (
 func newMessage() *cobra.Command {
 	return family("message", "Send, browse, consume and redrive messages",
 		newSend(), newList(), newShowMessage(), newTail(), newConsume(), newRedrive(),
+		newCauses(), newSkip(), newDeadLetter(),
 		newSettle("ack", "Acknowledge messages by receipt handle", client.Ack{}),
 		newSettle("fail", "Requeue messages and count a failed attempt", client.Ack{Failed: true}),
 		newSettle("release", "Requeue messages without counting a failed attempt", client.Ack{Release: true}))
@@ -73,6 +74,8 @@ func (o source) resolve(s *session, queue string) (queueID, groupID string, err 
 
 func searchFlags(cmd *cobra.Command, search *client.Search) {
 	cmd.Flags().StringSliceVar(&search.Labels, "tag", nil, "only messages with this tag; repeatable")
+	cmd.Flags().Var(selector{&search.GroupKey}, "group-key", "only messages with this group key (SQS message group ID)")
+	causeFlag(cmd, &search.Cause)
 	cmd.Flags().StringVar(&search.Text, "text", "", "only messages whose body contains this text")
 	cmd.Flags().StringVar(&search.Filter, "filter", "", "only messages that match this CEL expression, such as 'body.total > 100'")
 }

@@ -54,7 +54,7 @@ func newQueue() *cobra.Command {
 		}
 		return s.showResponse(http.MethodGet, "/queues/"+q.ID+"?include_deadletter=true", nil)
 	}, "dms queue show orders")
-	return family("queue", "Manage queues", list, show, create, newUpdateQueue(), newQueueTag(), newPurge(), remove)
+	return family("queue", "Manage queues", list, show, create, newUpdateQueue(), newQueueTag(), newPurge(), newRedriveQueue(), remove)
 }
 
 func queueFlags(cmd *cobra.Command, q *client.NewQueue) {
@@ -111,10 +111,14 @@ func newUpdateQueue() *cobra.Command {
 
 func newPurge() *cobra.Command {
 	var from source
+	var cause string
 	var dryRun bool
 	cmd := call("purge QUEUE", "Purge messages, dead letters or a group's backlog", func(s *session, args []string) error {
 		if s.changed("group") && from.group == "" { // an unset shell variable must not widen the purge
 			return usage("--group must not be empty")
+		}
+		if cause != "" && (!from.dead || from.group == "") {
+			return usage("--cause requires --dead and --group")
 		}
 		q, g, err := from.resolve(s, args[0])
 		if err != nil {
@@ -126,6 +130,9 @@ func newPurge() *cobra.Command {
 		if g != "" {
 			what += fmt.Sprintf(" of group %q", from.group)
 		}
+		if cause != "" {
+			what += fmt.Sprintf(" with cause %q", cause)
+		}
 		if err := s.confirm("Purge %s in queue %q", what, args[0]); err != nil {
 			return err
 		}
@@ -135,7 +142,7 @@ func newPurge() *cobra.Command {
 		}
 		var total int64
 		for _, name := range sources {
-			n, err := s.Purge(s.cmd.Context(), q, name, g, dryRun)
+			n, err := s.purge(q, name, g, cause, dryRun)
 			if err != nil {
 				return fmt.Errorf("after %s: %w", counted(total, "message"), err)
 			}
@@ -150,6 +157,7 @@ func newPurge() *cobra.Command {
 	cmd.Long = `Delete all messages of a queue, including delayed ones. Dead letters are purged only
 with --dead. Purging a group's backlog does not affect other groups.`
 	from.flags(cmd)
+	causeFlag(cmd, &cause)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "count the messages without purging them")
 	destructive(cmd)
 	return cmd

@@ -36,14 +36,35 @@ func newRedrive() *cobra.Command {
 			verb = "moved"
 			job, err = s.awaitJob(job)
 		}
-		summary := fmt.Sprintf("%d of %d %s %s", job.Moved, job.Total, verb, job.Problem)
-		return errors.Join(err, s.show(job, [][]string{{strings.TrimSpace(summary)}}))
+		return errors.Join(err, s.showJob(job, verb))
 	}, "dms message redrive orders billing --dry-run", "dms message redrive orders billing --rate 100")
 	cmd.Flags().StringVar(&r.Target, "to", "group", `target: "group" (this group), "queue" (all groups) or another queue's name`)
 	cmd.Flags().IntVar(&r.Rate, "rate", 0, "maximum messages per second; 0 is unlimited")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the dead letters without moving them")
 	searchFlags(cmd, &r.Search)
 	return cmd
+}
+
+func newRedriveQueue() *cobra.Command {
+	var rate int
+	cmd := call("redrive QUEUE", "Move the messages of an SQS dead-letter queue back to their sources", func(s *session, args []string) error {
+		q, err := s.queue(args[0])
+		if err != nil {
+			return err
+		}
+		var job client.Job
+		if err := s.Call(s.cmd.Context(), http.MethodPost, "/queues/"+q.ID+"/redrive-to-source", object{"rate": rate}, &job); err != nil {
+			return err
+		}
+		job, err = s.awaitJob(job)
+		return errors.Join(err, s.showJob(job, "moved"))
+	}, "dms queue redrive orders-dlq")
+	cmd.Flags().IntVar(&rate, "rate", 0, "maximum messages per second, up to 500; 0 is unlimited")
+	return cmd
+}
+
+func (s *session) showJob(job client.Job, verb string) error {
+	return s.show(job, [][]string{{strings.TrimSpace(fmt.Sprintf("%d of %d %s %s", job.Moved, job.Total, verb, job.Problem))}})
 }
 
 // awaitJob returns the job's last known state, and an error unless the job succeeded completely.

@@ -16,6 +16,8 @@ type Search struct {
 	Attributes map[string]string
 	Text       string
 	Filter     string // in the Common Expression Language
+	GroupKey   string
+	Cause      string // of a dead letter
 }
 
 // Peek is a request to look at messages. Zero values are the service's defaults.
@@ -43,6 +45,7 @@ type Peeked struct {
 	Dead       *DeadLetter                `json:"dead"`
 	Body       json.RawMessage            `json:"body"`
 	Attributes map[string]json.RawMessage `json:"attributes"`
+	GroupKey   string                     `json:"group_key,omitempty"`
 }
 
 // DeadLetter is what is known of a dead letter, beside its message.
@@ -66,6 +69,7 @@ func (c *Client) Peek(ctx context.Context, queue string, p Peek) (page Page, err
 	q := url.Values{}
 	for name, value := range map[string]string{
 		"source": p.Source, "group_id": p.Group, "cursor": p.Cursor, "text": p.Search.Text, "filter": p.Search.Filter,
+		"group_key": p.Search.GroupKey, "cause": p.Search.Cause,
 	} {
 		if value != "" {
 			q.Set(name, value)
@@ -232,6 +236,12 @@ func (c *Client) Redrive(ctx context.Context, queue string, r Redrive) (j Job, e
 	}
 	if r.Search.Text != "" {
 		body["text"] = r.Search.Text
+	}
+	if r.Search.GroupKey != "" {
+		body["group_key"] = r.Search.GroupKey
+	}
+	if r.Search.Cause != "" {
+		body["cause"] = r.Search.Cause
 	}
 	if r.Search.Filter != "" {
 		body["filter"] = r.Search.Filter

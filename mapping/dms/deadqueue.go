@@ -50,3 +50,22 @@ func (q NewQueue) DeadLettersGoTo(target Queue) bool {
 	source := strings.TrimSuffix(q.SQS[SQSDeadQueueARN], target.Name) + q.Name
 	return allow.RedrivePermission == "allowAll" || slices.Contains(allow.SourceQueueArns, source)
 }
+
+// DeadQueues maps each of the queues that has a dead-letter queue among them to that queue.
+func DeadQueues(queues []Queue) map[QueueID]Queue {
+	byID, byName := make(map[string]*Queue, len(queues)), make(map[string]*Queue, len(queues))
+	for i, q := range queues {
+		byID[string(q.Ref.Queue)], byName[q.Name] = &queues[i], &queues[i]
+	}
+	targets := make(map[QueueID]Queue)
+	for _, q := range queues {
+		target := byID[q.SQS[SQSDeadQueue]]
+		if target == nil {
+			target = byName[q.DeadQueueName()]
+		}
+		if target != nil && target.Ref != q.Ref && q.DeadLettersGoTo(*target) {
+			targets[q.Ref.Queue] = *target
+		}
+	}
+	return targets
+}

@@ -15,6 +15,7 @@ type QueueFigures struct {
 	Bytes     int64  // of the retained messages, counted once and not per replica
 	First     uint64 // sequence of the oldest retained message
 	Last      uint64 // sequence of the newest message ever stored
+	Scheduled int64  // sent with a delay and not yet due; not part of Messages
 	Groups    []GroupFigures
 	Complete  bool // Groups has every group of the queue
 	Unknown   bool // nothing but Ref is known: the queue has no leader at this moment
@@ -30,5 +31,16 @@ type GroupFigures struct {
 	Waiting     int64     // polls that wait for messages of the queue
 	Oldest      time.Time // when the oldest unsettled message was stored; zero without one
 	DeadMade    int64     // retained dead letters, settled or not
-	DeadWaiting int64     // dead letters not yet acknowledged
+	DeadWaiting int64     // dead letters not yet acknowledged; includes Available if DeadQueue is set
+
+	Delayed      int64     // of Available, those hidden by a retry delay or the delay of a FIFO queue
+	Retrying     int64     // of Outstanding, those that have failed before
+	KeysBusy     bool      // every ready message waits for an earlier one of its group key
+	BlockedKeys  int64     // group keys whose first message has failed
+	BlockedSince time.Time // the earliest first delivery among those messages
+	LastFailure  time.Time // zero if unknown
+	DeadQueue    bool      // the backlog is the content of a dead-letter queue
 }
+
+// Ready is the number of unsettled messages that are neither in flight nor delayed.
+func (g GroupFigures) Ready() int64 { return max(g.Available-g.Outstanding-g.Delayed, 0) }

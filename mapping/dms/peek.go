@@ -171,10 +171,11 @@ type History struct {
 
 // GroupHistory is the state of a message for one group.
 type GroupHistory struct {
-	Group  GroupID
-	Name   string
-	State  State
-	Until  time.Time // when it is in flight and that is known
-	Dead   *DeadLetter
-	Failed int // failed deliveries on record
+	Group     GroupID
+	Name      string
+	State     State
+	Until     time.Time // when it is in flight and that is known
+	Dead      *DeadLetter
+	Failed    int    // failed deliveries on record
+	LastError string // of an unsettled message
 }

@@ -171,12 +171,16 @@ type Purge struct {
 	DryRun bool    // only say how much it would be
 	// Sequences are the dead letters of the group that are removed; none means all.
 	Sequences []uint64
+	Cause     string // if set, only dead letters with this cause; see CauseOf
 }
 
 // Validate checks all that needs no look-up.
 func (p Purge) Validate() error {
 	if len(p.Sequences) > 0 && (p.Source != InDead || p.Group == "") {
 		return Errorf(BadManageBody, `sequences requires source "dead_letters" and a group_id`)
+	}
+	if p.Cause != "" && (p.Source != InDead || p.Group == "") {
+		return Errorf(BadManageBody, `cause requires source "dead_letters" and a group_id`)
 	}
 	switch p.Source {
 	case InQueue, InDelay:

@@ -12,6 +12,8 @@ import (
 	"dms/mapping/dms"
 
 	"cel.dev/cel-go/cel"
+	celast "cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 )
 
 // Message is what a search can use of a message.
@@ -26,9 +28,10 @@ type Message struct {
 
 // Filter is a compiled search. Several goroutines may use it.
 type Filter struct {
-	search dms.Search
-	text   string // in lower case
-	expr   cel.Program
+	search     dms.Search
+	text       string // in lower case
+	expr       cel.Program
+	structured bool // expr treats the body as an object or a list
 }
 
 const (
@@ -63,6 +66,8 @@ func Compile(s dms.Search) (*Filter, error) {
 		cel.Variable("attributes", cel.MapType(cel.StringType, cel.DynType)),
 		cel.Variable("size", cel.IntType),
 		cel.Variable("reason", cel.StringType),
+		cel.Variable("cause", cel.StringType),
+		cel.Variable("group_key", cel.StringType),
 	)
 	if err != nil {
 		return nil, dms.Wrap(dms.Internal, fmt.Errorf("filter environment: %w", err))
@@ -74,6 +79,7 @@ func Compile(s dms.Search) (*Filter, error) {
 	if t := ast.OutputType(); !t.IsExactType(cel.BoolType) && !t.IsExactType(cel.DynType) {
 		return nil, dms.Errorf(dms.BadParameters, "the filter must evaluate to a boolean, not %s", t)
 	}
+	f.structured = looksInsideBody(ast)
 	f.expr, err = env.Program(ast, cel.CostLimit(costLimit), cel.InterruptCheckFrequency(checkEvery))
 	if err != nil {
 		return nil, dms.Errorf(dms.BadParameters, "the filter cannot be used: %s", firstLine(err.Error()))
@@ -90,6 +96,7 @@ func firstLine(s string) string {
 type parts struct {
 	Body       json.RawMessage            `json:"body"`
 	Attributes map[string]json.RawMessage `json:"attributes"`
+	GroupKey   string                     `json:"group_key"`
 }
 
 // Matches reports whether the search finds the message. If the expression makes no sense for the
@@ -131,22 +138,56 @@ func (f *Filter) evaluate(ctx context.Context, m Message, p parts) (bool, error)
 	if labels == nil {
 		labels = []string{}
 	}
-	out, _, err := f.expr.ContextEval(ctx, map[string]any{
+	body := value(p.Body)
+	variables := map[string]any{
 		"sequence": int64(m.Sequence), "id": m.ID, "sent": m.Sent, "labels": labels,
-		"body": value(p.Body), "attributes": attributes, "size": int64(len(m.Payload)), "reason": m.Reason,
-	})
+		"body": body, "attributes": attributes, "size": int64(len(m.Payload)), "reason": m.Reason,
+		"group_key": p.GroupKey, "cause": func() any { return dms.CauseOf(m.Reason) },
+	}
+	embedded := false
+	if text, ok := body.(string); ok && f.structured && json.Valid([]byte(text)) { // SQS bodies are always strings
+		variables["body"], embedded = value([]byte(text)), true
+	}
+	out, _, err := f.expr.ContextEval(ctx, variables)
+	if err != nil && embedded && !tooCostly(err) { // the expression may also accept a string
+		variables["body"] = body
+		out, _, err = f.expr.ContextEval(ctx, variables)
+	}
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
 	if err != nil {
-		// The library has no type for this error.
-		if strings.Contains(err.Error(), "cost limit exceeded") {
+		if tooCostly(err) {
 			return false, dms.Errorf(dms.BadParameters, "the filter exceeded its evaluation cost limit on message %d", m.Sequence)
 		}
 		return false, nil
 	}
 	want, ok := out.Value().(bool)
 	return ok && want, nil
+}
+
+// tooCostly recognizes an error for which the library has no type.
+func tooCostly(err error) bool { return strings.Contains(err.Error(), "cost limit exceeded") }
+
+// looksInsideBody reports whether an expression selects from, indexes or iterates over the body.
+func looksInsideBody(checked *cel.Ast) (found bool) {
+	celast.PreOrderVisit(checked.NativeRep().Expr(), celast.NewExprVisitor(func(e celast.Expr) {
+		var container celast.Expr
+		switch {
+		case e.Kind() == celast.SelectKind:
+			container = e.AsSelect().Operand()
+		case e.Kind() == celast.ComprehensionKind:
+			container = e.AsComprehension().IterRange()
+		case e.Kind() == celast.CallKind && e.AsCall().FunctionName() == operators.Index:
+			container = e.AsCall().Args()[0]
+		case e.Kind() == celast.CallKind && e.AsCall().FunctionName() == operators.In:
+			container = e.AsCall().Args()[1]
+		default:
+			return
+		}
+		found = found || container.AsIdent() == "body"
+	}))
+	return found
 }
 
 // value decodes JSON for an expression. Whole numbers become integers and others doubles. A number

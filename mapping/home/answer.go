@@ -50,6 +50,7 @@ var answerers = map[string]func(*Home, *nats.Msg, func(any, error)){
 	ToConsume.name: answerer(ToConsume), ToSettle.name: answerer(ToSettle), ToExtend.name: answerer(ToExtend), ToCancel.name: answerer(ToCancel),
 	toConfirmReached.name: answerer(toConfirmReached), ToMove.name: answerer(ToMove), ToTellProgress.name: answerer(ToTellProgress), ToHold.name: answerer(ToHold), toEnd.name: answerer(toEnd), ToUse.name: answerer(ToUse), ToDelay.name: answerer(ToDelay),
 	toTellExtent.name: answerer(toTellExtent),
+	ToWithdraw.name:   answerer(ToWithdraw), ToListBlocked.name: answerer(ToListBlocked),
 }
 
 func answerer[Q, A any](t topic[Q, A]) func(*Home, *nats.Msg, func(any, error)) {

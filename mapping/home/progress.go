@@ -72,13 +72,13 @@ func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g layout.Group, s
 	}
 	var delayed uint64
 	if g.SQS && available > 0 {
-		delayed, err = s.unreadDelayed(ctx, q, l.Read, state.LastSeq)
+		delayed, err = s.UnreadDelayed(ctx, q, l.Read, state.LastSeq)
 	}
 	return available, min(uint64(l.Out)+delayed, available), err
 }
 
-// unreadDelayed counts the messages after read, up to last, that are still hidden by the delay of a FIFO queue.
-func (s *Homes) unreadDelayed(ctx context.Context, q *project.Queue, read, last uint64) (uint64, error) {
+// UnreadDelayed counts the messages after read, up to last, that are still hidden by the delay of a FIFO queue.
+func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last uint64) (uint64, error) {
 	delay := time.Duration(q.Delay.Load())
 	if delay == 0 || read >= last {
 		return 0, nil

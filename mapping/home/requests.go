@@ -291,7 +291,7 @@ type ProgressRequest struct {
 	Group  dms.GroupID `json:"group"`
 	Kind   dms.Kind    `json:"kind"`
 	First  uint64      `json:"first,omitempty"`  // the first sequence of the stream
-	Seq    uint64      `json:"place,omitempty"`  // for Behind
+	Seq    uint64      `json:"place,omitempty"`  // for Behind and Reason
 	Exact  bool        `json:"exact,omitempty"`  // read on until the line knows every message that is not done up to Read
 	Detail bool        `json:"detail,omitempty"` // tell of each message
 }
@@ -304,6 +304,7 @@ type Progress struct {
 	Done    uint64      `json:"done,omitempty"`   // how many sequences above the floor are done
 	Known   int         `json:"known,omitempty"`  // messages that are not done, up to Read
 	Behind  int         `json:"behind,omitempty"` // how many of them have the sequence of the request, or a later one
+	Reason  string      `json:"reason,omitempty"` // of the last failure of the requested sequence
 	Read    uint64      `json:"read,omitempty"`
 	Out     int         `json:"out,omitempty"`
 	Waiting int         `json:"waiting,omitempty"` // polls
@@ -349,6 +350,7 @@ func (h *Home) progress(l ProgressRequest, answer func(Progress, error)) {
 			out.Out += v.Hidden(time.Now().UnixMilli())
 		}
 		out.Behind, _ = v.KnownFrom(max(l.First, l.Seq))
+		out.Reason = v.ReasonOf(l.Seq)
 		if l.Detail {
 			out.detail(v.Views())
 		}

@@ -113,7 +113,7 @@ func (v *bufferedLine) checkDelivery(o Delivery, asked time.Time) (held bool, wh
 	case line.Ended:
 		return false, endedBefore
 	}
-	if !o.Success {
+	if !o.Success && !v.Withdrawn(batchNumber(o.Batch), o.Seq) { // a rejection would strand the rest of the batch
 		return false, usedBefore
 	}
 	return false, notRefused

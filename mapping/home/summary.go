@@ -17,6 +17,7 @@ type GroupSummary struct {
 	Dead     LineSummary `json:"d,omitzero"`
 	Redriven LineSummary `json:"a,omitzero"`
 	Waiting  int         `json:"w,omitempty"` // polls
+	Activity Activity    `json:"y,omitzero"`
 }
 
 // LineSummary is how far a group is with one kind of messages.
@@ -33,7 +34,7 @@ func (h *Home) Summaries(first uint64) (all []GroupSummary) {
 	defer h.mu.Unlock()
 	h.letGoIfReplaced()
 	for id, g := range h.groups {
-		one := GroupSummary{ID: id, Waiting: len(g.polls[dms.Live])}
+		one := GroupSummary{ID: id, Waiting: len(g.polls[dms.Live]), Activity: g.activity(h.space.extent.firstSeq(first))}
 		for kind, to := range map[dms.Kind]*LineSummary{dms.Live: &one.Live, dms.Dead: &one.Dead, dms.Redriven: &one.Redriven} {
 			v := g.lines[kind]
 			if v == nil || !v.Begun() {

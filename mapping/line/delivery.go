@@ -212,3 +212,17 @@ func (l *Line) Reached(id uint64, reason string) bool {
 	l.do(Op{Do: reached, Batch: id, Reason: reason})
 	return true
 }
+
+// Withdraw settles a message without a receipt handle, whether it is unread, waiting or in flight.
+func (l *Line) Withdraw(seq uint64) {
+	if m := l.known[seq]; m != nil && m.in != nil {
+		m.in.withdrawn |= 1 << slices.Index(m.in.seqs, seq)
+	}
+	l.Finish(Runs{{seq, seq}})
+}
+
+// Withdrawn reports whether Withdraw ended the delivery. The journal does not record this.
+func (l *Line) Withdrawn(id, seq uint64) bool {
+	b, bit := l.find(id, seq)
+	return bit != 0 && b.withdrawn&bit != 0
+}

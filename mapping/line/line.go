@@ -34,6 +34,8 @@ type Line struct {
 	peer      *Line // see Link
 	redriven  bool  // this is the redriven one of two linked lines
 
+	lastFailure Failure
+
 	crowding crowding
 	backlogs backlogs
 
@@ -101,6 +103,7 @@ type batch struct {
 	told         uint16        // those that the client has failed or released
 	late         uint16        // those whose time has ended, and that count as failed if the batch has reached a client
 	lateReason   string        // the reason for late
+	withdrawn    uint16        // see Withdraw
 	reached      bool
 	keepUntil    int64 // see pruneEnded
 }

@@ -273,7 +273,7 @@ func (l *Line) applyTo(b *batch, o Op) {
 			l.out--
 			m.from = max(m.from, o.From)
 			if o.Charged&bit != 0 {
-				m.charge(o.Reason)
+				l.charge(m, o.Reason)
 			} else if m.failures == 0 {
 				m.first = 0 // it reached no client
 			}
@@ -297,7 +297,7 @@ func (l *Line) clientHas(b *batch, reason string) {
 	b.reached = true
 	for i, seq := range b.seqs {
 		if m := l.known[seq]; b.late&(1<<i) != 0 && m != nil {
-			m.charge(reason)
+			l.charge(m, reason)
 			if m.in == nil {
 				l.reschedule(m)
 				l.checkFailures(m)
@@ -307,7 +307,10 @@ func (l *Line) clientHas(b *batch, reason string) {
 	b.late = 0
 }
 
-func (m *message) charge(reason string) { m.failures, m.reason = m.failures+1, reason }
+func (l *Line) charge(m *message, reason string) {
+	m.failures, m.reason = m.failures+1, reason
+	l.lastFailure = Failure{l.now, reason}
+}
 
 func (b *batch) extend(places uint16, until int64) {
 	if b.extended == nil {

@@ -43,6 +43,7 @@ const (
 	StoredBytes
 	ProducedMessages
 	SentBytes
+	ScheduledMessages
 	queueMetrics
 )
 
@@ -59,6 +60,13 @@ const (
 	TimeToDrain
 	GrowingUnattended
 	StuckFor
+	ReadyMessages
+	DelayedMessages
+	BlockedKeys
+	BlockedFor
+	GrowingFor
+	StateCode
+	StateSince
 	groupMetrics
 )
 
@@ -72,6 +80,7 @@ func Metrics(level Level) []Metric {
 			{"stored_bytes", Queue, Gauge, "bytes", "Size of the retained messages, excluding replication.", "dms_queue_stored_bytes"},
 			{"produced_messages", Queue, Total, "count", "Messages ever stored in the queue.", "dms_queue_produced_messages_total"},
 			{"sent_bytes", Queue, Total, "bytes", "Bytes of messages ever sent.", "dms_queue_sent_bytes_total"},
+			{"scheduled_messages", Queue, Gauge, "count", "Messages sent with a delay that are not due yet.", "dms_queue_messages_scheduled"},
 		}
 	}
 	return []Metric{
@@ -79,14 +88,21 @@ func Metrics(level Level) []Metric {
 		{"in_flight_messages", Group, Gauge, "count", "Messages delivered and not yet acknowledged.", "dms_group_messages_in_flight"},
 		{"consumed_messages", Group, Total, "count", "Messages the group has settled, dead letters included.", "dms_group_consumed_messages_total"},
 		{"skipped_messages", Group, Total, "count", "Messages that expired before the group settled them.", "dms_group_skipped_messages_total"},
-		{"dead_avail_messages", Group, Gauge, "count", "Unacknowledged dead letters.", "dms_group_dead_letters"},
-		{"dead_his_messages", Group, Total, "count", "Messages dead-lettered by the group.", "dms_group_dead_letters_made_total"},
+		{"dead_avail_messages", Group, Gauge, "count", "Unacknowledged dead letters, including the backlog of a dead-letter queue.", "dms_group_dead_letters"},
+		{"dead_his_messages", Group, Total, "count", "Messages dead-lettered by the group, including arrivals in a dead-letter queue.", "dms_group_dead_letters_made_total"},
 		{"delivered_messages", Group, Total, "count", "Messages delivered to consumers, including redeliveries.", "dms_group_delivered_messages_total"},
 		{"failed_messages", Group, Total, "count", "Deliveries that consumers reported as failed.", "dms_group_failed_messages_total"},
 		{"oldest_message_age", Group, Gauge, "seconds", "Age of the oldest message the group has not settled.", "dms_group_oldest_message_age_seconds"},
 		{"time_to_drain", Group, Gauge, "seconds", "Estimated time to clear the backlog at the last minute's rate; 2592000 if it is not shrinking.", "dms_group_time_to_drain_seconds"},
 		{"growing_without_consumer", Group, Gauge, "boolean", "1 while messages arrive and no consumer is active.", "dms_group_growing_without_consumer"},
-		{"stuck_for", Group, Gauge, "seconds", "Time for which the group has had a backlog without settling a message.", "dms_group_stuck_seconds"},
+		{"stuck_for", Group, Gauge, "seconds", "Time for which the group has settled nothing while messages were deliverable or failing.", "dms_group_stuck_seconds"},
+		{"ready_messages", Group, Gauge, "count", "Unsettled messages that are neither in flight nor delayed.", "dms_group_messages_ready"},
+		{"delayed_messages", Group, Gauge, "count", "Messages hidden by a send, queue or retry delay.", "dms_group_messages_delayed"},
+		{"blocked_keys", Group, Gauge, "count", "Group keys of a FIFO queue whose first message has failed.", "dms_group_blocked_keys"},
+		{"blocked_for", Group, Gauge, "seconds", "Time since the first delivery of the oldest message that blocks a group key.", "dms_group_blocked_seconds"},
+		{"growing_for", Group, Gauge, "seconds", "Time for which the backlog has grown although consumers settle messages.", "dms_group_growing_seconds"},
+		{"state", Group, Gauge, "count", "0 healthy, 1 dead letters, 2 non-empty dead-letter queue, 3 falling behind, 4 blocked, 5 not acknowledging, 6 no consumer.", "dms_group_state"},
+		{"state_since", Group, Gauge, "seconds", "Unix time at which the state began; 0 while healthy.", "dms_group_state_since_seconds"},
 	}
 }
 

@@ -12,8 +12,9 @@ const Window = time.Minute // for which rates are computed
 
 // Tracker makes the samples of one project. It is not safe for concurrent use.
 type Tracker struct {
-	project tenancy.ProjectID
-	tracks  map[Key]*track
+	project   tenancy.ProjectID
+	tracks    map[Key]*track
+	threshold time.Duration
 }
 
 // track is what the tracker remembers of a queue or group.
@@ -26,8 +27,9 @@ type track struct {
 	seen                       bool
 	before                     dms.GroupFigures
 	first, last                uint64    // sequences of the queue at the last sample
-	settles                    time.Time // when the group settled something last, or nothing waited
+	settles                    time.Time // when the group settled something last, or could not be expected to
 	points                     []point
+	state                      stateTrack
 }
 
 // point has the figures of one time in the window.
@@ -39,8 +41,11 @@ type point struct {
 }
 
 func NewTracker(project tenancy.ProjectID) *Tracker {
-	return &Tracker{project: project, tracks: make(map[Key]*track)}
+	return &Tracker{project: project, tracks: make(map[Key]*track), threshold: Window}
 }
+
+// SetInterval adapts the threshold of group states to the sampling interval.
+func (t *Tracker) SetInterval(every time.Duration) { t.threshold = Threshold(every) }
 
 // Resume continues with the totals of an earlier sample, which may be of another node.
 func (t *Tracker) Resume(f Frame) {
@@ -59,6 +64,7 @@ func (t *Tracker) Resume(f Frame) {
 		k.settled, k.skipped, k.deadEver = total(r, ConsumedMessages), total(r, SkippedMessages), total(r, DeadEver)
 		k.stuckFor = total(r, StuckFor)
 		k.settles = f.At.Add(-time.Duration(k.stuckFor) * time.Second)
+		k.state.resume(f.At, r)
 	}
 }
 
@@ -110,6 +116,7 @@ func (t *Tracker) queue(at time.Time, key Key, q dms.QueueFigures, passed Counts
 	then, now := k.point(point{at: at, totals: k.totals, produced: q.Last})
 	v := k.values(Queue)
 	v[QueuedMessages], v[StoredBytes], v[ProducedMessages] = q.Messages, q.Bytes, int64(q.Last)
+	v[ScheduledMessages] = q.Scheduled
 	v[MessageSize], v[RequestCount] = int64(now.totals.Bytes-then.totals.Bytes), int64(now.totals.Requests-then.totals.Requests)
 	return Row{Key: key, QueueName: q.Name, Values: v}
 }
@@ -123,6 +130,9 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 		made := max(g.DeadMade-k.before.DeadMade, 0)
 		settled := acknowledged + made
 		k.deadEver += made
+		if g.DeadQueue {
+			k.deadEver += int64(q.Last - min(k.last, q.Last))
+		}
 		k.settled += settled
 		if k.mayHaveExpired(at, q) {
 			k.skipped += k.expired(q, g, settled)
@@ -132,7 +142,7 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 		k.settled += acknowledged
 		k.deadEver = max(k.deadEver, g.DeadMade)
 	}
-	if k.settles.IsZero() || k.settled > before || g.Available == 0 {
+	if k.settles.IsZero() || k.settled > before || !expectsProgress(at, g, t.threshold) {
 		k.settles = at
 	}
 	k.seen, k.before, k.first, k.last = true, g, q.First, q.Last
@@ -143,6 +153,8 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 	v[DeadAvailable] = g.DeadWaiting
 	k.stuckFor = int64(max(at.Sub(k.settles), 0) / time.Second)
 	v[StuckFor] = k.stuckFor
+	v[ReadyMessages], v[DelayedMessages], v[BlockedKeys] = g.Ready(), g.Delayed+q.Scheduled, g.BlockedKeys
+	k.updateState(at, g, passed, t.threshold, v)
 	switch {
 	case g.Available == 0:
 		v[OldestAge], v[TimeToDrain] = 0, 0
@@ -154,7 +166,7 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 			v[TimeToDrain] = drain(g.Available, then.available-now.available, span)
 		}
 		v[GrowingUnattended] = 0
-		if now.available > then.available && now.produced > then.produced &&
+		if !g.DeadQueue && g.Ready() > 0 && now.available > then.available && now.produced > then.produced &&
 			now.totals.Delivered == then.totals.Delivered && now.totals.Polls == then.totals.Polls && g.Waiting == 0 {
 			v[GrowingUnattended] = 1
 		}

@@ -160,6 +160,7 @@ func (r *watcher) tracker(ctx context.Context, id tenancy.ProjectID) (*sample.Tr
 		return t, nil
 	}
 	t = sample.NewTracker(id)
+	t.SetInterval(r.w.o.SampleEvery)
 	last, ok, err := r.w.o.History.Last(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("project %s: %w", id, err)

@@ -48,6 +48,9 @@ type Object struct {
 	AccessKey string            `json:"access_key,omitempty"` // its id
 	Token     string            `json:"token,omitempty"`      // its id
 
+	QueueNames []string `json:"queue_names,omitempty"` // of deleted queues
+	Sequence   uint64   `json:"sequence,omitempty"`    // of a skipped or dead-lettered message
+
 	Destination string   `json:"destination,omitempty"` // of moved messages: a queue ID, or "sources"
 	Attributes  []string `json:"attributes,omitempty"`  // SQS attributes that were set, each as a clipped "name=value"
 }

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"dms/facade/client"
+)
+
+// groupHealth is the part of a group's health that the group listing lacks.
+type groupHealth struct {
+	State         string     `json:"state"`
+	Reason        string     `json:"reason"`
+	Since         *time.Time `json:"since"`
+	Ready         *int64     `json:"ready_messages"`
+	InFlight      *int64     `json:"in_flight_messages"`
+	Delayed       *int64     `json:"delayed_messages"`
+	ConsumedTotal *int64     `json:"consumed_total"`
+	DeadQueue     bool       `json:"dead_letter_queue"`
+}
+
+var healthHeader = []string{"AVAILABLE", "IN FLIGHT", "DELAYED", "STATE", "REASON", "SINCE"}
+
+func (h groupHealth) cells() (cells []string) {
+	for _, n := range []*int64{h.Ready, h.InFlight, h.Delayed} {
+		if cells = append(cells, "-"); n != nil {
+			cells[len(cells)-1] = number(*n)
+		}
+	}
+	if h.Since == nil {
+		return append(cells, h.State, "-", "-")
+	}
+	return append(cells, h.State, h.Reason, moment(*h.Since))
+}
+
+// health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, because earlier servers
+// lack the route.
+func (s *session) health(queue string) func(group string) groupHealth {
+	var report struct {
+		Groups []struct {
+			ID string
+			groupHealth
+		}
+	}
+	if err := s.Call(s.cmd.Context(), http.MethodGet, "/health?queue_id="+queue, nil, &report); err != nil {
+		s.cmd.PrintErrln("warning: group states are unavailable:", plain(err.Error()))
+	}
+	byID := make(map[string]groupHealth, len(report.Groups))
+	for _, g := range report.Groups {
+		byID[g.ID] = g.groupHealth
+	}
+	return func(group string) groupHealth {
+		return cmp.Or(byID[group], groupHealth{State: "unknown", Reason: "no_recent_sample"})
+	}
+}
+
+// deadLetters includes the backlog of a dead-letter queue.
+func (h groupHealth) deadLetters(g client.Group) int64 {
+	if h.DeadQueue {
+		return g.DeadAvailable + g.Available
+	}
+	return g.DeadAvailable
+}
+
+// consumed includes messages that the queue no longer retains.
+func (h groupHealth) consumed(g client.Group) int64 {
+	if h.ConsumedTotal == nil {
+		return g.Consumed
+	}
+	return max(g.Consumed, *h.ConsumedTotal)
+}

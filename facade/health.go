@@ -1,0 +1,106 @@
+package facade
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/monitor/sample"
+	"dms/tenancy"
+)
+
+// Samples returns the newest sample that the monitoring leader has stored.
+type Samples interface {
+	Last(context.Context, tenancy.ProjectID) (sample.Frame, bool, error)
+}
+
+const (
+	// sampleGrace covers a change of the monitoring leader. A sample is recent for three intervals plus this time.
+	sampleGrace = 15 * time.Second
+	// sampleWithin keeps an unavailable history from delaying the live counts.
+	sampleWithin = 2 * time.Second
+)
+
+// latestSample caches a project's sample until the next one is due.
+type latestSample struct {
+	at   time.Time
+	rows map[dms.GroupID]sample.Row
+}
+
+// recentRows returns the rows of the project's groups, or nil if no recent sample can be read.
+func (a *API) recentRows(ctx context.Context, project tenancy.ProjectID, latest *latestSample) map[dms.GroupID]sample.Row {
+	if a.o.Samples != nil && a.o.Now().Sub(latest.at) >= a.o.SampleEvery {
+		ctx, cancel := context.WithTimeout(ctx, sampleWithin)
+		defer cancel()
+		if f, ok, err := a.o.Samples.Last(ctx, project); ok && err == nil {
+			*latest = latestSample{f.At, make(map[dms.GroupID]sample.Row, len(f.Rows))}
+			for _, r := range f.Rows {
+				latest.rows[r.Group] = r
+			}
+		}
+	}
+	if a.o.Now().Sub(latest.at) > 3*a.o.SampleEvery+sampleGrace {
+		return nil
+	}
+	return latest.rows
+}
+
+func newQueueEvent(q dms.QueueFigures) queueEvent {
+	return queueEvent{q.Ref.Queue, q.Name, q.Mode, q.Messages, q.Bytes, q.Last, q.Scheduled}
+}
+
+func newGroupEvent(q dms.QueueFigures, g dms.GroupFigures, latest sample.Row) groupEvent {
+	status := sample.StatusOf(latest, g)
+	e := groupEvent{
+		ID: g.ID, Queue: q.Ref.Queue, Name: g.Name, Available: g.Available, InFlight: g.Outstanding, Dead: g.DeadWaiting,
+		Waiting: g.Waiting, Oldest: timestampOrNil(g.Oldest), Ready: g.Ready(), Delayed: g.Delayed + q.Scheduled,
+		BlockedKeys: g.BlockedKeys, DeadQueue: g.DeadQueue, State: status.State, Reason: status.Reason, Since: timestampOrNil(status.Since),
+	}
+	if n, ok := latest.Value(sample.ConsumedMessages); ok {
+		e.Consumed = &n
+	}
+	return e
+}
+
+type healthReport struct {
+	Complete  bool         `json:"complete"`
+	Threshold float64      `json:"threshold_seconds"`
+	Queues    []queueEvent `json:"queues"`
+	Groups    []groupEvent `json:"groups"`
+}
+
+// showHealth lists the counts and states of the consumer groups that the caller may observe.
+func (a *API) showHealth(c *call) (err error) {
+	var only dms.QueueID
+	if id := c.query.single("queue_id"); id != "" {
+		only, err = c.queueID(id)
+		c.query.refuse(err)
+	}
+	if c.query.err != nil {
+		return c.query.err
+	}
+	queues, err := a.o.Figures.Figures(c.ctx(), c.project.ID)
+	if err != nil {
+		return unavailable(err)
+	}
+	rows := a.recentRows(c.ctx(), c.project.ID, &latestSample{})
+	report := healthReport{Complete: true, Threshold: sample.Threshold(a.o.SampleEvery).Seconds(), Queues: []queueEvent{}, Groups: []groupEvent{}}
+	for _, q := range queues {
+		if only != "" && q.Ref.Queue != only || !c.mayObserve(q.Ref.Queue) {
+			continue
+		}
+		report.Complete = report.Complete && q.Complete
+		if !q.Unknown {
+			report.Queues = append(report.Queues, newQueueEvent(q))
+		}
+		for _, g := range q.Groups {
+			report.Groups = append(report.Groups, newGroupEvent(q, g, rows[g.ID]))
+		}
+	}
+	return c.encode(http.StatusOK, report)
+}
+
+func (c *call) mayObserve(id dms.QueueID) bool {
+	return !c.limited || c.caller().CanOn(tenancy.Observe, c.project.ID, string(id))
+}

@@ -1,0 +1,165 @@
+package mapping
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// group returns the figures of one group.
+func (f *figures) group(ctx context.Context, q *project.Queue, g layout.Group, stream *LogFigures, at home.GroupSummary) (out dms.GroupFigures, err error) {
+	l, log := at.Live, stream.visible()
+	if !l.Begun {
+		l.Floor = max(g.Start, 1) - 1
+	}
+	out = dms.GroupFigures{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
+	switch {
+	case len(g.Labels) > 0:
+		have := f.counted[g.ID]
+		if now := (labelledCount{l, log.First, log.Last, have.available}); now != have || l.Out > 0 {
+			if have.available, err = f.labelled(ctx, q, g, l, log); err != nil {
+				return out, project.ToError(err)
+			}
+			f.counted[g.ID] = labelledCount{l, log.First, log.Last, have.available}
+		}
+		out.Available = have.available
+	case log.Messages > 0 && l.Floor < log.Last:
+		out.Available = min(max(int64(log.Last-max(l.Floor, log.First-1))-int64(l.Done), 0), int64(log.Messages))
+	}
+	out.Oldest, err = f.oldest(ctx, q, g, out, stream)
+	return out, err
+}
+
+// labelled counts what a group has not settled of the messages with its labels. Where others
+// were passed over in between, its home has to tell.
+func (f *figures) labelled(ctx context.Context, q *project.Queue, g layout.Group, l home.LineSummary, log *LogFigures) (int64, error) {
+	if l.Done == 0 {
+		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
+		return int64(n), err
+	}
+	n, _, err := f.s.Backlog(ctx, q, g, jetstream.StreamState{FirstSeq: log.First, LastSeq: log.Last, Msgs: log.Messages})
+	return int64(n), err
+}
+
+func (f *figures) deadLetters(ctx context.Context, q *project.Queue, g layout.Group, at home.GroupSummary) (d deadFigures, err error) {
+	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
+	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
+	made, err := f.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
+	if err != nil {
+		return d, err
+	}
+	d.made = int64(made)
+	if d.waiting, err = f.leftIn(ctx, q, ref, dms.Dead, layout.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
+		d.redriven, err = f.leftIn(ctx, q, ref, dms.Redriven, layout.RedrivenFilter(ref), at.Redriven)
+	}
+	return d, err
+}
+
+func (f *figures) leftIn(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind, filter string, l home.LineSummary) (int64, error) {
+	if l.Done == 0 {
+		n, err := f.s.CountToEnd(ctx, layout.DeadStream, filter, l.Floor+1)
+		return int64(n), err
+	}
+	n, _, err := f.s.Left(ctx, q, ref, kind)
+	return n, err
+}
+
+// oldest is when the group's first unsettled message was stored. For a group that moves
+// it is a guess between the queue's first and last message; the message itself is read
+// when the group stands still, which is when its age matters.
+func (f *figures) oldest(ctx context.Context, q *project.Queue, g layout.Group, now dms.GroupFigures, log *LogFigures) (time.Time, error) {
+	visible := log.visible()
+	if log.Extent.Removed > 0 {
+		now.Floor = max(now.Floor, visible.First-1)
+	}
+	copied := now.Floor < log.Extent.Removed
+	before, seen := f.firsts[g.ID]
+	h := firstUnsettled{floor: now.Floor}
+	switch {
+	case now.Available == 0 || visible.Messages == 0:
+		f.firsts[g.ID] = h
+		return time.Time{}, nil
+	case now.Floor < log.First && !copied:
+		h.known, h.at = true, time.UnixMilli(log.FirstAt)
+	case seen && before.known && before.floor == now.Floor:
+		h = before
+	case copied:
+		m, err := f.s.ReadCopy(ctx, q.Ref.Queue, now.Floor+1)
+		if err != nil && !errors.Is(err, project.ErrNoCopy) {
+			return time.Time{}, project.ToError(err)
+		}
+		h.known, h.at = err == nil, m.Stored
+	case (!seen || before.floor == now.Floor) && f.ageReads > 0:
+		f.ageReads--
+		at, err := f.storedAt(ctx, q, g, now.Floor+1)
+		if err != nil {
+			return time.Time{}, err
+		}
+		h.known, h.at = !at.IsZero(), at
+	default:
+		span := float64(log.Last - log.First)
+		part := 0.0
+		if span > 0 {
+			part = float64(min(now.Floor+1, log.Last)-log.First) / span
+		}
+		h.at = time.UnixMilli(log.FirstAt + int64(part*float64(log.LastAt-log.FirstAt)))
+	}
+	f.firsts[g.ID] = h
+	return h.at, nil
+}
+
+// storedAt reads when the group's first message from the sequence on was stored; zero if
+// there is none.
+func (f *figures) storedAt(ctx context.Context, q *project.Queue, g layout.Group, from uint64) (first time.Time, err error) {
+	filters := layout.LabelFilters(q.Ref.Queue, g.Labels, g.Match)
+	if len(filters) == 0 {
+		filters = []string{">"}
+	}
+	for _, filter := range filters {
+		m, err := f.s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"seq": from, "next_by_subj": filter})
+		if streams.Absent(err) {
+			continue
+		}
+		if err != nil {
+			return time.Time{}, project.ToError(err)
+		}
+		if at := m.Stored; first.IsZero() || at.Before(first) {
+			first = at
+		}
+	}
+	return first, nil
+}
+
+// addActivity adds why the group's messages are unsettled. The counts in out must include its redriven messages.
+func (f *figures) addActivity(ctx context.Context, q *project.Queue, log *LogFigures, a home.Activity, out *dms.GroupFigures) (err error) {
+	if out.Available == 0 {
+		return nil
+	}
+	var unreadDelayed uint64
+	if time.Since(time.UnixMilli(log.LastAt)) < time.Duration(q.Delay.Load()) {
+		if unreadDelayed, err = f.s.UnreadDelayed(ctx, q, max(a.Read, out.Floor), log.Last); err != nil {
+			return project.ToError(err)
+		}
+	}
+	out.Delayed = min(int64(a.Delayed)+int64(unreadDelayed), out.Ready())
+	out.Retrying, out.LastFailure = int64(a.Retrying), timeOrZero(a.LastFailure)
+	out.BlockedKeys, out.BlockedSince = int64(a.BlockedKeys), timeOrZero(a.BlockedSince)
+	out.KeysBusy = a.ClosedKeys > 0 && a.OpenKeys == 0 && (a.NoNewKeys || out.Available <= int64(a.Known)+int64(unreadDelayed))
+	return nil
+}
+
+// timeOrZero converts epoch milliseconds, where 0 means unknown.
+func timeOrZero(millis int64) time.Time {
+	if millis == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis)
+}

@@ -1,0 +1,100 @@
+package home
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/line"
+)
+
+// Activity summarizes why a group's live and redriven messages are unsettled. Earlier versions report none.
+type Activity struct {
+	line.Activity
+	Known int    `json:"k,omitempty"` // messages that the summary covers
+	Read  uint64 `json:"n,omitempty"` // the last sequence read from the queue
+	// NoNewKeys means that the unread messages are not expected to have further group keys.
+	NoNewKeys bool `json:"u,omitempty"`
+}
+
+// activity ignores live messages before sequence first. The caller holds h.mu.
+func (g *servedGroup) activity(first uint64) (a Activity) {
+	now := time.Now().UnixMilli()
+	if v := g.lines[dms.Redriven]; v != nil {
+		v.AddActivity(&a.Activity, now, 0)
+		a.Known, _ = v.KnownFrom(0)
+	}
+	if v := g.lines[dms.Live]; v != nil {
+		v.AddActivity(&a.Activity, now, first)
+		known, _ := v.KnownFrom(first)
+		a.Known, a.Read = a.Known+known, v.ReadFrom()-1
+		k := &g.h.lastKey
+		a.NoNewKeys = v.HasKey(k.Key) && len(k.Runs) > 0 && k.firstUnknown(v.ReadFrom()) > k.last() || v.Ordered() && !v.Keyed() && k.Key == 0
+	}
+	return a
+}
+
+// HasDelayed reports whether the queue may have messages that were sent with a delay.
+func (h *Home) HasDelayed() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.movesDelayed
+}
+
+// ToListBlocked asks for a group's blocked keys.
+var ToListBlocked = topic[BlockedRequest, Blocked]{"blocked", (*Home).listBlocked, false}
+
+// BlockedRequest names a group and the first sequence that its queue retains.
+type BlockedRequest struct {
+	Group dms.GroupID `json:"group"`
+	First uint64      `json:"first"`
+}
+
+// Blocked lists the keys that have been blocked the longest.
+type Blocked struct {
+	Total       int          `json:"total"`
+	Keys        []BlockedKey `json:"keys"`
+	LastFailure line.Failure `json:"last_failure"`
+}
+
+// BlockedKey is a blocked key of the live or the redriven line.
+type BlockedKey struct {
+	line.BlockedKey
+	Kind dms.Kind `json:"kind"`
+}
+
+func (h *Home) listBlocked(r BlockedRequest, answer func(Blocked, error)) {
+	if err := h.lockOpen(); err != nil {
+		answer(Blocked{}, err)
+		return
+	}
+	defer h.mu.Unlock()
+	h.letGoIfReplaced()
+	g := h.group(r.Group)
+	var out Blocked
+	for kind, first := range map[dms.Kind]uint64{dms.Live: r.First, dms.Redriven: 0} {
+		v := g.lines[kind]
+		if v == nil {
+			continue
+		}
+		if f := v.LastFailure(); f.At > out.LastFailure.At {
+			out.LastFailure = f
+		}
+		for k := range v.BlockedKeys(time.Now().UnixMilli(), first) {
+			if kind == dms.Live && k.Key == h.lastKey.Key {
+				k.Behind += h.lastKey.Runs.Count(max(v.LastKnown(), k.Seq) + 1)
+			}
+			out.add(BlockedKey{k, kind})
+		}
+	}
+	answer(out, nil)
+}
+
+func (b *Blocked) add(k BlockedKey) {
+	b.Total++
+	i, _ := slices.BinarySearchFunc(b.Keys, k, func(x, y BlockedKey) int {
+		return cmp.Or(cmp.Compare(x.Since, y.Since), cmp.Compare(x.Seq, y.Seq))
+	})
+	b.Keys = slices.Insert(b.Keys, i, k)[:min(b.Total, dms.MaxBlockedKeys)]
+}

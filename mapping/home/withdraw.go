@@ -1,0 +1,76 @@
+package home
+
+import (
+	"cmp"
+
+	"dms/mapping/dms"
+)
+
+// ToWithdraw settles one message without a receipt handle. Repeating it has no further effect.
+var ToWithdraw = topic[WithdrawRequest, struct{}]{"withdraw", (*Home).withdraw, true}
+
+// WithdrawRequest skips or dead-letters a message. The sender must have read the message: settling an unused sequence would
+// drop a future one.
+type WithdrawRequest struct {
+	Group      dms.GroupID `json:"group"`
+	Kind       dms.Kind    `json:"kind"`
+	Gen        uint32      `json:"gen"`
+	Start      uint64      `json:"start"` // where the line begins if the group has never polled
+	Seq        uint64      `json:"seq"`
+	DeadLetter bool        `json:"dead_letter"`
+	Reason     string      `json:"reason"`
+}
+
+const reasonWithdrawn = "dead-lettered manually"
+
+var errWithdrawMoved = dms.Errorf(dms.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
+
+// withdraw stores the dead letter before it settles the message, so a failure in between leaves a duplicate and loses nothing.
+func (h *Home) withdraw(r WithdrawRequest, answer func(struct{}, error)) {
+	done := func(err error) { answer(struct{}{}, err) }
+	if err := h.lockOpen(); err != nil {
+		done(err)
+		return
+	}
+	defer h.mu.Unlock()
+	g := h.group(r.Group)
+	v := g.line(r.Kind)
+	if !v.Begun() {
+		v.Begin(0, r.Start)
+		h.skipRemoved(v)
+	}
+	if !r.DeadLetter || v.Gen() != r.Gen || v.Done(r.Seq) {
+		g.settleWithdrawn(v, r, done)
+		return
+	}
+	failures, reason := v.FailuresOf(r.Seq), cmp.Or(r.Reason, v.ReasonOf(r.Seq), reasonWithdrawn)
+	h.s.Spawn(func() {
+		err := g.buryOne(h.s.Base, v, r.Gen, r.Seq, failures, reason)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		switch {
+		case h.endedBy != nil:
+			done(errElsewhere)
+		case h.groups[r.Group] != g:
+			done(&dms.Error{Code: dms.GroupNotFound})
+		case err != nil:
+			done(cannotRead(err))
+		default:
+			g.settleWithdrawn(v, r, done)
+			g.newMessages(dms.Dead)
+		}
+	})
+}
+
+// settleWithdrawn calls done once the journal has the settlement. The caller holds h.mu.
+func (g *servedGroup) settleWithdrawn(v *bufferedLine, r WithdrawRequest, done func(error)) {
+	if v.Gen() != r.Gen {
+		done(errWithdrawMoved)
+		return
+	}
+	v.Withdraw(r.Seq)
+	v.dropBody(r.Seq)
+	g.h.changed[v.name] = v.Line
+	g.h.whenStored(done)
+	g.serve()
+}
