@@ -85,7 +85,7 @@ test: tools ## Run the unit, cluster and API tests (needs only Go)
 	@failed=0; for m in $(MODULES); do (cd $$m && $(GOTEST) -p $(P) ./...) || failed=1; done; exit $$failed
 
 .PHONY: check
-check: vet staticcheck api-check lint-js console-test ## Run the linters, the API check and the console's unit tests
+check: vet vet-darwin staticcheck api-check lint-js console-test ## Run the linters, the API check and the console's unit tests
 
 .PHONY: test-race
 test-race: tools ## Run the race detector on the concurrent packages (needs gcc)
@@ -103,7 +103,7 @@ test-recorded: tools ## Compare with recorded Amazon SQS responses (make test-re
 
 .PHONY: test-browser
 test-browser: browser build ## Run the console's acceptance tests in Chromium
-	cd $(CONSOLE) && node e2e/run.mjs acceptance.test figures.test
+	cd $(CONSOLE) && node e2e/run.mjs acceptance.test figures.test firstday.test
 
 .PHONY: test-durability
 test-durability: tools ## Test power cuts, backups and upgrades with fixed seeds (needs root)
@@ -136,6 +136,10 @@ perf: browser build ## Check the speed bounds (needs an idle machine)
 vet: tools
 	@out=$$(gofmt -l $(SOURCES)); [ -z "$$out" ] || { echo "not formatted:"; echo "$$out"; exit 1; }
 	@for m in $(MODULES); do (cd $$m && go vet -tags $(TAGS) ./...); done
+
+.PHONY: vet-darwin
+vet-darwin: tools
+	@GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 go vet ./cmd/dms ./deploy/disk ./deploy/engine
 
 .PHONY: staticcheck
 staticcheck: tools

@@ -26,14 +26,7 @@ type watchedDisk struct {
 
 // watchDisk watches every disk of the node and allocates its reserve.
 func (n *Node) watchDisk(context.Context) (stop, error) {
-	root := n.config.DataFolder
-	dirs := map[string]string{n.config.Node: filepath.Join(root, memberFolder)}
-	if n.apiNodes == 1 {
-		clear(dirs)
-		for i := range replicas {
-			dirs[engine.LocalName(i)] = filepath.Join(root, engine.LocalName(i))
-		}
-	}
+	root, dirs := n.config.DataFolder, memberDirs(n.config)
 	found, err := groupByDisk(root, dirs, deviceOf)
 	if err != nil {
 		return nil, err
@@ -56,6 +49,18 @@ func (n *Node) watchDisk(context.Context) (stop, error) {
 		n.disks = append(n.disks, watchedDisk{w, dir, found[dir]})
 	}
 	return closing(n.disks.close), nil
+}
+
+// memberDirs returns the data directories of a node's members, by name.
+func memberDirs(c Config) map[string]string {
+	if !c.OneMachine() {
+		return map[string]string{c.Node: filepath.Join(c.DataFolder, memberFolder)}
+	}
+	dirs := make(map[string]string)
+	for i := range replicas {
+		dirs[engine.LocalName(i)] = filepath.Join(c.DataFolder, engine.LocalName(i))
+	}
+	return dirs
 }
 
 // groupByDisk takes each member's directory, and returns the members by the directory in which their

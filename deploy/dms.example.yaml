@@ -4,8 +4,8 @@
 # are resolved against this file's directory. Secrets are kept in separate files.
 
 # This node's name, one of cluster.peers. Never change it once the node has data: the cluster
-# would not recognize the node. Defaults to the host name, so that all nodes can share one file
-# (or to dms-1, without peers).
+# would not recognize the node. Defaults to the peer that has the host name as its name or at the
+# start of its address, so that all nodes can share one file (or to dms-1, without peers).
 node: n1
 
 # Directory for messages and all other state.

@@ -4,6 +4,7 @@ package deploy_test
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -46,13 +47,20 @@ func TestAFullStoreWithOvercommittedQuotasRejectsOnlySends(t *testing.T) {
 		p.adminProject = createTenants(adminCaller(t, c), 1)
 		p.queue, p.group = tenantCaller(t, c, p.ID).MakeQueue()
 	}
-	message := `{"messages":[{"body":"` + strings.Repeat("x", 500_000) + `"}]}`
-	send := func(p tenant) int { return tenantCaller(t, c, p.ID).Do("POST", p.queue+"/messages", message, nil) }
+	message := `{"messages":[{"body":"` + strings.Repeat("x", 250_000) + `"}]}`
+	// On a persistent connection the server drains a rejected body of this size, instead of resetting the connection.
+	client := &http.Client{Transport: &http.Transport{}}
+	defer client.CloseIdleConnections()
+	send := func(p tenant) int {
+		caller := tenantCaller(t, c, p.ID)
+		caller.Client = client
+		return caller.Do("POST", p.queue+"/messages", message, nil)
+	}
 	for sent := 0; ; sent++ {
-		if sent == 1000 {
+		if sent == 2000 {
 			t.Fatal("500 MB were sent without reaching disk.limit")
 		}
-		if send(tenants[sent%len(tenants)]) == 503 && sent > 500 {
+		if send(tenants[sent%len(tenants)]) == 503 && sent > 1000 {
 			break
 		}
 	}

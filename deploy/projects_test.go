@@ -47,6 +47,9 @@ func TestTenantsReserveNoSpace(t *testing.T) {
 	t.Parallel()
 	// The size limits of four audit streams add up to this limit.
 	c := deploytest.Start(t, func(o *deploy.Config) { o.Disk.Limit = 256 << 20 })
+	if err := deploy.Preflight(c.Config(0)); err != nil {
+		t.Errorf("check of a running node: %v", err)
+	}
 	admin := adminCaller(t, c)
 	p := createTenants(admin, 5)
 	tenant := tenantCaller(t, c, p.ID)
@@ -56,9 +59,12 @@ func TestTenantsReserveNoSpace(t *testing.T) {
 	}
 	for _, reader := range []*deploytest.Caller{admin, tenant} {
 		var trail json.RawMessage
-		reader.Must(200, "GET", "/audit", "", &trail)
-		if !strings.Contains(string(trail), p.AccessKey.ID) || strings.Contains(string(trail), p.AccessKey.Secret) {
-			t.Errorf("%s/audit must name the key without its secret: %s", reader.Base, trail)
+		testkit.Eventually(t, func() (string, bool) {
+			reader.Must(200, "GET", "/audit", "", &trail)
+			return "no record of the key: " + string(trail), strings.Contains(string(trail), p.AccessKey.ID)
+		})
+		if strings.Contains(string(trail), p.AccessKey.Secret) {
+			t.Errorf("%s/audit reveals the secret: %s", reader.Base, trail)
 		}
 	}
 	admin.Must(409, "POST", "/projects", fmt.Sprintf(`{"id":%q,"first_key":true}`, p.ID), nil)

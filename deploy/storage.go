@@ -68,6 +68,17 @@ func there(c Config, name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+// checkLayout rejects the data directory of a single machine in a cluster, and the reverse.
+func checkLayout(c Config) error {
+	if !c.OneMachine() && there(c, engine.LocalName(0)) && !there(c, memberFolder) {
+		return fmt.Errorf("data directory holds a single-machine cluster: rename its subdirectory %s to %s, and do the same on the other nodes", c.Node, memberFolder)
+	}
+	if c.OneMachine() && there(c, memberFolder) {
+		return errors.New("data directory belongs to a multi-node cluster, but cluster.peers is missing")
+	}
+	return nil
+}
+
 // oneMember is the storage of a node of a cluster.
 type oneMember struct{ *engine.Supervisor }
 
@@ -77,8 +88,8 @@ const leadersWithin = 45 * time.Second
 func (m oneMember) Ready(ctx context.Context) error { return m.ReadyToServe(ctx, leadersWithin) }
 
 func startMember(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
-	if there(c, engine.LocalName(0)) && !there(c, memberFolder) {
-		return nil, fmt.Errorf("data directory holds a single-machine cluster: rename its subdirectory %s to %s, and do the same on the other nodes", c.Node, memberFolder)
+	if err := checkLayout(c); err != nil {
+		return nil, err
 	}
 	var routes []string
 	var peers []engine.Peer
@@ -147,8 +158,8 @@ func maxStore(m *engine.Member) (int64, error) {
 type oneMachine struct{ *engine.OneMachine }
 
 func startOneMachine(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
-	if there(c, memberFolder) {
-		return nil, errors.New("data directory belongs to a multi-node cluster, but cluster.peers is missing")
+	if err := checkLayout(c); err != nil {
+		return nil, err
 	}
 	m, err := engine.SuperviseThree(engine.LocalClusterOptions{
 		Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,

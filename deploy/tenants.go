@@ -162,14 +162,16 @@ func (n *Node) removeProject(ctx context.Context, id tenancy.ProjectID) error {
 }
 
 // projectLimits are the limits of a new project.
-func (n *Node) projectLimits() tenancy.Limits {
-	stored := int64(n.config.Tenants.Limits.Stored)
+func (n *Node) projectLimits() tenancy.Limits { return newProjectLimits(n.config, n.maxStore) }
+
+func newProjectLimits(c Config, maxStore int64) tenancy.Limits {
+	stored := int64(c.Tenants.Limits.Stored)
 	if stored == 0 {
-		stored = min(tenancy.DefaultLimits().StoredBytes, n.maxStore/10)
+		stored = min(tenancy.DefaultLimits().StoredBytes, maxStore/10)
 	}
 	return tenancy.Limits{
-		Queues:         n.config.Tenants.Limits.Queues,
-		GroupsPerQueue: n.config.Tenants.Limits.GroupsPerQueue,
+		Queues:         c.Tenants.Limits.Queues,
+		GroupsPerQueue: c.Tenants.Limits.GroupsPerQueue,
 		StoredBytes:    stored,
 	}
 }

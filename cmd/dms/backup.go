@@ -22,6 +22,7 @@ func (r *reached) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.URL, "url", "", "base URL of the service (requires --keys)")
 	cmd.Flags().StringVar(&r.KeysFolder, "keys", "", "directory with the cluster's keys (used with --url)")
 	cmd.Flags().StringVar(&r.CertFile, "ca", "", "PEM file with additional CA certificates for the service and for S3")
+	cmd.Flags().BoolVar(&r.InsecurePlaintext, "insecure-plaintext", false, "allow plain HTTP to another machine; all data is sent unencrypted")
 }
 
 func (r *reached) client(cmd *cobra.Command) (*backup.Client, error) {
@@ -34,6 +35,7 @@ func (r *reached) client(cmd *cobra.Command) (*backup.Client, error) {
 		if err != nil {
 			return nil, err
 		}
+		own.InsecurePlaintext = r.InsecurePlaintext
 		r.Address = own
 	}
 	if r.URL == "" || r.KeysFolder == "" {

@@ -66,6 +66,10 @@ and credentials are written to dev.env in that directory.`,
 
 // configured is a command that needs the configuration of a node, and refuses a wrong one.
 func configured(name, short string, run func(cmd *cobra.Command, path string, c deploy.Config) error) *cobra.Command {
+	return configuredBy(deploy.Check, name, short, run)
+}
+
+func configuredBy(load func(string) (deploy.Config, error), name, short string, run func(*cobra.Command, string, deploy.Config) error) *cobra.Command {
 	var path string
 	cmd := &cobra.Command{
 		Use:     name + " --config dms.yaml",
@@ -76,7 +80,7 @@ func configured(name, short string, run func(cmd *cobra.Command, path string, c 
 			if path == "" {
 				return usage("--config is required")
 			}
-			c, err := deploy.Check(path)
+			c, err := load(path)
 			if err != nil {
 				return err
 			}
@@ -93,13 +97,6 @@ func newServe() *cobra.Command {
 		signal.Notify(again, syscall.SIGHUP)
 		defer signal.Stop(again)
 		return deploy.Serve(cmd.Context(), path, c, cmd.ErrOrStderr(), again, startAgain)
-	})
-}
-
-func newCheck() *cobra.Command {
-	return configured("check", "Validate a configuration file and report all errors", func(cmd *cobra.Command, path string, c deploy.Config) error {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %s, data in %s\n", path, c.Node, c.DataFolder)
-		return err
 	})
 }
 

@@ -22,6 +22,8 @@ type Address struct {
 	KeysFolder string // of the cluster
 	// CertFile has certificates in PEM that are trusted beside those of the system: of authorities, or that of the service.
 	CertFile string
+	// InsecurePlaintext allows plain HTTP beyond loopback.
+	InsecurePlaintext bool
 }
 
 // Listening is the address of a service on this machine, by its listener.
@@ -54,8 +56,8 @@ func Reach(a Address) (*Client, error) {
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("%q is not an http or https URL", a.URL)
 	}
-	if ip, err := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && u.Hostname() != "localhost" && (err != nil || !ip.IsLoopback()) {
-		return nil, errors.New("plain HTTP is allowed only on loopback; use an https URL")
+	if ip, err := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && !a.InsecurePlaintext && u.Hostname() != "localhost" && (err != nil || !ip.IsLoopback()) {
+		return nil, errors.New("plain HTTP is allowed only on loopback; use an https URL, or --insecure-plaintext on a trusted network")
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if a.CertFile != "" {

@@ -39,8 +39,8 @@ func Check(path string, further func(Config) error) (Config, error) {
 		if c.Node == "" && c.OneMachine() {
 			c.Node = firstMember
 		}
-		if host, err := os.Hostname(); c.Node == "" && err == nil && c.hasPeer(host) {
-			c.Node = host
+		if host, err := os.Hostname(); c.Node == "" && err == nil {
+			c.Node = c.nodeOfHost(host)
 		}
 		misses := errors.Join(c.resolve(folder), c.Validate())
 		if len(found) == 0 && misses == nil {
@@ -86,6 +86,11 @@ func parse(data []byte) (c Config, root *yaml.Node, found faults) {
 	if err != nil {
 		return c, nil, faults{err.Error()}
 	}
+	defer func() {
+		if len(found) > 0 {
+			found = append(noBreakSpaces(text), found...)
+		}
+	}()
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var document yaml.Node
 	if err := dec.Decode(&document); errors.Is(err, io.EOF) {
@@ -162,7 +167,30 @@ func (c *Config) resolve(folder string) error {
 	return errors.Join(errs...)
 }
 
-// hasPeer reports whether a node of this name is in the configuration.
-func (c Config) hasPeer(name string) bool {
-	return slices.ContainsFunc(c.Cluster.Peers, func(p Peer) bool { return p.Name == name })
+// nodeOfHost returns the peer that is named after the host, or else the only one whose address is on it. It returns "" if there is none.
+func (c Config) nodeOfHost(host string) string {
+	var names []string
+	for _, p := range c.Cluster.Peers {
+		if p.Name == host {
+			return host
+		}
+		if strings.HasPrefix(p.Address, host+".") || strings.HasPrefix(p.Address, host+":") {
+			names = append(names, p.Name)
+		}
+	}
+	if len(names) != 1 {
+		return ""
+	}
+	return names[0]
+}
+
+// noBreakSpaces finds no-break spaces in indentation and after keys, where text copied from a web page has them.
+func noBreakSpaces(text []byte) (found faults) {
+	misplaced := regexp.MustCompile(`^[ -]*(\w+:? *)?\x{a0}`)
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		if misplaced.Match(line) {
+			found.add(i+1, "no-break space (U+00A0): replace it with an ordinary space")
+		}
+	}
+	return found
 }

@@ -27,7 +27,8 @@ func Look(dir string) (Space, error) {
 	if err := syscall.Statfs(dir, &s); err != nil {
 		return Space{}, fmt.Errorf("read disk usage of %s: %w", dir, err)
 	}
-	return Space{Total: int64(s.Blocks) * s.Bsize, Used: int64(s.Blocks-s.Bfree) * s.Bsize, Free: int64(s.Bavail) * s.Bsize}, nil
+	block := int64(s.Bsize)
+	return Space{Total: int64(s.Blocks) * block, Used: int64(s.Blocks-s.Bfree) * block, Free: int64(s.Bavail) * block}, nil
 }
 
 // Defaults of Options.
@@ -234,7 +235,7 @@ func (w *Watch) take() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	return syscall.Fallocate(int(f.Fd()), 0, 0, w.o.Reserve)
+	return allocate(f, w.o.Reserve)
 }
 
 // OwnsFile reports whether a Watch creates a file of this name in its directory.

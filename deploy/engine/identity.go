@@ -52,11 +52,17 @@ func (want identity) claim(dir string) (have identity, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return have, fmt.Errorf("create data directory: %w", err)
 	}
-	path := filepath.Join(dir, identityFile)
-	data, err := os.ReadFile(path)
+	have, err = want.match(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return want, want.mark(dir)
 	}
+	return have, err
+}
+
+// match reads the mark of a data directory and compares it. If there is none, the error wraps fs.ErrNotExist.
+func (want identity) match(dir string) (have identity, err error) {
+	path := filepath.Join(dir, identityFile)
+	data, err := os.ReadFile(path)
 	if err != nil {
 		return have, fmt.Errorf("read identity of the data directory: %w", err)
 	}
@@ -93,6 +99,13 @@ func (have identity) storeKey(dir string, all []seal.Key) (string, error) {
 }
 
 func (want identity) mark(dir string) error {
+	if err := checkEmpty(dir); err != nil {
+		return err
+	}
+	return want.write(dir)
+}
+
+func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("list data directory: %w", err)
@@ -103,7 +116,7 @@ func (want identity) mark(dir string) error {
 			return refuse(ErrForeignData, "%s is not empty and has no member.json", dir)
 		}
 	}
-	return want.write(dir)
+	return nil
 }
 
 func (want identity) write(dir string) error {
@@ -123,7 +136,7 @@ func (want identity) write(dir string) error {
 func (o Options) budget() (int64, error) {
 	least, budget := cmp.Or(o.MinStore, defaultMinStore), o.MaxStore
 	if budget == 0 {
-		space, err := disk.Look(o.Dir)
+		space, err := disk.Look(files.NearestExisting(o.Dir))
 		if err != nil {
 			return 0, err
 		}

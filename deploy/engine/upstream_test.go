@@ -98,10 +98,10 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"filestore.go", "if fs.syncOnFlush.Load() {\n\t\tfs.mu.Unlock()\n\t\tfs.syncBlocks()"},
 			{"jetstream_cluster.go", "// Make sure all pending data is flushed before allowing snapshots."},
 		},
-		"filesystem.go": {
+		"filesystem_linux.go": {
 			{"filestore.go", "if needDirSync && canFsyncDirectories {"},
 		},
-		"synced.go": {
+		"synced_linux.go": {
 			{"dirstore.go", "os.WriteFile(path, []byte(theJWT), defaultFilePerms)"},
 		},
 		"lostaccounts.go": {

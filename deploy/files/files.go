@@ -58,3 +58,13 @@ func Sync(dir string) error {
 	}
 	return errors.Join(d.Sync(), d.Close())
 }
+
+// NearestExisting returns the path if it is accessible, or else its closest ancestor that is.
+func NearestExisting(path string) string {
+	for {
+		if _, err := os.Stat(path); err == nil || path == filepath.Dir(path) {
+			return path
+		}
+		path = filepath.Dir(path)
+	}
+}

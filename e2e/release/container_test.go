@@ -144,6 +144,9 @@ func readJSON(t *testing.T, path string, into any) {
 // checkConfig has the binary check a configuration for nodes in containers, with keys where this test may write.
 func checkConfig(t *testing.T, binary, config, node string) {
 	t.Helper()
+	if !strings.Contains(config, "operator") {
+		t.Errorf("no key has the operator role:\n%s", config)
+	}
 	folder := newFolder(t)
 	keys := filepath.Join(folder, "keys")
 	if out, err := somebody(exec.Command(binary, "keys", "init", "--dir", keys, "--secret", keys+"/firstkey"), folder).CombinedOutput(); err != nil {
@@ -169,9 +172,11 @@ func checkCompose(t *testing.T, source, binary string) {
 		Services map[string]struct {
 			Hostname string
 			Command  []string
+			Volumes  []string
 			Configs  []struct{ Source, Target string }
 		}
 		Configs map[string]struct{ File string }
+		Volumes map[string]any
 	}
 	if err := yaml.Unmarshal(text, &compose); err != nil {
 		t.Fatal(err)
@@ -185,45 +190,14 @@ func checkCompose(t *testing.T, source, binary string) {
 			t.Errorf("the service %s is %+v", node, s)
 			continue
 		}
+		volume := strings.Replace(node, "dms", "data", 1)
+		if _, declared := compose.Volumes[volume]; !declared || !slices.Contains(s.Volumes, volume+":/var/lib/dms") {
+			t.Errorf("%s has no named data volume: %v", node, s.Volumes)
+		}
 		config, err := os.ReadFile(filepath.Join(folder, compose.Configs[s.Configs[0].Source].File))
 		if err != nil {
 			t.Fatal(err)
 		}
 		checkConfig(t, binary, string(config), node)
-	}
-}
-
-// helm is the version that charts are checked with. It is built where it is needed, since it is no part of this module.
-const helm = "helm.sh/helm/v3/cmd/helm@v3.22.2"
-
-func checkChart(t *testing.T, chart, binary string) {
-	run(t, "go", "run", helm, "lint", "--strict", chart)
-	for _, values := range [][]string{nil, {"--set", "replicas=5,tlsSecret=api,storage.className=fast"}} {
-		text := run(t, "go", append([]string{"run", helm, "template", "queues", chart, "--namespace", "shop"}, values...)...)
-		all := make(map[string]map[string]any)
-		for d := yaml.NewDecoder(strings.NewReader(text)); ; {
-			var one map[string]any
-			err := d.Decode(&one)
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			if err != nil {
-				t.Fatalf("%v\n%s", err, text)
-			}
-			name := one["metadata"].(map[string]any)["name"]
-			all[fmt.Sprintf("%s %s", one["kind"], name)] = one
-		}
-		for _, want := range []string{"StatefulSet queues", "Service queues", "Service queues-nodes", "PodDisruptionBudget queues"} {
-			if all[want] == nil {
-				t.Errorf("the chart has no %s:\n%s", want, text)
-			}
-		}
-		config, _ := all["ConfigMap queues"]["data"].(map[string]any)["dms.yaml"].(string)
-		if !strings.Contains(config, "queues-2.queues-nodes.shop.svc:6222") {
-			t.Errorf("the nodes do not know each other:\n%s", config)
-		}
-		if values == nil { // the other one has a certificate that is not here
-			checkConfig(t, binary, config, "queues-0")
-		}
 	}
 }

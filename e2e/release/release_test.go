@@ -104,8 +104,7 @@ func TestAReleaseIsAllThatIsNeeded(t *testing.T) {
 	t.Run("the quick start, twice", func(t *testing.T) { quickStart(t, source, binary) })
 	t.Run("the service of systemd", func(t *testing.T) { serve(t, root, binary) })
 	t.Run("the container image", func(t *testing.T) { runImage(t, filepath.Join(dist, "dms_0.1_amd64.image.tar")) })
-	t.Run("three containers", func(t *testing.T) { checkCompose(t, source, binary) })
-	t.Run("the chart", func(t *testing.T) { checkChart(t, filepath.Join(dist, "dms_0.1_chart.tgz"), binary) })
+	t.Run("the chart", func(t *testing.T) { helm(t, "lint", "--strict", filepath.Join(dist, "dms_0.1_chart.tgz")) })
 	t.Run("the manual, from an empty machine to five nodes and a restored cluster", func(t *testing.T) { rehearse(t, source, deb) })
 }
 

@@ -6,6 +6,7 @@
 # and /openid/v1/jwks without credentials: bind the ClusterRole
 # system:service-account-issuer-discovery to the group system:unauthenticated.
 # "kubectl get --raw /.well-known/openid-configuration" shows the issuer.
+# With the Helm chart, set automountServiceAccountToken to get the ca_file below.
 
 # For the node settings, see ../../dms.example.yaml.
 node: n1

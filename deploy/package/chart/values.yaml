@@ -4,7 +4,7 @@
 keysSecret: dms-keys
 
 image:
-  repository: dms
+  repository: dms # push the release image to your registry, and name it here
   tag: "" # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -13,12 +13,16 @@ imagePullSecrets: []
 # deploy/docs/operations/kubernetes.md.
 replicas: 3
 
+# Settings of single nodes, by pod ordinal. A node is named after its pod by default.
+#   "3": {name: dms-3b, zone: a}
+nodes: {}
+
 storage:
-  size: 50Gi
+  size: 50Gi # cannot be changed by an upgrade
   className: ""
 
 # Secret of type kubernetes.io/tls for the API. Without it the API uses plain HTTP,
-# for an ingress that terminates TLS.
+# for an ingress that terminates TLS. List the ingress in config.api.trusted_proxies.
 tlsSecret: ""
 
 # Any setting of dms.example.yaml. Files of keysSecret are in /keys.
@@ -28,13 +32,15 @@ config:
       secret_file: /keys/firstkey
       project: 8f14e45fceea167a5a36dedd4bea2543
       project_name: first
-      roles: [manager]
+      roles: [manager, operator]
 
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 4Gi}
 
-# Pods are spread across these topology keys on a best-effort basis.
+# No two pods may share a value of this node label. "" allows it, for trials on fewer than three hosts.
+requiredTopologyKey: kubernetes.io/hostname
+# Pods are also spread across these topology keys on a best-effort basis.
 topologyKeys: [kubernetes.io/hostname, topology.kubernetes.io/zone]
 
 podAnnotations:
@@ -42,3 +48,31 @@ podAnnotations:
   prometheus.io/port: "9090"
 nodeSelector: {}
 tolerations: []
+
+# Additions to the pods, in the Kubernetes format.
+env: []
+envFrom: []
+volumes: []
+volumeMounts: []
+serviceAccountName: ""
+automountServiceAccountToken: false
+
+# For the Prometheus Operator. Sets job="dms", which the example alert rules expect.
+podMonitor:
+  enabled: false
+  labels: {}
+
+backup:
+  # s3://bucket/prefix, or a directory in backup.volumeMounts. Each run writes a new backup below it.
+  # Empty means no backups.
+  to: ""
+  schedule: "0 2 * * *"
+  # Defaults to the Service. Set it if the API's certificate does not cover RELEASE.NAMESPACE.svc.
+  url: ""
+  env: []
+  envFrom: []
+  volumes: []
+  volumeMounts: []
+  serviceAccountName: ""
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}

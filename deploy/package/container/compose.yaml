@@ -1,14 +1,15 @@
 # Three nodes on one machine, to try a cluster:
 #
 #   docker load < dms_VERSION_amd64.image.tar
-#   DMS=dms:VERSION docker compose up
+#   export DMS=dms:VERSION
+#   docker compose up -d
+#   docker compose cp dms-1:/keys/firstkey .
+#   dms login --endpoint http://127.0.0.1:8081 --access-key FIRSTKEY <firstkey
 #
-# The API is on ports 8081 to 8083. The secret of the access key FIRSTKEY is in the
-# volume "keys", in the file firstkey.
+# The API is on ports 8081 to 8083. Data survives "docker compose down"; add --volumes to delete it.
 name: dms
 x-node: &node
   image: ${DMS:?set DMS to the image name, such as dms:0.4.0}
-  volumes: [keys:/keys:ro, /var/lib/dms]
   configs: [{source: dms, target: /etc/dms/dms.yaml}]
   depends_on: {keys: {condition: service_completed_successfully}}
   read_only: true
@@ -21,10 +22,13 @@ services:
     image: ${DMS:?set DMS to the image name, such as dms:0.4.0}
     command: [keys, init, --dir, /keys, --secret, /keys/firstkey, --unless-there]
     volumes: [keys:/keys]
-  dms-1: {<<: *node, hostname: dms-1, ports: ["127.0.0.1:8081:8080"]}
-  dms-2: {<<: *node, hostname: dms-2, ports: ["127.0.0.1:8082:8080"]}
-  dms-3: {<<: *node, hostname: dms-3, ports: ["127.0.0.1:8083:8080"]}
+  dms-1: {<<: *node, hostname: dms-1, ports: ["127.0.0.1:8081:8080"], volumes: ["keys:/keys:ro", "data-1:/var/lib/dms"]}
+  dms-2: {<<: *node, hostname: dms-2, ports: ["127.0.0.1:8082:8080"], volumes: ["keys:/keys:ro", "data-2:/var/lib/dms"]}
+  dms-3: {<<: *node, hostname: dms-3, ports: ["127.0.0.1:8083:8080"], volumes: ["keys:/keys:ro", "data-3:/var/lib/dms"]}
 volumes:
   keys:
+  data-1:
+  data-2:
+  data-3:
 configs:
   dms: {file: dms.yaml}

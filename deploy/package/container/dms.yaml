@@ -16,4 +16,4 @@ access_keys:
     secret_file: /keys/firstkey
     project: 8f14e45fceea167a5a36dedd4bea2543
     project_name: first
-    roles: [manager]
+    roles: [manager, operator]

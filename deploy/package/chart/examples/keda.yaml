@@ -11,6 +11,6 @@ spec:
     - type: prometheus
       metadata:
         serverAddress: http://prometheus.monitoring.svc:9090
-        query: max(dms_group_messages_available{queue="orders", group="billing"})
+        query: max(dms_group_messages_available{project="8f14e45fceea167a5a36dedd4bea2543", queue="orders", group="billing"})
         threshold: "100" # messages for each consumer
         activationThreshold: "0"

@@ -3,13 +3,15 @@ app.kubernetes.io/name: dms
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
-{{- /* The configuration of all nodes: each is called as its pod. */ -}}
+{{- /* The configuration of all nodes: each finds its own entry in the peers by its host name. */ -}}
 {{- define "dms.config" -}}
 {{- $peers := list -}}
 {{- $domain := printf "%s-nodes.%s.svc" .Release.Name .Release.Namespace -}}
 {{- range $i := until (int .Values.replicas) -}}
 {{- $pod := printf "%s-%d" $.Release.Name $i -}}
-{{- $peers = append $peers (dict "name" $pod "address" (printf "%s.%s:6222" $pod $domain)) -}}
+{{- $peer := dict "name" $pod "address" (printf "%s.%s:6222" $pod $domain) -}}
+{{- $custom := get ($.Values.nodes | default dict) (toString $i) | default dict -}}
+{{- $peers = append $peers (mustMergeOverwrite $peer $custom) -}}
 {{- end -}}
 {{- $api := dict "listen" "0.0.0.0:8080" -}}
 {{- if .Values.tlsSecret -}}
@@ -21,4 +23,38 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- $own := dict "data_folder" "/var/lib/dms/data" "keys_folder" "/keys" "api" $api
       "admin" (dict "listen" "0.0.0.0:9090") "cluster" (dict "listen" "0.0.0.0:6222" "peers" $peers) -}}
 {{- toYaml (mustMergeOverwrite $own (deepCopy .Values.config)) -}}
+{{- end }}
+
+{{- define "dms.url" -}}
+{{ if .Values.tlsSecret }}https{{ else }}http{{ end }}://{{ .Release.Name }}.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{- /* Settings shared by the nodes and the backup job. */ -}}
+{{- define "dms.pod" -}}
+enableServiceLinks: false
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "dms.container" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
 {{- end }}

@@ -22,18 +22,19 @@ spec:
         {{- end }}
     spec:
       terminationGracePeriodSeconds: 90
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      automountServiceAccountToken: {{ .Values.automountServiceAccountToken | default false }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ . }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- include "dms.pod" . | nindent 6 }}
+      {{- with .Values.requiredTopologyKey }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: {{ . }}
+              labelSelector:
+                matchLabels: {{- include "dms.labels" $ | nindent 18 }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range .Values.topologyKeys }}
         - topologyKey: {{ . }}
@@ -42,16 +43,9 @@ spec:
           labelSelector:
             matchLabels: {{- include "dms.labels" $ | nindent 14 }}
         {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       containers:
         - name: dms
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "dms.container" . | nindent 10 }}
           args: [serve, --config, /etc/dms/dms.yaml]
           ports:
             - {name: api, containerPort: 8080}
@@ -66,17 +60,16 @@ spec:
             initialDelaySeconds: 30
             periodSeconds: 10
             failureThreshold: 6
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          {{- toYaml (pick .Values "resources" "env" "envFrom") | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/dms}
             - {name: config, mountPath: /etc/dms}
             - {name: keys, mountPath: /keys, readOnly: true}
             {{- if .Values.tlsSecret }}
             - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
+            {{- with .Values.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         - name: config
@@ -86,6 +79,9 @@ spec:
         {{- if .Values.tlsSecret }}
         - name: tls
           secret: {secretName: {{ .Values.tlsSecret }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.volumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:

@@ -26,8 +26,8 @@ export async function until(what, condition, ms = 15_000) {
 }
 
 /** run starts a program and waits until it says something. */
-export async function run(args, ready, ms = 120_000) {
-  const child = spawn(binary, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+export async function run(args, ready, ms = 120_000, program = binary) {
+  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
   let said = '';
   child.stdout.on('data', (text) => (said += text));
   child.stderr.on('data', (text) => (said += text));

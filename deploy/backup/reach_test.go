@@ -1,0 +1,20 @@
+package backup_test
+
+import (
+	"path/filepath"
+	"testing"
+
+	"dms/deploy/backup"
+	"dms/deploy/keys"
+)
+
+func TestPlainHTTPBeyondLoopbackMustBeAllowed(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "keys")
+	must(t, keys.Init(dir))
+	for _, allowed := range []bool{false, true} {
+		// Reach does not connect.
+		if _, err := backup.Reach(backup.Address{URL: "http://dms.invalid", KeysFolder: dir, InsecurePlaintext: allowed}); (err == nil) != allowed {
+			t.Errorf("InsecurePlaintext %v: %v", allowed, err)
+		}
+	}
+}

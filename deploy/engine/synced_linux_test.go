@@ -1,0 +1,47 @@
+package engine
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// A file system that knows synced folders has new accounts on disk when they are
+// confirmed. Another one is told of in the log, and the start restores what was lost.
+func TestNewAccountsAreSyncedWhereTheDiskCan(t *testing.T) {
+	trial := t.TempDir()
+	can := setFlags(trial, flagSync) == nil
+	o := lone(t)
+	o.Log = discard()
+	r, had, err := openResolver(o, o.MaxStore)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if len(had) != 1 {
+		t.Errorf("a new member has %d accounts, want that of the system", len(had))
+	}
+	got, err := synced(filepath.Join(o.Dir, "accounts"))
+	if got != can {
+		t.Errorf("new accounts are synced: %t, %v; the disk can: %t", got, err, can)
+	}
+	for public := range had {
+		file := filepath.Join(o.Dir, "accounts", public+tokenFile)
+		if got, err := synced(file); got != can {
+			t.Errorf("the account's file is synced: %t, %v; the disk can: %t", got, err, can)
+		}
+	}
+}
+
+// synced reports whether new files in the folder are synced.
+func synced(dir string) (bool, error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	have, err := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS)
+	return have&flagSync != 0, err
+}

@@ -1,0 +1,140 @@
+//go:build soak
+
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"dms/e2e"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	chartDir = "../../deploy/package/chart"
+	// helmModule is compiled if Helm is not installed. Debian has no package of it.
+	helmModule = "helm.sh/helm/v3/cmd/helm@v3.22.2"
+
+	nodePod    = "StatefulSet queues|spec|template|spec|"
+	backupPod  = "CronJob queues-backup|spec|jobTemplate|spec|template|"
+	nodeConfig = "ConfigMap queues|data|dms.yaml"
+)
+
+func helm(t *testing.T, args ...string) string {
+	t.Helper()
+	if path, err := exec.LookPath("helm"); err == nil {
+		return run(t, path, args...)
+	}
+	return run(t, "go", append([]string{"run", helmModule}, args...)...)
+}
+
+// manifests are rendered resources by "kind name".
+type manifests map[string]any
+
+func render(t *testing.T, values ...string) manifests {
+	t.Helper()
+	set := "--set=" + strings.Join(values, ",")
+	helm(t, "lint", "--strict", chartDir, set)
+	text := helm(t, "template", "queues", chartDir, "--namespace", "shop", set)
+	all := make(manifests)
+	for d := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var one map[string]any
+		if err := d.Decode(&one); errors.Is(err, io.EOF) {
+			return all
+		} else if err != nil {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		all[fmt.Sprintf("%s %s", one["kind"], manifests(one).at("metadata|name"))] = one
+	}
+}
+
+// at returns the value at a path of keys and indexes, as text.
+func (m manifests) at(path string) string {
+	var v any = map[string]any(m)
+	for step := range strings.SplitSeq(path, "|") {
+		list, _ := v.([]any)
+		object, _ := v.(map[string]any)
+		v = object[step]
+		if i, err := strconv.Atoi(step); err == nil && i < len(list) {
+			v = list[i]
+		}
+	}
+	return fmt.Sprint(v)
+}
+
+// expect checks that the value at each path contains a text.
+func (m manifests) expect(t *testing.T, want map[string]string) {
+	t.Helper()
+	for path, text := range want {
+		if got := m.at(path); !strings.Contains(got, text) {
+			t.Errorf("%s is %s, want %s", path, got, text)
+		}
+	}
+}
+
+func checkDefaultChart(t *testing.T, binary string) {
+	m := render(t)
+	m.expect(t, map[string]string{
+		"Service queues|spec|ports|0|port":               "80",
+		"Service queues-nodes|spec|clusterIP":            "None",
+		"PodDisruptionBudget queues|spec|maxUnavailable": "1",
+		"CronJob queues-backup":                          "<nil>",
+		nodeConfig:                                       "queues-2.queues-nodes.shop.svc:6222",
+
+		nodePod + "affinity|podAntiAffinity|requiredDuringSchedulingIgnoredDuringExecution|0|topologyKey": "kubernetes.io/hostname",
+	})
+	checkConfig(t, binary, m.at(nodeConfig), "queues-0")
+}
+
+func checkChartValues(t *testing.T, binary string) {
+	values := []string{"replicas=5,tlsSecret=api,storage.className=fast,requiredTopologyKey=,podMonitor.enabled=true,backup.to=s3://b"}
+	want := map[string]string{
+		nodePod + "affinity":                 "<nil>",
+		nodeConfig:                           "queues-4.queues-nodes.shop.svc:6222",
+		"PodMonitor queues|spec|jobLabel":    "app.kubernetes.io/name",
+		backupPod + "metadata|labels":        "name:dms-backup",
+		backupPod + "spec|containers|0|args": "--url=https://queues.shop.svc --keys=/keys --to=s3://b/$(JOB_NAME) --ca=/tls/tls.crt]",
+	}
+	for prefix, pod := range map[string]string{"": nodePod, "backup.": backupPod + "spec|"} {
+		for value, path := range map[string]string{
+			"env[0].name": "containers|0|env", "envFrom[0].secretRef.name": "containers|0|envFrom", "serviceAccountName": "serviceAccountName",
+			"volumes[0].name": "volumes", "volumeMounts[0].name": "containers|0|volumeMounts",
+		} {
+			values, want[pod+path] = append(values, prefix+value+"=extra"), "extra"
+		}
+	}
+	render(t, values...).expect(t, want)
+
+	regrown := render(t, "replicas=4,nodes.3.name=queues-3b,nodes.0.zone=a,nodes.1.zone=b,nodes.2.zone=c,nodes.3.zone=a")
+	checkConfig(t, binary, regrown.at(nodeConfig), "queues-3b")
+}
+
+// runBackupJob runs the job's command against a local service.
+func runBackupJob(t *testing.T, binary string) {
+	data, backups := t.TempDir(), t.TempDir()
+	p, err := e2e.Start(t.Context(), binary, data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := p.Stop(context.WithoutCancel(t.Context())); err != nil {
+			t.Error(err)
+		}
+	}()
+	const service = "http://queues.shop.svc"
+	args := strings.Trim(render(t, "backup.to="+backups).at(backupPod+"spec|containers|0|args"), "[]")
+	if !strings.Contains(args, service+" ") || !strings.Contains(args, "--insecure-plaintext") {
+		t.Fatalf("the job cannot reach a service without TLS: %s", args)
+	}
+	local := strings.NewReplacer(service, p.Env.Endpoint, "/keys", filepath.Join(data, "keys"), "$(JOB_NAME)", "job-1")
+	run(t, binary, strings.Fields(local.Replace(args))...)
+	run(t, binary, "restore", "--verify", "--from", filepath.Join(backups, "job-1"))
+}
