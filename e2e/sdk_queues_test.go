@@ -171,7 +171,7 @@ func TestSDKSeesItsUseOfTheQuota(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := *got.Quotas.Resources
-		if len(r) != 1 || *r[0].Type != "queue" || *r[0].Quota != 1000 || *r[0].Min != 0 || *r[0].Max != 500 || *r[0].Used < 1 {
+		if len(r) != 1 || *r[0].Type != "queue" || *r[0].Quota != 1000 || *r[0].Min != 0 || *r[0].Max != 1000 || *r[0].Used < 1 {
 			t.Errorf("the quotas are %v", r)
 		}
 	})
