@@ -19,18 +19,23 @@ func (n *Node) answerCopies(context.Context) (stop, error) {
 // allowCopies raises the data format to engine.FormatAside, after which older versions refuse to start. They would take a
 // copied message for expired, so it fails unless every node confirms that it has been upgraded.
 func (n *Node) allowCopies(ctx context.Context) error {
+	return n.raiseFormat(ctx, engine.FormatAside, copiesTopic)
+}
+
+// raiseFormat raises the data format if all nodes respond on a topic that came with it.
+func (n *Node) raiseFormat(ctx context.Context, to int, topic string) error {
 	format, err := n.control.Format(ctx)
-	if err != nil || format >= engine.FormatAside {
+	if err != nil || format >= to {
 		return err
 	}
-	upgraded, err := noderpc.Ask[struct{}](ctx, n.control, n.apiNodes, copiesTopic, struct{}{})
+	upgraded, err := noderpc.Ask[struct{}](ctx, n.control, n.apiNodes, topic, struct{}{})
 	if err != nil {
 		return err
 	}
 	if len(upgraded) < n.apiNodes {
-		return fmt.Errorf("only %d of %d nodes support data format %d; upgrade and start all nodes", len(upgraded), n.apiNodes, engine.FormatAside)
+		return fmt.Errorf("only %d of %d nodes support data format %d; upgrade and start all nodes", len(upgraded), n.apiNodes, to)
 	}
-	return n.control.RaiseFormat(ctx, engine.FormatAside)
+	return n.control.RaiseFormat(ctx, to)
 }
 
 // allowCopiesIn also provisions the project's account again: older versions gave it no room for the stream of copies.

@@ -37,7 +37,7 @@ func (n *Node) answerBackups(context.Context) (stop, error) {
 func (b backups) BackedUpProjects() []backup.Project {
 	all := []backup.Project{}
 	for _, p := range b.tenants.registry.All() {
-		all = append(all, backup.Project{ID: p.ID, Name: p.Name, BoundOnly: p.BoundOnly, Limits: backup.Limits(p.Limits)})
+		all = append(all, backup.Project{ID: p.ID, Name: p.Name, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Limits: backup.Limits(p.Limits)})
 	}
 	return all
 }

@@ -34,6 +34,7 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 		HasSpace:   n.hasSpace,
 		Attendance: consumersElsewhere(n.control, n.apiNodes), Later: !n.homes, Between: n.between, Full: n.full, Log: n.log,
 		Node: n.config.Node, Rest: n.askRest, Crowded: n.crowded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
+		AllowTargets: n.allowTargetsIn,
 	})
 	if err != nil {
 		return nil, err

@@ -38,6 +38,7 @@ func (n *Node) exportNode(context.Context) (stop, error) {
 		last.TokensRecalled, last.TokensVerified = n.credentials.providers.Verified()
 		last.PurgedEarly = int64(n.broker.PurgedEarly())
 		last.ReadByConsumer, last.ReadDirectly = n.broker.MessagesRead()
+		last.Routing = n.broker.RoutingTotals()
 		last.Load = nil
 		for _, l := range n.facade.Load() {
 			last.Load = append(last.Load, monitor.Load(l))

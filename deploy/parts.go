@@ -73,6 +73,7 @@ func (n *Node) parts() (first, others []part) {
 		{"first messages", n.tellFirstMessages},
 		{"rest", n.tellRest},
 		{"data format", n.answerCopies},
+		{"data format of targets", n.answerTargets},
 		{"quota usage", n.tellQuotaUsage},
 		{"consumers", n.tellConsumers},
 		{"settled messages", n.hearSettled},
@@ -80,6 +81,7 @@ func (n *Node) parts() (first, others []part) {
 
 		{"sleeping queues", n.sleepQueues},
 		{"hibernation of new queues", n.awaitSleep},
+		{"delivery to targets", n.scanDeliveries},
 
 		{"console", n.makeConsole},
 		{"backups", n.answerBackups},

@@ -29,6 +29,11 @@ func (b backups) StartRestore(ctx context.Context, req backup.RestoreRequest) (b
 	if err := b.checkUpgraded(ctx); err != nil {
 		return backup.RestorePlan{}, err
 	}
+	if req.PubSub {
+		if err := b.allowTargets(ctx); err != nil {
+			return backup.RestorePlan{}, err
+		}
+	}
 	planner := restoreplan.Planner{Request: req, Defaults: b.projectLimits(), Projects: b.tenants.registry.Known()}
 	var plan backup.RestorePlan
 	err := b.tenants.registry.StartRestore(ctx, req.ID, registry.Restore{

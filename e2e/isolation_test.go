@@ -147,6 +147,7 @@ func reaches() map[string]reach {
 		"showMessage":        {},
 		"purgeQueue":         {body: fixed(`{"source":"queue"}`)},
 		"redriveDeadLetters": {body: func(v victim) string { return `{"group_id":"` + v.group + `","target":"queue"}` }},
+		"updateGroup":        {body: fixed(`{"filter":"false"}`)},
 		"moveGroup":          {body: fixed(`{"to":"end"}`)},
 		"listConsumers":      {},
 		"extendMessages":     {body: func(v victim) string { return `{"message":[{"handler":"` + v.handler + `","ack_wait":60}]}` }},

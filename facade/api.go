@@ -28,6 +28,9 @@ type Options struct {
 	Audit     Audit
 	Trail     Trail
 
+	// Targets serves filters, targets and SNS; nil disables them.
+	Targets Targets
+
 	// Tenants serves operators; nil means that there are no routes for them.
 	Tenants Tenants
 	// Cluster tells operators of the storage; nil means that there is no such route.

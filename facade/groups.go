@@ -9,12 +9,15 @@ import (
 )
 
 func (a *API) createGroups(c *call) error {
-	wanted, err := parseNewGroups(c.body, c.project.Limits.GroupsPerQueue)
+	wanted, err := c.parseNewGroups(c.project.Limits.GroupsPerQueue)
 	if err != nil {
 		return manageError(err)
 	}
+	if err := a.checkNewRouting(c, wanted); err != nil {
+		return err
+	}
 	var made []dms.Group
-	if slices.ContainsFunc(wanted, func(g dms.NewGroup) bool { return g.Position != nil }) {
+	if slices.ContainsFunc(wanted, func(g dms.NewGroup) bool { return g != dms.NewGroup{Name: g.Name} }) {
 		made, err = a.o.Workbench.CreateGroupsAt(c.ctx(), c.queue, wanted)
 	} else {
 		names := make([]string, len(wanted))
@@ -34,12 +37,16 @@ func (a *API) createGroups(c *call) error {
 	return c.encode(http.StatusCreated, answer)
 }
 
-// parseNewGroups returns at most most groups.
-func parseNewGroups(body []byte, most int) ([]dms.NewGroup, error) {
+// parseNewGroups returns at most most groups without a target.
+func (c *call) parseNewGroups(most int) ([]dms.NewGroup, error) {
 	var groups []dms.NewGroup
+	targets := 0
 	group := func(r *strictjson.Reader) error {
 		var g dms.NewGroup
-		err := members{{"name", into(&g.Name, text)}, {"position", intoNew(&g.Position, parsePosition)}}.read(r, "a group")
+		err := members{
+			{"name", into(&g.Name, text)}, {"position", intoNew(&g.Position, parsePosition)},
+			{"filter", into(&g.Routing.Filter, text)}, {"target", intoNew(&g.Routing.Target, c.parseNewTarget)},
+		}.read(r, "a group")
 		if err != nil {
 			return err
 		}
@@ -49,13 +56,15 @@ func parseNewGroups(body []byte, most int) ([]dms.NewGroup, error) {
 		if slices.ContainsFunc(groups, func(other dms.NewGroup) bool { return other.Name == g.Name }) {
 			return dms.Errorf(dms.GroupExists, "consumer group %s is given twice", g.Name)
 		}
-		if len(groups) == most {
+		if g.Routing.Target != nil {
+			targets++
+		} else if len(groups)-targets == most {
 			return dms.Errorf(dms.TooManyGroups, "a queue can have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", most)
 		}
 		groups = append(groups, g)
 		return nil
 	}
-	err := parseBody(body, members{{"groups", func(r *strictjson.Reader, name string) error {
+	err := parseBody(c.body, members{{"groups", func(r *strictjson.Reader, name string) error {
 		return r.Array(name, func(int) error { return group(r) })
 	}}})
 	if err != nil {
@@ -83,7 +92,7 @@ func (a *API) listGroups(c *call) error {
 	}
 	for _, g := range groups[from:to] {
 		item := groupItem{
-			ID: g.Ref.Group, Name: g.Name,
+			ID: g.Ref.Group, Name: g.Name, routingItem: newRoutingItem(g),
 			Produced: count(g.Produced), Consumed: count(g.Consumed), Available: count(g.Available),
 		}
 		if dead {

@@ -147,6 +147,7 @@ type groupItem struct {
 	DeadAvailable *count      `json:"available_deadletters,omitempty"`
 	Labels        []string    `json:"tags,omitempty"`
 	Match         string      `json:"tag_type,omitempty"`
+	routingItem
 }
 
 type quotaList struct {

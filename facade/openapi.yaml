@@ -3127,6 +3127,54 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - $ref: '#/components/parameters/GroupID'
+    patch:
+      operationId: updateGroup
+      tags: [groups]
+      summary: Change a consumer group's filter or target
+      description: |
+        Waits up to five seconds for the target to catch up. The change then applies to all undelivered
+        messages of a group with a target, and to the unread messages of any other group. A group cannot
+        gain or lose its target. Of an SNS subscription, only `target.paused` can be changed.
+        Requires `manage` and `consume` on the queue, and `manage` on the target queue.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/GroupChange'
+      responses:
+        "200":
+          description: The group.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/UpdatedGroup'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/position:
     servers:
       - url: /
@@ -4025,6 +4073,7 @@ components:
             member: {type: string, description: The affected cluster node.}
             queue_names: {type: array, items: {type: string}, description: Names of deleted queues.}
             sequence: {type: integer, description: The skipped or dead-lettered message.}
+            targets: {type: array, items: {type: string}, description: IDs of the queues that the groups deliver to.}
             destination: {type: string, description: 'ID of the queue that messages are moved to, or `sources` if they return to their source queues.'}
             attributes: {type: array, items: {type: string}, description: 'SQS attributes that were set, each as `name=value` truncated to 256 bytes.'}
             alarm: {type: string}
@@ -4197,6 +4246,65 @@ components:
             properties:
               name: {type: string, pattern: '^[A-Za-z0-9_-]{1,32}$'}
               position: {$ref: '#/components/schemas/Position'}
+              filter: {$ref: '#/components/schemas/GroupFilter'}
+              target:
+                type: object
+                description: |
+                  A queue of the same project that receives a copy of each matching message. The group starts
+                  at the end of its queue by default, and only its dead letters can be consumed.
+                additionalProperties: false
+                required: [queue_id]
+                properties:
+                  queue_id: {$ref: '#/components/schemas/QueueID'}
+                  paused: {type: boolean, default: false}
+    GroupFilter:
+      type: string
+      maxLength: 1024
+      description: A CEL expression, as for browsing messages. The group skips messages that do not match. Empty means no filter.
+    GroupChange:
+      type: object
+      additionalProperties: false
+      properties:
+        filter: {$ref: '#/components/schemas/GroupFilter'}
+        target:
+          type: object
+          additionalProperties: false
+          properties:
+            queue_id: {$ref: '#/components/schemas/QueueID'}
+            paused: {type: boolean}
+    UpdatedGroup:
+      type: object
+      additionalProperties: false
+      required: [id, name]
+      properties:
+        id: {$ref: '#/components/schemas/GroupID'}
+        name: {type: string}
+        filter: {$ref: '#/components/schemas/GroupFilter'}
+        target: {$ref: '#/components/schemas/GroupTarget'}
+    GroupTarget:
+      type: object
+      description: The queue that a group delivers to. A subscription that is bound to a queue name has no `queue_id`.
+      additionalProperties: false
+      required: [queue_name, paused]
+      properties:
+        queue_id: {$ref: '#/components/schemas/QueueID'}
+        queue_name: {type: string}
+        paused: {type: boolean}
+        subscription: {type: object, additionalProperties: {type: string}, description: The attributes of an SNS subscription.}
+        dead_letter_queue_name: {type: string, description: From the redrive policy of a subscription.}
+        status:
+          type: object
+          description: Since the queue's coordinator started. It restarts after a failover or five idle minutes.
+          additionalProperties: false
+          required: [delivered, filtered, discarded, failing]
+          properties:
+            delivered: {type: integer, format: int64}
+            filtered: {type: integer, format: int64, description: Messages that did not match.}
+            discarded: {type: integer, format: int64, description: Messages that a subscription dropped because its queue was missing.}
+            failing: {type: boolean, description: The latest attempt failed and will be retried.}
+            last_success_at: {type: string, format: date-time}
+            last_error: {type: string}
+            last_error_at: {type: string, format: date-time}
     CreatedGroups:
       type: object
       additionalProperties: false
@@ -4247,6 +4355,8 @@ components:
                 type: array
                 items:
                   $ref: '#/components/schemas/Label'
+              filter: {$ref: '#/components/schemas/GroupFilter'}
+              target: {$ref: '#/components/schemas/GroupTarget'}
               tag_type: {type: string, enum: [or, and], description: Whether a message needs one of the tags or all of them.}
     Label:
       type: string
@@ -5528,7 +5638,7 @@ components:
       enum: [stuck, blocked, falling_behind, dead_letters, unknown, healthy]
     GroupReason:
       type: string
-      enum: [no_consumer, not_acknowledging, failing_message, backlog_growing, has_dead_letters, dead_letter_queue, no_recent_sample, none]
+      enum: [no_consumer, not_acknowledging, target_failing, target_paused, failing_message, backlog_growing, has_dead_letters, dead_letter_queue, no_recent_sample, none]
     Health:
       type: object
       additionalProperties: false

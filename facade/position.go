@@ -27,6 +27,9 @@ func (a *API) moveGroup(c *call) error {
 	if err != nil {
 		return manageError(err)
 	}
+	if err := a.checkReplay(c, c.group.Group); err != nil {
+		return err
+	}
 	m, err := a.o.Workbench.MoveGroup(c.ctx(), c.group, p, dryRun)
 	if err != nil {
 		return err

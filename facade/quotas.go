@@ -52,7 +52,7 @@ func (a *API) showQuotas(c *call) error {
 
 func (a *API) readUsage(ctx context.Context, id tenancy.ProjectID, withStorage bool) (projectUsage, error) {
 	queues, err := a.o.Queues.Queues(ctx, id)
-	used := projectUsage{Queues: len(queues)}
+	used := projectUsage{Queues: len(queues) - dms.CountTopics(queues)}
 	if err != nil || !withStorage {
 		return used, err
 	}

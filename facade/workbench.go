@@ -61,6 +61,7 @@ func workbenchRoutes() []route {
 	get, post := http.MethodGet, http.MethodPost
 	return []route{
 		{method: http.MethodPatch, pattern: queue, needs: tenancy.Manage, body: manageBody, handler: (*API).updateQueue},
+		{method: http.MethodPatch, pattern: group, needs: tenancy.Manage, body: manageBody, handler: (*API).updateGroup},
 		{method: post, pattern: project + "/queues/delete", needs: tenancy.Manage, body: manageBody, handler: (*API).deleteQueues},
 
 		{method: get, pattern: queue + "/messages", needs: tenancy.Inspect, body: noBody, handler: (*API).peekMessages},

@@ -30,7 +30,7 @@ func (c *copying) destinations(ctx context.Context, name string) (next []string,
 	var ids []dms.QueueID
 	for _, source := range sources {
 		id, _ := layout.ParseStreamName(source)
-		targets, err := c.deadLetterStreams(ctx, id)
+		targets, err := c.receivingStreams(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -40,16 +40,17 @@ func (c *copying) destinations(ctx context.Context, name string) (next []string,
 	return append(next, targets...), err
 }
 
-// deadLetterStreams returns the streams that receive the dead letters of a queue. It returns errQueuesChanged if the copied record
+// receivingStreams returns the streams that get a queue's dead letters and copies. It returns errQueuesChanged if the copied record
 // lacks a group or a setting that decides where messages go, or whether they are found there.
-func (c *copying) deadLetterStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
+func (c *copying) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	q, err := c.ExistingQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id})
 	var record *layout.Record
 	if err == nil {
 		record, err = c.FreshRecord(ctx, q)
 	}
 	if project.Has(err, dms.QueueNotFound) || project.Unreadable(err) {
-		return c.queueStreams(ctx, "")
+		next, err := c.queueStreams(ctx, "")
+		return append(next, layout.DelayStream), err
 	}
 	if err != nil {
 		return nil, err
@@ -59,16 +60,28 @@ func (c *copying) deadLetterStreams(ctx context.Context, id dms.QueueID) ([]stri
 	record.Attributes.Apply(&now)
 	changed := slices.ContainsFunc(record.Groups, func(g layout.Group) bool {
 		old := copied.Find(g.ID)
-		return old == nil || old.Redriven != g.Redriven
+		return old == nil || old.Redriven != g.Redriven || old.Revision != g.Revision
 	})
 	if changed || !maps.Equal(then.SQS, now.SQS) {
 		return nil, errQueuesChanged
 	}
 	var next []string
-	if target := dms.QueueID(now.SQS[dms.SQSDeadQueue]); target != "" {
+	if copied.HasTargets() {
+		next, err = c.targetStreams(ctx, id)
+	} else if target := dms.QueueID(now.SQS[dms.SQSDeadQueue]); target != "" {
 		next, err = c.queueStreams(ctx, target)
 	}
 	return append(next, layout.DeadStream), err
+}
+
+// targetStreams returns every stream that can hold copies from the source, because a target may be bound to a name.
+func (c *copying) targetStreams(ctx context.Context, source dms.QueueID) ([]string, error) {
+	names, err := c.queueStreams(ctx, "")
+	names = slices.DeleteFunc(names, func(name string) bool {
+		id, _ := layout.ParseStreamName(name)
+		return id == source || c.copied[name] != nil && layout.IsTopicStream(c.copied[name].Config)
+	})
+	return append([]string{layout.DelayStream}, names...), err
 }
 
 // queueStreams returns the stream of a queue if it has one, or the streams of all queues if id is empty.
@@ -95,7 +108,7 @@ func (c *copying) jobDestinations(ctx context.Context, selected func(layout.Job)
 		switch {
 		case !selected(j):
 		case j.Request.Target == dms.ToGroup:
-			targets, err = c.deadLetterStreams(ctx, j.Queue)
+			targets, err = c.receivingStreams(ctx, j.Queue)
 		case j.Request.Target == dms.ToQueue:
 			targets, err = c.queueStreams(ctx, j.Queue)
 		default:

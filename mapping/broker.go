@@ -75,6 +75,10 @@ type Options struct {
 	MadeAsleep func() bool
 	// AllowCopies, if set, must succeed before a project first stores unsettled messages outside their queue's stream.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
+	// AllowTargets, if set, must succeed before a project stores a topic, a filter or a target.
+	AllowTargets func(context.Context, tenancy.ProjectID) error
+	// CompileSubscription interprets SNS subscriptions. Without it they cannot be created, and existing ones deliver nothing.
+	CompileSubscription dms.SubscriptionCompiler
 }
 
 // Broker carries out the operations of all projects on one node.
@@ -90,6 +94,9 @@ type Broker struct {
 	askRest     func(context.Context, RestQuestion) ([]Rest, error)
 	crowded     func() bool
 	madeAsleep  func() bool
+
+	allowTargets func(context.Context, tenancy.ProjectID) error
+	drainFor     time.Duration
 
 	stop       context.CancelCauseFunc // ends everything sessions do by themselves
 	base       context.Context
@@ -142,6 +149,7 @@ func New(o Options) (*Broker, error) {
 		return nil, err
 	}
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
+	b.allowTargets, b.CompileSubscription, b.drainFor = o.AllowTargets, o.CompileSubscription, defaultDrain
 	if !o.Later {
 		b.ServeGroups()
 	}

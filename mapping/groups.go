@@ -1,12 +1,14 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 )
@@ -20,7 +22,7 @@ func (b *Broker) CreateGroups(ctx context.Context, ref dms.QueueRef, names []str
 	return b.CreateGroupsAt(ctx, ref, wanted)
 }
 
-// CreateGroupsAt is CreateGroups with positions to begin at.
+// CreateGroupsAt is CreateGroups with start positions, filters and targets.
 func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []dms.NewGroup) ([]dms.Group, error) {
 	for _, w := range wanted {
 		if err := dms.ValidateGroupName(w.Name); err != nil {
@@ -50,14 +52,20 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 	groups := make([]dms.Group, len(wanted))
 	for i, w := range wanted {
 		made[i] = layout.NewGroup(w.Name, now)
-		if w.Position != nil {
-			if made[i].Start, err = s.sequenceOf(ctx, q, *w.Position); err != nil {
-				return nil, project.ToError(err)
-			}
+		if err := s.setRouting(ctx, q, &made[i], w.Routing); err != nil {
+			return nil, err
 		}
-		groups[i] = dms.Group{Ref: dms.GroupRef{QueueRef: ref, Group: made[i].ID}, Name: w.Name}
+		if made[i].Start, err = s.startOf(ctx, q, w); err != nil {
+			return nil, project.ToError(err)
+		}
+		groups[i] = groupOf(ref, made[i])
 	}
-	_, err = s.ChangeExisting(ctx, q, func(r *layout.Record) error { return r.AddGroups(made, limits.Limits.GroupsPerQueue) })
+	r, err := s.ChangeExisting(ctx, q, func(r *layout.Record) error {
+		return cmp.Or(r.AddGroups(made, limits.Limits.GroupsPerQueue), r.CheckRoutingSize())
+	})
+	if err == nil && r.HasTargets() {
+		err = s.announceRoutes(ctx, q, r, false)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +97,14 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
 	r.Attributes.Apply(&found)
 	groups := make([]dms.Group, len(r.Groups))
+	var report home.RouteReport
+	if view.Counters && r.HasTargets() {
+		report = s.ReportTargets(ctx, q)
+	}
 	for i, g := range r.Groups {
-		groups[i] = dms.Group{Ref: dms.GroupRef{QueueRef: ref, Group: g.ID}, Name: g.Name, Labels: g.Labels, Match: g.Match}
+		if groups[i] = groupOf(ref, g); view.Counters && g.Target != nil {
+			groups[i].TargetStatus = new(report.Targets[g.ID].Status)
+		}
 		if groups[i].Counters, err = s.counters(ctx, q, g, state, view); err != nil {
 			return dms.Queue{}, nil, err
 		}
@@ -109,8 +123,17 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.Change(ctx, q, func(r *layout.Record) error { return r.RemoveGroup(ref.Group) }); err != nil {
+	s.drainTargets(ctx, ref)
+	var hadTargets bool
+	r, err := s.Change(ctx, q, func(r *layout.Record) error {
+		hadTargets = r.HasTargets()
+		return r.RemoveGroup(ref.Group)
+	})
+	if err != nil {
 		return err
+	}
+	if hadTargets {
+		err = s.announceRoutes(ctx, q, r, false)
 	}
 	s.DeleteDurable(ref)
 	// The group is not in the record any more, so it does not exist. What is left of it cannot be reached, since its id
@@ -118,7 +141,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 	if err := errors.Join(s.Purge(ctx, layout.DeadStream, layout.DeadFilter(ref), 0), s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(ref), 0)); err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted group; some of its data remains", slog.String("group", string(ref.Group)), slog.Any("err", err))
 	}
-	return nil
+	return err
 }
 
 // fixLabels fixes which labels the group reads. The first consume does that, and the first one after a move.
@@ -126,6 +149,9 @@ func (s *session) fixLabels(ctx context.Context, q *project.Queue, id dms.GroupI
 	g, err := s.Group(ctx, q, id)
 	if err != nil {
 		return layout.Group{}, err
+	}
+	if g.Target != nil {
+		return layout.Group{}, dms.Errorf(dms.BadParameters, "the consumer group delivers to a target queue; consume from that queue")
 	}
 	if g.Used && g.CheckLabels(labels, match) == nil {
 		return g, nil

@@ -151,6 +151,7 @@ func (s *session) forgetDeletedGroups(id dms.QueueID) {
 		defer cancel()
 		// If this fails, the next request reads the record, too.
 		if r, err := s.FreshRecord(ctx, q); err == nil {
+			h.ApplyRoutes(r)
 			_ = h.ForgetDeleted(ctx, r)
 			h.SettingsChanged()
 		}

@@ -5,7 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy"
 	"dms/tenancy/streams"
 )
 
@@ -22,6 +24,22 @@ const (
 	// countedRoom is how many queues for each node must have room by such a count, since announcements may be on their way.
 	countedRoom = 4
 )
+
+// queueLimit is a project's limit on either its queues or its topics.
+type queueLimit struct {
+	most   int
+	topics bool
+}
+
+var errTopicLimit = dms.Errorf(dms.QuotaExceeded, "the project may have at most %d topics", dms.MaxTopics)
+
+// limitFor returns the limit that a new queue counts towards. A project that may have no queues gets no topics either.
+func limitFor(q dms.NewQueue, l tenancy.Limits) queueLimit {
+	if q.IsTopic() && l.Queues > 0 {
+		return queueLimit{dms.MaxTopics, true}
+	}
+	return queueLimit{most: l.Queues}
+}
 
 // recentCount spares a project that makes many queues without streams a list of all for each.
 type recentCount struct {
@@ -77,7 +95,7 @@ func (c *recentCount) begin() (end func(counted int)) {
 }
 
 // countBeforeMaking waits for the turn to make a queue, and returns how many there are. The turn lasts until done is first called.
-func (s *session) countBeforeMaking(ctx context.Context, limit int, asleep bool) (existing int, done func(), err error) {
+func (s *session) countBeforeMaking(ctx context.Context, limit queueLimit, asleep bool) (existing int, done func(), err error) {
 	waiting, cancel := context.WithTimeout(ctx, turnWithin)
 	defer cancel()
 	for weight := int64(1); ; {
@@ -89,9 +107,9 @@ func (s *session) countBeforeMaking(ctx context.Context, limit int, asleep bool)
 			done()
 			return 0, nil, err
 		}
-		share := int64(max((limit-existing)/max(s.Host.Nodes, 1), 1)) // of this node in the room that is left
+		share := int64(max((limit.most-existing)/max(s.Host.Nodes, 1), 1)) // of this node in the room that is left
 		needed := (madeAtOnce + share - 1) / share
-		if needed <= weight || existing >= limit {
+		if needed <= weight || existing >= limit.most {
 			return existing, done, nil
 		}
 		done()
@@ -99,9 +117,9 @@ func (s *session) countBeforeMaking(ctx context.Context, limit int, asleep bool)
 	}
 }
 
-// countQueues returns how many queues there are at most. At the limit it leaves out what remains of deleted ones.
+// countQueues returns how many queues there are at most. At the limit it leaves out deleted ones, and tells topics from queues.
 // While queues are made asleep, each node hears of each, and a recent count does for all but the last ones.
-func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int, error) {
+func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool) (int, error) {
 	if asleep { // calls that come together wait for the count of the first, unless that hangs
 		waiting, cancel := context.WithTimeout(ctx, streams.LongestPause)
 		defer cancel()
@@ -109,7 +127,7 @@ func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int,
 			defer s.counting.Release(1)
 		}
 	}
-	if n := s.queueCount.take(); asleep && n > 0 && limit-n >= countedRoom*max(s.Host.Nodes, 1) {
+	if n := s.queueCount.take(); asleep && n > 0 && limit.most-n >= countedRoom*max(s.Host.Nodes, 1) {
 		return n, nil
 	}
 	counted := s.queueCount.begin()
@@ -120,9 +138,12 @@ func (s *session) countQueues(ctx context.Context, limit int, asleep bool) (int,
 	if asleep { // a count lasts only while every node marks the names of the streams that it makes
 		counted(n)
 	}
-	if n < limit {
+	if n < limit.most {
 		return n, nil
 	}
 	all, err := s.ListQueues(ctx)
-	return len(all), err
+	if limit.topics {
+		return dms.CountTopics(all), err
+	}
+	return len(all) - dms.CountTopics(all), err
 }

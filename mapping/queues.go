@@ -34,21 +34,30 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	// Whoever makes a queue again hears that it exists, whatever else is in the way.
 	refuse := func(err error) (dms.Queue, error) { return dms.Queue{}, cmp.Or(s.CheckNameFree(ctx, q.Name), err) }
 	asleep := b.madeAsleep != nil && b.madeAsleep()
-	existing, done, err := s.countBeforeMaking(ctx, limits.Limits.Queues, asleep)
+	limit := limitFor(q, limits.Limits)
+	if limit.topics {
+		if err := b.enableRouting(ctx, id); err != nil {
+			return dms.Queue{}, err
+		}
+	}
+	existing, done, err := s.countBeforeMaking(ctx, limit, asleep)
 	if err != nil {
 		return dms.Queue{}, err
 	}
 	defer done()
-	if !asleep { // JetStream limits the number of streams, and takes long to make one
+	if !asleep && !limits.PubSub { // JetStream limits the number of streams, and takes long to make one
 		done()
 	}
-	if existing >= limits.Limits.Queues {
+	if existing >= limit.most && limit.topics {
+		return refuse(errTopicLimit)
+	}
+	if existing >= limit.most {
 		return refuse(dms.Errorf(dms.QuotaExceeded, "the project may have at most %d queues; an operator can raise the limit with \"dms project update --queues\"", limits.Limits.Queues))
 	}
 	if b.crowded != nil && b.crowded() {
 		return refuse(project.ErrNoRoom)
 	}
-	if err := s.prepareHomes(ctx, existing); err != nil {
+	if err := s.prepareHomes(ctx, existing == 0 && !limit.topics); err != nil {
 		return dms.Queue{}, project.ToError(err)
 	}
 	if q.DeadLetters() {
@@ -107,11 +116,11 @@ func (s *session) makeAwake(ctx context.Context, id dms.QueueID, name string, co
 
 // prepareHomes makes the stream of journals with the first queue of a project. If there is no room for it, nobody could
 // consume.
-func (s *session) prepareHomes(ctx context.Context, queues int) error {
+func (s *session) prepareHomes(ctx context.Context, first bool) error {
 	if !s.b.Serving() {
 		return nil // earlier versions would not know it
 	}
-	if err := s.GroupsStore.Ensure(ctx); err != nil || queues > 0 {
+	if err := s.GroupsStore.Ensure(ctx); err != nil || !first {
 		return err
 	}
 	return s.NoteMigrated(ctx)
@@ -186,6 +195,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	if err != nil {
 		return err
 	}
+	s.drainTargets(ctx, dms.GroupRef{QueueRef: ref})
 	endHome := func() {
 		s.EndHome(ctx, &project.Queue{Queue: found})
 		s.Drop(ref.Queue)

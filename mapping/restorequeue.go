@@ -77,7 +77,10 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 		return nil, dms.Errorf(dms.BadManageBody, "stream %q is not a queue", from.Config.Name)
 	}
 	if q.Name != from.Name {
-		q.Name = from.Name
+		wasTopic := q.IsTopic()
+		if q.Name = from.Name; q.IsTopic() != wasTopic {
+			return nil, dms.Errorf(dms.BadQueueName, "the new name must start with %q if and only if the original is a topic", dms.TopicPrefix)
+		}
 		if err := q.Validate(); err != nil {
 			return nil, err
 		}
@@ -91,6 +94,10 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 	for i, g := range r.Record.Groups {
 		id := dms.NewGroupID()
 		r.Record.Groups[i].ID, r.groups[g.ID], r.result.Groups[g.Name] = id, id, id
+		if routing := g.Routing(); routing.Target != nil { // a copy must not replay its backlog into live queues unasked
+			routing.Target.Paused = true
+			r.Record.Groups[i].SetRouting(routing)
+		}
 		tokens = append(tokens, layout.GroupToken(g.ID), layout.GroupToken(id))
 	}
 	r.Record.Stream, r.Record.Restored = layout.Stream{Number: 1, First: 1}, nil
@@ -172,16 +179,24 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	existing, err := r.s.countQueues(ctx, p.Limits.Queues, false)
+	limit := limitFor(dms.NewQueue{Name: r.Name}, p.Limits)
+	if limit.topics || r.Record.HasRouting() {
+		if err := r.s.b.enableRouting(ctx, r.s.ID); err != nil {
+			return err
+		}
+	}
+	existing, err := r.s.countQueues(ctx, limit, false)
 	switch {
 	case err != nil:
 		return err
-	case existing >= p.Limits.Queues:
+	case existing >= limit.most && limit.topics:
+		return errTopicLimit
+	case existing >= limit.most:
 		return dms.Errorf(dms.QuotaExceeded, "the project has reached its limit of %d queues; an operator can raise the limit with \"dms project update --queues\"", p.Limits.Queues)
 	case r.s.b.crowded != nil && r.s.b.crowded():
 		return project.ErrNoRoom
 	}
-	return r.s.prepareHomes(ctx, existing)
+	return r.s.prepareHomes(ctx, existing == 0 && !limit.topics)
 }
 
 // rewrite changes a message of the old queue into one of the new queue, with the same message ID.

@@ -24,6 +24,9 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueC
 	if err != nil {
 		return dms.Queue{}, err
 	}
+	if q.IsTopic() && c.Keep != nil && *c.Keep != q.Keep {
+		return dms.Queue{}, dms.Errorf(dms.BadManageBody, "keep cannot be changed for a topic")
+	}
 	if c.MaxConsumeCount != nil && *c.MaxConsumeCount > 0 {
 		if err := s.DeadStore.Ensure(ctx); err != nil {
 			return dms.Queue{}, project.ToError(err)

@@ -29,7 +29,8 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 		if err != nil {
 			return err
 		}
-		if r.DeadLetter && !q.Settings(record).DeadLetters() { // the dead letter could be neither counted nor consumed
+		g := record.Find(ref.Group)
+		if r.DeadLetter && (g == nil || g.Target == nil) && !q.Settings(record).DeadLetters() { // the dead letter could be neither counted nor consumed
 			return dms.Errorf(dms.BadManageBody, "dead-lettering is disabled for this queue: enable it, or skip the message")
 		}
 		found, err := s.locateLive(ctx, q, &r)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/dms"
+
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 )
@@ -31,6 +33,7 @@ type Node struct {
 	Unreadable  []string // names of the records that the node cannot read
 	// Queue messages that the coordinators on this node have read, by path.
 	ReadByConsumer, ReadDirectly int64
+	Routing                      dms.RoutingTotals
 	// Tokens of identity providers that were remembered, and those that were verified.
 	TokensRecalled, TokensVerified int64
 	OlderKeys                      map[string]bool // by the id of a replaced sealing key: whether it is still needed
@@ -70,6 +73,9 @@ func (t *Telemetry) Node(read func() Node) error {
 	capacity := i.gauge("dms.node.requests.capacity", "", "Concurrent request limit, by class.")
 	refused := i.total("dms.node.requests.shed", "", "Requests rejected by the concurrency limit of the node or project.")
 	purgedEarly := i.total("dms.node.messages.purged_early", "", "Consumed messages deleted within their deduplication window because the project was nearly full.")
+	forwarded := i.total("dms.node.target.messages", "", "Messages of groups with a target, by result: delivered, filtered, dead_lettered, or discarded (the queue of an SNS subscription is missing).")
+	retried := i.total("dms.node.target.retries", "", "Failed attempts to deliver a batch to a target queue.")
+	tooCostly := i.total("dms.node.filter.over_limit", "", "Messages that passed a group's filter because they exceeded its cost limit.")
 	reads := i.total("dms.group.read.messages", "", "Queue messages read for all groups coordinated by this node, by path: consumer (the group's durable consumer) or direct (redeliveries, rereads and fallback). Exported by every node.")
 	tokens := i.total("dms.node.tokens", "", "Identity provider tokens checked, by whether they were cached or verified.")
 	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 it can be removed.")
@@ -124,6 +130,12 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(scrubbed, n.Scrubbed.Bytes)
 		o.ObserveInt64(reads, n.ReadByConsumer, with("path", "consumer"))
 		o.ObserveInt64(reads, n.ReadDirectly, with("path", "direct"))
+		o.ObserveInt64(forwarded, n.Routing.Delivered, with("result", "delivered"))
+		o.ObserveInt64(forwarded, n.Routing.Filtered, with("result", "filtered"))
+		o.ObserveInt64(forwarded, n.Routing.DeadLettered, with("result", "dead_lettered"))
+		o.ObserveInt64(forwarded, n.Routing.Discarded, with("result", "discarded"))
+		o.ObserveInt64(retried, n.Routing.FailedAttempts)
+		o.ObserveInt64(tooCostly, n.Routing.TooCostly)
 		o.ObserveInt64(purgedEarly, n.PurgedEarly)
 		o.ObserveInt64(tokens, n.TokensRecalled, with("from", "memory"))
 		o.ObserveInt64(tokens, n.TokensVerified, with("from", "signature"))

@@ -36,6 +36,8 @@ type Project struct {
 	Limits Limits
 	// BoundOnly admits only callers whose credentials are bound to a certificate.
 	BoundOnly bool
+	// PubSub is set, for good, before the project stores its first topic, filter or target.
+	PubSub bool
 }
 
 // Limits are what a project may use. They are checked before anything is stored.
@@ -47,6 +49,9 @@ type Limits struct {
 
 // MaxQueues is the highest queue limit of a project.
 const MaxQueues = 5000
+
+// MaxTopics is how many topics a project may have in addition to its queues.
+const MaxTopics = 500
 
 // NoRoomError is an ErrNoRoom that gives operators the sizes and the remedy.
 type NoRoomError struct{ Detail string }

@@ -21,6 +21,9 @@ const Format = 1
 // formatAside is the format of backups that contain layout.AsideStream. Earlier versions would lose its messages.
 const formatAside = 2
 
+// formatPubSub is the format of backups that may contain topics, filters or targets. Earlier versions would ignore them.
+const formatPubSub = 3
+
 const (
 	indexName = "backup.json"
 	// unfinishedName is the index of a backup that goes on.
@@ -47,6 +50,7 @@ type Project struct {
 	Name      string            `json:"name,omitempty"`
 	Limits    Limits            `json:"limits"`
 	BoundOnly bool              `json:"bound_only,omitempty"`
+	PubSub    bool              `json:"pub_sub,omitempty"`
 	Ended     time.Time         `json:"ended,omitzero"` // by the clock of the node; zero while the backup goes on
 	Streams   []*Stream         `json:"streams"`
 	// Settings are records of the service about the project: access keys and alarms, with secrets that are sealed.
@@ -136,7 +140,10 @@ func (x *Index) encode() []byte {
 	for _, p := range x.Projects {
 		p.revocations = x.Revocations
 		if slices.ContainsFunc(p.Streams, func(s *Stream) bool { return s.Config.Name == layout.AsideStream && s.Last > 0 }) {
-			x.Format = formatAside
+			x.Format = max(x.Format, formatAside)
+		}
+		if p.PubSub {
+			x.Format = formatPubSub
 		}
 	}
 	x.Sum = sum(streams.JSON(x))
@@ -148,8 +155,8 @@ func parseIndex(data []byte) (*Index, error) {
 	if err := json.Unmarshal(data, x); err != nil {
 		return nil, fmt.Errorf("the backup index is corrupt: %w", err)
 	}
-	if x.Format < 1 || x.Format > formatAside {
-		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, formatAside)
+	if x.Format < 1 || x.Format > formatPubSub {
+		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, formatPubSub)
 	}
 	var compact bytes.Buffer
 	if x.Sum != "" && (json.Compact(&compact, data) != nil || sum(bytes.Replace(compact.Bytes(), []byte(x.Sum), nil, 1)) != x.Sum) {

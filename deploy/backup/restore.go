@@ -128,11 +128,11 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 func (r *restoring) request(later []*Verified) RestoreRequest {
 	p := r.project
 	req := RestoreRequest{
-		Project: Project{ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, Ended: p.Ended},
+		Project: Project{ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Ended: p.Ended},
 		Bytes:   r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
 	}
 	for _, s := range r.streams {
-		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue {
+		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && !layout.IsTopicStream(s.Config) {
 			req.Queues++
 		}
 	}

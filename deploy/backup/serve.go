@@ -148,23 +148,32 @@ func projectOf(r *http.Request) (tenancy.ProjectID, error) {
 	return id, nil
 }
 
+// projectFor returns a project if a client that writes the given format can back it up.
+func (h *server) projectFor(id tenancy.ProjectID, format int) (Project, error) {
+	for _, p := range h.service.BackedUpProjects() {
+		switch {
+		case p.ID != id:
+		case p.PubSub && format < formatPubSub:
+			return p, dms.Errorf(dms.BadParameters, "the project uses topics, filters or targets; back it up with a newer version of dms")
+		default:
+			return p, nil
+		}
+	}
+	return Project{}, &dms.Error{Code: dms.ProjectNotFound}
+}
+
 // take answers with everything that a project stores.
 func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 	var asked struct {
-		Have map[string]uint64 `json:"have"`
+		Have   map[string]uint64 `json:"have"`
+		Format int               `json:"format"` // the newest that the client writes; earlier versions send none
 	}
 	id, err := readRequest(r, &asked)
 	if err != nil {
 		return err
 	}
-	var project Project
-	for _, p := range h.service.BackedUpProjects() {
-		if p.ID == id {
-			project = p
-		}
-	}
-	if project.ID == "" {
-		return &dms.Error{Code: dms.ProjectNotFound}
+	if _, err := h.projectFor(id, asked.Format); err != nil {
+		return err
 	}
 	h.log.LogAttrs(r.Context(), slog.LevelInfo, "backup started", slog.String("project", string(id)), slog.String("client", r.RemoteAddr))
 	h.record(r, ActionBackup, audit.Object{Project: id}, nil) // before any data leaves the node
@@ -172,6 +181,10 @@ func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 	all, err := h.service.Backup(r.Context(), id, asked.Have, out.take)
 	if err == nil {
 		err = out.flush()
+	}
+	var project Project
+	if err == nil {
+		project, err = h.projectFor(id, asked.Format) // it may have got its first target meanwhile
 	}
 	if err == nil {
 		project.Settings, err = h.service.Settings(r.Context(), id)

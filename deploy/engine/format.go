@@ -9,7 +9,7 @@ import (
 )
 
 // Format is the newest format of a data directory that this build reads. The cluster's records have a format too, which is
-// raised only when no node runs an older build. This build reads those up to FormatAside.
+// raised only when no node runs an older build. This build reads those up to FormatTargets.
 const Format = 3
 
 // FormatHomes is the format from which on the home of a queue serves its groups.
@@ -20,6 +20,9 @@ const FormatSleep = 3
 
 // FormatAside is the first format in which unsettled messages may be stored outside their queue's stream.
 const FormatAside = 4
+
+// FormatTargets is the first format with topics, and with filters and targets of consumer groups.
+const FormatTargets = 5
 
 // Version is the version of the embedded server.
 const Version = server.VERSION

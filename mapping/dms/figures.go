@@ -40,6 +40,9 @@ type GroupFigures struct {
 	BlockedSince time.Time // the earliest first delivery among those messages
 	LastFailure  time.Time // zero if unknown
 	DeadQueue    bool      // the backlog is the content of a dead-letter queue
+
+	HasTarget    bool // the coordinator delivers the messages; no consumer polls
+	TargetPaused bool
 }
 
 // Ready is the number of unsettled messages that are neither in flight nor delayed.

@@ -3,6 +3,8 @@ package dms
 import (
 	"strings"
 	"time"
+
+	"dms/tenancy"
 )
 
 // TopicPrefix starts the name of the queue that stores an SNS topic. No other queue name contains a colon.
@@ -10,15 +12,25 @@ const TopicPrefix = "topic:"
 
 // Limits of topics, filters and targets.
 const (
-	MaxTopics       = 500       // per project
-	MaxTargetGroups = 100       // per queue, in addition to the groups that consumers poll
-	MaxFilterPolicy = 16 << 10  // bytes of a subscription's filter policy
-	MaxRoutingBytes = 256 << 10 // of all groups of a queue, as stored
+	MaxTopics       = tenancy.MaxTopics // per project
+	MaxTargetGroups = 100               // per queue, in addition to the groups that consumers poll
+	MaxFilterPolicy = 16 << 10          // bytes of a subscription's filter policy
+	MaxRoutingBytes = 256 << 10         // of all groups of a queue, as stored
 	maxTopicName    = 256
 )
 
 // IsTopic reports whether the queue stores an SNS topic.
 func (q NewQueue) IsTopic() bool { return strings.HasPrefix(q.Name, TopicPrefix) }
+
+// CountTopics returns how many of the queues are topics.
+func CountTopics(queues []Queue) (n int) {
+	for _, q := range queues {
+		if q.IsTopic() {
+			n++
+		}
+	}
+	return n
+}
 
 // Destination is a queue that receives copies. The zero value is none.
 type Destination struct {
@@ -74,3 +86,26 @@ type Subscription interface {
 
 // SubscriptionCompiler builds a Subscription from GroupTarget.SNS.
 type SubscriptionCompiler func(group GroupRef, topic Mode, attributes map[string]string) (Subscription, error)
+
+// CheckQueue returns why a queue cannot receive the target's copies from source, or nil.
+func (t *GroupTarget) CheckQueue(source, to Queue) error {
+	switch {
+	case to.Ref == source.Ref:
+		return Errorf(BadManageBody, "a queue cannot be its own target")
+	case to.IsTopic():
+		return Errorf(BadManageBody, "a topic cannot be a target")
+	case t.IsSubscription() && source.Mode != FIFO && to.Mode == FIFO:
+		return Errorf(BadManageBody, "a FIFO queue cannot receive messages from a standard topic")
+	}
+	return nil
+}
+
+// RoutingTotals counts what the coordinators of a node have done since it started.
+type RoutingTotals struct {
+	Delivered, Filtered, Discarded, DeadLettered int64 // messages of groups with a target
+	FailedAttempts                               int64 // batches that had to be retried
+	TooCostly                                    int64 // messages that passed a filter because they exceeded its cost limit
+}
+
+// ErrNoTargetQueue rejects a destination that does not exist, or that the caller may not see.
+var ErrNoTargetQueue = Errorf(BadManageBody, "the target queue does not exist")

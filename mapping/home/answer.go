@@ -51,6 +51,7 @@ var answerers = map[string]func(*Home, *nats.Msg, func(any, error)){
 	toConfirmReached.name: answerer(toConfirmReached), ToMove.name: answerer(ToMove), ToTellProgress.name: answerer(ToTellProgress), ToHold.name: answerer(ToHold), toEnd.name: answerer(toEnd), ToUse.name: answerer(ToUse), ToDelay.name: answerer(ToDelay),
 	toTellExtent.name: answerer(toTellExtent),
 	ToWithdraw.name:   answerer(ToWithdraw), ToListBlocked.name: answerer(ToListBlocked),
+	toSyncRoutes.name: answerer(toSyncRoutes), toReportTargets.name: answerer(toReportTargets),
 }
 
 func answerer[Q, A any](t topic[Q, A]) func(*Home, *nats.Msg, func(any, error)) {
@@ -169,6 +170,9 @@ func (h *Home) announce(last uint64) {
 	if h.endedBy != nil {
 		return
 	}
+	if h.Q.IsTopic() && len(h.changed) == 0 {
+		h.wakeWriter() // which starts the removal of messages without subscribers
+	}
 	for _, g := range h.groups {
 		if last == 0 {
 			g.newMessages(dms.Live)
@@ -188,7 +192,10 @@ func (s *Homes) TellStored(queue dms.QueueID, out []*project.Outgoing) {
 	last := project.LastSequence(out)
 	if h := s.HomeOf(queue); h != nil {
 		h.announce(last)
-	} else if s.n.otherNodes != nil {
+		return
+	}
+	s.summon(queue, last)
+	if s.n.otherNodes != nil {
 		_ = s.n.otherNodes.Conn.Publish(sentPrefix+layout.QueueToken(queue), strconv.AppendUint(nil, last, 10)) // the home also checks periodically
 	}
 }

@@ -41,6 +41,7 @@ type homeSearch struct {
 	turn      streams.Turn
 	node      atomic.Value // a string: the home when it was last looked for; empty is unknown
 	opensHere atomic.Bool  // this node is just becoming the home
+	summons   summons
 }
 
 func (o *homeSearch) found() string {

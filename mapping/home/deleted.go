@@ -44,6 +44,7 @@ func (h *Home) ForgetGroups(deleted []dms.GroupID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, id := range deleted {
+		h.noteDeleted(id)
 		if g := h.groups[id]; g != nil {
 			if g.feed != nil { // it may have recreated the consumer since the deletion
 				h.s.DeleteDurable(g.ref)

@@ -228,6 +228,10 @@ func (f *feed) position() error {
 
 // receive passes deliveries to the line.
 func (f *feed) receive(p *puller, got pulled) {
+	rejected, err := f.v.filterRead(got.messages)
+	if err != nil { // a direct read reports it
+		got = pulled{ended: true, failed: true}
+	}
 	h := f.v.g.h
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -238,7 +242,7 @@ func (f *feed) receive(p *puller, got pulled) {
 		f.pulledAt, f.tooLarge = time.Time{}, got.tooLarge
 	}
 	if len(got.messages) > 0 {
-		f.accept(got)
+		f.accept(got, rejected)
 	}
 	if f.late = got.failed; got.failed {
 		f.exists, f.refused = false, true
@@ -250,7 +254,7 @@ func (f *feed) receive(p *puller, got pulled) {
 }
 
 // accept reads the messages into the line, up to the first gap.
-func (f *feed) accept(got pulled) {
+func (f *feed) accept(got pulled, rejected map[uint64]bool) {
 	v, now := f.v, time.Now()
 	last := got.messages[len(got.messages)-1].Seq
 	f.next, f.acks.delivery = last+1, got.delivery
@@ -269,7 +273,7 @@ func (f *feed) accept(got pulled) {
 	if len(fresh) == 0 {
 		return
 	}
-	v.g.admit(v, fresh, now)
+	v.g.admit(v, fresh, rejected, now)
 	f.s.n.readByConsumer.Add(int64(len(fresh)))
 	v.g.h.noteChange(v)
 	// An announcement without a sequence is only answered by a direct read.

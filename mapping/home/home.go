@@ -37,6 +37,8 @@ type Home struct {
 
 	space space
 
+	deletedAt map[dms.GroupID]time.Time // see noteDeleted
+
 	// Delayed messages, see movedelayed.go.
 	movesDelayed bool      // moveDelayed runs
 	dueFrom      time.Time // when the first is due of those that were announced since the last look
@@ -107,6 +109,9 @@ func (h *Home) open(ctx context.Context, last page, seq uint64) error {
 		}
 		all.Go(func() (err error) { // not before: it must have each group that the journal has
 			record, err = h.s.FreshRecord(asking, h.Q)
+			if err == nil && (h.Q.IsTopic() || record.HasRouting()) { // an outdated filter would skip messages for good
+				record, err = h.s.LatestRecord(asking, h.Q)
+			}
 			return err
 		})
 		pages, err = h.journal.takeOver(asking, seq > 0 && !last.Ended)
@@ -129,6 +134,7 @@ func (h *Home) open(ctx context.Context, last page, seq uint64) error {
 	}
 	h.wakeWriter() // which resumes the removal of settled messages
 	h.subscribeSent(h.base)
+	h.ApplyRoutes(record)
 	h.s.Spawn(h.lookForDelayed)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -218,12 +224,7 @@ func (h *Home) whenStored(f func(error)) {
 	h.wakeWriter()
 }
 
-func (h *Home) wakeWriter() {
-	select {
-	case h.writeBell <- struct{}{}:
-	default: // it rings already
-	}
-}
+func (h *Home) wakeWriter() { ring(h.writeBell) }
 
 // noteChange has the operations of a line stored within storeWithin. The caller holds h.mu.
 func (h *Home) noteChange(v *bufferedLine) {
@@ -346,12 +347,15 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	return lines, waiting, like, due
 }
 
-// anyOut reports whether messages are handed out, delayed, or have to be dead-lettered or deleted. The caller holds h.mu.
+// anyOut reports whether messages are handed out, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
 func (h *Home) anyOut() bool {
 	if h.movesDelayed || h.space.pending() {
 		return true
 	}
 	for _, g := range h.groups {
+		if g.forwarder != nil && g.forwarder.running {
+			return true
+		}
 		for _, v := range g.lines {
 			if v.Out() > 0 || len(v.FirstDying(1)) > 0 {
 				return true

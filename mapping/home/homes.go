@@ -11,6 +11,8 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Homes are the homes on this node of one project's queues.
@@ -21,6 +23,11 @@ type Homes struct {
 	reached  reachTracker
 	migrated atomic.Bool // nothing is left to take over from earlier versions
 
+	forwarding, retrying *semaphore.Weighted // see projectSlots
+	// Request handlers lead to these, and they send requests. Calling the methods directly would be an initialization cycle.
+	summon  func(dms.QueueID, uint64)
+	forward func(*forwarder)
+
 	mu       sync.Mutex
 	all      map[dms.QueueID]*Home
 	searches map[dms.QueueID]*homeSearch
@@ -30,6 +37,8 @@ func New(n *Node, p *project.Project) *Homes {
 	s := &Homes{Project: p, n: n, all: make(map[dms.QueueID]*Home), searches: make(map[dms.QueueID]*homeSearch)}
 	s.Dropped = s.queueDropped
 	s.reached.s = s
+	s.summon, s.forward = s.summonCoordinator, (*forwarder).run
+	s.forwarding, s.retrying = semaphore.NewWeighted(projectSlots), semaphore.NewWeighted(retrySlots)
 	return s
 }
 

@@ -13,6 +13,7 @@ import (
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/semaphore"
 )
 
 // Node is what all homes on one node have in common, and the connection to the other nodes.
@@ -33,6 +34,11 @@ type Node struct {
 	creating                     chan struct{} // one element for each consumer that is being created
 	readByConsumer, readDirectly atomic.Int64
 
+	// CompileSubscription must be set before the first coordinator starts. Without it, subscriptions deliver nothing.
+	CompileSubscription dms.SubscriptionCompiler
+	forwarding          *semaphore.Weighted // see nodeSlots
+	routed              routeCounts
+
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*Homes // that are open
 	others   map[string]homeCount         // nodes, by their keys
@@ -45,6 +51,7 @@ func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]homeCount)}
 	n.lives = make(map[string]*life)
 	n.creating = make(chan struct{}, createsAtOnce)
+	n.forwarding = semaphore.NewWeighted(nodeSlots)
 	rand.Read(n.Key[:])
 	return n, n.startAnswering(toNodes)
 }

@@ -32,6 +32,9 @@ type ConsumeRequest struct {
 	Start    uint64        `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
 	// Check asks only what has become of the poll. It must not begin anew: its answer may be on the way, and nobody would wait for another.
 	Check bool `json:"check,omitempty"`
+	// Filter and Revision are from the sender's record, which the coordinator may not have seen yet.
+	Filter   string `json:"filter,omitempty"`
+	Revision uint32 `json:"revision,omitempty"`
 
 	until time.Time       // on the node that asks: when the poll ends
 	asker context.Context // at the home: ends when the node that asks is gone; nil is this node

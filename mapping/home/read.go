@@ -101,11 +101,15 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
 	var got []streams.Message
+	var rejected map[uint64]bool
+	revision := g.revision()
 	err := h.unlocked(func(ctx context.Context) (err error) {
-		got, err = h.readOn(ctx, v, from, limit)
+		if got, err = h.readOn(ctx, v, from, limit); err == nil {
+			rejected, err = v.filterRead(got)
+		}
 		return err
 	})
-	if err != nil || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
+	if err != nil || g.revision() != revision || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
 		return err
 	}
 	v.lastRead, v.readLittle = begun, len(got) < limit && sizeOf(got) < dms.MaxMessageSize/2
@@ -118,7 +122,7 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	if v.kind == dms.Live && g.feed != nil {
 		g.feed.noteDirect(got)
 	}
-	g.admit(v, got, begun)
+	g.admit(v, got, rejected, begun)
 	if len(got) == 0 && v.ReadFrom() == from {
 		return g.skipUnreadExpired(v)
 	}
@@ -140,13 +144,13 @@ func (v *bufferedLine) countDirect(messages int) {
 }
 
 // admit adds the next messages of the stream to the line and its cache.
-func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, begun time.Time) {
+func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, rejected map[uint64]bool, begun time.Time) {
 	if v.kind == dms.Live && g.h.Q.Mode == dms.FIFO {
 		g.h.lastKey.noteAll(got)
 	}
 	g.applySettings(v)
 	for _, f := range got {
-		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f), v.dueOf(f, begun))
+		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f) && !rejected[f.Seq], v.dueOf(f, begun))
 	}
 	v.cache(got)
 	if v.refillFrom != 0 { // the room is needed for earlier messages

@@ -67,7 +67,7 @@ func (h *Home) runRounds() {
 		for _, step := range []func(context.Context) error{
 			func(ctx context.Context) error { return h.removeSettled(ctx, h.settledByAll(), copied{}) },
 			func(ctx context.Context) (err error) { pinned, err = h.setAside(ctx); return err },
-			h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeRedriven,
+			h.removeUnsubscribed, h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeRedriven,
 		} {
 			ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
 			failed = errors.Join(failed, step(ctx))

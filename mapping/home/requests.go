@@ -34,6 +34,7 @@ func (h *Home) consume(want ConsumeRequest, answer func(Granted, error)) {
 	defer h.mu.Unlock()
 	g := h.group(want.Group)
 	g.hasRedriven = g.hasRedriven || want.Redriven
+	g.setRoute(want.Revision, dms.Routing{Filter: want.Filter})
 	if want.SQS && !g.forSQS {
 		g.serveSQS()
 	}
@@ -342,7 +343,7 @@ func (h *Home) progress(l ProgressRequest, answer func(Progress, error)) {
 	v := g.line(l.Kind)
 	tell := func() {
 		out := Progress{
-			Begun: v.Begun(), Gen: v.Gen(), Floor: v.Floor(), Done: v.DoneFrom(l.First), Read: v.ReadFrom() - 1, Waiting: len(g.polls[dms.Live]),
+			Begun: v.Begun(), Gen: v.Gen(), Floor: v.Floor(), Done: v.DoneFrom(l.First), Read: v.ReadFrom() - 1, Waiting: g.waitingConsumers(),
 		}
 		out.Known, out.Out = v.KnownFrom(l.First)
 		if g.forSQS { // whose clients know hidden messages as in flight

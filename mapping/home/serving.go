@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"dms/mapping/dms"
@@ -35,6 +36,9 @@ type servedGroup struct {
 	timer       *time.Timer
 	cached      int         // bytes, see budget.go
 	sweeper     *time.Timer // nil while no sweep is scheduled
+
+	route     atomic.Pointer[route] // nil without a filter or target; also read without Home.mu
+	forwarder *forwarder            // nil without a target
 }
 
 func journalName(id dms.GroupID, kind dms.Kind) string {
@@ -103,7 +107,11 @@ func (g *servedGroup) applySettings(v *bufferedLine) {
 		v.retention = kept
 		v.doubtRetention()
 	}
-	if v.kind != dms.Dead {
+	switch {
+	case v.kind == dms.Dead:
+	case g.forwarder != nil: // which fails a message only if it can never be delivered
+		v.SetLimit(1)
+	default:
 		v.SetLimit(g.h.Q.MaxConsume())
 	}
 	if v.kind == dms.Live {
@@ -156,6 +164,7 @@ func (g *servedGroup) serve() {
 	}
 	g.evict()
 	g.pullForPolls()
+	g.startForwarding()
 	g.setTimer(now)
 }
 
@@ -185,7 +194,7 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 		deadline := now.Add(p.want.AckWait).UnixMilli()
 		v.Lease(p.want.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p.want.id(), deadline)
-		if v.kind == dms.Live && g.h.Q.Mode == dms.Normal && g.h.isSole(now) && !g.h.writesThrough() {
+		if v.kind == dms.Live && (g.h.Q.Mode == dms.Normal || g.forwarder != nil) && g.h.isSole(now) && !g.h.writesThrough() {
 			g.h.noteChange(v) // should it be lost, the messages come again
 			p.answer(out, nil)
 		} else {
@@ -318,16 +327,23 @@ func (g *servedGroup) newMessages(kinds ...dms.Kind) {
 			v.endSeen = time.Time{}
 		}
 	}
+	if g.forwarder != nil {
+		ring(g.forwarder.arrived)
+		g.startForwarding()
+	}
 	if g.hasPolls() {
 		g.serve()
 	}
 }
 
-// hasPolls reports whether polls wait.
-func (g *servedGroup) hasPolls() bool { return len(g.polls[dms.Live])+len(g.polls[dms.Dead]) > 0 }
+// hasPolls reports whether polls of clients wait.
+func (g *servedGroup) hasPolls() bool { return g.waitingConsumers()+len(g.polls[dms.Dead]) > 0 }
 
 // endPolls answers all polls with an error, closes the feed and frees the cache.
 func (g *servedGroup) endPolls(err error) {
+	if g.forwarder != nil {
+		g.forwarder.cancel()
+	}
 	g.closeFeed()
 	for _, v := range g.lines {
 		v.dropBodies()

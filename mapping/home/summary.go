@@ -34,7 +34,7 @@ func (h *Home) Summaries(first uint64) (all []GroupSummary) {
 	defer h.mu.Unlock()
 	h.letGoIfReplaced()
 	for id, g := range h.groups {
-		one := GroupSummary{ID: id, Waiting: len(g.polls[dms.Live]), Activity: g.activity(h.space.extent.firstSeq(first))}
+		one := GroupSummary{ID: id, Waiting: g.waitingConsumers(), Activity: g.activity(h.space.extent.firstSeq(first))}
 		for kind, to := range map[dms.Kind]*LineSummary{dms.Live: &one.Live, dms.Dead: &one.Dead, dms.Redriven: &one.Redriven} {
 			v := g.lines[kind]
 			if v == nil || !v.Begun() {

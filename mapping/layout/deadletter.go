@@ -31,7 +31,7 @@ func (l Letter) InQueue(target dms.QueueID, from string, m streams.Message) (let
 	letter.Subject = MessageSubject(target, SubjectLabels(m.Subject))
 	letter.Header.Del(jetstream.ExpectedLastSubjSeqHeader)
 	letter.Header.Set(headerDeadFrom, from)
-	for _, name := range [...]string{HeaderTrace, HeaderKey} {
+	for _, name := range [...]string{HeaderTrace, HeaderKey, HeaderForwarded} {
 		if value := m.Header[name]; len(value) == 1 {
 			letter.Header[name] = value
 		}

@@ -75,7 +75,7 @@ func NewDueMessage(f streams.Message) (*DueMessage, error) {
 // InQueue is the message as the queue stores it.
 func (d *DueMessage) InQueue() *nats.Msg {
 	m := &nats.Msg{Subject: d.Header.Get(HeaderSubject), Data: d.Payload, Header: nats.Header{jetstream.MsgIDHeader: {d.Header.Get(HeaderID)}}}
-	for _, name := range [...]string{HeaderTrace, HeaderKey} {
+	for _, name := range [...]string{HeaderTrace, HeaderKey, HeaderForwarded} {
 		if value := d.Header[name]; len(value) == 1 {
 			m.Header[name] = value
 		}

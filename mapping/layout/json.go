@@ -50,3 +50,17 @@ type plainUser User
 
 func (u *User) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainUser)(u), &u.Members) }
 func (u User) MarshalJSON() ([]byte, error)  { return stored.Write(plainUser(u), u.Members) }
+
+type plainTarget Target
+
+func (t *Target) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainTarget)(t), &t.Members) }
+func (t Target) MarshalJSON() ([]byte, error)  { return stored.Write(plainTarget(t), t.Members) }
+
+type plainDestination Destination
+
+func (d *Destination) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainDestination)(d), &d.Members)
+}
+func (d Destination) MarshalJSON() ([]byte, error) {
+	return stored.Write(plainDestination(d), d.Members)
+}

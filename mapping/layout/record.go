@@ -123,6 +123,10 @@ type Group struct {
 	Redriven bool `json:"again,omitempty"`
 	// SQS says that SQS clients receive from the group: each message counts by itself.
 	SQS bool `json:"sqs,omitempty"`
+	// Revision counts the changes of Filter and Target, so that a coordinator never goes back to older ones.
+	Revision uint32  `json:"revision,omitempty"`
+	Filter   string  `json:"filter,omitempty"`
+	Target   *Target `json:"target,omitempty"`
 
 	stored.Members `json:"-"`
 }
@@ -137,7 +141,7 @@ func (r *Record) Find(id dms.GroupID) *Group {
 }
 
 // AddGroups adds all groups or none. One that is there already with the same id stays as it is, so that the change can be
-// repeated.
+// repeated. Groups with a target do not count towards limit.
 func (r *Record) AddGroups(groups []Group, limit int) error {
 	added := slices.Clone(r.Groups)
 	for _, g := range groups {
@@ -151,7 +155,11 @@ func (r *Record) AddGroups(groups []Group, limit int) error {
 		}
 		added = append(added, g)
 	}
-	if len(added) > limit {
+	targets := countTargets(added)
+	if targets > dms.MaxTargetGroups {
+		return dms.Errorf(dms.TooManyGroups, "a queue may have at most %d consumer groups with a target", dms.MaxTargetGroups)
+	}
+	if len(added)-targets > limit && countTargets(groups) < len(groups) {
 		return dms.Errorf(dms.TooManyGroups, "a queue may have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", limit)
 	}
 	r.Groups = added

@@ -11,14 +11,16 @@ import (
 // announcement may be lost, so what was heard may be old: a write names its revision, and is refused then.
 
 const (
-	mostAnnounced = 1024 // records of a project
-	announcedFor  = time.Minute
+	mostAnnounced  = 1024    // records of a project
+	announcedBytes = 4 << 20 // of their values
+	announcedFor   = time.Minute
 )
 
 // announced are the records of queues that have changed lately.
 type announced struct {
 	mu      sync.Mutex
 	last    map[dms.QueueID]announcement
+	bytes   int    // of the values in last
 	newest  uint64 // revision that was heard
 	dropped uint64 // no announcement that had to make room is newer
 }
@@ -35,8 +37,8 @@ func (a *announced) hear(id dms.QueueID, value []byte, revision uint64) {
 	if revision <= a.last[id].revision {
 		return
 	}
-	if a.last == nil || len(a.last) >= mostAnnounced {
-		a.last, a.dropped = make(map[dms.QueueID]announcement), a.newest
+	if a.bytes += len(value) - len(a.last[id].value); a.last == nil || len(a.last) >= mostAnnounced || a.bytes > announcedBytes {
+		a.last, a.dropped, a.bytes = make(map[dms.QueueID]announcement), a.newest, len(value)
 	}
 	a.last[id], a.newest = announcement{value, revision, time.Now()}, max(a.newest, revision)
 }

@@ -108,7 +108,7 @@ func (q *Queue) Settings(r *layout.Record) dms.Queue {
 // Learn takes over the attributes from the queue's record.
 func (q *Queue) Learn(r *layout.Record) {
 	now := q.Settings(r)
-	q.hadLimit.Store(q.MaxConsumeCount > 0 || r.Attributes.MaxConsume != nil)
+	q.hadLimit.Store(q.MaxConsumeCount > 0 || r.Attributes.MaxConsume != nil || r.HasTargets())
 	q.most.Store(int64(now.MaxConsumeCount))
 	q.KeptFor.Store(int64(now.Retention))
 	q.Trims.Store(now.Keep == dms.KeepUnread)

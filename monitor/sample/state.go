@@ -20,6 +20,8 @@ const (
 	failingMessage
 	notAcknowledging
 	noConsumer
+	targetFailing
+	targetPaused
 )
 
 var conditions = map[condition]Status{
@@ -30,6 +32,8 @@ var conditions = map[condition]Status{
 	failingMessage:   {State: "blocked", Reason: "failing_message"},
 	notAcknowledging: {State: "stuck", Reason: "not_acknowledging"},
 	noConsumer:       {State: "stuck", Reason: "no_consumer"},
+	targetFailing:    {State: "stuck", Reason: "target_failing"},
+	targetPaused:     {State: "stuck", Reason: "target_paused"},
 }
 
 // Status is the state of a consumer group.
@@ -88,6 +92,9 @@ func expectsProgress(at time.Time, g dms.GroupFigures, threshold time.Duration) 
 	if g.Available == 0 || g.DeadQueue {
 		return false
 	}
+	if g.HasTarget && g.Outstanding > 0 { // storing a copy is never a long job
+		return true
+	}
 	return g.Ready() > 0 && !g.KeysBusy || g.Retrying > 0 || at.Sub(g.LastFailure) < threshold/2
 }
 
@@ -117,6 +124,10 @@ func (k *track) condition(at time.Time, g dms.GroupFigures, threshold time.Durat
 	switch {
 	case g.DeadQueue && g.Available > 0:
 		return deadLetterQueue, k.state.deadSince
+	case stuck && g.TargetPaused:
+		return targetPaused, k.settles
+	case stuck && g.HasTarget:
+		return targetFailing, k.settles
 	case stuck && g.Outstanding == 0 && at.Sub(k.state.polled) >= threshold:
 		return noConsumer, k.settles
 	case g.BlockedKeys > 0 && at.Sub(g.BlockedSince) >= threshold:

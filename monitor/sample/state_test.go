@@ -25,6 +25,8 @@ func TestGroupStates(t *testing.T) {
 		"slow consumer":     {backlog: func(i int64) int64 { return 20 * i }, traffic: working, reason: "backlog_growing"},
 		"dead consumer":     {backlog: func(i int64) int64 { return 20 * i }, reason: "no_consumer", stuck: true},
 		"timeouts":          {group: figures{Available: 1, Outstanding: 1, Retrying: 1}, traffic: polling, reason: "not_acknowledging", stuck: true},
+		"failing target":    {group: figures{Available: 1, Outstanding: 1, HasTarget: true}, reason: "target_failing", stuck: true},
+		"paused target":     {group: figures{Available: 1, HasTarget: true, TargetPaused: true}, reason: "target_paused", stuck: true},
 		"blocked key":       {group: figures{Available: 25, BlockedKeys: 1, BlockedSince: start()}, traffic: working, reason: "failing_message"},
 		"dead letters":      {group: figures{DeadWaiting: 2}, reason: "has_dead_letters"},
 		"dead-letter queue": {group: figures{Available: 12, DeadWaiting: 12, DeadQueue: true}, reason: "dead_letter_queue"},

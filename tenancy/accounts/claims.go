@@ -91,6 +91,10 @@ func (a *Accounts) claims(p tenancy.Project, k accountKeys) (*jwt.AccountClaims,
 	if err != nil {
 		return nil, fmt.Errorf("read account signing key: %w", err)
 	}
+	maxStreams := p.Limits.Queues + serviceStreams
+	if p.PubSub {
+		maxStreams += tenancy.MaxTopics
+	}
 	c := jwt.NewAccountClaims(k.public)
 	c.Name = string(p.ID)
 	c.Limits = jwt.OperatorLimits{
@@ -101,7 +105,7 @@ func (a *Accounts) claims(p tenancy.Project, k accountKeys) (*jwt.AccountClaims,
 		JetStreamTieredLimits: jwt.JetStreamTieredLimits{
 			"R3": {
 				DiskStorage: p.Limits.Footprint(),
-				Streams:     int64(p.Limits.Queues + serviceStreams),
+				Streams:     int64(maxStreams),
 				Consumer:    consumersPerStream, MaxAckPending: maxAckPending,
 			},
 			// Watches and ordered consumers always have one replica, also on a replicated stream. This

@@ -53,6 +53,7 @@ type Object struct {
 
 	Destination string   `json:"destination,omitempty"` // of moved messages: a queue ID, or "sources"
 	Attributes  []string `json:"attributes,omitempty"`  // SQS attributes that were set, each as a clipped "name=value"
+	Targets     []string `json:"targets,omitempty"`     // IDs of the queues that the groups deliver to
 }
 
 // Count is the number of calls of one kind. An empty field stands for several values.

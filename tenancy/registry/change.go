@@ -126,6 +126,7 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 		rec = *e.rec
 	}
 	rec.Name, rec.Limits = p.Name, rec.Limits.as(p.Limits)
+	rec.Limits.PubSub = rec.Limits.PubSub || p.PubSub
 	written, err := r.write(ctx, p.ID, e.revision, rec)
 	if err != nil {
 		return err
@@ -170,6 +171,7 @@ func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (e
 			applied = *rec.Applied // with what a newer version has applied
 		}
 		applied = applied.as(rec.Limits.known())
+		applied.PubSub = rec.Limits.PubSub
 		rec.Applied, rec.Layout = &applied, tenancy.Layout
 		done, err := r.write(ctx, id, e.revision, rec)
 		if err == nil {

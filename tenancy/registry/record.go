@@ -38,6 +38,7 @@ type limits struct {
 	Queues         int   `json:"queues"`
 	GroupsPerQueue int   `json:"groups_per_queue"`
 	StoredBytes    int64 `json:"stored_bytes"`
+	PubSub         bool  `json:"pub_sub,omitempty"` // of tenancy.Project; it raises the limit on streams
 
 	stored.Members `json:"-"`
 }
@@ -87,16 +88,18 @@ func (e entry) settled() bool {
 }
 
 // fits reports whether the storage has the limits that the project is to have.
-func (e entry) fits() bool { return e.usable() && e.rec.Applied.known() == e.rec.Limits.known() }
+func (e entry) fits() bool {
+	return e.usable() && e.rec.Applied.known() == e.rec.Limits.known() && e.rec.Applied.PubSub == e.rec.Limits.PubSub
+}
 
 // project returns the project with the limits that it has now.
 func (e entry) project(id tenancy.ProjectID) tenancy.Project {
-	return tenancy.Project{ID: id, Name: e.rec.Name, Limits: e.rec.Applied.known(), BoundOnly: e.rec.BoundOnly}
+	return tenancy.Project{ID: id, Name: e.rec.Name, Limits: e.rec.Applied.known(), BoundOnly: e.rec.BoundOnly, PubSub: e.rec.Applied.PubSub}
 }
 
 // wanted returns the project with the limits that it is to have.
 func (e entry) wanted(id tenancy.ProjectID) tenancy.Project {
-	return tenancy.Project{ID: id, Name: e.rec.Name, Limits: e.rec.Limits.known(), BoundOnly: e.rec.BoundOnly}
+	return tenancy.Project{ID: id, Name: e.rec.Name, Limits: e.rec.Limits.known(), BoundOnly: e.rec.BoundOnly, PubSub: e.rec.Limits.PubSub}
 }
 
 // footprint returns the most bytes that the project may hold, before or after a change of its

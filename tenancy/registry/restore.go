@@ -75,6 +75,8 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 			rec = *e.rec
 		}
 		rec.Name, rec.Limits, rec.BoundOnly, rec.Applied = p.Name, rec.Limits.as(p.Limits), p.BoundOnly, nil
+		p.PubSub = p.PubSub || rec.Limits.PubSub
+		rec.Limits.PubSub = p.PubSub
 		rec.Restoring, rec.RestoreID, rec.Kept = true, rand.Text(), kept
 		closed, err := r.write(ctx, id, e.revision, rec)
 		if err != nil {

@@ -1,0 +1,158 @@
+package home
+
+import (
+	"context"
+	"maps"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+)
+
+// How a coordinator learns filters and targets. Record announcements can be lost, so every change is also sent as a request.
+
+var (
+	toSyncRoutes    = topic[syncRequest, RouteReport]{"routes", (*Home).syncRoutes, false}
+	toReportTargets = topic[struct{}, RouteReport]{"targets", (*Home).reportTargets, false}
+)
+
+type syncRequest struct {
+	Revisions map[dms.GroupID]uint32 `json:"revisions"` // in the sender's record
+	Last      uint64                 `json:"last"`      // messages are stored up to this sequence; 0 if unknown
+}
+
+// RouteReport is a coordinator's progress with the targets of its queue.
+type RouteReport struct {
+	Targets map[dms.GroupID]TargetReport `json:"targets"`
+	Removed uint64                       `json:"removed"` // see Extent
+}
+
+// TargetReport is the progress of one group.
+type TargetReport struct {
+	Status dms.TargetStatus `json:"status"`
+	Behind bool             `json:"behind"` // it is not paused, and may have undelivered messages up to the requested sequence
+}
+
+// SyncRoutes starts the queue's coordinator if necessary, and returns once that applies r or a later record. It also announces messages
+// up to last, which is 0 if unknown.
+func (s *Homes) SyncRoutes(ctx context.Context, q *project.Queue, r *layout.Record, last uint64) (RouteReport, error) {
+	req := syncRequest{Revisions: make(map[dms.GroupID]uint32), Last: last}
+	for _, g := range r.Groups {
+		if g.Revision > 0 {
+			req.Revisions[g.ID] = g.Revision
+		}
+	}
+	return Ask(ctx, s, q, toSyncRoutes, req)
+}
+
+func (h *Home) syncRoutes(req syncRequest, answer func(RouteReport, error)) {
+	finish := func() {
+		h.announce(req.Last)
+		if err := h.lockOpen(); err != nil {
+			answer(RouteReport{}, err)
+			return
+		}
+		defer h.mu.Unlock()
+		report := h.routeReport(req.Last)
+		h.mustWrite = h.mustWrite || !h.isSole(time.Now()) // a replaced coordinator must not confirm
+		h.whenStored(func(err error) { answer(report, err) })
+	}
+	if maps.Equal(h.revisions(), req.Revisions) {
+		finish()
+		return
+	}
+	h.s.Spawn(func() {
+		ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
+		defer cancel()
+		r, err := h.s.LatestRecord(ctx, h.Q)
+		if err == nil {
+			h.ApplyRoutes(r)
+			err = h.ForgetDeleted(ctx, r)
+		}
+		if err != nil {
+			answer(RouteReport{}, err)
+			return
+		}
+		finish()
+	})
+}
+
+func (h *Home) revisions() map[dms.GroupID]uint32 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := make(map[dms.GroupID]uint32)
+	for id, g := range h.groups {
+		if revision := g.revision(); revision > 0 {
+			all[id] = revision
+		}
+	}
+	return all
+}
+
+// ApplyRoutes applies the filters and targets of a record, except those that are known to be outdated.
+func (h *Home) ApplyRoutes(r *layout.Record) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, stored := range r.Groups {
+		if _, deleted := h.deletedAt[stored.ID]; deleted || stored.Revision == 0 || h.endedBy != nil {
+			continue
+		}
+		g := h.group(stored.ID)
+		g.hasRedriven = g.hasRedriven || stored.Redriven
+		if !g.setRoute(stored.Revision, stored.Routing()) || stored.Target == nil {
+			continue
+		}
+		if g.forwarder == nil {
+			g.addForwarder(stored.Start)
+		}
+		ring(g.forwarder.reconfigured)
+		g.newMessages(dms.Live, dms.Redriven)
+	}
+}
+
+// rememberDeletedFor is much longer than a record can be outdated.
+const rememberDeletedFor = 10 * time.Minute
+
+// noteDeleted keeps an outdated record from reviving a group, which would deliver its messages again. The caller holds h.mu.
+func (h *Home) noteDeleted(id dms.GroupID) {
+	if h.deletedAt == nil {
+		h.deletedAt = make(map[dms.GroupID]time.Time)
+	}
+	maps.DeleteFunc(h.deletedAt, func(_ dms.GroupID, at time.Time) bool { return time.Since(at) > rememberDeletedFor })
+	h.deletedAt[id] = time.Now()
+}
+
+// routeReport needs h.mu.
+func (h *Home) routeReport(last uint64) RouteReport {
+	report := RouteReport{Targets: make(map[dms.GroupID]TargetReport), Removed: h.space.extent.Removed}
+	for id, g := range h.groups {
+		if f := g.forwarder; f != nil {
+			behind := g.line(dms.Live).Floor() < last || g.hasRedriven && g.line(dms.Redriven).mayHaveUnsettled()
+			report.Targets[id] = TargetReport{f.status, behind && !g.route.Load().Target.Paused}
+		}
+	}
+	return report
+}
+
+// reportTargets does not count as use of the coordinator.
+func (h *Home) reportTargets(_ struct{}, answer func(RouteReport, error)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	answer(h.routeReport(0), nil)
+}
+
+// ReportTargets returns an empty report unless the queue has a coordinator. Starting one would keep the queue from hibernating.
+func (s *Homes) ReportTargets(ctx context.Context, q *project.Queue) (report RouteReport) {
+	if h := s.HomeOf(q.Ref.Queue); h != nil {
+		h.reportTargets(struct{}{}, func(r RouteReport, _ error) { report = r })
+		return report
+	}
+	last, _, err := s.latestPage(ctx, q.Ref.Queue)
+	if node, _, _ := strings.Cut(last.Home, "."); err == nil && s.n.otherNodes != nil && node != "" && !last.Ended {
+		report, _ = askNode(ctx, s, q, node, toReportTargets, struct{}{}, "")
+	}
+	return report
+}

@@ -1,0 +1,96 @@
+package layout
+
+import (
+	"maps"
+	"slices"
+
+	"dms/mapping/dms"
+	"dms/tenancy/stored"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// HeaderForwarded marks a copy that was delivered to a target. It is not forwarded again, so targets cannot form a cycle.
+const HeaderForwarded = "Dms-Forwarded"
+
+// Target is the stored form of dms.GroupTarget.
+type Target struct {
+	Queue      Destination       `json:"queue"`
+	DeadLetter Destination       `json:"dead_letter,omitzero"`
+	Paused     bool              `json:"paused,omitempty"`
+	SNS        map[string]string `json:"sns,omitempty"`
+
+	stored.Members `json:"-"`
+}
+
+// Destination is the stored form of dms.Destination.
+type Destination struct {
+	ID     dms.QueueID `json:"id,omitempty"`
+	Name   string      `json:"name,omitempty"`
+	ByName bool        `json:"by_name,omitempty"`
+
+	stored.Members `json:"-"`
+}
+
+func (d Destination) get() dms.Destination {
+	return dms.Destination{ID: d.ID, Name: d.Name, ByName: d.ByName}
+}
+
+func (d *Destination) set(to dms.Destination) { d.ID, d.Name, d.ByName = to.ID, to.Name, to.ByName }
+
+// Routing returns a deep copy of the group's filter and target.
+func (g *Group) Routing() dms.Routing {
+	r := dms.Routing{Filter: g.Filter}
+	if t := g.Target; t != nil {
+		r.Target = &dms.GroupTarget{Queue: t.Queue.get(), DeadLetter: t.DeadLetter.get(), Paused: t.Paused, SNS: maps.Clone(t.SNS)}
+	}
+	return r
+}
+
+// SetRouting stores a filter and a target under the next revision. It never removes a target.
+func (g *Group) SetRouting(r dms.Routing) {
+	g.Filter = r.Filter
+	g.Revision++
+	if r.Target == nil {
+		return
+	}
+	var t Target
+	if g.Target != nil {
+		t = *g.Target
+	}
+	t.Queue.set(r.Target.Queue)
+	t.DeadLetter.set(r.Target.DeadLetter)
+	t.Paused, t.SNS = r.Target.Paused, maps.Clone(r.Target.SNS)
+	g.Target = &t
+}
+
+// HasTargets reports whether any group has a target.
+func (r *Record) HasTargets() bool { return countTargets(r.Groups) > 0 }
+
+// HasRouting reports whether any group has a filter or a target.
+func (r *Record) HasRouting() bool {
+	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Filter != "" || g.Target != nil })
+}
+
+func countTargets(groups []Group) (n int) {
+	for i := range groups {
+		if groups[i].Target != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// CheckRoutingSize limits the size of a record, because every change of it is sent to all nodes.
+func (r *Record) CheckRoutingSize() error {
+	if r.HasRouting() && len(streams.JSON(r.Groups)) > dms.MaxRoutingBytes {
+		return dms.Errorf(dms.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", dms.MaxRoutingBytes)
+	}
+	return nil
+}
+
+// IsTopicStream reports whether a stream stores a topic.
+func IsTopicStream(c jetstream.StreamConfig) bool {
+	return dms.NewQueue{Name: c.Metadata[metaName]}.IsTopic()
+}

@@ -1,0 +1,67 @@
+package project
+
+import (
+	"context"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy"
+)
+
+// FindDestination looks a queue up without a cache and without resuming it. It returns nil if there is none.
+func (s *Project) FindDestination(ctx context.Context, d dms.Destination) (q *Queue, err error) {
+	if d.ByName {
+		d.ID, err = s.FindByName(ctx, d.Name)
+	}
+	if err == nil && d.ID != "" {
+		q, err = s.ExistingQueue(ctx, dms.QueueRef{Project: s.ID, Queue: d.ID})
+	}
+	if Has(err, dms.QueueNotFound) {
+		return nil, nil
+	}
+	return q, err
+}
+
+// CachedRecord returns the queue's record if this node has it, or nil.
+func (q *Queue) CachedRecord() *layout.Record {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.record
+}
+
+// ReserveForwarded is Reserve for copies to a target. They may fill the first eighth of the reserve: a full topic can drain, and room
+// remains for the dead letters without which a FIFO target could not.
+func (q *quota) ReserveForwarded(ctx context.Context, out []*Outgoing) (settle func(), err error) {
+	var size int64
+	for _, o := range out {
+		size += int64(len(o.Message.Data)) + RecordOverhead
+	}
+	if err := q.checkSpace(size); err != nil {
+		return nil, err
+	}
+	return q.reserve(ctx, size, func() bool {
+		reserve := tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
+		return q.expected(0)+size <= q.limit+reserve/8
+	})
+}
+
+// StorePrefix stores messages in order and stops at the first error of any kind, so that none overtakes one that is retried.
+func (s *Project) StorePrefix(ctx context.Context, q *Queue, out []*Outgoing) error {
+	done, err := s.useFor(ctx, q, out)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if len(out) > 1 {
+		s.tryTogether(ctx, out)
+	}
+	for _, o := range out {
+		if o.Stored {
+			continue
+		}
+		if err := s.storePlaced(ctx, q, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,307 @@
+package mapping
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// loseJournal restarts the node as if none of the queue's settlements had been journaled.
+func (ps *pubSub) loseJournal(ref dms.QueueRef) {
+	s, q := ps.open(ref)
+	ps.check(ps.b.Close(ps.t.Context()))
+	a, err := streams.Open(cluster.ConnVia(ps.t, 0, s.ID), layout.StreamOf, layout.OwnSubject)
+	ps.check(err)
+	ps.check(a.Purge(ps.t.Context(), layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(q.Ref.Queue), 0))
+	ps.b = ps.start(0, 1)
+}
+
+func TestTargetStoresOnceAfterACrashBeforeSettling(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+		ps := newPubSub(t)
+		source, to := ps.queue("source", mode), ps.queue("to", mode)
+		ps.group(source, "g", targeting(to))
+		all := series("m", 30)
+		send(t, ps.b, source, all[:7]...)
+		ps.wantStored(to, all[:7]...)
+		ps.loseJournal(source)
+		ps.storeSilently(source, all[7:]...) // so the next batch has both stored and new copies
+		ps.awaitCaughtUp(source, 30)
+		ps.wantStored(to, all...)
+		if n := ps.b.RoutingTotals().Delivered; n != 30 {
+			t.Errorf("%s: the successor delivered %d messages, want all 30", mode, n)
+		}
+	}
+}
+
+// A restore can give a new message the sequence of one that the target still remembers.
+func TestTargetTellsMessagesWithTheSameSequenceApart(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	source, to := ps.queue("source", dms.Normal), ps.queue("to", dms.Normal)
+	ps.group(source, "g", targeting(to))
+	send(t, ps.b, source, "old")
+	ps.wantStored(to, "old")
+	ps.loseJournal(source)
+	s, _ := ps.open(source)
+	info, err := s.PresentInfo(t.Context(), source.Queue)
+	ps.check(err)
+	ps.check(s.EndStream(t.Context(), source.Queue, info.Config.Name))
+	ps.check(s.Create(t.Context(), info.Config))
+	send(t, ps.b, source, "new")
+	ps.wantStored(to, "old", "new")
+}
+
+func TestTargetResumesALeaseOfAStoppedCoordinator(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	source, to := ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO)
+	ps.group(source, "g", subscribing("to", ""))
+	leased, stopped := make(chan struct{}), ps.b.base.Done()
+	ps.beforeRender.Store(new(sync.OnceFunc(func() {
+		close(leased)
+		<-stopped
+	})))
+	send(t, ps.b, source, series("m", 30)...)
+	<-leased
+	ps.restart()
+	ps.wantStored(to, series("m", 30)...) // this opens the project, whose journal asks for a coordinator
+}
+
+func TestTargetGetsACoordinatorFromASendOrTheScan(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	ps.b.madeAsleep = func() bool { return true } // so creating a group starts no coordinator
+	sent, scanned, to := ps.queue("sent", dms.Normal), ps.queue("scanned", dms.Normal), ps.queue("to", dms.Normal)
+	ps.group(sent, "g", targeting(to))
+	ps.group(scanned, "g", targeting(to))
+	ps.restart()
+	ps.storeSilently(scanned, "no coordinator")
+	send(t, ps.b, sent, "sent")
+	ps.wantStored(to, "sent")
+	ps.awaitCaughtUp(scanned, 1)
+	ps.storeSilently(scanned, "no notification")
+	ps.awaitCaughtUp(scanned, 2)
+	ps.wantStored(to, "sent", "no coordinator", "no notification")
+}
+
+func TestTargetKeepsFIFOOrderWhenOneCopyIsRejected(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	source, to, healthy := ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO), ps.queue("healthy", dms.FIFO)
+	s, _ := ps.open(to)
+	limitSize := func(size int32) {
+		info, err := s.PresentInfo(t.Context(), to.Queue)
+		ps.check(err)
+		info.Config.MaxMsgSize = size
+		_, err = s.JS.UpdateStream(t.Context(), info.Config)
+		ps.check(err)
+	}
+	limitSize(1000)
+	g := ps.group(source, "g", targeting(to))
+	ps.group(source, "healthy", targeting(healthy))
+	all := []string{"first", strings.Repeat("x", 2000), "third"}
+	send(t, ps.b, source, all...)
+	ps.await(g, func(g dms.Group) bool { return !g.TargetStatus.FailingSince.IsZero() })
+	ps.wantStored(healthy, all...)
+	ps.wantStored(to, "first")
+	limitSize(layout.MaxStored)
+	ps.wantStored(to, all...)
+	ps.await(g, func(g dms.Group) bool { return g.TargetStatus.FailingSince.IsZero() && g.DeadProduced == 0 })
+}
+
+func TestTargetDeadLettersUnblockTheirFIFOKey(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	topic, to := ps.create(newTopic("t.fifo")), ps.queue("to", dms.FIFO)
+	g := ps.group(topic, "g", subscribing("to", ""))
+	send(t, ps.b, topic, "1", "huge", "2", "unrenderable")
+	send(t, ps.b, topic, "3")
+	ps.wantStored(to, "1", "2", "3")
+	if s := ps.awaitSettled(g, 2); s.LastError == "" || strings.Contains(s.LastError, "secret") {
+		t.Errorf("the last error is %q", s.LastError)
+	}
+	if got := bodies(receive(t, ps.b, g, dead(1, time.Minute))); !slices.Equal(got, []string{"huge"}) {
+		t.Errorf("dead letters: %q", got)
+	}
+}
+
+func TestTargetDeletionMakesDeadLettersThatCanBeRedriven(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	source, to := ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO)
+	g := ps.group(source, "g", targeting(to))
+	send(t, ps.b, source, "1")
+	ps.awaitSettled(g, 0)
+	ps.check(ps.b.DeleteQueue(t.Context(), to))
+	to = ps.queue("to", dms.FIFO) // the group is bound to the old ID
+	send(t, ps.b, source, "2", "3")
+	ps.awaitSettled(g, 2)
+	ps.update(g, func(r *dms.Routing) { *r = targeting(to) })
+	_, err := ps.b.Redrive(t.Context(), g, dms.Redrive{Target: dms.ToGroup})
+	ps.check(err)
+	ps.wantStored(to, "2", "3")
+	ps.awaitSettled(g, 0)
+}
+
+// The queues delay their messages, because the delay stream accepts copies even for a deleted queue.
+func TestTargetOfASubscriptionCanBeDeletedAndRecreated(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	delaying := func(name string) dms.QueueRef {
+		return ps.create(dms.NewQueue{Name: name, Mode: dms.Normal, SQS: map[string]string{dms.SQSDelay: "1"}})
+	}
+	topic, r := ps.create(newTopic("t")), subscribing("to", "")
+	r.Target.DeadLetter = dms.Destination{Name: "fallback", ByName: true}
+	g := ps.group(topic, "g", r)
+	send(t, ps.b, topic, "discarded")
+	if s := ps.awaitSettled(g, 0); s.Discarded != 1 {
+		t.Errorf("status: %+v", s)
+	}
+	fallback := delaying("fallback")
+	for _, body := range []string{"created", "recreated"} {
+		to, began := delaying("to"), time.Now()
+		send(t, ps.b, topic, body)
+		if ps.wantStored(to, body); time.Since(began) < time.Second-time.Millisecond {
+			t.Error("the copy was not delayed")
+		}
+		ps.awaitSettled(g, 0)
+		ps.check(ps.b.DeleteQueue(t.Context(), to))
+	}
+	send(t, ps.b, topic, "redirected")
+	ps.wantStored(fallback, "redirected")
+}
+
+func TestTargetsForwardAMessageOnlyOnce(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	a, parked, end := ps.queue("a", dms.Normal), ps.queue("parked", dms.Normal), ps.queue("end", dms.Normal)
+	b := ps.create(dms.NewQueue{Name: "b", Mode: dms.Normal, MaxConsumeCount: 1, SQS: map[string]string{dms.SQSDelay: "1", dms.SQSDeadQueue: string(parked.Queue)}})
+	ps.group(a, "g", targeting(b))
+	afterDelay, afterFailure := ps.group(b, "g", targeting(end)), ps.group(parked, "g", targeting(end))
+	id, err := ps.b.MakeSQSGroup(t.Context(), b)
+	ps.check(err)
+	send(t, ps.b, a, "m")
+	ps.awaitSettled(afterDelay, 1)
+	consumers := dms.GroupRef{QueueRef: b, Group: id}
+	acknowledge(t, ps.b, consumers, dms.Live, acks(receiveExactly(t, ps.b, consumers, 1), false), 0)
+	ps.awaitSettled(afterFailure, 1)
+	ps.wantStored(end)
+	_, err = ps.b.Redrive(t.Context(), afterDelay, dms.Redrive{Target: dms.ToGroup})
+	ps.check(err)
+	ps.wantStored(end, "m")
+}
+
+// crowdedTenants fails the creation of streams while full is set.
+type crowdedTenants struct {
+	Tenants
+	full *atomic.Bool
+}
+
+func (c crowdedTenants) Settle(ctx context.Context, id tenancy.ProjectID) error {
+	if c.full.Load() {
+		return project.ErrNoRoom
+	}
+	return c.Tenants.Settle(ctx, id)
+}
+
+func TestTargetThatCannotResumeIsRetried(t *testing.T) {
+	t.Parallel()
+	ps := newPubSub(t)
+	var full atomic.Bool
+	ps.b.Tenants = crowdedTenants{ps.b.Tenants, &full}
+	topic := ps.create(newTopic("t"))
+	ps.b.madeAsleep = func() bool { return true }
+	to := ps.queue("to", dms.Normal)
+	g := ps.group(topic, "g", subscribing("to", ""))
+	full.Store(true)
+	send(t, ps.b, topic, "m")
+	ps.await(g, func(g dms.Group) bool { return !g.TargetStatus.FailingSince.IsZero() })
+	full.Store(false)
+	ps.wantStored(to, "m")
+}
+
+func TestTargetsInAFullProjectLeaveRoomForDeadLetters(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.Limits.StoredBytes = 1 << 20
+	ps := pubSubOf(t, p, 1)
+	topic := ps.create(newTopic("t"))
+	to, readers := newQueue(t, ps.b, p, dms.NewQueue{Name: "to", Mode: dms.FIFO, MaxConsumeCount: 1, Keep: dms.KeepUnread})
+	const copies = 24 // of 400 KiB: more than the quota and an eighth of the reserve
+	var groups []dms.NewGroup
+	for _, name := range series("g", copies) {
+		groups = append(groups, dms.NewGroup{Name: name, Routing: targeting(to)})
+	}
+	_, err := ps.b.CreateGroupsAt(t.Context(), topic, groups)
+	ps.check(err)
+	send(t, ps.b, topic, strings.Repeat("x", 400<<10))
+	ps.await(readers, func(g dms.Group) bool { return g.Available > 4 && ps.b.RoutingTotals().FailedAttempts > 0 })
+	if _, err = ps.b.Send(t.Context(), topic, dms.Send{Messages: []dms.Message{{Payload: payload("m")}}}); !project.Has(err, dms.QuotaExceeded) {
+		t.Fatalf("send to a full project: %v", err)
+	}
+	if n := counters(t, ps.b, readers).Available; n == copies {
+		t.Error("the copies exceeded their share of the reserve")
+	}
+	acknowledge(t, ps.b, readers, dms.Live, acks(receiveExactly(t, ps.b, readers, 1), false), 0)
+	for range copies - 1 {
+		acknowledge(t, ps.b, readers, dms.Live, acks(receive(t, ps.b, readers, live(1, time.Minute))), 1)
+	}
+	if totals := ps.b.RoutingTotals(); totals.DeadLettered+totals.Discarded > 0 {
+		t.Errorf("totals: %+v", totals)
+	}
+}
+
+// The backup reads the target, then the message is forwarded and removed from its source, and then the backup reads the source.
+func TestTargetCopiesAreBackedUpWhenTheSourceIsTrimmed(t *testing.T) {
+	t.Parallel()
+	for _, delay := range []string{"0", "900"} {
+		ps := newPubSub(t)
+		var queues []dms.QueueRef
+		for _, name := range []string{"a", "b"} {
+			queues = append(queues, ps.create(dms.NewQueue{Name: name, Mode: dms.Normal, SQS: map[string]string{dms.SQSDelay: delay}}))
+		}
+		slices.SortFunc(queues, func(a, b dms.QueueRef) int { return strings.Compare(string(a.Queue), string(b.Queue)) })
+		to, source := queues[0], queues[1]
+		s, q := ps.open(to)
+		g := ps.group(source, "g", subscribing(q.Name, ""))
+		forward := make(chan struct{})
+		ps.beforeRender.Store(new(func() {
+			select {
+			case <-forward:
+			case <-t.Context().Done():
+			}
+		}))
+		send(t, ps.b, source, "confirmed")
+		mark := sync.OnceFunc(func() { send(t, ps.b, to, "marker") })
+		trim := sync.OnceFunc(func() {
+			close(forward)
+			send(t, ps.b, source, "later")
+			ps.awaitSettled(g, 0)
+			ps.check(s.Purge(t.Context(), layout.StreamName(source.Queue), "", 0))
+		})
+		b := make(taken)
+		all, err := ps.b.Backup(t.Context(), ps.p.ID, nil, func(stream string, anew bool, some []streams.Message) error {
+			if anew {
+				mark()
+			} else if stream == layout.StreamName(to.Queue) {
+				trim()
+			}
+			return b.take(stream, anew, some)
+		})
+		if n := b.bodies(all)[string(payload("confirmed"))]; err != nil || n == 0 {
+			t.Errorf("delay %s: the backup lacks the message: %v", delay, err)
+		}
+	}
+}

@@ -1,0 +1,213 @@
+package mapping
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+	"dms/tenancy/testkit"
+)
+
+// pubSub is a project whose subscriptions match the payloads that contain their attribute "contains".
+type pubSub struct {
+	t *testing.T
+	b *Broker
+	p tenancy.Project
+	// beforeRender, if set, runs while a subscription holds a lease.
+	beforeRender atomic.Pointer[func()]
+}
+
+type substringSubscription struct {
+	ps       *pubSub
+	contains string
+}
+
+func (s substringSubscription) Matches(payload []byte) bool {
+	return bytes.Contains(payload, []byte(s.contains))
+}
+
+func (s substringSubscription) Render(m dms.Published, _ dms.Mode) (dms.Message, error) {
+	if f := s.ps.beforeRender.Load(); f != nil {
+		(*f)()
+	}
+	switch string(m.Payload) {
+	case string(payload("unrenderable")):
+		return dms.Message{}, errors.New("secret content")
+	case string(payload("huge")):
+		return dms.Message{Payload: payload(strings.Repeat("x", layout.LargestPayload))}, nil
+	}
+	return dms.Message{Payload: m.Payload, Once: "must be ignored"}, nil
+}
+
+func newPubSub(t *testing.T) *pubSub { return pubSubOf(t, newProject(t), 1) }
+
+func pubSubOf(t *testing.T, p tenancy.Project, nodes int) *pubSub {
+	ps := &pubSub{t: t, p: p}
+	ps.b = ps.start(0, nodes)
+	return ps
+}
+
+func (ps *pubSub) start(member, nodes int) *Broker {
+	b := newBroker(ps.t, ps.p, member, nodes)
+	b.CompileSubscription = func(_ dms.GroupRef, _ dms.Mode, attributes map[string]string) (dms.Subscription, error) {
+		return substringSubscription{ps, attributes["contains"]}, nil
+	}
+	return b
+}
+
+func (ps *pubSub) restart() {
+	ps.check(ps.b.Close(testkit.Context(ps.t)))
+	ps.b = ps.start(0, 1)
+}
+
+func (ps *pubSub) check(err error) {
+	ps.t.Helper()
+	if err != nil {
+		ps.t.Fatal(err)
+	}
+}
+
+func (ps *pubSub) open(ref dms.QueueRef) (*session, *project.Queue) {
+	return (&fixture{b: ps.b, p: ps.p, queue: ref}).opened(ps.t)
+}
+
+func (ps *pubSub) create(q dms.NewQueue) dms.QueueRef {
+	ps.t.Helper()
+	made, err := ps.b.CreateQueue(ps.t.Context(), ps.p.ID, q)
+	ps.check(err)
+	return made.Ref
+}
+
+func (ps *pubSub) queue(name string, mode dms.Mode) dms.QueueRef {
+	ps.t.Helper()
+	return ps.create(dms.NewQueue{Name: name, Mode: mode})
+}
+
+func newTopic(name string) dms.NewQueue {
+	q := dms.NewQueue{Name: dms.TopicPrefix + name, Mode: dms.Normal, Keep: dms.KeepUnread, SQS: map[string]string{"sns.Region": "r"}}
+	if strings.HasSuffix(name, ".fifo") {
+		q.Mode = dms.FIFO
+	}
+	return q
+}
+
+func targeting(to dms.QueueRef) dms.Routing {
+	return dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}
+}
+
+func subscribing(name, contains string) dms.Routing {
+	return dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{Name: name, ByName: true}, SNS: map[string]string{"contains": contains}}}
+}
+
+func (ps *pubSub) group(source dms.QueueRef, name string, r dms.Routing) dms.GroupRef {
+	ps.t.Helper()
+	made, err := ps.b.CreateGroupsAt(ps.t.Context(), source, []dms.NewGroup{{Name: name, Routing: r}})
+	ps.check(err)
+	return made[0].Ref
+}
+
+func (ps *pubSub) update(g dms.GroupRef, change func(*dms.Routing)) {
+	ps.t.Helper()
+	_, err := ps.b.UpdateGroup(ps.t.Context(), g, func(r *dms.Routing) error { change(r); return nil })
+	ps.check(err)
+}
+
+func (ps *pubSub) pause(g dms.GroupRef, paused bool) {
+	ps.t.Helper()
+	ps.update(g, func(r *dms.Routing) { r.Target.Paused = paused })
+}
+
+// storeSilently stores messages like a sender that crashes before it notifies the coordinator.
+func (ps *pubSub) storeSilently(ref dms.QueueRef, bodies ...string) {
+	s, q := ps.open(ref)
+	var out []*project.Outgoing
+	for _, body := range bodies {
+		out = append(out, project.NewOutgoing(q, dms.Message{Payload: payload(body)}, project.MessageID(ref, "", 0)))
+	}
+	ps.check(s.StorePrefix(ps.t.Context(), q, out))
+}
+
+// stored returns the bodies in a queue's stream. It involves no coordinator.
+func (ps *pubSub) stored(ref dms.QueueRef) []string {
+	s, _ := ps.open(ref)
+	var all []dms.Delivery
+	for from := uint64(1); ; {
+		got, err := s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, copyAtOnce, copyBytes)
+		if !streams.NoStream(err) {
+			ps.check(err)
+		}
+		if len(got) == 0 {
+			return bodies(all)
+		}
+		for _, m := range got {
+			all, from = append(all, dms.Delivery{Payload: m.Payload}), m.Seq+1
+		}
+	}
+}
+
+// wantStored waits until a queue has as many messages as wanted, and compares them. Their order counts in a FIFO queue.
+func (ps *pubSub) wantStored(ref dms.QueueRef, want ...string) {
+	ps.t.Helper()
+	var got []string
+	testkit.Eventually(ps.t, func() (string, bool) {
+		got = ps.stored(ref)
+		return fmt.Sprintf("the queue has %.20q, want %.20q", got, want), len(got) >= len(want)
+	})
+	if _, q := ps.open(ref); q.Mode != dms.FIFO {
+		got, want = slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))
+	}
+	if !slices.Equal(got, want) {
+		ps.t.Fatalf("the queue has %.20q, want %.20q", got, want)
+	}
+}
+
+func (ps *pubSub) await(ref dms.GroupRef, reached func(dms.Group) bool) (g dms.Group) {
+	ps.t.Helper()
+	testkit.Eventually(ps.t, func() (string, bool) {
+		_, all, err := ps.b.Groups(ps.t.Context(), ref.QueueRef, dms.GroupView{Counters: true, DeadLetters: true})
+		ps.check(err)
+		g = all[slices.IndexFunc(all, func(g dms.Group) bool { return g.Ref == ref })]
+		return fmt.Sprintf("%+v %+v", g.Counters, g.TargetStatus), reached(g)
+	})
+	return g
+}
+
+// awaitSettled waits until a group has no backlog and the given number of dead letters.
+func (ps *pubSub) awaitSettled(ref dms.GroupRef, dead int64) dms.TargetStatus {
+	ps.t.Helper()
+	settled := func(g dms.Group) bool { return g.Available == 0 && g.DeadAvailable == dead }
+	ps.await(ref, settled)
+	return *ps.await(ref, settled).TargetStatus // the first listing read the status before the counters
+}
+
+func (ps *pubSub) awaitCaughtUp(ref dms.QueueRef, last uint64) {
+	ps.t.Helper()
+	testkit.Eventually(ps.t, func() (string, bool) {
+		done, err := ps.b.ResumeDelivery(ps.t.Context(), ref, last)
+		return fmt.Sprint("not caught up: ", err), done
+	})
+}
+
+func (ps *pubSub) awaitEmpty(ref dms.QueueRef) {
+	ps.t.Helper()
+	testkit.Eventually(ps.t, func() (string, bool) {
+		q, err := ps.b.Queue(ps.t.Context(), ref)
+		return fmt.Sprint("messages: ", q.Messages, err), err == nil && q.Messages == 0
+	})
+}
+
+func series(prefix string, n int) (all []string) {
+	for i := range n {
+		all = append(all, fmt.Sprint(prefix, i))
+	}
+	return all
+}

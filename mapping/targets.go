@@ -1,0 +1,221 @@
+package mapping
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// defaultDrain is how long a change or deletion waits for targets to receive the messages that were sent before it.
+const defaultDrain = 5 * time.Second
+
+// Routes lists the queue's groups without counters. It does not resume a hibernating queue.
+func (b *Broker) Routes(ctx context.Context, ref dms.QueueRef) (groups []dms.Group, err error) {
+	err = b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *layout.Record) error {
+		for _, g := range r.Groups {
+			groups = append(groups, groupOf(ref, g))
+		}
+		return nil
+	})
+	return groups, err
+}
+
+func groupOf(queue dms.QueueRef, g layout.Group) dms.Group {
+	return dms.Group{Ref: dms.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Labels: g.Labels, Match: g.Match, Routing: g.Routing()}
+}
+
+// withRecord calls f with an existing queue and its fresh record.
+func (b *Broker) withRecord(ctx context.Context, ref dms.QueueRef, f func(*session, *project.Queue, *layout.Record) error) error {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return err
+	}
+	defer release()
+	q, err := s.ExistingQueue(ctx, ref)
+	if err != nil {
+		return err
+	}
+	r, err := s.FreshRecord(ctx, q)
+	if err != nil {
+		return err
+	}
+	return f(s, q, r)
+}
+
+// UpdateGroup changes a group's filter or target. It passes a deep copy to change, possibly several times, and returns the error of
+// change as it is. The result applies to every message that is sent after the call returns.
+func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (updated dms.Group, err error) {
+	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, _ *layout.Record) error {
+		s.drainTargets(ctx, ref)
+		var rejection error
+		r, err := s.Change(ctx, q, func(r *layout.Record) error {
+			g := r.Find(ref.Group)
+			if rejection = nil; g == nil {
+				return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+			}
+			next := g.Routing()
+			if rejection = change(&next); rejection != nil {
+				return rejection
+			}
+			if (next.Target == nil) != (g.Target == nil) {
+				return dms.Errorf(dms.BadManageBody, "a consumer group cannot gain or lose its target; create another group")
+			}
+			if err := s.setRouting(ctx, q, g, next); err != nil {
+				return err
+			}
+			return r.CheckRoutingSize()
+		})
+		if rejection != nil {
+			return rejection
+		}
+		if err != nil {
+			return err
+		}
+		g := r.Find(ref.Group)
+		if updated = groupOf(ref.QueueRef, *g); g.Revision == 0 {
+			return nil
+		}
+		return s.announceRoutes(ctx, q, r, g.Redriven)
+	})
+	return updated, err
+}
+
+// setRouting validates a filter and a target, and sets them in g. It does not check unchanged destinations, so a group whose queue
+// was deleted can still be paused.
+func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Group, next dms.Routing) (err error) {
+	old := g.Routing()
+	if reflect.DeepEqual(old, next) {
+		return nil
+	}
+	if err := s.b.CheckRouting(dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, q.Mode, next); err != nil {
+		return project.ToError(err)
+	}
+	if next.Target != nil {
+		t := *next.Target
+		if old.Target == nil || t.Queue != old.Target.Queue {
+			t.Queue, err = s.bind(ctx, q, &t, t.Queue)
+		}
+		if err == nil && t.DeadLetter != (dms.Destination{}) && (old.Target == nil || t.DeadLetter != old.Target.DeadLetter) {
+			t.DeadLetter, err = s.bind(ctx, q, &t, t.DeadLetter)
+		}
+		if err != nil {
+			return err
+		}
+		next.Target = &t
+	}
+	if err := s.b.enableRouting(ctx, s.ID); err != nil {
+		return err
+	}
+	g.SetRouting(next)
+	return nil
+}
+
+// bind validates a destination and fills in its name.
+func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupTarget, d dms.Destination) (dms.Destination, error) {
+	if d.ByName {
+		d.ID = ""
+	}
+	to, err := s.FindDestination(ctx, d)
+	switch {
+	case err != nil || to == nil && d.ByName:
+		return d, err
+	case to == nil:
+		return d, dms.ErrNoTargetQueue
+	}
+	if err := t.CheckQueue(source.Queue, to.Queue); err != nil {
+		return d, err
+	}
+	r, err := s.FreshRecord(ctx, to)
+	if err == nil && r.HasTargets() {
+		err = dms.Errorf(dms.BadManageBody, "queue %q has targets of its own, and a message is forwarded only once", to.Name)
+	}
+	d.Name = to.Name
+	return d, err
+}
+
+// enableRouting must succeed before a topic, filter or target is stored.
+func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID) error {
+	if b.allowTargets == nil {
+		return nil
+	}
+	return project.ToError(b.allowTargets(ctx, id))
+}
+
+// announceRoutes has the coordinator apply a record that was just written. A hibernating queue has no coordinator, and needs one only
+// for redriven messages.
+func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *layout.Record, redriven bool) error {
+	if r.Stream.Asleep() && !redriven {
+		return nil
+	}
+	_, err := s.SyncRoutes(ctx, q, r, 0)
+	return err
+}
+
+// drainTargets gives a group's target time to catch up, or all targets of the queue if ref names no group. It does not wait for a
+// paused or failing target, and gives up at any error.
+func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
+	ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
+	defer cancel()
+	r, _, err := s.Records.Of(ctx, ref.Queue)
+	if err != nil || !r.HasTargets() || r.Stream.Asleep() {
+		return
+	}
+	q, err := s.Queue(ctx, ref.Queue)
+	if err != nil {
+		return
+	}
+	info, err := s.PresentInfo(ctx, ref.Queue)
+	if err != nil || info.State.Msgs == 0 {
+		return
+	}
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+		report, err := s.SyncRoutes(ctx, q, r, info.State.LastSeq)
+		waits := false
+		for id, t := range report.Targets {
+			waits = waits || (ref.Group == "" || id == ref.Group) && t.Behind && t.Status.FailingSince.IsZero()
+		}
+		if err != nil || !waits || !backoff.Wait(ctx) {
+			return
+		}
+	}
+}
+
+// ResumeDelivery makes sure that a queue's messages up to last reach its targets, and reports whether they have. For an empty stream
+// last is 0: any remaining work is marked in the journal, which opening the project checks.
+func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint64) (caughtUp bool, err error) {
+	caughtUp = true
+	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
+		if last == 0 || !home.NeedsCoordinator(q, r) {
+			return nil
+		}
+		report, err := s.SyncRoutes(ctx, q, r, last)
+		caughtUp = len(r.Groups) > 0 || report.Removed >= last
+		for _, t := range report.Targets {
+			caughtUp = caughtUp && !t.Behind
+		}
+		return err
+	})
+	if project.Has(err, dms.QueueNotFound) {
+		return false, nil // deleted, or still being restored
+	}
+	return caughtUp && err == nil, err
+}
+
+// startOf returns the sequence at which a new group begins.
+func (s *session) startOf(ctx context.Context, q *project.Queue, g dms.NewGroup) (uint64, error) {
+	switch {
+	case g.Position != nil:
+		return s.sequenceOf(ctx, q, *g.Position)
+	case g.Routing.Target == nil:
+		return 0, nil
+	}
+	info, err := s.PresentInfo(ctx, q.Ref.Queue) // which does not resume the queue
+	return info.State.LastSeq + 1, err
+}
