@@ -12,7 +12,7 @@ import (
 
 // maxAcks is how many deliveries one request may acknowledge. Consumers may settle several batches
 // at once.
-const maxAcks = 100
+const maxAcks = dms.MaxBulkReceive
 
 // acknowledge settles deliveries. The answer says how many at the start of the list were settled;
 // the others count as failed. If the client wants that, the answer tells of each delivery by

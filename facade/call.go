@@ -271,6 +271,9 @@ func (c *call) readBody() error {
 
 // tooLarge refuses a body by its size, which is 0 if the client did not tell it.
 func (c *call) tooLarge(size int64) error {
+	if c.route.class == sends && c.route.bulk {
+		return dms.Errorf(dms.MessageTooBig, "the request body must have at most %d bytes; split the request", c.route.body)
+	}
 	if c.route.class == sends {
 		return messageTooBig(size)
 	}

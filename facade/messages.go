@@ -31,7 +31,11 @@ func (a *API) sendMessages(c *call) error {
 	if err != nil {
 		return err
 	}
-	req, err := parseSend(c.body)
+	parse := parseSend
+	if c.route.bulk {
+		parse = parseBulkSend
+	}
+	req, err := parse(c.body)
 	if err != nil {
 		return err
 	}
@@ -90,9 +94,13 @@ func (a *API) appendSent(dst []byte, sent []dms.Sent, ids bool) []byte {
 // receive reads the parameters of consuming.
 func (c *call) receive(kind dms.Kind) (dms.Receive, error) {
 	q := &c.query
+	byDefault, limit := dms.DefaultMax, dms.MaxBatch
+	if c.route.bulk {
+		byDefault, limit = dms.MaxBulkReceive, dms.MaxBulkReceive
+	}
 	rec := dms.Receive{
 		Kind:    kind,
-		Max:     q.number("max_msgs", dms.DefaultMax, 1, dms.MaxBatch, dms.BadMaxMessages),
+		Max:     q.number("max_msgs", byDefault, 1, limit, dms.BadMaxMessages),
 		Wait:    q.seconds("time_wait", dms.DefaultWait, leastWait, mostWait, dms.BadTimeWait),
 		AckWait: q.seconds("ack_wait", dms.DefaultAckWait, leastAckWait, mostAckWait, dms.BadAckWait),
 	}

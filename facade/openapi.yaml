@@ -3221,6 +3221,146 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/bulk/messages:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    post:
+      operationId: bulkSendMessages
+      tags: [messages]
+      summary: Send up to 1,000 messages
+      description: |
+        Like `sendMessages`, with a request body of up to 2 MiB and up to 524288 bytes per message.
+        A request above a limit stores nothing. It counts as one request for rate limits.
+      parameters:
+        - $ref: '#/components/parameters/IdempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/BulkSend'
+      responses:
+        "201":
+          description: The outcome of each message in the order of the request.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BulkSendResult'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/KeyReused'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/bulk/messages:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - $ref: '#/components/parameters/GroupID'
+    get:
+      operationId: bulkConsumeMessages
+      tags: [messages]
+      summary: Consume up to 100 messages
+      description: |
+        Like `consumeMessages`. A response has up to 512 KiB of messages, or one larger message.
+        One request to `ack` or `extend` takes all of its receipt handles.
+      parameters:
+        - $ref: '#/components/parameters/BulkMaxMsgs'
+        - $ref: '#/components/parameters/TimeWait'
+        - $ref: '#/components/parameters/AckWait'
+        - $ref: '#/components/parameters/Tag'
+        - $ref: '#/components/parameters/TagType'
+        - $ref: '#/components/parameters/Include'
+      responses:
+        "200":
+          description: Messages in acknowledgement order, or an empty array if the poll timed out.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BulkDeliveries'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/bulk/deadletters:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - $ref: '#/components/parameters/GroupID'
+    get:
+      operationId: bulkConsumeDeadLetters
+      tags: [dead letters]
+      summary: Consume up to 100 dead letters
+      description: |
+        Like `consumeDeadLetters`, with the limits of `bulkConsumeMessages`.
+      parameters:
+        - $ref: '#/components/parameters/BulkMaxMsgs'
+        - $ref: '#/components/parameters/TimeWait'
+        - $ref: '#/components/parameters/AckWait'
+        - $ref: '#/components/parameters/Include'
+      responses:
+        "200":
+          description: Dead letters in the order in which they must be acknowledged.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BulkDeadDeliveries'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/extend:
     servers:
       - url: /
@@ -3600,6 +3740,10 @@ components:
       in: query
       description: The `next` value of the previous page. Repeat the other parameters.
       schema: {type: string}
+    BulkMaxMsgs:
+      name: max_msgs
+      in: query
+      schema: {type: integer, minimum: 1, maximum: 100, default: 100}
     MaxMsgs:
       name: max_msgs
       in: query
@@ -4373,33 +4517,48 @@ components:
           minItems: 1
           maxItems: 10
           items:
-            type: object
-            additionalProperties: false
-            required: [body]
-            properties:
-              body:
-                description: Any JSON value except null, nested at most 1000 levels.
-              attributes: {type: [object, 'null'], description: Nested at most 1000 levels.}
-              tags:
-                type: [array, 'null']
-                maxItems: 3
-                items:
-                  $ref: '#/components/schemas/Label'
-              group_key:
-                type: [string, 'null']
-                minLength: 1
-                maxLength: 128
-                description: |
-                  Groups related messages, for example by order number, like MessageGroupId in SQS. A
-                  FIFO queue preserves order within a key, and keys do not block each other. A NORMAL
-                  queue delivers round-robin across keys, so a busy key cannot starve the others.
-                  Messages without a key share one key.
-              delay_time:
-                type: [number, 'null']
-                minimum: 0
-                maximum: 604800000
-                description: Milliseconds until the message can be consumed. Also spelled delayTime.
-              delayTime: {type: [number, 'null']}
+            $ref: '#/components/schemas/MessageToSend'
+    BulkSend:
+      type: object
+      additionalProperties: false
+      required: [messages]
+      properties:
+        return_id: {type: [boolean, 'null'], default: false, description: Also spelled returnId.}
+        returnId: {type: [boolean, 'null']}
+        messages:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items:
+            $ref: '#/components/schemas/MessageToSend'
+    MessageToSend:
+      type: object
+      additionalProperties: false
+      required: [body]
+      properties:
+        body:
+          description: Any JSON value except null, nested at most 1000 levels.
+        attributes: {type: [object, 'null'], description: Nested at most 1000 levels.}
+        tags:
+          type: [array, 'null']
+          maxItems: 3
+          items:
+            $ref: '#/components/schemas/Label'
+        group_key:
+          type: [string, 'null']
+          minLength: 1
+          maxLength: 128
+          description: |
+            Groups related messages, for example by order number, like MessageGroupId in SQS. A
+            FIFO queue preserves order within a key, and keys do not block each other. A NORMAL
+            queue delivers round-robin across keys, so a busy key cannot starve the others.
+            Messages without a key share one key.
+        delay_time:
+          type: [number, 'null']
+          minimum: 0
+          maximum: 604800000
+          description: Milliseconds until the message can be consumed. Also spelled delayTime.
+        delayTime: {type: [number, 'null']}
     GroupKey: {type: string, minLength: 1, maxLength: 128, description: The group key. Absent if the message was sent without one.}
     SendResult:
       type: object
@@ -4411,58 +4570,85 @@ components:
           minItems: 1
           maxItems: 10
           items:
-            type: object
-            additionalProperties: false
-            required: [error, error_code, state]
-            properties:
-              error: {type: [string, 'null']}
-              error_code: {type: [integer, 'null']}
-              state: {type: integer, enum: [0, 1], description: 0 is stored and 1 is failed.}
-              id: {type: string, minLength: 1, description: Only if return_id was true.}
+            $ref: '#/components/schemas/SendOutcome'
+    BulkSendResult:
+      type: object
+      additionalProperties: false
+      required: [messages]
+      properties:
+        messages:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items:
+            $ref: '#/components/schemas/SendOutcome'
+    SendOutcome:
+      type: object
+      additionalProperties: false
+      required: [error, error_code, state]
+      properties:
+        error: {type: [string, 'null']}
+        error_code: {type: [integer, 'null']}
+        state: {type: integer, enum: [0, 1], description: 0 is stored and 1 is failed.}
+        id: {type: string, minLength: 1, description: Only if return_id was true.}
     Deliveries:
       type: array
       maxItems: 10
       items:
-        type: object
-        additionalProperties: false
-        required: [message, handler]
-        properties:
-          message:
-            type: object
-            additionalProperties: false
-            required: [body]
-            properties:
-              body:
-                description: The body, exactly as sent.
-              attributes: {type: object}
-              group_key: {$ref: '#/components/schemas/GroupKey'}
-              tags:
-                type: array
-                minItems: 1
-                maxItems: 3
-                items:
-                  $ref: '#/components/schemas/Label'
-          handler: {type: string, minLength: 1, description: 'The receipt handle, used to acknowledge this delivery.'}
-          meta: {$ref: '#/components/schemas/DeliveryMeta'}
+        $ref: '#/components/schemas/Delivery'
+    BulkDeliveries:
+      type: array
+      maxItems: 100
+      items:
+        $ref: '#/components/schemas/Delivery'
+    Delivery:
+      type: object
+      additionalProperties: false
+      required: [message, handler]
+      properties:
+        message:
+          type: object
+          additionalProperties: false
+          required: [body]
+          properties:
+            body:
+              description: The body, exactly as sent.
+            attributes: {type: object}
+            group_key: {$ref: '#/components/schemas/GroupKey'}
+            tags:
+              type: array
+              minItems: 1
+              maxItems: 3
+              items:
+                $ref: '#/components/schemas/Label'
+        handler: {type: string, minLength: 1, description: 'The receipt handle, used to acknowledge this delivery.'}
+        meta: {$ref: '#/components/schemas/DeliveryMeta'}
     DeadDeliveries:
       type: array
       maxItems: 10
       items:
-        type: object
-        additionalProperties: false
-        required: [message, handler]
-        properties:
-          message:
-            type: object
-            additionalProperties: false
-            required: [body]
-            properties:
-              body:
-                description: The body, exactly as sent.
-              attributes: {type: object}
-              group_key: {$ref: '#/components/schemas/GroupKey'}
-          handler: {type: string, minLength: 1}
-          meta: {$ref: '#/components/schemas/DeliveryMeta'}
+        $ref: '#/components/schemas/DeadDelivery'
+    BulkDeadDeliveries:
+      type: array
+      maxItems: 100
+      items:
+        $ref: '#/components/schemas/DeadDelivery'
+    DeadDelivery:
+      type: object
+      additionalProperties: false
+      required: [message, handler]
+      properties:
+        message:
+          type: object
+          additionalProperties: false
+          required: [body]
+          properties:
+            body:
+              description: The body, exactly as sent.
+            attributes: {type: object}
+            group_key: {$ref: '#/components/schemas/GroupKey'}
+        handler: {type: string, minLength: 1}
+        meta: {$ref: '#/components/schemas/DeliveryMeta'}
     Ack:
       type: object
       additionalProperties: false

@@ -66,7 +66,7 @@ func (q *parameters) number(name string, absent, least, most int, code dms.Code)
 	n, err := strconv.Atoi(v)
 	switch {
 	case err == nil && n >= least && n <= most:
-	case code == dms.BadParameters:
+	case code == dms.BadParameters, code == dms.BadMaxMessages:
 		q.refuse(dms.Errorf(code, "%s must be %d to %d", name, least, most))
 	default:
 		q.refuse(&dms.Error{Code: code})

@@ -31,6 +31,7 @@ type route struct {
 	class    class
 	body     int64 // largest request body in bytes
 	message  bool  // an operation on messages; errors of its body have their own codes
+	bulk     bool  // has the limits of the bulk calls
 	handler  func(*API, *call) error
 	action   string // name of the operation, as the description has it; set when served
 }
@@ -109,6 +110,7 @@ func routes() []route {
 		}
 	}
 	const federation = "/v3/OS-FEDERATION/identity_providers/{idp}/protocols/{protocol}/auth"
+	all = append(all, bulkRoutes()...)
 	const alarms = "/v2/{project}/alarms"
 	all = append(all,
 		route{method: get, pattern: "/v2/{project}/metrics", needs: tenancy.Observe, body: noBody, handler: (*API).showMetrics},

@@ -22,8 +22,20 @@ type sendRequest struct {
 // parseSend reads the body of a send in one pass. Bodies and attributes go into the payloads byte
 // for byte. So very large numbers, repeated members and white space are kept.
 func parseSend(body []byte) (sendRequest, error) {
+	var total int64
+	req, err := parseMessages(body, dms.MaxBatch, func(_ dms.Message, size int) error {
+		total += int64(size)
+		return nil
+	})
+	if err == nil && total > dms.MaxMessageSize {
+		return sendRequest{}, messageTooBig(total)
+	}
+	return req, err
+}
+
+// parseMessages reads a send of at most limit messages, and passes each to check.
+func parseMessages(body []byte, limit int, check func(m dms.Message, size int) error) (sendRequest, error) {
 	var req sendRequest
-	var size int64
 	var given, spelled bool
 	returnID := func(r *strictjson.Reader, name string) (err error) {
 		if spelled {
@@ -36,13 +48,15 @@ func parseSend(body []byte) (sendRequest, error) {
 	err := parseBody(body, members{{"return_id", returnID}, {"returnId", returnID}, {"messages", func(r *strictjson.Reader, name string) error {
 		given = true
 		return r.Array(name, func(i int) error {
-			if i == dms.MaxBatch {
-				return dms.Errorf(dms.BadRequest, "messages must have 1 to %d elements", dms.MaxBatch)
+			if i == limit {
+				return dms.Errorf(dms.BadRequest, "messages must have 1 to %d elements", limit)
 			}
 			m, n, err := parseMessage(r)
+			if err != nil {
+				return err
+			}
 			req.messages = append(req.messages, m)
-			size += int64(n)
-			return err
+			return check(m, n)
 		})
 	}}})
 	switch {
@@ -51,9 +65,7 @@ func parseSend(body []byte) (sendRequest, error) {
 	case !given:
 		return sendRequest{}, dms.Errorf(dms.BadFields, "messages is missing")
 	case len(req.messages) == 0:
-		return sendRequest{}, dms.Errorf(dms.BadRequest, "messages must have 1 to %d elements", dms.MaxBatch)
-	case size > dms.MaxMessageSize:
-		return sendRequest{}, messageTooBig(size)
+		return sendRequest{}, dms.Errorf(dms.BadRequest, "messages must have 1 to %d elements", limit)
 	}
 	return req, nil
 }

@@ -58,7 +58,7 @@ func (s *session) idle(ctx context.Context, req dms.Receive) error {
 func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
 	end := time.Now().Add(req.Wait)
 	batch := home.RandomBatch()
-	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: req.Max, AckWait: req.AckWait}
+	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, dms.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
 	for {
 		if req.Kind == dms.Live {
 			g, err := s.fixLabels(ctx, q, ref.Group, req.Labels, req.Match)

@@ -30,6 +30,13 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 			return nil, err
 		}
 	}
+	if len(req.Messages) > dms.MaxBatch {
+		done, err := q.AdmitBulk(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+	}
 	out := make([]*project.Outgoing, len(req.Messages))
 	var now, later []*project.Outgoing
 	var size int64
@@ -72,6 +79,9 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	}
 	if request != "" {
 		store = func() error { return s.StoreOnce(ctx, q, out) }
+	}
+	if project.CanShareID(req) && (request != "" || b.Serving()) { // version 0.1.0 expects an ID on every message
+		store = func() error { return s.StoreShared(ctx, q, out) }
 	}
 	if err := store(); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (b *Broker) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive)
 	poll.Gets(batch.ID, len(batch.Deliveries), time.Now().Add(req.AckWait))
 	if giveBack := batch.Return; giveBack != nil {
 		batch.Return = func() {
-			b.consumers.Tell(consumers.Word{Batch: batch.ID, Places: consumers.Whole})
+			b.noteReturned(batch.ID, len(batch.Deliveries))
 			giveBack()
 		}
 	}
@@ -57,23 +57,44 @@ func (b *Broker) noteAcknowledged(ctx context.Context, run []*entry, whole bool)
 		return
 	}
 	b.consumers.Acknowledges(run[0].Ref, by)
-	places := make(map[string]uint16, 1)
+	places := make(map[consumers.Word]uint16, 1)
+	sizes := make(map[string]int, 1)
 	for _, e := range run {
-		places[e.BatchKey()] |= 1 << e.Place
-	}
-	for batch, p := range places {
-		if whole {
-			p = consumers.Whole
+		if w, bit := wordFor(e); whole {
+			sizes[w.Batch] = int(e.Size)
+		} else {
+			places[w] |= bit
 		}
-		b.consumers.Tell(consumers.Word{Batch: batch, Places: p})
 	}
+	for w, bits := range places {
+		w.Places = bits
+		b.consumers.Tell(w)
+	}
+	for batch, size := range sizes {
+		b.noteReturned(batch, size)
+	}
+}
+
+// noteReturned notes that no delivery of a batch is in flight any more.
+func (b *Broker) noteReturned(batch string, size int) {
+	for offset := 0; offset < size; offset += dms.MaxBatch {
+		b.consumers.Tell(consumers.Word{Batch: batch, Offset: offset, Places: consumers.Whole})
+	}
+}
+
+// wordFor returns the empty Word that covers a delivery, and the delivery's bit in it.
+func wordFor(e *entry) (consumers.Word, uint16) {
+	bit := e.Place % dms.MaxBatch
+	return consumers.Word{Batch: e.BatchKey(), Offset: int(e.Place - bit)}, 1 << bit
 }
 
 // noteExtended notes that a caller has extended deliveries.
 func (b *Broker) noteExtended(all []*entry) {
 	for _, e := range all {
 		if e.Kind != dms.Dead {
-			b.consumers.Tell(consumers.Word{Batch: e.BatchKey(), Places: 1 << e.Place, Until: e.Deadline.UnixMilli()})
+			w, bit := wordFor(e)
+			w.Places, w.Until = bit, e.Deadline.UnixMilli()
+			b.consumers.Tell(w)
 		}
 	}
 }

@@ -60,15 +60,19 @@ func restSend(n int) func(context.Context, *service) (float64, error) {
 			return 0, err
 		}
 		defer s.remove(queue)
-		lines, closeLines, err := s.lines(ctx, connections)
+		path, senders := queue+"/messages", connections
+		if n > batch {
+			path, senders = queue+"/bulk/messages", bulkSenders
+		}
+		lines, closeLines, err := s.lines(ctx, senders)
 		if err != nil {
 			return 0, err
 		}
 		defer closeLines()
 		body := sendBody(n)
 		return timed(ctx, s, func(ctx context.Context) (int64, error) {
-			return workers(ctx, connections, func(_ context.Context, i int) (int64, error) {
-				_, err := lines[i].call(http.MethodPost, queue+"/messages", body)
+			return workers(ctx, senders, func(_ context.Context, i int) (int64, error) {
+				_, err := lines[i].call(http.MethodPost, path, body)
 				return int64(n), err
 			})
 		})
@@ -280,7 +284,11 @@ type delivery struct {
 
 // consume takes one batch and acknowledges it.
 func (l *line) consume(group string) (int64, error) {
-	got, err := l.call(http.MethodGet, group+"/messages?max_msgs=10&time_wait=1", nil)
+	return l.consumeWith(group, "/messages?max_msgs=10&time_wait=1")
+}
+
+func (l *line) consumeWith(group, poll string) (int64, error) {
+	got, err := l.call(http.MethodGet, group+poll, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -56,6 +56,15 @@ func WithKey(ctx context.Context, key string) context.Context {
 
 // Send stores up to 10 messages and returns one outcome for each.
 func (c *Client) Send(ctx context.Context, queue string, messages ...Message) ([]Sent, error) {
+	return c.send(ctx, queuePath(queue)+"/messages", messages)
+}
+
+// SendBulk is Send for up to 1,000 messages in a request of up to 2 MiB.
+func (c *Client) SendBulk(ctx context.Context, queue string, messages ...Message) ([]Sent, error) {
+	return c.send(ctx, queuePath(queue)+"/bulk/messages", messages)
+}
+
+func (c *Client) send(ctx context.Context, path string, messages []Message) ([]Sent, error) {
 	var answer struct{ Messages []Sent }
 	encoded := make([][]byte, len(messages))
 	for i, m := range messages {
@@ -65,7 +74,7 @@ func (c *Client) Send(ctx context.Context, queue string, messages ...Message) ([
 		}
 	}
 	body := json.RawMessage(fmt.Appendf(nil, `{"messages":[%s],"return_id":true}`, bytes.Join(encoded, []byte(","))))
-	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/messages", nil, body, &answer)
+	err := c.call(ctx, http.MethodPost, path, nil, body, &answer)
 	return answer.Messages, err
 }
 
@@ -104,6 +113,15 @@ type Meta struct {
 
 // Consume waits for messages. It returns none if none came in time.
 func (c *Client) Consume(ctx context.Context, queue, group string, req Consume) ([]Delivery, error) {
+	return c.consume(ctx, groupPath(queue, group), req)
+}
+
+// ConsumeBulk is Consume for up to 100 messages.
+func (c *Client) ConsumeBulk(ctx context.Context, queue, group string, req Consume) ([]Delivery, error) {
+	return c.consume(ctx, groupPath(queue, group)+"/bulk", req)
+}
+
+func (c *Client) consume(ctx context.Context, path string, req Consume) ([]Delivery, error) {
 	q := url.Values{}
 	for name, n := range map[string]int{"max_msgs": req.Max, "time_wait": seconds(req.Wait), "ack_wait": seconds(req.AckWait)} {
 		if n > 0 {
@@ -120,7 +138,7 @@ func (c *Client) Consume(ctx context.Context, queue, group string, req Consume) 
 		q.Set("include", "meta")
 	}
 	var got []Delivery
-	err := c.call(ctx, http.MethodGet, groupPath(queue, group)+store(req.Dead, "/messages", "/deadletters"), q, nil, &got)
+	err := c.call(ctx, http.MethodGet, path+store(req.Dead, "/messages", "/deadletters"), q, nil, &got)
 	return got, err
 }
 

@@ -11,12 +11,14 @@ import (
 type Word struct {
 	Batch  string `json:"batch"`
 	Places uint16 `json:"places"` // in the batch, as bits
+	// Offset is the place of the lowest bit, a multiple of dms.MaxBatch.
+	Offset int `json:"offset,omitempty"`
 	// Until is when the messages are offered again, in Unix milliseconds. 0 means that the caller
 	// does not have them any more.
 	Until int64 `json:"until,omitempty"`
 }
 
-// Whole means all places of a batch.
+// Whole means all places that one Word covers.
 const Whole = 1<<dms.MaxBatch - 1
 
 // mostNews is how many changes are kept for the other nodes. They get all of them every second, in
@@ -58,7 +60,7 @@ func (m *Memory) change(w Word) bool {
 		return false
 	}
 	for place := range h.until {
-		if w.Places&(1<<place) != 0 && h.until[place] != 0 {
+		if place >= w.Offset && w.Places&(1<<(place-w.Offset)) != 0 && h.until[place] != 0 {
 			h.until[place] = w.Until
 		}
 	}

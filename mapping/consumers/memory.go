@@ -54,7 +54,7 @@ type caller struct {
 type hold struct {
 	by    *caller
 	since time.Time
-	until [dms.MaxBatch]int64 // by place, in Unix milliseconds; 0 is settled or given back
+	until []int64 // by place, in Unix milliseconds; 0 is settled or given back
 }
 
 // New returns an empty memory.
@@ -171,7 +171,7 @@ func (m *Memory) hold(batch string, by *caller, n int, now, until time.Time) {
 		by.group.blind = latest(by.group.blind, until)
 		return
 	}
-	h := &hold{by: by, since: now}
+	h := &hold{by: by, since: now, until: make([]int64, n)}
 	for place := range n {
 		h.until[place] = until.UnixMilli()
 	}

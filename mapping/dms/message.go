@@ -45,7 +45,7 @@ func ValidateLabel(s string) error {
 
 // Send is one request to store messages.
 type Send struct {
-	Messages []Message // 1 to 10
+	Messages []Message // 1 to MaxBulkSend
 	// Key makes the request repeatable. Within two minutes, messages with the same key and place
 	// get the same id and are stored once. Empty means no key.
 	Key string
@@ -87,7 +87,7 @@ const (
 // Receive is one request to consume.
 type Receive struct {
 	Kind    Kind
-	Max     int           // 1 to 10
+	Max     int           // 1 to MaxBulkReceive
 	Wait    time.Duration // how long to wait for the first message, 1 to 60 s
 	AckWait time.Duration // how long the caller may take to acknowledge, at most MaxHold
 	Labels  []string      // at most 3; empty means no filter

@@ -104,7 +104,7 @@ func (v *bufferedLine) nextToHandOut(p *poll, now time.Time) (seqs []uint64, wai
 	if v.Held(now.UnixMilli()) {
 		return nil, false
 	}
-	seqs = v.Next(now.UnixMilli(), p.want.Most)
+	seqs = v.Next(now.UnixMilli(), p.want.limit())
 	v.next = seqs
 	if oldest, at := v.nextExpiryCheck(); oldest != 0 && !now.Before(at) {
 		if !slices.Contains(seqs, oldest) {
@@ -126,7 +126,7 @@ func (v *bufferedLine) nextToHandOut(p *poll, now time.Time) (seqs []uint64, wai
 			return seqs[:i], len(v.withoutBody) > 0
 		}
 	}
-	v.wantsMore = len(seqs) < p.want.Most && v.canReadMore()
+	v.wantsMore = len(seqs) < p.want.limit() && v.canReadMore()
 	// At the end of the queue a poll gets what there is, and does not wait for more. Nor does it wait for the end of a backlog.
 	return seqs, len(v.withoutBody) > 0 || v.wantsMore && !((v.readLittle || v.HasBacklog()) && len(seqs) > 0)
 }

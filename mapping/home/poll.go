@@ -35,6 +35,8 @@ type ConsumeRequest struct {
 	// Filter and Revision are from the sender's record, which the coordinator may not have seen yet.
 	Filter   string `json:"filter,omitempty"`
 	Revision uint32 `json:"revision,omitempty"`
+	// Bulk replaces Most if it is larger. Earlier versions, which cannot lease more than 16 messages, ignore it.
+	Bulk int `json:"bulk,omitempty"`
 
 	until time.Time       // on the node that asks: when the poll ends
 	asker context.Context // at the home: ends when the node that asks is gone; nil is this node
@@ -47,6 +49,8 @@ func (c ConsumeRequest) asked(at time.Time) ConsumeRequest { c.until = at.Add(c.
 func (c ConsumeRequest) again(bool) ConsumeRequest { c.Wait = max(time.Until(c.until), 0); return c }
 
 func (c ConsumeRequest) waits() time.Duration { return c.Wait }
+
+func (c ConsumeRequest) limit() int { return min(max(c.Most, c.Bulk), line.MaxLease) }
 
 func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
 

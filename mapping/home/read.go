@@ -26,6 +26,8 @@ const (
 	searchReads = 100
 	// nearby is how far apart the sequences of messages may be that are read with one request.
 	nearby = 100
+	// bodiesAtOnce limits a read by sequence, because the messages may be much larger than the previous ones.
+	bodiesAtOnce = dms.MaxBatch + 1
 )
 
 // startReading reads in the background what the line wants. The caller holds h.mu.
@@ -163,7 +165,7 @@ func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, rejected map
 // readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu.
 func (g *servedGroup) readBodies(v *bufferedLine) error {
 	h, gen, begun := g.h, v.Gen(), time.Now()
-	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), 1+2*dms.MaxMessageSize/(v.meanSize+1))])
+	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), bodiesAtOnce, 1+2*dms.MaxMessageSize/(v.meanSize+1))])
 	if skipped, err := g.skipExpired(v); skipped || err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func TraceOf(f streams.Message) string {
 	return ""
 }
 
-// IDOf is the message's id. Delayed messages and dead letters have it in a header of their own.
+// IDOf is the message's id. Batched and delayed messages and dead letters have it in a header of their own.
 func IDOf(f streams.Message) dms.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
 		return dms.MessageID(id)

@@ -30,7 +30,7 @@ const (
 	WakeCtl            = "wake.ctl."
 	WakeQueue          = "wake.q."
 	WakeDead           = "wake.dead."
-	HeaderID           = "Dms-Id"     // message id of a delayed or dead message
+	HeaderID           = "Dms-Id"     // message id, unless Nats-Msg-Id has it
 	HeaderSubject      = "Dms-Target" // where a delayed message goes when it is due
 	// HeaderTrace is the trace that the message was sent in, as the W3C writes it. Most
 	// messages have none.

@@ -6,6 +6,14 @@ import (
 
 // Lease hands messages out that Next has returned, or the first of them.
 func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
+	l.advance(seqs)
+	for part := range slices.Chunk(seqs, partSize) {
+		l.leasePart(id, now, until, part)
+		id = partID(id, 1)
+	}
+}
+
+func (l *Line) leasePart(id uint64, now, until int64, seqs []uint64) {
 	o := Op{Do: lease, Batch: id, At: now, Until: until, Seqs: seqs, Reached: l.each}
 	for i, seq := range seqs {
 		if key := l.known[seq].key; key != 0 {
@@ -15,7 +23,6 @@ func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
 			o.Keys[i] = key
 		}
 	}
-	l.advance(seqs)
 	l.do(o)
 }
 
@@ -28,15 +35,19 @@ type Delivery struct {
 
 // Leased returns a batch, if all of it is still handed out.
 func (l *Line) Leased(id uint64) (all []Delivery, until int64) {
-	b := l.batches[id]
-	if b == nil || b.out != allPlaces(len(b.seqs)) {
+	if l.batches[id] == nil {
 		return nil, 0
 	}
-	for _, seq := range b.seqs {
-		m := l.known[seq]
-		all = append(all, Delivery{seq, m.failures, m.first})
+	for b := range l.parts(id) {
+		if b.out != allPlaces(len(b.seqs)) {
+			return nil, 0
+		}
+		for _, seq := range b.seqs {
+			m := l.known[seq]
+			all = append(all, Delivery{seq, m.failures, m.first})
+		}
 	}
-	return all, b.until
+	return all, l.batches[id].until
 }
 
 // Given is when a message was handed out; 0 if its batch is not known.
@@ -70,20 +81,18 @@ const (
 // find returns the batch of a delivery, and its place there as a bit. What consumers of earlier versions have
 // handed out is found by its message, since the id of its batch is not known.
 func (l *Line) find(id, seq uint64) (*batch, uint16) {
-	b := l.batches[id]
-	if b == nil {
-		if m := l.known[seq]; m != nil && m.in != nil && m.in.id < firstKnownBatch {
-			b = m.in
+	for offset := range maxParts {
+		if b := l.batches[partID(id, offset)]; b != nil {
+			if i := slices.Index(b.seqs, seq); i >= 0 {
+				return b, 1 << i
+			}
 		}
 	}
-	if b == nil {
-		return nil, 0
+	b := l.batches[id]
+	if m := l.known[seq]; b == nil && m != nil && m.in != nil && m.in.id < firstKnownBatch {
+		return m.in, 1 << slices.Index(m.in.seqs, seq)
 	}
-	i := slices.Index(b.seqs, seq)
-	if i < 0 {
-		return b, 0
-	}
-	return b, 1 << i
+	return b, 0
 }
 
 // Fate tells what has become of a delivery.
@@ -105,24 +114,17 @@ func (l *Line) Fate(id, seq uint64) Fate {
 }
 
 // Knows reports whether the line remembers the batch, as it does until all of it is settled by its own handles.
-func (l *Line) Knows(id uint64) bool { return l.batches[id] != nil }
+func (l *Line) Knows(id uint64) bool {
+	for range l.parts(id) {
+		return true
+	}
+	return false
+}
 
 // First reports whether a delivery is the first of its key that is still handed out in its batch.
 func (l *Line) First(id, seq uint64) bool {
-	b, bit := l.find(id, seq)
-	if bit == 0 || b.out&bit == 0 {
-		return false
-	}
-	key := l.known[seq].key
-	for i, o := range b.seqs {
-		if o == seq {
-			return true
-		}
-		if b.out&(1<<i) != 0 && l.known[o].key == key {
-			return false
-		}
-	}
-	return true
+	m := l.firstOfKey(id, seq)
+	return m != nil && m.seq == seq
 }
 
 // CanSettleUnknown reports whether a delivery can be settled although the line does not know its batch: the message
@@ -130,7 +132,7 @@ func (l *Line) First(id, seq uint64) bool {
 // stored that.
 func (l *Line) CanSettleUnknown(id, seq uint64) bool {
 	m := l.known[seq]
-	return !l.ordered && l.batches[id] == nil && m != nil && m.in == nil && !l.dies(m)
+	return !l.ordered && m != nil && m.in == nil && !l.dies(m) && !l.Knows(id)
 }
 
 // FailuresOf is how often a known message has failed.
@@ -181,8 +183,10 @@ func (l *Line) ReturnAll(id, seq uint64) {
 
 // ReturnBatch is Return for all that is still handed out of a batch.
 func (l *Line) ReturnBatch(id uint64) {
-	if b := l.batches[id]; b != nil && b.out != 0 {
-		l.do(Op{Do: back, Batch: id, Places: b.out})
+	for b := range l.parts(id) {
+		if b.out != 0 {
+			l.do(Op{Do: back, Batch: b.id, Places: b.out})
+		}
 	}
 }
 
@@ -205,12 +209,14 @@ func (l *Line) Hide(seq uint64, from int64) {
 // Reached says that a batch has reached its client, so that what is not settled in time counts as failed. If the
 // time is over, it counts now, with the reason given. It returns false if that was known.
 func (l *Line) Reached(id uint64, reason string) bool {
-	b := l.batches[id]
-	if b == nil || b.reached {
-		return false
+	changed := false
+	for b := range l.parts(id) {
+		if !b.reached {
+			l.do(Op{Do: reached, Batch: b.id, Reason: reason})
+			changed = true
+		}
 	}
-	l.do(Op{Do: reached, Batch: id, Reason: reason})
-	return true
+	return changed
 }
 
 // Withdraw settles a message without a receipt handle, whether it is unread, waiting or in flight.

@@ -24,13 +24,7 @@ func (l *Line) Tick(now int64, reason string) {
 		case b.out == 0:
 			l.moments.push(moment{b.handlesEnd() + keepEnded, b.id, true})
 		default:
-			if over := b.over(now); over != 0 {
-				o := Op{Do: back, Batch: b.id, Places: over, Charged: l.chargedWhenOver(b, over), Reason: reason}
-				if !b.reached {
-					o.Late, o.Charged = o.Charged, 0
-				}
-				l.do(o)
-			}
+			l.timeOut(b.id, now, reason)
 			l.moments.push(moment{b.nextMoment(), b.id, true})
 		}
 	}
@@ -130,12 +124,11 @@ func (b *batch) handlesEnd() int64 {
 }
 
 // chargedWhenOver returns those of the places that count as failed when their time ends. In an ordered line
-// that is the first message of each key, since the client did not come to the others.
-func (l *Line) chargedWhenOver(b *batch, over uint16) uint16 {
+// that is the first message of each key, since the client did not come to the others. seen has the keys of earlier parts.
+func (l *Line) chargedWhenOver(b *batch, over uint16, seen map[uint64]bool) uint16 {
 	if !l.ordered || l.each {
 		return over
 	}
-	seen := make(map[uint64]bool, 1)
 	for i, seq := range b.seqs {
 		bit := uint16(1) << i
 		if b.out&bit == 0 {

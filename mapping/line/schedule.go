@@ -220,14 +220,7 @@ func (l *Line) nextTicket() int64 {
 // OutOfTurn records that a client has answered for a delivery but skipped an earlier one of the same key and batch. The skipped message
 // gets a strike, or a client that always skips it would receive the same batch forever.
 func (l *Line) OutOfTurn(id, seq uint64) {
-	b, bit := l.find(id, seq)
-	if bit == 0 || b.out&bit == 0 {
-		return
-	}
-	for i, earlier := range b.seqs {
-		if m := l.known[earlier]; b.out&(bit-1)&(1<<i) != 0 && m.key == l.known[seq].key {
-			l.noteReturn(m, true)
-			return
-		}
+	if m := l.firstOfKey(id, seq); m != nil && m.seq != seq {
+		l.noteReturn(m, true)
 	}
 }

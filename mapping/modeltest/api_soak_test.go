@@ -66,6 +66,15 @@ func TestStragglersSurviveTwentyQuotasAndACrash(t *testing.T) {
 	})
 }
 
+func TestBulkSendIsDeduplicatedAfterACrash(t *testing.T) {
+	runService(t, 1, true, func(s *service) {
+		s.sendVia(viaREST, s.randomMessages(50)...)
+		s.consumeOnce(20)
+		s.crashStorage()
+		s.resend()
+	})
+}
+
 func TestConsumedMessagesAreDeduplicatedAfterACrash(t *testing.T) {
 	for _, via := range []protocol{viaREST, viaSQS} {
 		runService(t, 1, true, func(s *service) {

@@ -27,7 +27,7 @@ func (c client) poll(g *apiGroup, most, wait int) response {
 		})
 	}
 	query := fmt.Sprintf("?include=meta&max_msgs=%d&time_wait=%d&ack_wait=%d", most, max(wait, 1), leaseSeconds)
-	return c.rest(http.MethodGet, g.path()+"/messages"+query, nil)
+	return c.rest(http.MethodGet, g.path()+messagesPath(most)+query, nil)
 }
 
 func (c client) deliveries(r response) []received {
@@ -87,8 +87,11 @@ func (r response) restDeliveries() (all []received) {
 // receive polls once if nothing is deliverable, and otherwise until it gets a batch.
 func (s *service) receive(g *apiGroup, most int) (batch []*entry) {
 	c, wait, deliverable := s.clientFor(g), s.rng.IntN(2), g.deliverable()
+	if most > dms.MaxBatch {
+		c.via = viaREST
+	}
 	if len(deliverable) == 0 && g.sqs {
-		c.via, wait = viaSQS, 0
+		c.via, wait, most = viaSQS, 0, min(most, dms.MaxBatch)
 	}
 	var got []received
 	s.eventually(progress, func() string {
@@ -184,13 +187,12 @@ func (s *service) settleEach(c client, g *apiGroup, batch []*entry) {
 }
 
 func (c client) sqsBatch(action string, q *apiQueue, entries []object) {
-	if len(entries) == 0 {
-		return
+	for batch := range slices.Chunk(entries, dms.MaxBatch) {
+		var out struct{ Successful []struct{} }
+		r := c.sqs(action, q, object{"Entries": batch})
+		r.decode(&out)
+		r.requireAll(len(out.Successful), len(batch))
 	}
-	var out struct{ Successful []struct{} }
-	r := c.sqs(action, q, object{"Entries": entries})
-	r.decode(&out)
-	r.requireAll(len(out.Successful), len(entries))
 }
 
 // recordOutcomes updates the expected state after an acknowledgement, and waits for the dead letters that it causes.

@@ -74,7 +74,7 @@ func (c client) sendREST(q *apiQueue, req *sendRequest) (ids []string) {
 		}
 		entries = append(entries, e)
 	}
-	r := c.restWithKey(http.MethodPost, q.path()+"/messages", req.messages[0].name, object{"return_id": true, "messages": entries})
+	r := c.restWithKey(http.MethodPost, q.path()+messagesPath(len(entries)), req.messages[0].name, object{"return_id": true, "messages": entries})
 	if r.overQuota() {
 		return nil
 	}

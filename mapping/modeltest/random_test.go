@@ -55,6 +55,7 @@ func (s *service) actions() []action {
 		{weight: 450, sends: true, do: s.sendRandom},
 		{weight: 30, sends: true, do: s.resend},
 		{weight: 3, sends: true, do: s.sendDelayed},
+		{weight: 3, do: s.exceedBulkLimits},
 		{weight: 2, sends: true, do: func() { s.streamNewKeys(s.anyWorkGroup(), 60) }},
 		{weight: 1, sends: true, do: func() { s.passThrough(defaultQuota + minQuota) }},
 		{weight: 2, sends: true, do: s.fillQuota},
@@ -96,7 +97,15 @@ func (s *service) sendRandom() {
 			return
 		}
 	}
-	batch := make([]*apiMessage, 1+s.rng.IntN(5))
+	if s.oneIn(12) {
+		s.sendVia(viaREST, s.randomMessages(dms.MaxBatch+1+s.rng.IntN(50))...)
+	} else {
+		s.send(s.randomMessages(1 + s.rng.IntN(5))...)
+	}
+}
+
+func (s *service) randomMessages(n int) []*apiMessage {
+	batch := make([]*apiMessage, n)
 	for i := range batch {
 		keys := []string{"a", "b", "c", s.unique("k"), s.unique("k")}
 		if !s.work.fifo {
@@ -111,12 +120,12 @@ func (s *service) sendRandom() {
 		}
 		batch[i] = s.message(b, keys[s.rng.IntN(len(keys))], 0)
 	}
-	s.send(batch...)
+	return batch
 }
 
 func (s *service) consumeRandom(g *apiGroup) {
 	if g.sqs || len(g.deliverable()) > 0 || s.oneIn(50) { // an empty REST poll takes a second
-		s.consume(g, []int{1, 1, 2, 3, dms.MaxBatch}[s.rng.IntN(5)])
+		s.consume(g, []int{1, 1, 2, 3, dms.MaxBatch, dms.MaxBulkReceive}[s.rng.IntN(6)])
 	}
 }
 

@@ -16,6 +16,8 @@ func TestAPIModelScenarios(t *testing.T) {
 	}{
 		{"failing message", false, failingMessage},
 		{"failing FIFO key", true, failingMessage},
+		{"bulk calls", false, bulkCalls},
+		{"bulk calls on a FIFO queue", true, bulkCalls},
 		{"new keys", false, newKeys},
 		{"purged and expired keys", true, removedKeys},
 		{"redrive beside a held key", true, redriveBesideHeldKey},

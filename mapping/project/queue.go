@@ -26,6 +26,7 @@ type Queue struct {
 	next      atomic.Uint64                   // see NextSequence
 	Restored  atomic.Pointer[layout.Restored] // nil unless the queue was restored from a backup
 	combiner  sendCombiner
+	bulk      bulkSlots
 
 	mu     sync.Mutex
 	record *layout.Record // nil: not known

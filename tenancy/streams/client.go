@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 )
 
@@ -123,10 +123,14 @@ const (
 // PutTogether sends messages that JetStream stores all together or not at all. It does not change
 // the messages.
 func (c *Call) PutTogether(all []*nats.Msg) error {
-	id := uuid.NewString()
+	// The ID is stored with every message, and only has to differ from those of concurrent batches.
+	id := []string{strconv.FormatUint(rand.Uint64(), 36)}
+	m := &nats.Msg{Header: make(nats.Header)} // publishing copies it
 	for i, one := range all {
-		m := &nats.Msg{Subject: one.Subject, Data: one.Data, Header: maps.Clone(one.Header)}
-		m.Header[batchID] = []string{id}
+		m.Subject, m.Data = one.Subject, one.Data
+		clear(m.Header)
+		maps.Copy(m.Header, one.Header)
+		m.Header[batchID] = id
 		m.Header[batchSequence] = []string{strconv.Itoa(i + 1)}
 		put := c.client.Conn.PublishMsg
 		if i == len(all)-1 {

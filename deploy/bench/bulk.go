@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+const (
+	bulkSenders = 4
+	bulkBatch   = 1000
+)
+
+// bulkPairs compare batches of ten with the bulk calls.
+func bulkPairs() []pair {
+	return []pair{
+		{"bulk send", 2, restSend(batch), restSend(bulkBatch)},
+		{"bulk consume", 2, restDrain("/messages?time_wait=1", batch), restDrain("/bulk/messages?time_wait=1", 100)},
+	}
+}
+
+// restDrain stops before the queue is empty, because the wait of an empty poll would dominate a fast run.
+func restDrain(poll string, size int64) func(context.Context, *service) (float64, error) {
+	return func(ctx context.Context, s *service) (float64, error) {
+		return consuming(ctx, s, "NORMAL", func(ctx context.Context, group, _ string) (int64, error) {
+			lines, closeLines, err := s.lines(ctx, consumers)
+			if err != nil {
+				return 0, err
+			}
+			defer closeLines()
+			var requested atomic.Int64
+			return workers(ctx, consumers, func(_ context.Context, i int) (int64, error) {
+				if requested.Add(size) > int64(s.options.backlog) {
+					return 0, errDone
+				}
+				return lines[i].consumeWith(group, poll)
+			})
+		})
+	}
+}

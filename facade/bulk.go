@@ -1,0 +1,35 @@
+package facade
+
+import (
+	"net/http"
+
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+// bulkRoutes are sending and consuming with higher limits. The acknowledgement routes already take a whole bulk batch.
+func bulkRoutes() []route {
+	const (
+		queue = "/v2/{project}/queues/{queue}"
+		group = queue + "/groups/{group}"
+	)
+	get, post := http.MethodGet, http.MethodPost
+	return []route{
+		{method: post, pattern: queue + "/bulk/messages", needs: tenancy.Produce, class: sends, message: true, bulk: true, body: dms.MaxBulkBytes, stores: true, handler: (*API).sendMessages},
+		{method: get, pattern: group + "/bulk/messages", needs: tenancy.Consume, class: polls, message: true, bulk: true, body: noBody, handler: of(dms.Live, (*API).consume)},
+		{method: get, pattern: group + "/bulk/deadletters", needs: tenancy.Consume, class: polls, message: true, bulk: true, body: noBody, handler: of(dms.Dead, (*API).consume)},
+	}
+}
+
+// parseBulkSend limits the size of each message. The route's body limit bounds their sum.
+func parseBulkSend(body []byte) (sendRequest, error) {
+	return parseMessages(body, dms.MaxBulkSend, func(m dms.Message, size int) error {
+		switch {
+		case size > dms.MaxMessageSize:
+			return dms.Errorf(dms.MessageTooBig, "the message has %d bytes, more than the limit of %d", size, dms.MaxMessageSize)
+		case len(m.Payload) > sendBody:
+			return dms.Errorf(dms.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), sendBody)
+		}
+		return nil
+	})
+}

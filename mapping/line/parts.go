@@ -1,0 +1,59 @@
+package line
+
+import "iter"
+
+// The journal addresses the messages of a batch with 16 bits. A larger lease is stored as several batches, its parts, which
+// every version can replay. The first part has the lease's random ID, and the IDs of the others follow at a fixed stride.
+const (
+	partSize   = 16
+	maxParts   = 7
+	partStride = 0x9e3779b97f4a7c15
+
+	// MaxLease is the largest number of messages in a lease.
+	MaxLease = partSize * maxParts
+)
+
+func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStride }
+
+// parts yields the remembered parts of a lease in order, given the ID of any of them.
+func (l *Line) parts(id uint64) iter.Seq[*batch] {
+	return func(yield func(*batch) bool) {
+		for offset := 1 - maxParts; offset < maxParts; offset++ {
+			if b := l.batches[partID(id, offset)]; b != nil && !yield(b) {
+				return
+			}
+		}
+	}
+}
+
+// firstOfKey returns the first in-flight message of the lease with the key of a delivery, or nil if that delivery has ended.
+func (l *Line) firstOfKey(id, seq uint64) *message {
+	own, bit := l.find(id, seq)
+	if bit == 0 || own.out&bit == 0 {
+		return nil
+	}
+	key := l.known[seq].key
+	for b := range l.parts(own.id) {
+		for i, other := range b.seqs {
+			if b.out&(1<<i) != 0 && l.known[other].key == key {
+				return l.known[other]
+			}
+		}
+	}
+	return nil
+}
+
+// timeOut requeues the deliveries of a lease whose visibility timeout has expired.
+func (l *Line) timeOut(id uint64, now int64, reason string) {
+	seenKeys := make(map[uint64]bool, 1)
+	for b := range l.parts(id) {
+		over := b.over(now)
+		o := Op{Do: back, Batch: b.id, Places: over, Charged: l.chargedWhenOver(b, over, seenKeys), Reason: reason}
+		if !b.reached {
+			o.Late, o.Charged = o.Charged, 0
+		}
+		if over != 0 {
+			l.do(o)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Every replica keeps each deduplication ID in memory. Messages that are only ever published as one atomic batch need just
+// one ID, because JetStream rejects a whole batch that contains a duplicate. See "Deduplication IDs" in mapping/DESIGN.md.
+
+// maxSharedPayload fits into the streams of every version. A batch cannot report which of its messages is too large.
+const maxSharedPayload = layout.FormerMaxStored - 4<<10
+
+// CanShareID reports whether StoreShared can store the request. The result depends on the request alone, so that all retries
+// with an Idempotency-Key agree. Small requests with a key are excluded: an earlier version may receive the retry.
+func CanShareID(req dms.Send) bool {
+	if len(req.Messages) < 2 || req.InOrder || req.Key != "" && len(req.Messages) <= dms.MaxBatch {
+		return false
+	}
+	return !slices.ContainsFunc(req.Messages, func(m dms.Message) bool {
+		return m.Delay > 0 || m.Once != "" || len(m.Payload) > maxSharedPayload
+	})
+}
+
+// shareID leaves one deduplication ID: that of the first message, which identifies an Idempotency-Key, on the last message,
+// which is stored last and removed last.
+func shareID(out []*Outgoing) {
+	for _, o := range out {
+		h := o.Message.Header
+		h[layout.HeaderID] = h[jetstream.MsgIDHeader]
+		delete(h, jetstream.MsgIDHeader)
+	}
+	last := len(out) - 1
+	for _, o := range out[:last] {
+		delete(o.Message.Header, layout.HeaderRequest)
+	}
+	out[last].Message.Header[jetstream.MsgIDHeader] = []string{string(out[0].ID)}
+}
+
+// StoreShared stores all messages or none, under one deduplication ID. Their request must satisfy CanShareID.
+func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) error {
+	shareID(out)
+	done, err := s.useFor(ctx, q, out[len(out)-1:]) // one message for another stream rejects the batch
+	if err != nil {
+		return err
+	}
+	defer done()
+	if len(out) <= dms.MaxBatch && q.combiner.store(ctx, s, out) {
+		return nil
+	}
+	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q}
+	defer b.forget()
+	return s.holdSend(ctx, q, b.attempt)
+}
+
+// sharedBatch is an atomic batch with one deduplication ID. Its messages must never be published individually.
+type sharedBatch struct {
+	atomicBatch
+	q *Queue
+}
+
+func (b *sharedBatch) idempotent() bool { return b.out[0].request != "" }
+
+// attempt returns nil once the messages are stored or rejected.
+func (b *sharedBatch) attempt(ctx context.Context) error {
+	if b.call == nil && b.idempotent() {
+		if err := b.s.checkOtherStream(ctx, b.q, b.out[0]); err != nil {
+			return err
+		}
+	}
+	ack, err := b.submit(ctx)
+	if streams.Code(err) == streams.CodeBatchDuplicate {
+		if b.idempotent() {
+			return streams.MayPass(err) // the next attempt finds the stored request
+		}
+		err = nil
+	}
+	switch {
+	case isOutdated(err):
+		return streams.MayPass(err)
+	case err != nil && mayBeStored(ctx, err):
+		return err
+	case err != nil:
+		for _, o := range b.out {
+			o.Err = ToError(err)
+		}
+		return nil
+	case ack.Duplicate && b.idempotent():
+		if err := b.s.compareStored(ctx, b.out[len(b.out)-1], layout.StreamName(b.q.Ref.Queue), ack.Sequence); err != nil {
+			return err
+		}
+	}
+	for _, o := range b.out {
+		o.Stored, o.storedBy = true, ack.Sequence
+	}
+	return nil
+}
+
+// submit publishes the batch and waits for the result. A bulk batch is published again only if the leader does not know its
+// ID: repeating it would overload a leader that is merely slow.
+func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
+	if b.call != nil && len(b.out) > dms.MaxBatch {
+		at, err := b.s.storedLately(ctx, b.out[0].Message.Subject, b.out[0].ID)
+		switch {
+		case errors.Is(err, nats.ErrNoResponders):
+			return ack, err
+		case err != nil: // in progress or unknown; an earlier attempt may still get its response
+			err = b.call.Committed(ctx, &ack)
+			return ack, err
+		case at > 0:
+			return streams.Ack{Sequence: at, Duplicate: true}, nil
+		}
+	}
+	err = b.publish(ctx, &ack)
+	return ack, err
+}
