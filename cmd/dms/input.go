@@ -72,7 +72,10 @@ func splitLines() bufio.SplitFunc {
 }
 
 // readLines yields each non-blank line as soon as it is complete.
-func readLines(r io.Reader) iter.Seq[input] {
+func readLines(r io.Reader) iter.Seq[input] { return readLinesFrom(r, 1) }
+
+// readLinesFrom is readLines that starts at a line number.
+func readLinesFrom(r io.Reader, first int) iter.Seq[input] {
 	return func(yield func(input) bool) {
 		r, utf16 := decoded(r)
 		lines := bufio.NewScanner(r)
@@ -82,7 +85,7 @@ func readLines(r io.Reader) iter.Seq[input] {
 		// After a read error the scanner returns what it has buffered, which may be half a line.
 		for ; lines.Scan() && lines.Err() == nil; n++ {
 			text := strings.TrimPrefix(lines.Text(), byteOrderMark) // concatenated files have several
-			if strings.Trim(text, " \t\r") != "" && !yield(input{"line " + number(n), text, checkText(text, utf16)}) {
+			if n >= first && strings.Trim(text, " \t\r") != "" && !yield(input{"line " + number(n), text, checkText(text, utf16)}) {
 				return
 			}
 		}

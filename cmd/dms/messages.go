@@ -19,6 +19,7 @@ func newMessage() *cobra.Command {
 	return family("message", "Send, browse, consume and redrive messages",
 		newSend(), newList(), newShowMessage(), newTail(), newConsume(), newRedrive(),
 		newCauses(), newSkip(), newDeadLetter(),
+		newMessageImport(), newMessageExport(),
 		newSettle("ack", "Acknowledge messages by receipt handle", client.Ack{}),
 		newSettle("fail", "Requeue messages and count a failed attempt", client.Ack{Failed: true}),
 		newSettle("release", "Requeue messages without counting a failed attempt", client.Ack{Release: true}))

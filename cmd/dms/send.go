@@ -40,13 +40,11 @@ func newSend() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		b.client, b.queue, b.progress = s.Client, q.ID, newProgress(s.cmd)
-		err = b.sendAll(s.cmd.Context(), bodies(args[1:], files, s.cmd.InOrStdin()))
-		b.progress.clear()
-		if err != nil {
-			err = fmt.Errorf("after %s: %w", counted(b.sent, "message"), err)
+		b.maxCount, b.maxSize, b.parse = dms.MaxBatch, dms.MaxMessageSize, b.parseBody
+		b.send = func(ctx context.Context, batch []client.Message) ([]client.Sent, error) {
+			return s.Send(context.WithoutCancel(ctx), q.ID, batch...)
 		}
-		return errors.Join(err, s.show(map[string]int{"sent": b.sent}, [][]string{{fmt.Sprintf("%d sent", b.sent)}}))
+		return b.run(s, bodies(args[1:], files, s.cmd.InOrStdin()))
 	}, `dms message send orders "first order" -a priority=high`,
 		`dms message send orders --json < orders.jsonl`,
 		`dms message send orders --json --file order.json`)
@@ -111,8 +109,11 @@ func bodies(args, files []string, stdin io.Reader) iter.Seq[input] {
 
 // sender batches messages by count, size and time.
 type sender struct {
-	client   *client.Client
-	queue    string
+	parse func(text string) (client.Message, error)
+	// send lets a request finish after an interrupt, so that the count is exact.
+	send              func(context.Context, []client.Message) ([]client.Sent, error)
+	maxCount, maxSize int
+
 	template client.Message
 	isJSON   bool
 	progress *progress
@@ -121,6 +122,17 @@ type sender struct {
 	origins []string // of the batch's messages
 	size    int      // encoded size of the batch
 	sent    int      // messages confirmed by the service
+}
+
+// run sends all input and prints the count.
+func (b *sender) run(s *session, all iter.Seq[input]) error {
+	b.progress = newProgress(s.cmd)
+	err := b.sendAll(s.cmd.Context(), all)
+	b.progress.clear()
+	if err != nil {
+		err = fmt.Errorf("after %s: %w", counted(b.sent, "message"), err)
+	}
+	return errors.Join(err, s.show(map[string]int{"sent": b.sent}, [][]string{{fmt.Sprintf("%d sent", b.sent)}}))
 }
 
 func (b *sender) sendAll(ctx context.Context, all iter.Seq[input]) error {
@@ -159,21 +171,26 @@ func (b *sender) sendAll(ctx context.Context, all iter.Seq[input]) error {
 	}
 }
 
-// add appends a message to the batch. If the input is invalid, it sends the messages before it.
-func (b *sender) add(ctx context.Context, in input) error {
+func (b *sender) parseBody(text string) (client.Message, error) {
 	m := b.template
-	if m.Body = in.text; b.isJSON && in.err == nil {
+	if m.Body = text; b.isJSON {
 		var raw json.RawMessage
-		if err := json.Unmarshal([]byte(in.text), &raw); err != nil {
-			in.err = fmt.Errorf("invalid JSON in %.40q: %w (expected one value per line, or per --file)", in.text, err)
+		if err := json.Unmarshal([]byte(text), &raw); err != nil {
+			return m, fmt.Errorf("invalid JSON in %.40q: %w (expected one value per line, or per --file)", text, err)
 		}
 		m.Body = raw
 	}
+	return m, nil
+}
+
+// add appends a message to the batch. If the input is invalid, it sends the messages before it.
+func (b *sender) add(ctx context.Context, in input) error {
+	m, invalid := b.parse(in.text)
 	encoded, err := m.MarshalJSON()
-	if err = cmp.Or(in.err, err); err != nil {
+	if err = cmp.Or(in.err, invalid, err); err != nil {
 		return cmp.Or(b.flush(ctx), fmt.Errorf("%s: %w", in.origin, err))
 	}
-	if len(b.batch) == dms.MaxBatch || b.size+len(encoded) > dms.MaxMessageSize {
+	if len(b.batch) == b.maxCount || b.size+len(encoded) > b.maxSize {
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
@@ -188,8 +205,7 @@ func (b *sender) flush(ctx context.Context) error {
 	}
 	batch, origins := b.batch, b.origins
 	b.batch, b.origins, b.size = nil, nil, 0
-	// An interrupt lets the request finish, so that the count is exact.
-	results, err := b.client.Send(context.WithoutCancel(ctx), b.queue, batch...)
+	results, err := b.send(ctx, batch)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status < http.StatusInternalServerError {
 		return fmt.Errorf("nothing was stored from %s on: %w", origins[0], err)
 	}
@@ -206,6 +222,9 @@ func (b *sender) flush(ctx context.Context) error {
 		} else {
 			failures = append(failures, origins[i]+": "+r.Error)
 		}
+	}
+	if len(failures) == len(batch) && len(batch) > dms.MaxBatch {
+		failures = []string{"all from " + failures[0]}
 	}
 	if len(failures) > 0 {
 		return fmt.Errorf("stopped after %s; not confirmed:\n  %s", origins[len(origins)-1], strings.Join(failures, "\n  "))
