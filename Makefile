@@ -212,14 +212,17 @@ OLD ?= 0
 CALLERS ?= 64
 SLEEP ?= 24h
 MESSAGES ?= 1000000
+SAMPLE ?= 200000
+MEMORY_MIB ?= 0
 
 .PHONY: scale
 scale: tools ## Measure the cost and failover time of many queues (make scale QUEUES=10000 AWAKE=1000)
 	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -callers $(CALLERS) -sleep $(SLEEP)
 
 .PHONY: backlog
-backlog: tools ## Measure the cost of a backlog (make backlog MESSAGES=10000000 QUEUES=1000)
-	cd e2e && go run ./scale -queues $(QUEUES) -nodes $(NODES) -backlog $(MESSAGES)
+backlog: tools ## Measure the cost of a backlog (make backlog MESSAGES=10000000 QUEUES=1 MEMORY_MIB=1024 FOLDER=dir)
+	cd e2e && go run ./scale -queues $(QUEUES) -nodes $(NODES) -backlog $(MESSAGES) \
+		-sample $(SAMPLE) -memory $(MEMORY_MIB) -folder "$(abspath $(FOLDER))"
 
 .PHONY: microbench
 microbench: tools ## Run the benchmarks of single functions, ten times each, for benchstat

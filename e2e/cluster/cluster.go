@@ -47,6 +47,10 @@ type Options struct {
 	Operator bool
 	// SampleEvery is the interval of queue statistics; 0 is the default.
 	SampleEvery time.Duration
+	// MemoryBudget is memory.budget of each node, in bytes; 0 is the default.
+	MemoryBudget int64
+	// StartLimit is how long nodes may take to become ready; 0 is five minutes.
+	StartLimit time.Duration
 }
 
 // Cluster is processes on addresses of the loopback network.
@@ -105,7 +109,7 @@ func Start(ctx context.Context, o Options) (c *Cluster, err error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	for i := range c.Projects {
-		if c.Projects[i].Token, err = c.signIn(ctx, i); err != nil {
+		if c.Projects[i].Token, err = c.SignIn(ctx, i); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
@@ -127,15 +131,20 @@ func (c *Cluster) Upgrade(ctx context.Context) (took time.Duration, err error) {
 	return c.Run(ctx)
 }
 
-// makeKeys makes the keys of the cluster, and projects that have one each.
+// makeKeys makes the keys of the cluster, and projects that have one each. It reuses those of an earlier run in the folder.
 func (c *Cluster) makeKeys() error {
-	if out, err := exec.Command(c.build, "keys", "init", "--dir", filepath.Join(c.folder, "keys")).CombinedOutput(); err != nil {
-		return fmt.Errorf("make keys: %w: %s", err, out)
-	}
 	for i := range c.options.Projects {
 		c.Projects = append(c.Projects, Project{ID: fmt.Sprintf("%032x", i+1), Key: fmt.Sprintf("TESTKEY%d", i+1)})
 	}
-	return os.WriteFile(filepath.Join(c.folder, "secret"), []byte(c.Secret), 0o600)
+	secretFile := filepath.Join(c.folder, "secret")
+	if secret, err := os.ReadFile(secretFile); err == nil {
+		c.Secret = string(secret)
+		return nil
+	}
+	if out, err := exec.Command(c.build, "keys", "init", "--dir", filepath.Join(c.folder, "keys")).CombinedOutput(); err != nil {
+		return fmt.Errorf("make keys: %w: %s", err, out)
+	}
+	return os.WriteFile(secretFile, []byte(c.Secret), 0o600)
 }
 
 // configure writes the configurations of the nodes, which are down.
@@ -162,10 +171,13 @@ func (c *Cluster) configure() error {
 		config := object{
 			"node": n.name, "data_folder": n.name, "keys_folder": "keys",
 			"api": at(n.Address), "admin": at(n.admin), "cluster": members, "access_keys": access,
-			"disk":    object{"limit": 64 << 30, "keep_free": 64 << 20, "reserve": 1 << 20}, // sparse
+			"disk":    object{"limit": max(64<<30, 2*o.Projects*o.Stored), "keep_free": 64 << 20, "reserve": 1 << 20}, // sparse
 			"tenants": object{"limits": object{"queues": o.Queues, "stored": cmp.Or(o.Stored, 64<<20)}},
 			"limits":  object{"requests_per_second": 0},
 			"log":     object{"level": "warn"},
+		}
+		if o.MemoryBudget > 0 {
+			config["memory"] = object{"budget": o.MemoryBudget}
 		}
 		if o.SampleEvery > 0 {
 			config["monitoring"] = object{"sample_every": o.SampleEvery.String()}
@@ -198,7 +210,7 @@ func (c *Cluster) Run(ctx context.Context) (took time.Duration, err error) {
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.options.StartLimit, startLimit))
 	defer cancel()
 	for _, n := range c.Nodes {
 		for {
@@ -238,6 +250,16 @@ func (c *Cluster) RestartAll(ctx context.Context) (time.Duration, error) {
 		n.Process = nil
 	}
 	return c.Run(ctx)
+}
+
+// LoseDisk kills a node and deletes its data. Run starts it again.
+func (c *Cluster) LoseDisk(node int) error {
+	n := c.Nodes[node]
+	if err := n.Process.Kill(); err != nil {
+		return err
+	}
+	n.Process = nil
+	return os.RemoveAll(filepath.Join(c.folder, n.name))
 }
 
 // StopAll ends all nodes as an operator does.
@@ -295,7 +317,8 @@ func (c *Cluster) Do(ctx context.Context, node, project int, method, path, body 
 	}
 }
 
-func (c *Cluster) signIn(ctx context.Context, project int) (string, error) {
+// SignIn returns a new token for a project.
+func (c *Cluster) SignIn(ctx context.Context, project int) (string, error) {
 	body := fmt.Sprintf(`{"auth":{"identity":{"methods":["application_credential"],"application_credential":{"id":%q,"secret":%q}}}}`, c.Projects[project].Key, c.Secret)
 	a, err := c.At(0, project).Do(ctx, http.MethodPost, "/v3/auth/tokens", body)
 	if err == nil && a.Status != http.StatusCreated {

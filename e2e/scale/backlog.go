@@ -2,11 +2,12 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,148 +15,208 @@ import (
 )
 
 const (
-	perRequest = 10 // messages
-	messageOf  = 100
-	// aMessageTakes is about how many bytes one takes on a disk.
-	aMessageTakes = 400
-	consumers     = 16
+	// patience limits every wait without progress. A run takes hours and must survive a slow machine.
+	patience      = 15 * time.Minute
+	progressEvery = 30 * time.Second
 )
 
-// measureBacklog tells how nodes do with a hundredth of the messages waiting, and then with all.
-func measureBacklog(ctx context.Context, o options) error {
-	projects := (o.queues + perProject - 1) / perProject
-	nodes, err := cluster.Start(ctx, cluster.Options{
-		Folder: o.folder, Nodes: o.nodes, Network: "127.78.0", Projects: projects, Queues: perProject, SleepAfter: o.sleep, Stored: o.backlog/projects*aMessageTakes + 64<<20,
+// backlogRun measures a cluster with a large backlog.
+type backlogRun struct {
+	scaled
+	o      options
+	state  *backlogState
+	tokens sync.Mutex   // guards the projects' tokens
+	moved  atomic.Int64 // messages sent or consumed in this phase
+}
+
+// phase is a step that can be repeated after an interruption.
+type phase struct {
+	name string
+	run  func(context.Context) (result string, err error)
+}
+
+// measureBacklog runs all phases with a tenth of the messages and then with all, and prints a report.
+func measureBacklog(ctx context.Context, o options) (err error) {
+	if o.queues < 1 || o.backlog < o.queues || o.sample < 1 {
+		return errors.New("-queues and -sample must be positive, and -backlog at least as large as -queues")
+	}
+	if o.folder == "" {
+		if o.folder, err = os.MkdirTemp("", "dms-backlog-"); err != nil {
+			return err
+		}
+		defer os.RemoveAll(o.folder) //nolint:errcheck // temporary data
+	}
+	if o.folder, err = filepath.Abs(o.folder); err != nil {
+		return err
+	}
+	o.sample = max(min(o.sample, o.backlog/30), 1)
+	r := &backlogRun{o: o}
+	if r.state, err = loadState(o); err != nil {
+		return err
+	}
+	if err := checkDisk(o.folder, o.backlog+4*o.sample); err != nil {
+		return err
+	}
+	projects := o.queues/perProject + 1
+	fullest := min(o.backlog, (o.queues/projects+1)*(o.backlog/o.queues+1)) + 4*o.sample
+	r.Cluster, err = cluster.Start(ctx, cluster.Options{
+		Folder: o.folder, Nodes: o.nodes, Network: "127.78.0", Projects: projects, Queues: perProject, SleepAfter: o.sleep,
+		Stored: 2*fullest*diskPerMessage + 4<<30, MemoryBudget: o.memory << 20, StartLimit: 12 * time.Hour,
 	})
 	if err != nil {
 		return err
 	}
-	defer nodes.Close()
-	c := scaled{nodes}
-	queues := make([]string, o.queues)
-	if _, err := each(ctx, o.queues, 64, func(ctx context.Context, i int) (err error) {
-		queues[i], err = c.makeQueue(ctx, i)
-		return err
-	}); err != nil {
+	defer r.Close()
+	for _, p := range r.phases()[len(r.state.Results):] {
+		if err := r.runPhase(ctx, p); err != nil {
+			return errors.Join(fmt.Errorf("%s: %w", p.name, err), r.state.save(), r.state.report())
+		}
+	}
+	return r.state.report()
+}
+
+func (r *backlogRun) phases() []phase {
+	all := []phase{{"create queues", r.createQueues}}
+	for _, total := range []int{r.o.backlog / 10, r.o.backlog} {
+		for _, p := range []phase{
+			{"fill", func(ctx context.Context) (string, error) { return r.fillBacklog(ctx, total) }},
+			{"kill -9 all nodes", r.crash},
+			{"consume cold", r.consumeBacklog},
+			{"consume warm", r.consumeBacklog},
+			{"consume a short queue", r.consumeShort},
+			{"rebuild one disk", r.rebuild},
+		} {
+			all = append(all, phase{fmt.Sprintf("%d: %s", total, p.name), p.run})
+		}
+	}
+	return append(all, phase{"purge", r.purge})
+}
+
+// runPhase runs a phase, verifies the queues and saves the result.
+func (r *backlogRun) runPhase(ctx context.Context, p phase) error {
+	r.moved.Store(0)
+	defer r.showProgress(ctx, p.name)()
+	if err := r.resetPeaks(); err != nil {
 		return err
 	}
-	groups, err := c.groupsOf(ctx, queues)
+	text, err := p.run(ctx)
 	if err != nil {
 		return err
 	}
-	stored := 0
-	for _, want := range []int{o.backlog / 100, o.backlog} {
-		requests := (want - stored) / perRequest
-		took, err := each(ctx, requests, 64, func(ctx context.Context, i int) error {
-			return c.sendMany(ctx, i, i%len(queues), queues[i%len(queues)])
-		})
-		if err != nil {
-			return err
+	if err := r.verify(ctx, 0); err != nil {
+		return fmt.Errorf("%s, but: %w", text, err)
+	}
+	result := phaseResult{Name: p.name, Text: text, Budget: r.o.memory}
+	if result.Peaks, err = r.peaks(); err != nil {
+		return err
+	}
+	result.print()
+	r.state.Results = append(r.state.Results, result)
+	return r.state.save()
+}
+
+func (r *backlogRun) showProgress(ctx context.Context, name string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	begin := time.Now()
+	go func() {
+		for pause(ctx, progressEvery) == nil {
+			all, _ := diskUsage(r.o.folder)
+			fmt.Fprintf(os.Stderr, "  %s: %v, %d messages, %d MiB on disk\n", name, time.Since(begin).Round(time.Second), r.moved.Load(), all>>20)
 		}
-		stored += requests * perRequest
-		row(fmt.Sprintf("%d messages in %d queues", stored, len(queues)), "sent at %.0f a second", rate(requests*perRequest, took))
-		if err := c.StopAll(ctx); err != nil {
-			return err
-		}
-		if took, err = c.Run(ctx); err != nil {
-			return err
-		}
-		row("  all nodes are stopped and started again", "ready after %.1f s", took.Seconds())
+	}()
+	return cancel
+}
+
+func (r *backlogRun) crash(ctx context.Context) (string, error) {
+	took, err := r.RestartAll(ctx)
+	return fmt.Sprintf("ready after %.1f s", took.Seconds()), err
+}
+
+// rebuild deletes one node's data, and waits until all replicas are complete again. The node may be ready earlier.
+func (r *backlogRun) rebuild(ctx context.Context) (string, error) {
+	if r.o.measureRest {
+		r.tellIdle(ctx, "at rest", r.o)
+	}
+	_, before := diskUsage(r.o.folder)
+	r.state.BlockBytes = max(r.state.BlockBytes, before)
+	node := len(r.Nodes) - 1
+	if err := errors.Join(r.state.save(), r.LoseDisk(node)); err != nil {
+		return "", err
+	}
+	begin := time.Now()
+	ready, err := r.Run(ctx)
+	if err != nil {
+		return "", err
+	}
+	want := r.state.BlockBytes - r.state.BlockBytes/10_000 // replicas need not have identical files
+	if err := r.awaitBlocks(ctx, func(size int64) bool { return size >= want }); err != nil {
+		return "", fmt.Errorf("waiting for %d bytes: %w", want, err)
+	}
+	text := fmt.Sprintf("ready after %.1f s, rebuilt after %.1f s", ready.Seconds(), time.Since(begin).Seconds())
+	return text, r.verify(ctx, node)
+}
+
+// awaitBlocks waits for the size of all message files, for as long as it keeps changing.
+func (r *backlogRun) awaitBlocks(ctx context.Context, reached func(size int64) bool) error {
+	var last int64
+	for changed := time.Now(); time.Since(changed) < patience; {
 		begin := time.Now()
-		if _, err = c.firstMessages(ctx, 0, groups[0]); err != nil {
+		_, size := diskUsage(r.o.folder)
+		if reached(size) {
+			return nil
+		}
+		if size != last {
+			last, changed = size, time.Now()
+		}
+		if err := errors.Join(r.checkRunning(), pause(ctx, max(time.Second, 20*time.Since(begin)))); err != nil {
 			return err
 		}
-		row("  the first message after that", "comes after %.2f s", time.Since(begin).Seconds())
-		begin = time.Now()
-		consumed, err := c.consume(ctx, groups, stored/2, o.idle)
-		if err != nil {
-			return err
-		}
-		row("  consumed and acknowledged", "%.0f a second", rate(consumed, time.Since(begin)))
-		c.tellIdle(ctx, "  at rest", o)
-		if took, err = c.RestartAll(ctx); err != nil {
-			return err
-		}
-		row("  all nodes are started after a power cut", "ready after %.1f s", took.Seconds())
 	}
-	return nil
+	return fmt.Errorf("the message files have had %d bytes for %v", last, patience)
 }
 
-// groupsOf returns the path of the group of each queue.
-func (c scaled) groupsOf(ctx context.Context, queues []string) ([]string, error) {
-	groups := make([]string, len(queues))
-	_, err := each(ctx, len(queues), 16, func(ctx context.Context, i int) error {
-		var found struct{ Groups []struct{ ID string } }
-		if err := c.Do(ctx, i%len(c.Nodes), i%len(c.Projects), http.MethodGet, queues[i]+"/groups", "", http.StatusOK, &found); err != nil {
-			return err
-		}
-		if len(found.Groups) != 1 {
-			return fmt.Errorf("%s has %d groups", queues[i], len(found.Groups))
-		}
-		groups[i] = queues[i] + "/groups/" + found.Groups[0].ID
-		return nil
-	})
-	return groups, err
-}
-
-var manyMessages = `{"messages":[` + strings.TrimSuffix(strings.Repeat(`{"body":"`+strings.Repeat("x", messageOf)+`"},`, perRequest), ",") + `]}`
-
-func (c scaled) sendMany(ctx context.Context, i, queue int, path string) error {
-	return c.Do(ctx, i%len(c.Nodes), queue%len(c.Projects), http.MethodPost, path+"/messages", manyMessages, http.StatusCreated, nil)
-}
-
-// take consumes some messages of a group and acknowledges them.
-func (c scaled) take(ctx context.Context, node, i int, group string) (int, error) {
-	var got []struct{ Handler string }
-	project := i % len(c.Projects)
-	if err := c.Do(ctx, node, project, http.MethodGet, fmt.Sprintf("%s/messages?max_msgs=%d&time_wait=3", group, perRequest), "", http.StatusOK, &got); err != nil || len(got) == 0 {
-		return 0, err
+// purge empties the backlog, and times sends to the short queue until the disk space is free.
+func (r *backlogRun) purge(ctx context.Context) (string, error) {
+	const anyNumber = 1 << 20
+	short := r.state.short()
+	short.Unconfirmed += anyNumber // the number of timed sends is unknown if this process is killed
+	if err := r.state.save(); err != nil {
+		return "", err
 	}
-	type done struct {
-		Handler string `json:"handler"`
-		Status  string `json:"status"`
-	}
-	all := make([]done, len(got))
-	for i, m := range got {
-		all[i] = done{m.Handler, "success"}
-	}
-	body, err := json.Marshal(map[string]any{"message": all})
+	short.Unconfirmed -= anyNumber
+	before, err := r.timeSends(ctx, short, func(n int) bool { return n < 20 })
 	if err != nil {
-		return 0, err
+		return "", err
 	}
-	return len(got), c.Do(ctx, node, project, http.MethodPost, group+"/ack", string(body), http.StatusOK, nil)
-}
-
-// firstMessages is take until some come.
-func (c scaled) firstMessages(ctx context.Context, i int, group string) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
-	defer cancel()
-	for {
-		if n, err := c.take(ctx, 0, i, group); n > 0 || err != nil {
-			return n, err
-		}
-	}
-}
-
-// consume takes messages of all groups in turn until it has enough or the time is over, and returns how many.
-// More than enough must wait, or the rate would include the waits at empty queues.
-func (c scaled) consume(ctx context.Context, groups []string, enough int, d time.Duration) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	var all, turn atomic.Int64
-	_, err := each(ctx, consumers, consumers, func(ctx context.Context, worker int) error {
-		for ctx.Err() == nil && all.Load() < int64(enough) {
-			i := int(turn.Add(1)) % len(groups)
-			n, err := c.take(ctx, worker%len(c.Nodes), i, groups[i])
-			if err != nil {
-				return err
-			}
-			all.Add(int64(n))
-		}
-		return nil
+	var finished atomic.Bool
+	var during string
+	var sendErr error
+	var sender sync.WaitGroup
+	sender.Go(func() { during, sendErr = r.timeSends(ctx, short, func(int) bool { return !finished.Load() }) })
+	begin := time.Now()
+	took, err := each(ctx, r.o.queues, 4, func(ctx context.Context, i int) error {
+		q := r.state.Queues[i]
+		q.Stored, q.Unconfirmed = 0, 0
+		return r.call(ctx, 0, q, request{path: q.Path + "/purge", body: `{"source":"queue"}`}, nil)
 	})
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = nil
+	if err == nil {
+		err = r.awaitBlocks(ctx, func(size int64) bool {
+			return size <= r.state.BlockBytes/100+int64(replicas*diskPerMessage*(r.state.stored(short)+r.o.queues))
+		})
 	}
-	return int(all.Load()), err
+	freed := time.Since(begin)
+	finished.Store(true)
+	sender.Wait()
+	return strings.Join([]string{
+		fmt.Sprintf("took %.1f s, space free after %.1f s", took.Seconds(), freed.Seconds()),
+		"sends to another queue before: " + before, "meanwhile: " + during,
+	}, "; "), errors.Join(err, sendErr)
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return context.Cause(ctx)
 }

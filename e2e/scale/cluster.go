@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -67,4 +68,54 @@ func (c scaled) usage() (processor time.Duration, memory int64) {
 		memory += pages * int64(syscall.Getpagesize())
 	}
 	return processor, memory
+}
+
+// groupsOf returns the path of the group of each queue.
+func (c scaled) groupsOf(ctx context.Context, queues []string) ([]string, error) {
+	groups := make([]string, len(queues))
+	_, err := each(ctx, len(queues), 16, func(ctx context.Context, i int) error {
+		var found struct{ Groups []struct{ ID string } }
+		if err := c.Do(ctx, i%len(c.Nodes), i%len(c.Projects), http.MethodGet, queues[i]+"/groups", "", http.StatusOK, &found); err != nil {
+			return err
+		}
+		if len(found.Groups) != 1 {
+			return fmt.Errorf("%s has %d groups", queues[i], len(found.Groups))
+		}
+		groups[i] = queues[i] + "/groups/" + found.Groups[0].ID
+		return nil
+	})
+	return groups, err
+}
+
+// take consumes some messages of a group and acknowledges them.
+func (c scaled) take(ctx context.Context, node, i int, group string) (int, error) {
+	var got []struct{ Handler string }
+	project := i % len(c.Projects)
+	if err := c.Do(ctx, node, project, http.MethodGet, group+"/messages?time_wait=3", "", http.StatusOK, &got); err != nil || len(got) == 0 {
+		return 0, err
+	}
+	type done struct {
+		Handler string `json:"handler"`
+		Status  string `json:"status"`
+	}
+	all := make([]done, len(got))
+	for i, m := range got {
+		all[i] = done{m.Handler, "success"}
+	}
+	body, err := json.Marshal(map[string]any{"message": all})
+	if err != nil {
+		return 0, err
+	}
+	return len(got), c.Do(ctx, node, project, http.MethodPost, group+"/ack", string(body), http.StatusOK, nil)
+}
+
+// firstMessages is take until some come.
+func (c scaled) firstMessages(ctx context.Context, i int, group string) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	for {
+		if n, err := c.take(ctx, 0, i, group); n > 0 || err != nil {
+			return n, err
+		}
+	}
 }

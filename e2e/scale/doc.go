@@ -4,9 +4,9 @@
 //	make scale QUEUES=10000 AWAKE=1000
 //
 // also with five nodes (NODES=5), and where the first release has made some of the queues (OLD=500),
-// or what messages cost that wait, first a hundredth of them and then all:
+// or what messages cost that wait, first a tenth of them and then all:
 //
-//	make backlog MESSAGES=10000000 QUEUES=1000
+//	make backlog MESSAGES=10000000 QUEUES=1 MEMORY_MIB=1024 FOLDER=/var/tmp/backlog
 //
 // Queues are made with a group each, by 64 callers unless CALLERS says otherwise. Some then get a message. Nodes are
 // processes, whose processor time and memory the kernel tells.

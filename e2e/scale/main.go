@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"dms/e2e/cluster"
@@ -20,6 +21,9 @@ type options struct {
 	callers             int
 	settle, idle, sleep time.Duration
 	folder              string
+	sample              int
+	memory              int64 // MiB
+	measureRest         bool  // with -backlog, only if -settle is given
 }
 
 func main() {
@@ -34,9 +38,12 @@ func main() {
 	flag.DurationVar(&o.idle, "idle", 2*time.Minute, "how long nothing is done, to see what that costs: garbage is collected once in two minutes")
 	flag.DurationVar(&o.settle, "settle", 4*time.Minute, "how long before that nothing is done either: the engine forgets ids and cuts its logs within three minutes")
 	flag.DurationVar(&o.sleep, "sleep", 24*time.Hour, "after which time queues sleep that nobody uses; 0 is never, also when they are new")
-	flag.StringVar(&o.folder, "folder", "", "keep the data in this folder")
+	flag.StringVar(&o.folder, "folder", "", "keep the data in this directory; with -backlog, resume the run that it holds")
+	flag.IntVar(&o.sample, "sample", 200_000, "with -backlog, the most messages to consume in each measurement")
+	flag.Int64Var(&o.memory, "memory", 0, "with -backlog, each node's memory.budget in MiB; the run fails if a node exceeds it")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	flag.Visit(func(f *flag.Flag) { o.measureRest = o.measureRest || f.Name == "settle" })
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	f := measure
 	if o.backlog > 0 {

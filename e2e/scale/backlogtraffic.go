@@ -1,0 +1,185 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+const (
+	senders   = 6
+	consumers = 8
+	// keyWindow is how long a retry is certain to be deduplicated.
+	keyWindow = 2 * time.Minute
+)
+
+// sendBatch stores n messages that the caller has counted as unconfirmed.
+func (r *backlogRun) sendBatch(ctx context.Context, node int, q *backlogQueue, n int) error {
+	key := rand.Text()
+	body := append(make([]byte, 0, (n+1)*(bodySize+16)), `{"messages":[`...)
+	for left := n - 1; left >= 0; left-- {
+		body = append(appendBody(append(body, `{"body":"`...), q.Number, key, left), `"},`...)
+	}
+	req := request{q.Path + "/bulk/messages", string(body[:len(body)-1]) + "]}", []string{"Idempotency-Key", key}}
+	begin := time.Now()
+	err := r.retry(ctx, patience, func() (bool, error) {
+		var sent struct{ Messages []struct{ Error string } }
+		if err := r.call(ctx, node, q, req, &sent); err != nil {
+			return false, err
+		}
+		for _, m := range sent.Messages {
+			if m.Error != "" {
+				return true, errors.New(m.Error)
+			}
+		}
+		return false, nil
+	})
+	r.state.mu.Lock()
+	defer r.state.mu.Unlock()
+	q.Unconfirmed += n * int(time.Since(begin)/keyWindow)
+	if err == nil {
+		q.Stored, q.Unconfirmed = q.Stored+n, q.Unconfirmed-n
+		r.moved.Add(int64(n))
+	}
+	return err
+}
+
+// fill sends until the queues hold the total between them.
+func (r *backlogRun) fill(ctx context.Context, queues []*backlogQueue, total int) (time.Duration, error) {
+	if err := r.verify(ctx, 0); err != nil { // counts what an interrupted run has stored
+		return 0, err
+	}
+	missing := make([]int, len(queues))
+	for i, q := range queues {
+		missing[i] = max((total+i)/len(queues)-q.Stored, 0)
+		q.Unconfirmed += missing[i]
+	}
+	if err := r.state.save(); err != nil {
+		return 0, err
+	}
+	rounds := slices.Max(missing)/dms.MaxBulkSend + 1
+	return each(ctx, rounds*len(queues), senders, func(ctx context.Context, i int) error {
+		round, queue := i/len(queues), i%len(queues)
+		if n := min(missing[queue]-round*dms.MaxBulkSend, dms.MaxBulkSend); n > 0 {
+			return r.sendBatch(ctx, i, queues[queue], n)
+		}
+		return nil
+	})
+}
+
+func (r *backlogRun) fillBacklog(ctx context.Context, total int) (string, error) {
+	before, _ := r.usage()
+	took, err := r.fill(ctx, r.state.Queues[:r.o.queues], total)
+	all, blocks := diskUsage(r.o.folder)
+	perMessage := blocks / replicas / int64(max(total+r.state.short().Stored, 1))
+	return fmt.Sprintf("%s; %d bytes a message and replica, %d MiB on disk", r.throughput(took, before), perMessage, all>>20), err
+}
+
+// throughput describes the messages of this phase. The CPU time is that of all nodes.
+func (r *backlogRun) throughput(took, cpuBefore time.Duration) string {
+	cpu, _ := r.usage()
+	n := r.moved.Load()
+	return fmt.Sprintf("%d at %.0f a second, %d µs of CPU each", n, rate(int(n), took), (cpu-cpuBefore).Microseconds()/max(n, 1))
+}
+
+// timeSends sends single messages while more returns true, and describes their latency.
+func (r *backlogRun) timeSends(ctx context.Context, q *backlogQueue, more func(sent int) bool) (string, error) {
+	var all []time.Duration
+	for len(all) == 0 || more(len(all)) {
+		begin := time.Now()
+		q.Unconfirmed++
+		if err := r.sendBatch(ctx, len(all), q, 1); err != nil {
+			return "", err
+		}
+		all = append(all, time.Since(begin).Round(time.Millisecond))
+		if err := pause(ctx, 50*time.Millisecond); err != nil {
+			return "", err
+		}
+	}
+	slices.Sort(all)
+	return fmt.Sprintf("median %v, longest %v of %d", all[len(all)/2], all[len(all)-1], len(all)), nil
+}
+
+func (r *backlogRun) consumeBacklog(ctx context.Context) (string, error) {
+	return r.consumeSample(ctx, r.state.Queues[:r.o.queues])
+}
+
+// consumeShort is the baseline for warm consuming: the second of two samples from a queue that has no more to deliver.
+func (r *backlogRun) consumeShort(ctx context.Context) (string, error) {
+	short := r.state.Queues[r.o.queues:]
+	if _, err := r.fill(ctx, short, short[0].Stored+2*r.o.sample); err != nil {
+		return "", err
+	}
+	if _, err := r.consumeSample(ctx, short); err != nil {
+		return "", err
+	}
+	return r.consumeSample(ctx, short)
+}
+
+// consumeSample consumes until it has the sample or -idle has passed, and checks that the groups counted each message once.
+func (r *backlogRun) consumeSample(ctx context.Context, queues []*backlogQueue) (string, error) {
+	consumed, available, err := r.groupCounts(ctx, queues)
+	if err != nil {
+		return "", err
+	}
+	r.moved.Store(0)
+	size := min(max(r.o.sample/len(queues), 1), dms.MaxBulkReceive)
+	cpu, _ := r.usage()
+	begin := time.Now()
+	var first atomic.Int64
+	took, err := each(ctx, r.o.sample/size, consumers, func(ctx context.Context, i int) error {
+		if time.Since(begin) > r.o.idle && r.moved.Load() > 0 {
+			return nil
+		}
+		n, err := r.consumeBatch(ctx, i, queues[i%len(queues)], size)
+		if r.moved.Add(int64(n)) > 0 {
+			first.CompareAndSwap(0, time.Since(begin).Milliseconds())
+		}
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	if r.moved.Load() == 0 && available >= r.o.sample {
+		return "", fmt.Errorf("none of %d available messages arrived", available)
+	}
+	text := fmt.Sprintf("%s; first batch after %d ms", r.throughput(took, cpu), first.Load())
+	return text, r.retry(ctx, countsLag, func() (bool, error) {
+		now, _, err := r.groupCounts(ctx, queues)
+		if err == nil && now-consumed != r.moved.Load() {
+			err = fmt.Errorf("%d messages were acknowledged, but the groups count %d", r.moved.Load(), now-consumed)
+		}
+		return true, err
+	})
+}
+
+// consumeBatch receives, checks and acknowledges one batch.
+func (r *backlogRun) consumeBatch(ctx context.Context, node int, q *backlogQueue, size int) (int, error) {
+	var got []struct {
+		Handler string
+		Message struct{ Body string }
+	}
+	poll := request{path: fmt.Sprintf("%s/bulk/messages?ack_wait=3600&max_msgs=%d", q.Group, size)}
+	if err := r.call(ctx, node, q, poll, &got); err != nil || len(got) == 0 {
+		return 0, err
+	}
+	acks := make([]string, len(got))
+	for i, d := range got {
+		if _, _, err := parseBody(q.Number, d.Message.Body); err != nil {
+			return 0, err
+		}
+		acks[i] = `{"handler":"` + d.Handler + `"}`
+	}
+	// With "independent", a delivery that a failover has ended does not fail the request.
+	ack := request{path: q.Group + "/ack", body: `{"independent":true,"message":[` + strings.Join(acks, ",") + `]}`}
+	var result struct{ Success int }
+	err := r.call(ctx, node, q, ack, &result)
+	return result.Success, err
+}

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	bodySize     = 100
+	sampledPages = 10 // per check, besides the ends of each queue
+	pageSize     = 100
+	// countsLag is how long a count may be stale, for example while a replica catches up.
+	countsLag = 3 * time.Minute
+)
+
+// appendBody appends a body that verifies itself: its batch, how many messages of the batch follow, and a repeated checksum.
+func appendBody(dst []byte, queue int, batch string, left int) []byte {
+	start := len(dst)
+	dst = append(append(dst, batch...), ' ')
+	dst = append(strconv.AppendInt(dst, int64(left), 10), ' ')
+	sum := crc32.Update(uint32(queue), crc32.IEEETable, dst[start:])
+	for len(dst) < start+bodySize {
+		dst = strconv.AppendUint(dst, uint64(sum), 16)
+	}
+	return dst[:start+bodySize]
+}
+
+func parseBody(queue int, body string) (batch string, left int, err error) {
+	batch, rest, _ := strings.Cut(body, " ")
+	number, _, _ := strings.Cut(rest, " ")
+	if left, err = strconv.Atoi(number); err != nil || body != string(appendBody(nil, queue, batch, left)) {
+		return "", 0, fmt.Errorf("queue %d has a corrupt or foreign message: %q", queue, body)
+	}
+	return batch, left, nil
+}
+
+// verify checks the count of every queue and samples its contents, through one node.
+func (r *backlogRun) verify(ctx context.Context, node int) error {
+	_, err := each(ctx, len(r.state.Queues), 8, func(ctx context.Context, i int) error {
+		q := r.state.Queues[i]
+		if err := r.retry(ctx, countsLag, func() (bool, error) { return true, r.verifyCount(ctx, node, q) }); err != nil || q.Stored == 0 {
+			return err
+		}
+		starts := []int{1, max(q.Stored-pageSize+1, 1)}
+		for range min(sampledPages/r.o.queues+1, q.Stored/(10*pageSize)) {
+			starts = append(starts, 1+rand.IntN(q.Stored))
+		}
+		for _, from := range starts {
+			if err := r.verifyPage(ctx, node, q, from); err != nil {
+				return fmt.Errorf("queue %d: %w", q.Number, err)
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// verifyCount also settles how many unconfirmed messages were stored.
+func (r *backlogRun) verifyCount(ctx context.Context, node int, q *backlogQueue) error {
+	var got struct {
+		Messages int `json:"produced_messages"`
+	}
+	if err := r.call(ctx, node, q, request{path: q.Path}, &got); err != nil {
+		return err
+	}
+	if got.Messages < q.Stored || got.Messages > q.Stored+q.Unconfirmed {
+		return fmt.Errorf("queue %d holds %d messages; %d were confirmed and %d unconfirmed", q.Number, got.Messages, q.Stored, q.Unconfirmed)
+	}
+	q.Stored, q.Unconfirmed = got.Messages, 0
+	return nil
+}
+
+type peeked struct {
+	Sequence int
+	Body     string
+}
+
+func (r *backlogRun) verifyPage(ctx context.Context, node int, q *backlogQueue, from int) error {
+	return r.retry(ctx, countsLag, func() (bool, error) {
+		var page struct{ Messages []peeked }
+		if err := r.call(ctx, node, q, request{path: fmt.Sprintf("%s/messages?limit=%d&from_sequence=%d", q.Path, pageSize, from)}, &page); err != nil {
+			return false, err
+		}
+		if want := min(pageSize, q.Stored-from+1); len(page.Messages) < want {
+			return true, fmt.Errorf("found %d of %d messages from sequence %d", len(page.Messages), want, from)
+		}
+		return false, checkPage(q.Number, from, page.Messages)
+	})
+}
+
+// checkPage requires intact messages without gaps, and each batch contiguous and in order.
+func checkPage(queue, from int, page []peeked) error {
+	lastBatch, lastLeft := "", 0
+	for i, m := range page {
+		batch, left, err := parseBody(queue, m.Body)
+		switch {
+		case err != nil:
+			return err
+		case m.Sequence != from+i:
+			return fmt.Errorf("sequence %d is missing", from+i)
+		case lastLeft > 0 && (batch != lastBatch || left != lastLeft-1):
+			return fmt.Errorf("a batch is incomplete or out of order at sequence %d", m.Sequence)
+		}
+		lastBatch, lastLeft = batch, left
+	}
+	return nil
+}
+
+func (r *backlogRun) groupCounts(ctx context.Context, queues []*backlogQueue) (consumed int64, available int, err error) {
+	for _, q := range queues {
+		var got struct {
+			Groups [1]struct {
+				Consumed  int64 `json:"consumed_messages"`
+				Available int   `json:"available_messages"`
+			}
+		}
+		if err := r.call(ctx, 0, q, request{path: q.Path + "/groups"}, &got); err != nil {
+			return 0, 0, err
+		}
+		consumed, available = consumed+got.Groups[0].Consumed, available+got.Groups[0].Available
+	}
+	return consumed, available, nil
+}
