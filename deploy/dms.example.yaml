@@ -45,6 +45,8 @@ api:
 admin:
   # Listen address. These endpoints are unauthenticated, so use a private address.
   listen: 127.0.0.1:9090
+  # Also serve Go profiles at /debug/pprof/. Anyone who can reach the listener can then slow the node.
+  pprof: false
 
 # Cluster membership. Nodes use mutual TLS with a certificate from the keys directory.
 cluster:

@@ -67,6 +67,7 @@ type APIListener struct {
 // operators should reach it.
 type AdminListener struct {
 	Listen string `yaml:"listen"`
+	Pprof  bool   `yaml:"pprof"`
 }
 
 // ClusterOptions name the members. All nodes have the same list.
