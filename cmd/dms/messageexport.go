@@ -140,15 +140,15 @@ func (e *messageExport) drain(ctx context.Context, queue string, from source, gr
 	}
 }
 
-// joinLines is safe for JSON, which has line breaks only between tokens.
-var joinLines = strings.NewReplacer("\n", " ", "\r", " ")
+// flattenJSON is safe for JSON, which has line breaks only between tokens.
+var flattenJSON = strings.NewReplacer("\n", " ", "\r", " ")
 
 func (e *messageExport) write(id string, sent time.Time, m client.Message) error {
 	text, err := m.MarshalJSON()
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(e.lines, `{"id":%q,"sent":%q,%s`+"\n", id, sent.Format(time.RFC3339Nano), joinLines.Replace(string(text[1:])))
+	_, err = fmt.Fprintf(e.lines, `{"id":%q,"sent":%q,%s`+"\n", id, sent.Format(time.RFC3339Nano), flattenJSON.Replace(string(text[1:])))
 	e.written++
 	e.progress.update("%d exported", e.written)
 	return err

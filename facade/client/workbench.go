@@ -39,7 +39,6 @@ type Peeked struct {
 	Sent       time.Time                  `json:"sent"`
 	Size       int                        `json:"size"`
 	Labels     []string                   `json:"labels"`
-	GroupKey   string                     `json:"group_key,omitempty"`
 	State      string                     `json:"state"`
 	Until      *time.Time                 `json:"leased_until"`
 	Due        *time.Time                 `json:"due"`
