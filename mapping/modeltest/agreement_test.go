@@ -161,11 +161,15 @@ func (s *service) checkMetrics() {
 		}
 		gauges := s.gauges(sampler)
 		for _, g := range s.groups() {
+			dead := len(g.deadLetters)
+			if g == s.dlq.groups[0] && s.work.maxFailures > 0 {
+				dead += len(g.unsettled)
+			}
 			problem = cmp.Or(problem,
 				mismatch("the traffic of "+g.String(), counts[g.id], g.counts),
 				mismatch("the available gauge of "+g.String(), int(gauges[g.id].Available), len(g.unsettled)),
 				mismatch("the in-flight gauge of "+g.String(), int(gauges[g.id].Outstanding), len(g.inFlight())),
-				mismatch("the dead-letter gauge of "+g.String(), int(gauges[g.id].DeadWaiting), len(g.deadLetters)),
+				mismatch("the dead-letter gauge of "+g.String(), int(gauges[g.id].DeadWaiting), dead),
 			)
 		}
 		return problem
