@@ -51,6 +51,18 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has a backlog and has acknowledged nothing for {{ $value | humanizeDuration }}"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsconsumerstuck"
+      - alert: DMSKeyBlocked
+        expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_blocked_seconds) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has had a group key blocked by a failing message for {{ $value | humanizeDuration }}"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmskeyblocked"
+      - alert: DMSFallingBehind
+        expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_growing_seconds) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has been falling behind for {{ $value | humanizeDuration }}"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsfallingbehind"
       - alert: DMSDeadLetters
         expr: max by (cluster, project, queue_id, queue, group_id, group) (increase(dms_group_dead_letters_made_total[15m])) > 0
         labels: {severity: warning}

@@ -88,6 +88,36 @@ tests:
               summary: Group billing of queue orders has a backlog and has acknowledged nothing for 20m 0s
               runbook_url: /runbook#dmsconsumerstuck
 
+  - name: a blocked backlog
+    interval: 1m
+    input_series:
+      - series: 'dms_group_blocked_seconds{job="dms",project="p",queue_id="q",queue="orders",group_id="g",group="billing"}'
+        values: '0x5 60+60x30'
+    alert_rule_test:
+      - {alertname: DMSKeyBlocked, eval_time: 15m}
+      - alertname: DMSKeyBlocked
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
+            exp_annotations:
+              summary: Group billing of queue orders has had a group key blocked by a failing message for 20m 0s
+              runbook_url: /runbook#dmskeyblocked
+
+  - name: a growing backlog
+    interval: 1m
+    input_series:
+      - series: 'dms_group_growing_seconds{job="dms",project="p",queue_id="q",queue="orders",group_id="g",group="billing"}'
+        values: '0x5 60+60x30'
+    alert_rule_test:
+      - {alertname: DMSFallingBehind, eval_time: 15m}
+      - alertname: DMSFallingBehind
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
+            exp_annotations:
+              summary: Group billing of queue orders has been falling behind for 20m 0s
+              runbook_url: /runbook#dmsfallingbehind
+
   - name: a group that grows unattended, and dead letters
     interval: 1m
     input_series:
