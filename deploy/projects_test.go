@@ -59,12 +59,9 @@ func TestTenantsReserveNoSpace(t *testing.T) {
 	}
 	for _, reader := range []*deploytest.Caller{admin, tenant} {
 		var trail json.RawMessage
-		testkit.Eventually(t, func() (string, bool) {
-			reader.Must(200, "GET", "/audit", "", &trail)
-			return "no record of the key: " + string(trail), strings.Contains(string(trail), p.AccessKey.ID)
-		})
-		if strings.Contains(string(trail), p.AccessKey.Secret) {
-			t.Errorf("%s/audit reveals the secret: %s", reader.Base, trail)
+		reader.Must(200, "GET", "/audit", "", &trail)
+		if !strings.Contains(string(trail), p.AccessKey.ID) || strings.Contains(string(trail), p.AccessKey.Secret) {
+			t.Errorf("%s/audit must name the key without its secret: %s", reader.Base, trail)
 		}
 	}
 	admin.Must(409, "POST", "/projects", fmt.Sprintf(`{"id":%q,"first_key":true}`, p.ID), nil)

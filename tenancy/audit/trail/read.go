@@ -122,6 +122,18 @@ func nextBlock(ctx context.Context, account *streams.Account, from, last uint64)
 	return some, err
 }
 
+// wholeBlock is nextBlock, but continues where a lagging replica's response ends. A page that is read backwards would skip the rest.
+func wholeBlock(ctx context.Context, account *streams.Account, from, last uint64) (all []streams.Message, err error) {
+	for from <= last && len(all) < blockSize {
+		some, err := nextBlock(ctx, account, from, last)
+		if err != nil || len(some) == 0 {
+			return all, err
+		}
+		all, from = append(all, some...), some[len(some)-1].Seq+1
+	}
+	return all, nil
+}
+
 func (l *projectTrail) page(ctx context.Context, account *streams.Account, q audit.Query, first, last uint64) (page audit.Page, err error) {
 	end := first // the last record that the query can reach
 	if q.OldestFirst {
@@ -134,7 +146,7 @@ func (l *projectTrail) page(ctx context.Context, account *streams.Account, q aud
 		if !q.OldestFirst && last-first >= blockSize {
 			from = last - blockSize + 1
 		}
-		some, err := nextBlock(ctx, account, from, last)
+		some, err := wholeBlock(ctx, account, from, last)
 		switch {
 		case err != nil:
 			return audit.Page{}, err
