@@ -33,10 +33,10 @@ func (s *Scrubber) read(ctx context.Context) {
 		case <-comparing.C:
 			err = s.compareRead(ctx)
 		case <-reading.C:
-			err = s.readAll(ctx)
+			err = s.readAll(ctx, loadCursor(s.o.CursorFile, s.o.Log))
 			reading.Reset(s.o.ReadEvery)
 		case <-s.reads:
-			err = s.readAll(ctx)
+			err = s.readAll(ctx, nil)
 		}
 		if err != nil && ctx.Err() == nil {
 			s.o.Log.LogAttrs(ctx, slog.LevelWarn, "scrub failed to read or compare some files", slog.Any("err", err))
@@ -49,10 +49,28 @@ func (s *Scrubber) compareRead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.compareSums(ctx, own, &throttle{bytesPerSecond: s.o.BytesPerSecond})
+	return s.compareSums(ctx, own, s.background(ctx))
 }
 
-func (s *Scrubber) readAll(ctx context.Context) error {
+// background returns the throttle for a read that may take hours. Suspected streams do not wait for it.
+func (s *Scrubber) background(ctx context.Context) *throttle {
+	return &throttle{bytesPerSecond: s.o.BytesPerSecond, busy: s.o.Busy, yield: func() {
+		var err error
+		select {
+		case k := <-s.wants:
+			err = s.readWanted(ctx, k)
+		case stream := <-s.torn:
+			err = s.examine(ctx, stream)
+		default:
+		}
+		if err != nil && ctx.Err() == nil {
+			s.o.Log.LogAttrs(ctx, slog.LevelWarn, "scrub failed to read a suspected stream", slog.Any("err", err))
+		}
+	}}
+}
+
+// readAll reads all streams from the cursor on, or from the beginning if that is nil.
+func (s *Scrubber) readAll(ctx context.Context, from *cursor) error {
 	own, err := s.o.Replicas()
 	if err != nil {
 		return err
@@ -61,11 +79,17 @@ func (s *Scrubber) readAll(ctx context.Context) error {
 	if err := sleep(ctx, settle); err != nil {
 		return err
 	}
-	p := &throttle{bytesPerSecond: s.o.BytesPerSecond}
 	there := make(map[Key]bool)
 	var failed error
 	if !s.o.Unreadable {
-		_, failed = s.sumUpEach(ctx, own, p, func(Replica, string) error { return nil })
+		resumable := s.background(ctx)
+		resumable.cursor = from
+		_, failed = s.sumUpEach(ctx, from.remaining(own), resumable, func(Replica, string) error { from.hold(); return nil })
+		if ctx.Err() != nil {
+			from.save()
+			return context.Cause(ctx)
+		}
+		from.reset()
 		for _, r := range own {
 			there[r.Key] = true
 		}
@@ -77,7 +101,7 @@ func (s *Scrubber) readAll(ctx context.Context) error {
 		}
 	}
 	s.mu.Unlock()
-	if err := s.compareSums(ctx, own, p); err != nil {
+	if err := s.compareSums(ctx, own, s.background(ctx)); err != nil {
 		return errors.Join(failed, err)
 	}
 	s.mu.Lock()
@@ -102,7 +126,7 @@ func (s *Scrubber) readAtStart(ctx context.Context) error {
 	defer cancel()
 	began := time.Now()
 	var later []damage // those that fail a check do not lead, so they need not take the time of the reading
-	streams, failed := s.sumUpEach(limited, own, &throttle{bytesPerSecond: rateAtStart}, func(r Replica, bad string) error {
+	streams, failed := s.sumUpEach(limited, own, &throttle{bytesPerSecond: rateAtStart, busy: s.o.Busy}, func(r Replica, bad string) error {
 		if r.Whole {
 			return s.confirmAll(ctx, damage{r, bad})
 		}

@@ -23,27 +23,51 @@ const (
 // repairAll rebuilds the damaged replicas, one after the other.
 func (s *Scrubber) repairAll(ctx context.Context) {
 	for _, f := range s.Findings() {
-		if ctx.Err() != nil || f.State != Found && f.State != Failed {
+		if ctx.Err() != nil || f.State == Repaired {
 			continue
 		}
 		if s.rebuilds[f.Key] >= mostRebuilds && !s.removed[f.Key] {
 			continue
 		}
-		began := time.Now()
+		began, reached := time.Now(), s.reached(f.Key)
 		err := s.repair(ctx, f.Key)
 		switch {
 		case err == nil:
 			s.o.Log.Warn("replica rebuilt from its peers", "stream", f.Key.Stream, "took", time.Since(began))
-			s.mark(f.Key, Repaired)
-			delete(s.removed, f.Key)
+			s.finish(f.Key)
 		case errors.Is(err, errGone):
-			s.mark(f.Key, Repaired)
-			delete(s.removed, f.Key)
+			s.finish(f.Key)
+		case s.reached(f.Key) > reached:
+			s.o.Log.Info("replica is still being rebuilt", "stream", f.Key.Stream, "progress", err)
+			s.mark(f.Key, Repairing)
 		case ctx.Err() == nil:
 			s.o.Log.LogAttrs(ctx, slog.LevelError, "corrupt replica is not rebuilt yet", slog.String("stream", f.Key.Stream), slog.Any("err", err))
 			s.mark(f.Key, Failed)
 		}
 	}
+}
+
+// reached returns the last sequence of a replica that is being rebuilt, or 0.
+func (s *Scrubber) reached(k Key) uint64 {
+	if !s.removed[k] {
+		return 0
+	}
+	all, _ := s.o.Replicas() // a member that is down makes no progress
+	if i := slices.IndexFunc(all, func(r Replica) bool { return r.Key == k }); i >= 0 && all[i].holes() == 0 {
+		return all[i].Last
+	}
+	return 0
+}
+
+// finish closes the finding of a replica that was rebuilt or deleted.
+func (s *Scrubber) finish(k Key) {
+	if s.o.Discard != nil {
+		if err := s.o.Discard(k); err != nil {
+			s.o.Log.Warn("failed to delete a quarantined replica", "stream", k.Stream, "err", err)
+		}
+	}
+	s.mark(k, Repaired)
+	delete(s.removed, k)
 }
 
 // mark sets the state of the open finding of a stream.

@@ -27,6 +27,7 @@ type stage struct {
 	late     bool      // nothing is read at the start
 	sealed   bool      // files are unreadable
 	asked    func(Key) // what the others do when they should read a stream; nil is nothing
+	adjust   func(*Options)
 }
 
 func whole(first, last uint64) Replica {
@@ -47,7 +48,7 @@ func (g *stage) start(t *testing.T) *Scrubber {
 	if store == "" {
 		store = t.TempDir()
 	}
-	s, err := Start(Options{
+	o := Options{
 		Store: store, Nodes: 2, AtStart: atStart, Unreadable: g.sealed,
 		Replicas: func() (all []Replica, err error) {
 			g.do(func() { all, g.lists = append(all, g.own...), g.lists+1 })
@@ -88,7 +89,11 @@ func (g *stage) start(t *testing.T) *Scrubber {
 			}
 			return done(ctx)
 		},
-	})
+	}
+	if g.adjust != nil {
+		g.adjust(&o)
+	}
+	s, err := Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ type Question struct {
 	Read bool // the stream is to be read soon, and be asked for again
 }
 
-// Options say what is scrubbed and how. All functions are required.
+// Options say what is scrubbed and how. All functions but Busy and Discard are required.
 type Options struct {
 	// Replicas lists what this node stores, at this moment.
 	Replicas func() ([]Replica, error)
@@ -43,6 +43,12 @@ type Options struct {
 	// which returns an error if the replica must stay. Afterwards it calls done, which returns when
 	// the replica is whole again. Meanwhile no other node rebuilds a replica.
 	Rebuild func(ctx context.Context, k Key, ready, done func(context.Context) error) error
+	// Discard deletes the files that Rebuild has removed. It is called when the new replica is complete.
+	Discard func(Key) error
+	// Busy reports whether clients are being served. Scheduled reads slow down meanwhile.
+	Busy func() bool
+	// CursorFile, if set, stores the position of the scheduled read, so that it resumes after a restart.
+	CursorFile string
 
 	// AtStart is for how long messages are read right after the start. They are read much faster
 	// than later, so that a damaged replica does not lead first.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,7 +56,7 @@ func writeBlocks(t *testing.T, dir string, first, last uint64, each int) {
 	var data []byte
 	n, held := 1, 0
 	flush := func() {
-		name := filepath.Join(dir, strings.Replace("N.blk", "N", string(rune('0'+n)), 1))
+		name := filepath.Join(dir, fmt.Sprintf("%d.blk", n))
 		if err := os.WriteFile(name, data, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -37,11 +37,25 @@ func (s Sum) index() uint64 { return s.From / rangeLength }
 type throttle struct {
 	bytesPerSecond int64
 	owed           time.Duration
+
+	// These are optional.
+	busy   func() bool // as Options.Busy
+	yield  func()      // called after each block, to do more urgent work
+	cursor *cursor
 }
+
+// busySlowdown divides the read rate while clients are being served.
+const busySlowdown = 4
 
 func (p *throttle) read(ctx context.Context, n int) error {
 	if p.bytesPerSecond <= 0 {
 		return ctx.Err()
+	}
+	if p.yield != nil {
+		p.yield()
+	}
+	if p.busy != nil && p.busy() {
+		n *= busySlowdown
 	}
 	p.owed += time.Duration(float64(n) / float64(p.bytesPerSecond) * float64(time.Second))
 	if p.owed < 10*time.Millisecond {
@@ -58,7 +72,7 @@ const settle = 2 * time.Second
 
 // readSums reads all blocks of a stream and returns the sums of its messages, from first on. If
 // messages up to last are missing, a sum says so. A stream without blocks has no sums, also if it
-// is being deleted.
+// is being deleted. If it is interrupted, it returns the completed ranges with the error.
 func readSums(ctx context.Context, stream, dir string, first, last uint64, p *throttle) ([]Sum, error) {
 	blocks, err := listBlocks(dir)
 	if err != nil {
@@ -68,13 +82,16 @@ func readSums(ctx context.Context, stream, dir string, first, last uint64, p *th
 	if err != nil {
 		return nil, err
 	}
+	if p.cursor.resumesAt(first) {
+		blocks = blocksFrom(blocks, first)
+	}
 	for i, b := range blocks {
 		check, err := checksums(stream, b.number)
 		if err != nil {
 			return nil, err
 		}
 		if err := s.block(ctx, b.path, check, i == len(blocks)-1, p); err != nil {
-			return nil, err
+			return s.all, err
 		}
 	}
 	if s.reached < last {
@@ -144,7 +161,9 @@ func (s *summing) block(ctx context.Context, path string, check hash.Hash, newes
 	if cut != nil {
 		s.open(s.reached + 1)
 		s.bad(fmt.Sprintf("%s: %v", filepath.Base(path), cut))
+		p.cursor.hold()
 	}
+	p.cursor.advance(s.reached / rangeLength * rangeLength)
 	return p.read(ctx, len(data))
 }
 

@@ -56,8 +56,12 @@ func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, da
 		streams, failed, read, kept = streams+len(read), errors.Join(failed, err), nil, time.Now()
 	}
 	for _, r := range own {
+		p.cursor.enter(r)
 		sums, err := s.readFiles(ctx, r, p)
 		if ctx.Err() != nil {
+			if r.Whole && len(sums) > 0 {
+				read = append(read, summed{r.part(r.First, sums[len(sums)-1].To), sums})
+			}
 			break
 		}
 		if err != nil {
@@ -95,6 +99,10 @@ func (s *Scrubber) keep(read []summed) error {
 		}
 		for r.Whole && now.First != r.First && len(r.sums) > 0 && r.sums[0].From < now.First {
 			r.sums = r.sums[1:]
+		}
+		if r.Whole && r.First > now.First && r.sums != nil { // a resumed read leaves the earlier sums in place
+			earlier := slices.DeleteFunc(slices.Clone(s.sums[r.Key]), func(one Sum) bool { return one.From < now.First || one.To >= r.First })
+			r.sums = append(earlier, r.sums...)
 		}
 		s.sums[r.Key] = r.sums
 		s.counts.Bytes += int64(r.Bytes)
