@@ -76,7 +76,7 @@ func (s *session) purgeQueue(ctx context.Context, q *project.Queue, dryRun bool)
 	if err != nil || dryRun || n == 0 && info.State.Bytes == 0 {
 		return n, last, err
 	}
-	if err := s.Purge(ctx, info.Config.Name, "", last+1); err != nil {
+	if err := s.PurgeFront(ctx, info.Config.Name, last+1); err != nil {
 		return 0, 0, err
 	}
 	return n, last, s.PurgeCopies(ctx, q, last)

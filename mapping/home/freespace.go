@@ -53,7 +53,7 @@ func (h *Home) purgeRemoved(ctx context.Context) error {
 		last = min(last, old)
 	}
 	if last >= max(info.State.FirstSeq, 1) {
-		if err := h.s.Purge(ctx, info.Config.Name, "", last+1); err != nil {
+		if err := h.s.PurgeFront(ctx, info.Config.Name, last+1); err != nil {
 			return err
 		}
 		h.s.Host.CountPurgedEarly(last - min(last, old))
