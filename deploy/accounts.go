@@ -50,7 +50,7 @@ func (n *Node) restoreAccounts(ctx context.Context, reg *registry.Registry) erro
 	if err != nil {
 		return fmt.Errorf("restore accounts: %w", err)
 	}
-	if err := n.storage.Ready(ctx); err != nil {
+	if err := n.awaitReplicas(ctx); err != nil {
 		return fmt.Errorf("wait for the cluster: %w", err)
 	}
 	return nil

@@ -25,10 +25,13 @@ func (n *Node) adminHandler() http.Handler {
 
 // serveReady reports whether the node wants requests. With ?draining=404 a graceful shutdown has its own
 // status, so that HAProxy lets running requests finish but drops those to a node that is down.
+// With ?catching_up=200 a node that serves through its peers counts as ready.
 func (n *Node) serveReady(w http.ResponseWriter, r *http.Request) {
 	switch why := n.notReady(); {
 	case why == "":
 		answer(w, http.StatusOK, "ok")
+	case strings.HasPrefix(why, catchingUp) && r.URL.Query().Get("catching_up") == "200":
+		answer(w, http.StatusOK, why)
 	case why == draining && r.URL.Query().Get("draining") == "404":
 		answer(w, http.StatusNotFound, why)
 	default:

@@ -80,6 +80,12 @@ disk:
   # disk. 0 means 5% of the disk, at most 1 GiB.
   reserve: 0
 
+# Memory use of the node's process.
+memory:
+  # Memory that the node may use, at least 256MiB. Close to it, sends are delayed and then get 503;
+  # consuming and acknowledging continue. 0 means the cgroup's limit, or else 75% of the machine.
+  budget: 0
+
 # Each node compares its replicas with their peers and rebuilds corrupt ones.
 scrub:
   # Time spent verifying messages at startup, at up to 256 MiB/s. 0s to 10m.
@@ -88,7 +94,7 @@ scrub:
   every: 1m
   # Interval between full reads of all stored messages, 1s to 720h.
   read_every: 24h
-  # Rate limit of a full read, at least 64KiB.
+  # Rate limit of a full read, at least 64KiB. Reads slow to a quarter while clients are busy.
   bytes_per_second: 5MiB
 
 # Projects and their quotas.
@@ -119,6 +125,9 @@ queues:
   # queue, like a new one, costs only its metadata record. 0s disables hibernation. After a queue
   # has hibernated, versions before 0.3.0 can no longer run.
   sleep_after: 24h
+  # Stream replicas per node, 20 to 50000: one for each active queue, and a few for each project.
+  # Use the same value on all nodes. 0 means one per 4 MiB of memory.budget, from 2000 to 10000.
+  max_active: 0
 
 # Per-node rate and concurrency limits. Excess requests get 429. Unless noted, 0 means unlimited.
 limits:

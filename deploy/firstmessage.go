@@ -21,6 +21,9 @@ func (n *Node) tellFirstMessages(context.Context) (stop, error) {
 // firstMessage returns the first sequence in this node's replica of a queue, 0 if the replica is
 // empty, and nil if the node has none. It asks the member itself, because any replica may answer a read, and one may be damaged.
 func (n *Node) firstMessage(_ context.Context, queue dms.QueueRef) (first *uint64, err error) {
+	if n.catchingUp.Load() { // a partial copy proves nothing, and has not applied recent purges
+		return nil, nil
+	}
 	all, err := n.replicasOf(queue)
 	if err != nil {
 		return nil, err

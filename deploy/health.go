@@ -101,7 +101,7 @@ func (n *Node) watchHealth(context.Context) (stop, error) {
 func (n *Node) starting() string {
 	s := n.joining.Load()
 	if s == nil || s.Member() == nil {
-		return "starting"
+		return n.progress.describe("starting")
 	}
 	there, refused := s.Member().Neighbours()
 	if refused != "" {
@@ -143,6 +143,9 @@ func (n *Node) notReady() string {
 	}
 	if err := n.health.trouble(time.Now()); err != nil {
 		return "cannot store: " + err.Error()
+	}
+	if n.catchingUp.Load() {
+		return n.progress.describe(catchingUp)
 	}
 	return ""
 }

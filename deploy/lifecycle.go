@@ -11,6 +11,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/membership"
+	"dms/deploy/internal/memory"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 )
@@ -145,6 +146,7 @@ func Serve(ctx context.Context, path string, c Config, w io.Writer, again <-chan
 	if err != nil {
 		return err
 	}
+	defer memory.TuneCollector(memoryBudget(c))()
 	n, err := New(ctx, c, log)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/membership"
+	"dms/deploy/internal/memory"
 	"dms/deploy/internal/repair"
 	"dms/deploy/keys"
 	"dms/facade"
@@ -74,6 +75,7 @@ type Node struct {
 
 	// The parts in the order in which they start. Each is nil until then.
 	monitor                *monitor.Telemetry
+	memory                 *memory.Guard
 	disks                  disks
 	api, admin             net.Listener
 	apiServer, adminServer *http.Server
@@ -119,6 +121,12 @@ type Node struct {
 	failed     chan error      // first failure
 	failure    context.Context // ends with it
 	setFailure context.CancelCauseFunc
+
+	progress   progress
+	catchingUp atomic.Bool  // the node serves requests while it copies queues from other nodes
+	postponed  []part       // until it has caught up
+	throttled  atomic.Int64 // sends that waited for memory
+	evictions  evictions
 
 	mu         sync.Mutex // one Start or Stop at a time
 	started    bool

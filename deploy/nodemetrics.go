@@ -2,11 +2,9 @@ package deploy
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
-	"dms/deploy/engine"
 	"dms/monitor"
 )
 
@@ -57,15 +55,4 @@ func (n *Node) state() monitor.Node {
 		}
 	}
 	return s
-}
-
-// full reports whether a member of this process has no room for another queue or group.
-func (n *Node) full() bool { return slices.ContainsFunc(n.storage.Members(), (*engine.Member).Full) }
-
-// crowded reports whether the node makes no more queues. What is left is for those that sleep and are used again.
-func (n *Node) crowded() bool { return n.fuller(95) }
-
-// fuller reports whether a member of this process has so many percent of the streams that it may have.
-func (n *Node) fuller(percent int) bool {
-	return slices.ContainsFunc(n.storage.Members(), func(m *engine.Member) bool { return m.Fuller(percent) })
 }

@@ -29,6 +29,8 @@ func (n *Node) describe(brief bool) cluster.Node {
 			m.Why = err.Error()
 		} else if err := n.disks.of(p.name).Broken(); err != nil && out.Ready {
 			m.Why = err.Error() // one of several disks
+		} else if n.catchingUp.Load() {
+			m.Why = n.progress.describe(catchingUp) // it adds no redundancy yet
 		}
 		m.Up = m.Why == ""
 		out.Members = append(out.Members, m)

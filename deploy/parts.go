@@ -18,13 +18,14 @@ type stop func(context.Context) error
 
 // parts lists the parts of a node in the order in which they start. They stop in the opposite
 // order. New starts the first ones: then the addresses are known, and the API answers 503. Start
-// starts the others, and the last one lets the API answer.
+// starts the others, and "requests" lets the API answer.
 func (n *Node) parts() (first, others []part) {
 	first = []part{
 		{"dev directory", func(context.Context) (stop, error) { return n.unlock, nil }},
 		{"data directory", n.lockDataFolder},
 		{"departed node", n.refuseLeftFolder},
 		{"monitor", n.startMonitor},
+		{"memory", n.guardMemory},
 		{"disk", n.watchDisk}, // takes its reserve before anything is stored
 		// The listeners start before the storage, which reads all its files first. So clients get
 		// an answer at once, and go to another node.
@@ -35,6 +36,7 @@ func (n *Node) parts() (first, others []part) {
 	}
 	others = []part{
 		{"storage watcher", n.watchStorage},
+		{"catch-up memory", n.boundCatchUps},
 		{"certificate", n.followCertificate},
 		{"damaged records", n.yieldDamagedRecords},
 		{"cluster", n.joinCluster}, // waits for a quorum
@@ -64,8 +66,8 @@ func (n *Node) parts() (first, others []part) {
 		{"clock", n.compareClocks},
 		{"cluster state", n.startClusterState},
 		{"storage limit", n.watchStoreLimit},
-		{"moves", n.startMoves},
-		{"scrub", n.startScrub},
+		n.afterCatchUp(part{"moves", n.startMoves}),
+		n.afterCatchUp(part{"scrub", n.startScrub}),
 		{"sealing keys", n.followKeyRotation},
 
 		// What answers other nodes.
@@ -82,12 +84,14 @@ func (n *Node) parts() (first, others []part) {
 		{"sleeping queues", n.sleepQueues},
 		{"hibernation of new queues", n.awaitSleep},
 		{"delivery to targets", n.scanDeliveries},
+		{"early hibernation", n.evictQueues},
 
 		{"console", n.makeConsole},
 		{"backups", n.answerBackups},
 		{"api", n.makeAPI},
 		{"node metrics", n.exportNode},
 		{"requests", n.takeRequests},
+		{"catch-up", n.finishCatchUp},
 	}
 	return first, others
 }

@@ -2,9 +2,11 @@ package deploy
 
 import (
 	"context"
+	"slices"
 
 	"dms/deploy/disk"
 	"dms/deploy/internal/repair"
+	"dms/facade"
 	"dms/monitor"
 	"dms/tenancy/accounts"
 )
@@ -21,6 +23,11 @@ func (n *Node) watchStalledStreams(context.Context) (stop, error) {
 	return closing(end), err
 }
 
+func (n *Node) boundCatchUps(context.Context) (stop, error) {
+	end, err := n.repair.BoundCatchUps(n.memory)
+	return closing(end), err
+}
+
 func (n *Node) yieldDamagedRecords(ctx context.Context) (stop, error) {
 	account, _, err := accounts.Token(accountOptions(n.config, n.keys), controlProject(n.config, 0))
 	if err != nil {
@@ -32,7 +39,7 @@ func (n *Node) yieldDamagedRecords(ctx context.Context) (stop, error) {
 func (n *Node) startScrub(context.Context) (stop, error) {
 	c := n.config.Scrub
 	end, err := n.repair.StartScrub(repair.ScrubOptions{
-		Store: n.control, Run: newRun(),
+		Store: n.control, Run: newRun(), Busy: n.servingClients,
 		AtStart: c.AtStart, Every: c.Every, ReadEvery: c.ReadEvery, BytesPerSecond: int64(c.BytesPerSecond),
 	})
 	return closing(end), err
@@ -42,4 +49,11 @@ func (n *Node) startScrub(context.Context) (stop, error) {
 func (n *Node) scrubbed() monitor.Scrubbed {
 	c := n.repair.Counts()
 	return monitor.Scrubbed{Passes: c.Passes, Readings: c.Readings, Bytes: c.Bytes, Found: c.Found, Repaired: c.Repaired}
+}
+
+// servingClients reports whether a send or an acknowledgement is in progress. Polls do not count, since most only wait.
+func (n *Node) servingClients() bool {
+	return n.handler.Load() != nil && slices.ContainsFunc(n.facade.Load(), func(l facade.Load) bool {
+		return l.Running > 0 && (l.Class == "sends" || l.Class == "acks")
+	})
 }

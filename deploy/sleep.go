@@ -3,10 +3,12 @@ package deploy
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/membership"
+	"dms/deploy/internal/memory"
 	"dms/deploy/internal/noderpc"
 	"dms/mapping"
 	"dms/mapping/dms"
@@ -19,8 +21,8 @@ const (
 	sleepEvery = time.Minute
 	// unusedFor is for how long no node may have used a queue. A day is not known of nodes that were started since.
 	unusedFor = 10 * time.Minute
-	// sleepNeeded is from how many percent of the streams that a member may have new queues must not get one each.
-	sleepNeeded = 25
+	// sleepNeeded is the number of streams on a member from which new queues must not get one each.
+	sleepNeeded = memory.MinStreams / 4
 	learnEvery  = 2 * time.Second
 )
 
@@ -79,7 +81,7 @@ func (n *Node) sleepQueues(context.Context) (stop, error) {
 		return nil, nil
 	}
 	return closing(n.background.every(min(sleepEvery, after), func(ctx context.Context) {
-		idle, err := n.idleQueues(after)
+		idle, err := n.idleQueues(func(r engine.Replica) bool { return r.Led && time.Since(lastActive(r)) > after })
 		if err == nil && !n.sleepKnown.Load() {
 			err = n.learnSleep(ctx, len(idle) > 0)
 		}
@@ -98,19 +100,25 @@ func (n *Node) sleepQueues(context.Context) (stop, error) {
 	})), nil
 }
 
-// idleQueues lists the queues that have had no message for so long, and whose streams this node leads.
-func (n *Node) idleQueues(after time.Duration) (idle []dms.QueueRef, err error) {
+// lastActive is when a stream was created or last received a message.
+func lastActive(r engine.Replica) time.Time { return time.Unix(0, max(r.Made, r.LastAt)) }
+
+// idleQueues lists the empty queues whose replica on this node matches, the longest idle first.
+func (n *Node) idleQueues(match func(engine.Replica) bool) (idle []dms.QueueRef, err error) {
+	var all []engine.Replica
 	for _, m := range n.storage.Members() {
-		all, err := m.Replicas()
+		held, err := m.Replicas()
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range all {
-			project, err := tenancy.ParseProjectID(r.Name)
-			queue := mapping.QueueOfLog(r.Stream)
-			if err == nil && queue != "" && r.Led && r.Messages == 0 && time.Since(time.Unix(0, max(r.Made, r.LastAt))) > after {
-				idle = append(idle, dms.QueueRef{Project: project, Queue: queue})
-			}
+		all = append(all, held...)
+	}
+	slices.SortFunc(all, func(a, b engine.Replica) int { return lastActive(a).Compare(lastActive(b)) })
+	for _, r := range all {
+		project, err := tenancy.ParseProjectID(r.Name)
+		queue := mapping.QueueOfLog(r.Stream)
+		if err == nil && queue != "" && r.Messages == 0 && match(r) {
+			idle = append(idle, dms.QueueRef{Project: project, Queue: queue})
 		}
 	}
 	return idle, nil
@@ -124,8 +132,9 @@ func (n *Node) awaitSleep(context.Context) (stop, error) {
 	if n.config.Queues.SleepAfter == 0 {
 		return nil, nil
 	}
+	percent := 100 * sleepNeeded / max(streamLimit(n.config), memory.MinStreams)
 	return closing(n.background.every(learnEvery, func(ctx context.Context) {
-		if !n.sleepKnown.Load() && n.fuller(sleepNeeded) {
+		if !n.sleepKnown.Load() && n.fuller(percent) {
 			_ = n.learnSleep(ctx, true) // sleepQueues reports what lasts
 		}
 	})), nil

@@ -104,6 +104,7 @@ func startMember(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
 		Name: c.Node, Dir: filepath.Join(c.DataFolder, memberFolder), Keys: set,
 		RouteAddr: c.Cluster.Listen, Advertise: advertise, Routes: routes, Zone: zone, Peers: peers,
 		MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted, Accounts: ownAccounts(c, set), Prepare: defuse(c, log), Log: log,
+		MaxAssets: streamLimit(c), CatchUpWindow: memoryBudget(c).CatchUpWindow(),
 		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
 	})
 	if err != nil {
@@ -164,6 +165,7 @@ func startOneMachine(c Config, set *keys.Set, log *slog.Logger) (storage, error)
 	m, err := engine.SuperviseThree(engine.LocalClusterOptions{
 		Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,
 		Accounts: ownAccounts(c, set), Prepare: defuse(c, log), Log: log,
+		MaxAssets: streamLimit(c), CatchUpWindow: memoryBudget(c).CatchUpWindow(),
 		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
 	})
 	if err != nil {
@@ -193,7 +195,9 @@ func startThree(c Config, set *keys.Set, log *slog.Logger) (storage, error) {
 	if !log.Enabled(context.Background(), slog.LevelInfo) {
 		log = nil
 	}
-	t, err := engine.StartThree(engine.LocalClusterOptions{Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), Accounts: ownAccounts(c, set), Log: log})
+	t, err := engine.StartThree(engine.LocalClusterOptions{
+		Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), MaxAssets: streamLimit(c), Accounts: ownAccounts(c, set), Log: log,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
@@ -243,6 +247,7 @@ const memberStop = 30 * time.Second
 
 func (n *Node) startStorage(context.Context) (stop, error) {
 	n.fresh = !there(n.config, memberFolder) && !there(n.config, engine.LocalName(0))
+	defer n.reportRecovery()()
 	var err error
 	n.storage, err = n.newStorage(n.config, n.keys, n.parentLog)
 	if err != nil {

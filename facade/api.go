@@ -94,6 +94,8 @@ type Options struct {
 	// Room, if set, returns why nothing more may be stored at the moment, or nil. Operations that
 	// store call it; all others go on. It must not block.
 	Room func() error
+	// AdmitSend, if set, may delay a send briefly. It returns an error if there is no memory for it.
+	AdmitSend func(context.Context) error
 
 	Capacity Capacity
 	Limits   Limits

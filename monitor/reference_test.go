@@ -45,6 +45,9 @@ func scrapeEverything(t *testing.T) string {
 	if err := tel.GapSkipped(func() int64 { return 0 }); err != nil {
 		t.Fatal(err)
 	}
+	if err := tel.Memory(func() monitor.Memory { return monitor.Memory{} }); err != nil {
+		t.Fatal(err)
+	}
 	requests.Record(ctx, monitor.Request{Method: "GET", Route: "/", Status: 503, Code: "DMS.10250005"})
 	probes.Synced(ctx, time.Second)
 	probes.Committed(ctx, time.Second)

@@ -22,6 +22,7 @@ type Config struct {
 	Admin   AdminListener   `yaml:"admin"`
 	Cluster ClusterOptions  `yaml:"cluster"`
 	Disk    DiskOptions     `yaml:"disk"`
+	Memory  MemoryOptions   `yaml:"memory"`
 	Scrub   ScrubOptions    `yaml:"scrub"`
 	Tenants TenantOptions   `yaml:"tenants"`
 	Queues  QueueOptions    `yaml:"queues"`
@@ -111,6 +112,11 @@ type DiskOptions struct {
 	Reserve Bytes `yaml:"reserve"`
 }
 
+// MemoryOptions limit the node's memory.
+type MemoryOptions struct {
+	Budget Bytes `yaml:"budget"` // 0 means the cgroup's limit, or else 75% of the machine's memory
+}
+
 // ScrubOptions say how often a node compares its replicas with those of the others.
 type ScrubOptions struct {
 	AtStart        time.Duration `yaml:"at_start"`         // of reading messages fast after a start, 0s to 10m
@@ -125,6 +131,8 @@ type QueueOptions struct {
 	// processor time on three nodes. The next use brings it back, and a new queue has none until it is used. 0 means that all
 	// queues always have one; else 1s to 8760h.
 	SleepAfter time.Duration `yaml:"sleep_after"`
+	// MaxActive limits the stream replicas on a node. 0 derives it from the memory budget.
+	MaxActive int `yaml:"max_active"`
 }
 
 // TenantOptions say which projects exist and what they may use.

@@ -53,6 +53,12 @@ func (c Config) validateNode() error {
 	if s := c.Queues.SleepAfter; s != 0 && (s < time.Second || s > 8760*time.Hour) {
 		errs = append(errs, fmt.Errorf("queues.sleep_after: %s, expected 1s to 8760h, or 0s for never", s))
 	}
+	if n := c.Queues.MaxActive; n != 0 && (n < 20 || n > 50_000) {
+		errs = append(errs, fmt.Errorf("queues.max_active: %d, expected 20 to 50000, or 0 to derive it from memory.budget", n))
+	}
+	if b := c.Memory.Budget; b != 0 && (b < 256<<20 || b > 64<<40) {
+		errs = append(errs, fmt.Errorf("memory.budget: %d, expected 256MiB to 64TiB, or 0 to detect it", b))
+	}
 	if s := c.Scrub.AtStart; s < 0 || s > 10*time.Minute {
 		errs = append(errs, fmt.Errorf("scrub.at_start: %s, expected 0s to 10m", s))
 	}

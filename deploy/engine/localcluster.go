@@ -30,7 +30,8 @@ type LocalClusterOptions struct {
 	Prepare   func(string, bool) error // as in Options
 	Log       *slog.Logger
 
-	DisableRaftOptimizations bool // as in Options
+	CatchUpWindow            int64 // as in Options
+	DisableRaftOptimizations bool  // as in Options
 }
 
 // LocalCluster is a whole cluster in one process. Its members talk over loopback ports. Each start
@@ -105,6 +106,7 @@ func (c *LocalCluster) options(i int) Options {
 		Name: name, Dir: filepath.Join(c.opts.Dir, name), Keys: c.opts.Keys,
 		RouteAddr: c.addrs[i], Routes: append([]string(nil), c.addrs[:]...), Peers: peers,
 		MaxStore: c.opts.MaxStore, MinStore: c.opts.MinStore, MaxAssets: c.opts.MaxAssets, SharedBy: replicas, Accounts: c.opts.Accounts, Encrypted: c.opts.Encrypted, Prepare: c.opts.Prepare, Log: c.opts.Log,
+		CatchUpWindow:            c.opts.CatchUpWindow,
 		DisableRaftOptimizations: c.opts.DisableRaftOptimizations, beside: beside, onFail: c.fail,
 	}
 }

@@ -60,6 +60,8 @@ type Options struct {
 	SharedBy  int   // members that keep their data on this disk; 0 is 1
 	MinStore  int64 // least bytes to start with; 0 is 256 MiB
 	MaxAssets int   // replicated streams and consumers on a member; 0 is 2000
+	// CatchUpWindow limits the bytes in flight to replicas that are catching up; 0 is 64 MiB.
+	CatchUpWindow int64
 
 	// Accounts returns the tokens of accounts that the member makes itself if it has lost them, by
 	// public key. bytes is how much the member may store. nil means none.
@@ -164,7 +166,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 			DefaultMaxConsumers: consumersPerStream, MaxBatchInflightPerStream: 500, MaxBatchInflightTotal: 5000,
 			MaxBatchTimeout: 5 * time.Second,
 		},
-		JetStreamMaxCatchup: 64 << 20, JetStreamRequestQueueLimit: 10_000, JetStreamInfoQueueLimit: 2_000,
+		JetStreamMaxCatchup: cmp.Or(o.CatchUpWindow, 64<<20), JetStreamRequestQueueLimit: 10_000, JetStreamInfoQueueLimit: 2_000,
 		Cluster: server.ClusterOpts{
 			Name: "dms-" + o.Keys.ClusterID().String(), Host: host, Port: port, Advertise: o.Advertise,
 			PoolSize: 3, Compression: server.CompressionOpts{Mode: server.CompressionOff},

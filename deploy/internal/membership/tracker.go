@@ -41,7 +41,9 @@ type TrackerOptions struct {
 	Describe func(brief bool) cluster.Node
 	// DiskFull returns an error while a disk of this node is nearly full.
 	DiskFull func() error
-	Log      *slog.Logger
+	// MemoryPressure reports whether other nodes should throttle sends for the sake of this one.
+	MemoryPressure func() bool
+	Log            *slog.Logger
 }
 
 // Tracker collects the reports of all nodes. It implements facade.Cluster.
@@ -50,6 +52,14 @@ type Tracker struct {
 
 	mu    sync.Mutex
 	heard map[string]heard // by node
+
+	pressure peerPressure
+}
+
+// report is what a node sends to the trackers of other nodes.
+type report struct {
+	cluster.Node
+	MemoryPressure bool `json:"memory_pressure,omitempty"`
 }
 
 // heard is the last report of a node.
@@ -65,12 +75,12 @@ func NewTracker(o TrackerOptions) *Tracker { return &Tracker{o: o, heard: make(m
 // Serve responds to the trackers of all nodes until stop is called.
 func (p *Tracker) Serve() (stop func(), err error) {
 	return p.o.Store.ServeAbout(clusterTopic, p.o.Node, func(_ context.Context, about string) ([][]byte, error) {
-		b, err := json.Marshal(p.o.Describe(about == aboutDisk))
+		b, err := json.Marshal(report{p.o.Describe(about == aboutDisk), p.o.MemoryPressure()})
 		return [][]byte{b}, err
 	}, func(err error) { p.o.Log.Warn("failed to report the node's state", "err", err) })
 }
 
-// Poll refreshes the disk states that Room depends on. Call it every PollEvery.
+// Poll refreshes the reports that Room and PeerUnderPressure depend on. Call it every PollEvery.
 func (p *Tracker) Poll(ctx context.Context) {
 	if _, err := p.hear(ctx, aboutDisk, p.o.Nodes); err != nil && ctx.Err() == nil {
 		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to poll the other nodes", slog.Any("err", err))
@@ -87,11 +97,12 @@ func (p *Tracker) hear(ctx context.Context, about string, nodes int) ([]cluster.
 	own := p.o.Describe(about == aboutDisk)
 	all := []cluster.Node{own}
 	for _, a := range answers {
-		var n cluster.Node
+		var n report
 		if len(a.Parts) != 1 || json.Unmarshal(a.Parts[0], &n) != nil || n.Name == own.Name {
 			continue
 		}
-		all = append(all, n)
+		all = append(all, n.Node)
+		p.pressure.observe(n.Name, n.MemoryPressure, time.Now())
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

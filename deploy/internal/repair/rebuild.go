@@ -70,11 +70,11 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 	if err := done(ctx); err != nil {
 		return errors.Join(err, ran)
 	}
-	if err := os.RemoveAll(b.aside(k)); err != nil {
-		return fmt.Errorf("remove the corrupt replica: %w", err)
-	}
 	return nil
 }
+
+// discard deletes the quarantined files of a replica.
+func (b *scrubbing) discard(k scrub.Key) error { return os.RemoveAll(b.aside(k)) }
 
 // allAside is the folder of the files that are moved out of the store, and aside that of one
 // replica.

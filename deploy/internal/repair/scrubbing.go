@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +51,7 @@ type ScrubOptions struct {
 
 	AtStart, Every, ReadEvery time.Duration
 	BytesPerSecond            int64
+	Busy                      func() bool
 }
 
 // StartScrub compares the replicas with those of other members and rebuilds corrupt ones. The caller
@@ -81,7 +83,8 @@ func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.S
 	}
 	s, err := scrub.Start(scrub.Options{
 		Replicas: b.replicas, Store: one.Store(), Others: b.others, Nodes: b.nodes - 1,
-		StepDown: b.stepDown, Rebuild: b.rebuild,
+		StepDown: b.stepDown, Rebuild: b.rebuild, Discard: b.discard,
+		Busy: o.Busy, CursorFile: filepath.Join(filepath.Dir(one.Store()), "scrub.json"),
 		AtStart: o.AtStart, Every: o.Every, ReadEvery: o.ReadEvery, BytesPerSecond: o.BytesPerSecond, Unreadable: r.o.Encrypted, Log: r.o.Log,
 	})
 	if err != nil {

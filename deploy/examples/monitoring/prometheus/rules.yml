@@ -211,6 +211,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its stream replica limit"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmslogsnearlyused"
+      - alert: DMSMemoryPressure
+        expr: avg_over_time(dms_node_memory_pressure[5m]) > 0.1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} is close to its memory budget, and sends are throttled"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmemorypressure"
       - alert: DMSDiskNearlyFull
         expr: dms_node_disk_free_bytes < 0.15 * dms_node_store_limit_bytes
         for: 5m

@@ -372,6 +372,18 @@ tests:
           - exp_labels: {severity: warning, job: dms, instance: a}
             exp_annotations: {summary: Node a has used 82.01% of its stream replica limit, runbook_url: /runbook#dmslogsnearlyused}
 
+  - name: intermittent memory pressure
+    interval: 1m
+    input_series:
+      - {series: 'dms_node_memory_pressure{job="dms",instance="a"}', values: '0x10 1 0 1 0 1 0'}
+    alert_rule_test:
+      - {alertname: DMSMemoryPressure, eval_time: 10m}
+      - alertname: DMSMemoryPressure
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: dms, instance: a}
+            exp_annotations: {summary: "Node a is close to its memory budget, and sends are throttled", runbook_url: /runbook#dmsmemorypressure}
+
   - name: a service that is well raises nothing
     interval: 1m
     input_series:

@@ -1,0 +1,84 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"dms/mapping"
+)
+
+// A node that must copy large queues serves requests meanwhile, through the other replicas. It stays not ready, because
+// operators and orchestrators take readiness as permission to stop the next node. See DESIGN.md.
+
+const (
+	catchingUp = "catching up"
+	// A catch-up is long if so many messages remain, or if it has taken so long.
+	longCatchUpMessages = 50_000
+	longCatchUp         = 15 * time.Second
+	catchUpPoll         = 500 * time.Millisecond
+)
+
+// awaitReplicas waits until the node's replicas are current, and reports the progress. The first call returns early, with
+// n.catchingUp set, if only a long catch-up of queues remains.
+func (n *Node) awaitReplicas(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	ready := make(chan error, 1)
+	defer n.background.start(func(context.Context) { ready <- n.storage.Ready(ctx) })()
+	defer cancel()
+	for began, pause := time.Now(), catchUpPoll; ; {
+		select {
+		case err := <-ready:
+			n.progress.clear()
+			return err
+		case <-time.After(pause):
+		}
+		checked := time.Now()
+		copied, remaining, onlyQueues := n.catchUpState()
+		if pause = max(catchUpPoll, 9*time.Since(checked)); remaining == 0 {
+			continue
+		}
+		n.progress.set(n.log, fmt.Sprintf("copied %d of %d messages from other nodes", copied, copied+remaining))
+		long := remaining >= longCatchUpMessages || time.Since(began) > longCatchUp
+		if long && onlyQueues && n.apiNodes > 1 && n.catchingUp.CompareAndSwap(false, true) {
+			return nil
+		}
+	}
+}
+
+// catchUpState sums up the running catch-ups, and reports whether they concern only queues while all else is healthy.
+func (n *Node) catchUpState() (copied, remaining uint64, onlyQueues bool) {
+	onlyQueues = true
+	for _, m := range n.storage.Members() {
+		all, othersHealthy, err := m.CatchUps()
+		onlyQueues = onlyQueues && err == nil && othersHealthy
+		for _, c := range all {
+			copied, remaining = copied+c.Copied, remaining+c.Remaining
+			onlyQueues = onlyQueues && mapping.QueueOfLog(c.Stream) != ""
+		}
+	}
+	return copied, remaining, onlyQueues
+}
+
+// afterCatchUp postpones a part that needs complete replicas until finishCatchUp, if the node is catching up.
+func (n *Node) afterCatchUp(p part) part {
+	return part{p.name, func(ctx context.Context) (stop, error) {
+		if !n.catchingUp.Load() {
+			return p.start(ctx)
+		}
+		n.postponed = append(n.postponed, p)
+		return nil, nil
+	}}
+}
+
+func (n *Node) finishCatchUp(ctx context.Context) (stop, error) {
+	if !n.catchingUp.Load() {
+		return nil, nil
+	}
+	n.log.Info("serving requests through other nodes while replicas catch up")
+	if err := n.awaitReplicas(ctx); err != nil {
+		return nil, fmt.Errorf("catch up: %w", err)
+	}
+	n.catchingUp.Store(false)
+	return nil, n.start(ctx, n.postponed)
+}
