@@ -10,4 +10,8 @@
 //
 // Queues are made with a group each, by 64 callers unless CALLERS says otherwise. Some then get a message. Nodes are
 // processes, whose processor time and memory the kernel tells.
+//
+// To check that many queues can each hold a message at once and deliver it:
+//
+//	cd e2e && go run ./scale -active 3000
 package main

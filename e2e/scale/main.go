@@ -18,7 +18,7 @@ import (
 type options struct {
 	queues, awake, busy int
 	backlog, nodes, old int
-	callers             int
+	callers, active     int
 	settle, idle, sleep time.Duration
 	folder              string
 	sample              int
@@ -30,6 +30,7 @@ func main() {
 	var o options
 	flag.IntVar(&o.queues, "queues", 1000, "how many queues there are")
 	flag.IntVar(&o.awake, "awake", 100, "how many of them get a message")
+	flag.IntVar(&o.active, "active", 0, "check instead that so many queues can each hold a message at once and deliver it")
 	flag.IntVar(&o.busy, "busy", 100, "how many of these are sent to while a node dies")
 	flag.IntVar(&o.nodes, "nodes", 3, "how many nodes there are")
 	flag.IntVar(&o.old, "old", 0, "how many of the queues with a message the first release makes, whose data this version then takes over")
@@ -48,6 +49,9 @@ func main() {
 	f := measure
 	if o.backlog > 0 {
 		f = measureBacklog
+	}
+	if o.active > 0 {
+		f = checkActive
 	}
 	if err := f(ctx, o); err != nil {
 		fmt.Fprintln(os.Stderr, "scale:", err)
