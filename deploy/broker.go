@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 
+	"dms/facade"
 	"dms/mapping"
 	"dms/tenancy/accounts"
 )
@@ -33,7 +34,8 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 		Fronts: firstMessages(n.control, n.apiNodes), Held: n.quotaUsage(), Fullest: mostUsed(n.control, n.apiNodes),
 		HasSpace:   n.hasSpace,
 		Attendance: consumersElsewhere(n.control, n.apiNodes), Later: !n.homes, Between: n.between, Full: n.full, Log: n.log,
-		Node: n.config.Node, Rest: n.askRest, Crowded: n.crowded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
+		CompileSubscription: facade.CompileSubscription,
+		Node:                n.config.Node, Rest: n.askRest, Crowded: n.crowded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
 		AllowTargets: n.allowTargetsIn,
 	})
 	if err != nil {

@@ -112,6 +112,12 @@ func (a twoAPIs) create(queue string, attributes ...any) string {
 		attributes = append(attributes, "FifoQueue", "true", "ContentBasedDeduplication", "true")
 	}
 	a.do("CreateQueue", "QueueName", queue, "Attributes", fieldsOf(attributes...))
+	return a.pathOf(queue)
+}
+
+// pathOf returns the REST path of a queue.
+func (a twoAPIs) pathOf(queue string) string {
+	a.Helper()
 	var list struct{ Queues []struct{ ID, Name string } }
 	a.rest.Must(200, "GET", "/queues", "", &list)
 	for _, q := range list.Queues {
@@ -199,8 +205,13 @@ func (a twoAPIs) limitedTo(paths ...string) twoAPIs {
 	for _, path := range paths {
 		grants = append(grants, fmt.Sprintf(`{"queue_id":%q,"permissions":["manage"]}`, strings.TrimPrefix(path, "/queues/")))
 	}
+	return a.withKey(`{"queues":[` + strings.Join(grants, ",") + `]}`)
+}
+
+// withKey returns a client with a new access key.
+func (a twoAPIs) withKey(request string) twoAPIs {
 	var key struct{ ID, Secret string }
-	a.rest.Must(201, "POST", "/access-keys", `{"queues":[`+strings.Join(grants, ",")+`]}`, &key)
+	a.rest.Must(201, "POST", "/access-keys", request, &key)
 	a.key = accesskey.Key{ID: key.ID, Secret: accesskey.Secret(key.Secret)}
 	return a
 }

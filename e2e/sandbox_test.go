@@ -34,6 +34,12 @@ func newSandbox(t *testing.T) *sandbox {
 	}}
 }
 
+// withEndpoint points AWS clients at the service.
+func (s *sandbox) withEndpoint() *sandbox {
+	s.env = append(s.env, "AWS_ENDPOINT_URL="+service.Env.Endpoint)
+	return s
+}
+
 // write creates a file below the home directory and returns its path.
 func (s *sandbox) write(name, text string) string {
 	s.t.Helper()

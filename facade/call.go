@@ -96,9 +96,8 @@ func (a *API) carryOut(c *call) error {
 		return err
 	}
 	if rt.stores {
-		if err := a.o.Room(); err != nil {
-			c.w.Header().Set("Retry-After", retryWhenFull)
-			return &dms.Error{Code: dms.Unavailable, Message: "the service's disks are nearly full; writes are rejected until space is freed", Err: err}
+		if err := a.checkRoom(c); err != nil {
+			return err
 		}
 	}
 	if rt.class == sends && a.o.AdmitSend != nil {
@@ -156,6 +155,15 @@ func (a *API) carryOut(c *call) error {
 		return a.runRecorded(c)
 	}
 	return rt.handler(a, c)
+}
+
+// checkRoom rejects a request that stores data while the disks are full.
+func (a *API) checkRoom(c *call) error {
+	if err := a.o.Room(); err != nil {
+		c.w.Header().Set("Retry-After", retryWhenFull)
+		return &dms.Error{Code: dms.Unavailable, Message: "the service's disks are nearly full; writes are rejected until space is freed", Err: err}
+	}
+	return nil
 }
 
 // enterPool counts the call in the pool of its class, for a project. The caller must leave the pool

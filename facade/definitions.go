@@ -37,7 +37,7 @@ func (a *API) definitionsOf(p tenancy.Project) (definitions.Project, error) {
 		return definitions.Project{}, &dms.Error{Code: dms.NoSuchRoute}
 	}
 	return definitions.Project{
-		Project: p, Broker: broker, Alarms: alarms, Region: a.o.Region, Encrypted: a.o.Encrypted,
+		Project: p, Broker: broker, Alarms: alarms, Region: a.o.Region, PublicURL: a.o.PublicURL, Encrypted: a.o.Encrypted,
 		SQSSettings: func(q dms.Queue) (sqs.Attributes, bool) { return sqsSettings(q), configuredBySQS(q) },
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 )
@@ -83,6 +84,7 @@ type queueItem struct {
 	Keep        dms.Keep    `json:"keep,omitempty"` // absent for the usual
 
 	SQS      sqs.Attributes `json:"sqs_attributes,omitzero"` // nil if no SQS client has made the queue
+	SNS      sqs.Attributes `json:"sns_attributes,omitzero"` // nil unless the queue is a topic
 	Warnings []string       `json:"warnings,omitempty"`
 	sqsLinks
 }
@@ -95,7 +97,10 @@ func (a *API) newQueueItem(q dms.Queue, deadLetters bool) queueItem {
 		Reservation: reservation(q), Created: millis(q.Created), EffDate: millis(q.Created),
 		MaxSize: dms.MaxMessageSize, Produced: count(q.Messages), Groups: count(q.Groups), Keep: q.Keep,
 	}
-	if configuredBySQS(q) {
+	if q.IsTopic() {
+		item.SNS = sns.TopicOf(q.NewQueue).Attributes
+		item.Warnings = item.SNS.Warnings(a.o.Encrypted)
+	} else if configuredBySQS(q) {
 		item.SQS = sqsSettings(q)
 		item.Warnings = item.SQS.Warnings(a.o.Encrypted)
 	}

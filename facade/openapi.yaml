@@ -4360,8 +4360,12 @@ components:
           type: object
           additionalProperties: {type: string}
           description: Attributes set through the SQS API. Absent for queues not created through it.
+        sns_attributes:
+          type: object
+          additionalProperties: {type: string}
+          description: Attributes set through the SNS API. Present only for topics.
         sqs_url: {type: string, description: The queue URL for SQS clients.}
-        sqs_arn: {type: string}
+        sqs_arn: {type: string, description: "For a topic, its SNS ARN."}
         dead_letter_queue: {$ref: '#/components/schemas/QueueLink'}
         dead_letter_sources: {type: array, items: {$ref: '#/components/schemas/QueueLink'}, description: The queues whose redrive policy names this queue.}
     QueueList:
@@ -5458,6 +5462,10 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/QueueDefinition'
+        topics:
+          type: array
+          items:
+            $ref: '#/components/schemas/TopicDefinition'
         alarms:
           type: array
           items:
@@ -5489,6 +5497,26 @@ components:
             required: [name]
             properties:
               name: {type: string}
+        tags: {type: object, additionalProperties: {type: string}}
+    TopicDefinition:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: {type: string}
+        region: {type: string, description: Region of the TopicArn in envelopes.}
+        attributes: {type: object, additionalProperties: {type: string}}
+        subscriptions:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [queue]
+            properties:
+              queue: {type: string}
+              dead_letter_queue: {type: string}
+              attributes: {type: object, additionalProperties: {type: string}}
+        groups: {type: array, items: {type: object}, description: 'Consumer groups other than subscriptions, as in QueueDefinition.'}
         tags: {type: object, additionalProperties: {type: string}}
     AlarmDefinition:
       type: object

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy/testkit"
@@ -29,6 +30,7 @@ Match errors by code and status. Messages can change, and are often more specifi
 | ´/admin´ | RFC 9457 problem details | ´code´ holds the name |
 | ´/v3´ | Keystone ´error´ object | HTTP status only |
 | SQS | JSON or XML, as in Amazon SQS | see [SQS errors](#sqs-errors) |
+| SNS | XML, as in Amazon SNS | see [SNS errors](#sns-errors) |
 
 ## Retrying
 
@@ -91,6 +93,31 @@ var sqsErrorReference = []struct {
 	{sqs.UnknownOperation, "The operation is unknown (404 in the Query protocol)", "No"},
 }
 
+const snsErrorsIntroduction = `
+## SNS errors
+
+Authentication, action, batch and server errors have the SQS codes, without the prefix ´AWS.SimpleQueueService.´.
+
+| Code | Status | Meaning |
+|---|---|---|
+`
+
+var snsErrorReference = []struct {
+	kind    sqs.Kind
+	meaning string
+}{
+	{sns.AuthorizationError, "The key lacks permission for the action, topic or queue"},
+	{sns.FilterPolicyLimitExceeded, "The subscriptions of the topic exceed their total size limit"},
+	{sns.InvalidParameter, "A parameter is missing, invalid or unsupported"},
+	{sns.NotFound, "The topic or subscription does not exist"},
+	{sns.ParameterValueInvalid, "A message attribute is invalid"},
+	{sns.ResourceNotFound, "The topic of a tag action does not exist"},
+	{sns.SubscriptionLimitExceeded, "The topic has too many subscriptions"},
+	{sns.TagLimitExceeded, "The topic has too many tags"},
+	{sns.Throttled, "A rate limit or the storage quota is exceeded; retry with backoff"},
+	{sns.TopicLimitExceeded, "The project or the cluster has no room for another topic"},
+}
+
 func TestErrorReference(t *testing.T) {
 	page := strings.ReplaceAll(errorsIntroduction, "´", "`")
 	rows := errorRows()
@@ -101,6 +128,10 @@ func TestErrorReference(t *testing.T) {
 	page += "\n## SQS errors\n\n| Type (JSON) | Code (Query) | Status | Meaning | Retry |\n|---|---|---|---|---|\n"
 	for _, e := range sqsErrorReference {
 		page += testkit.MarkdownRow("`"+e.kind.Shape+"`", "`"+e.kind.Code+"`", strconv.Itoa(e.kind.Status), e.meaning, e.retry)
+	}
+	page += strings.ReplaceAll(snsErrorsIntroduction, "´", "`")
+	for _, e := range snsErrorReference {
+		page += testkit.MarkdownRow("`"+e.kind.Code+"`", strconv.Itoa(e.kind.Status), e.meaning)
 	}
 	source, err := os.ReadFile(filepath.Join("sqs", "errors.go"))
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
@@ -21,6 +22,8 @@ type sqsOperation struct {
 	class  class
 	stores bool // needs room on the disks
 	handle sqsHandler
+	// looksUp lets a caller without the permission run the action with Observe instead. The handler must then change nothing.
+	looksUp bool
 }
 
 // sqsHandler carries out an action. It returns the answer, or has written it itself.
@@ -80,7 +83,7 @@ func (a *API) passSQS(next http.Handler) http.Handler {
 		}
 		ev := eventOf(r.Context())
 		ev.sqs, ev.action = true, unknownSQSAction
-		if claimed := sqs.ClaimedAction(r); a.sqs[claimed].handle != nil {
+		if claimed := sqs.ClaimedAction(r); a.sqs[claimed].handle != nil || a.services[sqs.SNSVersion][claimed].handle != nil {
 			ev.action = claimed
 		}
 		if ev.route = "/"; r.URL.Path != "/" {
@@ -118,6 +121,9 @@ func (a *API) runSQS(c *call) error {
 		return c.sqs.Unknown()
 	}
 	ev.action = action
+	if project, _ := onlyProject(caller); operation.looksUp && !caller.Can(operation.needs, project) {
+		operation.needs = tenancy.Observe
+	}
 	ev.uses = operation.class != admin
 	c.route.needs, c.route.class, c.route.stores, c.route.action = operation.needs, operation.class, operation.stores, action
 	c.route.limited = action != "CreateQueue" // the queue is looked up, and checked, later
@@ -215,8 +221,16 @@ func aboutQueue[In interface{ URL() string }](handle func(*API, *call, In) (any,
 	})
 }
 
-// findSQSQueue finds the queue with a name that the caller may use.
+// findSQSQueue is findQueue for SQS clients, which cannot reach topics.
 func (a *API) findSQSQueue(c *call, name string, sure bool) error {
+	if strings.HasPrefix(name, dms.TopicPrefix) {
+		return &dms.Error{Code: dms.QueueNotFound}
+	}
+	return a.findQueue(c, name, sure)
+}
+
+// findQueue sets c.queue to the queue with this name, if the caller may use it.
+func (a *API) findQueue(c *call, name string, sure bool) error {
 	ref, err := a.o.SQS.QueueNamed(c.ctx(), c.project.ID, name, sure)
 	if err != nil {
 		return err
@@ -232,6 +246,9 @@ func (a *API) findSQSQueue(c *call, name string, sure bool) error {
 // writeSQS answers with an error as SQS clients read it.
 func (t errorTable) writeSQS(w http.ResponseWriter, r *http.Request, err error) {
 	own, ev := t.forSQS(err), eventOf(r.Context())
+	if ev.version == sqs.SNSVersion {
+		own = t.forSNS(err)
+	}
 	row, _ := t.lookup(err)
 	ev.code, ev.cause, ev.gone = own.Code, cause(err), r.Context().Err() != nil
 	ev.guessed = row.status == http.StatusUnauthorized

@@ -195,7 +195,7 @@ func (a *API) sqsPage(c *call, in sqs.ListInput, wanted func(dms.Queue) bool) (u
 	}
 	var names []string
 	for _, q := range queues {
-		if q.Name > string(after) && wanted(q) && (!c.limited || c.caller().CanOn(tenancy.Observe, c.project.ID, string(q.Ref.Queue))) {
+		if !q.IsTopic() && q.Name > string(after) && wanted(q) && (!c.limited || c.caller().CanOn(tenancy.Observe, c.project.ID, string(q.Ref.Queue))) {
 			names = append(names, q.Name)
 		}
 	}
@@ -260,6 +260,9 @@ func (a *API) changeSQS(c *call, f func(sqs.Attributes) (sqs.Attributes, error))
 	q, _, err := a.o.SQS.SQSQueue(c.ctx(), c.queue)
 	if err != nil {
 		return err
+	}
+	if q.IsTopic() {
+		return dms.Errorf(dms.BadManageBody, "a topic has no SQS attributes; use the SNS action SetTopicAttributes")
 	}
 	var given, stored sqs.Attributes
 	err = a.o.SQS.ChangeSQS(c.ctx(), c.queue, func(have map[string]string) (change dms.SQSChange, err error) {

@@ -113,6 +113,10 @@ func (a *API) addSQSLinks(c *call, items []queueItem, queues []dms.Queue) {
 		}
 	}
 	for i, item := range items {
+		if name, ok := strings.CutPrefix(item.Name, dms.TopicPrefix); ok {
+			items[i].ARN = a.topicARN(c, name).String()
+			continue
+		}
 		items[i].sqsLinks = sqsLinks{URL: a.sqsQueueURL(c, item.Name), ARN: a.sqsARN(c, item.Name), DeadSources: sources[item.ID]}
 		if target, ok := targets[item.ID]; ok && c.mayObserve(target.Ref.Queue) {
 			items[i].DeadQueue = &createdQueue{target.Ref.Queue, target.Name}

@@ -5,6 +5,7 @@ import "dms/facade/sqs"
 // queryServices returns the actions of the AWS services other than SQS, by API version. Action names alone are ambiguous.
 func queryServices() map[string]map[string]sqsOperation {
 	return map[string]map[string]sqsOperation{
+		sqs.SNSVersion: snsOperations(),
 		sqs.STSVersion: {"GetCallerIdentity": {anyKey: true, handle: (*API).getCallerIdentity}},
 	}
 }
@@ -21,10 +22,13 @@ func (a *API) awsOperation(r sqs.Request) (sqsOperation, bool) {
 
 // getCallerIdentity describes an access key as an IAM user. Tools call it to validate credentials and to learn the account ID.
 func (a *API) getCallerIdentity(c *call) (any, error) {
-	account, user := sqs.Account(string(c.project.ID)), c.caller().Subject
 	return struct {
 		ARN     string `xml:"Arn"`
 		UserID  string `xml:"UserId"`
 		Account string
-	}{"arn:aws:iam::" + account + ":user/" + user, user, account}, nil
+	}{c.callerARN(), c.caller().Subject, sqs.Account(string(c.project.ID))}, nil
+}
+
+func (c *call) callerARN() string {
+	return "arn:aws:iam::" + sqs.Account(string(c.project.ID)) + ":user/" + c.caller().Subject
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func newExport() *cobra.Command {
-	cmd := call("export", "Print the project's queues, groups and alarms as a definitions file", func(s *session, _ []string) error {
+	cmd := call("export", "Print the project's queues, topics, groups and alarms as a definitions file", func(s *session, _ []string) error {
 		var file json.RawMessage
 		if err := s.Call(s.cmd.Context(), http.MethodGet, "/definitions", nil, &file); err != nil {
 			return err
@@ -34,7 +34,7 @@ Messages, access keys and webhook secrets are not included.`
 
 func newApply() *cobra.Command {
 	var dryRun bool
-	cmd := call("apply FILE", "Create and update queues, groups and alarms from a definitions file", func(s *session, args []string) error {
+	cmd := call("apply FILE", "Create and update queues, topics, groups and alarms from a definitions file", func(s *session, args []string) error {
 		file, err := readDefinitions(s.cmd, args[0])
 		if err != nil {
 			return err

@@ -80,7 +80,7 @@ for an invalid command line.`,
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err.Error()) })
 	addGroup(root, "Server commands:", newDev(), newServe(), newCheck(), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
-	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newMessage(), newJob(),
+	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newTopic(), newMessage(), newJob(),
 		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newProject(), newCluster(), newNode(), newToken(), newAPI())
 	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)
 	root.PersistentFlags().String("ca", "", "PEM `file` with additional CAs for client commands to trust")

@@ -90,6 +90,9 @@ func run(ctx context.Context, o options) error {
 	if err := o.show(ctx, s, "ten", "bulk", bulkPairs()); err != nil {
 		return err
 	}
+	if err := o.show(ctx, s, "SQS", "SNS", snsPairs()); err != nil {
+		return err
+	}
 	if o.only == "" || o.only == "wake" {
 		shares := s.readShares()
 		if err := wake(ctx, s); err != nil {

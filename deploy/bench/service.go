@@ -83,6 +83,7 @@ func startService(ctx context.Context, encrypted bool) (*service, error) {
 	log := slog.New(slog.DiscardHandler)
 	s.broker, err = mapping.New(mapping.Options{
 		Tenants: everything{s}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Nodes: 1, Log: log,
+		CompileSubscription: facade.CompileSubscription,
 	})
 	if err != nil {
 		return nil, errors.Join(err, s.stop())
@@ -98,7 +99,7 @@ func startService(ctx context.Context, encrypted bool) (*service, error) {
 		return nil, errors.Join(err, s.stop())
 	}
 	api, err := facade.New(facade.Options{
-		SQS: s.broker, Signatures: keys,
+		SQS: s.broker, Targets: s.broker, Signatures: keys,
 		Queues: s.broker, Groups: s.broker, Messages: s.broker, Tags: s.broker, Workbench: s.broker,
 		Projects: everything{s}, Tokens: everything{s}, Audit: s.trail, Trail: s.trail, Log: log,
 	})

@@ -28,14 +28,18 @@ func benchKey(p tenancy.Project) accesskey.Key {
 
 // sign returns the head of a request of an SQS client. It is good for some minutes, as long as the body is the same.
 func (s *service) sign(action string, body []byte) ([]byte, error) {
+	return s.signFor("sqs", http.Header{"Content-Type": {"application/x-amz-json-1.0"}, "X-Amz-Target": {"AmazonSQS." + action}}, body)
+}
+
+// signFor returns the signed head of a request to an AWS API.
+func (s *service) signFor(api string, header http.Header, body []byte) ([]byte, error) {
 	r, err := http.NewRequest(http.MethodPost, "http://bench/", nil)
 	if err != nil {
 		return nil, err
 	}
-	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+	r.Header = header
 	key := benchKey(s.project)
-	if err := accesskey.SignAmazon(r, body, key.ID, key.Secret, "local-1", "sqs", time.Now()); err != nil {
+	if err := accesskey.SignAmazon(r, body, key.ID, key.Secret, "local-1", api, time.Now()); err != nil {
 		return nil, err
 	}
 	var head bytes.Buffer

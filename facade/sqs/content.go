@@ -20,6 +20,7 @@ type Content struct {
 	Trace           string // AWSTraceHeader
 	GroupID         string
 	DeduplicationID string
+	Subject         string // of a message in an SNS topic
 }
 
 const (
@@ -27,6 +28,7 @@ const (
 	storedTypes       = ownAttributes + "Types" // of attributes that are not of the type String
 	storedTrace       = ownAttributes + "TraceHeader"
 	storedDuplication = ownAttributes + "MessageDeduplicationId"
+	storedSubject     = ownAttributes + "Subject"
 )
 
 // Payload is the message as it is stored.
@@ -43,7 +45,7 @@ func (c Content) Payload() ([]byte, error) {
 	if len(types) > 0 {
 		attributes[storedTypes] = types
 	}
-	for name, text := range map[string]string{storedTrace: c.Trace, storedDuplication: c.DeduplicationID} {
+	for name, text := range map[string]string{storedTrace: c.Trace, storedDuplication: c.DeduplicationID, storedSubject: c.Subject} {
 		if text != "" {
 			attributes[name] = text
 		}
@@ -96,6 +98,7 @@ func ReadContent(payload []byte) (c Content, err error) {
 	c = Content{
 		Body: textOf(stored.body), GroupID: textOf(stored.group), Attributes: make(MessageAttributes),
 		Trace: textOf(stored.attributes[storedTrace]), DeduplicationID: textOf(stored.attributes[storedDuplication]),
+		Subject: textOf(stored.attributes[storedSubject]),
 	}
 	maps.DeleteFunc(stored.attributes, func(name string, _ json.RawMessage) bool { return strings.HasPrefix(name, ownAttributes) })
 	for name, raw := range stored.attributes {

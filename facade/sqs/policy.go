@@ -42,7 +42,7 @@ type statement struct {
 
 const mostActions = 7
 
-// AddPermission returns the policy with one more statement.
+// AddPermission returns the policy with one more statement. arn names a queue or an SNS topic.
 func (a Attributes) AddPermission(arn string, in PermissionInput) (string, error) {
 	p, err := parsePolicy(cmp.Or(a[Policy], fmt.Sprintf(`{"Version":"2008-10-17","Id":%q}`, arn+"/SQSDefaultPolicy")))
 	if err != nil {
@@ -51,10 +51,14 @@ func (a Attributes) AddPermission(arn string, in PermissionInput) (string, error
 	if err := checkAttributeSize(Policy, strings.Join(slices.Concat(in.Accounts, in.Actions, []string{in.Label}), ""), ""); err != nil {
 		return "", err
 	}
+	service := "SQS"
+	if strings.HasPrefix(arn, "arn:aws:sns:") {
+		service = "SNS"
+	}
 	switch {
 	case in.Label == "" || len(in.Accounts) == 0 || len(in.Actions) == 0:
 		return "", Errorf(MissingParameter, "The request must contain the parameters Label, AWSAccountIds and Actions.")
-	case len(in.Actions) > mostActions:
+	case service == "SQS" && len(in.Actions) > mostActions:
 		return "", Errorf(OverLimit, "%d Actions were found, maximum allowed is %d.", len(in.Actions), mostActions)
 	case p.find(in.Label) >= 0:
 		return "", Errorf(InvalidParameterValue, "Value %s for parameter Label is invalid. Reason: Already exists.", in.Label)
@@ -64,7 +68,7 @@ func (a Attributes) AddPermission(arn string, in PermissionInput) (string, error
 		who = append(who, "arn:aws:iam::"+account+":root")
 	}
 	for _, action := range in.Actions {
-		what = append(what, "SQS:"+action)
+		what = append(what, service+":"+action)
 	}
 	added, err := json.Marshal(statement{Sid: in.Label, Effect: "Allow", Principal: map[string]any{"AWS": oneOrAll(who)}, Action: oneOrAll(what), Resource: arn})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/monitor/alarm"
 )
@@ -21,7 +22,11 @@ func (p Project) Export(ctx context.Context, manager bool) (File, error) {
 		return f, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
-		f.addQueue(s, s.queues[name])
+		if q := s.queues[name]; q.IsTopic() {
+			f.addTopic(s, q)
+		} else {
+			f.addQueue(s, q)
+		}
 	}
 	for _, rule := range s.alarms {
 		f.addAlarm(s, rule, manager)
@@ -53,13 +58,19 @@ func (f *File) addQueue(s state, q *queueState) {
 	if has := q.sqsGroup != nil; has != q.isSQS || q.isSQS && q.sqsGroup.Name != sqsGroupName {
 		d.SQSGroup = &has
 	}
+	d.Groups = f.groupsOf(s, q)
+	f.Queues = append(f.Queues, d)
+}
+
+// groupsOf describes the consumer groups that belong to neither SQS nor SNS.
+func (f *File) groupsOf(s state, q *queueState) (all []Group) {
 	for _, g := range q.groups {
-		if g != q.sqsGroup {
-			d.Groups = append(d.Groups, Group{Name: g.Name})
+		if g != q.sqsGroup && sns.SubscriptionOf(g.Routing) == nil {
+			all = append(all, Group{Name: g.Name})
 		}
 	}
-	slices.SortFunc(d.Groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
-	f.Queues = append(f.Queues, d)
+	slices.SortFunc(all, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
+	return all
 }
 
 func (f *File) addAlarm(s state, r alarm.Rule, manager bool) {

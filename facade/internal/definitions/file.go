@@ -19,6 +19,7 @@ const (
 type File struct {
 	Format int     `json:"format"`
 	Queues []Queue `json:"queues"`
+	Topics []Topic `json:"topics,omitempty"`
 	Alarms []Alarm `json:"alarms"`
 	// Omitted lists the settings that Export has left out. Apply ignores it.
 	Omitted []string `json:"omitted,omitempty"`

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"dms/mapping/dms"
 )
 
 // Actions of a Change.
@@ -107,6 +109,9 @@ func newPlan(ctx context.Context, project Project, f File) (_ *plan, err error) 
 	for _, q := range f.Queues {
 		named[q.Name] = true
 	}
+	for _, t := range f.Topics {
+		named[dms.TopicPrefix+t.Name] = true
+	}
 	for _, a := range f.Alarms {
 		named[a.Queue] = true
 	}
@@ -115,6 +120,7 @@ func newPlan(ctx context.Context, project Project, f File) (_ *plan, err error) 
 		return nil, err
 	}
 	p.planQueues(slices.SortedStableFunc(slices.Values(f.Queues), func(a, b Queue) int { return cmp.Compare(a.Name, b.Name) }))
+	p.planTopics(slices.SortedStableFunc(slices.Values(f.Topics), func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) }))
 	if err := p.planAlarms(ctx, slices.SortedStableFunc(slices.Values(f.Alarms), compareAlarms)); err != nil {
 		return nil, err
 	}

@@ -28,6 +28,8 @@ type Broker interface {
 	UpdateQueue(context.Context, dms.QueueRef, dms.QueueChange) (dms.Queue, error)
 	ChangeSQS(context.Context, dms.QueueRef, func(map[string]string) (dms.SQSChange, error)) error
 	CreateGroups(context.Context, dms.QueueRef, []string) ([]dms.Group, error)
+	CreateGroupsAt(context.Context, dms.QueueRef, []dms.NewGroup) ([]dms.Group, error)
+	UpdateGroup(context.Context, dms.GroupRef, func(*dms.Routing) error) (dms.Group, error)
 	MakeSQSGroup(context.Context, dms.QueueRef) (dms.GroupID, error)
 	PutSQSTags(context.Context, dms.QueueRef, []dms.Tag) error
 }
@@ -48,6 +50,7 @@ type Project struct {
 	Broker    Broker
 	Alarms    Alarms
 	Region    string // of new ARNs
+	PublicURL string // of the API, if it is configured
 	Encrypted bool   // the disks are
 	// SQSSettings returns the attributes in effect, and whether an SQS client has configured the queue.
 	SQSSettings func(dms.Queue) (_ sqs.Attributes, configured bool)

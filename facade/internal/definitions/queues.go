@@ -35,11 +35,15 @@ func (w wantedQueue) isSQS() bool {
 // planQueues plans definitions that are sorted by name.
 func (p *plan) planQueues(all []Queue) {
 	var references []func() // resolved once all queues are known
-	existing := len(p.queues)
+	existing := len(p.queues) - p.topics()
 	for i, d := range all {
 		it := p.newItem("queue", d.Name, d.position)
 		if i > 0 && all[i-1].Name == d.Name {
 			it.reject("already defined on line %d", all[i-1].line)
+			continue
+		}
+		if strings.HasPrefix(d.Name, dms.TopicPrefix) || strings.HasPrefix(d.DeadLetterQueue, dms.TopicPrefix) {
+			it.reject("a topic cannot be used as a queue; define it under topics")
 			continue
 		}
 		w := it.normalize(d)
@@ -55,7 +59,7 @@ func (p *plan) planQueues(all []Queue) {
 	for _, resolve := range references {
 		resolve()
 	}
-	if n := len(p.queues); n > max(existing, p.Limits.Queues) {
+	if n := len(p.queues) - p.topics(); n > max(existing, p.Limits.Queues) {
 		p.add(0, "the project's queue limit is %d, but the file needs %d: ask the operator to raise it", p.Limits.Queues, n)
 	}
 }
@@ -101,7 +105,6 @@ func (it *item) normalize(d Queue) wantedQueue {
 
 // createQueue plans a new queue. Settings that it cannot have from the start are then planned as updates.
 func (it *item) createQueue(w wantedQueue) {
-	p := it.plan
 	q := dms.NewQueue{Name: w.Name, Mode: cmp.Or(w.Mode, dms.Normal), Description: w.Description, KeepFor: dms.Retention}
 	fifoName := strings.HasSuffix(w.Name, sqs.FIFO)
 	if fifoName {
@@ -116,7 +119,12 @@ func (it *item) createQueue(w wantedQueue) {
 	}
 	q.Keep, q.KeepFor = valueOr(w.keep, q.Keep), cmp.Or(w.retention, q.KeepFor)
 	q.MaxConsumeCount = min(valueOr(w.MaxConsumeCount, 0), maxRESTConsumes)
+	it.addQueue(q)
+}
 
+// addQueue plans the creation of a validated queue or topic.
+func (it *item) addQueue(q dms.NewQueue) {
+	p := it.plan
 	it.Action, it.queue = Create, &queueState{Queue: dms.Queue{NewQueue: q, Retention: q.KeepFor}, tags: sqs.Tags{}}
 	it.queue.attributes, it.queue.isSQS = p.SQSSettings(it.queue.Queue)
 	p.queues[q.Name] = it.queue

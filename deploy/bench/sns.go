@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"encoding/xml"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const subscribers = 10
+
+// snsPairs compare publishing with SQS sends. The fan-out row counts the copies in the queues.
+func snsPairs() []pair {
+	return []pair{
+		{"sns publish 10", 0.9, sqsSend, snsPublish},
+		{"sns fan-out", 1, fanOut(sendToEach), fanOut(publishToAll)},
+	}
+}
+
+func (s *service) snsRequest(action string, form url.Values) ([]byte, error) {
+	body := []byte("Version=2010-03-31&Action=" + action + "&" + form.Encode())
+	head, err := s.signFor("sns", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, body)
+	return append(head, body...), err
+}
+
+func (s *service) sns(l *line, action string, form url.Values) ([]byte, error) {
+	request, err := s.snsRequest(action, form)
+	if err != nil {
+		return nil, err
+	}
+	return l.exchange(action, request)
+}
+
+// A distributor returns the requests that put one batch into every queue, and a function that removes what it has created.
+type distributor func(s *service, l *line, queueURLs []string) (requests [][]byte, remove func(), err error)
+
+func sendToEach(s *service, _ *line, queueURLs []string) (requests [][]byte, remove func(), err error) {
+	for _, queue := range queueURLs {
+		body := sqsBatch(queue)
+		head, err := s.sign("SendMessageBatch", body)
+		if err != nil {
+			return nil, nil, err
+		}
+		requests = append(requests, append(head, body...))
+	}
+	return requests, func() {}, nil
+}
+
+// publishToAll uses raw delivery, so that the queues store the same bytes as with sendToEach.
+func publishToAll(s *service, l *line, queueURLs []string) (requests [][]byte, remove func(), err error) {
+	var topic struct {
+		ARN string `xml:"CreateTopicResult>TopicArn"`
+	}
+	response, err := s.sns(l, "CreateTopic", url.Values{"Name": {fmt.Sprint("bench-", time.Now().UnixNano())}})
+	if err == nil {
+		err = xml.Unmarshal(response, &topic)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, queue := range queueURLs {
+		endpoint := "arn:aws:sqs:local-1:" + strings.Split(topic.ARN, ":")[4] + ":" + path.Base(queue)
+		if _, err := s.sns(l, "Subscribe", url.Values{
+			"TopicArn": {topic.ARN}, "Protocol": {"sqs"}, "Endpoint": {endpoint},
+			"Attributes.entry.1.key": {"RawMessageDelivery"}, "Attributes.entry.1.value": {"true"},
+		}); err != nil {
+			return nil, nil, err
+		}
+	}
+	form := url.Values{"TopicArn": {topic.ARN}}
+	for i := range batch {
+		entry := fmt.Sprint("PublishBatchRequestEntries.member.", i+1)
+		form.Set(entry+".Id", fmt.Sprint(i))
+		form.Set(entry+".Message", kilobyte)
+	}
+	request, err := s.snsRequest("PublishBatch", form)
+	remove = func() { _, _ = s.sns(l, "DeleteTopic", url.Values{"TopicArn": {topic.ARN}}) } // it ends with the process anyway
+	return [][]byte{request}, remove, err
+}
+
+func snsPublish(ctx context.Context, s *service) (float64, error) {
+	lines, closeLines, err := s.lines(ctx, connections)
+	if err != nil {
+		return 0, err
+	}
+	defer closeLines()
+	requests, remove, err := publishToAll(s, lines[0], nil)
+	if err != nil {
+		return 0, err
+	}
+	defer remove()
+	return timed(ctx, s, func(ctx context.Context) (int64, error) {
+		return workers(ctx, len(lines), func(_ context.Context, i int) (int64, error) {
+			_, err := lines[i].exchange("PublishBatch", requests[0])
+			return batch, err
+		})
+	})
+}
+
+// fanOut measures a fixed number of copies, from the first request until all are stored.
+func fanOut(distribute distributor) func(context.Context, *service) (float64, error) {
+	return func(ctx context.Context, s *service) (float64, error) {
+		lines, closeLines, err := s.lines(ctx, connections)
+		if err != nil {
+			return 0, err
+		}
+		defer closeLines()
+		var queues []string
+		for range subscribers {
+			queue, remove, err := s.sqsQueue(lines[0])
+			if err != nil {
+				return 0, err
+			}
+			defer remove()
+			queues = append(queues, queue)
+		}
+		requests, remove, err := distribute(s, lines[0], queues)
+		if err != nil {
+			return 0, err
+		}
+		defer remove()
+		if err := s.fill(ctx, lines, requests, queues, batch); err != nil { // creates the streams before the measurement
+			return 0, err
+		}
+		batches, start := s.options.backlog/subscribers/batch, time.Now()
+		err = s.fill(ctx, lines, slices.Repeat(requests, batches), queues, int64(batches+1)*batch)
+		return float64(batches*batch*subscribers) / time.Since(start).Seconds(), err
+	}
+}
+
+// fill sends each request once, and waits until every queue holds want messages.
+func (s *service) fill(ctx context.Context, lines []*line, requests [][]byte, queueURLs []string, want int64) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	var senders errgroup.Group
+	for first, l := range lines {
+		senders.Go(func() (err error) {
+			for i := first; i < len(requests) && err == nil; i += len(lines) {
+				_, err = l.exchange("fan-out", requests[i])
+			}
+			return err
+		})
+	}
+	if err := senders.Wait(); err != nil {
+		return err
+	}
+	for _, queue := range queueURLs {
+		ref, err := s.broker.QueueNamed(ctx, s.project.ID, path.Base(queue), false)
+		if err != nil {
+			return err
+		}
+		for {
+			q, err := s.broker.Queue(ctx, ref)
+			if err != nil {
+				return err
+			}
+			if q.Messages >= want {
+				break
+			}
+			if !streams.Sleep(ctx, 10*time.Millisecond) {
+				return fmt.Errorf("%s has %d of %d messages: %w", q.Name, q.Messages, want, ctx.Err())
+			}
+		}
+	}
+	return nil
+}

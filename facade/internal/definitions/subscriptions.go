@@ -1,0 +1,157 @@
+package definitions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"dms/facade/internal/sns"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// Subscription describes the subscription of a queue to a topic.
+type Subscription struct {
+	position
+	Name            string         `json:"queue"`
+	DeadLetterQueue string         `json:"dead_letter_queue,omitempty"`
+	Attributes      sqs.Attributes `json:"attributes,omitempty"`
+}
+
+func (f *File) subscriptionsOf(s state, topic *queueState) (all []Subscription) {
+	// Applying binds by name, which must not give a later queue the messages that were meant for a deleted one.
+	nameOf := func(d dms.Destination) string {
+		if q := s.queues[d.Name]; d.Name != "" && !d.ByName && (q == nil || q.Ref.Queue != d.ID) {
+			f.omit("%s: delivery to queue %q, which was deleted", topic.Name, d.Name)
+			return ""
+		}
+		return d.Name
+	}
+	for _, g := range topic.groups {
+		stored, target := sns.SubscriptionOf(g.Routing), g.Routing.Target
+		if stored == nil || nameOf(target.Queue) == "" {
+			continue
+		}
+		d := Subscription{Name: target.Queue.Name, DeadLetterQueue: nameOf(target.DeadLetter), Attributes: sqs.Attributes{}}
+		for _, name := range stored.Differences(nil) {
+			d.Attributes[name] = stored[name]
+		}
+		delete(d.Attributes, sns.RedrivePolicy)
+		if target.Paused {
+			f.omit("%s: the paused state of the subscription of queue %q", topic.Name, d.Name)
+		}
+		all = append(all, d)
+	}
+	slices.SortFunc(all, func(a, b Subscription) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
+// putSubscriptions plans the subscriptions of a topic. They are written after all queues exist.
+func (it *item) putSubscriptions(all []Subscription) {
+	q, seen := it.queue, make(map[string]bool)
+	var added []dms.NewGroup
+	for _, d := range all[:min(len(all), dms.MaxTargetGroups+1)] {
+		name := sns.GroupName(d.Name)
+		switch g := q.group(name); {
+		case seen[d.Name]:
+			it.reject("subscription %.80q is given twice", d.Name)
+		case !it.checkSubscriber(d.Name), d.DeadLetterQueue != "" && !it.checkSubscriber(d.DeadLetterQueue):
+		case d.Attributes[sns.RedrivePolicy] != "":
+			it.reject("subscription %s: use dead_letter_queue instead of RedrivePolicy", d.Name)
+		case g == nil:
+			routing := it.newSubscription(d)
+			q.groups = append(q.groups, &dms.Group{Name: name, Routing: routing})
+			added = append(added, dms.NewGroup{Name: name, Routing: routing})
+		case sns.SubscriptionOf(g.Routing) == nil:
+			it.reject("subscription %s: another consumer group has its name %s", d.Name, name)
+		default:
+			it.updateSubscription(g, d)
+		}
+		seen[d.Name] = true
+	}
+	if len(added) == 0 {
+		return
+	}
+	if targets := slices.DeleteFunc(slices.Clone(q.groups), func(g *dms.Group) bool { return g.Routing.Target == nil }); len(targets) > dms.MaxTargetGroups {
+		it.reject("too many subscriptions: the limit is %d", dms.MaxTargetGroups)
+	}
+	it.do(linkQueues, func(ctx context.Context) error {
+		created, err := it.plan.Broker.CreateGroupsAt(ctx, q.Ref, added)
+		for _, g := range created {
+			q.group(g.Name).Ref = g.Ref
+		}
+		return err
+	})
+}
+
+// checkSubscriber reports whether the topic can deliver to a queue. As in SNS, the queue need not exist.
+func (it *item) checkSubscriber(name string) bool {
+	switch q := it.plan.queues[name]; {
+	case !sns.ValidQueueName(name):
+		it.reject("%.80q is not a valid queue name", name)
+		return false
+	case q == nil:
+		it.warn("queue %q is neither in the file nor in the project, and gets no messages until it exists", name)
+	case q.Mode == dms.FIFO && it.queue.Mode != dms.FIFO:
+		it.reject("a standard topic cannot deliver to the FIFO queue %q", name)
+		return false
+	}
+	return true
+}
+
+func (it *item) topicARN() sns.ARN {
+	return sns.ARN{Region: sns.TopicOf(it.queue.NewQueue).Region, Account: sqs.Account(string(it.plan.ID)), Topic: it.Name}
+}
+
+func (it *item) newSubscription(d Subscription) dms.Routing {
+	arn := it.topicARN()
+	target := &dms.GroupTarget{
+		Queue: dms.Destination{Name: d.Name, ByName: true},
+		SNS:   sns.NewSubscription(arn, sqs.ARN(arn.Region, arn.Account, d.Name), "arn:aws:iam::"+arn.Account+":root", it.plan.PublicURL),
+	}
+	it.check("subscription "+d.Name, d.applyTo(target, arn))
+	it.note("subscribe %s", d.Name)
+	return dms.Routing{Target: target}
+}
+
+func (it *item) updateSubscription(g *dms.Group, d Subscription) {
+	arn, old, next := it.topicARN(), sns.SubscriptionOf(g.Routing), *g.Routing.Target
+	if !it.check("subscription "+d.Name, d.applyTo(&next, arn)) {
+		return
+	}
+	changed := old.Differences(next.SNS)
+	for _, name := range changed {
+		changes(it, "subscription "+d.Name+": "+name, old[name], next.SNS[name])
+	}
+	q := it.plan.queues[d.Name]
+	rebind := !next.Queue.ByName && q != nil && q.Ref.Queue != next.Queue.ID
+	if rebind {
+		it.note("subscribe the recreated queue %s", d.Name)
+	} else if len(changed) == 0 {
+		return
+	}
+	it.do(linkQueues, func(ctx context.Context) error {
+		_, err := it.plan.Broker.UpdateGroup(ctx, g.Ref, func(r *dms.Routing) error {
+			if rebind {
+				r.Target.Queue = dms.Destination{Name: d.Name, ByName: true}
+			}
+			return d.applyTo(r.Target, arn)
+		})
+		return err
+	})
+}
+
+// applyTo sets the attributes and the dead-letter queue of a subscription's target.
+func (d Subscription) applyTo(target *dms.GroupTarget, topic sns.ARN) (err error) {
+	set := make(map[string]string)
+	maps.Copy(set, d.Attributes)
+	delete(set, sns.RedrivePolicy)
+	if d.DeadLetterQueue != "" && d.DeadLetterQueue != target.DeadLetter.Name {
+		set[sns.RedrivePolicy] = fmt.Sprintf(`{"deadLetterTargetArn":%q}`, sqs.ARN(topic.Region, topic.Account, d.DeadLetterQueue))
+		target.DeadLetter = dms.Destination{Name: d.DeadLetterQueue, ByName: true}
+	}
+	target.SNS, err = sns.Subscription(target.SNS).With(set)
+	return err
+}

@@ -1,0 +1,100 @@
+package definitions
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+
+	"dms/facade/internal/sns"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// Topic describes an SNS topic.
+type Topic struct {
+	position
+	Name          string         `json:"name"`
+	Region        string         `json:"region,omitempty"` // of the TopicArn in envelopes
+	Attributes    sqs.Attributes `json:"attributes,omitempty"`
+	Subscriptions []Subscription `json:"subscriptions,omitempty"`
+	Groups        []Group        `json:"groups,omitempty"` // other than subscriptions
+	Tags          sqs.Tags       `json:"tags,omitempty"`
+}
+
+func (f *File) addTopic(s state, q *queueState) {
+	t := sns.TopicOf(q.NewQueue)
+	f.Topics = append(f.Topics, Topic{
+		Name: t.Name, Region: t.Region, Attributes: t.Attributes, Tags: q.tags,
+		Subscriptions: f.subscriptionsOf(s, q), Groups: f.groupsOf(s, q),
+	})
+	if q.Description != nil || q.Retention != dms.MaxRetention || q.DeadLetters() {
+		f.omit("topic %q: description, retention_hours and max_consume_count", t.Name)
+	}
+}
+
+// topics counts the queues that are topics.
+func (s state) topics() (n int) {
+	for _, q := range s.queues {
+		if q.IsTopic() {
+			n++
+		}
+	}
+	return n
+}
+
+var regionName = regexp.MustCompile(`^[\w-]{0,64}$`)
+
+// planTopics plans definitions that are sorted by name. The queues must have been planned.
+func (p *plan) planTopics(all []Topic) {
+	existing, limit := p.topics(), dms.MaxTopics
+	if p.Limits.Queues == 0 {
+		limit = 0
+	}
+	for i, d := range all {
+		it := p.newItem("topic", d.Name, d.position)
+		t, err := sns.NewTopic(d.Name, cmp.Or(d.Region, p.Region), d.Attributes)
+		switch {
+		case i > 0 && all[i-1].Name == d.Name:
+			it.reject("already defined on line %d", all[i-1].line)
+		case err != nil:
+			it.reject("%s", reason(err))
+		case !regionName.MatchString(d.Region):
+			it.reject("region must have at most 64 letters, digits, hyphens or underscores")
+		default:
+			if it.queue = p.queues[dms.TopicPrefix+d.Name]; it.queue == nil {
+				it.addQueue(t.Queue())
+			}
+			it.updateTopic(d)
+			it.putTags(d.Tags)
+			it.addGroups(wantedQueue{Queue: Queue{Groups: d.Groups}})
+			it.putSubscriptions(d.Subscriptions)
+		}
+	}
+	if n := p.topics(); n > max(existing, limit) {
+		p.add(0, "the project's topic limit is %d, but the file needs %d", limit, n)
+	}
+}
+
+func (it *item) updateTopic(d Topic) {
+	old := sns.TopicOf(it.queue.NewQueue)
+	if d.Region != "" && d.Region != old.Region {
+		it.keeps("region", old.Region, immutable)
+	}
+	for _, warning := range d.Attributes.Warnings(it.plan.Encrypted) {
+		it.warn("%s", warning)
+	}
+	next, err := old.With(d.Attributes)
+	changed := old.Differences(next)
+	if !it.check("attributes", err) || len(changed) == 0 {
+		return
+	}
+	for _, name := range changed {
+		changes(it, name, old.Attributes[name], next.Attributes[name])
+	}
+	it.do(putQueues, func(ctx context.Context) error {
+		return it.plan.Broker.ChangeSQS(ctx, it.queue.Ref, func(stored map[string]string) (dms.SQSChange, error) {
+			t, err := sns.TopicOf(dms.NewQueue{Name: d.Name, SQS: stored}).With(d.Attributes)
+			return dms.SQSChange{Attributes: t.Stored(stored)}, err
+		})
+	})
+}

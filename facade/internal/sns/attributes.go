@@ -1,0 +1,107 @@
+package sns
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"dms/facade/sqs"
+)
+
+// maxAttribute limits the bytes of an attribute value, except for Policy and FilterPolicy.
+const maxAttribute = 2048
+
+// rule describes an attribute that clients can set.
+type rule struct {
+	choices     []string // in any letter case; the first is the default
+	maxBytes    int      // 0 is maxAttribute
+	object      bool     // the value is a JSON object
+	unsupported bool     // it can only be empty
+}
+
+var boolean = rule{choices: []string{"false", "true"}}
+
+// normalize validates a value and returns the form to store, or "" to remove the attribute.
+func (r rule) normalize(name, value string) (string, error) {
+	if value == "" {
+		return "", nil
+	}
+	if most := cmp.Or(r.maxBytes, maxAttribute); len(value) > most {
+		return "", Invalid(name, "must have at most %d bytes", most)
+	}
+	if sqs.CheckBody(value) != nil {
+		return "", Invalid(name, "must be UTF-8 without control characters")
+	}
+	if r.object {
+		var fields map[string]json.RawMessage
+		if strings.Count(value, "[")+strings.Count(value, "{") > maxContainers {
+			return "", Invalid(name, "must have at most %d JSON objects and arrays", maxContainers)
+		}
+		if json.Unmarshal([]byte(value), &fields) != nil || fields == nil {
+			return "", Invalid(name, "must be a JSON object")
+		}
+		if len(fields) == 0 { // how Terraform removes a policy
+			return "", nil
+		}
+	}
+	if r.unsupported {
+		return "", Invalid(name, "DMS does not support this attribute")
+	}
+	if r.choices == nil {
+		return value, nil
+	}
+	for _, choice := range r.choices {
+		if strings.EqualFold(choice, value) {
+			return choice, nil
+		}
+	}
+	return "", Invalid(name, "must be one of %s, got %q", strings.Join(r.choices, ", "), value)
+}
+
+// maxContainers bounds the nesting of a policy, and the memory for decoding it.
+const maxContainers = 1000
+
+// equal compares two normalized values by their meaning.
+func (r rule) equal(a, b string) bool {
+	switch {
+	case a == b:
+		return true
+	case r.choices != nil:
+		return cmp.Or(a, r.choices[0]) == cmp.Or(b, r.choices[0])
+	case r.object:
+		var x, y any
+		return json.Unmarshal([]byte(a), &x) == nil && json.Unmarshal([]byte(b), &y) == nil && reflect.DeepEqual(x, y)
+	}
+	return false
+}
+
+// rules are the settable attributes of topics or of subscriptions.
+type rules map[string]rule
+
+// apply returns a copy of have with the changes.
+func (rs rules) apply(have, changes map[string]string) (map[string]string, error) {
+	next := make(map[string]string, len(have))
+	maps.Copy(next, have)
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		r, ok := rs[name]
+		if !ok {
+			return nil, Invalid("AttributeName", "%q is unknown or read-only", name)
+		}
+		value, err := r.normalize(name, changes[name])
+		if err != nil {
+			return nil, err
+		}
+		if next[name] = value; value == "" {
+			delete(next, name)
+		}
+	}
+	return next, nil
+}
+
+// differences returns the sorted names of the attributes that differ.
+func (rs rules) differences(a, b map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(rs)), func(name string) bool { return rs[name].equal(a[name], b[name]) })
+}

@@ -1,0 +1,99 @@
+package sns
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// delivery filters and formats the messages of one subscription.
+type delivery struct {
+	filter                   *filter // nil matches everything
+	raw, fifo                bool
+	topicARN, unsubscribeURL string
+}
+
+// Compile prepares the subscription for the topic's coordinator.
+func (s Subscription) Compile(group dms.GroupID, topic dms.Mode) (dms.Subscription, error) {
+	f, err := parseFilter(s[FilterPolicy], s[FilterPolicyScope])
+	if err != nil {
+		return nil, err
+	}
+	return &delivery{
+		filter: f, raw: s[RawMessageDelivery] == "true", fifo: topic == dms.FIFO, topicARN: s[topicARN],
+		unsubscribeURL: s[baseURL] + "/?Action=Unsubscribe&Version=" + sqs.SNSVersion + "&SubscriptionArn=" + SubscriptionARN(s[topicARN], group),
+	}, nil
+}
+
+// Matches implements dms.Subscription. An unreadable payload matches, so that Render reports it and it is not dropped silently.
+func (d *delivery) Matches(payload []byte) bool {
+	if d.filter == nil {
+		return true
+	}
+	c, err := sqs.ReadContent(payload)
+	return err != nil || d.filter.matches(c)
+}
+
+// Render implements dms.Subscription.
+func (d *delivery) Render(m dms.Published, target dms.Mode) (dms.Message, error) {
+	in, err := sqs.ReadContent(m.Payload)
+	if err != nil {
+		return dms.Message{}, err
+	}
+	out := sqs.Content{Trace: in.Trace}
+	switch {
+	case target == dms.FIFO: // a message sent through REST has no deduplication ID
+		out.GroupID, out.DeduplicationID = in.GroupID, cmp.Or(in.DeduplicationID, string(m.ID))
+	case !d.fifo:
+		out.GroupID = in.GroupID
+	}
+	if d.raw {
+		out.Body, out.Attributes = in.Body, in.Attributes
+	} else if out.Body, err = d.envelope(m, in); err != nil {
+		return dms.Message{}, err
+	}
+	payload, err := out.Payload()
+	return dms.Message{Payload: payload, GroupKey: out.GroupID}, err
+}
+
+// notification is the envelope. It is unsigned: client libraries accept only certificates that Amazon hosts.
+type notification struct {
+	Type              string
+	MessageID         string `json:"MessageId"`
+	SequenceNumber    string `json:",omitempty"`
+	TopicArn          string
+	Subject           string `json:",omitempty"`
+	Message           string
+	Timestamp         string
+	UnsubscribeURL    string
+	MessageAttributes map[string]typedValue `json:",omitempty"`
+}
+
+type typedValue struct{ Type, Value string }
+
+func (d *delivery) envelope(m dms.Published, c sqs.Content) (string, error) {
+	n := notification{
+		Type: "Notification", MessageID: string(m.ID), TopicArn: d.topicARN, Subject: c.Subject, Message: c.Body,
+		Timestamp: m.Sent.UTC().Format("2006-01-02T15:04:05.000Z"), UnsubscribeURL: d.unsubscribeURL,
+		MessageAttributes: make(map[string]typedValue, len(c.Attributes)),
+	}
+	if d.fifo {
+		n.SequenceNumber = SequenceNumber(m.Sequence)
+	}
+	for name, a := range c.Attributes {
+		if a.StringValue != nil {
+			n.MessageAttributes[name] = typedValue{a.DataType, *a.StringValue}
+		} else {
+			n.MessageAttributes[name] = typedValue{a.DataType, base64.StdEncoding.EncodeToString(a.BinaryValue)}
+		}
+	}
+	var text strings.Builder
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false)
+	err := e.Encode(n)
+	return strings.TrimSuffix(text.String(), "\n"), err
+}

@@ -1,0 +1,44 @@
+package sns
+
+import (
+	"testing"
+	"time"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+)
+
+func TestRender(t *testing.T) {
+	attributes := sqs.MessageAttributes{"b": {DataType: "Binary", BinaryValue: []byte{0xff}}, "n": {DataType: "Number", StringValue: new("1")}}
+	full := payloadOf(t, sqs.Content{Body: `<"é">`, Subject: "s", Attributes: attributes, Trace: "trace", GroupID: "g", DeduplicationID: "d"})
+	fromREST := []byte(`{"body":{"a":1},"group_key":"g","attributes":{"AWS.TopicArn":"forged"}}`)
+	const common = `"Timestamp":"1970-01-01T00:00:01.000Z",` +
+		`"UnsubscribeURL":"http://dms.test/?Action=Unsubscribe&Version=2010-03-31&SubscriptionArn=arn:aws:sns:eu-west-1:1:t:uuid"`
+	for name, c := range map[string]struct {
+		topic, target dms.Mode
+		raw           string
+		payload       []byte
+		want          sqs.Content
+	}{
+		"FIFO envelope": {dms.FIFO, dms.FIFO, "", full, sqs.Content{Trace: "trace", GroupID: "g", DeduplicationID: "d",
+			Body: `{"Type":"Notification","MessageId":"id","SequenceNumber":"00000000000000000007","TopicArn":"arn:aws:sns:eu-west-1:1:t",` +
+				`"Subject":"s","Message":"<\"é\">",` + common + `,"MessageAttributes":{"b":{"Type":"Binary","Value":"/w=="},"n":{"Type":"Number","Value":"1"}}}`}},
+		"standard envelope": {dms.Normal, dms.Normal, "false", fromREST, sqs.Content{GroupID: "g",
+			Body: `{"Type":"Notification","MessageId":"id","TopicArn":"arn:aws:sns:eu-west-1:1:t","Message":"{\"a\":1}",` + common + `}`}},
+		"raw, FIFO to standard":    {dms.FIFO, dms.Normal, "True", full, sqs.Content{Body: `<"é">`, Attributes: attributes, Trace: "trace"}},
+		"raw, no deduplication ID": {dms.FIFO, dms.FIFO, "true", fromREST, sqs.Content{Body: `{"a":1}`, GroupID: "g", DeduplicationID: "id"}},
+	} {
+		s := compile(t, c.topic, map[string]string{RawMessageDelivery: c.raw})
+		m, err := s.Render(dms.Published{ID: "id", Sequence: 7, Sent: time.Unix(1, 0).In(time.FixedZone("", 3600)), Payload: c.payload}, c.target)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := sqs.ReadContent(m.Payload)
+		if diff := cmp.Diff(c.want, got, cmpopts.EquateEmpty()); err != nil || diff != "" || m.GroupKey != c.want.GroupID {
+			t.Errorf("%s: key %q, error %v (-want +got):\n%s", name, m.GroupKey, err, diff)
+		}
+	}
+}

@@ -1,0 +1,182 @@
+package sns
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"dms/facade/sqs"
+	"dms/facade/strictjson"
+)
+
+const (
+	maxMessage = 256 << 10 // bytes of a message with its attributes, and of a batch
+	maxSubject = 100       // characters
+	maxID      = 128       // bytes of a message group ID or a deduplication ID
+)
+
+// Entry is a validated message.
+type Entry struct {
+	ID      string // within a batch
+	Content sqs.Content
+	size    int
+}
+
+// ParseBatch returns the messages of PublishBatch. One invalid entry fails the batch.
+func (t Topic) ParseBatch(f Form) ([]Entry, error) {
+	forms, err := f.elements("PublishBatchRequestEntries")
+	if err != nil {
+		return nil, err
+	}
+	if err := sqs.CheckBatch(forms, func(f Form) string { return f.Get("Id") }); err != nil {
+		return nil, err
+	}
+	entries, size := make([]Entry, len(forms)), 0
+	for i, f := range forms {
+		if entries[i], err = t.ParseMessage(f); err != nil {
+			return nil, err
+		}
+		entries[i].ID = f.Get("Id")
+		if size += entries[i].size; size > maxMessage {
+			return nil, sqs.Errorf(sqs.BatchRequestTooLong, "The messages of a batch must have at most %d bytes in total.", maxMessage)
+		}
+	}
+	return entries, nil
+}
+
+// ParseMessage returns the message of Publish.
+func (t Topic) ParseMessage(f Form) (Entry, error) {
+	attributes, err := f.messageAttributes()
+	if err != nil {
+		return Entry{}, err
+	}
+	subject, hasSubject := f.lookup("Subject")
+	c := sqs.Content{Body: f.Get("Message"), Subject: subject, Attributes: attributes}
+	size := len(c.Body) + attributes.Size()
+	switch {
+	case c.Body == "":
+		return Entry{}, Invalid("Message", "Empty message")
+	case size > maxMessage:
+		return Entry{}, Invalid("Message", "Message too long: the limit is %d bytes, including attributes", maxMessage)
+	case !utf8.ValidString(c.Body):
+		return Entry{}, Invalid("Message", "must be UTF-8")
+	case hasSubject && !validSubject(subject):
+		return Entry{}, Invalid("Subject", "must have 1 to %d characters, and no control characters", maxSubject)
+	}
+	if err := t.setIDs(&c, f); err != nil {
+		return Entry{}, err
+	}
+	if f.Get("MessageStructure") == "json" { // SNS ignores other values, and clients send "string"
+		c.Body, err = selectBody(c.Body)
+	}
+	return Entry{Content: c, size: size}, err
+}
+
+func validSubject(s string) bool {
+	return s != "" && utf8.RuneCountInString(s) <= maxSubject && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
+}
+
+// setIDs sets the message group ID and the deduplication ID.
+func (t Topic) setIDs(c *sqs.Content, f Form) (err error) {
+	const group, deduplication = "MessageGroupId", "MessageDeduplicationId"
+	if c.GroupID, err = f.id(group); err != nil {
+		return err
+	}
+	if c.DeduplicationID, err = f.id(deduplication); err != nil {
+		return err
+	}
+	switch {
+	case !t.FIFO() && c.DeduplicationID != "":
+		return Invalid(deduplication, "valid only for FIFO topics")
+	case t.FIFO() && c.GroupID == "":
+		return Invalid(group, "required for FIFO topics")
+	case t.FIFO() && c.DeduplicationID == "":
+		if t.Attributes[contentDedupe] != "true" {
+			return Invalid(deduplication, "required unless the topic has %s enabled", contentDedupe)
+		}
+		sum := sha256.Sum256([]byte(c.Body))
+		c.DeduplicationID = hex.EncodeToString(sum[:])
+	}
+	return nil
+}
+
+func (f Form) id(name string) (string, error) {
+	id, given := f.lookup(name)
+	if given && (id == "" || len(id) > maxID || strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' })) {
+		return "", Invalid(name, "must have 1 to %d ASCII letters, digits or punctuation marks", maxID)
+	}
+	return id, nil
+}
+
+// DeduplicationKey is equal for the messages that a FIFO topic treats as duplicates.
+func (t Topic) DeduplicationKey(c sqs.Content) string {
+	if t.Attributes[throughputScope] == "MessageGroup" {
+		return c.DeduplicationID + " " + c.GroupID
+	}
+	return c.DeduplicationID
+}
+
+// selectBody returns the body for queues from a message with one body per protocol. It ignores values that are not strings.
+func selectBody(message string) (string, error) {
+	var bodies [2]string
+	r := strictjson.NewReader([]byte(message))
+	r.Lenient = true
+	err := r.Object("Message", []string{"default", Protocol}, func(i int) (err error) {
+		if r.Kind() == strictjson.String {
+			bodies[i], err = r.Text("Message")
+		} else {
+			_, _, err = r.Raw(strictjson.MaxDepth)
+		}
+		return err
+	})
+	if err != nil || r.End() != nil || bodies[0] == "" {
+		return "", Invalid("Message", `MessageStructure "json" requires a JSON object with a non-empty string "default"`)
+	}
+	if bodies[1] != "" {
+		return bodies[1], nil
+	}
+	return bodies[0], nil
+}
+
+func (f Form) messageAttributes() (sqs.MessageAttributes, error) {
+	elements, err := f.elements("MessageAttributes")
+	if len(elements) == 0 {
+		return nil, err
+	}
+	all := make(sqs.MessageAttributes, len(elements))
+	for _, e := range elements {
+		name, a := e.Get("Name"), sqs.MessageAttribute{DataType: e.Get("Value.DataType")}
+		text := e.Get("Value.StringValue")
+		if text != "" {
+			a.StringValue = &text
+		}
+		if encoded := e.Get("Value.BinaryValue"); encoded != "" {
+			if a.BinaryValue, err = base64.StdEncoding.DecodeString(encoded); err != nil {
+				return nil, sqs.Errorf(ParameterValueInvalid, "The message attribute '%s' must be base64.", name)
+			}
+		}
+		// Each is checked alone, because SNS does not limit their number to ten.
+		if invalid, ok := errors.AsType[*sqs.Error](sqs.MessageAttributes{name: a}.Check()); ok {
+			return nil, &sqs.Error{Kind: ParameterValueInvalid, Message: invalid.Message}
+		}
+		if strings.HasPrefix(a.DataType, "Number") && !isNumber(text) {
+			return nil, sqs.Errorf(ParameterValueInvalid, "Could not cast message attribute '%s' value to number.", name)
+		}
+		if _, repeated := all[name]; repeated {
+			return nil, sqs.Errorf(ParameterValueInvalid, "The message attribute '%s' is given twice.", name)
+		}
+		all[name] = a
+	}
+	return all, nil
+}
+
+// isNumber accepts finite decimal numbers. ParseFloat alone also accepts "NaN", "Inf" and hexadecimal.
+func isNumber(text string) bool {
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil && strings.Trim(text, "0123456789+-.eE") == ""
+}

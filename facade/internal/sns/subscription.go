@@ -1,0 +1,112 @@
+package sns
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// Subscription attributes that clients can set.
+const (
+	RawMessageDelivery = "RawMessageDelivery"
+	FilterPolicy       = "FilterPolicy"
+	FilterPolicyScope  = "FilterPolicyScope"
+	RedrivePolicy      = "RedrivePolicy"
+)
+
+// Subscription attributes that are fixed at creation.
+const (
+	Endpoint  = "Endpoint"
+	topicARN  = "TopicArn" // as envelopes have it
+	principal = "SubscriptionPrincipal"
+	baseURL   = "BaseURL" // of UnsubscribeURL; not an SNS attribute
+)
+
+// Protocol is the only supported subscription protocol.
+const Protocol = "sqs"
+
+var subscriptionRules = rules{
+	RawMessageDelivery:    boolean,
+	FilterPolicy:          {object: true, maxBytes: dms.MaxFilterPolicy},
+	FilterPolicyScope:     {choices: []string{scopeAttributes, scopeBody}},
+	RedrivePolicy:         {object: true},
+	deliveryPolicy:        {object: true},
+	"ReplayPolicy":        {object: true, unsupported: true},
+	"SubscriptionRoleArn": {unsupported: true},
+}
+
+// Subscription holds the stored attributes of a subscription.
+type Subscription map[string]string
+
+// NewSubscription returns a subscription with default attributes. base is the scheme and host of the service.
+func NewSubscription(topic ARN, endpoint, principalARN, base string) Subscription {
+	return Subscription{topicARN: topic.String(), Endpoint: endpoint, principal: principalARN, baseURL: base}
+}
+
+// SubscriptionOf returns the subscription that a group stores, or nil for any other group.
+func SubscriptionOf(r dms.Routing) Subscription {
+	if r.Target == nil || len(r.Target.SNS) == 0 {
+		return nil
+	}
+	return r.Target.SNS
+}
+
+// Endpoint validates the protocol of Subscribe and returns the endpoint.
+func (f Form) Endpoint() (string, error) {
+	if protocol := f.Get("Protocol"); protocol != Protocol {
+		return "", Invalid("Protocol", "DMS does not support the protocol %q; subscribe a queue with the protocol %q", protocol, Protocol)
+	}
+	return rule{}.normalize(Endpoint, f.Get(Endpoint))
+}
+
+// ValidQueueName reports whether a queue can have this name.
+func ValidQueueName(name string) bool { return sqs.CheckName(name, isFIFO(name)) == nil }
+
+// With returns a validated copy with changed attributes. An empty value removes one.
+func (s Subscription) With(changes map[string]string) (next Subscription, err error) {
+	if next, err = subscriptionRules.apply(s, changes); err != nil {
+		return nil, err
+	}
+	switch dead := next.DeadLetterARN(); {
+	case next[RedrivePolicy] != "" && dead == "":
+		return nil, Invalid(RedrivePolicy, "deadLetterTargetArn must be the ARN of a queue")
+	case isFIFO(next[Endpoint]) && !isFIFO(next[topicARN]):
+		return nil, Invalid(Endpoint, "a FIFO queue cannot subscribe to a standard topic")
+	case dead != "" && isFIFO(dead) != isFIFO(next[Endpoint]):
+		return nil, Invalid(RedrivePolicy, "the dead-letter queue must be a FIFO queue if and only if the subscribed queue is one")
+	}
+	_, err = parseFilter(next[FilterPolicy], next[FilterPolicyScope])
+	return next, err
+}
+
+// DeadLetterARN returns the queue of the redrive policy, or "".
+func (s Subscription) DeadLetterARN() string {
+	var policy struct{ DeadLetterTargetArn string }
+	if json.Unmarshal([]byte(s[RedrivePolicy]), &policy) != nil {
+		return ""
+	}
+	return policy.DeadLetterTargetArn
+}
+
+// Differences returns the names of the settable attributes in which two subscriptions differ.
+func (s Subscription) Differences(other Subscription) []string {
+	return subscriptionRules.differences(s, other)
+}
+
+// Describe returns the result of GetSubscriptionAttributes.
+func (s Subscription) Describe(topic ARN, group dms.GroupID) AttributesResult {
+	all := map[string]string{
+		"SubscriptionArn": SubscriptionARN(topic.String(), group), "Owner": topic.Account, "Protocol": Protocol,
+		"PendingConfirmation": "false", "ConfirmationWasAuthenticated": "true", RawMessageDelivery: "false",
+	}
+	maps.Copy(all, s)
+	delete(all, baseURL)
+	all[topicARN], all[FilterPolicyScope] = topic.String(), cmp.Or(s[FilterPolicyScope], scopeAttributes)
+	if s[FilterPolicy] == "" {
+		delete(all, FilterPolicyScope)
+	}
+	return attributesResult(all)
+}

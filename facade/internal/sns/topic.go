@@ -1,0 +1,152 @@
+package sns
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// Topic attributes.
+const (
+	FifoTopic       = "FifoTopic"
+	contentDedupe   = "ContentBasedDeduplication"
+	throughputScope = "FifoThroughputScope"
+	deliveryPolicy  = "DeliveryPolicy"
+)
+
+// A topic's attributes are stored with a prefix among the SQS attributes of its queue. The region keeps that map non-empty.
+const (
+	storedPrefix = "sns."
+	storedRegion = storedPrefix + "Region"
+)
+
+var topicRules = func() rules {
+	all := rules{
+		FifoTopic:              boolean,
+		contentDedupe:          boolean,
+		throughputScope:        {choices: []string{"Topic", "MessageGroup"}},
+		sqs.Policy:             {object: true, maxBytes: 30 << 10},
+		deliveryPolicy:         {object: true},
+		"DisplayName":          {},
+		"KmsMasterKeyId":       {},
+		"SignatureVersion":     {choices: []string{"1", "2"}},
+		"TracingConfig":        {choices: []string{"PassThrough", "Active"}},
+		"ArchivePolicy":        {object: true, unsupported: true},
+		"DataProtectionPolicy": {object: true, unsupported: true},
+	}
+	for _, protocol := range []string{"Application", "Firehose", "HTTP", "Lambda", "SQS"} {
+		all[protocol+"SuccessFeedbackRoleArn"] = rule{}
+		all[protocol+"FailureFeedbackRoleArn"] = rule{}
+		all[protocol+"SuccessFeedbackSampleRate"] = rule{maxBytes: len("100")}
+	}
+	return all
+}()
+
+// Topic is the configuration of a topic.
+type Topic struct {
+	Name       string
+	Region     string            // in which it was created
+	Attributes map[string]string // that clients have set, except FifoTopic, which follows from the name
+}
+
+// NewTopic validates the parameters of CreateTopic.
+func NewTopic(name, region string, attributes map[string]string) (Topic, error) {
+	if !validName(name) {
+		return Topic{}, Invalid("Name", "a topic name has 1 to %d letters, digits, hyphens or underscores, and may end in .fifo", maxName)
+	}
+	return Topic{Name: name, Region: region}.With(attributes)
+}
+
+// TopicOf returns the topic that a queue stores.
+func TopicOf(q dms.NewQueue) Topic {
+	t := Topic{Name: strings.TrimPrefix(q.Name, dms.TopicPrefix), Region: q.SQS[storedRegion], Attributes: make(map[string]string)}
+	for key, value := range q.SQS {
+		if name, ok := strings.CutPrefix(key, storedPrefix); ok && key != storedRegion {
+			t.Attributes[name] = value
+		}
+	}
+	return t
+}
+
+// FIFO reports whether the topic orders and deduplicates messages.
+func (t Topic) FIFO() bool { return isFIFO(t.Name) }
+
+// Queue returns the queue to create for the topic.
+func (t Topic) Queue() dms.NewQueue {
+	q := dms.NewQueue{Name: dms.TopicPrefix + t.Name, Mode: dms.Normal, Keep: dms.KeepUnread, KeepFor: dms.MaxRetention, SQS: t.Stored(nil)}
+	if t.FIFO() {
+		q.Mode = dms.FIFO
+	}
+	return q
+}
+
+// Stored returns the attributes of the topic's queue. It keeps the entries of previous that do not belong to SNS.
+func (t Topic) Stored(previous map[string]string) map[string]string {
+	stored := map[string]string{storedRegion: t.Region}
+	for key, value := range previous {
+		if !strings.HasPrefix(key, storedPrefix) {
+			stored[key] = value
+		}
+	}
+	for name, value := range t.Attributes {
+		stored[storedPrefix+name] = value
+	}
+	return stored
+}
+
+// With returns the topic with changed attributes. An empty value removes one.
+func (t Topic) With(changes map[string]string) (Topic, error) {
+	next, err := topicRules.apply(t.Attributes, changes)
+	switch {
+	case err != nil:
+		return Topic{}, err
+	case next[FifoTopic] != "" && next[FifoTopic] != strconv.FormatBool(t.FIFO()):
+		return Topic{}, ErrFIFOName
+	case !t.FIFO() && (next[contentDedupe] == "true" || next[throughputScope] != ""):
+		return Topic{}, Invalid("Attributes", "%s and %s are valid only for FIFO topics", contentDedupe, throughputScope)
+	}
+	delete(next, FifoTopic)
+	t.Attributes = next
+	return t, nil
+}
+
+// ErrFIFOName rejects a FifoTopic attribute that contradicts the name.
+var ErrFIFOName = Invalid(FifoTopic, "must be true if and only if the topic name ends in .fifo")
+
+// Differences returns the names of the attributes in which two topics differ.
+func (t Topic) Differences(other Topic) []string {
+	return topicRules.differences(t.Attributes, other.Attributes)
+}
+
+const (
+	defaultPolicy = `{"Version":"2008-10-17","Id":"__default_policy_ID","Statement":[{"Sid":"__default_statement_ID","Effect":"Allow",` +
+		`"Principal":{"AWS":"*"},"Action":["SNS:GetTopicAttributes","SNS:SetTopicAttributes","SNS:AddPermission","SNS:RemovePermission",` +
+		`"SNS:DeleteTopic","SNS:Subscribe","SNS:ListSubscriptionsByTopic","SNS:Publish"],"Resource":%q,` +
+		`"Condition":{"StringEquals":{"AWS:SourceOwner":%q}}}]}`
+	defaultDeliveryPolicy = `{"http":{"defaultHealthyRetryPolicy":{"minDelayTarget":20,"maxDelayTarget":20,"numRetries":3,` +
+		`"numMaxDelayRetries":0,"numNoDelayRetries":0,"numMinDelayRetries":0,"backoffFunction":"linear"},"disableSubscriptionOverrides":false}}`
+)
+
+// Policy returns the access policy, which is stored but not enforced.
+func (t Topic) Policy(arn ARN) string {
+	return cmp.Or(t.Attributes[sqs.Policy], fmt.Sprintf(defaultPolicy, arn, arn.Account))
+}
+
+// Describe returns the result of GetTopicAttributes.
+func (t Topic) Describe(arn ARN, subscriptions int) AttributesResult {
+	all := map[string]string{
+		"TopicArn": arn.String(), "Owner": arn.Account, "DisplayName": "", sqs.Policy: t.Policy(arn),
+		"SubscriptionsConfirmed": strconv.Itoa(subscriptions), "SubscriptionsPending": "0", "SubscriptionsDeleted": "0",
+		"EffectiveDeliveryPolicy": cmp.Or(t.Attributes[deliveryPolicy], defaultDeliveryPolicy),
+	}
+	if t.FIFO() {
+		all[FifoTopic], all[contentDedupe] = "true", "false"
+	}
+	maps.Copy(all, t.Attributes)
+	return attributesResult(all)
+}

@@ -1,0 +1,77 @@
+package facade
+
+import (
+	"dms/facade/internal/sns"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// publishToTarget serves Publish, which has three parameters for its destination.
+func (a *API) publishToTarget(c *call, in snsRequest) (any, error) {
+	switch {
+	case in.Get("PhoneNumber") != "":
+		return nil, sns.Invalid("PhoneNumber", "DMS does not support SMS; publish to a topic")
+	case in.Get("TopicArn") == "" && in.Get("TargetArn") != "":
+		return a.withARN(c, in, "TargetArn", (*API).publish)
+	}
+	return a.withARN(c, in, "TopicArn", (*API).publish)
+}
+
+func (a *API) publish(c *call, in snsRequest) (any, error) {
+	_, sent, err := a.storeInTopic(c, func(t sns.Topic) ([]sns.Entry, error) {
+		entry, err := t.ParseMessage(in.Form)
+		return []sns.Entry{entry}, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return publishResult("", sent[0]), sent[0].Err
+}
+
+func (a *API) publishBatch(c *call, in snsRequest) (any, error) {
+	entries, sent, err := a.storeInTopic(c, func(t sns.Topic) ([]sns.Entry, error) { return t.ParseBatch(in.Form) })
+	var result sns.BatchResult
+	for i, s := range sent {
+		if s.Err != nil {
+			result.Failed.Add(a.errors.forSNS(s.Err).Fail(entries[i].ID))
+		} else {
+			result.Successful.Add(publishResult(entries[i].ID, s))
+		}
+	}
+	return result, err
+}
+
+func publishResult(entry string, s dms.Sent) sns.PublishResult {
+	result := sns.PublishResult{ID: entry, MessageID: string(s.ID)}
+	if s.Sequence > 0 {
+		result.SequenceNumber = sns.SequenceNumber(s.Sequence)
+	}
+	return result
+}
+
+// storeInTopic stores each parsed message once, in the topic c.queue. The topic's coordinator makes the copies for subscribers.
+func (a *API) storeInTopic(c *call, parse func(sns.Topic) ([]sns.Entry, error)) ([]sns.Entry, []dms.Sent, error) {
+	q, _, err := a.o.SQS.SQSQueue(c.ctx(), c.queue)
+	if err != nil {
+		return nil, nil, err
+	}
+	topic := sns.TopicOf(q.NewQueue)
+	entries, err := parse(topic)
+	if err != nil {
+		return nil, nil, err
+	}
+	send := dms.Send{InOrder: topic.FIFO(), Messages: make([]dms.Message, len(entries))}
+	trace := sqs.TraceOf(c.r.Header)
+	for i, e := range entries {
+		m := &send.Messages[i]
+		e.Content.Trace, m.GroupKey = trace, e.Content.GroupID
+		if m.Payload, err = e.Content.Payload(); err != nil {
+			return nil, nil, err
+		}
+		if topic.FIFO() {
+			m.Once = q.SQS[dms.SQSForgot] + " " + topic.DeduplicationKey(e.Content)
+		}
+	}
+	sent, err := a.o.Messages.Send(c.ctx(), c.queue, send)
+	return entries, sent, err
+}
