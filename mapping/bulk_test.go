@@ -1,0 +1,78 @@
+package mapping
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy/testkit"
+)
+
+func bulkRequest(n int) (req dms.Send) {
+	for i := range n {
+		req.Messages = append(req.Messages, dms.Message{Payload: payload(fmt.Sprint(i))})
+	}
+	return req
+}
+
+// The IDs that a send returns survive delays, extensions and dead-lettering, and the consumer list follows every delivery.
+func TestBulkDeliveriesBecomeDeadLetters(t *testing.T) {
+	t.Parallel()
+	const size, failed = 60, 35
+	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	ctx := dms.WithCaller(testkit.Context(t), dms.Caller{Address: "192.0.2.1"})
+	mixed := bulkRequest(size / 2)
+	mixed.Key, mixed.Messages[7].Delay = "key", time.Millisecond
+	ids := make(map[dms.MessageID]bool)
+	for _, req := range []dms.Send{bulkRequest(size / 2), mixed, mixed} {
+		sent, err := f.b.Send(ctx, f.queue, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range sent {
+			ids[s.ID] = s.Err == nil
+		}
+	}
+	take := func(kind dms.Kind, n int) (all []dms.Delivery) {
+		for len(all) < n {
+			batch, err := f.b.Receive(ctx, f.group, dms.Receive{Kind: kind, Max: dms.MaxBulkReceive, Wait: time.Second, AckWait: time.Hour, Meta: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if all = append(all, batch.Deliveries...); kind == dms.Dead {
+				acknowledge(t, f.b, f.group, kind, acks(batch.Deliveries), len(batch.Deliveries))
+			}
+		}
+		if len(ids) != size || len(all) != n || slices.ContainsFunc(all, func(d dms.Delivery) bool { return !ids[d.Meta.ID] }) {
+			t.Fatalf("wrong messages or IDs: %v", bodies(all))
+		}
+		return all
+	}
+	all := take(dms.Live, size)
+	if _, err := f.b.Extend(ctx, f.group, dms.Live, []dms.Extend{{Handle: all[20].Handle, AckWait: 2 * time.Hour}}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.b.AcknowledgeEach(ctx, f.group, dms.Live, acks(all[:failed], make([]bool, failed)...)); err != nil {
+		t.Fatal(err)
+	}
+	if got := f.b.Attending(f.group).Consumers[0].InFlight; got != size-failed {
+		t.Errorf("the consumer holds %d messages, want %d", got, size-failed)
+	}
+	take(dms.Dead, failed)
+}
+
+func TestBulkSendAboveTheQuotaStoresNothing(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.Limits.StoredBytes = 1 << 20
+	b := newBroker(t, p, 0, 1)
+	queue, group := newQueue(t, b, p, dms.NewQueue{})
+	_, err := b.Send(t.Context(), queue, dms.Send{Messages: slices.Repeat([]dms.Message{{Payload: make([]byte, 1500)}}, dms.MaxBulkSend)})
+	wantCode(t, err, dms.QuotaExceeded)
+	send(t, b, queue, "first")
+	if got := bodies(receiveExactly(t, b, group, 1)); got[0] != "first" {
+		t.Errorf("received %.20q", got)
+	}
+}
