@@ -21,6 +21,7 @@ const (
 type Sealer struct {
 	boxes *seal.Sealer
 	now   func() time.Time
+	cache *cache
 }
 
 // New returns a sealer. The first key seals and all can open, so that tokens stay valid when a key
@@ -33,7 +34,7 @@ func New(keys []seal.Key, now func() time.Time) (*Sealer, error) {
 	if now == nil {
 		now = time.Now
 	}
-	return &Sealer{boxes: boxes, now: now}, nil
+	return &Sealer{boxes: boxes, now: now, cache: new(cache)}, nil
 }
 
 // Is reports whether a bearer token has the form of a sealed one.
@@ -82,13 +83,9 @@ func (s *Sealer) Seal(id tenancy.Identity, notAfter time.Time) (token string, ex
 }
 
 // Open opens a token. The error wraps tenancy.ErrExpired if the token has ended, otherwise
-// tenancy.ErrUnauthenticated.
+// tenancy.ErrUnauthenticated. The identity's maps and slices are shared and must not be modified.
 func (s *Sealer) Open(token string) (Opened, error) {
-	plain, err := s.unseal(token)
-	if err != nil {
-		return Opened{}, fmt.Errorf("%w: %w", tenancy.ErrUnauthenticated, err)
-	}
-	o, err := decode(plain)
+	o, err := s.read(token)
 	if err != nil {
 		return Opened{}, fmt.Errorf("%w: %w", tenancy.ErrUnauthenticated, err)
 	}

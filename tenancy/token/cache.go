@@ -1,0 +1,33 @@
+package token
+
+import (
+	"crypto/sha256"
+	"sync/atomic"
+)
+
+// cache saves decrypting and decoding a token on every request. A token's hash selects its slot, so the cache holds the
+// claims of at most 256 tokens of maxToken bytes, and no token itself.
+type cache [256]atomic.Pointer[cached]
+
+type cached struct {
+	hash   [sha256.Size]byte
+	opened Opened
+}
+
+// read returns the claims of an authentic token, even if it has expired.
+func (s *Sealer) read(token string) (Opened, error) {
+	hash := sha256.Sum256([]byte(token))
+	slot := &s.cache[hash[0]]
+	if c := slot.Load(); c != nil && c.hash == hash {
+		return c.opened, nil
+	}
+	plain, err := s.unseal(token)
+	if err != nil {
+		return Opened{}, err
+	}
+	o, err := decode(plain)
+	if err == nil {
+		slot.Store(&cached{hash, o})
+	}
+	return o, err
+}
