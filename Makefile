@@ -184,7 +184,7 @@ fuzz: tools ## Run every fuzz target for T each (make fuzz T=30s)
 
 .PHONY: model
 model: tools ## Compare the service with its reference model (make model N=100000)
-	go test -count=1 -timeout 24h -v -tags soak -run 'TestAPIModel$$' ./mapping/modeltest -model.n $(N)
+	go test -count=1 -timeout 24h -v -tags soak -run 'TestAPIModel$$|TestTargetModel$$' ./mapping/modeltest -model.n $(N)
 	go test -count=1 -timeout 24h -v -tags soak -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $$(($(N) / 10)) -model.worlds 64 -rapid.steps 400
 
 FAULTS = go test -count=1 -v -timeout 24h -tags durability -run HistoryUnderFaults ./faults -faults.for=$(FOR) -faults.seed=$(SEED)

@@ -62,7 +62,7 @@ func TestUnknownURLsAndMethods(t *testing.T) {
 		{"GET", "/v3/" + project + "/queues", 404, ""},
 		{"GET", base + "/queuess", 404, ""},
 		{"PUT", "/v2/" + project + "//queues/", 405, "GET, HEAD, POST"},
-		{"GET", groupPath, 405, "DELETE"},
+		{"GET", groupPath, 405, "DELETE, PATCH"},
 		{"PUT", base + "/queues", 405, "GET, HEAD, POST"},
 		{"HEAD", groupPath + "/messages", 405, "GET"},
 		{"OPTIONS", base + "/queues", 405, "GET, HEAD, POST"},

@@ -331,6 +331,9 @@ func (l listed) body() string {
 	if l.method == http.MethodPatch && strings.HasSuffix(l.pattern, "/{queue}") {
 		return `{"retention_hours":1}`
 	}
+	if l.method == http.MethodPatch && strings.HasSuffix(l.pattern, "/{group}") {
+		return `{"filter":"true"}`
+	}
 	if l.method != http.MethodPost && l.method != http.MethodPut {
 		return map[string]string{http.MethodPatch: `{}`}[l.method]
 	}

@@ -150,6 +150,7 @@ func New(o Options) (*Broker, error) {
 	}
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
 	b.allowTargets, b.CompileSubscription, b.drainFor = o.AllowTargets, o.CompileSubscription, defaultDrain
+	b.Forwarded = b.reportForwarded
 	if !o.Later {
 		b.ServeGroups()
 	}

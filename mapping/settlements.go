@@ -8,7 +8,7 @@ import (
 )
 
 // ObserveSettlements sets the function that is called after every request that settles deliveries through this node: REST
-// acknowledgements, SQS deletes and visibility changes, and move tasks. The function must not block.
+// acknowledgements, SQS deletes and visibility changes, move tasks and batches for targets. The function must not block.
 func (b *Broker) ObserveSettlements(observe func(context.Context, dms.Settlement)) {
 	b.settlementObserver.Store(&observe)
 }
@@ -19,5 +19,11 @@ func (b *Broker) reportSettlement(ctx context.Context, ref dms.GroupRef, kind dm
 		s := dms.Settlement{Group: ref, Kind: kind, Begin: begin}
 		count(&s)
 		(*observe)(ctx, s)
+	}
+}
+
+func (b *Broker) reportForwarded(s dms.Settlement) {
+	if observe := b.settlementObserver.Load(); observe != nil {
+		(*observe)(b.base, s)
 	}
 }

@@ -144,6 +144,11 @@ func (m *metered) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dm
 
 // recordSettlement measures, traces and counts a finished request. Dead letters were counted when they were created.
 func (m *metered) recordSettlement(ctx context.Context, s dms.Settlement) {
+	if s.Forwarded {
+		counts := sample.Counts{Delivered: uint64(s.Entries), Settled: uint64(s.Settled), Failed: uint64(s.Failed)}
+		m.traffic.Add(sample.Place{Project: s.Group.Project, Queue: s.Group.Queue, Group: s.Group.Group}, counts, s.Begin)
+		return
+	}
 	var span trace.Span
 	if m.traced {
 		ctx, span = m.tracer.Start(ctx, "ack "+string(s.Group.Queue), trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(s.Begin),

@@ -114,7 +114,7 @@ func TestClientCommands(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, string){
 		"exact": testSendPreservesData, "count": testSendCountsAfterErrors, "pause": testSendFlushesWhenInputPauses,
 		"consume": testConsume, "dead": testDeadLetters, "manage": testQueueManagement, "operate": testOperations,
-		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics,
+		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics, "targets": testTargets,
 		"webhooks": testDefinitionWebhooks, "transfer": testMessageImportAndExport, "resume": testMessageImportResumes,
 		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
 	} {

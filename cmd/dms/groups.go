@@ -34,6 +34,7 @@ func newGroup() *cobra.Command {
 		return s.show(all, table)
 	}, "dms group list orders")
 	var newest bool
+	var flags routingFlags
 	create := call("create QUEUE NAME", "Create a consumer group", func(s *session, args []string) error {
 		q, err := s.queue(args[0])
 		if err != nil {
@@ -43,13 +44,18 @@ func newGroup() *cobra.Command {
 		if newest {
 			at = &client.Position{To: "end"}
 		}
-		id, err := s.CreateGroup(s.cmd.Context(), q.ID, args[1], at)
+		routing, err := flags.routing(s)
+		if err != nil {
+			return err
+		}
+		id, err := s.CreateRoutedGroup(s.cmd.Context(), q.ID, args[1], at, routing)
 		if err != nil {
 			return err
 		}
 		return s.show(map[string]string{"id": id, "name": args[1]}, [][]string{{id}})
-	}, "dms group create orders billing")
-	create.Flags().BoolVar(&newest, "newest", false, "start after the newest message instead of at the oldest")
+	}, "dms group create orders billing", `dms group create orders eu --filter 'attributes.region == "eu"' --target orders-eu`)
+	flags.addTo(create)
+	create.Flags().BoolVar(&newest, "newest", false, "start after the newest message instead of at the oldest; implied by --target")
 	remove := call("delete QUEUE GROUP", "Delete a group with its dead letters", func(s *session, args []string) error {
 		q, g, err := s.group(args[0], args[1])
 		if err != nil {
@@ -62,7 +68,7 @@ func newGroup() *cobra.Command {
 	}, "dms group delete orders billing")
 	destructive(remove)
 	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", listConsumers, "dms group consumers orders billing")
-	return family("group", "Manage consumer groups", list, create, consumers, newBlocked(), newSeek(), remove)
+	return family("group", "Manage consumer groups", list, create, newGroupUpdate(), newGroupTargets(), consumers, newBlocked(), newSeek(), remove)
 }
 
 func listConsumers(s *session, args []string) error {

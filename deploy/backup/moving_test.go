@@ -280,6 +280,7 @@ func TestBackupOfMovingMessages(t *testing.T) {
 	}
 	for seed := range *seeds {
 		cases[fmt.Sprint("seed ", seed)] = func(w *world) { randomHistory(w, seed) }
+		cases[fmt.Sprint("targets, seed ", seed)] = func(w *world) { forwardingHistory(w, seed) }
 	}
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {

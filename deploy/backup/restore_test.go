@@ -30,6 +30,7 @@ func TestRestore(t *testing.T) {
 		"expired idempotency key":          expiredKey,
 		"queues into a live project":       singleQueues,
 		"messages set aside":               setAside,
+		"filters and targets":              restoredTargets,
 		"large queue":                      largeQueue,
 		"queue upload is interrupted":      interruptedQueue,
 	} {

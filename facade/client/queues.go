@@ -130,21 +130,15 @@ type Group struct {
 	// message needs all of them.
 	Tags    []string `json:"tags"`
 	TagType string   `json:"tag_type"`
+
+	Filter string       `json:"filter,omitempty"`
+	Target *GroupTarget `json:"target,omitempty"`
 }
 
 // CreateGroup makes a group and returns its id. It begins at the position, nil for the oldest
 // message.
 func (c *Client) CreateGroup(ctx context.Context, queue, name string, at *Position) (string, error) {
-	group := map[string]any{"name": name}
-	if at != nil {
-		group["position"] = at.body()
-	}
-	var made struct{ Groups []Group }
-	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/groups", nil, map[string]any{"groups": []any{group}}, &made)
-	if err != nil || len(made.Groups) == 0 {
-		return "", err
-	}
-	return made.Groups[0].ID, nil
+	return c.CreateRoutedGroup(ctx, queue, name, at, Routing{})
 }
 
 // Groups lists the groups of a queue in the order they were made.

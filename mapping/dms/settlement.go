@@ -11,6 +11,8 @@ type Settlement struct {
 	Settled int   // entries acknowledged or deleted
 	Failed  int   // entries failed or released
 	Err     error // of the whole request; if set, the counts are meaningless
+	// Forwarded marks a batch that the coordinator settled for a group with a target. It is not a request.
+	Forwarded bool
 }
 
 // CountPrefix records the result of an acknowledgement that stops at the first failure.

@@ -24,7 +24,7 @@ const (
 	projectSlots = 16
 	retrySlots   = 4
 
-	forwardBatch = 16
+	forwardBatch = dms.MaxBulkReceive
 	// forwardLease outlasts any attempt. Nothing waits for it: the forwarder ends its leases, or else the next coordinator does.
 	forwardLease = 10 * time.Minute
 
@@ -230,6 +230,7 @@ func (f *forwarder) settle(b *forwardedBatch) {
 	if f.ctx.Err() != nil || v.Gen() != b.gen {
 		return
 	}
+	report := dms.Settlement{Group: g.ref, Kind: dms.Live, Begin: now, Entries: len(b.messages), Forwarded: true}
 	for i, m := range b.messages {
 		switch b.results[i] {
 		case undelivered:
@@ -252,10 +253,14 @@ func (f *forwarder) settle(b *forwardedBatch) {
 		}
 		if b.results[i] != undeliverable {
 			v.Settle(b.id, m.Seq)
+			report.Settled++
 		}
 		if b.reasons[i] != "" {
 			f.status.LastError, f.status.LastErrorAt = b.reasons[i], now
 		}
+	}
+	if report.Failed = report.Entries - report.Settled; g.h.s.n.Forwarded != nil {
+		g.h.s.n.Forwarded(report)
 	}
 	v.ReturnBatch(b.id)
 	g.h.lastUsed = now

@@ -36,8 +36,11 @@ type Node struct {
 
 	// CompileSubscription must be set before the first coordinator starts. Without it, subscriptions deliver nothing.
 	CompileSubscription dms.SubscriptionCompiler
-	forwarding          *semaphore.Weighted // see nodeSlots
-	routed              routeCounts
+	// Forwarded, if set at the same time, is called with the outcome of each batch for a target. It must not block.
+	Forwarded func(dms.Settlement)
+
+	forwarding *semaphore.Weighted // see nodeSlots
+	routed     routeCounts
 
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*Homes // that are open

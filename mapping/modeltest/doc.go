@@ -10,6 +10,8 @@
 //   - Bounds (bounds_test.go): memory, journal size and quota use follow the unsettled messages.
 //   - One queue, two APIs (agreement_test.go): messages, settings, counts and metrics agree.
 //
+// The target model (targets_test.go) checks safety, progress and bounds for a topic with filtered targets.
+//
 // Without build tags, the tests play a sample with fixed seeds. Long runs need the soak tag:
 //
 //	go test -tags soak -timeout 1h -v -run 'TestAPIModel$' ./mapping/modeltest -model.n 200000

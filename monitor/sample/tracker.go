@@ -166,7 +166,7 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 			v[TimeToDrain] = drain(g.Available, then.available-now.available, span)
 		}
 		v[GrowingUnattended] = 0
-		if !g.DeadQueue && g.Ready() > 0 && now.available > then.available && now.produced > then.produced &&
+		if !g.DeadQueue && !g.HasTarget && g.Ready() > 0 && now.available > then.available && now.produced > then.produced &&
 			now.totals.Delivered == then.totals.Delivered && now.totals.Polls == then.totals.Polls && g.Waiting == 0 {
 			v[GrowingUnattended] = 1
 		}

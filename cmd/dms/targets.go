@@ -1,0 +1,96 @@
+package main
+
+import (
+	"cmp"
+	"strconv"
+
+	"dms/facade/client"
+
+	"github.com/spf13/cobra"
+)
+
+// routingFlags set the filter and the target of a group.
+type routingFlags struct {
+	filter, target string
+	paused         bool
+}
+
+func (f *routingFlags) addTo(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.filter, "filter", "", "skip messages that do not match this CEL `expression`; empty for no filter")
+	cmd.Flags().StringVar(&f.target, "target", "", "deliver the messages to this `queue` instead of to consumers")
+	cmd.Flags().BoolVar(&f.paused, "paused", false, "pause delivery to the target; --paused=false resumes it")
+}
+
+func (f *routingFlags) routing(s *session) (r client.Routing, err error) {
+	given := s.cmd.Flags().Changed
+	if given("filter") {
+		r.Filter = &f.filter
+	}
+	if given("paused") {
+		r.Target.Paused = &f.paused
+	}
+	if !given("target") {
+		return r, nil
+	}
+	q, err := s.queue(f.target)
+	r.Target.QueueID = q.ID
+	return r, err
+}
+
+func newGroupUpdate() *cobra.Command {
+	var flags routingFlags
+	cmd := call("update QUEUE GROUP", "Change a group's filter or target", func(s *session, args []string) error {
+		r, err := flags.routing(s)
+		if err != nil {
+			return err
+		}
+		if r == (client.Routing{}) {
+			return usage("nothing to update: set --filter, --target or --paused")
+		}
+		q, g, err := s.group(args[0], args[1])
+		if err != nil {
+			return err
+		}
+		return s.UpdateGroup(s.cmd.Context(), q, g.ID, r)
+	}, `dms group update orders eu --filter 'attributes.region == "eu"'`, "dms group update orders eu --paused=false")
+	flags.addTo(cmd)
+	return cmd
+}
+
+func newGroupTargets() *cobra.Command {
+	return call("targets QUEUE", "List the filters and targets of a queue's groups", func(s *session, args []string) error {
+		q, err := s.queue(args[0])
+		if err != nil {
+			return err
+		}
+		groups, err := s.Groups(s.cmd.Context(), q.ID)
+		if err != nil {
+			return err
+		}
+		routed := []client.Group{}
+		table := [][]string{{"NAME", "FILTER", "TARGET", "PAUSED", "DELIVERED", "DISCARDED", "LAST SUCCESS", "LAST ERROR"}}
+		for _, g := range groups {
+			if g.Filter != "" || g.Target != nil {
+				routed, table = append(routed, g), append(table, routingRow(g))
+			}
+		}
+		return s.show(routed, table)
+	}, "dms group targets orders", "dms group targets topic:events")
+}
+
+func routingRow(g client.Group) []string {
+	t, success, failure := g.Target, "", ""
+	if t == nil {
+		return []string{g.Name, g.Filter, "", "", "", "", "", ""}
+	}
+	if !t.Status.LastSuccess.IsZero() {
+		success = moment(t.Status.LastSuccess)
+	}
+	if t.Status.LastError != "" {
+		failure = moment(t.Status.LastErrorAt) + " " + t.Status.LastError
+	}
+	return []string{
+		g.Name, cmp.Or(g.Filter, t.Subscription["FilterPolicy"]), t.QueueName, strconv.FormatBool(t.Paused),
+		number(t.Status.Delivered), number(t.Status.Discarded), success, failure,
+	}
+}

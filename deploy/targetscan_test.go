@@ -1,0 +1,57 @@
+package deploy_test
+
+import (
+	"fmt"
+	"testing"
+
+	"dms/deploy"
+	"dms/deploy/deploytest"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+	"dms/tenancy/testkit"
+
+	"github.com/nats-io/nats.go"
+)
+
+func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
+	t.Parallel()
+	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) { c.Tenants.Limits.Queues, c.Queues.SleepAfter = 1, 0 })
+	ctx, id := t.Context(), c.AccessKey(0).Project
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Manager(t, 0).MakeQueue()
+	b, conn, err := c.Node(t, 0).ProjectStorage(ctx, id)
+	check(err)
+	defer conn.Close()
+	to, err := b.QueueNamed(ctx, id, "orders", true)
+	check(err)
+	var topic dms.Queue
+	for i := range 5 { // more streams than the queue limit alone allows
+		topic, err = b.CreateQueue(ctx, id, dms.NewQueue{Name: fmt.Sprint(dms.TopicPrefix, i), Mode: dms.Normal, SQS: map[string]string{"sns.Region": "r"}})
+		check(err)
+	}
+	_, err = b.CreateGroupsAt(ctx, topic.Ref, []dms.NewGroup{{Name: "g", Routing: dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}}})
+	check(err)
+	account, err := streams.Open(conn, layout.StreamOf, layout.OwnSubject)
+	check(err)
+	testkit.Eventually(t, func() (string, bool) {
+		b.LetGoUnused(topic.Ref, 0)
+		for _, h := range b.AllHomes() {
+			if h.Q.Ref == topic.Ref {
+				return "the topic still has a coordinator", false
+			}
+		}
+		return "", true
+	})
+	_, err = account.Publish(ctx, &nats.Msg{Subject: layout.MessageSubject(topic.Ref.Queue, nil), Header: nats.Header{}, Data: []byte(`{"body":1}`)}, "id")
+	check(err)
+	testkit.Eventually(t, func() (string, bool) {
+		q, err := b.Queue(ctx, to)
+		return fmt.Sprint("the target is empty: ", err), q.Messages == 1
+	})
+}

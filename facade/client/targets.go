@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// Routing sets the filter and the target of a group. A zero field changes nothing.
+type Routing struct {
+	Filter *string       `json:"filter,omitempty"` // a CEL expression; "" removes the filter
+	Target RoutingTarget `json:"target,omitzero"`
+}
+
+// RoutingTarget is the part of a target that can be set.
+type RoutingTarget struct {
+	QueueID string `json:"queue_id,omitempty"`
+	Paused  *bool  `json:"paused,omitempty"`
+}
+
+// GroupTarget is the queue that a group delivers to.
+type GroupTarget struct {
+	QueueID         string            `json:"queue_id,omitempty"`
+	QueueName       string            `json:"queue_name"`
+	Paused          bool              `json:"paused"`
+	Subscription    map[string]string `json:"subscription,omitempty"` // the attributes of an SNS subscription
+	DeadLetterQueue string            `json:"dead_letter_queue_name,omitempty"`
+	Status          TargetStatus      `json:"status"`
+}
+
+// TargetStatus describes delivery since the queue's coordinator started.
+type TargetStatus struct {
+	Delivered   int64     `json:"delivered"`
+	Filtered    int64     `json:"filtered"`
+	Discarded   int64     `json:"discarded"`
+	Failing     bool      `json:"failing"`
+	LastSuccess time.Time `json:"last_success_at,omitzero"`
+	LastError   string    `json:"last_error,omitempty"`
+	LastErrorAt time.Time `json:"last_error_at,omitzero"`
+}
+
+// CreateRoutedGroup is CreateGroup with a filter or a target. A group with a target begins after the newest message by default.
+func (c *Client) CreateRoutedGroup(ctx context.Context, queue, name string, at *Position, r Routing) (string, error) {
+	group := struct {
+		Name     string `json:"name"`
+		Position any    `json:"position,omitempty"`
+		Routing
+	}{Name: name, Routing: r}
+	if at != nil {
+		group.Position = at.body()
+	}
+	var made struct{ Groups []Group }
+	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/groups", nil, map[string]any{"groups": []any{group}}, &made)
+	if err != nil || len(made.Groups) == 0 {
+		return "", err
+	}
+	return made.Groups[0].ID, nil
+}
+
+// UpdateGroup changes a group's filter or target.
+func (c *Client) UpdateGroup(ctx context.Context, queue, group string, r Routing) error {
+	return c.call(ctx, http.MethodPatch, groupPath(queue, group), nil, r, nil)
+}

@@ -1,0 +1,104 @@
+package facade_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/facade"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+// fakeTargets has one group.
+type fakeTargets struct {
+	*fakeWorkbench
+	target *dms.GroupTarget
+}
+
+func (f fakeTargets) group(ref dms.QueueRef) dms.Group {
+	g := dms.Group{Ref: dms.GroupRef{QueueRef: ref, Group: groupID}, Name: "g"}
+	if f.target != nil {
+		g.Routing.Target, g.TargetStatus = new(*f.target), &dms.TargetStatus{LastSuccess: time.Unix(1, 0), LastError: "e", LastErrorAt: time.Unix(2, 0)}
+	}
+	return g
+}
+
+func (f fakeTargets) Routes(_ context.Context, ref dms.QueueRef) ([]dms.Group, error) {
+	return []dms.Group{f.group(ref)}, nil
+}
+
+func (f fakeTargets) UpdateGroup(_ context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (dms.Group, error) {
+	g := f.group(ref.QueueRef)
+	if err := change(&g.Routing); err != nil {
+		return g, err
+	}
+	return g, f.note(ref, g.Routing)
+}
+
+// queueRights authenticates every token as a key with these permissions.
+type queueRights map[string][]tenancy.Permission
+
+func (r queueRights) VerifyToken(context.Context, string) (tenancy.Identity, time.Time, error) {
+	id := identity(project)
+	id.Grants[project] = tenancy.Grant{Name: "shop", Queues: r}
+	return id, time.Time{}, nil
+}
+
+func TestTargetsRequireRightsOnBothQueues(t *testing.T) {
+	type rights = []tenancy.Permission
+	both, manage := rights{tenancy.Manage, tenancy.Consume}, rights{tenancy.Manage}
+	byID := dms.GroupTarget{Queue: dms.Destination{ID: seenQueue}}
+	for name, c := range map[string]struct {
+		source, target rights
+		stored         dms.GroupTarget
+		create, change bool
+	}{
+		"all rights":               {both, manage, byID, true, true},
+		"cannot consume":           {manage, both, byID, false, false},
+		"cannot manage the target": {both, rights{tenancy.Produce, tenancy.Consume}, byID, false, false},
+		"hidden target":            {both, nil, byID, false, false},
+		"bound by name":            {both, manage, dms.GroupTarget{Queue: dms.Destination{Name: "q", ByName: true}}, true, false},
+		"hidden dead-letter queue": {both, manage, dms.GroupTarget{Queue: byID.Queue, DeadLetter: dms.Destination{ID: hiddenQueue}}, true, false},
+	} {
+		f := stocked()
+		s := serve(t, f, func(o *facade.Options, _ *http.Server) {
+			o.Targets, o.Tokens = fakeTargets{&f.workbench, &c.stored}, queueRights{queueID: c.source, seenQueue: c.target}
+		})
+		try := func(allowed bool, method, path, body string) {
+			f.workbench.asked = nil
+			if got := s.with(s.plain, method, path, body); got.status < 300 != allowed || len(f.workbench.asked) > 0 != allowed {
+				t.Errorf("%s: %s: got %d %s, want allowed = %t", name, body, got.status, got.body, allowed)
+			}
+		}
+		try(c.create, "POST", queuePath+"/groups", `{"groups":[{"name":"g","target":{"queue_id":"`+seenQueue+`"}}]}`)
+		try(c.change, "PATCH", groupPath, `{"filter":""}`)
+		try(c.change, "PATCH", groupPath, `{"target":{"paused":false}}`)
+		try(c.change, "POST", groupPath+"/position", `{"to":"begin"}`)
+		try(c.change, "POST", queuePath+"/redrive", `{"group_id":"`+groupID+`","target":"group"}`)
+	}
+}
+
+func TestTargetRequests(t *testing.T) {
+	f := stocked()
+	subscription := &dms.GroupTarget{Queue: dms.Destination{Name: "q", ByName: true}, SNS: map[string]string{"TopicArn": "arn"}}
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Targets = fakeTargets{&f.workbench, subscription} })
+	for _, c := range []struct {
+		method, path, body string
+		status             int
+		want               string
+	}{
+		{"POST", queuePath + "/groups", `{"groups":[{"name":"g","target":{"url":"https://example.test"}}]}`, 400, "HTTP targets are not supported"},
+		{"POST", queuePath + "/groups", `{"groups":[{"name":"g","target":{}}]}`, 400, "queue_id is required"},
+		{"PATCH", groupPath, `{"target":{}}`, 400, "the update is empty"},
+		{"PATCH", groupPath, `{"filter":"true"}`, 400, "SetSubscriptionAttributes"},
+		{"PATCH", groupPath, `{"target":{"queue_id":"` + seenQueue + `"}}`, 400, "SetSubscriptionAttributes"},
+		{"PATCH", groupPath, `{"target":{"paused":true}}`, 200, `"queue_name":"q","paused":true,"subscription":{"TopicArn":"arn"}`},
+	} {
+		if got := s.do(c.method, c.path, c.body); got.status != c.status || !strings.Contains(string(got.body), c.want) {
+			t.Errorf("%s: got %d %s, want %d with %q", c.body, got.status, got.body, c.status, c.want)
+		}
+	}
+}
