@@ -6,11 +6,12 @@ import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { english, sentences, wordsOf } from './catalogue.mjs';
 import { speedBound } from './speed.mjs';
+import { hasCounts, quickStates } from './traffic.mjs';
 import { fillIn, furnish, routes, settled, signInButton, until, visit, world } from './world.mjs';
 
 let w;
 before(async () => {
-  w = await world();
+  w = await world(quickStates);
 }, { timeout: 180_000 });
 after(() => w?.stop());
 
@@ -29,19 +30,8 @@ async function timed(page) {
   return () => ({ seconds: (Date.now() - start) / 1000, clicks });
 }
 
-/** sayStuck has a page read that a group is stuck. Five minutes would have to pass for that, so the figure is put into the answer. */
-async function sayStuck(page, queue, group) {
-  await page.route(/\/metrics\?/, async (route) => {
-    const answer = await route.fetch();
-    const body = await answer.json();
-    body.series = body.series.filter((s) => s.metric !== 'stuck_for' || s.queue_id !== queue);
-    if (route.request().url().includes('stuck_for')) body.series.push({ metric: 'stuck_for', unit: 'seconds', queue_id: queue, group_id: group, points: [{ timestamp: body.to, value: 2100 }] });
-    await route.fulfill({ response: answer, json: body });
-  });
-}
-
 /** concern is the line of the overview that says what a queue needs. */
-const concern = (page, queue) => page.getByRole('list', { name: 'Needs attention' }).getByRole('listitem').filter({ hasText: queue });
+const concern = (page, queue) => page.getByRole('table', { name: 'Needs attention' }).getByRole('row').filter({ hasText: queue });
 
 test('01: from the first visit to the first message consumed, in 60 s and 8 clicks', slow, async () => {
   const { page, close } = await w.open({ user: null });
@@ -49,10 +39,10 @@ test('01: from the first visit to the first message consumed, in 60 s and 8 clic
   await page.goto(w.env.DMS_ENDPOINT);
   await signInButton(page).click();
   await fillIn(page, 'demo');
-  await page.getByRole('button', { name: 'Create them' }).click();
-  await page.getByRole('button', { name: 'Send it' }).click();
-  await page.getByRole('button', { name: 'Consume it' }).click();
-  await page.getByText('That was the whole life of a message').waitFor();
+  await page.getByRole('button', { name: 'Create and continue' }).click();
+  await page.getByRole('button', { name: 'Send message' }).click();
+  await page.getByRole('button', { name: 'Receive message' }).click();
+  await page.getByText('Your first message was delivered').waitFor();
   const { seconds, clicks } = task();
   assert.match(await page.locator('.code pre').last().textContent(), /"hello": "world"/);
   const { queues } = await w.api('/queues');
@@ -192,21 +182,16 @@ test('07: a queue is created, filled, read, redriven and deleted with the keyboa
   await press('c');
   await page.getByRole('heading', { name: 'Create queue', level: 1 }).waitFor();
   await fill(/^Name/, 'by-keys');
-  await fill(/Deliveries before/, '1');
-  await fill(/^Name – optional/, 'readers');
+  await fill(/Maximum receives/, '1');
+  await fill(/^First consumer group/, 'readers');
   await press('Enter');
   await page.getByRole('heading', { name: 'by-keys', level: 1 }).waitFor();
-  await tabTo('button', /Send and consume/);
-  await press('Enter');
   await page.locator('textarea').first().waitFor();
   await tabTo('button', /^Send$/);
   await press('Enter');
-  await page.getByText(/1 message is on disk/).waitFor();
-  await fill(/How many/, '1');
-  await tabTo('button', /^Automatically/);
-  await press('ArrowRight');
-  await press('Enter');
-  await tabTo('button', /^Start$/);
+  await page.getByText(/1 message stored/).waitFor();
+  await fill(/Message count/, '1');
+  await tabTo('button', /^Receive 1$/);
   await press('Enter');
   await page.locator('.taken > li[data-fate=held]').waitFor();
   await tabTo('button', /^Fail/);
@@ -220,7 +205,7 @@ test('07: a queue is created, filled, read, redriven and deleted with the keyboa
   await page.getByRole('row', { name: /order_id/ }).waitFor();
   await tabTo('button', /^Redrive…/);
   await press('Enter');
-  await page.getByRole('dialog').getByText(/1 message would be moved/).waitFor();
+  await page.getByRole('dialog').getByText(/1 message will be moved/).waitFor();
   await tabTo('button', /^Redrive$/);
   await press('Enter');
   await until('no dead letter', async () => (await dead()) === 0 || dead());
@@ -296,7 +281,7 @@ test('11: markup, 512 KB, bytes that are no UTF-8, control characters and long n
   const body = page.locator('pre.body');
   const shown = async (want) => until('the body', async () => (await body.count()) === 1 && (want instanceof RegExp ? want.test(await body.textContent()) : (await body.textContent()) === want) || (await body.allTextContents())[0]?.slice(0, 200));
   await go(`/queues/${queue}/messages/1`);
-  await shown(bodies[0]);
+  await shown(JSON.parse(bodies[0]));
   await page.getByRole('button', { name: 'Tree', exact: true }).click();
   await page.locator('.tree').getByText('<script>window.harmed = true</script>').waitFor();
   await visit(page, '/settings');
@@ -350,10 +335,10 @@ test('13: a session that ends is said in words, and the page stays as it is', sl
   await page.context().request.delete(`${w.env.DMS_ENDPOINT}/console/session`);
   // Figures that are asked for may find out first, and then the button is behind the words.
   await page.getByRole('button', { name: 'Send', exact: true }).evaluate((b) => b.click());
-  const dialog = page.getByRole('dialog').filter({ hasText: 'Your session has ended' });
-  await dialog.getByText('everything on this page stays as it is').waitFor();
+  const dialog = page.getByRole('dialog').filter({ hasText: 'Your session has expired' });
+  await dialog.getByText('Your input is preserved').waitFor();
   await dialog.getByRole('button', { name: 'I have signed in' }).click();
-  await dialog.getByText('Nobody is signed in yet.').waitFor();
+  await dialog.getByText('You are not signed in yet.').waitFor();
   const [second] = await Promise.all([page.context().waitForEvent('page'), dialog.getByRole('link', { name: /Sign in again/ }).or(dialog.getByRole('button', { name: /Sign in again/ })).first().click()]);
   await fillIn(second, 'demo');
   await second.getByRole('heading', { name: 'kept', level: 1 }).waitFor();
@@ -362,14 +347,14 @@ test('13: a session that ends is said in words, and the page stays as it is', sl
   await dialog.waitFor({ state: 'detached' });
   assert.equal(await body.inputValue(), '{"typed": "with care"}');
   await page.getByRole('button', { name: 'Send', exact: true }).click();
-  await page.getByText(/1 message is on disk/).waitFor();
+  await page.getByText(/1 message stored/).waitFor();
   // Before it ends, it is said as well.
   await page.route('**/console/session', async (route) => {
     const answer = await route.fetch();
     await route.fulfill({ response: answer, json: { ...(await answer.json()), expires_at: new Date(Date.now() + 100_000).toISOString() } });
   });
   await page.reload();
-  await page.getByText(/Your session ends in 1\smin/).waitFor();
+  await page.getByText(/Your session expires in 1\smin/).waitFor();
   await close();
 });
 
@@ -391,10 +376,10 @@ test('14: what belongs to another project gives the same page as what never was'
     for (const path of [foreign, missing]) {
       refusals.length = 0;
       await go(path); // anew, or the page would show what it remembers before it has asked
-      await page.getByRole('heading', { name: 'There is nothing here', level: 1 }).waitFor();
+      await page.getByRole('heading', { name: 'Not found', level: 1 }).waitFor();
       await settled(page);
       const answers = (await Promise.all(refusals)).map((text) => text.replace(/"request_id":"[^"]*"/, ''));
-      seen.push({ title: await page.title(), text: await page.locator('#content').innerText(), path: await page.locator('nav[aria-label="Path to this page"]').innerText(), answers: [...new Set(answers)] });
+      seen.push({ title: await page.title(), text: await page.locator('#content').innerText(), path: await page.locator('nav[aria-label="Breadcrumbs"]').innerText(), answers: [...new Set(answers)] });
     }
     assert.deepEqual(seen[0], seen[1]);
     assert.doesNotMatch(seen[0].text, /theirs|secret/);
@@ -402,7 +387,7 @@ test('14: what belongs to another project gives the same page as what never was'
   // It stands while it is asked for again.
   for (const path of [`/queues/${never}`, `/queues/${never}/groups/g-${never}`]) {
     await go(path);
-    await page.getByRole('heading', { name: 'There is nothing here', level: 1 }).waitFor();
+    await page.getByRole('heading', { name: 'Not found', level: 1 }).waitFor();
     let asked = false;
     let answer;
     const answered = new Promise((resolve) => (answer = resolve));
@@ -414,7 +399,7 @@ test('14: what belongs to another project gives the same page as what never was'
     // The key does nothing while an earlier request is on its way.
     await until('the page asks again', () => asked || page.keyboard.press('r'));
     await page.locator('.busy.on').waitFor({ state: 'attached' });
-    assert.equal(await page.getByRole('heading', { level: 1 }).innerText(), 'There is nothing here');
+    assert.equal(await page.getByRole('heading', { level: 1 }).innerText(), 'Not found');
     answer();
     await settled(page);
     await page.unroute(`**/queues/${never}?*`);
@@ -451,15 +436,15 @@ test('16: a filter has every letter that is typed, also on a slow machine', slow
 });
 
 test('17: a consumer that acknowledges nothing is stuck, and the overview says since when', slow, async () => {
-  const { queue, group } = await w.queueWithGroup('stuck-one');
+  const { queue } = await w.queueWithGroup('stuck-one');
   await w.api(`/queues/${queue}/messages`, { messages: [{ body: 1 }] });
   const { page, complaints, go, close } = await w.open();
-  await sayStuck(page, queue, group);
+  await hasCounts(w, { queue }, { state: 'stuck' });
   await go('/queues?find=stuck-one');
   await page.getByRole('row', { name: /stuck-one.*Stuck/ }).waitFor();
   await go('/');
   const line = concern(page, 'stuck-one');
-  await until('the stuck consumer', async () => { const text = await line.textContent(); return /nobody takes any for 35\smin/.test(text) || text; });
+  await until('the stuck consumer', async () => { const text = await line.textContent(); return /No consumer is receiving.* ago/.test(text) || text; });
   await line.getByRole('link').click();
   await page.locator('h1', { hasText: 'readers' }).waitFor();
   assert.deepEqual(complaints, []);
@@ -541,11 +526,11 @@ test('20: the dead letters of one cause are redriven together, and one is delete
   await go(`/queues/${queue}?tab=dead`);
   await page.getByRole('button', { name: '3 × no such account' }).click();
   await page.getByRole('button', { name: 'Redrive 3…' }).click();
-  await page.getByRole('dialog').getByText('3 messages would be moved').waitFor();
+  await page.getByRole('dialog').getByText('3 messages will be moved').waitFor();
   await page.getByRole('dialog').getByRole('button', { name: 'Redrive', exact: true }).click();
   await until('two are left', async () => (await dead()) === 2 || dead());
   await go(`/queues/${queue}?tab=dead`);
-  await page.getByRole('button', { name: /^Message \d/ }).first().click();
+  await page.getByRole('button', { name: /^Dead letter \d/ }).first().click();
   assert.equal(await page.locator('pre.reason').textContent(), 'line 1\nline 2');
   await page.getByRole('button', { name: 'Delete…' }).last().click();
   await page.getByRole('dialog').getByRole('button', { name: 'Delete', exact: true }).click();
@@ -568,7 +553,7 @@ test('21: in the list of queues trouble comes first, long names leave room, and 
   await page.setViewportSize({ width: 1440, height: 900 });
   await go('/queues');
   await until('trouble first', async () => { const text = await page.locator('tbody tr').first().textContent(); return /Dead letters|Stuck|No consumer|Alarm|Expires/.test(text) || text; });
-  const last = await page.getByRole('columnheader', { name: 'Type' }).boundingBox();
+  const last = await page.getByRole('columnheader').last().boundingBox();
   assert.ok(last.x + last.width <= 1440, `the last column ends at ${last.x + last.width}`);
   await page.getByRole('group', { name: 'Quick filters' }).getByRole('button', { name: /^Dead letters \d/ }).click();
   await page.getByRole('row', { name: /in-trouble/ }).waitFor();
@@ -619,7 +604,7 @@ test('23: among 40 queues the stuck consumer is found with one click, and the de
   assert.equal(status, 200);
   await operator.close();
   for (let i = 0; i < 38; i++) await w.api('/queues', { name: `quiet-${i}` });
-  const { queue, group } = await w.queueWithGroup('night-one');
+  const { queue } = await w.queueWithGroup('night-one');
   await w.api(`/queues/${queue}/messages`, { messages: [{ body: 1 }] });
   const failed = await w.queueWithGroup('night-two', { redrive_policy: 'enable', max_consume_count: 1 });
   await w.api(`/queues/${failed.queue}/messages`, { messages: Array.from({ length: 10 }, (_, n) => ({ body: { n } })) });
@@ -628,13 +613,13 @@ test('23: among 40 queues the stuck consumer is found with one click, and the de
     await w.api(`/queues/${failed.queue}/groups/${failed.group}/ack`, { message: [{ handler, status: 'fail', reason: i < 8 ? 'no such account' : 'late' }] });
   }
   const { page, complaints, go, close } = await w.open();
-  await sayStuck(page, queue, group);
+  await hasCounts(w, { queue }, { state: 'stuck' });
   await go('/');
   await settled(page);
   const find = await timed(page);
   await concern(page, 'night-one').getByRole('link').click();
   await page.locator('h1', { hasText: 'readers' }).waitFor();
-  await until('since when', async () => { const text = await page.locator('main').textContent(); return /35\smin/.test(text) || text; });
+  await until('since when', async () => { const text = await page.locator('main').textContent(); return /No consumer is receivingStarted .* ago/.test(text) || text; });
   const found = find();
   await close();
 
@@ -683,7 +668,7 @@ for (const empty of [false, true]) {
 }
 
 test('25: the start is never blank: a frame at once, and words when it takes long', slow, async () => {
-  for (const [locale, held, words] of [['en', /\/assets\/.*\.js$/, ['Connecting to the service…', 'The service answers slowly']], ['fr', /\/console\/session$/, ['Connexion au service…', 'Le service répond lentement']]]) {
+  for (const [locale, held, words] of [['en', /\/assets\/.*\.js$/, ['Connecting to the service…', 'The service is responding slowly']], ['fr', /\/console\/session$/, ['Connexion au service…', 'Le service répond lentement']]]) {
     const { page, close } = await w.open({ locale });
     let answer;
     const answered = new Promise((resolve) => (answer = resolve));

@@ -63,9 +63,9 @@ test('dead letters are redriven after a dry run', slow, async () => {
   await page.getByText('no such account').first().waitFor();
   await page.getByRole('button', { name: 'Redrive…' }).click();
   const dialog = page.getByRole('dialog');
-  await dialog.getByText(/messages? would be moved/).waitFor();
+  await dialog.getByText(/messages? will be moved/).waitFor();
   await dialog.getByRole('button', { name: 'Redrive' }).click();
-  await page.getByText('Redriven to the group').first().waitFor();
+  await page.getByText('Redriven to the consumer group').first().waitFor();
   await until('no dead letters', async () => (await w.api(`/queues/${queue}/groups?include_deadletter=true`)).groups[0].available_deadletters === 0);
   await page.getByText('No dead letters').waitFor();
   await close();
@@ -92,7 +92,7 @@ test('two messages are compared, and a template outlives the page', slow, async 
   for (const total of [1, 2]) await w.api(`/queues/${queue}/messages`, { messages: [{ body: { id: 7, total } }] });
   const { page, complaints, go, close } = await w.open();
   await go(`/queues/${queue}/messages/2`);
-  await page.getByRole('tab', { name: 'Difference' }).click();
+  await page.getByRole('tab', { name: 'Compare' }).click();
   await page.locator('.diff del', { hasText: '"total": 1' }).waitFor();
   assert.equal(await page.locator('.diff ins').textContent(), '+   "total": 2\n');
   await page.getByRole('button', { name: 'Close' }).last().focus();
@@ -139,7 +139,7 @@ test('each failure of the API is a sentence with its request, and can be tried a
   let bad = true;
   await page.route(/\/v2\/[^/]+\/queues\?/, (route) => (bad ? route.fulfill({ status: 500, contentType: 'application/json', body: '{"error_code":"DMS.10250000","error_msg":"internal","request_id":"req-4711"}' }) : route.continue()));
   await go('/queues');
-  const alert = page.locator('#content').getByText('The service failed. Its operator can find out why with the number of the request.');
+  const alert = page.locator('#content').getByText('Internal error. Report the request ID to the operator.');
   await alert.waitFor();
   await page.getByText('Request req-4711').waitFor();
   bad = false;
@@ -149,7 +149,7 @@ test('each failure of the API is a sentence with its request, and can be tried a
   bad = true;
   await page.route(`**/queues/${queue}?*`, (route) => (bad ? route.fulfill({ status: 500, contentType: 'application/json', body: '{"error_code":"DMS.10250000","error_msg":"internal","request_id":"req-4712"}' }) : route.continue()));
   await go(`/queues/${queue}`);
-  await page.getByRole('heading', { name: 'This cannot be shown now', level: 1 }).waitFor(); // it is not said to be missing
+  await page.getByRole('heading', { name: 'Failed to load', level: 1 }).waitFor(); // it is not said to be missing
   bad = false;
   await page.getByRole('button', { name: 'Try again' }).click();
   await page.getByRole('heading', { name: 'failing', level: 1 }).waitFor();
@@ -159,15 +159,15 @@ test('each failure of the API is a sentence with its request, and can be tried a
 test('who may only look is told which right is missing', slow, async () => {
   const { queue } = await w.queueWithGroup('watched');
   const { page, complaints, go, close } = await w.open({ user: 'viewer' });
-  for (const [path, want] of [['/queues/create', 'manage'], ['/access-keys', 'manage'], ['/audit', 'manage'], [`/queues/${queue}?tab=messages`, 'look at messages'], [`/queues/${queue}?tab=test`, 'consume'], ['/admin/cluster', 'operate the service']]) {
+  for (const [path, want] of [['/queues/create', 'manage'], ['/access-keys', 'manage'], ['/audit', 'manage'], [`/queues/${queue}?tab=messages`, 'inspect'], [`/queues/${queue}?tab=test`, 'consume'], ['/admin/cluster', 'operate']]) {
     await go(path);
-    await page.getByText(`It needs the permission “${want}”, which your roles in this project (viewer) do not give.`).first().waitFor();
+    await page.getByText(`The “${want}” permission is required. Your roles in this project: viewer.`).first().waitFor();
   }
   await go('/queues');
   assert.ok(await page.getByRole('button', { name: 'Create queue' }).isDisabled());
   await page.getByRole('link', { name: 'watched' }).click();
   await page.getByRole('tab', { name: 'Messages' }).waitFor();
-  assert.equal(await page.getByText('Send and consume').count(), 0); // neither is allowed
+  assert.equal(await page.getByText('Send and receive').count(), 0); // neither is allowed
   assert.deepEqual(complaints, []);
   await close();
 });

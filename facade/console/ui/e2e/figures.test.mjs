@@ -30,7 +30,7 @@ test('the list of queues has tags to find them by, and the last hour of those th
   });
   await go('/queues');
   const row = page.getByRole('row', { name: /tagged.*env=prod/ });
-  await row.getByRole('img', { name: 'Waiting in the last hour: 7 at the end, 12 at most' }).waitFor();
+  await row.getByRole('img', { name: 'Backlog in the last hour: latest 7, peak 12' }).waitFor();
   assert.deepEqual(asked.map((q) => q.toSorted()), [[tagged, other].toSorted()]); // one request for all that are shown
   await page.getByRole('group', { name: 'Quick filters' }).getByRole('button', { name: 'env=prod 1' }).click();
   await until('the other one is gone', async () => (await page.getByRole('row', { name: /untagged/ }).count()) === 0);
@@ -64,7 +64,7 @@ test('a body in Protobuf has numbers, and names once a file of types is chosen',
   await says('"1 (group)": {');
   const choose = page.locator('input[type=file]');
   await choose.setInputFiles({ name: 'notes.txt', mimeType: 'text/plain', buffer: Buffer.from('no types') });
-  await page.getByText('notes.txt is no file of Protobuf descriptors.').waitFor();
+  await page.getByText('notes.txt is not a Protobuf descriptor file.').waitFor();
   await choose.setInputFiles({ name: 'types.bin', mimeType: 'application/octet-stream', buffer: types });
   await says('"[old.extra]": "more"');
   await page.reload();
@@ -72,7 +72,7 @@ test('a body in Protobuf has numbers, and names once a file of types is chosen',
   await says('"[old.extra]": "more"'); // it is remembered
   await go(`/queues/${queue}/messages/2`);
   await page.getByRole('button', { name: 'Decoded', exact: true }).click();
-  await page.getByText(/This is not Protobuf, or it is damaged: at byte \d+ of 13/).waitFor();
+  await page.getByText(/Invalid Protobuf at byte \d+ of 13/).waitFor();
   assert.deepEqual(complaints, []);
   await close();
 });
@@ -85,7 +85,7 @@ test('a peak is enlarged by dragging over it, and there is a way back', slow, as
   const chart = page.locator('.chart .u-over').first();
   await chart.scrollIntoViewIfNeeded();
   // The legend says of a backlog that grows what the tiles say.
-  await page.getByText('Time to drain growing').or(page.locator('.chart-empty', { hasText: 'growing' })).first().waitFor();
+  await page.getByText('Time to drain not draining').or(page.locator('.chart-empty', { hasText: 'not draining' })).first().waitFor();
   const box = await chart.boundingBox();
   await page.mouse.move(box.x + box.width * 0.4, box.y + 50);
   await page.mouse.down();
@@ -115,12 +115,12 @@ test('an alarm begins at a chart, and says how often it would have fired', slow,
   const { page, complaints, go, close } = await w.open({ width: 1440 });
   await measured(page, queue, group);
   await go(`/queues/${queue}`);
-  await page.getByRole('button', { name: 'Alarm on this: Backlog' }).click();
+  await page.getByRole('button', { name: 'Add alarm: Backlog' }).click();
   const dialog = page.getByRole('dialog');
   const line = dialog.getByRole('slider', { name: 'Threshold' });
   await dialog.getByText('it would not have fired').waitFor(); // it is proposed above what was measured
-  assert.match(await dialog.getByLabel('Name').inputValue(), /^alarmed: Waiting messages > 1,\d00$/);
-  await dialog.getByText('nobody is told').waitFor();
+  assert.match(await dialog.getByLabel('Name').inputValue(), /^alarmed: Backlog > 1,\d00$/);
+  await dialog.getByText('no notification is sent').waitFor();
   const box = await line.boundingBox();
   await page.mouse.move(box.x + 200, box.y);
   await page.mouse.down();
@@ -130,7 +130,7 @@ test('an alarm begins at a chart, and says how often it would have fired', slow,
   const dragged = Number(await dialog.getByLabel('Threshold', { exact: true }).and(page.locator('input')).inputValue());
   assert.ok(dragged > 20 && dragged < 900, `dragged to ${dragged}`);
   await dialog.getByLabel('Threshold', { exact: true }).and(page.locator('input')).fill('10');
-  await dialog.getByText('it would be firing now').waitFor();
+  await dialog.getByText('Would fire now for 1 consumer group').waitFor();
   await dialog.getByRole('button', { name: /Consumer group/ }).click();
   await page.getByRole('option', { name: 'readers' }).click();
   await dialog.getByRole('button', { name: 'Create', exact: true }).click();
@@ -149,11 +149,11 @@ test('the reference shows what a call takes and answers, and sends a GET', slow,
   const call = page.locator('details.call').first();
   await call.locator('summary').click();
   await call.getByText('include_deadletter', { exact: true }).first().waitFor();
-  await call.getByRole('region', { name: 'Answer 200' }).getByText(/"groups"/).waitFor();
+  await call.getByRole('region', { name: 'Response 200' }).getByText(/"groups"/).waitFor();
   await call.getByRole('button', { name: /queue_id/ }).click();
   await page.getByRole('option', { name: 'referred' }).click();
   await call.locator('.code pre', { hasText: `/queues/${queue}/groups` }).first().waitFor();
-  await call.getByRole('button', { name: 'Send it as me' }).click();
+  await call.getByRole('button', { name: 'Send request' }).click();
   await call.locator('pre.body', { hasText: '"readers"' }).waitFor();
   assert.deepEqual(complaints, []);
   await close();
@@ -178,7 +178,7 @@ test('the palette finds groups, and a redrive by the name of its queue', slow, a
   await page.getByRole('heading', { name: 'readers', level: 1 }).waitFor();
   await find('redrive failing', /^Redrive failing-one/);
   const dialog = page.getByRole('dialog');
-  await dialog.getByText('1 message would be moved').waitFor();
+  await dialog.getByText('1 message will be moved').waitFor();
   await dialog.getByRole('button', { name: 'Redrive', exact: true }).click();
   await page.getByText(/failing-one \/ readers, started/).waitFor();
   await page.locator('.job').getByRole('button', { name: 'Close' }).click();
@@ -191,7 +191,7 @@ test('a wrong name is refused in words, once, with a better one', slow, async ()
   const { page, go, close } = await w.open();
   await go('/queues/create');
   await page.getByLabel('Name', { exact: true }).first().fill('my invoices!');
-  await page.getByText('Not possible: space  !. Try my-invoices').waitFor();
+  await page.getByText('Names cannot contain spaces, "!". Try my-invoices').waitFor();
   assert.equal(await page.getByText('1 to 64 letters').count(), 0);
   await close();
 });

@@ -4,26 +4,36 @@
 // With "all" more words choose pages by their names, and LOCALE the language.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { mixedTraffic } from './traffic.mjs';
 import { settled, until, world } from './world.mjs';
 
 const [folder = 'shots', all, ...only] = process.argv.slice(2);
 mkdirSync(folder, { recursive: true });
 const w = await world();
+let traffic;
 try {
-  const made = await furnish();
-  const look = all === 'all' ? every(made) : chosen(made);
-  for (const { name, path, act, ...how } of look) {
-    const { page, go, close } = await w.open({ user: 'operator', height: 860, locale: process.env.LOCALE ?? 'en', ...how });
-    await go(path);
-    await settled(page);
-    await act?.(page);
-    await page.waitForTimeout(700); // charts are drawn, and focus marks fade
-    const png = await page.screenshot({ fullPage: all === 'all' });
-    if (all === 'all') writeFileSync(join(folder, `${name}.png`), png);
-    else writeFileSync(join(folder, `${name}.webp`), await webp(png));
-    await close();
+  traffic = await mixedTraffic(w);
+  const made = { ...traffic, ...(await furnish()) };
+  const { page, go } = await w.open({ user: 'operator', theme: 'system', locale: process.env.LOCALE ?? 'en' });
+  for (const { name, path, act } of all === 'all' ? every(made) : chosen(made)) {
+    for (const [i, width] of (all === 'all' ? [1360, 390] : [1360]).entries()) {
+      await page.setViewportSize({ width, height: 860 });
+      if (i === 0) {
+        await go(path);
+        await settled(page);
+        await act?.(page);
+      }
+      for (const theme of ['light', 'dark']) {
+        await page.emulateMedia({ colorScheme: theme });
+        await page.waitForTimeout(700); // charts are drawn, and focus marks fade
+        const png = await page.screenshot({ fullPage: all === 'all' });
+        if (all === 'all') writeFileSync(join(folder, `${name}-${theme}-${width}.png`), png);
+        else writeFileSync(join(folder, `${name}-${theme}.webp`), await webp(png));
+      }
+    }
   }
 } finally {
+  await traffic?.stop();
   await w.stop();
 }
 
@@ -41,31 +51,31 @@ async function webp(png) {
 }
 
 // Every page, in so far as it was asked for.
-function every({ orders, payments, group }) {
+function every({ orders, payments, group, blocked, dlq }) {
   const pages = {
     overview: '/', queues: '/queues', create: '/queues/create',
     ...Object.fromEntries(['monitoring', 'messages', 'test', 'groups', 'alarms', 'settings'].map((t) => [t, `/queues/${orders}?tab=${t}`])), dead: `/queues/${payments}?tab=dead`, message: `/queues/${orders}/messages/3`,
     group: `/queues/${orders}/groups/${group}`, deadletters: '/dead-letters', allalarms: '/alarms', keys: '/access-keys', usage: '/usage', audit: '/audit', api: '/api', preferences: '/settings',
+    blocked: `/queues/${blocked.queue}/groups/${blocked.group}`, dlq: `/queues/${dlq.queue}?tab=messages`,
     cluster: '/admin/cluster', node: '/admin/cluster/dev', projects: '/admin/projects', events: '/admin/events', missing: '/nothing',
   };
-  return ['light', 'dark'].flatMap((theme) => [1360, 390].flatMap((width) => Object.entries(pages).filter(([name]) => only.length === 0 || only.includes(name)).map(([name, path]) => ({ name: `${name}-${theme}-${width}`, path, theme, width }))));
+  return Object.entries(pages).filter(([name]) => only.length === 0 || only.includes(name)).map(([name, path]) => ({ name, path }));
 }
 
 function chosen({ orders, payments }) {
   const consume = async (page) => {
-    await page.getByText('By hand', { exact: true }).click();
-    await page.getByRole('button', { name: 'Start' }).click();
-    await until('two rows', async () => (await page.locator('.taken > li').count()) >= 2, 20_000);
+    await page.getByRole('button', { name: 'Receive 5' }).click();
+    await until('two rows', async () => (await page.locator('.taken > li').count()) >= 2);
   };
-  return ['light', 'dark'].flatMap((theme) => [
-    { name: `overview-${theme}`, path: '/?range=15m', theme },
-    { name: `queues-${theme}`, path: '/queues', theme },
-    { name: `monitoring-${theme}`, path: `/queues/${orders}?range=15m`, theme },
-    { name: `message-${theme}`, path: `/queues/${orders}/messages/3`, theme },
-    { name: `test-${theme}`, path: `/queues/${orders}?tab=test`, theme, height: 1120, act: consume },
-    { name: `dead-${theme}`, path: `/queues/${payments}?tab=dead`, theme },
-    { name: `cluster-${theme}`, path: '/admin/cluster', theme },
-  ]);
+  return [
+    { name: 'overview', path: '/?range=15m' },
+    { name: 'queues', path: '/queues' },
+    { name: 'monitoring', path: `/queues/${orders}?range=15m` },
+    { name: 'message', path: `/queues/${orders}/messages/3` },
+    { name: 'test', path: `/queues/${orders}?tab=test`, act: consume },
+    { name: 'dead', path: `/queues/${payments}?tab=dead` },
+    { name: 'cluster', path: '/admin/cluster' },
+  ];
 }
 
 /** furnish makes a project in which something happens, for long enough to be drawn. */

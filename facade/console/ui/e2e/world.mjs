@@ -10,12 +10,15 @@ import { start } from './gate.mjs';
 
 const flags = ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'];
 
+/** How long a wait may take before a test fails. It is generous, because it must hold on an overloaded machine. */
+const patience = 60_000;
+
 export const binary = process.env.DMS_BINARY ?? join(import.meta.dirname, '..', '..', '..', '..', 'bin', 'dms');
 
 export const launch = () => chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: flags });
 
 /** until polls a condition and says what it saw last when time is up. */
-export async function until(what, condition, ms = 15_000) {
+export async function until(what, condition, ms = patience) {
   const end = Date.now() + ms;
   for (let last; ; ) {
     last = await condition();
@@ -46,11 +49,11 @@ export async function run(args, ready, ms = 120_000, program = binary) {
 }
 
 /** service runs the real binary in a folder of its own. */
-export async function service() {
+export async function service(options = []) {
   const folder = mkdtempSync(join(tmpdir(), 'dms-console-'));
   const file = join(folder, 'dev.env');
   const clear = () => rmSync(folder, { recursive: true, force: true });
-  const one = await run(['dev', '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0', '--data', folder], (said) => said.includes('dms: ready') && existsSync(file)).catch((err) => {
+  const one = await run(['dev', '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0', '--data', folder, ...options], (said) => said.includes('dms: ready') && existsSync(file)).catch((err) => {
     clear();
     throw err;
   });
@@ -83,15 +86,15 @@ export async function fillIn(page, user) {
   await page.keyboard.press('Enter');
 }
 
-/** world is all of it together. */
-export async function world() {
-  const served = await service();
+/** world is all of it together. The options are flags of "dms dev". */
+export async function world(options) {
+  const served = await service(options);
   const gate = await start([new URL(served.env.DMS_ENDPOINT).host]);
   const browser = await launch();
   const states = new Map();
 
   const context = async ({ theme = 'light', locale = 'en', width = 1360, height = 900, storage = {} }, storageState) => {
-    const made = await browser.newContext({ viewport: { width, height }, locale, permissions: ['clipboard-read', 'clipboard-write'], ...(storageState ? { storageState } : {}) });
+    const made = await browser.newContext({ viewport: { width, height }, locale, reducedMotion: 'reduce', permissions: ['clipboard-read', 'clipboard-write'], ...(storageState ? { storageState } : {}) });
     await made.addInitScript((p) => localStorage.getItem('dms.preferences') ?? localStorage.setItem('dms.preferences', p), JSON.stringify({ theme, locale, ...storage }));
     return made;
   };
@@ -116,7 +119,7 @@ export async function world() {
   const open = async ({ user = 'demo', own = false, ...look } = {}) => {
     const made = await context(look, user === null || own ? undefined : await stateOf(user));
     const page = await made.newPage();
-    page.setDefaultTimeout(20_000);
+    page.setDefaultTimeout(patience);
     if (own) await signIn(page, user);
     const complaints = [];
     page.on('console', (m) => ['error', 'warning'].includes(m.type()) && complaints.push(`${m.type()} ${m.text()} ${m.location().url}`));

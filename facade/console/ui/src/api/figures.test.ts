@@ -6,14 +6,12 @@ const series = (metric: string, group: string | undefined, values: (number | nul
   metric, unit: 'count', queue_id: 'q', ...(group ? { group_id: group } : {}), points: values.map((value, i) => ({ timestamp: i * 10_000, value })),
 });
 
-test('figures of a queue are those of its groups put together', () => {
+test('samples are gathered by queue, and missing ones stay unknown', () => {
   const q = gather([
-    series('available_messages', 'a', [1, 2]), series('available_messages', 'b', [5, null]),
-    series('oldest_message_age', 'a', [9]), series('oldest_message_age', 'b', [30]),
-    series('growing_without_consumer', 'b', [1]), series('stored_bytes', undefined, [100]),
-  ], 0).queues.get('q')!;
-  expect(q).toMatchObject({ available: 7, oldest: 30, unattended: true, stored: 100, inFlight: null, dead: null });
-  expect(q.groups.get('b')).toMatchObject({ available: 5, unattended: true });
+    series('consumed_messages', 'a', [0, 20]), series('consumed_messages', 'b', [5, 15]),
+    series('time_to_drain', 'a', [9, null]), series('stored_bytes', undefined, [100]),
+  ]).get('q');
+  expect(q).toEqual({ settled: 3, stored: 100, sent: null, drain: new Map([['a', 9]]) });
 });
 
 test('rates are per second, and not known beside what is not known', () => {

@@ -1,22 +1,58 @@
-import type { Figures } from './figures';
-import type { Alarm, Queue } from './types';
+import type { GroupStatus, HealthReport, Queue } from './types';
 
-export type Health = 'ok' | 'idle' | 'dead' | 'stuck' | 'behind' | 'unattended' | 'expiring' | 'alarm' | 'unknown';
+/** The service's group states, plus a retention warning and the state of a queue without groups. */
+export type Health = GroupStatus['state'] | 'expiring' | 'idle';
 
-/** A consumer that has acknowledged nothing for so many seconds, while messages wait, is stuck. */
-export const stuckAfter = 300;
+/** Lower is worse. */
+export const severity: Record<Health, number> = { stuck: 0, blocked: 1, expiring: 2, falling_behind: 3, dead_letters: 4, unknown: 5, idle: 6, healthy: 7 };
 
-/** This is time_to_drain of a backlog that does not shrink. */
-export const neverDrained = 2_592_000;
+export const needsAttention = (health: Health) => severity[health] < severity.unknown;
 
-/** judge says what is to be seen first of a queue, or of one of its groups. */
-export function judge(q: Queue, f: Figures | null | undefined, alarms: Alarm[]): Health {
-  if (alarms.some((a) => a.targets.some((x) => x.queue_id === q.id && x.status === 'firing'))) return 'alarm';
-  if (f?.oldest != null && f.oldest > q.reservation * 60 * 0.8) return 'expiring';
-  if ((f?.stuck ?? 0) >= stuckAfter) return 'stuck';
-  if (f?.dead) return 'dead';
-  if (f?.unattended) return 'unattended';
-  if ((f?.drain ?? 0) >= neverDrained && (f?.oldest ?? 0) >= stuckAfter) return 'behind';
-  if (q.group_count === 0) return 'idle';
-  return f ? 'ok' : 'unknown';
+export interface GroupHealth extends GroupStatus {
+  health: Health;
+  /** Age of the oldest unsettled message, in seconds. */
+  oldest: number | null;
 }
+
+export interface QueueHealth {
+  health: Health;
+  /** Worst first. Every group receives every message, so a queue shows the counts of the first and not their sum. */
+  groups: GroupHealth[];
+  delayed: number | null;
+  /** The part of delayed that was sent with a delay and has not entered the queue yet. */
+  scheduled: number | null;
+  dead: number | null;
+}
+
+/** The share of the retention period after which a backlog is about to expire. */
+const expiryWarning = 0.8;
+
+export const worstFirst = (a: GroupHealth, b: GroupHealth) => severity[a.health] - severity[b.health] || b.available_messages - a.available_messages;
+
+/** summarize indexes a report by queue. If the report is not fresh, healthy groups become unknown. */
+export function summarize(report: HealthReport | undefined, fresh: boolean, now: number): (queue: Queue) => QueueHealth {
+  const scheduled = new Map(report?.queues.map((q) => [q.id, q.scheduled_messages]));
+  const byQueue = new Map<string, GroupStatus[]>();
+  for (const g of report?.groups ?? []) byQueue.set(g.queue_id, [...(byQueue.get(g.queue_id) ?? []), g]);
+
+  const describe = (queue: Queue, g: GroupStatus): GroupHealth => {
+    const oldest = g.oldest_message_at === null ? null : Math.max(0, (now - new Date(g.oldest_message_at).getTime()) / 1000);
+    const expiring = severity[g.state] > severity.expiring && !g.dead_letter_queue && (oldest ?? 0) > queue.reservation * 60 * expiryWarning;
+    return { ...g, oldest, health: expiring ? 'expiring' : g.state === 'healthy' && !fresh ? 'unknown' : g.state };
+  };
+  return (queue) => {
+    const groups = (byQueue.get(queue.id) ?? []).map((g) => describe(queue, g)).sort(worstFirst);
+    const missing = groups.length < queue.group_count;
+    const worst = groups[0]?.health ?? 'idle';
+    return {
+      health: missing && !needsAttention(worst) ? 'unknown' : worst,
+      groups,
+      delayed: groups[0]?.delayed_messages ?? scheduled.get(queue.id) ?? null,
+      scheduled: scheduled.get(queue.id) ?? null,
+      dead: missing ? null : groups.reduce((n, g) => n + g.dead_letters, 0),
+    };
+  };
+}
+
+/** ownDeadLetters excludes the depth of a dead-letter queue, which is also counted as its messages. */
+export const ownDeadLetters = (g: GroupStatus) => Math.max(0, g.dead_letters - (g.dead_letter_queue ? g.available_messages : 0));

@@ -9,12 +9,12 @@ const step = 120;
 /** A little more than an hour, so that the service reads one sample of each minute and not all. */
 const seconds = 3600 + step;
 
-/** waiting adds up what waited for the groups of each queue. */
+/** waiting returns the largest group backlog of each queue at each point. */
 export function waiting(m: Metrics): Map<string, Values> {
   const found = new Map<string, Values>();
   for (const s of m.series) {
-    const sum = found.get(s.queue_id);
-    found.set(s.queue_id, s.points.map((p, i) => (p.value === null ? (sum?.[i] ?? null) : p.value + (sum?.[i] ?? 0))));
+    const largest = found.get(s.queue_id);
+    found.set(s.queue_id, s.points.map((p, i) => (p.value === null ? (largest?.[i] ?? null) : Math.max(p.value, largest?.[i] ?? 0))));
   }
   return found;
 }

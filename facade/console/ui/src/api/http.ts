@@ -44,6 +44,8 @@ export function onExpired(f: (begun: number) => void): () => void {
 
 export interface Options {
   signal?: AbortSignal;
+  /** Lets the request outlive the page. */
+  keepalive?: boolean;
   headers?: Record<string, string>;
   /** Sent as the body, with its own content type. */
   file?: Blob;
@@ -57,6 +59,7 @@ export async function send(project: string, r: Request, o: Options = {}): Promis
   try {
     response = await fetch(root + r.path + queryString(r.query), {
       method: r.method,
+      keepalive: o.keepalive ?? false,
       credentials: 'same-origin',
       headers: { Accept: 'application/json', ...(r.body === undefined ? {} : { 'Content-Type': 'application/json' }), ...o.headers },
       ...(r.body === undefined ? {} : { body: r.body }),

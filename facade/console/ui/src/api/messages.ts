@@ -33,6 +33,8 @@ export interface Look {
   attribute?: string;
   text?: string;
   filter?: string;
+  group_key?: string;
+  cause?: string;
 }
 
 export function lookRequest(queue: string, look: Look): Request {
@@ -65,6 +67,7 @@ export interface Outgoing {
   attributes?: string;
   tags: string[];
   delay?: number;
+  groupKey?: string;
 }
 
 /** outgoing writes the request for messages whose bodies are JSON texts. */
@@ -73,6 +76,7 @@ export function outgoing(queue: string, messages: Outgoing[]): Request {
     `{"body": ${m.body.trim()}` +
     (m.attributes ? `, "attributes": ${m.attributes.trim()}` : '') +
     (m.tags.length > 0 ? `, "tags": ${JSON.stringify(m.tags)}` : '') +
+    (m.groupKey ? `, "group_key": ${JSON.stringify(m.groupKey)}` : '') +
     (m.delay ? `, "delay_time": ${Math.round(m.delay * 1000)}` : '') +
     '}';
   return { method: 'POST', path: `/queues/${queue}/messages`, body: `{"messages": [${messages.map(one).join(', ')}]}` };
@@ -108,24 +112,27 @@ export async function consume(project: string, queue: string, c: Consume, o?: Op
   const text = await send(project, consumeRequest(queue, c), o);
   return members(text).map((m) => {
     const { message: inner = '{}', handler = '""', meta } = fields(text.slice(m.start, m.end));
-    const { body = 'null', attributes, tags } = fields(inner);
+    const { body = 'null', attributes, tags, group_key: key } = fields(inner);
     return {
       handler: JSON.parse(handler) as string,
       body,
       tags: tags ? (JSON.parse(tags) as string[]) : [],
       ...(attributes === undefined ? {} : { attributes }),
+      ...(key === undefined ? {} : { group_key: JSON.parse(key) as string }),
       ...(meta === undefined ? {} : { meta: JSON.parse(meta) as NonNullable<Delivery['meta']> }),
     };
   });
 }
 
-export function ackRequest(queue: string, group: string, dead: boolean, handlers: string[], status: 'success' | 'fail', reason?: string): Request {
-  const message = handlers.map((handler) => ({ handler, status, ...(status === 'fail' && reason ? { reason } : {}) }));
+export type AckStatus = 'success' | 'fail' | 'release';
+
+export function ackRequest(queue: string, group: string, dead: boolean, handlers: string[], status: AckStatus, delay?: number): Request {
+  const message = handlers.map((handler) => ({ handler, status, delay }));
   return { method: 'POST', path: `/queues/${queue}/groups/${group}/${dead ? 'deadletters/' : ''}ack`, body: JSON.stringify({ message, independent: true }) };
 }
 
 /** settle acknowledges, and fails with the first reason why a handler had no effect. */
-export async function settle(project: string, r: Request): Promise<void> {
-  const refused = (await json<AckResult>(project, r)).results?.find((one) => one.status === 'fail');
+export async function settle(project: string, r: Request, o?: Options): Promise<void> {
+  const refused = (await json<AckResult>(project, r, o)).results?.find((one) => one.status === 'fail');
   if (refused) throw new ApiError(200, refused.error_code ?? '', refused.error_msg ?? '', '');
 }

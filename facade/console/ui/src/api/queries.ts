@@ -2,22 +2,27 @@ import { queryOptions } from '@tanstack/react-query';
 import { latest, over, type Range } from './figures';
 import { overlay } from '../live/patch';
 import { json } from './http';
-import type { AccessKey, Alarm, AlarmHistory, AuditList, AuditReport, Cluster, ConsumerList, GroupList, Job, Project, Queue, QueueList, QuotaList, Tag } from './types';
+import type { AccessKey, Alarm, AlarmHistory, AuditList, AuditReport, Cluster, ConsumerList, GroupList, HealthReport, Job, Project, Queue, QueueList, QuotaList, Tag } from './types';
 
 // The first member of a key says what has to change for the answer to change; the live
 // events go by it.
 
+const queueDetails = { include_deadletter: 'true', include_sqs: 'true' };
+
+/** A health request that hangs must fail, or its previous result would pass for current. */
+const healthTimeout = 20_000;
+
 export const listQueues = (project: string) =>
   queryOptions({
     queryKey: ['queues', project],
-    queryFn: ({ signal }) => json<QueueList>(project, { method: 'GET', path: '/queues', query: { include_deadletter: 'true' } }, { signal }),
+    queryFn: ({ signal }) => json<QueueList>(project, { method: 'GET', path: '/queues', query: queueDetails }, { signal }),
     placeholderData: (before) => before,
   });
 
 export const showQueue = (project: string, queue: string) =>
   queryOptions({
     queryKey: ['queue', project, queue],
-    queryFn: ({ signal }) => json<Queue>(project, { method: 'GET', path: `/queues/${encodeURIComponent(queue)}`, query: { include_deadletter: 'true' } }, { signal }),
+    queryFn: ({ signal }) => json<Queue>(project, { method: 'GET', path: `/queues/${encodeURIComponent(queue)}`, query: queueDetails }, { signal }),
   });
 
 export const listGroups = (project: string, queue: string) =>
@@ -35,8 +40,21 @@ export const listConsumers = (project: string, queue: string, group: string) =>
 export const showLatest = (project: string, queue?: string) =>
   queryOptions({
     queryKey: ['latest', project, queue ?? ''],
-    queryFn: async ({ signal, client }) => overlay(client, project, await latest(project, queue, { signal }), queue),
+    queryFn: ({ signal }) => latest(project, queue, { signal }),
   });
+
+const fetchHealth = (project: string, queue: string | undefined, signal: AbortSignal) =>
+  json<HealthReport>(project, { method: 'GET', path: '/health', query: { queue_id: queue } }, { signal: AbortSignal.any([signal, AbortSignal.timeout(healthTimeout)]) });
+
+export const showHealth = (project: string, queue?: string) =>
+  queryOptions({
+    queryKey: ['health', project, queue ?? ''],
+    queryFn: async ({ signal, client }) => overlay(client, project, await fetchHealth(project, queue, signal), queue),
+  });
+
+/** countContents is for confirmation dialogs, so it is never served from the cache. */
+export const countContents = (project: string, queue?: string) =>
+  queryOptions({ queryKey: ['dry', project, 'contents', queue ?? ''], queryFn: ({ signal }) => fetchHealth(project, queue, signal) });
 
 export const showRange = (project: string, range: Range) =>
   queryOptions({ queryKey: ['range', project, range], queryFn: ({ signal }) => over(project, range, { signal }), placeholderData: (before) => before });

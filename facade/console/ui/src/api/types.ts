@@ -35,6 +35,10 @@ export type ClusterNode = Schemas['ClusterNode'];
 export type Role = Schemas['Role'];
 export type Metrics = Extract<Schemas['Metrics'], { series: unknown }>;
 export type Series = Metrics['series'][number];
+export type HealthReport = Schemas['Health'];
+export type GroupStatus = HealthReport['groups'][number];
+export type BlockedKeys = Schemas['BlockedKeys'];
+export type Causes = Schemas['Causes'];
 export type Tag = Schemas['Tag'];
 export type FoundQueues = Schemas['FoundQueues'];
 
@@ -47,6 +51,7 @@ export interface Delivery {
   body: string;
   attributes?: string;
   tags: string[];
+  group_key?: string;
   meta?: Schemas['DeliveryMeta'];
 }
 

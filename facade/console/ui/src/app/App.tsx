@@ -24,6 +24,9 @@ const client = new QueryClient({
   },
 });
 
+// A preview of a destructive action must not show the counts of an earlier one.
+client.setQueryDefaults(['dry'], { gcTime: 0 });
+
 const router = createBrowserRouter(
   [{ element: <Gate><Frame /></Gate>, HydrateFallback: Waiting, errorElement: <Lost />, children: [{ errorElement: <Lost />, children: pages }] }],
   { basename: '/console/' },

@@ -58,7 +58,7 @@ function Layout() {
     return () => document.removeEventListener('keydown', leave);
   }, [open, wide]);
 
-  // A new page begins at its heading, for readers of screens as well.
+  // A new page begins at its heading, for readers of screens as well, unless it has focused one of its fields.
   const first = useRef(true);
   useEffect(() => {
     if (first.current) {
@@ -67,7 +67,7 @@ function Layout() {
     }
     if (!wide) setOpen(false);
     window.scrollTo(0, 0);
-    content.current?.focus({ preventScroll: true });
+    if (!content.current?.contains(document.activeElement)) content.current?.focus({ preventScroll: true });
     // eslint-disable-next-line react-hooks/exhaustive-deps
   }, [at.pathname]);
 

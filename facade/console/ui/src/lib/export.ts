@@ -5,12 +5,15 @@ export interface Exported {
   labels: string[];
   body: string;
   attributes?: string;
+  group_key?: string;
+  dead?: object;
 }
 
 /** ndjson writes one message in a line, with its body as it was sent but for line breaks between tokens. */
 export function ndjson(messages: Exported[]): string {
   const flat = (json: string) => json.replace(/[\r\n]/g, ' ');
-  return messages.map((m) => `{"sequence":${m.sequence},"id":${JSON.stringify(m.id ?? null)},"sent":${JSON.stringify(m.sent)},"labels":${JSON.stringify(m.labels)},"attributes":${flat(m.attributes ?? '{}')},"body":${flat(m.body)}}\n`).join('');
+  const optional = (name: string, value: unknown) => (value === undefined ? '' : `,"${name}":${JSON.stringify(value)}`);
+  return messages.map((m) => `{"sequence":${m.sequence},"id":${JSON.stringify(m.id ?? null)},"sent":${JSON.stringify(m.sent)},"labels":${JSON.stringify(m.labels)}${optional('group_key', m.group_key)}${optional('dead', m.dead)},"attributes":${flat(m.attributes ?? '{}')},"body":${flat(m.body)}}\n`).join('');
 }
 
 /**

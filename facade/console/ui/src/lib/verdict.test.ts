@@ -13,19 +13,19 @@ const cluster = (up: number, more: Partial<Cluster> = {}, late = 0): Cluster => 
 
 test('the verdict says how many may be lost', () => {
   const said = (c: Cluster) => translate('en', ...verdict(c));
-  expect(said(cluster(3))).toBe('3 of 3 members store. One may be lost and everything goes on.');
-  expect(said(cluster(2))).toBe('2 of 3 members store. No other may be lost.');
-  expect(said(cluster(1))).toMatch(/^1 of 3 members store\. That is no quorum/);
-  expect(said(cluster(3, { can_lose: 0 }, 1))).toMatch(/^3 of 3 members store, but 3 replicas have to catch up/);
+  expect(said(cluster(3))).toBe('3 of 3 servers are up. The cluster tolerates 1 failure.');
+  expect(said(cluster(2))).toBe('2 of 3 servers are up. The cluster cannot tolerate another failure.');
+  expect(said(cluster(1))).toMatch(/^Servers up: 1 of 3\. There is no quorum/);
+  expect(said(cluster(3, { can_lose: 0 }, 1))).toMatch(/^3 of 3 servers are up, but 3 replicas are catching up/);
   expect(standing(cluster(3, { stores: false }))).toBe('full');
-  expect(translate('fr', ...verdict(cluster(3)))).toMatch(/^3 membres sur 3 stockent\. Un membre peut/);
+  expect(translate('fr', ...verdict(cluster(3)))).toMatch(/^3 serveurs sur 3 sont actifs\. Le cluster tolère 1 panne/);
 });
 
 test('a node that leaves says how many replicas it has left', () => {
   const stays = { name: 'n1', version: 'v', uptime_seconds: 60, ready: true, disk, members: [member('n1')], findings: [] };
   expect(toMove(stays)).toBeNull();
   expect(toMove({ ...stays, members: [{ ...member('n1'), leaving: true }] })).toBe(2);
-  expect(translate('en', 'cluster.leaves', { n: 2 })).toBe('leaves the cluster: 2 replicas are left to move');
+  expect(translate('en', 'cluster.leaves', { n: 2 })).toBe('leaving the cluster: 2 replicas left to move');
 });
 
 test('what is not known of a disk is not known', () => {

@@ -28,9 +28,9 @@ const Context = createContext<Value | null>(null);
 
 // What an event says has changed: the first member of the keys of queries.
 const concerns: Record<string, string[]> = {
-  snapshot: ['queues', 'queue', 'groups', 'latest', 'alarms', 'jobs'],
+  snapshot: ['queues', 'queue', 'groups', 'health', 'latest', 'alarms', 'jobs'],
   queues: ['queues', 'queue'],
-  groups: ['groups', 'latest'],
+  groups: ['groups', 'health'],
   alarms: ['alarms'],
   jobs: ['jobs'],
 };
@@ -47,7 +47,11 @@ export function LiveProvider({ children }: { children: ReactNode }) {
     if (changed.current.size === 0) return;
     const names = [...changed.current];
     changed.current.clear();
-    for (const name of names) void client.invalidateQueries({ queryKey: [name] });
+    for (const name of names) {
+      // Restarting a request on every event would starve it on a slow connection, so it is repeated afterwards.
+      if (client.isFetching({ queryKey: [name] }) > 0) changed.current.add(name);
+      else void client.invalidateQueries({ queryKey: [name] });
+    }
   }, [client]);
 
   useEffect(() => {

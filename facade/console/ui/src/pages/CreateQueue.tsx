@@ -1,28 +1,29 @@
 import Button from '@cloudscape-design/components/button';
-import Checkbox from '@cloudscape-design/components/checkbox';
 import Container from '@cloudscape-design/components/container';
 import Form from '@cloudscape-design/components/form';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
+import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Tabs from '@cloudscape-design/components/tabs';
-import Tiles from '@cloudscape-design/components/tiles';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useNavigate } from 'react-router';
 import { json } from '../api/http';
 import { listQueues } from '../api/queries';
-import type { NewQueue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { sentence } from '../app/words';
 import { useT } from '../i18n';
+import { awsCLI } from '../lib/awscode';
 import { curl, go as goCode, python, terraform, type Request } from '../lib/code';
+import { changes, defaults, type QueueForm } from '../lib/queueform';
 import { Code } from '../parts/code';
+import { formErrors, QueueFields } from '../parts/queuefields';
 import { Failure, Needs } from '../parts/states';
-import { wrongDescription, wrongName, wrongNumber } from '../parts/wrong';
+import { wrongName } from '../parts/wrong';
 
 export default function CreateQueue() {
   return (
@@ -40,31 +41,32 @@ function CreateForm() {
   const { project } = useWho();
   const queues = useQuery(listQueues(project.id));
   const [mode, setMode] = useState<'NORMAL' | 'FIFO'>('NORMAL');
-  const [name, setName] = useState('');
-  const [description, setDescription] = useState('');
-  const [keep, setKeep] = useState(true);
-  const [max, setMax] = useState('3');
-  const [group, setGroup] = useState('default');
-  const [hours, setHours] = useState('72');
+  const [sqs, setSQS] = useState(false);
+  const [typedName, setName] = useState('');
+  const [edits, setEdits] = useState<Partial<QueueForm>>({});
+  const [groupName, setGroup] = useState('default');
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
 
-  const times = Number(max);
+  const suffix = sqs && mode === 'FIFO' ? '.fifo' : '';
+  const stem = suffix ? typedName.replace(/\.fifo$/, '') : typedName;
+  const name = stem + suffix;
+  const longest = sqs ? 80 - suffix.length : 64;
+  const group = sqs ? '' : groupName;
+  const form = { ...defaults(sqs), deadLettering: !sqs, ...edits };
   const errors = {
-    name: wrongName(t, name, 64) || (queues.data?.queues.some((q) => q.name === name) ? t('create.nametaken') : ''),
-    description: wrongDescription(t, description),
-    max: keep ? wrongNumber(t, max, 1, 100) : '',
-    hours: wrongNumber(t, hours, 1, 336),
+    ...formErrors(t, defaults(sqs), form, sqs),
+    name: wrongName(t, stem, longest) || (!busy && queues.data?.queues.some((q) => q.name === name) ? t('create.nametaken') : ''),
     group: group === '' ? '' : wrongName(t, group, 32),
   };
   const valid = Object.values(errors).every((e) => e === '');
-  const wanted: NewQueue = {
-    name,
-    queue_mode: mode,
-    ...(description ? { description } : {}),
-    ...(keep ? { redrive_policy: 'enable' as const, max_consume_count: times || 1 } : { redrive_policy: 'disable' as const }),
-  };
-  const request: Request = { method: 'POST', path: '/queues', body: JSON.stringify(wanted) };
+  const { attributes, rest } = changes(defaults(sqs), form, sqs);
+  if (suffix) attributes.FifoQueue = 'true';
+  // Settings that the create request does not accept are applied afterwards.
+  const { retention_hours, ...initial } = rest;
+  const later = JSON.stringify(sqs ? rest : { retention_hours });
+  const wanted = sqs ? { name, attributes } : { name, queue_mode: mode, ...initial };
+  const request: Request = { method: 'POST', path: sqs ? '/sqs-queues' : '/queues', body: JSON.stringify(wanted) };
 
   const create = async () => {
     if (!valid || busy) return;
@@ -73,8 +75,8 @@ function CreateForm() {
     try {
       const made = await json<{ id: string; name: string }>(project.id, request);
       let problem: unknown = null;
-      if (hours !== '72') {
-        await json(project.id, { method: 'PATCH', path: `/queues/${made.id}`, body: JSON.stringify({ retention_hours: Number(hours) }) }).catch((err: unknown) => (problem = err));
+      if (later !== '{}') {
+        await json(project.id, { method: 'PATCH', path: `/queues/${made.id}`, body: later }).catch((err: unknown) => (problem = err));
       }
       if (group) {
         await json(project.id, { method: 'POST', path: `/queues/${made.id}/groups`, body: JSON.stringify({ groups: [{ name: group }] }) }).catch((err: unknown) => (problem = err));
@@ -87,11 +89,13 @@ function CreateForm() {
       setBusy(false);
     }
   };
-  const plan = { ...wanted, queue_mode: mode, description, groups: group ? [group] : [] };
+  const plan = { name, queue_mode: mode, description: form.description, redrive_policy: rest.redrive_policy ?? 'disable', max_consume_count: Number(form.maxReceives), groups: group ? [group] : [] };
   const previews = [
     { id: 'json', label: 'JSON', text: JSON.stringify(wanted, null, 2) },
     { id: 'curl', label: 'curl', text: curl(request) },
-    { id: 'terraform', label: 'Terraform', text: terraform(plan) },
+    sqs
+      ? { id: 'tool', label: 'AWS CLI', text: awsCLI(location.origin, 'sqs create-queue', { 'queue-name': name, attributes: JSON.stringify(attributes) }) }
+      : { id: 'tool', label: 'Terraform', text: terraform(plan) },
     { id: 'go', label: 'Go', text: goCode(request) },
     { id: 'python', label: 'Python', text: python(request) },
   ];
@@ -109,47 +113,34 @@ function CreateForm() {
             }
           >
             <SpaceBetween size="l">
-              <Container header={<Header variant="h2">{t('settings.general')}</Header>}>
-                <SpaceBetween size="l">
-                  <FormField label={t('create.type')} stretch>
-                    <Tiles
-                      value={mode}
-                      ariaLabel={t('create.type')}
-                      columns={2}
-                      onChange={(e) => setMode(e.detail.value as 'NORMAL' | 'FIFO')}
-                      items={[
-                        { value: 'NORMAL', label: t('mode.NORMAL'), description: t('create.normal') },
-                        { value: 'FIFO', label: t('mode.FIFO'), description: t('create.fifo') },
-                      ]}
-                    />
+              <Container>
+                <div className="fields">
+                  <FormField label={t('create.name')} constraintText={typedName && errors.name ? '' : t(suffix ? 'create.fifohint' : 'create.namehint', { most: longest })} errorText={typedName && errors.name}>
+                    <Input autoFocus value={typedName} onChange={(e) => setName(e.detail.value)} autoComplete={false} spellcheck={false} ariaRequired />
                   </FormField>
-                  <FormField label={t('create.name')} constraintText={name && errors.name ? '' : t('create.namehint')} errorText={name && errors.name}>
-                    <Input autoFocus value={name} onChange={(e) => setName(e.detail.value)} autoComplete={false} spellcheck={false} ariaRequired />
-                  </FormField>
-                  <FormField label={<>{t('create.description')} <i>– {t('create.optional')}</i></>} constraintText={errors.description ? '' : t('create.deschint')} errorText={errors.description}>
-                    <Input value={description} onChange={(e) => setDescription(e.detail.value)} />
-                  </FormField>
-                </SpaceBetween>
-              </Container>
-              <Container header={<Header variant="h2">{t('queue.retention')}</Header>}>
-                <FormField label={t('settings.retention')} errorText={errors.hours} constraintText={errors.hours ? '' : t('settings.retentionhint')}>
-                  <Input type="number" inputMode="numeric" value={hours} onChange={(e) => setHours(e.detail.value)} />
-                </FormField>
-              </Container>
-              <Container header={<Header variant="h2" description={t('create.deadhint')}>{t('create.dead')}</Header>}>
-                <SpaceBetween size="m">
-                  <Checkbox checked={keep} onChange={(e) => setKeep(e.detail.checked)}>{t('create.keep')}</Checkbox>
-                  {keep && (
-                    <FormField label={t('create.max')} constraintText={errors.max ? '' : t('create.maxhint')} errorText={errors.max}>
-                      <Input type="number" inputMode="numeric" value={max} onChange={(e) => setMax(e.detail.value)} />
+                  <div className="pair">
+                    <FormField label={t('create.api')}>
+                      <RadioGroup
+                        value={sqs ? 'sqs' : 'rest'}
+                        onChange={(e) => (setSQS(e.detail.value === 'sqs'), setEdits({ description: form.description }))}
+                        items={[{ value: 'rest', label: 'REST', description: t('create.rest') }, { value: 'sqs', label: 'SQS', description: t('create.sqs') }]}
+                      />
+                    </FormField>
+                    <FormField label={t('create.type')}>
+                      <RadioGroup
+                        value={mode}
+                        onChange={(e) => (setMode(e.detail.value as 'NORMAL' | 'FIFO'), setEdits({ ...edits, deadLetterARN: '' }))}
+                        items={[{ value: 'NORMAL', label: t('mode.NORMAL'), description: t('create.normal') }, { value: 'FIFO', label: t('mode.FIFO'), description: t('create.fifo') }]}
+                      />
+                    </FormField>
+                  </div>
+                  <QueueFields form={form} errors={errors} sqs={sqs} queue={{ name, queue_mode: mode }} onChange={(edit) => setEdits({ ...edits, ...edit })} />
+                  {!sqs && (
+                    <FormField label={<>{t('create.group')} <i>– {t('create.optional')}</i></>} constraintText={errors.group ? '' : t('create.grouphint')} errorText={errors.group}>
+                      <Input value={group} onChange={(e) => setGroup(e.detail.value)} autoComplete={false} spellcheck={false} placeholder="billing" />
                     </FormField>
                   )}
-                </SpaceBetween>
-              </Container>
-              <Container header={<Header variant="h2" description={t('create.grouphint')}>{t('create.group')}</Header>}>
-                <FormField label={<>{t('groups.name')} <i>– {t('create.optional')}</i></>} constraintText={errors.group ? '' : t('create.groupname')} errorText={errors.group}>
-                  <Input value={group} onChange={(e) => setGroup(e.detail.value)} autoComplete={false} spellcheck={false} placeholder="billing" />
-                </FormField>
+                </div>
               </Container>
               {error !== null && <Failure error={error} />}
             </SpaceBetween>

@@ -4,15 +4,17 @@ import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { peek } from '../api/messages';
-import { listQueues, showLatest } from '../api/queries';
+import { listQueues } from '../api/queries';
 import { PageHeader } from '../app/page';
 import { usePreferences } from '../app/preferences';
-import { useProject } from '../app/session';
+import { useProject, useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
-import { useLive } from '../live/live';
+import { isDeadLetterQueue } from '../lib/queuekind';
+import { useHealth } from '../live/health';
+import { Sources } from '../parts/deadletterqueue';
 import { Jobs } from '../parts/jobs';
-import { Empty, Failure } from '../parts/states';
+import { AllClear, Failure } from '../parts/states';
 import { Ago, Line, Num, To } from '../parts/text';
 import { rows } from './queues';
 
@@ -27,20 +29,23 @@ function Newest({ queue }: { queue: string }) {
 export default function DeadLetters() {
   const t = useT();
   const f = useFormat();
-  const live = useLive();
+  const { can } = useWho();
   const project = useProject();
   const { preferences } = usePreferences();
   const queues = useQuery(listQueues(project));
-  const latest = useQuery({ ...showLatest(project), refetchInterval: live.every(10_000) });
+  const health = useHealth();
   const [all, setAll] = useState(false);
-  const every = rows((queues.data?.queues ?? []).filter((q) => q.redrive_policy === 'enable'), latest.data, []).sort((a, b) => (b.figures?.dead ?? -1) - (a.figures?.dead ?? -1));
-  const some = every.filter((r) => r.figures?.dead !== 0);
+  const every = rows(queues.data?.queues ?? [], health.of)
+    .filter((r) => r.dead || isDeadLetterQueue(r.queue) || (r.queue.redrive_policy === 'enable' && !r.queue.dead_letter_queue))
+    .sort((a, b) => (b.dead ?? -1) - (a.dead ?? -1));
+  const some = every.filter((r) => r.dead !== 0);
   const list = all ? every : some;
   return (
     <SpaceBetween size="l">
-      <PageHeader title={t('nav.dead')} description={t('deadall.lead')} />
+      <PageHeader title={t('nav.dead')} />
       <Jobs />
       {queues.error && <Failure error={queues.error} retry={() => void queues.refetch()} />}
+      {health.answer.error && <Failure error={health.answer.error} retry={() => void health.answer.refetch()} />}
       <Table
         items={list}
         trackBy={(r) => r.queue.id}
@@ -50,13 +55,12 @@ export default function DeadLetters() {
         enableKeyboardNavigation
         ariaLabels={{ tableLabel: t('nav.dead') }}
         columnDefinitions={[
-          { id: 'name', header: t('queues.name'), isRowHeader: true, cell: (r) => <To path={`/queues/${r.queue.id}?tab=dead`}>{r.queue.name}</To> },
-          { id: 'dead', header: t('queues.dead'), cell: (r) => <Num bad={(r.figures?.dead ?? 0) > 0}>{f.count(r.figures?.dead)}</Num> },
-          { id: 'cause', header: t('deadall.cause'), cell: (r) => ((r.figures?.dead ?? 0) > 0 ? <Newest queue={r.queue.id} /> : '–') },
+          { id: 'name', header: t('queues.name'), isRowHeader: true, cell: (r) => <To path={`/queues/${r.queue.id}?tab=${isDeadLetterQueue(r.queue) ? 'messages' : 'dead'}`}>{r.queue.name}</To> },
+          { id: 'dead', header: t('queues.dead'), cell: (r) => <Num of={r.dead}>{f.count(r.dead)}</Num> },
+          { id: 'cause', header: t('deadall.cause'), cell: (r) => (isDeadLetterQueue(r.queue) ? <Sources queue={r.queue} /> : r.dead && can('inspect') ? <Newest queue={r.queue.id} /> : '–') },
           { id: 'max', header: t('deadall.max'), cell: (r) => <Num>{f.count(r.queue.max_consume_count)}</Num> },
-          { id: 'waiting', header: t('queues.waiting'), cell: (r) => <Num>{f.count(r.figures?.available)}</Num> },
         ]}
-        empty={<Empty good title={`✓ ${t('dead.none')}`} />}
+        empty={<AllClear answers={[queues, health.answer]} complete={health.answer.data?.complete ?? false} title={t('dead.none')} />}
         footer={!all && every.length > some.length && <Button variant="inline-link" onClick={() => setAll(true)}>{t('deadall.without', { n: every.length - some.length })}</Button>}
       />
     </SpaceBetween>

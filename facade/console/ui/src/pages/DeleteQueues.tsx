@@ -1,62 +1,72 @@
 import Box from '@cloudscape-design/components/box';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import { useQueryClient } from '@tanstack/react-query';
+import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
+import { ownDeadLetters } from '../api/health';
 import { ApiError, json } from '../api/http';
-import type { DeletedQueues } from '../api/types';
+import { countContents } from '../api/queries';
+import type { DeletedQueues, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
-import { sentence, useFormat } from '../app/words';
+import { sentence } from '../app/words';
 import { useT } from '../i18n';
+import { isDeadLetterQueue } from '../lib/queuekind';
 import { Dialog } from '../parts/dialog';
-import type { Row } from './queues';
 
 const atOnce = 100;
 
 /** DeleteQueues deletes one queue or many, and says of each what became of it. */
-export function DeleteQueues({ rows, onClose, onDeleted }: { rows: Row[]; onClose: () => void; onDeleted?: () => void }) {
+export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; onClose: () => void; onDeleted?: () => void }) {
   const t = useT();
-  const f = useFormat();
   const flash = useFlash();
   const client = useQueryClient();
   const project = useProject();
   const [results, setResults] = useState<Map<string, ApiError | null>>(new Map());
-  const left = rows.filter((r) => results.get(r.queue.id) !== null);
-  const word = rows.length === 1 ? rows[0]!.queue.name : t('delete.word');
+  const left = queues.filter((queue) => results.get(queue.id) !== null);
+  const word = queues.length === 1 ? queues[0]!.name : t('delete.word');
+  const contents = useQuery(countContents(project, queues.length === 1 ? queues[0]!.id : undefined));
+  const describe = (queue: Queue) => {
+    const counts = contents.data?.queues.find((q) => q.id === queue.id);
+    const groups = contents.data?.groups.filter((g) => g.queue_id === queue.id) ?? [];
+    if (!counts || groups.length < queue.group_count) return t(contents.isPending ? 'redrive.counting' : 'delete.unknown');
+    return t('delete.row', { messages: counts.messages, delayed: counts.scheduled_messages, dead: groups.reduce((n, g) => n + ownDeadLetters(g), 0), groups: groups.length });
+  };
 
   const run = async () => {
     const found = new Map(results);
     for (let i = 0; i < left.length; i += atOnce) {
       const part = left.slice(i, i + atOnce);
-      const answer = await json<DeletedQueues>(project, { method: 'POST', path: '/queues/delete', body: JSON.stringify({ queues: part.map((r) => r.queue.id) }) });
+      const answer = await json<DeletedQueues>(project, { method: 'POST', path: '/queues/delete', body: JSON.stringify({ queues: part.map((queue) => queue.id) }) });
       for (const q of answer.queues) found.set(q.id, q.deleted ? null : new ApiError(400, q.error_code ?? '', q.error_msg ?? '', ''));
       setResults(new Map(found));
     }
     await client.invalidateQueries({ queryKey: ['queues'] });
-    const done = rows.filter((r) => found.get(r.queue.id) === null).length;
-    if (done < rows.length) throw new Error(t('delete.some', { done, failed: rows.length - done }));
+    const done = queues.filter((queue) => found.get(queue.id) === null).length;
+    if (done < queues.length) throw new Error(t('delete.some', { done, failed: queues.length - done }));
     flash({ type: 'success', content: t('delete.done', { n: done }) });
     onDeleted?.();
   };
   return (
     <Dialog
-      title={t('delete.title', { n: rows.length })}
+      title={t('delete.title', { n: queues.length })}
       act={results.size > 0 ? t('delete.retry') : t('action.delete')}
       word={word}
-      code={{ request: { method: 'POST', path: '/queues/delete', body: JSON.stringify({ queues: left.slice(0, atOnce).map((r) => r.queue.id) }) } }}
+      disabled={contents.isPending}
+      code={{ request: { method: 'POST', path: '/queues/delete', body: JSON.stringify({ queues: left.slice(0, atOnce).map((queue) => queue.id) }) } }}
       run={run}
       onClose={onClose}
     >
       <Box>{t('delete.text')}</Box>
-      <div className="scroll names" tabIndex={0} role="region" aria-label={t('delete.title', { n: rows.length })}>
+      <div className="scroll names" tabIndex={0} role="region" aria-label={t('delete.title', { n: queues.length })}>
         <SpaceBetween size="xs">
-          {rows.map((r) => {
-            const result = results.get(r.queue.id);
+          {queues.map((queue) => {
+            const result = results.get(queue.id);
             return (
-              <div key={r.queue.id}>
-                <Box variant="strong">{r.queue.name}</Box>{' '}
-                <Box variant="span" color="text-body-secondary">{t('delete.row', { messages: f.count(r.queue.produced_messages), groups: r.queue.group_count })}</Box>{' '}
+              <div key={queue.id}>
+                <Box variant="strong">{queue.name}</Box>{' '}
+                <Box variant="span" color="text-body-secondary">{describe(queue)}</Box>{' '}
+                {isDeadLetterQueue(queue) && <div><StatusIndicator type="warning">{t('sqs.sources')} {queue.dead_letter_sources?.map((s) => s.name).join(', ')}</StatusIndicator></div>}
                 {result === null && <StatusIndicator type="success">{t('delete.deleted')}</StatusIndicator>}
                 {result && <StatusIndicator type="error">{sentence(t, result)}</StatusIndicator>}
               </div>

@@ -1,5 +1,5 @@
-import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
+import ButtonDropdown from '@cloudscape-design/components/button-dropdown';
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
@@ -7,41 +7,44 @@ import Table from '@cloudscape-design/components/table';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useNavigate, useParams } from 'react-router';
-import { neverDrained, stuckAfter } from '../api/health';
+import { neverDrained } from '../api/figures';
+import { needsAttention } from '../api/health';
 import { json } from '../api/http';
 import { peek } from '../api/messages';
 import { useFailure } from '../api/failure';
 import { listGroups, showLatest, showQueue } from '../api/queries';
-import type { Purged } from '../api/types';
+import type { Group, Purged, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
-import { PageHeader } from '../app/page';
+import { PageHeader, type Crumb } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
+import { displayName, isTopic, sqsGroup } from '../lib/queuekind';
+import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
+import { BodyLine } from '../parts/body';
 import { Charts } from '../parts/charts';
 import { Copy } from '../parts/copy';
+import { DeadLetterQueueLink } from '../parts/deadletterqueue';
 import { Dialog } from '../parts/dialog';
+import { HealthMark, Problem } from '../parts/health';
 import { Failure, failureTitle, NotFound, Skeleton } from '../parts/states';
-import { Line, Num, Time } from '../parts/text';
+import { Num, Time } from '../parts/text';
 import { Tiles } from '../parts/tiles';
 import { Consumers } from './Consumers';
+import { Failures } from './Failures';
 import { DeleteGroup } from './queue/Groups';
 import { Reset } from './Reset';
+import { EditRouting, Routing } from './Routing';
 
 export default function GroupPage() {
   const t = useT();
-  const f = useFormat();
-  const go = useNavigate();
-  const live = useLive();
-  const { can, project } = useWho();
+  const { project } = useWho();
   const { queue: queueId = '', group: groupId = '' } = useParams();
-  const [open, setOpen] = useState<'reset' | 'delete' | 'purge' | null>(null);
   const queue = useQuery(showQueue(project.id, queueId));
-  const groups = useQuery({ ...listGroups(project.id, queueId), enabled: queue.isSuccess });
-  const latest = useQuery({ ...showLatest(project.id, queueId), refetchInterval: live.every(10_000), enabled: queue.isSuccess });
+  const groups = useQuery({ ...listGroups(project.id, queueId), enabled: queue.isSuccess, refetchInterval: useLive().every(10_000) });
   const group = groups.data?.groups.find((g) => g.id === groupId);
-  const above = [{ text: t('nav.queues'), path: '/queues' }, ...(queue.data ? [{ text: queue.data.name, path: `/queues/${queueId}` }, { text: t('queue.groups'), path: `/queues/${queueId}?tab=groups` }] : [])];
+  const above = [{ text: t('nav.queues'), path: '/queues' }, ...(queue.data ? [{ text: displayName(queue.data), path: `/queues/${queueId}` }, { text: t(isTopic(queue.data) ? 'topic.subscriptions' : 'queue.groups'), path: `/queues/${queueId}?tab=groups` }] : [])];
   const queueFailure = useFailure(queue);
   const groupsFailure = useFailure(groups);
   const error = queueFailure ?? groupsFailure;
@@ -53,47 +56,66 @@ export default function GroupPage() {
       </SpaceBetween>
     );
   }
-  const figures = latest.data?.queues.get(queueId)?.groups.get(groupId);
-  const dead = queue.data.redrive_policy === 'enable';
+  return <Details queue={queue.data} group={group} above={above} />;
+}
+
+function Details({ queue, group, above }: { queue: Queue; group: Group; above: Crumb[] }) {
+  const t = useT();
+  const f = useFormat();
+  const go = useNavigate();
+  const live = useLive();
+  const { can, project } = useWho();
+  const [open, setOpen] = useState<string | null>(null);
+  const latest = useQuery({ ...showLatest(project.id, queue.id), refetchInterval: live.every(10_000) });
+  const health = useHealth(queue.id).of(queue);
+  const status = health.groups.find((g) => g.id === group.id);
+  const state = status?.health ?? 'unknown';
+  const drain = latest.data?.get(queue.id)?.drain.get(group.id);
+  const path = `/queues/${queue.id}`;
+  const close = () => setOpen(null);
+  const actions = [
+    ...(group.target ? [] : [{ id: 'test', text: t('groups.test'), disabled: !can('consume') }]),
+    { id: 'routing', text: t('target.edit') + '…', disabled: !can('manage') },
+    { id: 'reset', text: t('groups.reset'), disabled: !can('manage') },
+    { id: 'purge', text: t('groups.purge') + '…', disabled: !can('manage') },
+    { id: 'delete', text: t('groups.delete') + '…', disabled: !can('manage') },
+  ];
   return (
-    <SpaceBetween size="l">
+    <SpaceBetween size="m">
       <PageHeader
         title={group.name}
         above={above}
-        description={
-          <>
-            <Copy variant="inline" text={group.id} label={t('queue.copyid')} />
-            {group.tags && <div>{t(group.tag_type === 'and' ? 'group.alllabels' : 'group.anylabel', { labels: group.tags.join(', ') })}</div>}
-          </>
-        }
+        info={<><Copy text={group.id} label={t('queue.copyid')} />{!needsAttention(state) && <HealthMark health={state} />}</>}
+        description={group.tags && t(group.tag_type === 'and' ? 'group.alllabels' : 'group.anylabel', { labels: group.tags.join(', ') })}
         actions={
           <SpaceBetween direction="horizontal" size="xs">
-            <Button disabled={!can('manage')} onClick={() => setOpen('delete')}>{t('groups.delete')}</Button>
-            <Button disabled={!can('manage')} onClick={() => setOpen('purge')}>{t('groups.purge')}</Button>
-            <Button disabled={!can('manage')} onClick={() => setOpen('reset')}>{t('groups.reset')}</Button>
-            <Button variant="primary" disabled={!can('consume')} onClick={() => void go(`/queues/${queueId}?tab=test`, { state: { group: groupId } })}>{t('groups.test')}</Button>
+            <ButtonDropdown items={actions} onItemClick={(e) => (e.detail.id === 'test' ? void go(`${path}?tab=test`, { state: { group: group.id } }) : setOpen(e.detail.id))}>{t('alarms.actions')}</ButtonDropdown>
+            <Button variant="primary" disabled={!can('inspect')} onClick={() => void go(`${path}?tab=messages&source=backlog&group=${group.id}`)}>{t('groups.backlog')}</Button>
           </SpaceBetween>
         }
       />
-      {(figures?.stuck ?? 0) >= stuckAfter && (
-        <Alert type="error">{t('overview.stuck', { n: figures?.available ?? 0, taken: figures?.inFlight ? 'yes' : 'no', since: f.duration(figures?.stuck) })}</Alert>
-      )}
+      {status && needsAttention(state) && <Problem queue={queue} group={status} />}
       <Tiles
+        inline
         items={[
-          { label: t('groups.available'), value: f.short(group.available_messages) },
-          { label: t('groups.inflight'), value: f.short(figures?.inFlight) },
-          { label: t('groups.oldest'), value: f.duration(figures?.oldest) },
-          { label: t('groups.drain'), value: (figures?.drain ?? 0) >= neverDrained ? <span className="small">{t('groups.growing')}</span> : f.duration(figures?.drain) },
-          { label: t('groups.consumed'), value: f.short(group.consumed_messages) },
-          { label: t('groups.dead'), value: dead ? f.short(group.available_deadletters) : '–', alert: (group.available_deadletters ?? 0) > 0 },
+          { label: t('groups.available'), value: f.short(status?.ready_messages) },
+          { label: t('groups.inflight'), value: f.short(status?.in_flight_messages) },
+          { label: t('queues.delayed'), value: f.short(status?.delayed_messages) },
+          { label: t('groups.oldest'), value: f.duration(status?.oldest) },
+          { label: t('groups.dead'), value: queue.dead_letter_queue && group.name === sqsGroup ? <DeadLetterQueueLink {...queue.dead_letter_queue} /> : f.short(status?.dead_letters) },
+          { label: t('groups.consumed'), value: f.short(status?.consumed_total) },
+          { label: t('groups.drain'), value: (drain ?? 0) >= neverDrained ? t('groups.growing') : f.duration(drain) },
         ]}
       />
-      <Consumers queue={queueId} group={groupId} />
-      {can('inspect') && <InFlight queue={queueId} group={groupId} />}
-      <Charts queue={queue.data} group={groupId} />
-      {open === 'reset' && <Reset queue={queueId} group={group} onClose={() => setOpen(null)} />}
-      {open === 'delete' && <DeleteGroup queue={queueId} group={group} onClose={() => setOpen(null)} onDeleted={() => void go(`/queues/${queueId}?tab=groups`)} />}
-      {open === 'purge' && <SkipBacklog queue={queueId} group={group} onClose={() => setOpen(null)} />}
+      {can('inspect') && <Failures queue={queue} group={group} />}
+      {(group.target || group.filter) && <Routing group={group} onEdit={() => setOpen('routing')} />}
+      {!group.target && <Consumers queue={queue.id} group={group.id} />}
+      {can('inspect') && <InFlight queue={queue.id} group={group.id} />}
+      <div><Charts queue={queue} health={health} group={group.id} /></div>
+      {open === 'routing' && <EditRouting queue={queue} group={group} onClose={close} />}
+      {open === 'reset' && <Reset queue={queue.id} group={group} onClose={close} />}
+      {open === 'delete' && <DeleteGroup queue={queue.id} group={group} onClose={close} onDeleted={() => void go(`${path}?tab=groups`)} />}
+      {open === 'purge' && <SkipBacklog queue={queue.id} group={group} onClose={close} />}
     </SpaceBetween>
   );
 }
@@ -118,7 +140,7 @@ function InFlight({ queue, group }: { queue: string; group: string }) {
             { id: 'sequence', header: t('peek.sequence'), cell: (m) => <Num>{f.count(m.sequence)}</Num>, isRowHeader: true, width: 100 },
             { id: 'until', header: t('group.held'), cell: (m) => <Time at={m.leased_until} />, width: 200 },
             { id: 'sent', header: t('viewer.sent'), cell: (m) => <Time at={m.sent} />, width: 200 },
-            { id: 'body', header: t('peek.body'), cell: (m) => <Line text={m.body} />, minWidth: 260 },
+            { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 260 },
           ]}
           empty={t('group.noflight')}
         />
@@ -142,7 +164,7 @@ function SkipBacklog({ queue, group, onClose }: { queue: string; group: { id: st
     await client.invalidateQueries({ queryKey: ['groups'] });
   };
   return (
-    <Dialog title={`${t('groups.purge')} ${group.name}`} act={t('settings.purge')} word={group.name} code={{ request }} disabled={!dry.data?.messages} run={run} onClose={onClose}>
+    <Dialog title={`${t('groups.purge')} – ${group.name}`} act={t('settings.purge')} word={group.name} code={{ request }} disabled={!dry.data?.messages} run={run} onClose={onClose}>
       {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : <span aria-live="polite">{dry.data ? t('settings.purgecount', { n: dry.data.messages }) : t('redrive.counting')}</span>}
     </Dialog>
   );

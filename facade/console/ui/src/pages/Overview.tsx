@@ -1,18 +1,21 @@
-import { useQuery } from '@tanstack/react-query';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
 import { useNavigate } from 'react-router';
-import { auditPage, listAlarms, listQueues, showLatest, showQuota, showRange } from '../api/queries';
-import { rates } from '../api/figures';
+import { auditPage, listAlarms, listQueues, showLatest, showQuota } from '../api/queries';
+import type { AuditRecord } from '../api/types';
 import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
-import { known, useT, type Key } from '../i18n';
+import { known, useT } from '../i18n';
+import { displayName } from '../lib/queuekind';
+import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
-import { Empty, Failure, Skeleton } from '../parts/states';
+import { AllClear, Empty, Failure, Skeleton } from '../parts/states';
 import { Ago, To } from '../parts/text';
 import { Tiles } from '../parts/tiles';
-import { concerns, type Concern } from './overview';
+import { Attention } from './Attention';
+import { concerns } from './overview';
 import { rows } from './queues';
 
 const Top = lazy(() => import('./Top'));
@@ -28,30 +31,27 @@ export default function Overview() {
   const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
   const alarms = useQuery(listAlarms(project.id));
   const quota = useQuery(showQuota(project.id));
-  const traffic = useQuery({ ...showRange(project.id, { metrics: ['produced_messages', 'consumed_messages'], seconds: 300 }), refetchInterval: live.every(10_000) });
+  const health = useHealth();
   // Whoever begins with the guide keeps it until it is closed.
   const [guided, setGuided] = useState<boolean | null>(null);
 
-  const all = useMemo(() => rows(queues.data?.queues ?? [], latest.data, alarms.data?.alarms ?? []), [queues.data, latest.data, alarms.data]);
+  const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, alarms.data?.alarms), [queues.data, health.of, latest.data, alarms.data]);
   const limit = quota.data?.quotas.resources.find((r) => r.type === 'queue');
-  const list = useMemo(() => concerns(all, alarms.data?.alarms ?? [], limit?.used ?? 0, limit?.quota ?? 0), [all, alarms.data, limit]);
+  const list = useMemo(() => concerns(all), [all]);
+  const nearQuota = limit !== undefined && limit.quota > 0 && limit.used > limit.quota * 0.9;
+  const unavailable = [health.answer, latest, alarms].some((q) => q.isError || (q.isPending && q.errorUpdateCount > 0));
+  const unknown = all.filter((r) => r.health === 'unknown').length;
 
   const sum = (pick: (r: (typeof all)[number]) => number | null | undefined) => {
     const known = all.map(pick).filter((n): n is number => n !== null && n !== undefined);
     return known.length > 0 ? known.reduce((a, b) => a + b, 0) : all.length === 0 ? 0 : null;
   };
-  const oldest = all.reduce<number | null>((m, r) => (r.figures?.oldest != null ? Math.max(m ?? 0, r.figures.oldest) : m), null);
-  const rate = (metric: string) => {
-    const values = (traffic.data?.series ?? []).filter((s) => s.metric === metric).map((s) => rates(s.points).findLast((v) => v !== null));
-    const known = values.filter((v): v is number => v != null);
-    return known.length > 0 ? known.reduce((a, b) => a + b, 0) : null;
-  };
+  const oldest = all.flatMap((r) => r.groups).reduce<number | null>((m, g) => (g.oldest === null || g.dead_letter_queue ? m : Math.max(m ?? 0, g.oldest)), null);
   const empty = queues.data?.queues.length === 0;
   const guide = guided ?? (empty && can('manage') && can('produce') && can('consume'));
   const header = (
     <PageHeader
       title={t('nav.overview')}
-      description={t('overview.lead')}
       actions={<Button variant="primary" disabled={!can('manage')} onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>}
     />
   );
@@ -63,7 +63,6 @@ export default function Overview() {
       </SpaceBetween>
     );
   }
-  const dead = sum((r) => r.figures?.dead);
   return (
     <SpaceBetween size="l">
       {header}
@@ -74,29 +73,24 @@ export default function Overview() {
       )}
       <Tiles
         items={[
-          { label: t('overview.waiting'), value: f.short(sum((r) => r.figures?.available)) },
+          { label: t('queues.waiting'), value: f.short(sum(({ groups: [worst] }) => (worst?.dead_letter_queue ? 0 : worst?.ready_messages))) },
+          { label: t('queues.inflight'), value: f.short(sum((r) => r.groups[0]?.in_flight_messages)) },
+          { label: t('queues.delayed'), value: f.short(sum((r) => r.delayed)) },
+          { label: t('queues.dead'), value: f.short(all.some((r) => r.dead === null) ? null : sum((r) => r.dead)) },
           { label: t('overview.oldest'), value: f.duration(oldest) },
-          { label: t('overview.inflight'), value: f.short(sum((r) => r.figures?.inFlight)) },
-          { label: t('overview.dead'), value: f.short(dead), alert: (dead ?? 0) > 0 },
-          { label: t('overview.rate'), value: `${f.short(rate('produced_messages'))} / ${f.short(rate('consumed_messages'))}` },
-          { label: t('overview.queues'), value: limit ? `${f.count(queues.data.queues.length)} / ${f.count(limit.quota)}` : f.count(queues.data.queues.length) },
+          { label: t('overview.rate'), value: `${f.short(sum((r) => r.figures?.sent))} / ${f.short(sum((r) => r.figures?.settled))}` },
         ]}
       />
       <Container header={<Header variant="h2" counter={list.length > 0 ? `(${list.length})` : ''}>{t('overview.attention')}</Header>}>
-        {list.length === 0 ? <Empty good title={`✓ ${t('overview.calm')}`} text={t('overview.calmtext')} /> : (
-          <ul className="attention" aria-label={t('overview.attention')}>
-            {list.slice(0, 20).map((c) => (
-              <li key={c.key}>
-                <span className="grow">
-                  <StatusIndicator type={c.kind === 'alarm' || c.kind === 'expiring' || c.kind === 'stuck' ? 'error' : 'warning'}>
-                    {c.queue && <strong>{c.queue.name}{c.group && ` / ${c.group}`}</strong>} <Words concern={c} used={limit?.used ?? 0} quota={limit?.quota ?? 0} />
-                  </StatusIndicator>
-                </span>
-                <To path={c.path} label={`${t('overview.open')} ${c.queue?.name ?? ''}`}>{t('overview.open')}</To>
-              </li>
-            ))}
-          </ul>
-        )}
+        <SpaceBetween size="s">
+          {unavailable && <StatusIndicator type="warning">{t('overview.unavailable')}</StatusIndicator>}
+          {!unavailable && health.answer.isPending && <Skeleton lines={2} />}
+          {list.length > 0 && <Attention concerns={list} />}
+          {!unavailable && health.answer.data && (unknown > 0
+            ? <StatusIndicator type="unknown">{t('overview.unknown', { n: unknown })}</StatusIndicator>
+            : list.length === 0 && !nearQuota && <AllClear answers={[queues, health.answer, latest, alarms]} complete={health.answer.data.complete} title={t('overview.calm')} />)}
+          {nearQuota && <div className="problem"><StatusIndicator type="warning">{t('overview.quota', { used: limit.used, quota: limit.quota })}</StatusIndicator> <To path="/usage">{t('nav.usage')}</To></div>}
+        </SpaceBetween>
       </Container>
       <div className="wide-left">
         {!empty && (
@@ -104,29 +98,24 @@ export default function Overview() {
             <Top rows={all} />
           </Suspense>
         )}
-        {can('manage') && <Recent names={new Map(queues.data.queues.map((q) => [q.id, q.name]))} />}
+        {can('manage') && <Recent names={new Map(queues.data.queues.map((q) => [q.id, displayName(q)]))} />}
       </div>
     </SpaceBetween>
   );
 }
 
-function Words({ concern: c, used, quota }: { concern: Concern; used: number; quota: number }) {
+/** Activity describes an audit record. SQS actions are capitalized, and share the wording of their REST equivalents. */
+function Activity({ record: { action = '', object }, names }: { record: AuditRecord; names: Map<string, string> }) {
   const t = useT();
-  const f = useFormat();
-  switch (c.kind) {
-    case 'alarm': return t('overview.alarm', { name: c.alarm });
-    case 'dead': return t('overview.deadn', { n: c.dead });
-    case 'stuck': return t('overview.stuck', { n: c.waiting ?? 0, taken: c.taken ? 'yes' : 'no', since: f.duration(c.age) });
-    case 'unattended': return t('overview.unattended');
-    case 'expiring': return t('overview.expiring', { age: f.duration(c.age), retention: f.duration((c.queue?.reservation ?? 0) * 60) });
-    case 'quota': return t('overview.quota', { used, quota });
-  }
+  const key = `did.${action.charAt(0).toLowerCase()}${action.slice(1)}`;
+  const queues = object?.queue_names ?? (object?.queues ?? (object?.queue ? [object.queue] : [])).map((id) => names.get(id) ?? id);
+  return <>{known(key) ? t(key) : <span className="cell">{action}</span>} <strong>{queues.slice(0, 3).join(', ')}{queues.length > 3 && '…'}</strong></>;
 }
 
 function Recent({ names }: { names: Map<string, string> }) {
   const t = useT();
   const { project } = useWho();
-  const found = useQuery({ queryKey: ['queues', project.id, 'audit'], queryFn: () => auditPage(project.id, false, {}), select: (p) => p.records.filter((r) => r.kind === 'change' && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
+  const found = useQuery({ queryKey: ['audit', project.id, 'recent', names.size], placeholderData: keepPreviousData, refetchInterval: useLive().every(15_000), queryFn: () => auditPage(project.id, false, {}), select: (p) => p.records.filter((r) => r.kind === 'change' && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
   return (
     <Container header={<Header variant="h2" actions={<To path="/audit">{t('nav.audit')}</To>}>{t('overview.recent')}</Header>}>
       {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}
@@ -136,7 +125,7 @@ function Recent({ names }: { names: Map<string, string> }) {
         <ul className="attention" aria-label={t('overview.recent')}>
           {found.data.map((r) => (
             <li key={r.sequence}>
-              <span className="grow">{known(`did.${r.action}`) ? t(`did.${r.action}` as Key) : <span className="cell">{r.action}</span>} <strong>{names.get(String(r.object?.queue))}</strong><br /><small className="muted">{r.actor?.subject ?? r.actor?.key_id ?? '–'}</small></span>
+              <span className="grow"><Activity record={r} names={names} /><br /><small className="muted">{r.actor?.subject ?? r.actor?.key_id ?? '–'}</small></span>
               <small className="muted"><Ago at={r.time} /></small>
             </li>
           ))}

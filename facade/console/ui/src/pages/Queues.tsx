@@ -11,6 +11,7 @@ import { useQuery } from '@tanstack/react-query';
 import { startTransition, useEffect, useMemo, useOptimistic, useRef, useState, type ReactNode } from 'react';
 import { useNavigate, useSearchParams } from 'react-router';
 import { readDefinitions } from '../api/definitions';
+import { needsAttention } from '../api/health';
 import { listAlarms, listQueues, showLatest, showQuota } from '../api/queries';
 import { listTags } from '../api/tags';
 import { useFlash } from '../app/flash';
@@ -21,6 +22,8 @@ import { sentence, useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
 import { curl } from '../lib/code';
 import { download } from '../lib/export';
+import { displayName, isTopic, kinds } from '../lib/queuekind';
+import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Code } from '../parts/code';
 import { HealthMark } from '../parts/health';
@@ -34,6 +37,14 @@ import { SortBy } from './SortBy';
 import { columns, finder, rows, sorted, troubleFirst, usual, usualTags, type Column, type Row } from './queues';
 
 const sizes = [20, 50, 100, 200];
+
+/** problems lists everything that is wrong with a queue, so that the worst does not hide the rest from a filter. */
+function problems(r: Row): Key[] {
+  const keys = new Set<Key>(r.groups.filter((g) => needsAttention(g.health)).map((g) => `health.${g.health}` as const));
+  if (r.dead) keys.add('health.dead_letters');
+  if (r.alarms.length > 0) keys.add('health.alarm');
+  return [...keys];
+}
 
 /** Find shows a letter as soon as it is typed, without drawing the list around it again. That follows when there is time. */
 function Find({ filteringText, onText, ...rest }: TextFilterProps & { onText: (text: string) => void }) {
@@ -72,6 +83,7 @@ export default function Queues() {
 
   const queues = useQuery(listQueues(project.id));
   const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
+  const health = useHealth();
   const alarms = useQuery(listAlarms(project.id));
   const quota = useQuery(showQuota(project.id));
   const tags = useQuery({ ...listTags(project.id), enabled: queues.isSuccess });
@@ -101,10 +113,10 @@ export default function Queues() {
     return () => clearTimeout(later);
   });
 
-  const all = useMemo(() => rows(queues.data?.queues ?? [], latest.data, alarms.data?.alarms ?? [], tags.data), [queues.data, latest.data, alarms.data, tags.data]);
+  const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, alarms.data?.alarms, tags.data), [queues.data, health.of, latest.data, alarms.data, tags.data]);
   const found = useMemo(() => {
     const found = finder(text);
-    const some = text.trim() === '' ? all : all.filter((r) => found(r, t(`health.${r.health}`), t(`mode.${r.queue.queue_mode}`)));
+    const some = text.trim() === '' ? all : all.filter((r) => found(r, [`health.${r.health}` as const, ...problems(r)].map((k) => t(k)).join(' '), kinds(r.queue).map((k) => t(k)).join(' ')));
     return by ? sorted(some, by, down) : troubleFirst(some);
   }, [all, text, by, down, t]);
   // One click for what people look for most, with how many there are.
@@ -112,10 +124,10 @@ export default function Queues() {
     const counts = new Map<Key, number>();
     const count = (key: Key) => counts.set(key, (counts.get(key) ?? 0) + 1);
     for (const r of all) {
-      if (r.health !== 'ok' && r.health !== 'unknown' && r.health !== 'idle') count(`health.${r.health}`);
-      if (r.queue.queue_mode === 'FIFO') count('mode.FIFO');
+      problems(r).forEach(count);
+      kinds(r.queue).filter((k) => k !== 'mode.NORMAL').forEach(count);
     }
-    return [...[...counts].map(([key, n]) => ({ word: t(key), n })), ...usualTags(all)];
+    return [...[...counts].sort(([a], [b]) => a.localeCompare(b)).map(([key, n]) => ({ word: t(key), n })), ...usualTags(all)];
   }, [all, t]);
   const size = preferences.pageSize;
   const pages = Math.max(1, Math.ceil(found.length / size));
@@ -126,20 +138,24 @@ export default function Queues() {
   const cells: Record<Column, (r: Row) => ReactNode> = {
     name: (r) => (
       <>
-        <span className="named-queue" title={r.queue.name}><To path={`/queues/${r.queue.id}`}>{r.queue.name}</To></span>
+        <span className="with-kinds">
+          <span className="named-queue" title={r.queue.name}><To path={`/queues/${r.queue.id}`}>{displayName(r.queue)}</To></span>
+          {kinds(r.queue).filter((k) => k !== 'mode.NORMAL').map((k) => <span key={k} className="kind">{t(k)}</span>)}
+        </span>
         {r.queue.description && <span className="about-queue" title={r.queue.description}>{r.queue.description}</span>}
         {r.tags.length > 0 && <span className="about-queue" title={r.tags.join('\n')}>{r.tags.join(' · ')}</span>}
       </>
     ),
-    state: (r) => <HealthMark health={r.health} />,
+    state: (r) => <HealthMark health={r.health} alarms={[...new Set(r.alarms.map((a) => a.name))]} />,
     messages: (r) => <Num of={r.queue.produced_messages}>{f.count(r.queue.produced_messages)}</Num>,
-    waiting: (r) => <span className="with-hour"><Hour queue={r.queue.id} /><Num of={r.figures?.available}>{f.count(r.figures?.available)}</Num></span>,
-    inflight: (r) => <Num of={r.figures?.inFlight}>{f.count(r.figures?.inFlight)}</Num>,
-    oldest: (r) => <Num of={r.figures?.oldest}>{f.duration(r.figures?.oldest)}</Num>,
+    waiting: (r) => <span className="with-hour"><Num of={r.groups[0]?.ready_messages}>{f.count(r.groups[0]?.ready_messages)}</Num><Hour queue={r.queue.id} /></span>,
+    inflight: (r) => <Num of={r.groups[0]?.in_flight_messages}>{f.count(r.groups[0]?.in_flight_messages)}</Num>,
+    oldest: (r) => <Num of={r.groups[0]?.oldest}>{f.duration(r.groups[0]?.oldest)}</Num>,
     sent: (r) => <Num of={r.figures?.sent}>{f.short(r.figures?.sent)}</Num>,
     settled: (r) => <Num of={r.figures?.settled}>{f.short(r.figures?.settled)}</Num>,
-    dead: (r) => <Num bad={(r.figures?.dead ?? 0) > 0} of={r.figures?.dead}>{r.queue.redrive_policy === 'disable' ? '–' : f.count(r.figures?.dead)}</Num>,
-    type: (r) => t(`mode.${r.queue.queue_mode}`),
+    delayed: (r) => <Num of={r.delayed}>{f.count(r.delayed)}</Num>,
+    dead: (r) => (r.queue.dead_letter_queue && !r.dead ? <To path={`/queues/${r.queue.dead_letter_queue.id}?tab=messages`}>{t('mode.dlq')}</To> : <Num of={r.dead}>{f.count(r.dead)}</Num>),
+    type: (r) => kinds(r.queue).map((k) => t(k)).join(' '),
     groups: (r) => <Num>{f.count(r.queue.group_count)}</Num>,
     stored: (r) => <Num>{f.bytes(r.figures?.stored)}</Num>,
     created: (r) => <span className="number"><Time at={r.queue.created} /></span>,
@@ -170,18 +186,17 @@ export default function Queues() {
   const header = (
     <PageHeader
       title={t('nav.queues')}
-      description={t('queues.lead')}
-      {...(queues.data ? { counter: `(${f.count(all.length)}${limit ? `/${f.count(limit.quota)}` : ''})` } : {})}
+      {...(queues.data ? { counter: `(${f.count(all.filter((r) => !isTopic(r.queue)).length)}${limit ? `/${f.count(limit.quota)}` : ''})` } : {})}
       actions={
         <SpaceBetween direction="horizontal" size="xs">
-          <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void Promise.all([queues.refetch(), latest.refetch()])} />
+          <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void Promise.all([queues.refetch(), health.answer.refetch(), latest.refetch()])} />
           <ButtonDropdown
             variant="icon"
             ariaLabel={t('definitions.menu')}
             items={[{ id: 'export', text: t('definitions.export') }, { id: 'import', text: t('definitions.import') + '…', disabled: !can('manage') }]}
             onItemClick={(e) => (e.detail.id === 'import' ? setImporting(true) : void exportAll())}
           />
-          <Button disabled={!can('manage') || chosen.length === 0} onClick={() => setDeleting(chosen)}>{t('queues.deleten', { n: chosen.length })}</Button>
+          {chosen.length > 0 && <Button disabled={!can('manage')} onClick={() => setDeleting(chosen)}>{t('queues.deleten', { n: chosen.length })}</Button>}
           <Button variant="primary" disabled={!can('manage')} onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>
         </SpaceBetween>
       }
@@ -196,13 +211,13 @@ export default function Queues() {
         countText={text ? t('queues.matches', { n: found.length }) : ''}
         onText={setText}
       />
+      {narrow && <SortBy by={by} onChange={set} />}
+      <SavedMenu kind="queues" label={t('saved.filters')} value={params.size > 0 ? params.toString() : undefined} onUse={(s) => setParams(s, { replace: true })} />
       <div className="causes" role="group" aria-label={t('queues.quick')}>
         {quick.map(({ word, n }) => (
           <button key={word} type="button" aria-pressed={text === word} onClick={() => setText(text === word ? '' : word)}>{word} {f.count(n)}</button>
         ))}
       </div>
-      {narrow && <SortBy by={by} onChange={set} />}
-      <SavedMenu kind="queues" label={t('saved.filters')} value={params.size > 0 ? params.toString() : undefined} onUse={(s) => setParams(s, { replace: true })} />
     </div>
   );
   const pagination = (
@@ -253,10 +268,11 @@ export default function Queues() {
           empty={empty}
           cardsPerRow={[{ cards: 1 }]}
           cardDefinition={{
-            header: (r) => <To path={`/queues/${r.queue.id}`}>{r.queue.name}</To>,
+            header: (r) => <To path={`/queues/${r.queue.id}`}>{displayName(r.queue)}</To>,
             sections: [
-              { id: 'state', content: (r) => <HealthMark health={r.health} /> },
-              ...(['waiting', 'oldest', 'dead', 'type'] as const).map((c) => ({ id: c, header: t(`queues.${c}`), content: cells[c], width: 50 })),
+              { id: 'state', content: cells.state, width: 50 },
+              { id: 'type', content: cells.type, width: 50 },
+              ...(['waiting', 'delayed', 'oldest', 'dead'] as const).map((c) => ({ id: c, header: t(`queues.${c}`), content: cells[c], width: 50 })),
             ],
           }}
         />
@@ -283,12 +299,12 @@ export default function Queues() {
           pagination={pagination}
           preferences={settings}
           empty={empty}
-          footer={latest.error ? <Box color="text-body-secondary">{t('state.partial')}</Box> : undefined}
+          footer={latest.error || health.answer.error ? <Box color="text-body-secondary">{t('state.partial')}</Box> : undefined}
         />
       )}
 
       {importing && <ImportDefinitions onClose={() => setImporting(false)} />}
-      {deleting && <DeleteQueues rows={deleting} onClose={() => { setDeleting(null); setSelected([]); }} />}
+      {deleting && <DeleteQueues queues={deleting.map((r) => r.queue)} onClose={() => { setDeleting(null); setSelected([]); }} />}
     </>
   );
 }

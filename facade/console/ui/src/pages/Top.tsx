@@ -18,20 +18,21 @@ export default function Top({ rows }: { rows: Row[] }) {
   const project = useProject();
   const { span, picker, zoom } = useRange();
   const found = useQuery({ ...showRange(project, { metrics: ['available_messages'], ...span }), refetchInterval: renewal(span, live) });
-  const top = JSON.stringify([...rows].sort((a, b) => (b.figures?.available ?? -1) - (a.figures?.available ?? -1)).slice(0, 5).map((r) => [r.queue.id, r.queue.name]));
+  const top = JSON.stringify([...rows].sort((a, b) => (b.groups[0]?.available_messages ?? -1) - (a.groups[0]?.available_messages ?? -1)).slice(0, 5).map((r) => [r.queue.id, r.queue.name]));
   const lines = useMemo(() => {
     const at = times(found.data).length;
     return (JSON.parse(top) as [string, string][]).flatMap(([id, name], i): Line[] => {
       const own = found.data && { ...found.data, series: found.data.series.filter((s) => s.queue_id === id) };
-      const values = total(own, 'available_messages');
+      const values = total(own, 'available_messages', true);
       return values.length === at && at > 0 ? [{ name, values, color: ((i % 4) + 1) as 1 | 2 | 3 | 4, ...(i === 4 ? { dash: true } : {}) }] : [];
     });
   }, [found.data, top]);
+  const current = lines.map((line) => ({ ...line, now: span.to === undefined ? rows.find((r) => r.queue.name === line.name)?.groups[0]?.available_messages : undefined }));
   const at = useMemo(() => times(found.data), [found.data]);
   return (
     <div>
       {picker}
-      <TimeChart title={t('overview.top')} unit="whole" times={at} lines={lines} write={f.short} loading={found.isPending} height={260} onZoom={zoom} />
+      <TimeChart title={t('overview.top')} unit="whole" times={at} lines={current} write={f.short} loading={found.isPending} height={260} onZoom={zoom} />
     </div>
   );
 }

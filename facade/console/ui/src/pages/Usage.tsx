@@ -12,7 +12,6 @@ import { useT } from '../i18n';
 import { useLive } from '../live/live';
 import { Empty, Failure, Skeleton } from '../parts/states';
 import { Num, To } from '../parts/text';
-import { rows } from './queues';
 
 export default function Usage() {
   const t = useT();
@@ -25,7 +24,7 @@ export default function Usage() {
   const projects = useQuery({ ...listProjects(), enabled: operator });
   const limit = quota.data?.quotas.resources.find((r) => r.type === 'queue');
   const bytes = projects.data?.find((p) => p.id === project.id)?.limits.stored_bytes;
-  const list = rows(queues.data?.queues ?? [], latest.data, []).sort((a, b) => (b.figures?.stored ?? -1) - (a.figures?.stored ?? -1));
+  const list = (queues.data?.queues ?? []).map((queue) => ({ queue, figures: latest.data?.get(queue.id) })).sort((a, b) => (b.figures?.stored ?? -1) - (a.figures?.stored ?? -1));
   const stored = list.reduce<number | null>((n, r) => (r.figures?.stored == null ? n : (n ?? 0) + r.figures.stored), list.length === 0 ? 0 : null);
   const bar = (label: string, used: number, most: number, write: (n: number) => string) => (
     <div className="used">

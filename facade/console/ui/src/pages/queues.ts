@@ -1,41 +1,46 @@
-import type { Latest, QueueFigures } from '../api/figures';
-import { judge, type Health } from '../api/health';
+import type { Latest, Sampled } from '../api/figures';
+import { needsAttention, severity, type QueueHealth } from '../api/health';
 import type { Alarm, Queue } from '../api/types';
 
-export interface Row {
+export interface Row extends QueueHealth {
   queue: Queue;
-  figures: QueueFigures | null;
-  health: Health;
+  figures: Sampled | null;
+  /** Firing alarms, each with its group unless it applies to the whole queue. */
+  alarms: { name: string; group: string | null }[];
   /** Each as key=value. */
   tags: string[];
 }
 
-export function rows(queues: Queue[], latest: Latest | undefined, alarms: Alarm[], tags?: Map<string, string[]>): Row[] {
-  return queues.map((queue) => {
-    const figures = latest?.queues.get(queue.id) ?? null;
-    return { queue, figures, health: judge(queue, figures, alarms), tags: tags?.get(queue.id) ?? [] };
-  });
+export function rows(queues: Queue[], healthOf: (queue: Queue) => QueueHealth, latest?: Latest, alarms: Alarm[] = [], tags?: Map<string, string[]>): Row[] {
+  const all = new Map(queues.map((queue): [string, Row] => [queue.id, { ...healthOf(queue), queue, figures: latest?.get(queue.id) ?? null, alarms: [], tags: tags?.get(queue.id) ?? [] }]));
+  for (const { name, status, targets } of alarms) {
+    if (status !== 'firing') continue;
+    for (const x of targets) if (x.status === 'firing') all.get(x.queue_id)?.alarms.push({ name, group: x.group_id ?? null });
+  }
+  return [...all.values()];
 }
 
-export const columns = ['name', 'state', 'messages', 'waiting', 'inflight', 'oldest', 'sent', 'settled', 'dead', 'type', 'groups', 'stored', 'created', 'description', 'id'] as const;
+export const columns = ['name', 'state', 'messages', 'waiting', 'inflight', 'delayed', 'oldest', 'sent', 'settled', 'dead', 'type', 'groups', 'stored', 'created', 'description', 'id'] as const;
 export type Column = (typeof columns)[number];
-export const usual: Column[] = ['name', 'state', 'waiting', 'oldest', 'sent', 'settled', 'dead', 'type'];
+export const usual: Column[] = ['name', 'state', 'waiting', 'delayed', 'oldest', 'sent', 'settled', 'dead'];
 
-const severity: Health[] = ['alarm', 'expiring', 'stuck', 'dead', 'unattended', 'behind', 'unknown', 'idle', 'ok'];
+/** A firing alarm ranks a queue just below those with a problem of their own. */
+const rank = (r: Row) => (r.alarms.length > 0 && !needsAttention(r.health) ? severity.unknown - 0.5 : severity[r.health]);
 
 /** value is what a column is sorted by. */
 export function value(r: Row, c: Column): string | number {
   const n = (v: number | null | undefined) => v ?? -1;
   switch (c) {
     case 'name': return r.queue.name.toLowerCase();
-    case 'state': return severity.indexOf(r.health);
+    case 'state': return rank(r);
     case 'messages': return r.queue.produced_messages;
-    case 'waiting': return n(r.figures?.available);
-    case 'inflight': return n(r.figures?.inFlight);
-    case 'oldest': return n(r.figures?.oldest);
+    case 'waiting': return n(r.groups[0]?.ready_messages);
+    case 'inflight': return n(r.groups[0]?.in_flight_messages);
+    case 'delayed': return n(r.delayed);
+    case 'oldest': return n(r.groups[0]?.oldest);
     case 'sent': return n(r.figures?.sent);
     case 'settled': return n(r.figures?.settled);
-    case 'dead': return n(r.figures?.dead);
+    case 'dead': return n(r.dead);
     case 'type': return r.queue.queue_mode;
     case 'groups': return r.queue.group_count;
     case 'stored': return n(r.figures?.stored);
@@ -56,7 +61,7 @@ export function sorted(list: Row[], by: Column, down: boolean): Row[] {
 
 /** troubleFirst is the usual order: what is wrong, then where most waits, then the newest. */
 export function troubleFirst(list: Row[]): Row[] {
-  return [...list].sort((a, b) => severity.indexOf(a.health) - severity.indexOf(b.health) || (b.figures?.available ?? 0) - (a.figures?.available ?? 0) || b.queue.created - a.queue.created);
+  return [...list].sort((a, b) => rank(a) - rank(b) || (b.groups[0]?.ready_messages ?? 0) - (a.groups[0]?.ready_messages ?? 0) || b.queue.created - a.queue.created);
 }
 
 const mostTags = 6;

@@ -15,11 +15,12 @@ import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { firings, round, worst } from '../lib/alarm';
+import { useLive } from '../live/live';
 import { metricName } from './alarms';
 import { Dialog } from './dialog';
 import { Threshold } from './threshold';
 
-const metrics = ['available_messages', 'oldest_message_age', 'dead_avail_messages', 'in_flight_messages', 'time_to_drain', 'stuck_for', 'growing_without_consumer', 'queued_messages', 'stored_bytes'];
+const metrics = ['available_messages', 'oldest_message_age', 'dead_avail_messages', 'in_flight_messages', 'time_to_drain', 'stuck_for', 'blocked_for', 'growing_for', 'growing_without_consumer', 'queued_messages', 'stored_bytes'];
 /** These are measured of a queue, and the others of each group. */
 const ofQueues = ['queued_messages', 'stored_bytes'];
 const day = 86_400;
@@ -56,12 +57,16 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
 
   const grouped = where !== '' && !ofQueues.includes(metric);
   const groups = useQuery({ ...listGroups(project, where), enabled: grouped });
-  const range = useQuery(showRange(project, { metrics: [metric], seconds: day, points: where ? 1440 : 180, ...(where ? { queue: where } : {}), ...(grouped && group ? { group } : {}) }));
+  const scope = { metrics: [metric], ...(where ? { queue: where } : {}), ...(grouped && group ? { group } : {}) };
+  const range = useQuery(showRange(project, { ...scope, seconds: day, points: where ? 1440 : 180 }));
+  // The day's points are minutes apart, so the present needs a finer range of its own.
+  const tail = useQuery({ ...showRange(project, { ...scope, seconds: Math.min(day, Math.max(0, Math.round(Number(seconds)) || 0)) + 120 }), refetchInterval: useLive().every(10_000) });
   const series = range.data?.series.filter((s) => s.metric === metric) ?? [];
-  const curve = worst(series, comparison);
+  const recent = tail.data?.series.filter((s) => s.metric === metric) ?? [];
+  const curve = [...worst(series, comparison), worst(recent, comparison).findLast((v) => v !== null) ?? null];
   const usual = range.isPending ? '' : String(round(Math.max(metric.endsWith('bytes') ? 1 << 30 : 10, ...curve.map((v) => (v ?? 0) * 1.5))));
   const threshold = typed ?? usual;
-  const show = (v: number) => (/_age$|^time_|^stuck_/.test(metric) ? f.duration(v) : metric.endsWith('bytes') ? f.bytes(v) : f.count(v));
+  const show = (v: number) => (/_age$|^time_|_for$/.test(metric) ? f.duration(v) : metric.endsWith('bytes') ? f.bytes(v) : f.count(v));
   const proposed = `${queues.data?.queues.find((q) => q.id === where)?.name ?? t('alarms.all')}: ${metricName(t, metric)} ${comparison} ${show(Number(threshold))}`;
   const name = named ?? (proposed.length > 64 ? proposed.slice(0, 63) + '…' : proposed);
 
@@ -93,7 +98,7 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const rule = { comparison, threshold: body.threshold, hold: body.for_seconds ?? 0, resolve: body.resolve_threshold ?? null, calm: body.resolve_for_seconds ?? 0 };
   const fired = series.map((s) => firings(s.points, rule));
   const times = fired.reduce((n, s) => n + s.times, 0);
-  const now = fired.some((s) => s.now);
+  const now = recent.filter((s) => firings(s.points, rule).now).length;
   const places = [{ value: '', label: t('alarms.all') }, ...(queues.data?.queues ?? []).map((q) => ({ value: q.id, label: q.name }))];
   const groupOptions = [{ value: '', label: t('alarms.allgroups') }, ...(groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }))];
   return (
@@ -125,9 +130,13 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
       {curve.some((v) => v !== null) ? (
         <>
           <Threshold values={curve} threshold={Number(threshold)} write={show} onChange={(n) => setThreshold(String(n))} />
-          {number(threshold) && <StatusIndicator type={now ? 'warning' : 'info'}>{t('alarms.wouldhave', { n: times, now: now ? 'yes' : 'no' })}</StatusIndicator>}
+          {number(threshold) && tail.isSuccess && (
+            <StatusIndicator type={now > 0 ? 'warning' : 'info'}>
+              {now > 0 ? t(ofQueues.includes(metric) ? 'alarms.nowqueues' : 'alarms.nowgroups', { n: now }) : t('alarms.wouldhave', { n: times })}
+            </StatusIndicator>
+          )}
         </>
-      ) : <Box color="text-body-secondary">{t(range.isPending ? 'state.loading' : 'alarms.nodata')}</Box>}
+      ) : <Box color="text-body-secondary">{t(range.isPending ? 'state.loading' : range.isError ? 'state.failed' : 'alarms.nodata')}</Box>}
       <FormField label={<>{t('alarms.webhook')} <i>– {t('create.optional')}</i></>} constraintText={t('alarms.webhookhint')}>
         <Input type="url" value={url} placeholder="https://hooks.example.org/dms" onChange={(e) => setURL(e.detail.value)} />
       </FormField>

@@ -8,6 +8,7 @@ import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
 import { useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
+import { documentOf, readable } from '../lib/content';
 import { asText, encoded, isBase64, unwrap } from '../lib/decode';
 import { hexRows } from '../lib/hex';
 import { blocks } from '../lib/blocks';
@@ -15,7 +16,7 @@ import { isKept } from '../lib/protobuf/kept';
 import { pretty } from '../lib/rawjson';
 import { Skeleton } from './states';
 import { Tree } from './tree';
-import { Visible } from './text';
+import { Line, Visible } from './text';
 
 const Protobuf = lazy(() => import('./protobuf'));
 
@@ -41,6 +42,11 @@ export function Text({ text, label }: { text: string; label: string }) {
       )}
     </SpaceBetween>
   );
+}
+
+/** BodyLine is the start of a body, for a table cell. */
+export function BodyLine({ body }: { body: string }) {
+  return <Line text={useMemo(() => readable(body, false), [body])} />;
 }
 
 export function Hex({ text }: { text: string }) {
@@ -95,13 +101,13 @@ export function Body({ body, queue, extra = [] }: { body: string; queue: string;
   const t = useT();
   const [tab, setTab] = useState('body');
   const [way, setWay] = useState('pretty');
-  const shaped = useMemo(() => (way === 'pretty' ? pretty(body) : ''), [way, body]);
+  const shaped = useMemo(() => (way === 'pretty' ? readable(body) : ''), [way, body]);
   const ways = ['pretty', 'tree', 'raw', ...(encoded(body) || (isBase64(body) && isKept(queue)) ? ['decoded'] : []), 'hex'] as const;
   const shown = (
     <SpaceBetween size="xs">
       <SegmentedControl label={t('viewer.way')} selectedId={way} options={ways.map((id) => ({ id, text: t(`viewer.${id}` as Key) }))} onChange={(e) => setWay(e.detail.selectedId)} />
       {way === 'pretty' && <Text text={shaped} label={t('viewer.pretty')} />}
-      {way === 'tree' && <Tree text={body} />}
+      {way === 'tree' && <Tree text={documentOf(body) ?? body} />}
       {way === 'raw' && <Text text={body} label={t('viewer.raw')} />}
       {way === 'decoded' && <InBase64 body={body} queue={queue} />}
       {way === 'hex' && <Hex text={body} />}

@@ -190,7 +190,7 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, hei
       fitHeight
       header={
         <Header
-          variant="h3"
+          variant="h2"
           actions={
             known && (
               <SpaceBetween direction="horizontal" size="xxs">

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
-import { rates } from '../api/figures';
-import { neverDrained } from '../api/health';
-import { listAlarms, showLatest, showRange } from '../api/queries';
+import { neverDrained, rates } from '../api/figures';
+import type { GroupHealth, QueueHealth } from '../api/health';
+import { listAlarms, showRange } from '../api/queries';
 import { times, total, type Values } from '../api/series';
 import type { Alarm, Queue, Series } from '../api/types';
 import { useWho } from '../app/session';
@@ -23,11 +23,12 @@ function alarmRules(alarms: Alarm[] | undefined, metric: string, queue: string, 
 
 interface Props {
   queue: Queue;
+  health: QueueHealth;
   group?: string;
 }
 
 /** Charts are those of a queue, or of one of its groups. */
-export function Charts({ queue, group }: Props) {
+export function Charts({ queue, health, group }: Props) {
   const t = useT();
   const f = useFormat();
   const { can, project } = useWho();
@@ -39,15 +40,14 @@ export function Charts({ queue, group }: Props) {
   const groups = useQuery({ ...showRange(project.id, { ...where, metrics: ['available_messages', 'in_flight_messages', 'oldest_message_age', 'time_to_drain', 'dead_avail_messages', 'delivered_messages', 'consumed_messages', 'failed_messages'] }), ...again });
   const own = useQuery({ ...showRange(project.id, { queue: queue.id, ...span, metrics: ['produced_messages', 'stored_bytes'] }), ...again });
   const alarms = useQuery(listAlarms(project.id));
-  const latest = useQuery({ ...showLatest(project.id, queue.id), enabled: span.to === undefined });
 
   const g = groups.data;
   const q = own.data;
   const rate = (s: Series) => rates(s.points);
   const lines = useMemo(
     () => ({
-      waiting: total(g, 'available_messages'),
-      flying: total(g, 'in_flight_messages'),
+      waiting: total(g, 'available_messages', true),
+      flying: total(g, 'in_flight_messages', true),
       oldest: total(g, 'oldest_message_age', true),
       drain: total(g, 'time_to_drain', true),
       dead: total(g, 'dead_avail_messages'),
@@ -68,24 +68,24 @@ export function Charts({ queue, group }: Props) {
   const retention = queue.reservation * 60;
   const common = { times: at, loading: groups.isPending, onZoom: zoom };
   const on = (metric: string) => (can('manage') ? { onAlarm: () => setAlarm(metric) } : {});
-  // At the end of a range that goes on, the legend has what the tiles above have.
-  const figures = span.to === undefined ? latest.data?.queues.get(queue.id) : undefined;
-  const now = group ? figures?.groups.get(group) : figures;
+  // At the live end of a range, the legend shows current values.
+  const current = span.to === undefined ? health.groups.filter((x) => !group || x.id === group) : [];
+  const now = (pick: (x: GroupHealth) => number) => (current.length > 0 ? Math.max(...current.map(pick)) : undefined);
   if (groups.error && !g) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   return (
     <>
       {picker}
       <div className="charts">
-        <TimeChart {...common} {...on('available_messages')} title={t('chart.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={[{ name: t('chart.waiting'), values: fit(lines.waiting), now: now?.available, fill: true }, { name: t('chart.inflight'), values: fit(lines.flying), now: now?.inFlight, dash: true }]} />
+        <TimeChart {...common} {...on('available_messages')} title={t('chart.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={[{ name: t('chart.waiting'), values: fit(lines.waiting), now: now((x) => x.available_messages), fill: true }, { name: t('chart.inflight'), values: fit(lines.flying), now: now((x) => x.in_flight_messages), dash: true }]} />
         <TimeChart {...common} title={t('chart.throughput')} write={f.short} lines={[
           ...(group ? [] : [{ name: t('chart.sent'), values: fit(lines.sent), color: 2 as const }]),
           { name: t('chart.delivered'), values: fit(lines.delivered), color: 1 as const },
           { name: t('chart.consumed'), values: fit(lines.consumed), color: 3 as const },
           { name: t('chart.failed'), values: fit(lines.failed), color: 4 as const, dash: true },
         ]} />
-        <TimeChart {...common} {...on('oldest_message_age')} title={t('chart.age')} unit="seconds" write={f.duration} rules={[...rules('oldest_message_age'), ...(lines.oldest.some((v) => v !== null && v > retention * 0.4) ? [{ name: t('chart.retention'), at: retention }] : [])]} lines={[{ name: t('chart.oldest'), values: fit(lines.oldest), now: now?.oldest, fill: true }]} />
-        <TimeChart {...common} {...on('dead_avail_messages')} title={t('chart.dead')} unit="whole" write={f.short} rules={rules('dead_avail_messages')} lines={[{ name: t('chart.dead'), values: fit(lines.dead), now: now?.dead, color: 4, fill: true }]} />
-        <TimeChart {...common} {...on('time_to_drain')} title={t('chart.drain')} unit="seconds" note={growing ? t('groups.growing') : undefined} write={(v) => ((v ?? 0) >= neverDrained ? t('groups.growing') : f.duration(v))} lines={[{ name: t('chart.drain'), values: drain.map((v) => (v !== null && v >= neverDrained ? null : v)), said: drain, now: now?.drain, color: 3 }]} />
+        <TimeChart {...common} {...on('oldest_message_age')} title={t('chart.age')} unit="seconds" write={f.duration} rules={[...rules('oldest_message_age'), ...(lines.oldest.some((v) => v !== null && v > retention * 0.4) ? [{ name: t('chart.retention'), at: retention }] : [])]} lines={[{ name: t('chart.oldest'), values: fit(lines.oldest), now: now((x) => x.oldest ?? 0), fill: true }]} />
+        <TimeChart {...common} {...on('dead_avail_messages')} title={t('chart.dead')} unit="whole" write={f.short} rules={rules('dead_avail_messages')} lines={[{ name: t('chart.dead'), values: fit(lines.dead), now: current.length > 0 ? current.reduce((n, x) => n + x.dead_letters, 0) : undefined, color: 4, fill: true }]} />
+        <TimeChart {...common} {...on('time_to_drain')} title={t('chart.drain')} unit="seconds" note={growing ? t('groups.growing') : undefined} write={(v) => ((v ?? 0) >= neverDrained ? t('groups.growing') : f.duration(v))} lines={[{ name: t('chart.drain'), values: drain.map((v) => (v !== null && v >= neverDrained ? null : v)), said: drain, color: 3 }]} />
         {!group && <TimeChart {...common} {...on('stored_bytes')} title={t('chart.stored')} unit="bytes" write={f.bytes} lines={[{ name: t('chart.stored'), values: fit(lines.stored), color: 2, fill: true }]} />}
       </div>
       {alarm && (

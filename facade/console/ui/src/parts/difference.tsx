@@ -7,8 +7,8 @@ import { history } from '../api/messages';
 import type { Message } from '../api/types';
 import { useProject } from '../app/session';
 import { useT } from '../i18n';
+import { readable } from '../lib/content';
 import { diff, type Difference as Part } from '../lib/diff';
-import { pretty } from '../lib/rawjson';
 import { Failure, Skeleton } from './states';
 import { Visible } from './text';
 
@@ -22,7 +22,7 @@ export function Difference({ queue, message }: { queue: string; message: Message
   const other = Number(text);
   const valid = Number.isInteger(other) && other >= 1;
   const found = useQuery({ queryKey: ['message', project, queue, other], queryFn: ({ signal }) => history(project, queue, other, { signal }), enabled: valid, retry: false });
-  const parts = useMemo(() => (found.data ? diff(pretty(found.data.message.body), pretty(message.body)) : []), [found.data, message.body]);
+  const parts = useMemo(() => (found.data ? diff(readable(found.data.message.body), readable(message.body)) : []), [found.data, message.body]);
   return (
     <SpaceBetween size="s">
       <FormField label={t('viewer.compare')}>

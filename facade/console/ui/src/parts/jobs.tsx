@@ -33,6 +33,7 @@ export function Jobs({ queue }: { queue?: string }) {
     if (before.current === moved) return;
     before.current = moved;
     void client.invalidateQueries({ queryKey: ['groups'] });
+    void client.invalidateQueries({ queryKey: ['peek'] });
   }, [moved, client]);
   if (shown.length === 0) return null;
   const cancel = async (j: Job) => {

@@ -3,7 +3,8 @@ import { ApiError } from '../api/http';
 import { useWho, type Permission } from '../app/session';
 import { sentence } from '../app/words';
 import { useT, type Key } from '../i18n';
-import { Alert, Button, SpaceBetween } from '../plain';
+import { useFresh, type Answer } from '../live/health';
+import { Alert, Button, SpaceBetween, StatusIndicator } from '../plain';
 import { Copy } from './copy';
 
 /** Skeleton stands where something is being loaded. */
@@ -79,18 +80,24 @@ export function Needs({ permission, header, children }: { permission: Permission
 interface EmptyProps {
   title: string;
   text?: string;
-  good?: boolean;
   children?: ReactNode;
 }
 
-export function Empty({ title, text, good, children }: EmptyProps) {
+export function Empty({ title, text, children }: EmptyProps) {
   return (
     <div className="empty">
-      <strong className={good ? 'good' : undefined}>{title}</strong>
+      <strong>{title}</strong>
       {text && <div className="muted">{text}</div>}
       {children}
     </div>
   );
+}
+
+/** AllClear reports the absence of problems, but only from fresh, successful and complete answers. */
+export function AllClear({ answers, complete = true, title }: { answers: Answer[]; complete?: boolean; title: string }) {
+  const t = useT();
+  const clear = useFresh(answers) && complete;
+  return <div className="empty"><StatusIndicator type={clear ? 'success' : 'unknown'}>{clear ? title : t('state.notcurrent')}</StatusIndicator></div>;
 }
 
 interface CrashProps {

@@ -6,10 +6,10 @@ export interface Tile {
   alert?: boolean;
 }
 
-/** Tiles are figures that are seen at once. */
-export function Tiles({ items }: { items: Tile[] }) {
+/** Tiles are figures that are seen at once. Inline, they take a single line. */
+export function Tiles({ items, inline }: { items: Tile[]; inline?: boolean }) {
   return (
-    <dl className="tiles">
+    <dl className={inline ? 'tiles-inline' : 'tiles'}>
       {items.map((x) => (
         <div key={x.label} className={x.alert ? 'tile alert' : 'tile'}>
           <dt>{x.label}</dt>

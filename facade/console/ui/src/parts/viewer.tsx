@@ -6,35 +6,41 @@ import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/c
 import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useMemo, type ReactNode } from 'react';
+import { useNavigate } from 'react-router';
 import { history, lookRequest } from '../api/messages';
-import type { Message } from '../api/types';
+import type { Message, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { Panel } from '../app/panel';
 import { usePreferences } from '../app/preferences';
-import { useProject } from '../app/session';
+import { useProject, useWho } from '../app/session';
 import { typing } from '../app/shortcuts';
 import { useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
 import { curl } from '../lib/code';
+import { attributesOf, textOf } from '../lib/content';
 import { download } from '../lib/export';
-import { Body, Text } from './body';
+import { hasTextBodies } from '../lib/queuekind';
+import { Body } from './body';
 import { AsCode } from './code';
 import { Copy } from './copy';
 import { Difference } from './difference';
+import { SettleActions } from './settle';
 import { Failure, Skeleton } from './states';
 import { Time, To, Visible } from './text';
 
 const looks: Record<string, StatusIndicatorProps.Type> = { waiting: 'pending', in_flight: 'in-progress', delivered: 'in-progress', acked: 'success', skipped: 'stopped', dead: 'error', not_selected: 'stopped' };
+
+const unsettled = ['waiting', 'in_flight', 'delivered'];
 
 export function MessageState({ state }: { state: string }) {
   const t = useT();
   return <StatusIndicator type={looks[state] ?? 'info'}>{t(`state.${state}` as Key)}</StatusIndicator>;
 }
 
-function Groups({ queue, sequence }: { queue: string; sequence: number }) {
+function Groups({ queue, sequence }: { queue: Queue; sequence: number }) {
   const t = useT();
   const project = useProject();
-  const found = useQuery({ queryKey: ['message', project, queue, sequence], queryFn: ({ signal }) => history(project, queue, sequence, { signal }) });
+  const found = useQuery({ queryKey: ['message', project, queue.id, sequence], queryFn: ({ signal }) => history(project, queue.id, sequence, { signal }) });
   if (found.error) return <Failure error={found.error} retry={() => void found.refetch()} />;
   if (!found.data) return <Skeleton />;
   return (
@@ -48,37 +54,58 @@ function Groups({ queue, sequence }: { queue: string; sequence: number }) {
         { id: 'state', header: t('viewer.state'), cell: (g) => <MessageState state={g.state} /> },
         { id: 'until', header: t('viewer.until'), cell: (g) => <Time at={g.leased_until} /> },
         { id: 'failures', header: t('viewer.failures'), cell: (g) => g.failures },
-        { id: 'reason', header: t('viewer.reason'), cell: (g) => (g.dead ? <Visible text={g.dead.reason} /> : '–') },
+        { id: 'reason', header: t('viewer.reason'), cell: (g) => <Visible text={g.dead?.reason || g.last_error || '–'} /> },
+        { id: 'actions', header: t('alarms.actions'), cell: (g) => unsettled.includes(g.state) && <SettleActions queue={queue} group={{ id: g.group_id, name: g.name }} sequence={sequence} inline /> },
       ]}
       empty={t('groups.none')}
     />
   );
 }
 
+function Attributes({ json }: { json: string | undefined }) {
+  const t = useT();
+  return (
+    <Table
+      variant="embedded"
+      wrapLines
+      items={attributesOf(json)}
+      ariaLabels={{ tableLabel: t('viewer.attributes') }}
+      columnDefinitions={[
+        { id: 'name', header: t('send.attrname'), cell: (a) => <Visible text={a.name} />, isRowHeader: true },
+        { id: 'type', header: t('queues.type'), cell: (a) => <Visible text={a.type} /> },
+        { id: 'value', header: t('send.attrvalue'), cell: (a) => <span className="cell"><Visible text={a.value} /></span> },
+      ]}
+      empty={t('viewer.noattributes')}
+    />
+  );
+}
+
 interface Props {
-  queue: string;
+  queue: Queue;
   message: Message;
   /** Dead letters and delayed messages have a number of their own. */
   ownHistory: boolean;
   onStep?: (step: number) => void;
   onClose: () => void;
-  onAgain?: (m: Message) => void;
   /** What can be done with it, before everything else. */
   actions?: ReactNode;
 }
 
 /** Viewer shows one message in the panel beside the page. */
-export function Viewer({ queue, message, ownHistory, onStep, onClose, onAgain, actions }: Props) {
+export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }: Props) {
   const t = useT();
   const f = useFormat();
   const flash = useFlash();
+  const go = useNavigate();
+  const { can } = useWho();
+  const body = hasTextBodies(queue) ? textOf(message.body) : message.body;
   const { shortcuts } = usePreferences().preferences;
-  const request = useMemo(() => (ownHistory ? ({ method: 'GET', path: `/queues/${queue}/messages/${message.sequence}` } as const) : lookRequest(queue, { from_sequence: message.sequence, limit: 1 })), [ownHistory, queue, message.sequence]);
+  const request = useMemo(() => (ownHistory ? ({ method: 'GET', path: `/queues/${queue.id}/messages/${message.sequence}` } as const) : lookRequest(queue.id, { source: message.dead ? 'dead_letters' : 'delayed', from_sequence: message.sequence, limit: 1 })), [ownHistory, queue.id, message]);
   useEffect(() => {
     const down = (e: KeyboardEvent) => {
       if (typing(e) || e.ctrlKey || e.metaKey || e.altKey || (!shortcuts && e.key !== 'Escape')) return;
       if (e.key === 'y' || e.key === 'Y') {
-        void navigator.clipboard.writeText(e.key === 'y' ? message.body : curl(request)).then(
+        void navigator.clipboard.writeText(e.key === 'y' ? body : curl(request)).then(
           () => flash({ type: 'success', content: t('state.copied') }),
           () => flash({ type: 'error', content: t('state.copyfailed') }),
         );
@@ -88,25 +115,26 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, onAgain, a
     };
     document.addEventListener('keydown', down);
     return () => document.removeEventListener('keydown', down);
-  }, [onStep, onClose, message, request, flash, shortcuts, t]);
+  }, [onStep, onClose, body, request, flash, shortcuts, t]);
   const pairs = [
     { label: t('viewer.sent'), value: <Time at={message.sent} /> },
     { label: t('viewer.size'), value: f.bytes(message.size) },
     { label: t('viewer.id'), value: message.id ? <Copy variant="inline" text={message.id} label={t('viewer.id')} /> : '–' },
     { label: t('viewer.labels'), value: message.labels.length > 0 ? <SpaceBetween direction="horizontal" size="xxs">{message.labels.map((l) => <Badge key={l}>{l}</Badge>)}</SpaceBetween> : '–' },
+    ...(message.group_key ? [{ label: t('viewer.key'), value: <Visible text={message.group_key} /> }] : []),
     ...(message.due ? [{ label: t('viewer.due'), value: <Time at={message.due} /> }] : []),
     ...(message.state ? [{ label: t('viewer.state'), value: <MessageState state={message.state} /> }] : []),
     ...(message.dead
       ? [
           { label: t('viewer.failures'), value: String(message.dead.failures) },
           { label: t('viewer.died'), value: <Time at={message.dead.died} /> },
-          { label: t('viewer.source'), value: message.dead.source_sequence ? <To path={`/queues/${queue}?tab=messages&at=${message.dead.source_sequence}`}>{t('viewer.title', { n: f.count(message.dead.source_sequence) })}</To> : '–' },
+          { label: t('viewer.source'), value: message.dead.source_sequence ? <To path={`/queues/${queue.id}?tab=messages&at=${message.dead.source_sequence}`}>{t('viewer.title', { n: f.count(message.dead.source_sequence) })}</To> : '–' },
         ]
       : []),
   ];
   return (
     <Panel
-      header={t('viewer.title', { n: f.count(message.sequence) })}
+      header={t(message.dead ? 'dead.title' : 'viewer.title', { n: f.count(message.sequence) })}
       onClose={onClose}
       actions={
         <SpaceBetween direction="horizontal" size="xxs" alignItems="center">
@@ -119,22 +147,22 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, onAgain, a
         {message.dead?.reason && <pre className="reason" aria-label={t('viewer.reason')} tabIndex={0} role="region"><Visible text={message.dead.reason} /></pre>}
         <SpaceBetween direction="horizontal" size="xs" alignItems="center">
           {actions}
-          <Copy variant="button" text={message.body} label={t('viewer.copy')} />
-          <Button iconName="download" onClick={() => download(`message-${message.sequence}.json`, 'application/json', message.body)}>{t('viewer.download')}</Button>
-          {onAgain && <Button iconName="redo" onClick={() => onAgain(message)}>{t('viewer.again')}</Button>}
+          <Copy variant="button" text={body} label={t('viewer.copy')} />
+          <Button iconName="download" onClick={() => download(`message-${message.sequence}.json`, 'application/json', body)}>{t('viewer.download')}</Button>
+          {can('produce') && <Button iconName="redo" onClick={() => void go(`/queues/${queue.id}?tab=test`, { state: message })}>{t('viewer.again')}</Button>}
           <AsCode request={request} />
         </SpaceBetween>
         <Body
           key={message.sequence}
           body={message.body}
-          queue={queue}
+          queue={queue.id}
           extra={[
-            { id: 'attributes', label: t('viewer.attributes'), content: message.attributes ? <Text text={message.attributes} label={t('viewer.attributes')} /> : t('viewer.noattributes') },
-            ...(ownHistory ? [{ id: 'diff', label: t('viewer.diff'), content: <Difference queue={queue} message={message} /> }] : []),
+            { id: 'attributes', label: t('viewer.attributes'), content: <Attributes json={message.attributes} /> },
+            ...(ownHistory ? [{ id: 'diff', label: t('viewer.diff'), content: <Difference queue={queue.id} message={message} /> }] : []),
             { id: 'history', label: t('viewer.history'), content: ownHistory ? <Groups queue={queue} sequence={message.sequence} /> : t('viewer.nohistory') },
           ]}
         />
-        <KeyValuePairs columns={3} minColumnWidth={150} items={pairs} />
+        <KeyValuePairs columns={2} minColumnWidth={150} items={pairs} />
       </SpaceBetween>
     </Panel>
   );

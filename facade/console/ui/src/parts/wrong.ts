@@ -7,7 +7,7 @@ export function wrongName(t: T, name: string, most: number): string {
   if (!p) return '';
   if (p.kind === 'empty') return t('wrong.empty');
   if (p.kind === 'long') return t('wrong.long', { n: p.length, most });
-  const characters = p.characters.slice(0, 5).map((c) => (/\s/.test(c) ? t('wrong.space') : c)).join('  ');
+  const characters = p.characters.slice(0, 5).map((c) => (/\s/.test(c) ? t('wrong.space') : `"${c}"`)).join(', ');
   return p.better ? t('wrong.characters', { characters, better: p.better }) : t('wrong.only', { characters });
 }
 

@@ -49,7 +49,7 @@ export function SpaceBetween({ size, direction = 'vertical', alignItems, childre
 type Kind = 'success' | 'info' | 'warning' | 'error';
 
 /** StatusIndicator is a word with a mark, so that its colour is not all that tells. */
-export function StatusIndicator({ type, children }: { type: Kind | 'loading'; children: ReactNode }) {
+export function StatusIndicator({ type, children }: { type: Kind | 'loading' | 'unknown'; children: ReactNode }) {
   return (
     <span className={`status status-${type}`}>
       {type === 'loading' ? <span className="spinner" /> : <Icon name={type} />} <span>{children}</span>

@@ -18,11 +18,12 @@ import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { download } from '../../lib/export';
 import { behind, fullness, standing, toMove, verdict, type Standing } from '../../lib/verdict';
+import type { Answer } from '../../live/health';
 import { useLive } from '../../live/live';
 import { AsCode } from '../../parts/code';
 import { Copy } from '../../parts/copy';
 import { Dialog } from '../../parts/dialog';
-import { Empty, Failure, Needs, Skeleton } from '../../parts/states';
+import { AllClear, Failure, Needs, Skeleton } from '../../parts/states';
 import { Num, Time, To, Visible } from '../../parts/text';
 import { Tiles } from '../../parts/tiles';
 
@@ -95,7 +96,7 @@ function Health() {
         ]}
       />
       <Nodes cluster={c} />
-      <Findings nodes={c.nodes} />
+      <Findings nodes={c.nodes} answer={found} complete={c.silent_members.length === 0} />
     </SpaceBetween>
   );
 }
@@ -173,7 +174,7 @@ function Remove({ name, onClose }: { name: string; onClose: () => void }) {
 const states: Record<ClusterNode['findings'][number]['state'], StatusIndicatorProps.Type> = { found: 'warning', repairing: 'in-progress', repaired: 'success', failed: 'error' };
 
 /** Findings lists replicas that were not what the others are. */
-export function Findings({ nodes }: { nodes: ClusterNode[] }) {
+export function Findings({ nodes, answer, complete = true }: { nodes: ClusterNode[]; answer: Answer; complete?: boolean }) {
   const t = useT();
   const { preferences } = usePreferences();
   const list = nodes.flatMap((n) => n.findings).sort((a, b) => (a.at < b.at ? 1 : -1));
@@ -193,7 +194,7 @@ export function Findings({ nodes }: { nodes: ClusterNode[] }) {
         { id: 'stream', header: t('cluster.stream'), cell: (x) => <span className="cell">{x.stream}</span> },
         { id: 'what', header: t('cluster.what'), minWidth: 200, cell: (x) => <span lang="en"><Visible text={x.what} /></span> },
       ]}
-      empty={<Empty good title={`✓ ${t('cluster.nofindings')}`} />}
+      empty={<AllClear answers={[answer]} complete={complete} title={t('cluster.nofindings')} />}
     />
   );
 }

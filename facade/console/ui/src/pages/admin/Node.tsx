@@ -97,7 +97,7 @@ function One({ name }: { name: string }) {
           { id: 'restarts', header: t('cluster.restarts'), cell: (m) => <Num bad={m.restarts > 0}>{f.count(m.restarts)}</Num> },
         ]}
       />
-      <Findings nodes={[node]} />
+      <Findings nodes={[node]} answer={found} />
     </SpaceBetween>
   );
 }

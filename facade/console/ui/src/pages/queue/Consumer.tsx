@@ -10,19 +10,20 @@ import Select from '@cloudscape-design/components/select';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQuery } from '@tanstack/react-query';
-import { useEffect, useState } from 'react';
-import { ackRequest, consumeRequest } from '../../api/messages';
+import { useEffect, useMemo, useState } from 'react';
+import { ackRequest, consumeRequest, type AckStatus } from '../../api/messages';
 import { listGroups } from '../../api/queries';
 import { useProject } from '../../app/session';
 import { sentence, useFormat } from '../../app/words';
 import { useT } from '../../i18n';
+import { readable, textOf } from '../../lib/content';
 import { ndjson, download } from '../../lib/export';
 import { percentile } from '../../lib/percentile';
 import { oneLine } from '../../lib/visible';
 import { Body } from '../../parts/body';
 import { AsCode } from '../../parts/code';
 import { Failure } from '../../parts/states';
-import { To, Visible } from '../../parts/text';
+import { Time, To, Visible } from '../../parts/text';
 import { useConsuming, type AckMode, type Taken } from './consuming';
 import type { TabProps } from './Queue';
 
@@ -39,7 +40,7 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
   const [number, setNumber] = useState('5');
   const [interval, setIntervalSeconds] = useState(3);
   const [ackWait, setAckWait] = useState('30');
-  const [mode, setMode] = useState<AckMode>('auto');
+  const [mode, setMode] = useState<AckMode>('hand');
   const [now, setNow] = useState(Date.now);
   const moving = run.running || run.rows.some((r) => r.fate === 'held');
   const { lapse } = run;
@@ -53,7 +54,7 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
     return () => clearInterval(timer);
   }, [moving, lapse]);
 
-  const options = (groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name, description: `${t('groups.available')}: ${f.count(g.available_messages)}` }));
+  const options = (groups.data?.groups ?? []).filter((g) => !g.target).map((g) => ({ value: g.id, label: g.name, description: `${t('chart.backlog')}: ${f.count(g.available_messages)}` }));
   const group = options.some((o) => o.value === chosen) ? chosen : (options[0]?.value ?? '');
   const count = Number(number);
   const wait = Number(ackWait);
@@ -66,43 +67,49 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
   const left = run.next === null ? 0 : Math.max(0, Math.ceil((run.next - now) / 1000));
   return (
     <SpaceBetween size="m">
-      <Container header={<Header variant="h2" actions={<AsCode request={request} />} description={t('consume.lead')}>{t('consume.title')}</Header>}>
+      <Container header={<Header variant="h2" actions={<AsCode request={request} />} description={t(mode === 'auto' ? 'consume.autolead' : 'consume.lead')}>{t('consume.title')}</Header>}>
         {groups.data && options.length === 0 ? (
-          <Alert type="info" action={<To path={`/queues/${queue.id}?tab=groups`}>{t('groups.create')}</To>}>{t('consume.nogroups')}</Alert>
+          <Alert type="info" action={<To path={`/queues/${queue.id}?tab=groups`}>{t('groups.create')}</To>}>{t(groups.data.groups.length > 0 ? 'target.noconsumer' : 'consume.nogroups')}</Alert>
         ) : (
-          <form onSubmit={(e) => (e.preventDefault(), ready && void run.start({ group, dead, number: count, interval, ackWait: wait, mode }))}>
+          <form onSubmit={(e) => (e.preventDefault(), ready && !moving && void run.start({ group, dead, number: count, interval, ackWait: wait, mode }))}>
             <SpaceBetween size="m">
-              <FormField label={t('consume.group')} stretch>
-                <Select selectedOption={options.find((o) => o.value === group) ?? null} options={options} onChange={(e) => setGroup(e.detail.selectedOption.value ?? '')} statusType={groups.isPending ? 'loading' : 'finished'} />
-              </FormField>
-              <FormField label={t('consume.kind')} stretch>
-                <SegmentedControl label={t('consume.kind')} selectedId={kind} onChange={(e) => setKind(e.detail.selectedId)} options={[{ id: 'normal', text: t('consume.normal') }, { id: 'dead', text: t('consume.dead'), disabled: queue.redrive_policy === 'disable' }]} />
-              </FormField>
               <div className="pair">
+                <FormField label={t('consume.group')} stretch>
+                  <Select selectedOption={options.find((o) => o.value === group) ?? null} options={options} onChange={(e) => setGroup(e.detail.selectedOption.value ?? '')} statusType={groups.isPending ? 'loading' : 'finished'} />
+                </FormField>
                 <FormField label={t('consume.number')}>
                   <Input type="number" inputMode="numeric" value={number} onChange={(e) => setNumber(e.detail.value)} />
                 </FormField>
-                <FormField label={t('consume.interval')}>
-                  <Select selectedOption={{ value: String(interval), label: t('consume.seconds', { n: interval }) }} options={intervals.map((n) => ({ value: String(n), label: t('consume.seconds', { n }) }))} onChange={(e) => setIntervalSeconds(Number(e.detail.selectedOption.value))} />
-                </FormField>
-                <FormField label={t('consume.ackwait')}>
-                  <Input type="number" inputMode="numeric" value={ackWait} onChange={(e) => setAckWait(e.detail.value)} />
-                </FormField>
               </div>
               <FormField label={t('consume.mode')} stretch>
-                <SegmentedControl label={t('consume.mode')} selectedId={mode} onChange={(e) => setMode(e.detail.selectedId as AckMode)} options={(['auto', 'hand', 'never'] as const).map((m) => ({ id: m, text: t(`consume.${m}`) }))} />
+                <SegmentedControl label={t('consume.mode')} selectedId={mode} onChange={(e) => setMode(e.detail.selectedId as AckMode)} options={(['hand', 'auto'] as const).map((m) => ({ id: m, text: t(`consume.${m}`), disabled: moving && m !== mode }))} />
               </FormField>
               <SpaceBetween direction="horizontal" size="xs" alignItems="center">
                 {/* Keys of their own: one element made of both would submit the form when it is stopped. */}
-                {run.running ? <Button key="stop" iconName="status-stopped" formAction="none" onClick={run.stop}>{t('consume.stop')}</Button> : <Button key="start" variant="primary" iconName="play" disabled={!ready}>{t('consume.start')}</Button>}
+                {moving ? <Button key="stop" iconName="status-stopped" formAction="none" onClick={() => run.stop()}>{t(mode === 'auto' ? 'consume.stop' : 'consume.stoprelease')}</Button> : <Button key="start" variant="primary" iconName="play" disabled={!ready}>{t(mode === 'auto' ? 'consume.startauto' : 'consume.start', { n: ready ? count : '' })}</Button>}
                 <Button formAction="none" disabled={run.rows.length === 0} onClick={run.clear}>{t('consume.clear')}</Button>
-                <Button formAction="none" iconName="download" disabled={run.rows.length === 0} ariaLabel={t('action.export')} onClick={() => download(`${queue.name}-consumed.ndjson`, 'application/x-ndjson', ndjson(run.rows.map((r) => ({ sequence: r.meta?.sequence ?? 0, sent: r.meta?.sent ?? '', labels: r.tags, body: r.body, ...(r.meta?.id ? { id: r.meta.id } : {}), ...(r.attributes ? { attributes: r.attributes } : {}) }))))} />
+                <Button formAction="none" iconName="download" disabled={run.rows.length === 0} ariaLabel={t('action.export')} onClick={() => download(`${queue.name}-consumed.ndjson`, 'application/x-ndjson', ndjson(run.rows.map((r) => ({ sequence: r.meta?.sequence ?? 0, sent: r.meta?.sent ?? '', labels: r.tags, group_key: r.group_key, body: r.body, ...(r.meta?.id ? { id: r.meta.id } : {}), ...(r.attributes ? { attributes: r.attributes } : {}) }))))} />
                 {run.running && (
                   <StatusIndicator type="in-progress">
                     {t('consume.progress', { got: run.got, want: count })} · {run.asking ? t('consume.asking') : t('consume.nextin', { n: left })}
                   </StatusIndicator>
                 )}
               </SpaceBetween>
+              <ExpandableSection headerText={t('consume.more')}>
+                <SpaceBetween size="m">
+                  <FormField label={t('consume.kind')} stretch>
+                    <SegmentedControl label={t('consume.kind')} selectedId={kind} onChange={(e) => setKind(e.detail.selectedId)} options={[{ id: 'normal', text: t('consume.normal') }, { id: 'dead', text: t('consume.dead'), disabled: queue.redrive_policy === 'disable' }]} />
+                  </FormField>
+                  <div className="pair">
+                    <FormField label={t('consume.interval')}>
+                      <Select selectedOption={{ value: String(interval), label: t('consume.seconds', { n: interval }) }} options={intervals.map((n) => ({ value: String(n), label: t('consume.seconds', { n }) }))} onChange={(e) => setIntervalSeconds(Number(e.detail.selectedOption.value))} />
+                    </FormField>
+                    <FormField label={t('consume.ackwait')}>
+                      <Input type="number" inputMode="numeric" value={ackWait} onChange={(e) => setAckWait(e.detail.value)} />
+                    </FormField>
+                  </div>
+                </SpaceBetween>
+              </ExpandableSection>
               {run.error !== null && <Failure error={run.error} />}
             </SpaceBetween>
           </form>
@@ -119,19 +126,22 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
   );
 }
 
-function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; now: number; ackWait: number; settle: (r: Taken, s: 'success' | 'fail') => Promise<void> }) {
+function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; now: number; ackWait: number; settle: (r: Taken, s: AckStatus) => Promise<void> }) {
   const t = useT();
   const f = useFormat();
-  const left = Math.max(0, Math.ceil((row.deadline - now) / 1000));
+  const left = Math.max(0, Math.ceil((row.deadline - Math.max(now, row.received)) / 1000));
+  const { size, preview } = useMemo(() => ({ size: new TextEncoder().encode(textOf(row.body)).length, preview: oneLine(readable(row.body, false), 200) }), [row.body]);
   return (
     <li data-fate={row.fate}>
       <div className="taken-head">
-        <span className="number">{f.clock(row.received)}</span>
-        <span className="number">{f.bytes(new TextEncoder().encode(row.body).length)}</span>
+        <span className="number">{t('viewer.sent')} <Time at={row.meta?.sent} /></span>
+        <span className="number">{t('viewer.size')} {f.bytes(size)}</span>
+        {row.group_key && <span>{t('viewer.key')} <Visible text={row.group_key} /></span>}
         {row.meta && <span>{t('viewer.title', { n: f.count(row.meta.sequence) })}, {t('consume.nth', { n: row.meta.delivery_count })}</span>}
         <span className="grow" />
         {row.fate === 'acked' && <StatusIndicator type="success">{t('consume.acked')}</StatusIndicator>}
         {row.fate === 'failed' && <StatusIndicator type="error">{t('consume.failed')}</StatusIndicator>}
+        {row.fate === 'released' && <StatusIndicator type="stopped">{t('consume.released')}</StatusIndicator>}
         {row.fate === 'returns' && <StatusIndicator type="warning">{t('consume.returns')}</StatusIndicator>}
         {row.fate === 'held' && (
           <span className="countdown">
@@ -141,14 +151,15 @@ function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; 
         )}
         {row.fate === 'held' && (
           <SpaceBetween direction="horizontal" size="xxs" alignItems="center">
-            <Button iconName="check" onClick={() => void settle(row, 'success')}>{t('consume.ack')}</Button>
-            <Button iconName="close" onClick={() => void settle(row, 'fail')}>{t('consume.fail')}</Button>
+            <Button onClick={() => void settle(row, 'success')}>{t('consume.ack')}</Button>
+            <Button onClick={() => void settle(row, 'release')}>{t('consume.release')}</Button>
+            <Button onClick={() => void settle(row, 'fail')}>{t('consume.fail')}</Button>
             <AsCode request={ackRequest(queue, row.group, row.dead, [row.handler], 'success')} />
           </SpaceBetween>
         )}
       </div>
       {row.error !== undefined && <Alert type="error">{sentence(t, row.error)}</Alert>}
-      <ExpandableSection headerText={<span className="cell"><Visible text={oneLine(row.body, 100)} /></span>}>
+      <ExpandableSection headerText={<span className="cell"><Visible text={preview} /></span>}>
         <Body body={row.body} queue={queue} />
       </ExpandableSection>
     </li>

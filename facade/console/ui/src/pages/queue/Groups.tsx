@@ -9,8 +9,8 @@ import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useNavigate } from 'react-router';
 import { json, send } from '../../api/http';
-import { judge, neverDrained } from '../../api/health';
-import { listGroups, showLatest } from '../../api/queries';
+import { ownDeadLetters } from '../../api/health';
+import { countContents, listGroups } from '../../api/queries';
 import type { Group, Queue } from '../../api/types';
 import { useFlash } from '../../app/flash';
 import { usePreferences } from '../../app/preferences';
@@ -19,25 +19,31 @@ import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { curl, terraform } from '../../lib/code';
 import { groupName } from '../../lib/names';
+import { isTopic } from '../../lib/queuekind';
 import { Code } from '../../parts/code';
 import { Dialog } from '../../parts/dialog';
 import { HealthMark } from '../../parts/health';
 import { Empty, Failure } from '../../parts/states';
-import { Num, To } from '../../parts/text';
-import type { TabProps } from './Queue';
+import { Line, Num, To } from '../../parts/text';
+import { FilterField, QueueLink, TargetField } from '../Routing';
+import type { HealthTabProps } from './Queue';
 
-export default function Groups({ queue }: TabProps) {
+function routing({ target, filter }: Group) {
+  return <>{target && <>→ <QueueLink id={target.queue_id} name={target.queue_name} /></>}<Line text={filter ?? target?.subscription?.FilterPolicy ?? ''} /></>;
+}
+
+export default function Groups({ queue, health }: HealthTabProps) {
   const t = useT();
   const f = useFormat();
   const go = useNavigate();
   const { can, project } = useWho();
   const { preferences } = usePreferences();
   const groups = useQuery(listGroups(project.id, queue.id));
-  const latest = useQuery(showLatest(project.id, queue.id));
   const [creating, setCreating] = useState(false);
   const [deleting, setDeleting] = useState<Group | null>(null);
-  const figures = (g: Group) => latest.data?.queues.get(queue.id)?.groups.get(g.id);
-  const dead = queue.redrive_policy === 'enable';
+  const figures = (g: Group) => health.groups.find((x) => x.id === g.id);
+  const title = t(isTopic(queue) ? 'topic.subscriptions' : 'queue.groups');
+  const routed = groups.data?.groups.some((g) => g.target || g.filter);
   if (groups.error && !groups.data) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   return (
     <>
@@ -48,31 +54,31 @@ export default function Groups({ queue }: TabProps) {
         loadingText={t('state.loading')}
         contentDensity={preferences.density}
         enableKeyboardNavigation
-        ariaLabels={{ tableLabel: t('queue.groups') }}
+        ariaLabels={{ tableLabel: title }}
         header={
           <Header
             counter={groups.data ? `(${groups.data.groups.length})` : ''}
             actions={<Button variant="primary" disabled={!can('manage')} onClick={() => setCreating(true)}>{t('groups.create')}</Button>}
           >
-            {t('queue.groups')}
+            {title}
           </Header>
         }
         columnDefinitions={[
-          { id: 'name', header: t('groups.name'), cell: (g) => <To path={`/queues/${queue.id}/groups/${g.id}`}>{g.name}</To>, isRowHeader: true, minWidth: 150 },
-          { id: 'state', header: t('queues.state'), cell: (g) => <HealthMark health={judge(queue, figures(g), [])} /> },
-          { id: 'available', header: t('groups.available'), cell: (g) => <Num>{f.count(g.available_messages)}</Num> },
-          { id: 'inflight', header: t('groups.inflight'), cell: (g) => <Num>{f.count(figures(g)?.inFlight)}</Num> },
+          { id: 'name', header: t('groups.name'), cell: (g) => <span className="named-queue" title={g.name}><To path={`/queues/${queue.id}/groups/${g.id}`}>{g.name}</To></span>, isRowHeader: true, minWidth: 150 },
+          { id: 'state', header: t('queues.state'), cell: (g) => <HealthMark health={figures(g)?.health ?? 'unknown'} /> },
+          ...(routed ? [{ id: 'routing', header: t('target.title'), cell: routing, minWidth: 180 }] : []),
+          { id: 'available', header: t('groups.available'), cell: (g) => <Num>{f.count(figures(g)?.ready_messages)}</Num> },
+          { id: 'inflight', header: t('groups.inflight'), cell: (g) => <Num>{f.count(figures(g)?.in_flight_messages)}</Num> },
+          { id: 'delayed', header: t('queues.delayed'), cell: (g) => <Num>{f.count(figures(g)?.delayed_messages)}</Num> },
           { id: 'oldest', header: t('groups.oldest'), cell: (g) => <Num>{f.duration(figures(g)?.oldest)}</Num> },
-          { id: 'drain', header: t('groups.drain'), cell: (g) => <Num>{(figures(g)?.drain ?? 0) >= neverDrained ? t('groups.growing') : f.duration(figures(g)?.drain)}</Num> },
-          { id: 'consumed', header: t('groups.consumed'), cell: (g) => <Num>{f.count(g.consumed_messages)}</Num> },
-          { id: 'dead', header: t('groups.dead'), cell: (g) => <Num bad={dead && (g.available_deadletters ?? 0) > 0}>{dead ? f.count(g.available_deadletters) : '–'}</Num> },
+          { id: 'dead', header: t('groups.dead'), cell: (g) => <Num>{f.count(figures(g)?.dead_letters)}</Num> },
           {
             id: 'actions',
             header: t('alarms.actions'),
-            minWidth: 220,
+            minWidth: groups.data?.groups.some((g) => !g.target) ? 220 : 90,
             cell: (g) => (
               <SpaceBetween direction="horizontal" size="m">
-                <Button variant="inline-link" disabled={!can('consume')} ariaLabel={`${t('groups.test')}: ${g.name}`} onClick={() => void go(`/queues/${queue.id}?tab=test`, { state: { group: g.id } })}>{t('groups.test')}</Button>
+                {!g.target && <Button variant="inline-link" disabled={!can('consume')} ariaLabel={`${t('groups.test')}: ${g.name}`} onClick={() => void go(`/queues/${queue.id}?tab=test`, { state: { group: g.id } })}>{t('groups.test')}</Button>}
                 <Button variant="inline-link" disabled={!can('manage')} ariaLabel={`${t('action.delete')}: ${g.name}`} onClick={() => setDeleting(g)}>{t('action.delete')}</Button>
               </SpaceBetween>
             ),
@@ -97,10 +103,13 @@ function CreateGroups({ queue, onClose }: { queue: Queue; onClose: () => void })
   const client = useQueryClient();
   const flash = useFlash();
   const [text, setText] = useState('');
-  const [from, setFrom] = useState('begin');
+  const [filter, setFilter] = useState('');
+  const [target, setTarget] = useState('');
+  const [position, setFrom] = useState<string>();
+  const from = position ?? (target ? 'end' : 'begin');
   const names = text.split('\n').map((n) => n.trim()).filter(Boolean);
   const bad = names.find((n) => !groupName.test(n));
-  const groups = names.map((name) => (from === 'end' ? { name, position: { to: 'end' } } : { name }));
+  const groups = names.map((name) => ({ name, position: position && { to: position }, filter: filter.trim() || undefined, target: target ? { queue_id: target } : undefined }));
   const request = { method: 'POST', path: `/queues/${queue.id}/groups`, body: JSON.stringify({ groups }) } as const;
   const run = async () => {
     await json(project, request);
@@ -109,10 +118,12 @@ function CreateGroups({ queue, onClose }: { queue: Queue; onClose: () => void })
     flash({ type: 'success', content: t('groups.created', { n: names.length }) });
   };
   return (
-    <Dialog title={t('groups.create')} act={t('action.create')} disabled={names.length === 0 || bad !== undefined} code={{ request, terraform: terraform({ name: queue.name, queue_mode: queue.queue_mode, groups: names }) }} run={run} onClose={onClose}>
+    <Dialog title={t('groups.create')} act={t('action.create')} disabled={names.length === 0 || bad !== undefined} code={{ request, terraform: filter || target ? undefined : terraform({ name: queue.name, queue_mode: queue.queue_mode, groups: names }) }} run={run} onClose={onClose}>
       <FormField label={t('groups.names')} constraintText={t('groups.nameshint')} errorText={bad ? t('groups.badname', { name: bad }) : ''}>
         <Textarea value={text} rows={3} spellcheck={false} onChange={(e) => setText(e.detail.value)} placeholder={'billing\nshipping'} autoFocus />
       </FormField>
+      <FilterField value={filter} onChange={setFilter} />
+      <TargetField source={queue} optional value={target} onChange={setTarget} />
       <FormField label={t('groups.position')}>
         <RadioGroup value={from} onChange={(e) => setFrom(e.detail.value)} items={[{ value: 'begin', label: t('groups.frombegin') }, { value: 'end', label: t('groups.fromend') }]} />
       </FormField>
@@ -125,6 +136,8 @@ export function DeleteGroup({ queue, group, onClose, onDeleted }: { queue: strin
   const project = useProject();
   const client = useQueryClient();
   const flash = useFlash();
+  const contents = useQuery(countContents(project, queue));
+  const counts = contents.data?.groups.find((g) => g.id === group.id);
   const request = { method: 'DELETE', path: `/queues/${queue}/groups/${group.id}` } as const;
   const run = async () => {
     await send(project, request);
@@ -134,8 +147,9 @@ export function DeleteGroup({ queue, group, onClose, onDeleted }: { queue: strin
     onDeleted?.();
   };
   return (
-    <Dialog title={t('groups.delete')} act={t('action.delete')} word={group.name} code={{ request }} run={run} onClose={onClose}>
-      {t('groups.deletetext')}
+    <Dialog title={t('groups.delete')} act={t('action.delete')} word={group.name} disabled={contents.isPending} code={{ request }} run={run} onClose={onClose}>
+      <span>{t('groups.deletetext')}</span>
+      <span aria-live="polite">{counts ? t('groups.deletecount', { backlog: counts.available_messages, dead: ownDeadLetters(counts) }) : t(contents.isPending ? 'redrive.counting' : 'delete.unknown')}</span>
     </Dialog>
   );
 }

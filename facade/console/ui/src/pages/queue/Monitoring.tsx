@@ -1,6 +1,6 @@
 import { Charts } from '../../parts/charts';
-import type { TabProps } from './Queue';
+import type { HealthTabProps } from './Queue';
 
-export default function Monitoring({ queue }: TabProps) {
-  return <Charts queue={queue} />;
+export default function Monitoring({ queue, health }: HealthTabProps) {
+  return <Charts queue={queue} health={health} />;
 }

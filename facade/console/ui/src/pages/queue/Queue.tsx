@@ -1,28 +1,31 @@
-import Badge from '@cloudscape-design/components/badge';
-import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Tabs from '@cloudscape-design/components/tabs';
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, type ComponentType } from 'react';
 import { useParams, useSearchParams } from 'react-router';
 import { useFailure } from '../../api/failure';
-import { showLatest, showQueue } from '../../api/queries';
+import type { QueueHealth } from '../../api/health';
+import { ApiError } from '../../api/http';
+import { showQueue } from '../../api/queries';
 import type { Queue } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { useProject, useWho } from '../../app/session';
-import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
-import { useLive } from '../../live/live';
-import { Copy } from '../../parts/copy';
+import { isTopic } from '../../lib/queuekind';
+import { useHealth } from '../../live/health';
 import { Failure, failureTitle, Skeleton } from '../../parts/states';
-import { Time } from '../../parts/text';
-import { Tiles } from '../../parts/tiles';
+import { Alert } from '../../plain';
+import { QueueHeader } from './QueueHeader';
 
 export interface TabProps {
   queue: Queue;
 }
 
-const tabs: [string, Key, ComponentType<TabProps>][] = [
+export interface HealthTabProps extends TabProps {
+  health: QueueHealth;
+}
+
+const tabs: [string, Key, ComponentType<HealthTabProps>][] = [
   ['monitoring', 'queue.monitoring', lazy(() => import('./Monitoring'))],
   ['messages', 'queue.messages', lazy(() => import('./Messages'))],
   ['test', 'queue.test', lazy(() => import('./Test'))],
@@ -32,18 +35,12 @@ const tabs: [string, Key, ComponentType<TabProps>][] = [
   ['settings', 'queue.settings', lazy(() => import('./QueueSettings'))],
 ];
 
+const topicTabs: Record<string, Key> = { test: 'topic.publish', groups: 'topic.subscriptions' };
+
 export default function QueuePage() {
   const t = useT();
-  const f = useFormat();
-  const live = useLive();
-  const project = useProject();
-  const { can } = useWho();
-  const tests = can('produce') || can('consume');
-  const { queue: id = '', sequence } = useParams();
-  const [params, setParams] = useSearchParams();
-  const tab = params.get('tab') ?? (sequence || params.has('at') ? 'messages' : 'monitoring');
-  const found = useQuery(showQueue(project, id));
-  const latest = useQuery({ ...showLatest(project, id), refetchInterval: live.every(10_000), enabled: found.isSuccess });
+  const { queue: id = '' } = useParams();
+  const found = useQuery(showQueue(useProject(), id));
   const above = [{ text: t('nav.queues'), path: '/queues' }];
   const failure = useFailure(found);
   if (!found.data) {
@@ -54,33 +51,34 @@ export default function QueuePage() {
       </SpaceBetween>
     );
   }
-  const queue = found.data;
-  const figures = latest.data?.queues.get(id);
-  const open = (to: string) => setParams((p) => (p.delete('at'), to === 'monitoring' ? p.delete('tab') : p.set('tab', to), p));
+  if (failure instanceof ApiError && failure.status === 404) {
+    return (
+      <SpaceBetween size="l">
+        <PageHeader title={found.data.name} above={above} />
+        <Alert type="warning">{t('queue.deleted')}</Alert>
+      </SpaceBetween>
+    );
+  }
+  return <Details queue={found.data} />;
+}
+
+function Details({ queue }: TabProps) {
+  const t = useT();
+  const { can } = useWho();
+  const tests = can('produce') || can('consume');
+  const { sequence } = useParams();
+  const [params, setParams] = useSearchParams();
+  const tab = params.get('tab') ?? (sequence || params.has('at') ? 'messages' : 'monitoring');
+  const health = useHealth(queue.id).of(queue);
+  const open = (to: string) =>
+    setParams((p) => {
+      for (const name of ['tab', 'at', 'source', 'group', 'key']) p.delete(name);
+      if (to !== 'monitoring' || sequence) p.set('tab', to);
+      return p;
+    });
   return (
-    <SpaceBetween size="l">
-      <PageHeader
-        title={queue.name}
-        above={above}
-        info={<><Badge color={queue.queue_mode === 'FIFO' ? 'blue' : 'grey'}>{t(`mode.${queue.queue_mode}`)}</Badge>{queue.sqs_attributes && <> <Badge>SQS</Badge></>}</>}
-        description={
-          <>
-            {queue.description && <>{queue.description}<br /></>}
-            <Copy variant="inline" text={queue.id} label={t('queue.copyid')} /> · {t('queues.created')} <Time at={queue.created} />
-          </>
-        }
-        actions={tests && <Button variant="primary" onClick={() => open('test')}>{t('queue.test')}</Button>}
-      />
-      <Tiles
-        items={[
-          { label: t('queues.messages'), value: f.short(queue.produced_messages) },
-          { label: t('queues.waiting'), value: f.short(figures?.available) },
-          { label: t('queues.inflight'), value: f.short(figures?.inFlight) },
-          { label: t('queues.oldest'), value: f.duration(figures?.oldest) },
-          { label: t('queues.dead'), value: queue.redrive_policy === 'enable' ? f.short(figures?.dead) : '–', alert: (figures?.dead ?? 0) > 0 },
-          { label: t('queue.retention'), value: f.duration(queue.reservation * 60) },
-        ]}
-      />
+    <SpaceBetween size="xs">
+      <QueueHeader queue={queue} health={health} />
       <Tabs
         activeTabId={tab}
         ariaLabel={queue.name}
@@ -88,10 +86,10 @@ export default function QueuePage() {
         onChange={(e) => open(e.detail.activeTabId)}
         tabs={tabs.filter(([tabId]) => tabId !== 'test' || tests || tab === 'test').map(([tabId, key, Content]) => ({
           id: tabId,
-          label: t(key),
+          label: t(isTopic(queue) ? (topicTabs[tabId] ?? key) : key),
           content: tab === tabId && (
             <Suspense fallback={<Skeleton lines={6} />}>
-              <Content queue={queue} />
+              <Content queue={queue} health={health} />
             </Suspense>
           ),
         }))}

@@ -1,4 +1,3 @@
-import Alert from '@cloudscape-design/components/alert';
 import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
@@ -14,34 +13,36 @@ import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
 import { Dialog } from '../../parts/dialog';
 import { Failure } from '../../parts/states';
+import type { Selection } from './DeleteLetters';
 
 interface Props {
   queue: Queue;
-  group: string;
   name: string;
-  sequences: number[];
+  selection: Selection;
+  onDone: () => void;
   onClose: () => void;
 }
 
 const targets = ['group', 'queue', 'other'] as const;
 
 /** RedriveDialog says first how many it is about. */
-export function RedriveDialog({ queue, group, name, sequences, onClose }: Props) {
+export function RedriveDialog({ queue, name, selection, onDone, onClose }: Props) {
   const t = useT();
   const project = useProject();
   const client = useQueryClient();
   const flash = useFlash();
   const queues = useQuery(listQueues(project));
-  const [which, setWhich] = useState(sequences.length > 0 ? 'selected' : 'all');
+  const partial = selection.sequences !== undefined || selection.cause !== undefined;
+  const [which, setWhich] = useState(partial ? 'selected' : 'all');
   const [target, setTarget] = useState<(typeof targets)[number]>('group');
   const [other, setOther] = useState('');
   const [rate, setRate] = useState('0');
   const [stop, setStop] = useState(false);
   const body: Redrive = {
-    group_id: group,
+    group_id: selection.group_id,
     target,
     ...(target === 'other' ? { queue_id: other } : {}),
-    ...(which === 'selected' ? { sequences } : {}),
+    ...(which === 'selected' ? selection : {}),
     ...(Number(rate) > 0 ? { rate: Number(rate) } : {}),
     ...(stop ? { stop_on_failure: true } : {}),
   };
@@ -56,15 +57,16 @@ export function RedriveDialog({ queue, group, name, sequences, onClose }: Props)
   const run = async () => {
     await json<Job>(project, request);
     flash({ type: 'success', content: t('redrive.started') });
+    onDone();
     await client.invalidateQueries({ queryKey: ['jobs'] });
     void client.invalidateQueries({ queryKey: ['groups'] });
   };
   const options = (queues.data?.queues ?? []).filter((q) => q.id !== queue.id).map((q) => ({ value: q.id, label: q.name }));
   return (
     <Dialog title={`${t('redrive.title')} – ${name}`} act={t('redrive.start')} disabled={!ready || !dry.data || dry.data.moved === 0} code={{ request }} run={run} onClose={onClose}>
-      {sequences.length > 0 && (
+      {partial && (
         <FormField label={t('redrive.which')}>
-          <RadioGroup value={which} onChange={(e) => setWhich(e.detail.value)} items={[{ value: 'selected', label: t('redrive.selected', { n: sequences.length }) }, { value: 'all', label: t('redrive.all') }]} />
+          <RadioGroup value={which} onChange={(e) => setWhich(e.detail.value)} items={[{ value: 'selected', label: t('redrive.selected') }, { value: 'all', label: t('redrive.all') }]} />
         </FormField>
       )}
       <FormField label={t('redrive.where')}>
@@ -80,7 +82,7 @@ export function RedriveDialog({ queue, group, name, sequences, onClose }: Props)
       </FormField>
       <Checkbox checked={stop} onChange={(e) => setStop(e.detail.checked)}>{t('redrive.stop')}</Checkbox>
       <div aria-live="polite">
-        {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : ready && <Alert type="info">{dry.data ? t('redrive.wouldbe', { n: dry.data.moved }) : t('redrive.counting')}</Alert>}
+        {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : ready && <strong>{dry.data ? t('redrive.wouldbe', { n: dry.data.moved }) : t('redrive.counting')}</strong>}
       </div>
     </Dialog>
   );

@@ -3,6 +3,7 @@ import AttributeEditor from '@cloudscape-design/components/attribute-editor';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
+import ExpandableSection from '@cloudscape-design/components/expandable-section';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
@@ -14,7 +15,9 @@ import { outgoing, store } from '../../api/messages';
 import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { kindAt, members, pretty, problem, skipSpace } from '../../lib/rawjson';
+import { attributesOf, textOf, typesAttribute } from '../../lib/content';
+import { hasTextBodies } from '../../lib/queuekind';
+import { members, pretty, problem, skipSpace } from '../../lib/rawjson';
 import { firstBad } from '../../lib/utf8';
 import { AsCode } from '../../parts/code';
 import { SavedMenu } from '../../parts/saved';
@@ -25,6 +28,7 @@ export interface Draft {
   body?: string;
   attributes?: string;
   labels?: string[];
+  group_key?: string;
 }
 
 interface Pair {
@@ -37,7 +41,7 @@ const largest = 524_288;
 
 // Attributes of a message that is sent again keep their JSON; what is typed is a text.
 function pairs(json: string | undefined): Pair[] {
-  return json ? members(json).map((m) => ({ name: m.key, value: kindAt(json, m.start) === 'string' ? (JSON.parse(json.slice(m.start, m.end)) as string) : json.slice(m.start, m.end) })) : [];
+  return attributesOf(json).filter((a) => a.name !== 'AWS.MessageDeduplicationId');
 }
 
 function attributes(list: Pair[], original: string | undefined): string {
@@ -46,7 +50,9 @@ function attributes(list: Pair[], original: string | undefined): string {
     const was = before.get(p.name);
     return was !== undefined && was === p.value ? was : JSON.stringify(p.value);
   };
-  return `{${list.filter((p) => p.name !== '').map((p) => `${JSON.stringify(p.name)}: ${value(p)}`).join(', ')}}`;
+  const types = before.get(typesAttribute);
+  const all = types && !list.some((p) => p.name === typesAttribute) ? [...list, { name: typesAttribute, value: types }] : list;
+  return `{${all.filter((p) => p.name !== '').map((p) => `${JSON.stringify(p.name)}: ${value(p)}`).join(', ')}}`;
 }
 
 export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
@@ -55,11 +61,14 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
   const project = useProject();
   const client = useQueryClient();
   const file = useRef<HTMLInputElement>(null);
-  const [body, setBody] = useState(draft?.body ?? '{"order_id": 4711, "total": 19.90}');
+  const plain = hasTextBodies(queue);
+  const [body, setBody] = useState(draft?.body === undefined ? '{"order_id": 4711, "total": 19.90}' : plain ? textOf(draft.body) : draft.body);
+  const [groupKey, setGroupKey] = useState(draft?.group_key ?? '');
   const [list, setList] = useState<Pair[]>(() => pairs(draft?.attributes));
   const [labels, setLabels] = useState((draft?.labels ?? []).join(', '));
   const [delay, setDelay] = useState('0');
   const [repeat, setRepeat] = useState('1');
+  const [more, setMore] = useState(list.length > 0 || labels !== '' || (groupKey !== '' && queue.queue_mode !== 'FIFO'));
   const [busy, setBusy] = useState(false);
   const [result, setResult] = useState<{ stored: number; failed: number; text: string; ms: number } | null>(null);
   const [error, setError] = useState<unknown>(null);
@@ -67,14 +76,15 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
   // The key is kept until it is known what became of the request.
   const key = useRef<{ of: string; key: string } | null>(null);
 
-  const wrong = problem(body) ?? (body.trim() === 'null' ? 'null' : undefined);
+  const notJSON = problem(body);
+  const wrong = plain ? undefined : (notJSON ?? (body.trim() === 'null' ? 'null' : undefined));
   const size = new TextEncoder().encode(body).length;
   const names = labels.split(',').map((l) => l.trim()).filter(Boolean);
   const badLabels = names.length > 3 || names.some((n) => !label.test(n)) ? t('send.badlabels') : '';
   const count = Number(repeat);
   const seconds = Number(delay);
-  const ready = !wrong && !badLabels && size <= largest && Number.isInteger(count) && count >= 1 && count <= 10 && seconds >= 0 && seconds <= 604_800;
-  const one = { body, tags: names, delay: seconds, ...(list.some((p) => p.name) ? { attributes: attributes(list, draft?.attributes) } : {}) };
+  const ready = body !== '' && !wrong && !badLabels && size <= largest && Number.isInteger(count) && count >= 1 && count <= 10 && seconds >= 0 && seconds <= 604_800;
+  const one = { body: plain ? JSON.stringify(body) : body, groupKey, tags: names, delay: seconds, ...(list.some((p) => p.name) ? { attributes: attributes(list, draft?.attributes) } : {}) };
   const request = outgoing(queue.id, Array.from({ length: ready ? count : 1 }, () => one));
 
   const send = async () => {
@@ -95,7 +105,9 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
     }
     setBusy(false);
   };
-  const use = (s: { body: string; list: Pair[]; labels: string; delay: string }) => {
+  const use = (s: { body: string; list: Pair[]; labels: string; delay: string; groupKey?: string }) => {
+    setGroupKey(s.groupKey ?? '');
+    setMore(true);
     setBody(s.body);
     setList(s.list);
     setLabels(s.labels);
@@ -108,62 +120,74 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
     setBadFile(bad === undefined ? '' : bad < bytes.length ? t('send.notutf8', { n: bad + 1, byte: bytes[bad]!.toString(16).padStart(2, '0') }) : t('send.cut'));
     if (bad !== undefined) return;
     const text = new TextDecoder().decode(bytes);
-    setBody(text.slice(skipSpace(text, 0)));
+    setBody(plain ? text : text.slice(skipSpace(text, 0)));
   };
   const number = (text: string, value: string, set: (v: string) => void) => (
     <FormField label={text}>
       <Input type="number" inputMode="numeric" value={value} onChange={(e) => set(e.detail.value)} />
     </FormField>
   );
+  const fifo = queue.queue_mode === 'FIFO';
+  const groupField = (
+    <FormField label={t('viewer.key')} constraintText={fifo && t('send.fifo')} stretch>
+      <Input value={groupKey} spellcheck={false} autoComplete={false} onChange={(e) => setGroupKey(e.detail.value)} />
+    </FormField>
+  );
   return (
-    <Container header={<Header variant="h2" actions={<SpaceBetween direction="horizontal" size="xs" alignItems="center"><AsCode request={request} /><SavedMenu kind="templates" label={t('saved.templates')} value={ready ? { body, list, labels, delay } : undefined} onUse={use} /></SpaceBetween>} description={queue.queue_mode === 'FIFO' ? t('send.fifo') : ''}>{t('send.title')}</Header>}>
+    <Container header={<Header variant="h2" actions={<SpaceBetween direction="horizontal" size="xs" alignItems="center"><AsCode request={request} /><SavedMenu kind="templates" label={t('saved.templates')} value={ready ? { body, list, labels, delay, groupKey } : undefined} onUse={use} /></SpaceBetween>}>{t('send.title')}</Header>}>
       <form onSubmit={(e) => (e.preventDefault(), void send())}>
         <SpaceBetween size="m">
           <FormField
             label={t('send.body')}
             stretch
-            description={t('send.bodyhint')}
+            description={t(plain ? 'send.texthint' : 'send.bodyhint')}
             errorText={size > largest ? t('error.10540011') : wrong && body.trim() !== '' ? t('send.bad', { text: wrong }) : ''}
-            constraintText={!wrong ? t('send.good', { size: f.bytes(size) }) : ''}
+            constraintText={wrong ? '' : notJSON ? f.bytes(size) : t('send.good', { size: f.bytes(size) })}
           >
-            <Textarea value={body} rows={8} spellcheck={false} disableBrowserAutocorrect onChange={(e) => setBody(e.detail.value)} />
+            <Textarea value={body} rows={6} spellcheck={false} disableBrowserAutocorrect onChange={(e) => setBody(e.detail.value)} />
           </FormField>
+          {fifo && groupField}
           <SpaceBetween direction="horizontal" size="xs">
-            <Button formAction="none" disabled={!!wrong} onClick={() => setBody(pretty(body))}>{t('send.pretty')}</Button>
+            <Button variant="primary" iconName="send" loading={busy} disabled={!ready}>{t('send.send')}</Button>
+            <Button formAction="none" disabled={!!notJSON} onClick={() => setBody(pretty(body))}>{t('send.pretty')}</Button>
             <Button formAction="none" iconName="upload" onClick={() => file.current?.click()}>{t('send.file')}</Button>
             {wrong && body.trim() !== '' && <Button formAction="none" onClick={() => setBody(JSON.stringify(body))}>{t('send.asText')}</Button>}
           </SpaceBetween>
-          <input ref={file} type="file" hidden aria-label={t('send.file')} onChange={(e) => (void take(e.target.files?.[0]), (e.target.value = ''))} />
           {badFile && <Alert type="error">{badFile}</Alert>}
-          <FormField label={t('send.labels')} constraintText={t('send.labelshint')} errorText={badLabels} stretch>
-            <Input value={labels} spellcheck={false} autoComplete={false} onChange={(e) => setLabels(e.detail.value)} />
-          </FormField>
-          <div className="pair">
-            {number(t('send.repeat'), repeat, setRepeat)}
-            {number(t('send.delay'), delay, setDelay)}
-          </div>
-          <div>
-            <Box variant="awsui-key-label">{t('send.attributes')}</Box>
-            <AttributeEditor
-              items={list}
-              addButtonText={t('send.addattr')}
-              removeButtonText={t('action.remove')}
-              empty={t('send.noattrs')}
-              onAddButtonClick={() => setList([...list, { name: '', value: '' }])}
-              onRemoveButtonClick={(e) => setList(list.filter((_, i) => i !== e.detail.itemIndex))}
-              definition={(['name', 'value'] as const).map((member) => ({
-                label: t(`send.attr${member}`),
-                control: (item: Pair, at: number) => <Input value={item[member]} onChange={(e) => setList(list.map((p, i) => (i === at ? { ...p, [member]: e.detail.value } : p)))} />,
-              }))}
-            />
-          </div>
-          <Button variant="primary" iconName="send" loading={busy} disabled={!ready}>{t('send.send')}</Button>
           <div aria-live="polite">
             {result && result.stored > 0 && <Alert type="success">{t('send.sent', { n: result.stored, ms: result.ms })}</Alert>}
             {result && result.failed > 0 && <Alert type="error">{t('send.failed', { n: result.failed, text: result.text })}</Alert>}
             {error !== null && <Failure error={error} retry={() => void send()} />}
           </div>
+          <ExpandableSection headerText={t('send.more')} expanded={more} onChange={(e) => setMore(e.detail.expanded)}>
+            <SpaceBetween size="m">
+              {!fifo && groupField}
+              <FormField label={t('send.labels')} constraintText={t('send.labelshint')} errorText={badLabels} stretch>
+                <Input value={labels} spellcheck={false} autoComplete={false} onChange={(e) => setLabels(e.detail.value)} />
+              </FormField>
+              <div className="pair">
+                {number(t('send.repeat'), repeat, setRepeat)}
+                {number(t('send.delay'), delay, setDelay)}
+              </div>
+              <div>
+                <Box variant="awsui-key-label">{t('send.attributes')}</Box>
+                <AttributeEditor
+                  items={list}
+                  addButtonText={t('send.addattr')}
+                  removeButtonText={t('action.remove')}
+                  empty={t('send.noattrs')}
+                  onAddButtonClick={() => setList([...list, { name: '', value: '' }])}
+                  onRemoveButtonClick={(e) => setList(list.filter((_, i) => i !== e.detail.itemIndex))}
+                  definition={(['name', 'value'] as const).map((member) => ({
+                    label: t(`send.attr${member}`),
+                    control: (item: Pair, at: number) => <Input value={item[member]} onChange={(e) => setList(list.map((p, i) => (i === at ? { ...p, [member]: e.detail.value } : p)))} />,
+                  }))}
+                />
+              </div>
+            </SpaceBetween>
+          </ExpandableSection>
         </SpaceBetween>
+        <input ref={file} type="file" hidden aria-label={t('send.file')} onChange={(e) => (void take(e.target.files?.[0]), (e.target.value = ''))} />
       </form>
     </Container>
   );

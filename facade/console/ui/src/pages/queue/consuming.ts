@@ -1,10 +1,10 @@
 import { useCallback, useEffect, useReducer, useRef } from 'react';
 import { useQueryClient } from '@tanstack/react-query';
-import { ackRequest, consume, settle as acknowledge } from '../../api/messages';
+import { ackRequest, consume, settle as acknowledge, type AckStatus } from '../../api/messages';
 import type { Delivery } from '../../api/types';
 
-export type AckMode = 'auto' | 'hand' | 'never';
-export type Fate = 'held' | 'acked' | 'failed' | 'returns';
+export type AckMode = 'auto' | 'hand';
+export type Fate = 'held' | 'acked' | 'failed' | 'released' | 'returns';
 
 export interface Taken extends Delivery {
   key: string;
@@ -39,28 +39,39 @@ type Change = Partial<State> | ((s: State) => Partial<State>);
 
 const idle: State = { rows: [], running: false, asking: false, got: 0, next: null, error: null };
 
+const fates = { success: 'acked', fail: 'failed', release: 'released' } as const;
+
+/** An expired visibility timeout counts as a failure, so held messages are released this many milliseconds earlier. */
+const releaseMargin = 3000;
+const pollSeconds = 1;
+
 /** useConsuming runs a consume test: one message at a time, at an interval, until there are enough. */
 export function useConsuming(project: string, queue: string) {
   const client = useQueryClient();
   const [state, change] = useReducer((s: State, c: Change): State => ({ ...s, ...(typeof c === 'function' ? c(s) : c) }), idle);
   const stopper = useRef<AbortController | null>(null);
+  // Messages that are in flight and for which no request is under way.
+  const held = useRef(new Map<string, Taken>());
 
   const set = useCallback((key: string, more: Partial<Taken>) => change((s) => ({ rows: s.rows.map((r) => (r.key === key ? { ...r, ...more } : r)) })), []);
 
   const settle = useCallback(
-    async (row: Taken, status: 'success' | 'fail') => {
+    async (row: Taken, status: AckStatus, delay?: number) => {
+      if (!held.current.delete(row.key)) return;
       try {
-        await acknowledge(project, ackRequest(queue, row.group, row.dead, [row.handler], status));
-        set(row.key, { fate: status === 'success' ? 'acked' : 'failed', error: undefined });
+        await acknowledge(project, ackRequest(queue, row.group, row.dead, [row.handler], status, delay), { keepalive: true });
+        set(row.key, { fate: fates[status], error: undefined });
       } catch (error) {
-        set(row.key, { error });
+        const expired = Date.now() >= row.deadline;
+        if (!expired) held.current.set(row.key, row);
+        set(row.key, { error, fate: expired ? 'returns' : 'held' });
       }
       void client.invalidateQueries({ queryKey: ['groups', project, queue] });
     },
     [project, queue, set, client],
   );
 
-  const stop = useCallback(() => {
+  const stopPolling = useCallback(() => {
     stopper.current?.abort();
     stopper.current = null;
     change({ running: false, asking: false, next: null });
@@ -68,7 +79,7 @@ export function useConsuming(project: string, queue: string) {
 
   const start = useCallback(
     async (plan: Plan) => {
-      stop();
+      stopPolling();
       const stopping = new AbortController();
       stopper.current = stopping;
       change({ running: true, got: 0, error: null });
@@ -76,9 +87,15 @@ export function useConsuming(project: string, queue: string) {
         for (let got = 0; got < plan.number && !stopping.signal.aborted; ) {
           change({ asking: true, next: null });
           const asked = Date.now();
-          const found = await consume(project, queue, { group: plan.group, dead: plan.dead, most: 1, wait: Math.min(plan.interval, 30), ackWait: plan.ackWait }, { signal: stopping.signal });
+          // A poll is never aborted: a message that is already on its way would stay in flight until it times out.
+          const found = await consume(project, queue, { group: plan.group, dead: plan.dead, most: 1, wait: pollSeconds, ackWait: plan.ackWait });
           // The service counts from before the message was taken.
-          const rows = found.map((d): Taken => ({ ...d, key: crypto.randomUUID(), dead: plan.dead, group: plan.group, received: Date.now(), deadline: Date.now() + plan.ackWait * 1000, fate: 'held' }));
+          const rows = found.map((d): Taken => ({ ...d, key: crypto.randomUUID(), dead: plan.dead, group: plan.group, received: Date.now(), deadline: Date.now() + plan.ackWait * 1000 - releaseMargin, fate: 'held' }));
+          for (const row of rows) held.current.set(row.key, row);
+          if (stopping.signal.aborted) {
+            for (const row of rows) await settle(row, 'release');
+            break;
+          }
           got += rows.length;
           change((s) => ({ rows: [...rows, ...s.rows], got, asking: false }));
           if (plan.mode === 'auto') for (const row of rows) await settle(row, 'success');
@@ -92,17 +109,30 @@ export function useConsuming(project: string, queue: string) {
       } catch (error) {
         if (!stopping.signal.aborted) change({ error });
       }
-      if (!stopping.signal.aborted) stop();
+      if (!stopping.signal.aborted) stopPolling();
     },
-    [project, queue, settle, stop],
+    [project, queue, settle, stopPolling],
   );
-  useEffect(() => () => stopper.current?.abort(), []);
+
+  const stop = useCallback((delay?: number) => {
+    stopPolling();
+    for (const row of held.current.values()) void settle(row, 'release', delay);
+  }, [stopPolling, settle]);
+  useEffect(() => {
+    // The delay keeps the page's last poll from receiving a released message again.
+    const leave = () => stop(pollSeconds + 1);
+    addEventListener('pagehide', leave);
+    return () => {
+      removeEventListener('pagehide', leave);
+      stop();
+    };
+  }, [stop]);
 
   const lapse = useCallback((now: number) => {
-    change((s) => (s.rows.some((r) => r.fate === 'held' && r.deadline <= now) ? { rows: s.rows.map((r) => (r.fate === 'held' && r.deadline <= now ? { ...r, fate: 'returns' as const } : r)) } : {}));
-  }, []);
+    for (const row of held.current.values()) if (row.deadline <= now) void settle(row, 'release');
+  }, [settle]);
 
-  return { ...state, start, stop, settle, lapse, clear: () => change({ rows: [], got: 0, error: null }) };
+  return { ...state, start, stop, settle, lapse, clear: () => change((s) => ({ rows: s.rows.filter((r) => r.fate === 'held'), error: null })) };
 }
 
 function pause(ms: number, signal: AbortSignal): Promise<void> {

@@ -1,0 +1,31 @@
+import type { Queue } from '../api/types';
+
+/** The consumer group through which SQS clients receive. */
+export const sqsGroup = 'sqs';
+
+/** An SNS topic is stored as a queue whose name has this prefix. */
+const topicPrefix = 'topic:';
+
+export const isTopic = (queue: { name: string }) => queue.name.startsWith(topicPrefix);
+
+export const displayName = (queue: Queue) => (isTopic(queue) ? queue.name.slice(topicPrefix.length) : queue.name);
+
+export const isSQS = (queue: Queue) => queue.sqs_attributes !== undefined && !isTopic(queue);
+
+/** SQS and SNS bodies are text, stored as JSON strings. */
+export const hasTextBodies = (queue: Queue) => isSQS(queue) || isTopic(queue);
+
+export const isDeadLetterQueue = (queue: Queue) => (queue.dead_letter_sources?.length ?? 0) > 0;
+
+/** kinds returns the catalogue keys of the words that describe a queue's type. */
+export function kinds(queue: Queue) {
+  return [
+    `mode.${queue.queue_mode}` as const,
+    ...(isTopic(queue) ? (['mode.topic'] as const) : []),
+    ...(isSQS(queue) ? (['mode.sqs'] as const) : []),
+    ...(isDeadLetterQueue(queue) ? (['mode.dlq'] as const) : []),
+  ];
+}
+
+/** retentionSeconds prefers the SQS attribute, because reservation is rounded to minutes. */
+export const retentionSeconds = (queue: Queue) => Number(queue.sqs_attributes?.MessageRetentionPeriod ?? queue.reservation * 60);

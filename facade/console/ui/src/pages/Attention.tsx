@@ -1,0 +1,53 @@
+import { useState } from 'react';
+import { needsAttention } from '../api/health';
+import { useFormat } from '../app/words';
+import { useT } from '../i18n';
+import { Bell, HealthMark, Reason, remedy } from '../parts/health';
+import { Ago, To } from '../parts/text';
+import { Button } from '../plain';
+import type { Concern } from './overview';
+
+const pageSize = 20;
+
+/** Attention is the overview's table of groups that need attention. */
+export function Attention({ concerns }: { concerns: Concern[] }) {
+  const t = useT();
+  const [limit, setLimit] = useState(pageSize);
+  return (
+    <>
+      <table className="concerns" aria-label={t('overview.attention')}>
+        <thead>
+          <tr>
+            <th scope="col">{t('queues.state')}</th>
+            <th scope="col">{t('overview.where')}</th>
+            <th scope="col">{t('overview.problem')}</th>
+            <th scope="col" className="figure">{t('chart.backlog')}</th>
+            <th scope="col" className="figure">{t('queues.oldest')}</th>
+            <th scope="col">{t('overview.since')}</th>
+            <th scope="col"><span className="quiet">{t('alarms.actions')}</span></th>
+          </tr>
+        </thead>
+        <tbody>{concerns.slice(0, limit).map((c) => <ConcernRow key={c.group?.id ?? c.queue.id} {...c} />)}</tbody>
+      </table>
+      {concerns.length > limit && <Button onClick={() => setLimit(limit + pageSize)}>{t('action.more')}</Button>}
+    </>
+  );
+}
+
+function ConcernRow({ queue, group, alarms }: Concern) {
+  const t = useT();
+  const f = useFormat();
+  const troubled = group && needsAttention(group.health) ? group : undefined;
+  const { path, label } = troubled ? remedy(troubled) : ({ path: `/queues/${queue.id}?tab=alarms`, label: 'remedy.alarms' } as const);
+  return (
+    <tr>
+      <td>{troubled ? <HealthMark health={troubled.health} alarms={alarms} /> : <span className="health"><Bell alarms={alarms} /> {t('health.alarm')}</span>}</td>
+      <th scope="row"><strong>{queue.name}</strong>{group && ` / ${group.name}`}</th>
+      <td className="concern-reason">{troubled ? <Reason queue={queue} group={troubled} /> : alarms.join(', ')}</td>
+      <td className="figure" data-label={t('chart.backlog')}>{f.count(group?.available_messages)}</td>
+      <td className="figure" data-label={t('queues.oldest')}>{f.duration(group?.oldest)}</td>
+      <td data-label={t('overview.since')}>{troubled?.since ? <Ago at={troubled.since} /> : '–'}</td>
+      <td><To path={path} label={`${t(label)}: ${queue.name} ${group?.name ?? ''}`}>{t(label)}</To></td>
+    </tr>
+  );
+}

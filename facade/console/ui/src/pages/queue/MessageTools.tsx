@@ -1,0 +1,88 @@
+// Search, export and table columns shared by the message and dead-letter lists.
+import Button from '@cloudscape-design/components/button';
+import ButtonDropdown from '@cloudscape-design/components/button-dropdown';
+import Input from '@cloudscape-design/components/input';
+import Select from '@cloudscape-design/components/select';
+import type { TableProps } from '@cloudscape-design/components/table';
+import { useState, type ReactNode } from 'react';
+import type { Look } from '../../api/messages';
+import type { Message, Queue } from '../../api/types';
+import { useT, type T } from '../../i18n';
+import { csv, download, ndjson } from '../../lib/export';
+import { Line } from '../../parts/text';
+
+const fields = {
+  text: { label: 'peek.text', example: '' },
+  group_key: { label: 'viewer.key', example: '' },
+  filter: { label: 'peek.filter', example: 'body.total > 100 && "eu" in labels' },
+  label: { label: 'peek.label', example: 'eu' },
+  attribute: { label: 'peek.attribute', example: 'priority=high' },
+  from_time: { label: 'peek.from', example: '2026-01-31T12:00:00Z' },
+  from_sequence: { label: 'reset.sequence', example: '1' },
+} as const;
+
+export interface Search {
+  by: keyof typeof fields;
+  text: string;
+}
+
+/** useSearch holds a search as it is typed, and the query parameters of the one that was last submitted. */
+export function useSearch(initial: Search = { by: 'text', text: '' }) {
+  const [draft, edit] = useState(initial);
+  const [applied, setApplied] = useState(initial);
+  const apply = (search: Search) => {
+    edit(search);
+    setApplied(search);
+  };
+  const active = applied.text.trim() !== '';
+  // Spaces are significant in a message group ID.
+  const look: Look = active ? { [applied.by]: applied.by === 'group_key' ? applied.text : applied.text.trim() } : {};
+  return { draft, edit, apply, active, look };
+}
+
+/** SearchBar puts its children before the search fields. */
+export function SearchBar({ search: { draft, edit, apply }, children }: { search: ReturnType<typeof useSearch>; children: ReactNode }) {
+  const t = useT();
+  const options = Object.entries(fields).map(([value, field]) => ({ value, label: t(field.label) }));
+  return (
+    <form className="toolbar" onSubmit={(e) => { e.preventDefault(); apply(draft); }}>
+      {children}
+      <Select ariaLabel={t('peek.by')} selectedOption={options.find((o) => o.value === draft.by) ?? null} options={options} onChange={(e) => edit({ ...draft, by: e.detail.selectedOption.value as Search['by'] })} />
+      <div className="grow search" data-filter>
+        <Input
+          type="search"
+          ariaLabel={t('peek.search')}
+          value={draft.text}
+          placeholder={fields[draft.by].example || t('peek.search')}
+          clearAriaLabel={t('action.clear')}
+          spellcheck={false}
+          onChange={(e) => (e.detail.value === '' ? apply : edit)({ ...draft, text: e.detail.value })}
+        />
+        <Button variant="icon" iconName="angle-right" ariaLabel={t('peek.look')} formAction="submit" />
+      </div>
+    </form>
+  );
+}
+
+/** ExportMenu downloads the selected messages, or else all that are loaded. */
+export function ExportMenu({ name, loaded, selected }: { name: string; loaded: Message[]; selected: Message[] }) {
+  const t = useT();
+  const messages = selected.length > 0 ? selected : loaded;
+  const save = (format: string) => {
+    if (format === 'ndjson') return download(`${name}.ndjson`, 'application/x-ndjson', ndjson(messages));
+    const header = ['sequence', 'id', 'sent', 'size', 'labels', 'attributes', 'body', 'group_key', 'failure_reason'];
+    const rows = messages.map((m) => [m.sequence, m.id ?? '', m.sent, m.size, m.labels.join(' '), m.attributes ?? '', m.body, m.group_key ?? '', m.dead?.reason ?? '']);
+    return download(`${name}.csv`, 'text/csv', csv(header, rows));
+  };
+  return (
+    <ButtonDropdown disabled={messages.length === 0} items={[{ id: 'ndjson', text: t('peek.exportnd') }, { id: 'csv', text: t('peek.exportcsv') }]} onItemClick={(e) => save(e.detail.id)}>
+      {messages.length > 0 ? t('peek.exportsome', { n: messages.length }) : t('action.export')}
+    </ButtonDropdown>
+  );
+}
+
+/** groupKeyColumn returns the message group column, or nothing if the queue does not use message groups. */
+export function groupKeyColumn(t: T, queue: Queue, messages: Message[]): TableProps.ColumnDefinition<Message>[] {
+  if (queue.queue_mode !== 'FIFO' && !messages.some((m) => m.group_key)) return [];
+  return [{ id: 'key', header: t('viewer.key'), cell: (m) => <Line text={m.group_key ?? '–'} />, width: 190, minWidth: 130 }];
+}

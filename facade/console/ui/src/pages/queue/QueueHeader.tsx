@@ -1,0 +1,57 @@
+import { useState } from 'react';
+import { needsAttention } from '../../api/health';
+import { PageHeader } from '../../app/page';
+import { useWho } from '../../app/session';
+import { useFormat } from '../../app/words';
+import { useT } from '../../i18n';
+import { displayName, isDeadLetterQueue, kinds } from '../../lib/queuekind';
+import { DeadLetterQueueLink, Sources } from '../../parts/deadletterqueue';
+import { HealthMark, Problem } from '../../parts/health';
+import { Jobs } from '../../parts/jobs';
+import { Tiles } from '../../parts/tiles';
+import { Button, SpaceBetween } from '../../plain';
+import { Connect } from './Connect';
+import type { HealthTabProps } from './Queue';
+import { RedriveToSource } from './RedriveToSource';
+
+/** QueueHeader shows a queue's type and the state and counts of its worst group. */
+export function QueueHeader({ queue, health }: HealthTabProps) {
+  const t = useT();
+  const f = useFormat();
+  const { can } = useWho();
+  const [dialog, setDialog] = useState<'connect' | 'redrive' | null>(null);
+  const [worst] = health.groups;
+  const dlq = isDeadLetterQueue(queue);
+  const dead = queue.dead_letter_queue ? <>{health.dead ? `${f.short(health.dead)} + ` : ''}<DeadLetterQueueLink {...queue.dead_letter_queue} /></> : f.short(health.dead);
+  return (
+    <SpaceBetween size="xs">
+      <PageHeader
+        title={displayName(queue)}
+        above={[{ text: t('nav.queues'), path: '/queues' }]}
+        info={<>{kinds(queue).map((kind) => <span key={kind} className="kind">{t(kind)}</span>)}{!needsAttention(health.health) && <HealthMark health={health.health} />}</>}
+        description={dlq ? <>{queue.description && `${queue.description} · `}<Sources queue={queue} /></> : queue.description}
+        actions={
+          <SpaceBetween direction="horizontal" size="xs">
+            <Button onClick={() => setDialog('connect')}>{t('connect.title')}</Button>
+            {dlq && <Button variant="primary" disabled={!can('manage')} onClick={() => setDialog('redrive')}>{t('sqs.redrive')}</Button>}
+          </SpaceBetween>
+        }
+      />
+      {worst && <Problem queue={queue} group={worst} linked />}
+      <Tiles
+        inline
+        items={[
+          { label: t('queues.waiting'), value: f.short(worst?.ready_messages) },
+          { label: t('queues.inflight'), value: f.short(worst?.in_flight_messages) },
+          { label: t('queues.delayed'), value: f.short(health.delayed) },
+          { label: t('queues.oldest'), value: f.duration(worst?.oldest) },
+          { label: t('queues.dead'), value: dead },
+          { label: t('queues.messages'), value: f.short(queue.produced_messages) },
+        ]}
+      />
+      {dlq && <Jobs queue={queue.id} />}
+      {dialog === 'connect' && <Connect queue={queue} onClose={() => setDialog(null)} />}
+      {dialog === 'redrive' && <RedriveToSource queue={queue} onClose={() => setDialog(null)} />}
+    </SpaceBetween>
+  );
+}

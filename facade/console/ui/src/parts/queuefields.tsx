@@ -1,0 +1,83 @@
+import Checkbox from '@cloudscape-design/components/checkbox';
+import FormField from '@cloudscape-design/components/form-field';
+import Input from '@cloudscape-design/components/input';
+import Select from '@cloudscape-design/components/select';
+import { useQuery } from '@tanstack/react-query';
+import { listQueues } from '../api/queries';
+import type { Queue } from '../api/types';
+import { useWho } from '../app/session';
+import { useT, type Key, type T } from '../i18n';
+import { secondsOf, units, type QueueForm, type Unit } from '../lib/queueform';
+import { isSQS, isTopic } from '../lib/queuekind';
+import { wrongDescription, wrongNumber } from './wrong';
+
+/** formErrors validates a form. Unchanged values pass, because another API may allow a wider range. */
+export function formErrors(t: T, before: QueueForm, form: QueueForm, sqs: boolean) {
+  const unit = units[form.unit];
+  const policyChanged = form.maxReceives !== before.maxReceives || form.deadLetterARN !== before.deadLetterARN;
+  return {
+    description: wrongDescription(t, form.description),
+    retention: secondsOf(form) === secondsOf(before) ? '' : wrongNumber(t, form.retention, Math.ceil((sqs ? units.minutes : units.hours) / unit), (14 * units.days) / unit),
+    maxReceives: form.deadLettering && policyChanged ? wrongNumber(t, form.maxReceives, 1, form.deadLetterARN ? 1000 : 100) : '',
+    visibility: wrongNumber(t, form.visibility, 0, 43_200),
+    delay: wrongNumber(t, form.delay, 0, 900),
+  };
+}
+
+interface Props {
+  form: QueueForm;
+  errors: ReturnType<typeof formErrors>;
+  sqs: boolean;
+  /** The ID is absent while the queue is being created. */
+  queue: { id?: string; name: string; queue_mode: Queue['queue_mode'] };
+  onChange: (edit: Partial<QueueForm>) => void;
+}
+
+/** QueueFields are the settings that creating and editing a queue have in common. */
+export function QueueFields({ form, errors, sqs, queue, onChange }: Props) {
+  const t = useT();
+  const { can, project } = useWho();
+  const disabled = !can('manage');
+  const queues = useQuery({ ...listQueues(project.id), enabled: sqs });
+  const candidates = (queues.data?.queues ?? []).filter((q) => isSQS(q) && q.id !== queue.id && q.queue_mode === queue.queue_mode);
+  const targets = [{ value: '', label: t('sqs.nodlq') }, ...candidates.map((q) => ({ value: q.sqs_arn, label: q.name }))];
+  const unitOption = (unit: Unit) => ({ value: unit, label: t(`unit.${unit}`) });
+  const offered: Unit[] = sqs ? ['seconds', 'minutes', 'hours', 'days'] : ['hours', 'days'];
+  const number = (field: keyof Props['errors'], label: Key, hint = '') => (
+    <FormField label={t(label)} errorText={errors[field]} constraintText={errors[field] ? '' : hint}>
+      <Input type="number" inputMode="numeric" value={form[field]} disabled={disabled} onChange={(e) => onChange({ [field]: e.detail.value })} />
+    </FormField>
+  );
+  return (
+    <>
+      <FormField label={<>{t('create.description')} <i>– {t('create.optional')}</i></>} errorText={errors.description}>
+        <Input value={form.description} disabled={disabled} onChange={(e) => onChange({ description: e.detail.value })} />
+      </FormField>
+      <div className="pair">
+        {number('retention', 'settings.retention', t(queue.id ? 'settings.retentionhint' : 'create.retentionhint'))}
+        <FormField label={t('unit.label')}>
+          <Select selectedOption={unitOption(form.unit)} options={offered.map(unitOption)} disabled={disabled} onChange={(e) => onChange({ unit: e.detail.selectedOption.value as Unit })} />
+        </FormField>
+      </div>
+      {sqs && <div className="pair">{number('visibility', 'consume.ackwait')}{number('delay', 'sqs.delay')}</div>}
+      <Checkbox checked={form.untilConsumed} disabled={disabled || isTopic(queue)} description={t('create.consumedhint')} onChange={(e) => onChange({ untilConsumed: e.detail.checked })}>{t('create.consumed')}</Checkbox>
+      <Checkbox checked={form.deadLettering} disabled={disabled} onChange={(e) => onChange({ deadLettering: e.detail.checked })}>{t('create.keep')}</Checkbox>
+      {form.deadLettering && (
+        <div className="pair">
+          {number('maxReceives', 'create.max')}
+          {sqs && (
+            <FormField label={t('sqs.dlq')}>
+              <Select
+                selectedOption={targets.find((o) => o.value === form.deadLetterARN) ?? { value: form.deadLetterARN, label: form.deadLetterARN.split(':').at(-1) }}
+                options={targets}
+                filteringType="auto"
+                disabled={disabled}
+                onChange={(e) => onChange({ deadLetterARN: e.detail.selectedOption.value ?? '' })}
+              />
+            </FormField>
+          )}
+        </div>
+      )}
+    </>
+  );
+}
