@@ -5497,6 +5497,14 @@ components:
             required: [name]
             properties:
               name: {type: string}
+              filter: {type: string, description: A CEL expression. The empty string removes the filter.}
+              target:
+                type: object
+                additionalProperties: false
+                required: [queue]
+                properties:
+                  queue: {type: string, description: Queue name.}
+                  paused: {type: boolean}
         tags: {type: object, additionalProperties: {type: string}}
     TopicDefinition:
       type: object

@@ -16,6 +16,6 @@ func TestDevHoldsAThousandQueues(t *testing.T) {
 	}
 	applies(t, "queues:\n"+file.String(), "q999")
 	sqsQuery(t, "Action=SendMessage&QueueUrl=q999&MessageBody=hello", "<MessageId>")
-	sqsQuery(t, "Action=ReceiveMessage&QueueUrl=q999&WaitTimeSeconds=20", "<Body>hello<")
+	receives(t, "q999", "hello")
 	sqsQuery(t, "Action=CreateQueue&QueueName=extra", "OverLimit")
 }

@@ -12,6 +12,7 @@ import (
 	"dms/facade/client"
 	"dms/facade/openapitest"
 	"dms/facade/sqs"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -30,12 +31,14 @@ queues:
   sqs_attributes:
     RedriveAllowPolicy: '{"redrivePermission":"byQueue","sourceQueueArns":["arn:aws:sqs:eu-west-1:000000000000:jobs"]}'
 - {name: events.fifo, sqs_attributes: {ContentBasedDeduplication: true, DeduplicationScope: messageGroup}}
+- {name: clicks, groups: [a, b, {name: c, filter: 'body == "c"'}, {name: copy, filter: 'body == "eu"', target: {queue: clicks-eu}}]}
+- {name: clicks-eu, sqs_attributes: {}, groups: [{name: sqs, filter: 'body != "x"'}]}
 - {name: ledger, queue_mode: FIFO, sqs_attributes: {VisibilityTimeout: 5}, sqs_group: false}
 - {name: orders, description: Café, retention_hours: 24, max_consume_count: 3, groups: [billing], tags: {team: shop}}
 `
 
 // sqsQuery sends an unsigned SQS request and checks parts of the response.
-func sqsQuery(t *testing.T, form string, parts ...string) {
+func sqsQuery(t *testing.T, form string, parts ...string) string {
 	t.Helper()
 	resp, err := http.Post(os.Getenv("DMS_ENDPOINT"), "application/x-www-form-urlencoded", strings.NewReader(form))
 	if err != nil {
@@ -47,6 +50,20 @@ func sqsQuery(t *testing.T, form string, parts ...string) {
 		if err != nil || !strings.Contains(string(body), part) {
 			t.Errorf("%s: got %s, %v; want %s", form, body, err, part)
 		}
+	}
+	return string(body)
+}
+
+// receives waits for the next message of the SQS group, and checks its body.
+func receives(t *testing.T, queue, body string) {
+	t.Helper()
+	var got string
+	testkit.Eventually(t, func() (string, bool) {
+		got = sqsQuery(t, "Action=ReceiveMessage&WaitTimeSeconds=5&QueueUrl="+queue)
+		return got, strings.Contains(got, "<Body>")
+	})
+	if !strings.Contains(got, "<Body>"+body+"<") {
+		t.Errorf("received %s, want the body %s", got, body)
 	}
 }
 
@@ -67,6 +84,7 @@ func TestDefinitions(t *testing.T) {
 	t.Run("updates delete nothing", testDefinitionUpdates)
 	t.Run("earlier console exports", testFormat1)
 	t.Run("responses match OpenAPI", testDefinitionResponses)
+	t.Run("filters and targets", testDefinitionTargets)
 	t.Run("manual", func(t *testing.T) {
 		page, err := os.ReadFile("../../deploy/docs/guide/definitions.md")
 		if err != nil {
@@ -82,7 +100,7 @@ func testPreloadedDefinitions(t *testing.T) {
 	sqsQuery(t, "Action=GetQueueAttributes&QueueUrl=jobs&AttributeName.1=All", "VisibilityTimeout</Name><Value>60<", "Period</Name><Value>300<", ":200}")
 	sqsQuery(t, "Action=ListDeadLetterSourceQueues&QueueUrl=jobs-dlq", "/jobs<")
 	sqsQuery(t, "Action=SendMessage&QueueUrl=events.fifo&MessageGroupId=a&MessageBody=hello", "<MessageId>")
-	sqsQuery(t, "Action=ReceiveMessage&QueueUrl=events.fifo&WaitTimeSeconds=20", "<Body>hello<")
+	receives(t, "events.fifo", "hello")
 	applies(t, sampleDefinitions, "unchanged")
 }
 
@@ -127,6 +145,10 @@ func testInvalidDefinitions(t *testing.T) {
 		{"- {name: b, dead_letter_queue: c, max_consume_count: 1}", `"c" is neither in the file nor in the project`},
 		{"- {name: b, dead_letter_queue: jobs-dlq, max_consume_count: 1}", "does not admit"},
 		{"- {name: b.fifo, dead_letter_queue: a, max_consume_count: 1}", "same queue_mode"},
+		{"- {name: b, groups: [{name: g, filter: '('}]}", `queue "b": group g:`},
+		{"- {name: b, groups: [{name: g, target: c}]}", `target queue "c" is neither`},
+		{"- {name: b, groups: [{name: g, target: clicks}]}", "forwarded only once"},
+		{"topics: [{name: t, subscriptions: [clicks]}]", "forwarded only once"},
 		{many.String(), "queue limit is 1000"},
 		{alarm + "queue: a, group: g}]", `alarm "x": group "g" of queue "a" is neither`},
 		{alarm + "severity: high}]", "severity must be"},
@@ -155,6 +177,17 @@ func testDefinitionUpdates(t *testing.T) {
 	succeeds(t, "group: billing", "export")
 	succeeds(t, "", "queue delete jobs-dlq")
 	succeeds(t, `not exported: queue "jobs": its dead-letter queue`, "export")
+}
+
+func testDefinitionTargets(t *testing.T) {
+	succeeds(t, "2 sent", "message send clicks us eu")
+	receives(t, "clicks-eu", "eu")
+	expect(t, "queues: [{name: clicks, groups: [{name: a, target: clicks-eu}]}]", exitFailure, "stays without a target", "apply -")
+	succeeds(t, "", "queue delete clicks-eu")
+	succeeds(t, "group copy, whose target queue was deleted", "export")
+	applies(t, "queues: [{name: clicks, groups: [{name: copy, target: {queue: clicks-eu, paused: true}}]}, clicks-eu]", "forward copy to clicks-eu")
+	succeeds(t, `filter: body == "eu"`, "export")
+	succeeds(t, "paused: true", "export")
 }
 
 func testFormat1(t *testing.T) {

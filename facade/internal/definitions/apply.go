@@ -52,16 +52,27 @@ func (p Project) Apply(ctx context.Context, f File, o Options) (Result, error) {
 	if o.DryRun {
 		return r, nil
 	}
+	_, before := planned.pending()
 	r.Queues, err = planned.run(ctx, o.Budget)
-	for _, it := range planned.items {
-		if len(slices.Concat(it.steps[:]...)) > 0 {
-			r.Remaining++
+	if errors.Is(err, &dms.Error{Code: dms.QueueExists}) || errors.Is(err, &dms.Error{Code: dms.GroupExists}) {
+		// Another client has just created the object. Continue only if a new plan is shorter, so that callers cannot loop.
+		if next, invalid := newPlan(ctx, p, f); invalid == nil {
+			if _, after := next.pending(); after < before {
+				planned, err = next, nil
+			}
 		}
 	}
-	if errors.Is(err, &dms.Error{Code: dms.QueueExists}) || errors.Is(err, &dms.Error{Code: dms.GroupExists}) {
-		err = nil // another client has just created it; the next plan accounts for that
-	}
+	r.Remaining, _ = planned.pending()
 	return r, err
+}
+
+// pending counts the unfinished objects and their steps.
+func (p *plan) pending() (objects, steps int) {
+	for _, it := range p.items {
+		n := len(slices.Concat(it.steps[:]...))
+		objects, steps = objects+min(n, 1), steps+n
+	}
+	return objects, steps
 }
 
 // run executes steps and removes the finished ones. After an error it lets running steps finish, but starts no others.

@@ -62,11 +62,12 @@ func (f *File) addQueue(s state, q *queueState) {
 	f.Queues = append(f.Queues, d)
 }
 
-// groupsOf describes the consumer groups that belong to neither SQS nor SNS.
+// groupsOf describes the consumer groups that belong to neither SQS nor SNS, and the SQS group if it has a filter.
 func (f *File) groupsOf(s state, q *queueState) (all []Group) {
+	f.dropOrphans(s, q)
 	for _, g := range q.groups {
-		if g != q.sqsGroup && sns.SubscriptionOf(g.Routing) == nil {
-			all = append(all, Group{Name: g.Name})
+		if (g != q.sqsGroup || g.Routing.Filter != "") && sns.SubscriptionOf(g.Routing) == nil {
+			all = append(all, describeGroup(g))
 		}
 	}
 	slices.SortFunc(all, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
@@ -82,7 +83,7 @@ func (f *File) addAlarm(s state, r alarm.Rule, manager bool) {
 		d.Description = &r.Description
 	}
 	if d.Queue, d.Group = s.scopeOf(r); r.Queue != "" && d.Queue == "" || r.Group != "" && d.Group == "" {
-		f.omit("alarm %q, whose queue or consumer group was deleted", r.Name)
+		f.omit("alarm %q, whose queue or consumer group was deleted or is not exported", r.Name)
 		return
 	}
 	switch {

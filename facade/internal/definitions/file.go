@@ -51,7 +51,9 @@ type Queue struct {
 // Group describes a consumer group.
 type Group struct {
 	position
-	Name string `json:"name"`
+	Name   string  `json:"name"`
+	Filter *string `json:"filter,omitempty"`
+	Target *Target `json:"target,omitempty"`
 }
 
 // Alarm describes an alarm rule.

@@ -15,15 +15,18 @@ const (
 // addGroups plans the consumer groups that a queue lacks.
 func (it *item) addGroups(w wantedQueue) {
 	p, q := it.plan, it.queue
-	limit := max(len(q.groups), p.Limits.GroupsPerQueue)
+	limit := max(len(q.groups)-q.targets(), p.Limits.GroupsPerQueue)
 	var names []string
+	var routed []Group
 	seen := make(map[string]bool)
 	for _, d := range w.Groups {
 		switch {
-		case len(q.groups) > limit: // rejected below
+		case len(names) > limit, len(routed) > limit+dms.MaxTargetGroups: // rejected below
 		case !it.check("group "+d.Name, dms.ValidateGroupName(d.Name)):
 		case seen[d.Name]:
 			it.reject("group %s is given twice", d.Name)
+		case d.Filter != nil || d.Target != nil:
+			routed = append(routed, d)
 		case d.Name == sqsGroupName && w.isSQS() && w.SQSGroup == nil: // means the group of SQS clients
 		case q.group(d.Name) == nil:
 			names = append(names, it.newGroup(d.Name).Name)
@@ -42,7 +45,13 @@ func (it *item) addGroups(w wantedQueue) {
 	if q.sqsGroup == nil && valueOr(w.SQSGroup, w.isSQS()) {
 		it.addSQSGroup()
 	}
-	if len(q.groups) > limit {
+	for _, d := range routed {
+		it.routeGroup(d)
+	}
+	if q.targets() > dms.MaxTargetGroups {
+		it.reject("too many groups with a target: the limit is %d", dms.MaxTargetGroups)
+	}
+	if len(q.groups)-q.targets() > limit {
 		it.reject("too many consumer groups: the limit is %d, including the group of SQS clients; ask the operator to raise it", p.Limits.GroupsPerQueue)
 	}
 }

@@ -52,6 +52,8 @@ type plan struct {
 	problems
 	items    []*item
 	warnings []string
+	// references plan the links between objects, once all queues are known.
+	references []func()
 }
 
 func (p *plan) newItem(kind, name string, at position) *item {
@@ -106,11 +108,20 @@ func (it *item) do(when phase, step func(context.Context) error) {
 // newPlan validates a file against the project, including its limits.
 func newPlan(ctx context.Context, project Project, f File) (_ *plan, err error) {
 	named := make(map[string]bool)
+	add := func(queue string, groups []Group) {
+		named[queue] = true
+		for _, g := range groups {
+			named[valueOr(g.Target, Target{}).Name] = true
+		}
+	}
 	for _, q := range f.Queues {
-		named[q.Name] = true
+		add(q.Name, q.Groups)
 	}
 	for _, t := range f.Topics {
-		named[dms.TopicPrefix+t.Name] = true
+		add(dms.TopicPrefix+t.Name, t.Groups)
+		for _, s := range t.Subscriptions {
+			named[s.Name], named[s.DeadLetterQueue] = true, true
+		}
 	}
 	for _, a := range f.Alarms {
 		named[a.Queue] = true
@@ -121,6 +132,9 @@ func newPlan(ctx context.Context, project Project, f File) (_ *plan, err error) 
 	}
 	p.planQueues(slices.SortedStableFunc(slices.Values(f.Queues), func(a, b Queue) int { return cmp.Compare(a.Name, b.Name) }))
 	p.planTopics(slices.SortedStableFunc(slices.Values(f.Topics), func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) }))
+	for _, resolve := range p.references {
+		resolve()
+	}
 	if err := p.planAlarms(ctx, slices.SortedStableFunc(slices.Values(f.Alarms), compareAlarms)); err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@ type Broker interface {
 	CreateGroupsAt(context.Context, dms.QueueRef, []dms.NewGroup) ([]dms.Group, error)
 	UpdateGroup(context.Context, dms.GroupRef, func(*dms.Routing) error) (dms.Group, error)
 	MakeSQSGroup(context.Context, dms.QueueRef) (dms.GroupID, error)
+	CheckRouting(dms.GroupRef, dms.Mode, dms.Routing) error
 	PutSQSTags(context.Context, dms.QueueRef, []dms.Tag) error
 }
 

@@ -34,7 +34,6 @@ func (w wantedQueue) isSQS() bool {
 
 // planQueues plans definitions that are sorted by name.
 func (p *plan) planQueues(all []Queue) {
-	var references []func() // resolved once all queues are known
 	existing := len(p.queues) - p.topics()
 	for i, d := range all {
 		it := p.newItem("queue", d.Name, d.position)
@@ -54,10 +53,7 @@ func (p *plan) planQueues(all []Queue) {
 		it.updateAttributes(w)
 		it.addGroups(w)
 		it.putTags(w.Tags)
-		references = append(references, func() { it.linkDeadLetterQueue(w) })
-	}
-	for _, resolve := range references {
-		resolve()
+		p.references = append(p.references, func() { it.linkDeadLetterQueue(w) })
 	}
 	if n := len(p.queues) - p.topics(); n > max(existing, p.Limits.Queues) {
 		p.add(0, "the project's queue limit is %d, but the file needs %d: ask the operator to raise it", p.Limits.Queues, n)

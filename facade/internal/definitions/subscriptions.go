@@ -112,6 +112,11 @@ func (it *item) newSubscription(d Subscription) dms.Routing {
 		SNS:   sns.NewSubscription(arn, sqs.ARN(arn.Region, arn.Account, d.Name), "arn:aws:iam::"+arn.Account+":root", it.plan.PublicURL),
 	}
 	it.check("subscription "+d.Name, d.applyTo(target, arn))
+	for _, name := range []string{d.Name, d.DeadLetterQueue} {
+		if to := it.plan.queues[name]; to != nil && to.targets() > 0 {
+			it.reject(forwardedOnce, "subscription "+d.Name, name)
+		}
+	}
 	it.note("subscribe %s", d.Name)
 	return dms.Routing{Target: target}
 }

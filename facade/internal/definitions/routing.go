@@ -1,0 +1,124 @@
+package definitions
+
+import (
+	"context"
+	"slices"
+
+	"dms/mapping/dms"
+)
+
+const forwardedOnce = "%s: queue %q has targets of its own, and a message is forwarded only once"
+
+// Target describes the queue to which a consumer group forwards its messages.
+type Target struct {
+	Name   string `json:"queue"`
+	Paused *bool  `json:"paused,omitempty"`
+}
+
+// targets counts the groups that have a target, including subscriptions.
+func (q *queueState) targets() (n int) {
+	for _, g := range q.groups {
+		if g.Routing.Target != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// dropOrphans removes from the snapshot the groups whose target queue was deleted, since they could not be created again.
+func (f *File) dropOrphans(s state, q *queueState) {
+	q.groups = slices.DeleteFunc(q.groups, func(g *dms.Group) bool {
+		t := g.Routing.Target
+		if t == nil || t.IsSubscription() || s.queues[t.Queue.Name] != nil && s.queues[t.Queue.Name].Ref.Queue == t.Queue.ID {
+			return false
+		}
+		f.omit("queue %q: group %s, whose target queue was deleted", q.Name, g.Name)
+		return true
+	})
+}
+
+func describeGroup(g *dms.Group) Group {
+	d := Group{Name: g.Name}
+	if g.Routing.Filter != "" {
+		d.Filter = &g.Routing.Filter
+	}
+	if t := g.Routing.Target; t != nil {
+		if d.Target = (&Target{Name: t.Queue.Name}); t.Paused {
+			d.Target.Paused = &t.Paused
+		}
+	}
+	return d
+}
+
+// routeGroup plans a group that has a filter or a target in the file. A new group gets them at creation, so that it never
+// delivers without them.
+func (it *item) routeGroup(d Group) {
+	p, q := it.plan, it.queue
+	g := q.group(d.Name)
+	if g == nil {
+		if g = it.newGroup(d.Name); d.Target != nil {
+			g.Routing.Target = &dms.GroupTarget{}
+		}
+	} else if d.Target != nil && g.Routing.Target == nil {
+		it.keeps("group "+d.Name, "without a target", immutable)
+		return
+	} else if g.Routing.Target.IsSubscription() {
+		it.reject("group %s is a subscription: define it under subscriptions", d.Name)
+		return
+	}
+	p.references = append(p.references, func() {
+		if !it.checkRouting(d, g) {
+			return
+		}
+		it.do(linkQueues, func(ctx context.Context) error {
+			if g.Ref.Group != "" {
+				_, err := p.Broker.UpdateGroup(ctx, dms.GroupRef{QueueRef: q.Ref, Group: g.Ref.Group}, func(r *dms.Routing) error {
+					*r = p.mergeRouting(d, *r)
+					return nil
+				})
+				return err
+			}
+			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, []dms.NewGroup{{Name: d.Name, Routing: p.mergeRouting(d, g.Routing)}})
+			if err == nil {
+				g.Ref = created[0].Ref
+			}
+			return err
+		})
+	})
+}
+
+// checkRouting validates a filter and a target, and reports whether the group must be written.
+func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
+	p, q, field := it.plan, it.queue, "group "+d.Name
+	changed = g.Ref.Group == ""
+	if d.Filter != nil && changes(it, field+": filter", g.Routing.Filter, *d.Filter) {
+		changed = it.check(field, p.Broker.CheckRouting(g.Ref, q.Mode, dms.Routing{Filter: *d.Filter}))
+	}
+	if d.Target == nil {
+		return changed
+	}
+	old, to := g.Routing.Target, p.queues[d.Target.Name]
+	switch {
+	case to == nil:
+		it.reject("%s: target queue %q is neither in the file nor in the project", field, d.Target.Name)
+	case to.Ref.Queue != "" && to.Ref.Queue == old.Queue.ID:
+	case to == q || to.IsTopic():
+		it.reject("%s: the target must be another queue", field)
+	case to.targets() > 0:
+		it.reject(forwardedOnce, field, to.Name)
+	default:
+		it.note("forward %s to %s", d.Name, to.Name)
+		changed = true
+	}
+	return changes(it, field+": paused", old.Paused, valueOr(d.Target.Paused, old.Paused)) || changed
+}
+
+// mergeRouting applies a definition. The target queue must have been created.
+func (p *plan) mergeRouting(d Group, r dms.Routing) dms.Routing {
+	if r.Filter = valueOr(d.Filter, r.Filter); d.Target != nil {
+		t := *r.Target
+		t.Queue = dms.Destination{ID: p.queues[d.Target.Name].Ref.Queue, Name: d.Target.Name}
+		t.Paused, r.Target = valueOr(d.Target.Paused, t.Paused), &t
+	}
+	return r
+}
