@@ -128,17 +128,17 @@ func fanOut(distribute distributor) func(context.Context, *service) (float64, er
 			return 0, err
 		}
 		defer remove()
-		if err := s.fill(ctx, lines, requests, queues, batch); err != nil { // creates the streams before the measurement
+		if err := s.fillTopic(ctx, lines, requests, queues, batch); err != nil { // creates the streams before the measurement
 			return 0, err
 		}
 		batches, start := s.options.backlog/subscribers/batch, time.Now()
-		err = s.fill(ctx, lines, slices.Repeat(requests, batches), queues, int64(batches+1)*batch)
+		err = s.fillTopic(ctx, lines, slices.Repeat(requests, batches), queues, int64(batches+1)*batch)
 		return float64(batches*batch*subscribers) / time.Since(start).Seconds(), err
 	}
 }
 
-// fill sends each request once, and waits until every queue holds want messages.
-func (s *service) fill(ctx context.Context, lines []*line, requests [][]byte, queueURLs []string, want int64) error {
+// fillTopic sends each request once, and waits until every queue holds want messages.
+func (s *service) fillTopic(ctx context.Context, lines []*line, requests [][]byte, queueURLs []string, want int64) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	var senders errgroup.Group
