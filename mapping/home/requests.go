@@ -185,7 +185,7 @@ func (h *Home) extend(x ExtendRequest, answer func(verdicts, error)) {
 	for i, o := range x.All {
 		held, why := v.checkDelivery(o, time.Now())
 		switch {
-		case !held && why == notRefused:
+		case !held && why == notRefused && !v.Withdrawn(batchNumber(o.Batch), o.Seq): // a rejection would let the rest time out
 			why = endedBefore
 		case held && x.Until[i] > v.Given(batchNumber(o.Batch), o.Seq)+dms.MaxHold.Milliseconds():
 			why = heldTooLong

@@ -249,7 +249,7 @@ func (v *bufferedLine) settleInOrder(w SettleRequest, held []bool) (n int) {
 	}
 	v.fail(failures)
 	for i, o := range rest {
-		if held[n+i] {
+		if held[n+i] || v.Withdrawn(batchNumber(o.Batch), o.Seq) {
 			v.ReturnAll(batchNumber(o.Batch), o.Seq)
 		}
 	}
