@@ -16,8 +16,10 @@ func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
 		n.log.Warn("configuration reload ignored during startup")
 		return
 	}
-	n.tellSystemd(daemon.SdNotifyReloading)
-	defer n.tellSystemd(daemon.SdNotifyReady)
+	if !n.catchingUp.Load() { // otherwise systemd still waits for the start
+		n.tellSystemd(daemon.SdNotifyReloading)
+		defer n.tellSystemd(daemon.SdNotifyReady)
+	}
 	c, err := Check(path)
 	if err != nil {
 		n.log.Error("configuration is invalid; keeping the previous one", "err", err)
