@@ -74,7 +74,7 @@ acknowledged after it is synced to FILE, so a failure can repeat messages but no
 
 // browse omits messages that are sent meanwhile, or it might never end.
 func (e *messageExport) browse(ctx context.Context, queue string, from source, group string) error {
-	p := client.Peek{Newest: true, Limit: 1}
+	p, began := client.Peek{Newest: true, Limit: 1}, time.Now()
 	peek := func() (client.Page, error) { return e.Peek(ctx, queue, p) }
 	newest, err := retryTransient(ctx, peek)
 	if err != nil {
@@ -88,7 +88,8 @@ func (e *messageExport) browse(ctx context.Context, queue string, from source, g
 			return err
 		}
 		for _, m := range page.Messages {
-			if bounded && m.Sequence > newest.Messages[0].Sequence {
+			// A redriven message keeps its sequence, which can exceed all that the queue still has.
+			if bounded && m.Sequence > newest.Messages[0].Sequence && (group == "" || m.Sent.After(began)) {
 				return nil
 			}
 			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), Labels: m.Labels, GroupKey: m.GroupKey}
