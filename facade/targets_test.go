@@ -78,6 +78,9 @@ func TestTargetsRequireRightsOnBothQueues(t *testing.T) {
 		try(c.change, "PATCH", groupPath, `{"target":{"paused":false}}`)
 		try(c.change, "POST", groupPath+"/position", `{"to":"begin"}`)
 		try(c.change, "POST", queuePath+"/redrive", `{"group_id":"`+groupID+`","target":"group"}`)
+		if got := s.with(s.plain, "POST", groupPath+"/messages/1/dead-letter", `{}`); got.status < 300 != (len(c.source) == len(both)) {
+			t.Errorf("%s: dead-lettering a message: got %d %s", name, got.status, got.body)
+		}
 	}
 }
 

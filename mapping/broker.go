@@ -65,6 +65,8 @@ type Options struct {
 	Full func() bool
 	// HasSpace, if set, reports whether the disks can take size more bytes of messages or dead letters. It must not block.
 	HasSpace func(size int64) bool
+	// MemoryPressure, if set, reports whether delivery to target queues has to wait for memory. It must not block.
+	MemoryPressure func() bool
 	// Crowded, if set, reports whether it carries so many that the rest is for queues that wake.
 	Crowded func() bool
 	// Node is the name of this node, the same after each start.
@@ -150,7 +152,7 @@ func New(o Options) (*Broker, error) {
 	}
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
 	b.allowTargets, b.CompileSubscription, b.drainFor = o.AllowTargets, o.CompileSubscription, defaultDrain
-	b.Forwarded = b.reportForwarded
+	b.Forwarded, b.MemoryPressure = b.reportForwarded, o.MemoryPressure
 	if !o.Later {
 		b.ServeGroups()
 	}

@@ -83,7 +83,7 @@ func (v *bufferedLine) directLimit() int {
 	}
 	wanted := 0
 	for _, p := range v.g.polls[dms.Live] {
-		wanted += p.want.Most
+		wanted += p.want.limit()
 	}
 	return min(max(wanted, dms.MaxBatch), readAhead)
 }
