@@ -9,8 +9,6 @@ import (
 	"dms/mapping"
 	"dms/mapping/dms"
 	"dms/tenancy"
-
-	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -63,21 +61,17 @@ func (n *Node) scanDeliveries(context.Context) (stop, error) {
 	return closing(n.background.every(deliveryScanEvery, func(ctx context.Context) {
 		led := n.ledPubSubStreams()
 		checked := make([]time.Time, len(led))
-		var checks errgroup.Group
-		checks.SetLimit(deliveryChecks)
-		for i, s := range led {
-			if checked[i] = caughtUp[s]; time.Since(checked[i]) < deliveryRevisit {
-				continue
+		err := inParallel(len(led), deliveryChecks, func(i int) error {
+			if checked[i] = caughtUp[led[i]]; time.Since(checked[i]) < deliveryRevisit {
+				return nil
 			}
-			checks.Go(func() error {
-				done, err := n.broker.ResumeDelivery(ctx, s.queue, s.last)
-				if done {
-					checked[i] = time.Now()
-				}
-				return err
-			})
-		}
-		if err := checks.Wait(); err != nil && ctx.Err() == nil {
+			done, err := n.broker.ResumeDelivery(ctx, led[i].queue, led[i].last)
+			if done {
+				checked[i] = time.Now()
+			}
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
 			n.log.LogAttrs(ctx, slog.LevelWarn, "failed to check delivery to target queues; retrying", slog.Any("err", err))
 		}
 		caughtUp = make(map[ledStream]time.Time, len(led))

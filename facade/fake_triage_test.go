@@ -13,11 +13,11 @@ import (
 type fakeTriage struct{ w *fakeWorkbench }
 
 func (f fakeTriage) BlockedKeys(context.Context, dms.GroupRef) (dms.Blocked, error) {
-	return dms.Blocked{Total: 1, Keys: []dms.BlockedKey{{Key: "a", Sequence: 1, Since: time.Now()}}}, f.w.err
+	return dms.Blocked{Total: 1, Keys: []dms.BlockedKey{{Key: "a", Sequence: 1, Since: time.Unix(1_700_000_000, 0)}}}, f.w.err
 }
 
 func (f fakeTriage) DeadLetterCauses(context.Context, dms.QueueRef, dms.GroupID) (dms.Causes, error) {
-	return dms.Causes{Counted: 1, Causes: []dms.Cause{{Cause: "unknown", Count: 1, Last: time.Now()}}}, f.w.err
+	return dms.Causes{Counted: 1, Causes: []dms.Cause{{Cause: "unknown", Count: 1, Last: time.Unix(1_700_000_000, 0)}}}, f.w.err
 }
 
 func (f fakeTriage) SkipMessage(context.Context, dms.GroupRef, uint64) error { return f.w.err }

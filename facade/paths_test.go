@@ -47,7 +47,7 @@ func TestHEADAnswersLikeGETButTakesNothing(t *testing.T) {
 	everyPath(t, http.MethodGet, func(path string) {
 		before := f.called()
 		head := s.with(s.plain, http.MethodHead, path, "", "X-Auth-Token", "operator", id, "0123456789")
-		if strings.HasSuffix(path, groupID+"/messages") || strings.HasSuffix(path, "/deadletters") {
+		if strings.HasSuffix(path, groupID+"/messages") || strings.HasSuffix(path, "/bulk/messages") || strings.HasSuffix(path, "/deadletters") {
 			if head.status != 405 || head.header.Get("Allow") != "GET" || f.called() != before {
 				t.Errorf("HEAD %s: status %d, Allow %q, called %s", path, head.status, head.header.Get("Allow"), f.called())
 			}
