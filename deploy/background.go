@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // endWithin is how long a stop waits for the work in the background. It takes longer only if
@@ -91,14 +89,4 @@ func forEach(n, atOnce int, do func(i int)) {
 		})
 	}
 	all.Wait()
-}
-
-// inParallel calls do for each number below n, at most limit at a time. It waits for all calls, and returns the first error.
-func inParallel(n, limit int, do func(int) error) error {
-	var calls errgroup.Group
-	calls.SetLimit(limit)
-	for i := range n {
-		calls.Go(func() error { return do(i) })
-	}
-	return calls.Wait()
 }

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -61,17 +62,17 @@ func (n *Node) scanDeliveries(context.Context) (stop, error) {
 	return closing(n.background.every(deliveryScanEvery, func(ctx context.Context) {
 		led := n.ledPubSubStreams()
 		checked := make([]time.Time, len(led))
-		err := inParallel(len(led), deliveryChecks, func(i int) error {
+		failures := make([]error, len(led))
+		forEach(len(led), deliveryChecks, func(i int) {
 			if checked[i] = caughtUp[led[i]]; time.Since(checked[i]) < deliveryRevisit {
-				return nil
+				return
 			}
-			done, err := n.broker.ResumeDelivery(ctx, led[i].queue, led[i].last)
-			if done {
+			var done bool
+			if done, failures[i] = n.broker.ResumeDelivery(ctx, led[i].queue, led[i].last); done {
 				checked[i] = time.Now()
 			}
-			return err
 		})
-		if err != nil && ctx.Err() == nil {
+		if err := cmp.Or(failures...); err != nil && ctx.Err() == nil {
 			n.log.LogAttrs(ctx, slog.LevelWarn, "failed to check delivery to target queues; retrying", slog.Any("err", err))
 		}
 		caughtUp = make(map[ledStream]time.Time, len(led))
