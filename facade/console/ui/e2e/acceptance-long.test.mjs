@@ -85,13 +85,13 @@ test('05: a consume test takes as many as it was told, stops in between, and wha
   assert.ok(left > 0 && left <= 15, `${left} s left`);
   await start.waitFor();
 
-  // It comes again here: the same message.
+  // The same message is redelivered, and the releases did not count as attempts.
   const body = await rows.first().locator('.cell').first().innerText();
   await page.getByRole('button', { name: 'Automatic', exact: true }).click();
   await many.fill(String(8 - 5));
   await start.click();
   await start.waitFor({ timeout: 60_000 });
-  await page.locator('.taken > li[data-fate=acked]', { hasText: /delivery \d/ }).filter({ hasText: body }).first().waitFor();
+  await page.locator('.taken > li[data-fate=acked]', { hasText: 'first delivery' }).filter({ hasText: body }).first().waitFor();
   await until('all are settled', async () => { const { groups } = await w.api(`/queues/${queue}/groups`); return groups[0].consumed_messages === 8 || groups[0]; });
   assert.equal(group, (await w.api(`/queues/${queue}/groups`)).groups[0].id);
   assert.deepEqual(complaints, []);

@@ -374,6 +374,7 @@ test('14: what belongs to another project gives the same page as what never was'
   ]) {
     const seen = [];
     for (const path of [foreign, missing]) {
+      await page.goto('about:blank'); // a late response to the previous page must not count
       refusals.length = 0;
       await go(path); // anew, or the page would show what it remembers before it has asked
       await page.getByRole('heading', { name: 'Not found', level: 1 }).waitFor();

@@ -1,4 +1,4 @@
-import { createContext, useCallback, useContext, useEffect, useMemo, useState, type ReactNode } from 'react';
+import { createContext, useCallback, useContext, useEffect, useLayoutEffect, useMemo, useState, type ReactNode } from 'react';
 import { applyDensity, applyMode, Density, disableMotion, Mode } from '@cloudscape-design/global-styles';
 import type { Locale, TimeStyle, Zone } from '../lib/format';
 
@@ -66,7 +66,8 @@ export function PreferencesProvider({ children }: { children: ReactNode }) {
       return after;
     });
   }, []);
-  useEffect(() => applyMode(dark ? Mode.Dark : Mode.Light), [dark]);
+  // Charts read their colours in an effect, so the theme must be applied before.
+  useLayoutEffect(() => applyMode(dark ? Mode.Dark : Mode.Light), [dark]);
   useEffect(() => applyDensity(preferences.density === 'compact' ? Density.Compact : Density.Comfortable), [preferences.density]);
   useEffect(() => disableMotion(still), [still]);
   useEffect(() => {

@@ -1,6 +1,6 @@
 export const health = {
   'health.healthy': ['Healthy', 'Sain'],
-  'health.idle': ['No consumer group', 'Sans groupe'],
+  'health.idle': ['No groups', 'Sans groupe'],
   'health.unknown': ['Unknown', 'Inconnu'],
   'health.dead_letters': ['Dead letters', 'Lettres mortes'],
   'health.falling_behind': ['Falling behind', 'En retard'],

@@ -220,7 +220,7 @@ export default function Queues() {
       </div>
     </div>
   );
-  const pagination = (
+  const pagination = pages > 1 && (
     <Pagination
       currentPageIndex={page}
       pagesCount={pages}
@@ -270,8 +270,7 @@ export default function Queues() {
           cardDefinition={{
             header: (r) => <To path={`/queues/${r.queue.id}`}>{displayName(r.queue)}</To>,
             sections: [
-              { id: 'state', content: cells.state, width: 50 },
-              { id: 'type', content: cells.type, width: 50 },
+              { id: 'state', content: (r) => <>{cells.state(r)} <span className="kind">{cells.type(r)}</span></> },
               ...(['waiting', 'delayed', 'oldest', 'dead'] as const).map((c) => ({ id: c, header: t(`queues.${c}`), content: cells[c], width: 50 })),
             ],
           }}

@@ -7,7 +7,7 @@ import { useT } from '../i18n';
 import { useLive } from '../live/live';
 import { sparkLines } from '../lib/spark';
 
-const width = 56;
+const width = 40;
 const height = 18;
 
 /** Hour draws what waited in a queue during the last hour, after everything that is more urgent. */

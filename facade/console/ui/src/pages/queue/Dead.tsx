@@ -157,7 +157,6 @@ function Letters({ queue, health }: HealthTabProps) {
           onSelectionChange={(e) => setSelected(e.detail.selectedItems)}
           onRowClick={(e) => setShown(e.detail.item)}
           enableKeyboardNavigation
-          wrapLines
           ariaLabels={{ tableLabel: t('queue.dead'), selectionGroupLabel: t('queue.dead'), allItemsSelectionLabel: () => t('dead.selectall'), itemSelectionLabel: (_, m) => t('dead.select', { n: m.sequence }) }}
           header={
             <Header
@@ -184,7 +183,7 @@ function Letters({ queue, health }: HealthTabProps) {
             </Header>
           }
           columnDefinitions={[
-            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === at || undefined}><Button variant="inline-link" ariaLabel={t('dead.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
+            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === at || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
             { id: 'reason', header: t('viewer.reason'), cell: (m) => <Line text={m.dead?.reason.split('\n')[0] || '–'} />, minWidth: 200 },
             { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 240 },
             ...groupKeyColumn(t, queue, list),

@@ -69,7 +69,7 @@ export default function Groups({ queue, health }: HealthTabProps) {
           ...(routed ? [{ id: 'routing', header: t('target.title'), cell: routing, minWidth: 180 }] : []),
           { id: 'available', header: t('groups.available'), cell: (g) => <Num>{f.count(figures(g)?.ready_messages)}</Num> },
           { id: 'inflight', header: t('groups.inflight'), cell: (g) => <Num>{f.count(figures(g)?.in_flight_messages)}</Num> },
-          { id: 'delayed', header: t('queues.delayed'), cell: (g) => <Num>{f.count(figures(g)?.delayed_messages)}</Num> },
+          ...(isTopic(queue) ? [] : [{ id: 'delayed', header: t('queues.delayed'), cell: (g: Group) => <Num>{f.count(figures(g)?.delayed_messages)}</Num> }]),
           { id: 'oldest', header: t('groups.oldest'), cell: (g) => <Num>{f.duration(figures(g)?.oldest)}</Num> },
           { id: 'dead', header: t('groups.dead'), cell: (g) => <Num>{f.count(figures(g)?.dead_letters)}</Num> },
           {

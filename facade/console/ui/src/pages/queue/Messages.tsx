@@ -174,7 +174,6 @@ function Browse({ queue, health }: HealthTabProps) {
           onSelectionChange={(e) => setChosen(e.detail.selectedItems)}
           onRowClick={(e) => show(e.detail.item)}
           enableKeyboardNavigation
-          wrapLines
           header={
             <Header
               description={!narrow && !shown && t('peek.lead')}
@@ -205,7 +204,7 @@ function Browse({ queue, health }: HealthTabProps) {
             </Header>
           }
           columnDefinitions={[
-            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === shown?.sequence || undefined}><Button variant="inline-link" ariaLabel={t('viewer.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
+            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === shown?.sequence || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('viewer.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
             body,
             ...groupKeyColumn(t, queue, list),
             { id: 'sent', header: t('viewer.sent'), cell: (m) => <span className="number"><Time at={m.sent} /></span>, width: 190 },
