@@ -7,6 +7,8 @@ const options = { runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22a
 /** barriers lists a page's accessibility violations, including horizontal overflow. */
 export async function barriers(page) {
   if (!(await page.evaluate(() => 'axe' in globalThis))) await page.evaluate(source);
+  // A link that is scrolled halfway under the top bar would count as too small.
+  await page.evaluate(() => scrollTo(0, 0));
   // Contrast is measured after fade-ins.
   await page.evaluate(() => Promise.all(document.getAnimations().filter((a) => a.effect.getComputedTiming().endTime !== Infinity).map((a) => a.finished.catch(() => null))));
   const violations = await page.evaluate(async (o) => (await globalThis.axe.run(document, o)).violations, options);
