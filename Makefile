@@ -38,6 +38,7 @@ LDFLAGS := -s -w
 # The end-to-end tests are a module of their own, in a folder that may be absent.
 SOURCES := cmd deploy facade mapping monitor tenancy $(wildcard e2e)
 MODULES := . $(patsubst %/go.mod,%,$(wildcard e2e/go.mod))
+LINTED := $(MODULES) $(wildcard e2e/goclients)
 
 .PHONY: help
 help: ## List the targets
@@ -135,7 +136,7 @@ perf: browser build ## Check the speed bounds (needs an idle machine)
 .PHONY: vet
 vet: tools
 	@out=$$(gofmt -l $(SOURCES)); [ -z "$$out" ] || { echo "not formatted:"; echo "$$out"; exit 1; }
-	@for m in $(MODULES); do (cd $$m && go vet -tags $(TAGS) ./...); done
+	@for m in $(LINTED); do (cd $$m && go vet -tags $(TAGS) ./...); done
 
 .PHONY: vet-darwin
 vet-darwin: tools
@@ -144,7 +145,7 @@ vet-darwin: tools
 .PHONY: staticcheck
 staticcheck: tools
 	@go build -o bin/staticcheck honnef.co/go/tools/cmd/staticcheck
-	@for m in $(MODULES); do (cd $$m && GOGC=400 $(CURDIR)/bin/staticcheck -tags $(TAGS) ./...); done
+	@for m in $(LINTED); do (cd $$m && GOGC=400 $(CURDIR)/bin/staticcheck -tags $(TAGS) ./...); done
 
 .PHONY: api-check
 api-check: tools

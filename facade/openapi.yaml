@@ -6005,5 +6005,5 @@ components:
         sequence: {type: integer, description: The message's sequence number in its queue.}
         sent: {type: string, format: date-time}
         labels: {type: array, maxItems: 3, items: {type: string}, description: 'The message tags of a dead letter, which has no tags field.'}
-        delivery_count: {type: integer, minimum: 1, description: 'Number of deliveries to the group, including this one. On NORMAL queues this includes deliveries to abandoned polls, which do not count as failures.'}
+        delivery_count: {type: integer, minimum: 1, description: 'One more than the number of failed deliveries to the group. Released deliveries do not count.'}
         first_delivered: {type: string, format: date-time, description: 'Absent on a redelivery if the first delivery was not recorded, as on queues without dead-lettering.'}

@@ -15,6 +15,7 @@ import (
 	"dms/tenancy/accounts"
 	"dms/tenancy/seal"
 	"dms/tenancy/streams"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
@@ -23,7 +24,7 @@ import (
 // leave stores delayed messages that nobody tells of, as a home does that dies.
 func leave(t *testing.T, s *session, queue dms.QueueID, due time.Time, texts ...string) {
 	t.Helper()
-	if err := s.DelayStore.Ensure(t.Context()); err != nil {
+	if err := testkit.Poll(testkit.Context(t), func() error { return s.DelayStore.Ensure(t.Context()) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range texts {

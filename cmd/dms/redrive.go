@@ -31,6 +31,9 @@ func newRedrive() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if job.Total == 0 && g.Name == "sqs" {
+			s.cmd.PrintErrln(`To move the messages of an SQS dead-letter queue, use "dms queue redrive".`)
+		}
 		verb := "would be moved"
 		if !r.DryRun {
 			verb = "moved"

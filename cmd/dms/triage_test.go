@@ -50,6 +50,7 @@ func testSQSTriage(t *testing.T, _ string) {
 	eventually(t, "no_consumer", "group list jobs.fifo")
 	succeeds(t, "", "message dead-letter jobs.fifo sqs 1")
 	eventually(t, "dead_letter_queue", "status")
+	succeeds(t, "dms queue redrive", "message redrive dlq.fifo sqs")
 	succeeds(t, "1 of 1 moved", "queue redrive dlq.fifo")
 	succeeds(t, "poison", "message consume --ack --wait 60s --max 2 jobs.fifo sqs")
 	eventually(t, "sqs   0        2 ", "group list jobs.fifo")
