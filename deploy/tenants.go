@@ -47,8 +47,12 @@ func (t *tenants) name(id tenancy.ProjectID) string {
 }
 
 // connectSystem connects to the account in which accounts and members are administered.
-func (n *Node) connectSystem(context.Context) (stop, error) {
-	conn, err := n.storage.SystemConn()
+func (n *Node) connectSystem(ctx context.Context) (stop, error) {
+	var conn *nats.Conn
+	err := retry(ctx, n.log, "connect to the system account", func(context.Context) (err error) {
+		conn, err = n.storage.SystemConn()
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to the cluster: %w", err)
 	}
