@@ -141,10 +141,13 @@ func (ps *pubSub) stored(ref dms.QueueRef) []string {
 	s, _ := ps.open(ref)
 	var all []dms.Delivery
 	for from := uint64(1); ; {
-		got, err := s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, copyAtOnce, copyBytes)
-		if !streams.NoStream(err) {
-			ps.check(err)
-		}
+		var got []streams.Message
+		ps.check(testkit.Poll(testkit.Context(ps.t), func() (err error) { // a resuming queue may have no leader yet
+			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, copyAtOnce, copyBytes); streams.NoStream(err) {
+				return nil
+			}
+			return err
+		}))
 		if len(got) == 0 {
 			return bodies(all)
 		}
