@@ -69,7 +69,7 @@ func runImage(t *testing.T, file string) {
 		Layers   []string
 	}
 	readJSON(t, filepath.Join(parts, "manifest.json"), &manifest)
-	if len(manifest) != 1 || len(manifest[0].Layers) != 1 || manifest[0].RepoTags[0] != "dms:0.1" {
+	if len(manifest) != 1 || len(manifest[0].Layers) != 1 || manifest[0].RepoTags[0] != "dms:0.1.0" {
 		t.Fatalf("the image has the manifest %+v", manifest)
 	}
 	var described struct {

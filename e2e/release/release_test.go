@@ -81,7 +81,7 @@ func TestAReleaseIsAllThatIsNeeded(t *testing.T) {
 	dist := t.TempDir()
 	var sums []string
 	for range 2 {
-		run(t, filepath.Join(source, "deploy/package/build"), "0.1", dist, "amd64")
+		run(t, filepath.Join(source, "deploy/package/build"), "0.1.0", dist, "amd64")
 		text, err := os.ReadFile(filepath.Join(dist, "SHA256SUMS"))
 		if err != nil {
 			t.Fatal(err)
@@ -91,7 +91,7 @@ func TestAReleaseIsAllThatIsNeeded(t *testing.T) {
 	if sums[0] != sums[1] {
 		t.Errorf("two builds differ:\n%s%s", sums[0], sums[1])
 	}
-	deb := filepath.Join(dist, "dms_0.1_amd64.deb")
+	deb := filepath.Join(dist, "dms_0.1.0_amd64.deb")
 	if out, err := exec.CommandContext(t.Context(), "lintian", "--fail-on", "error,warning", deb).Output(); err != nil || len(out) > 0 {
 		t.Errorf("lintian: %v\n%s", err, out)
 	}
@@ -103,8 +103,8 @@ func TestAReleaseIsAllThatIsNeeded(t *testing.T) {
 	binary := filepath.Join(root, "usr/bin/dms")
 	t.Run("the quick start, twice", func(t *testing.T) { quickStart(t, source, binary) })
 	t.Run("the service of systemd", func(t *testing.T) { serve(t, root, binary) })
-	t.Run("the container image", func(t *testing.T) { runImage(t, filepath.Join(dist, "dms_0.1_amd64.image.tar")) })
-	t.Run("the chart", func(t *testing.T) { helm(t, "lint", "--strict", filepath.Join(dist, "dms_0.1_chart.tgz")) })
+	t.Run("the container image", func(t *testing.T) { runImage(t, filepath.Join(dist, "dms_0.1.0_amd64.image.tar")) })
+	t.Run("the chart", func(t *testing.T) { helm(t, "lint", "--strict", filepath.Join(dist, "dms_0.1.0_chart.tgz")) })
 	t.Run("the manual, from an empty machine to five nodes and a restored cluster", func(t *testing.T) { rehearse(t, source, deb) })
 }
 
