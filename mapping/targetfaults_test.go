@@ -292,13 +292,13 @@ func TestTargetCopiesAreBackedUpWhenTheSourceIsTrimmed(t *testing.T) {
 			ps.check(s.Purge(t.Context(), layout.StreamName(source.Queue), "", 0))
 		})
 		b := make(taken)
-		all, err := ps.b.Backup(t.Context(), ps.p.ID, nil, func(stream string, anew bool, some []streams.Message) error {
-			if anew {
+		all, err := ps.b.Backup(t.Context(), ps.p.ID, nil, func(stream string, restart bool, some []streams.Message) error {
+			if restart {
 				mark()
 			} else if stream == layout.StreamName(to.Queue) {
 				trim()
 			}
-			return b.take(stream, anew, some)
+			return b.take(stream, restart, some)
 		})
 		if n := b.bodies(all)[string(payload("confirmed"))]; err != nil || n == 0 {
 			t.Errorf("delay %s: the backup lacks the message: %v", delay, err)

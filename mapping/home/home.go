@@ -347,7 +347,7 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	return lines, waiting, like, due
 }
 
-// anyOut reports whether messages are handed out, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
+// anyOut reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
 func (h *Home) anyOut() bool {
 	if h.movesDelayed || h.space.pending() {
 		return true

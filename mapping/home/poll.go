@@ -30,7 +30,7 @@ type ConsumeRequest struct {
 	Redriven bool          `json:"lane,omitempty"`  // the group has redriven dead letters
 	SQS      bool          `json:"sqs,omitempty"`   // SQS clients receive from the group
 	Start    uint64        `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
-	// Check asks only what has become of the poll. It must not begin anew: its answer may be on the way, and nobody would wait for another.
+	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
 	Check bool `json:"check,omitempty"`
 	// Filter and Revision are from the sender's record, which the coordinator may not have seen yet.
 	Filter   string `json:"filter,omitempty"`
@@ -57,7 +57,7 @@ func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
 // batchNumber is the id of a batch in a line.
 func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
 
-// Granted is what a home hands out.
+// Granted is a batch that a coordinator delivers.
 type Granted struct {
 	Kind     dms.Kind
 	Gen      uint32
