@@ -7,13 +7,17 @@ import (
 
 	"dms/deploy/backup"
 	"dms/mapping"
+	"dms/mapping/dms"
 	"dms/tenancy"
 )
 
 // backups is what a node does for dms backup and dms restore.
 type backups struct{ *Node }
 
-var _ backup.FullService = backups{}
+var (
+	_ backup.FullService    = backups{}
+	_ backup.CachingService = backups{}
+)
 
 // Kinds of settings in a backup.
 const (
@@ -32,6 +36,13 @@ func (n *Node) answerBackups(context.Context) (stop, error) {
 		Audit: n.trail, Spend: n.keystore.Spend, Proxies: n.config.API.TrustedProxies, FailuresPerSecond: n.config.Limits.FailuresPerSecond,
 	})
 	return nil, nil
+}
+
+func (b backups) RefreshProjects(ctx context.Context) error {
+	if err := b.tenants.registry.Refresh(ctx); err != nil {
+		return dms.Wrap(dms.Unavailable, err)
+	}
+	return nil
 }
 
 func (b backups) BackedUpProjects() []backup.Project {

@@ -34,6 +34,9 @@ func (b backups) StartRestore(ctx context.Context, req backup.RestoreRequest) (b
 			return backup.RestorePlan{}, err
 		}
 	}
+	if err := b.RefreshProjects(ctx); err != nil {
+		return backup.RestorePlan{}, err
+	}
 	planner := restoreplan.Planner{Request: req, Defaults: b.projectLimits(), Projects: b.tenants.registry.Known()}
 	var plan backup.RestorePlan
 	err := b.tenants.registry.StartRestore(ctx, req.ID, registry.Restore{
@@ -204,6 +207,9 @@ func (b backups) FinishRestore(ctx context.Context, id tenancy.ProjectID, settin
 }
 
 func (b backups) RestoreQueue(ctx context.Context, id tenancy.ProjectID, q mapping.QueueBackup) (mapping.RestoredQueue, error) {
+	if err := b.RefreshProjects(ctx); err != nil {
+		return mapping.RestoredQueue{}, err
+	}
 	if _, err := b.tenants.registry.Project(id); err != nil {
 		return mapping.RestoredQueue{}, dms.Errorf(dms.ProjectNotFound, "the project does not exist or is being restored; create it, or restore the whole project")
 	}

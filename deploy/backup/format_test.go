@@ -12,10 +12,10 @@ func (l listedProjects) BackedUpProjects() []Project { return l.projects }
 // An earlier client would label the backup with a format that versions without targets restore.
 func TestEarlierClientCannotBackUpTargets(t *testing.T) {
 	h := &server{service: listedProjects{projects: []Project{{ID: "plain"}, {ID: "routed", PubSub: true}}}}
-	if _, err := h.projectFor("plain", 0); err != nil {
+	if _, err := h.projectFor(t.Context(), "plain", 0); err != nil {
 		t.Error(err)
 	}
-	if _, err := h.projectFor("routed", 0); err == nil {
+	if _, err := h.projectFor(t.Context(), "routed", 0); err == nil {
 		t.Error("the project was served")
 	}
 }

@@ -31,6 +31,7 @@ func TestRestore(t *testing.T) {
 		"queues into a live project":       singleQueues,
 		"messages set aside":               setAside,
 		"filters and targets":              restoredTargets,
+		"changes through another node":     changedElsewhere,
 		"large queue":                      largeQueue,
 		"queue upload is interrupted":      interruptedQueue,
 	} {
@@ -38,6 +39,18 @@ func TestRestore(t *testing.T) {
 			t.Parallel()
 			run(t, newShop(t, cluster))
 		})
+	}
+}
+
+// changedElsewhere backs up through one node immediately after each change through another.
+func changedElsewhere(t *testing.T, s *shop) {
+	s.admin.Base = s.cluster.URL(t, 2) + "/admin/v1"
+	s.create().backUp()
+	for queues := 11; queues <= 15; queues++ {
+		s.admin.Must(200, "PATCH", "/projects/"+string(s.id), fmt.Sprintf(`{"limits":{"queues":%d}}`, queues), nil)
+		if _, p := s.backUp(); p.Limits.Queues != queues {
+			t.Errorf("the backup has a limit of %d queues, want %d", p.Limits.Queues, queues)
+		}
 	}
 }
 

@@ -48,6 +48,13 @@ type FullService interface {
 	Revocations(ctx context.Context) ([]Setting, error)
 }
 
+// CachingService is a Service whose BackedUpProjects can lag behind changes made through other nodes.
+type CachingService interface {
+	Service
+	// RefreshProjects makes all completed changes visible to BackedUpProjects.
+	RefreshProjects(ctx context.Context) error
+}
+
 // stallLimit is how long a client may take to read or write a little.
 const stallLimit = time.Minute
 
@@ -136,8 +143,21 @@ func answerJSON(w http.ResponseWriter, answer any) error {
 	return json.NewEncoder(w).Encode(answer)
 }
 
-func (h *server) projects(w http.ResponseWriter, _ *http.Request) error {
-	return answerJSON(w, h.service.BackedUpProjects())
+func (h *server) projects(w http.ResponseWriter, r *http.Request) error {
+	all, err := h.currentProjects(r.Context())
+	if err != nil {
+		return err
+	}
+	return answerJSON(w, all)
+}
+
+func (h *server) currentProjects(ctx context.Context) ([]Project, error) {
+	if cache, ok := h.service.(CachingService); ok {
+		if err := cache.RefreshProjects(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return h.service.BackedUpProjects(), nil
 }
 
 func projectOf(r *http.Request) (tenancy.ProjectID, error) {
@@ -149,8 +169,12 @@ func projectOf(r *http.Request) (tenancy.ProjectID, error) {
 }
 
 // projectFor returns a project if a client that writes the given format can back it up.
-func (h *server) projectFor(id tenancy.ProjectID, format int) (Project, error) {
-	for _, p := range h.service.BackedUpProjects() {
+func (h *server) projectFor(ctx context.Context, id tenancy.ProjectID, format int) (Project, error) {
+	all, err := h.currentProjects(ctx)
+	if err != nil {
+		return Project{}, err
+	}
+	for _, p := range all {
 		switch {
 		case p.ID != id:
 		case p.PubSub && format < formatPubSub:
@@ -172,7 +196,7 @@ func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if _, err := h.projectFor(id, asked.Format); err != nil {
+	if _, err := h.projectFor(r.Context(), id, asked.Format); err != nil {
 		return err
 	}
 	h.log.LogAttrs(r.Context(), slog.LevelInfo, "backup started", slog.String("project", string(id)), slog.String("client", r.RemoteAddr))
@@ -184,7 +208,7 @@ func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 	}
 	var project Project
 	if err == nil {
-		project, err = h.projectFor(id, asked.Format) // it may have got its first target meanwhile
+		project, err = h.projectFor(r.Context(), id, asked.Format) // it may have got its first target meanwhile
 	}
 	if err == nil {
 		project.Settings, err = h.service.Settings(r.Context(), id)

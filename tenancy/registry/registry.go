@@ -167,6 +167,16 @@ func (r *Registry) Admit(ctx context.Context, id tenancy.ProjectID, name string)
 	return e.project(id), nil
 }
 
+// Refresh updates this node's mirror with all changes that any node has completed.
+func (r *Registry) Refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, admitWithin)
+	defer cancel()
+	if err := r.scan(ctx); err != nil {
+		return fmt.Errorf("refresh the project list: %w", explain(err))
+	}
+	return nil
+}
+
 // Project returns a project that is in use, from the mirror of this node. The error wraps
 // tenancy.ErrNoProject, or tenancy.ErrUnavailable if the record cannot be read.
 func (r *Registry) Project(id tenancy.ProjectID) (tenancy.Project, error) {

@@ -1,0 +1,266 @@
+package backup_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/deploy/backup"
+	"dms/deploy/engine/enginetest"
+	"dms/mapping"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy"
+	"dms/tenancy/accounts"
+	"dms/tenancy/seal"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// world is a project on real storage whose messages move while a backup reads it.
+type world struct {
+	*accounts.Accounts
+	t       *testing.T
+	project tenancy.Project
+	broker  *mapping.Broker
+	account *streams.Account
+	reads   chan string // the backup sends the stream that it has read, and then waits to send again
+
+	x, y, rest dms.GroupRef    // x and y are each other's dead-letter queue; rest keeps its own dead letters
+	owed       map[string]bool // payloads that must still be delivered
+	sent       int
+}
+
+func (w *world) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
+	return w.project, nil
+}
+
+func (w *world) BackedUpProjects() []backup.Project { return []backup.Project{{ID: w.project.ID}} }
+
+func (w *world) Settings(context.Context, tenancy.ProjectID) ([]backup.Setting, error) {
+	return nil, nil
+}
+
+func (w *world) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take mapping.TakeMessages) ([]mapping.BackedUp, error) {
+	return w.broker.Backup(ctx, id, have, func(stream string, anew bool, all []streams.Message) error {
+		for i := 0; i < 2 && !anew; i++ {
+			select {
+			case w.reads <- stream:
+			case <-ctx.Done():
+			}
+		}
+		return take(stream, anew, all)
+	})
+}
+
+// BeginRestore removes all streams, and the broker with its caches.
+func (w *world) BeginRestore(ctx context.Context, _ backup.Project) error {
+	if err := w.broker.Close(ctx); err != nil {
+		return err
+	}
+	names, err := w.account.Names(ctx, ">")
+	for _, name := range names {
+		w.deleteStream(ctx, name)
+	}
+	return err
+}
+
+func (w *world) deleteStream(ctx context.Context, name string) {
+	js, _ := jetstream.New(w.account.Conn)
+	_ = js.DeleteStream(ctx, name) // if the stream remains, its restore fails
+}
+
+func (w *world) RestoreStream(ctx context.Context, _ tenancy.ProjectID, s backup.Stream, archive io.Reader) error {
+	w.deleteStream(ctx, s.Config.Name)
+	if s.Config.Name == layout.AsideStream {
+		s.Config = layout.RestoredAside(s.Config)
+	}
+	return w.account.Restore(ctx, s.Config, s.State(), archive)
+}
+
+func (w *world) FinishRestore(ctx context.Context, id tenancy.ProjectID, _ []backup.Setting) (int, error) {
+	for w.Replicated(ctx, id, 3) != nil && streams.Sleep(ctx, 20*time.Millisecond) {
+	}
+	return 0, ctx.Err()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (w *world) startBroker() {
+	b, err := mapping.New(mapping.Options{
+		Tenants: w, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
+	})
+	must(w.t, err)
+	w.broker = b
+	w.t.Cleanup(func() { must(w.t, b.Close(context.Background())) })
+}
+
+func newWorld(t *testing.T, cluster *enginetest.Cluster) *world {
+	w := &world{Accounts: cluster.Accounts(), t: t, project: enginetest.NewProject(), reads: make(chan string), owed: make(map[string]bool)}
+	w.project.Limits.StoredBytes = 1 << 20 // so small that coordinators free space at once
+	cluster.Provision(t, w.project)
+	var err error
+	w.account, err = streams.Open(cluster.Conn(t, w.project.ID), layout.StreamOf, layout.OwnSubject)
+	must(t, err)
+	w.startBroker()
+	create := func(name string) dms.QueueRef {
+		q, err := w.broker.CreateQueue(t.Context(), w.project.ID, dms.NewQueue{Name: name, Mode: dms.Normal, MaxConsumeCount: 1, Keep: dms.KeepUnread})
+		must(t, err)
+		return q.Ref
+	}
+	w.x.QueueRef, w.y.QueueRef = create("x"), create("y")
+	for from, to := range map[*dms.GroupRef]dms.QueueID{&w.x: w.y.Queue, &w.y: w.x.Queue} {
+		from.Group, err = w.broker.MakeSQSGroup(t.Context(), from.QueueRef)
+		must(t, err)
+		must(t, w.broker.ChangeSQS(t.Context(), from.QueueRef, func(map[string]string) (dms.SQSChange, error) {
+			return dms.SQSChange{Attributes: map[string]string{dms.SQSDeadQueue: string(to)}}, nil
+		}))
+	}
+	groups, err := w.broker.CreateGroups(t.Context(), create("rest"), []string{"readers"})
+	must(t, err)
+	w.rest = groups[0].Ref
+	return w
+}
+
+func (w *world) groups() []dms.GroupRef { return []dms.GroupRef{w.x, w.y, w.rest} }
+
+// send sends n messages. Those sent during a backup are not owed.
+func (w *world) send(g dms.GroupRef, n int, delay time.Duration, owed bool) {
+	var req dms.Send
+	for range n {
+		w.sent++
+		payload := fmt.Sprintf(`{"body":%d}`, w.sent)
+		req.Messages = append(req.Messages, dms.Message{Payload: []byte(payload), Delay: delay})
+		if owed {
+			w.owed[payload] = true
+		}
+	}
+	sent, err := w.broker.Send(w.t.Context(), g.QueueRef, req)
+	must(w.t, err)
+	for _, s := range sent {
+		must(w.t, s.Err)
+	}
+}
+
+func (w *world) receive(g dms.GroupRef, kind dms.Kind, n int) []dms.Delivery {
+	batch, err := w.broker.Receive(w.t.Context(), g, dms.Receive{Kind: kind, Max: n, AckWait: dms.DefaultAckWait})
+	must(w.t, err)
+	return batch.Deliveries
+}
+
+// settle acknowledges or fails up to n messages, and returns how many.
+func (w *world) settle(g dms.GroupRef, kind dms.Kind, n int, success bool) int {
+	var acks []dms.Ack
+	for _, d := range w.receive(g, kind, n) {
+		if acks = append(acks, dms.Ack{Handle: d.Handle, Success: success}); success {
+			delete(w.owed, string(d.Payload))
+		}
+	}
+	if len(acks) > 0 {
+		_, err := w.broker.AcknowledgeEach(w.t.Context(), g, kind, acks)
+		must(w.t, err)
+	}
+	return len(acks)
+}
+
+// failAll dead-letters all messages of a queue and frees their space at once, as in a nearly full project.
+func (w *world) failAll(g dms.GroupRef) {
+	stream := layout.StreamName(g.Queue)
+	info, err := w.account.Info(w.t.Context(), stream, nil)
+	must(w.t, err)
+	enginetest.Wait(w.t, func() string {
+		for w.settle(g, dms.Live, dms.MaxBatch, false) > 0 {
+		}
+		_, groups, err := w.broker.Groups(w.t.Context(), g.QueueRef, dms.GroupView{Counters: true})
+		if err != nil || groups[0].Available > 0 {
+			return fmt.Sprintf("messages are left: %+v, %v", groups, err)
+		}
+		return ""
+	})
+	if info.State.Msgs > 0 {
+		must(w.t, w.account.Purge(w.t.Context(), stream, "", info.State.LastSeq+1))
+	}
+}
+
+func (w *world) await(job dms.Job, err error) {
+	for err == nil && job.State == dms.JobRunning && streams.Sleep(w.t.Context(), 5*time.Millisecond) {
+		job, err = w.broker.Job(w.t.Context(), job.Group.QueueRef, job.ID)
+	}
+	must(w.t, err)
+}
+
+func (w *world) step(random *rand.Rand, owed bool) {
+	ctx, i := w.t.Context(), random.IntN(3)
+	switch g := w.groups()[i]; random.IntN(10) {
+	case 0, 1:
+		w.send(g, 2, time.Duration(random.IntN(3))*100*time.Millisecond, owed)
+	case 2:
+		w.settle(g, dms.Live, 1, random.IntN(2) == 0)
+	case 3, 4:
+		targets := []dms.Redrive{{Target: dms.ToGroup}, {Target: dms.ToQueue}, {Target: dms.ToOther, Other: w.x.Queue}}
+		w.await(w.broker.Redrive(ctx, w.rest, targets[i]))
+	case 5:
+		from := w.groups()[i%2]
+		w.await(w.broker.MoveQueued(ctx, from.QueueRef, w.groups()[i%2+1].Queue, "", 0))
+		w.failAll(from)
+	default:
+		w.failAll(g)
+	}
+}
+
+// backUpAndRestore calls between after each read of the backup, and afterwards before the restore.
+func (w *world) backUpAndRestore(between func(stream string), afterwards func()) {
+	client, _ := serve(w.t, w, nil)
+	client.Tell = func(line string) {
+		if strings.Contains(line, "warning") {
+			w.t.Error(line)
+		}
+	}
+	folder, done := backup.Folder(w.t.TempDir()), make(chan error, 1)
+	go func() {
+		_, err := client.Take(w.t.Context(), folder, "test", nil)
+		done <- err
+	}()
+	for running := true; running; {
+		select {
+		case stream := <-w.reads:
+			between(stream)
+			<-w.reads
+		case err := <-done:
+			must(w.t, err)
+			running = false
+		}
+	}
+	afterwards()
+	index, err := backup.Open(w.t.Context(), folder)
+	must(w.t, err)
+	must(w.t, client.Restore(w.t.Context(), folder, index.Projects[0], w.project.ID))
+	w.startBroker()
+}
+
+// collect consumes everything until no message is owed.
+func (w *world) collect() {
+	enginetest.Wait(w.t, func() string {
+		for _, g := range w.groups() {
+			for w.settle(g, dms.Live, dms.MaxBatch, true)+w.settle(g, dms.Dead, dms.MaxBatch, true) > 0 {
+			}
+		}
+		if len(w.owed) > 0 {
+			return fmt.Sprint("lost: ", slices.Sorted(maps.Keys(w.owed)))
+		}
+		return ""
+	})
+}
