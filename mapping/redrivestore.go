@@ -141,8 +141,9 @@ func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 		})
 	}
 	fit := make([]*project.Outgoing, 0, len(out))
+	check := r.s.CheckBatch(r.target)
 	for _, o := range out {
-		if o.Err = r.s.CheckLabels(ctx, r.target, layout.SubjectLabels(o.Message.Subject)); o.Err == nil {
+		if o.Err = check.Labels(ctx, layout.SubjectLabels(o.Message.Subject)); o.Err == nil {
 			fit = append(fit, o)
 		}
 	}

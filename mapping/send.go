@@ -22,8 +22,9 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	if err != nil {
 		return nil, err
 	}
+	check := s.CheckBatch(q)
 	for i, m := range req.Messages {
-		if err := s.CheckMessage(ctx, q, m); err != nil {
+		if err := check.Message(ctx, m); err != nil {
 			if refusal, ok := errors.AsType[*dms.Error](err); ok && (refusal.Code == dms.MessageTooBig || refusal.Code == dms.BadLabel) {
 				refusal.At = dms.MessageAt(i)
 			}

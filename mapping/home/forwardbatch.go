@@ -155,13 +155,14 @@ func (f *forwarder) store(ctx context.Context, b *forwardedBatch, s selector, to
 	}
 	var out []*project.Outgoing
 	var places []int
+	check := h.s.CheckBatch(to)
 	for i, m := range b.remaining {
 		rendered, err := s.render(m, b.kind, to.Mode)
 		if err != nil {
 			b.refuse(i, reasonFormat)
 			continue
 		}
-		switch err := h.s.CheckMessage(ctx, to, rendered); {
+		switch err := check.Message(ctx, rendered); {
 		case project.Has(err, dms.MessageTooBig):
 			b.refuse(i, reasonTooLarge)
 		case project.Has(err, dms.BadLabel):

@@ -27,13 +27,13 @@ const (
 	labelsFresh = time.Second
 )
 
-// CheckLabels refuses a set of labels the queue has not seen when it has seen the
-// most it may. Sends at the same moment through other nodes may pass it by a few.
+// CheckLabels is BatchCheck.Labels for a single message.
 func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) error {
-	if len(labels) == 0 {
-		return nil
-	}
-	subject := layout.MessageSubject(q.Ref.Queue, labels)
+	return s.CheckBatch(q).Labels(ctx, labels)
+}
+
+// admitLabelSet rejects a new subject if the stored and pending ones have reached the limit.
+func (s *Project) admitLabelSet(ctx context.Context, q *Queue, subject string, pending []string) error {
 	end := time.Now().Add(streams.HoldFor) // with the wait for others who ask, whose time ends sooner
 	if err := q.labels.turn.Take(ctx); err != nil {
 		return err
@@ -58,9 +58,12 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 	for have := range info.State.Subjects {
 		known[have] = struct{}{}
 	}
+	for _, have := range pending {
+		known[have] = struct{}{}
+	}
 	_, ok := known[subject]
 	if !ok && len(known) >= layout.MaxLabelSets {
-		return dms.Errorf(dms.BadLabel, "the queue has reached its limit of %d distinct tag sets", len(known))
+		return dms.Errorf(dms.BadLabel, "the queue would exceed its limit of %d distinct tag sets", layout.MaxLabelSets)
 	}
 	known[subject] = struct{}{}
 	q.labels.known, q.labels.asked, q.labels.spare = known, time.Now(), (layout.MaxLabelSets-len(known))/labelShares

@@ -34,15 +34,6 @@ type Outgoing struct {
 	Last       error // of the latest attempt
 }
 
-// CheckMessage refuses what cannot be stored in the queue.
-func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) error {
-	// White space inside a body is kept but not counted by the published limit.
-	if len(m.Payload) > layout.LargestPayload {
-		return dms.Errorf(dms.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)
-	}
-	return s.CheckLabels(ctx, q, m.Labels)
-}
-
 // Store stores messages: those of now in the queue, and those of later in the stream of delayed messages. It repeats what
 // is not answered until that is stored or refused, or the time for a request is over.
 func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) error {

@@ -1,0 +1,45 @@
+package project
+
+import (
+	"context"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+)
+
+// BatchCheck validates messages that will be stored in a queue together.
+type BatchCheck struct {
+	s       *Project
+	q       *Queue
+	pending []string // subjects of the accepted messages with labels, which the stream does not list yet
+}
+
+// CheckBatch starts the validation of a batch.
+func (s *Project) CheckBatch(q *Queue) *BatchCheck { return &BatchCheck{s: s, q: q} }
+
+// CheckMessage is BatchCheck.Message for a single message.
+func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) error {
+	return s.CheckBatch(q).Message(ctx, m)
+}
+
+// Message rejects a message that the queue cannot store.
+func (b *BatchCheck) Message(ctx context.Context, m dms.Message) error {
+	// White space inside a body is kept but not counted by the published limit.
+	if len(m.Payload) > layout.LargestPayload {
+		return dms.Errorf(dms.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)
+	}
+	return b.Labels(ctx, m.Labels)
+}
+
+// Labels rejects a set of labels that would exceed the queue's limit of distinct sets. Concurrent batches can exceed it together.
+func (b *BatchCheck) Labels(ctx context.Context, labels []string) error {
+	if len(labels) == 0 {
+		return nil
+	}
+	subject := layout.MessageSubject(b.q.Ref.Queue, labels)
+	if err := b.s.admitLabelSet(ctx, b.q, subject, b.pending); err != nil {
+		return err
+	}
+	b.pending = append(b.pending, subject)
+	return nil
+}
