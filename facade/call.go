@@ -62,8 +62,7 @@ func (a *API) serve(rt route) http.Handler {
 		ev.uses = rt.class == sends || rt.class == polls || rt.class == acks
 		c := &call{route: rt, w: w, r: r}
 		if err := a.run(c); err != nil {
-			c.shortenReadTime() // the server reads the rest of the body before it answers
-			a.errors.write(w, r, err)
+			a.reject(c, r, err)
 		}
 	})
 }

@@ -91,8 +91,7 @@ func (a *API) passSQS(next http.Handler) http.Handler {
 		}
 		c := &call{route: route{method: http.MethodPost, pattern: ev.route, body: sqsBody}, w: w, r: r, sqs: sqs.Request{JSON: sqs.IsJSON(r)}}
 		if err := a.runSQS(c); err != nil {
-			c.shortenReadTime()
-			a.errors.write(w, r, err)
+			a.reject(c, r, err)
 		}
 	})
 }
