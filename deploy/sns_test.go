@@ -23,6 +23,8 @@ func TestSNS(t *testing.T) {
 		"redrive policy":           twoAPIs.testSubscriptionRedrive,
 		"isolation":                twoAPIs.testTopicIsolation,
 		"restricted subscriptions": twoAPIs.testRestrictedSubscriptions,
+		"topic pages":              twoAPIs.testTopicPages,
+		"restored subscriptions":   twoAPIs.testRestoredSubscriptions,
 		"pages":                    twoAPIs.testSNSPages,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -212,6 +214,23 @@ func (a twoAPIs) testRestrictedSubscriptions() {
 	a.equal("renewed subscription", a.subscribeRaw(topic, "bound"), arn)
 	a.sns("Publish", "TopicArn", topic, "Message", "2")
 	a.equal("message", a.take("bound").Body, "2")
+}
+
+func (a twoAPIs) testTopicPages() {
+	var want, got []string
+	for i := range 101 {
+		want = append(want, a.topic(fmt.Sprintf("listed-%03d", i)))
+	}
+	first := a.sns("ListTopics")
+	second := a.sns("ListTopics", "NextToken", first.NextToken)
+	a.equal("size of the first page", len(first.Topics), 100)
+	a.equal("token of the last page", second.NextToken, "")
+	for _, topic := range slices.Concat(first.Topics, second.Topics) {
+		if strings.Contains(topic, ":listed-") {
+			got = append(got, topic)
+		}
+	}
+	a.equal("topics", fmt.Sprint(got), fmt.Sprint(want))
 }
 
 func (a twoAPIs) testSNSPages() {

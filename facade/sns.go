@@ -45,7 +45,7 @@ func snsOperations() map[string]sqsOperation {
 
 // CompileSubscription is the dms.SubscriptionCompiler for the subscriptions that this API creates.
 func CompileSubscription(group dms.GroupRef, topic dms.Mode, attributes map[string]string) (dms.Subscription, error) {
-	return sns.Subscription(attributes).Compile(group.Group, topic)
+	return sns.Subscription(attributes).InAccount(sqs.Account(string(group.Project))).Compile(group.Group, topic)
 }
 
 // snsRequest holds the parameters of an action, and the topic that they name.

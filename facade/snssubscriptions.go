@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"dms/facade/internal/sns"
+	"dms/facade/sqs"
 	"dms/mapping/dms"
 )
 
@@ -48,7 +49,7 @@ func (a *API) ensureSubscription(c *call, target *dms.GroupTarget, attributes ma
 			return dms.Group{}, err
 		}
 		if i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Name == wanted.Name }); i >= 0 {
-			return a.o.Targets.UpdateGroup(c.ctx(), groups[i].Ref, func(r *dms.Routing) error { return resubscribe(r, target, attributes) })
+			return a.o.Targets.UpdateGroup(c.ctx(), groups[i].Ref, func(r *dms.Routing) error { return c.resubscribe(r, target, attributes) })
 		}
 		if groups, err = a.o.Targets.CreateGroupsAt(c.ctx(), c.queue, []dms.NewGroup{wanted}); err == nil {
 			return groups[0], nil
@@ -60,8 +61,8 @@ func (a *API) ensureSubscription(c *call, target *dms.GroupTarget, attributes ma
 }
 
 // resubscribe compares the attributes of a repeated Subscribe, and renews bindings by ID, whose queues may have been recreated.
-func resubscribe(r *dms.Routing, wanted *dms.GroupTarget, attributes map[string]string) error {
-	have := sns.SubscriptionOf(*r)
+func (c *call) resubscribe(r *dms.Routing, wanted *dms.GroupTarget, attributes map[string]string) error {
+	have := sns.SubscriptionOf(*r).InAccount(sqs.Account(string(c.project.ID)))
 	if have == nil {
 		return sns.Invalid(sns.Endpoint, "the consumer group %s is not a subscription; delete it first", sns.GroupName(wanted.Queue.Name))
 	}
@@ -80,7 +81,7 @@ func resubscribe(r *dms.Routing, wanted *dms.GroupTarget, attributes map[string]
 
 // configureSubscription changes attributes, and checks that the caller may route the topic c.queue to the resulting queues.
 func (a *API) configureSubscription(c *call, target *dms.GroupTarget, changes map[string]string) error {
-	next, err := sns.Subscription(target.SNS).With(changes)
+	next, err := sns.Subscription(target.SNS).InAccount(sqs.Account(string(c.project.ID))).With(changes)
 	if err != nil {
 		return err
 	}
@@ -207,7 +208,7 @@ func (a *API) subscriptionPage(c *call, in snsRequest, topics map[string]dms.Que
 			if name > firstTopic || g.Name >= firstGroup {
 				list.Subscriptions.Add(sns.ListedSubscription{
 					SubscriptionArn: sns.SubscriptionARN(arn.String(), g.Ref.Group), TopicArn: arn.String(), Owner: arn.Account,
-					Protocol: sns.Protocol, Endpoint: sns.SubscriptionOf(g.Routing)[sns.Endpoint],
+					Protocol: sns.Protocol, Endpoint: sns.SubscriptionOf(g.Routing).InAccount(arn.Account)[sns.Endpoint],
 				})
 			}
 		}

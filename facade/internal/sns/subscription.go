@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"strings"
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
@@ -54,6 +55,21 @@ func SubscriptionOf(r dms.Routing) Subscription {
 	return r.Target.SNS
 }
 
+// InAccount returns the subscription with the ARNs of the account that owns it now. A restore can move it to another project.
+func (s Subscription) InAccount(account string) Subscription {
+	parts := strings.Split(s[topicARN], ":")
+	if len(parts) != 6 || parts[4] == account {
+		return s
+	}
+	moved := maps.Clone(s)
+	for _, name := range []string{topicARN, Endpoint, RedrivePolicy} {
+		if value, ok := s[name]; ok {
+			moved[name] = strings.ReplaceAll(value, ":"+parts[4]+":", ":"+account+":")
+		}
+	}
+	return moved
+}
+
 // Endpoint validates the protocol of Subscribe and returns the endpoint.
 func (f Form) Endpoint() (string, error) {
 	if protocol := f.Get("Protocol"); protocol != Protocol {
@@ -102,7 +118,7 @@ func (s Subscription) Describe(topic ARN, group dms.GroupID) AttributesResult {
 		"SubscriptionArn": SubscriptionARN(topic.String(), group), "Owner": topic.Account, "Protocol": Protocol,
 		"PendingConfirmation": "false", "ConfirmationWasAuthenticated": "true", RawMessageDelivery: "false",
 	}
-	maps.Copy(all, s)
+	maps.Copy(all, s.InAccount(topic.Account))
 	delete(all, baseURL)
 	all[topicARN], all[FilterPolicyScope] = topic.String(), cmp.Or(s[FilterPolicyScope], scopeAttributes)
 	if s[FilterPolicy] == "" {
