@@ -51,11 +51,11 @@ func syntaxTree(data []byte) (*yaml.Node, error) {
 		var document yaml.Node
 		switch err := documents.Decode(&document); {
 		case errors.Is(err, io.EOF) && root == nil:
-			return nil, errors.New(`the file is empty: expected "queues" or "alarms"`)
+			return nil, errors.New(`the file is empty: expected "queues", "topics" or "alarms"`)
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return nil, err
+			return nil, withLikelyCause(err, text)
 		case document.Content[0].Tag == nullTag:
 		case root != nil:
 			return nil, fmt.Errorf("line %d: the file must have only one YAML document", document.Line)
@@ -63,6 +63,23 @@ func syntaxTree(data []byte) (*yaml.Node, error) {
 			root = document.Content[0]
 		}
 	}
+}
+
+// withLikelyCause adds the first common pasting mistake in the file to a YAML syntax error.
+func withLikelyCause(err error, text []byte) error {
+	n := 0
+	for line := range strings.Lines(string(text)) {
+		n++
+		switch line = strings.TrimLeft(line, " "); {
+		case strings.HasPrefix(line, "\t"):
+			return fmt.Errorf("%w (line %d is indented with a tab; use spaces)", err, n)
+		case strings.HasPrefix(line, "```"):
+			return fmt.Errorf("%w (line %d is a Markdown code fence; remove it)", err, n)
+		case strings.ContainsRune(line, '\u00a0'):
+			return fmt.Errorf("%w (line %d contains a non-breaking space)", err, n)
+		}
+	}
+	return err
 }
 
 // toUTF8 converts UTF-16 with a byte order mark, and rejects other encodings.

@@ -36,6 +36,9 @@ func TestParseExplainsErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ text, want string }{
 		{"", "the file is empty"},
+		{"queues:\n\t- name: a\n", "line 2 is indented with a tab"},
+		{"```yaml\nqueues: []\n```\n", "line 1 is a Markdown code fence"},
+		{"queues:\n  - name:\u00a0a\n    groups: []\n", "line 2 contains a non-breaking space"},
 		{"# nothing\n", "the file is empty"},
 		{"queues:\n- description: Caf\xe9", "line 2: invalid text encoding"},
 		{"{\"queues\": [\n{\"name\": \"a\"},\n]}", "line 3: invalid character ']'"},
