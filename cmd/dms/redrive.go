@@ -67,7 +67,11 @@ func newRedriveQueue() *cobra.Command {
 }
 
 func (s *session) showJob(job client.Job, verb string) error {
-	return s.show(job, [][]string{{strings.TrimSpace(fmt.Sprintf("%d of %d %s %s", job.Moved, job.Total, verb, job.Problem))}})
+	counts := fmt.Sprintf("%d of %d %s", job.Moved, job.Total, verb)
+	if job.Skipped > 0 {
+		counts += fmt.Sprintf(" (%d skipped: not matching, in flight or acknowledged)", job.Skipped)
+	}
+	return s.show(job, [][]string{{strings.TrimSpace(counts + " " + job.Problem)}})
 }
 
 // awaitJob returns the job's last known state, and an error unless the job succeeded completely.

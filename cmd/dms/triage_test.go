@@ -18,7 +18,7 @@ func testCauses(t *testing.T, q string) {
 	eventually(t, "has_dead_letters", "group list "+q)
 	expect(t, "", exitUsage, "must not be empty", "queue purge --dead --group g --cause", "", q)
 	succeeds(t, "2 messages", "queue purge --dead --group g --cause", "customer <n> not found", q)
-	succeeds(t, "0 of 1 moved", "message redrive --cause other", q, "g")
+	succeeds(t, "0 of 1 moved (1 skipped: not matching, in flight or acknowledged)", "message redrive --cause other", q, "g")
 	succeeds(t, "1 of 1 moved", "message redrive --cause", "font missing", q, "g")
 }
 

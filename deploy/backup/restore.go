@@ -67,6 +67,9 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 	if err := r.upload(ctx, http.MethodPost, "queues", head, v.streams, &restored); err != nil {
 		return restored, fmt.Errorf("queue %q: %w", head.Name, err)
 	}
+	if head.Record.HasTargets() {
+		r.tell(`the targets and subscriptions of %q are paused; resume each with "dms group update --paused=false"`, head.Name)
+	}
 	return restored, nil
 }
 

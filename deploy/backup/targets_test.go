@@ -73,6 +73,7 @@ func restoredTargets(t *testing.T, s *shop) {
 	}
 
 	must(t, s.restoreQueue(s.client, folder, p, "source", "copy"))
+	contains(t, s.told, `"copy" are paused`)
 	queue, group := s.find("copy")
 	contains(t, get(s.Caller, queue+"/groups"), `"paused":true`)
 	s.send(queue, "no", "resumed")
