@@ -43,6 +43,16 @@ async function startUnit(t) {
   return JSON.parse(node.output().match(ready)[0]).api;
 }
 
+async function signIn(browser, url, key) {
+  const page = await browser.newPage({ locale: 'en' });
+  page.setDefaultTimeout(patience);
+  await page.goto(`${url}/console/`);
+  await page.getByLabel('Access key ID').fill(key.id);
+  await page.getByLabel('Secret access key').fill(key.secret);
+  await page.getByRole('button', { name: 'Sign in', exact: true }).click();
+  return page;
+}
+
 test('from the tarball to a second tenant in the console, without curl or an identity provider', async (t) => {
   install();
   const operator = cli('operator');
@@ -65,14 +75,14 @@ test('from the tarball to a second tenant in the console, without curl or an ide
 
   const browser = await launch();
   t.after(() => browser.close());
-  const page = await browser.newPage({ locale: 'en' });
-  page.setDefaultTimeout(patience);
-  await page.goto(`${url}/console/`);
-  await page.getByLabel('Access key ID').fill(key.id);
-  await page.getByLabel('Secret access key').fill(key.secret);
-  await page.getByRole('button', { name: 'Sign in', exact: true }).click();
+  const page = await signIn(browser, url, key);
   await page.getByRole('link', { name: 'Queues', exact: true }).first().click();
   await page.locator('h1', { hasText: 'Queues' }).waitFor();
   await page.getByRole('link', { name: 'orders', exact: true }).first().waitFor();
   assert.equal(await page.getByText('payroll').count(), 0);
+
+  const admin = await signIn(browser, url, { id: 'FIRSTKEY', secret: read(root, 'var/lib/dms/keys/firstkey').trim() });
+  await admin.getByRole('link', { name: 'Projects', exact: true }).first().click();
+  await admin.getByRole('button', { name: 'Delete shop' }).click();
+  await admin.getByRole('dialog').getByText(/^The project has 1 queue and stores \d/).waitFor();
 });

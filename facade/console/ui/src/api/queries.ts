@@ -116,6 +116,12 @@ export const showCluster = () =>
     retry: false,
   });
 
+export const showProjectUsage = (id: string) =>
+  queryOptions({
+    queryKey: ['dry', id, 'usage'],
+    queryFn: ({ signal }) => json<Project>('', { method: 'GET', path: `/admin/v1/projects/${id}`, query: { include_usage: 'true' } }, { signal }),
+  });
+
 export const listProjects = () =>
   queryOptions({
     queryKey: ['projects'],

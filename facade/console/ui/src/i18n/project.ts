@@ -244,7 +244,8 @@ export const project = {
   'projects.bytes': ['Stored bytes', 'Octets conservés'],
   'projects.gib': ['Stored GiB', 'Gio conservés'],
   'projects.delete': ['Delete project', 'Supprimer le projet'],
-  'projects.deletetext': ['All its queues, messages and access keys will be deleted. This cannot be undone.', 'Toutes ses files, ses messages et ses clés d’accès seront supprimés. C’est irréversible.'],
+  'projects.deletetext': ['All its queues, topics, messages and access keys will be deleted. This cannot be undone.', 'Toutes ses files, ses rubriques, ses messages et ses clés d’accès seront supprimés. C’est irréversible.'],
+  'projects.deletecount': ['The project has {queues, plural, one {# queue} other {# queues}} and stores {bytes}.', 'Le projet a {queues, plural, one {# file} other {# files}} et stocke {bytes}.'],
   'projects.find': ['Find projects', 'Chercher des projets'],
   'projects.none': ['No projects', 'Aucun projet'],
 } as const;

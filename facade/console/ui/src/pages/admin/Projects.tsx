@@ -6,7 +6,7 @@ import Table from '@cloudscape-design/components/table';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json, send } from '../../api/http';
-import { listProjects } from '../../api/queries';
+import { listProjects, showProjectUsage } from '../../api/queries';
 import type { Project } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { usePreferences } from '../../app/preferences';
@@ -32,7 +32,6 @@ function List() {
   const f = useFormat();
   const { preferences } = usePreferences();
   const projects = useQuery(listProjects());
-  const client = useQueryClient();
   const [find, setFind] = useState('');
   const [open, setOpen] = useState<{ project: Project | null; what: 'edit' | 'delete' } | null>(null);
   const wanted = find.trim().toLowerCase();
@@ -69,22 +68,27 @@ function List() {
         empty={<Empty title={t('projects.none')} />}
       />
       {open?.what === 'edit' && <Edit project={open.project} onClose={() => setOpen(null)} />}
-      {open?.what === 'delete' && (
-        <Dialog
-          title={t('projects.delete')}
-          act={t('action.delete')}
-          word={open.project!.name || open.project!.id}
-          code={{ request: { method: 'DELETE', path: `/admin/v1/projects/${open.project!.id}` } }}
-          run={async () => {
-            await send('', { method: 'DELETE', path: `/admin/v1/projects/${open.project!.id}` });
-            await client.invalidateQueries({ queryKey: ['projects'] });
-          }}
-          onClose={() => setOpen(null)}
-        >
-          {t('projects.deletetext')}
-        </Dialog>
-      )}
+      {open?.what === 'delete' && <Delete project={open.project!} onClose={() => setOpen(null)} />}
     </>
+  );
+}
+
+function Delete({ project, onClose }: { project: Project; onClose: () => void }) {
+  const t = useT();
+  const f = useFormat();
+  const client = useQueryClient();
+  const current = useQuery(showProjectUsage(project.id));
+  const usage = current.data?.usage;
+  const request = { method: 'DELETE', path: `/admin/v1/projects/${project.id}` } as const;
+  const run = async () => {
+    await send('', request);
+    await client.invalidateQueries({ queryKey: ['projects'] });
+  };
+  return (
+    <Dialog title={t('projects.delete')} act={t('action.delete')} word={project.name || project.id} disabled={current.isPending} code={{ request }} run={run} onClose={onClose}>
+      <span>{t('projects.deletetext')}</span>
+      <span aria-live="polite">{usage ? t('projects.deletecount', { queues: usage.queues, bytes: f.bytes(usage.stored_bytes) }) : t(current.isPending ? 'redrive.counting' : 'delete.unknown')}</span>
+    </Dialog>
   );
 }
 
