@@ -4444,11 +4444,12 @@ components:
           type: object
           description: Since the queue's coordinator started. It restarts after a failover or five idle minutes.
           additionalProperties: false
-          required: [delivered, filtered, discarded, failing]
+          required: [delivered, filtered, discarded, dead_lettered, failing]
           properties:
             delivered: {type: integer, format: int64}
             filtered: {type: integer, format: int64, description: Messages that did not match.}
             discarded: {type: integer, format: int64, description: Messages that a subscription dropped because its queue was missing.}
+            dead_lettered: {type: integer, format: int64, description: Messages that went to the group's dead letters or the subscription's dead-letter queue.}
             failing: {type: boolean, description: The latest attempt failed and will be retried.}
             last_success_at: {type: string, format: date-time}
             last_error: {type: string}

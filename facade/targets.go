@@ -35,13 +35,14 @@ type groupTargetItem struct {
 }
 
 type targetStatusItem struct {
-	Delivered   int64      `json:"delivered"`
-	Filtered    int64      `json:"filtered"`
-	Discarded   int64      `json:"discarded"`
-	Failing     bool       `json:"failing"`
-	LastSuccess *timestamp `json:"last_success_at,omitempty"`
-	LastError   string     `json:"last_error,omitempty"`
-	LastErrorAt *timestamp `json:"last_error_at,omitempty"`
+	Delivered    int64      `json:"delivered"`
+	Filtered     int64      `json:"filtered"`
+	Discarded    int64      `json:"discarded"`
+	DeadLettered int64      `json:"dead_lettered"`
+	Failing      bool       `json:"failing"`
+	LastSuccess  *timestamp `json:"last_success_at,omitempty"`
+	LastError    string     `json:"last_error,omitempty"`
+	LastErrorAt  *timestamp `json:"last_error_at,omitempty"`
 }
 
 type updatedGroup struct {
@@ -57,7 +58,7 @@ func newRoutingItem(g dms.Group) routingItem {
 	item.Target = &groupTargetItem{QueueID: t.Queue.ID, QueueName: t.Queue.Name, Paused: t.Paused, Subscription: t.SNS, DeadLetter: t.DeadLetter.Name}
 	if s := g.TargetStatus; s != nil {
 		item.Target.Status = &targetStatusItem{
-			Delivered: s.Delivered, Filtered: s.Filtered, Discarded: s.Discarded, Failing: !s.FailingSince.IsZero(),
+			Delivered: s.Delivered, Filtered: s.Filtered, Discarded: s.Discarded, DeadLettered: s.DeadLettered, Failing: !s.FailingSince.IsZero(),
 			LastSuccess: timestampOrNil(s.LastSuccess), LastError: s.LastError, LastErrorAt: timestampOrNil(s.LastErrorAt),
 		}
 	}

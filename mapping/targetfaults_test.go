@@ -147,7 +147,9 @@ func TestTargetDeletionMakesDeadLettersThatCanBeRedriven(t *testing.T) {
 	ps.check(ps.b.DeleteQueue(t.Context(), to))
 	to = ps.queue("to", dms.FIFO) // the group is bound to the old ID
 	send(t, ps.b, source, "2", "3")
-	ps.awaitSettled(g, 2)
+	if s := ps.awaitSettled(g, 2); s.DeadLettered != 2 {
+		t.Errorf("status: %+v", s)
+	}
 	ps.update(g, func(r *dms.Routing) { *r = targeting(to) })
 	_, err := ps.b.Redrive(t.Context(), g, dms.Redrive{Target: dms.ToGroup})
 	ps.check(err)

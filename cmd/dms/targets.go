@@ -68,7 +68,7 @@ func newGroupTargets() *cobra.Command {
 			return err
 		}
 		routed := []client.Group{}
-		table := [][]string{{"NAME", "FILTER", "TARGET", "PAUSED", "DELIVERED", "DISCARDED", "LAST SUCCESS", "LAST ERROR"}}
+		table := [][]string{{"NAME", "FILTER", "TARGET", "PAUSED", "DELIVERED", "DEAD-LETTERED", "DISCARDED", "LAST SUCCESS", "LAST ERROR"}}
 		for _, g := range groups {
 			if g.Filter != "" || g.Target != nil {
 				routed, table = append(routed, g), append(table, routingRow(g))
@@ -81,7 +81,7 @@ func newGroupTargets() *cobra.Command {
 func routingRow(g client.Group) []string {
 	t, success, failure := g.Target, "", ""
 	if t == nil {
-		return []string{g.Name, g.Filter, "", "", "", "", "", ""}
+		return []string{g.Name, g.Filter, "", "", "", "", "", "", ""}
 	}
 	if !t.Status.LastSuccess.IsZero() {
 		success = moment(t.Status.LastSuccess)
@@ -91,6 +91,6 @@ func routingRow(g client.Group) []string {
 	}
 	return []string{
 		g.Name, cmp.Or(g.Filter, t.Subscription["FilterPolicy"]), t.QueueName, strconv.FormatBool(t.Paused),
-		number(t.Status.Delivered), number(t.Status.Discarded), success, failure,
+		number(t.Status.Delivered), number(t.Status.DeadLettered), number(t.Status.Discarded), success, failure,
 	}
 }

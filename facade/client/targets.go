@@ -30,13 +30,14 @@ type GroupTarget struct {
 
 // TargetStatus describes delivery since the queue's coordinator started.
 type TargetStatus struct {
-	Delivered   int64     `json:"delivered"`
-	Filtered    int64     `json:"filtered"`
-	Discarded   int64     `json:"discarded"`
-	Failing     bool      `json:"failing"`
-	LastSuccess time.Time `json:"last_success_at,omitzero"`
-	LastError   string    `json:"last_error,omitempty"`
-	LastErrorAt time.Time `json:"last_error_at,omitzero"`
+	Delivered    int64     `json:"delivered"`
+	Filtered     int64     `json:"filtered"`
+	Discarded    int64     `json:"discarded"`
+	DeadLettered int64     `json:"dead_lettered"`
+	Failing      bool      `json:"failing"`
+	LastSuccess  time.Time `json:"last_success_at,omitzero"`
+	LastError    string    `json:"last_error,omitempty"`
+	LastErrorAt  time.Time `json:"last_error_at,omitzero"`
 }
 
 // CreateRoutedGroup is CreateGroup with a filter or a target. A group with a target begins after the newest message by default.

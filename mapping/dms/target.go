@@ -67,6 +67,7 @@ type TargetStatus struct {
 	Delivered    int64
 	Filtered     int64 // did not match
 	Discarded    int64 // by a subscription without a usable queue
+	DeadLettered int64 // to the group's dead letters or a subscription's dead-letter queue
 }
 
 // Published is a message of a topic as it was first stored, also after a redrive.

@@ -237,8 +237,10 @@ func (f *forwarder) settle(b *forwardedBatch) {
 			continue
 		case undeliverable:
 			v.Fail(b.id, m.Seq, now.UnixMilli(), b.reasons[i])
+			f.status.DeadLettered++
 			totals.refused.Add(1)
 		case redirected:
+			f.status.DeadLettered++
 			totals.refused.Add(1)
 		case delivered:
 			f.status.Delivered++

@@ -300,7 +300,7 @@ test('a filter and a target are created and edited', async () => {
   await hasCounts(w, target, { ready_messages: 2 });
   assert.equal(await button(/^Test consumer/).count(), 0);
   await go(groupPage(await findQueue(w, 'orders')));
-  await shows(/Delivered2.*Filtered out1.*Discarded0/);
+  await shows(/Delivered2.*Filtered out1.*Dead-lettered0.*Discarded0/);
   await accessible();
   await button('Edit').click();
   await role('textbox', /^Filter/).fill('body.n > 5');

@@ -12,6 +12,7 @@ export const targets = {
   'target.error': ['Last error', 'Dernière erreur'],
   'target.delivered': ['Delivered', 'Livrés'],
   'target.filtered': ['Filtered out', 'Exclus par le filtre'],
+  'target.dead': ['Dead-lettered', 'Mis en lettres mortes'],
   'target.discarded': ['Discarded', 'Abandonnés'],
   'target.counts': ['Counts restart after a failover, restart or hibernation.', 'Les compteurs repartent de zéro après un basculement, un redémarrage ou une mise en veille.'],
   'target.format': ['Message format', 'Format des messages'],

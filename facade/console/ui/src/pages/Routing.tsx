@@ -67,6 +67,7 @@ export function Routing({ group, onEdit }: { group: Group; onEdit: () => void })
       { label: t('target.error'), value: status?.last_error ? <><Visible text={status.last_error} /> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></> : '–' },
       { label: t('target.delivered'), value: f.count(status?.delivered) },
       { label: t('target.filtered'), value: f.count(status?.filtered) },
+      { label: t('target.dead'), value: f.count(status?.dead_lettered) },
       { label: t('target.discarded'), value: f.count(status?.discarded) },
     );
     if (target.subscription) items.push({ label: t('target.format'), value: t(target.subscription.RawMessageDelivery === 'true' ? 'viewer.raw' : 'target.envelope') });
