@@ -31,6 +31,8 @@ const (
 	longestRetryPause = 5 * time.Second
 	// longestIdlePause is the polling interval while all remaining messages are delayed or being dead-lettered.
 	longestIdlePause = 500 * time.Millisecond
+	// longestReadWait keeps an unavailable source from holding the slots of other targets.
+	longestReadWait = time.Second
 )
 
 // forwarder delivers a group's messages to its target. Home.mu guards running and status.
@@ -173,6 +175,9 @@ func (f *forwarder) attempt(retry bool) (leased bool, err error) {
 		defer s.Release(1)
 	}
 	b, err := f.lease()
+	if b == nil && err == nil && f.awaitRead() {
+		b, err = f.lease()
+	}
 	if b != nil {
 		err = f.deliver(b)
 		f.settle(b)
@@ -183,6 +188,27 @@ func (f *forwarder) attempt(retry bool) (leased bool, err error) {
 	}
 	f.noteResult(err)
 	return b != nil, err
+}
+
+// awaitRead waits for a read that has outlasted its poll, so that the read runs within the forwarder's slot. It reports whether
+// messages are cached.
+func (f *forwarder) awaitRead() bool {
+	h := f.g.h
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	v := f.g.line(dms.Live)
+	if v.reading {
+		idle := make(chan struct{})
+		v.whenIdle = append(v.whenIdle, func() { close(idle) })
+		h.mu.Unlock()
+		select {
+		case <-idle:
+		case <-time.After(longestReadWait):
+		case <-f.ctx.Done():
+		}
+		h.mu.Lock()
+	}
+	return len(v.bodies) > 0
 }
 
 // lease makes a short poll. It returns nil if no message is deliverable.
