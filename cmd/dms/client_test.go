@@ -141,7 +141,10 @@ func testQueueManagement(t *testing.T, q string) {
 	succeeds(t, "2 to replay", "group seek", q, "g", "1h")
 	succeeds(t, "1 skipped (dry run)", "group seek --dry-run", q, "g", "2")
 	succeeds(t, "", "group delete", q, "g")
-	succeeds(t, "(none)  2", "status")
+	// Column widths depend on the queues of the other subtests.
+	if table := succeeds(t, "", "status"); !strings.Contains(strings.Join(strings.Fields(table), " "), q+" (none) 2 ") {
+		t.Errorf("the status lacks the 2 messages without a group:\n%s", table)
+	}
 	succeeds(t, "3 messages would be purged", "queue purge --dry-run", q)
 	succeeds(t, "3 messages", "queue purge", q)
 	succeeds(t, "0 messages", "queue purge --delayed", q)
