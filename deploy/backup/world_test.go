@@ -50,14 +50,14 @@ func (w *world) Settings(context.Context, tenancy.ProjectID) ([]backup.Setting, 
 }
 
 func (w *world) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take mapping.TakeMessages) ([]mapping.BackedUp, error) {
-	return w.broker.Backup(ctx, id, have, func(stream string, anew bool, all []streams.Message) error {
-		for i := 0; i < 2 && !anew; i++ {
+	return w.broker.Backup(ctx, id, have, func(stream string, restart bool, all []streams.Message) error {
+		for i := 0; i < 2 && !restart; i++ {
 			select {
 			case w.reads <- stream:
 			case <-ctx.Done():
 			}
 		}
-		return take(stream, anew, all)
+		return take(stream, restart, all)
 	})
 }
 
