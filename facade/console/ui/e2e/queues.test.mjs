@@ -112,8 +112,21 @@ describe('with mixed traffic', () => {
     await accessible();
     await role('link', 'Alarms').click();
     await button('Create alarm').first().click();
+    await shows(/would .*fire/i, dialog());
+
+    // The metric's history arrives while the suggested threshold is selected. Typing must still replace it.
+    let release;
+    const selected = new Promise((done) => (release = done));
+    await page.route(/stuck_for/, (route) => selected.then(() => route.continue()));
     await choose(/^Metric/, 'Time stuck');
-    await role('spinbutton', 'Threshold').fill('12');
+    const threshold = role('spinbutton', 'Threshold');
+    await threshold.click({ clickCount: 3 });
+    release();
+    await shows(/would .*fire/i, dialog());
+    await page.unrouteAll({ behavior: 'wait' });
+    await page.keyboard.type('12');
+    assert.equal(await threshold.inputValue(), '12');
+
     await page.getByLabel('Duration (s)').fill('0');
     await shows('Would fire now for 1 consumer group.');
     await confirm('Create');

@@ -65,7 +65,10 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const recent = tail.data?.series.filter((s) => s.metric === metric) ?? [];
   const curve = [...worst(series, comparison), worst(recent, comparison).findLast((v) => v !== null) ?? null];
   const usual = range.isPending ? '' : String(round(Math.max(metric.endsWith('bytes') ? 1 << 30 : 10, ...curve.map((v) => (v ?? 0) * 1.5))));
-  const threshold = typed ?? usual;
+  // A suggestion that changed in the focused field would drop the selection, and typing would append to it.
+  const [pinned, pin] = useState<{ subject: string; value: string }>();
+  const subject = JSON.stringify([scope, comparison]);
+  const threshold = typed ?? (pinned?.subject === subject ? pinned.value : usual);
   const show = (v: number) => (/_age$|^time_|_for$/.test(metric) ? f.duration(v) : metric.endsWith('bytes') ? f.bytes(v) : f.count(v));
   const proposed = `${queues.data?.queues.find((q) => q.id === where)?.name ?? t('alarms.all')}: ${metricName(t, metric)} ${comparison} ${show(Number(threshold))}`;
   const name = named ?? (proposed.length > 64 ? proposed.slice(0, 63) + '…' : proposed);
@@ -111,7 +114,9 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
         <FormField label={t('alarms.comparison')}>
           <Select selectedOption={{ value: comparison, label: comparison }} options={comparisons.map((c) => ({ value: c, label: c }))} onChange={(e) => setComparison(e.detail.selectedOption.value as NewAlarm['comparison'])} />
         </FormField>
-        <FormField label={t('alarms.threshold')}><Input type="number" value={threshold} onChange={(e) => setThreshold(e.detail.value)} /></FormField>
+        <FormField label={t('alarms.threshold')}>
+          <Input type="number" value={threshold} onFocus={() => pin({ subject, value: threshold })} onBlur={() => threshold === '' && pin(undefined)} onChange={(e) => setThreshold(e.detail.value)} />
+        </FormField>
         <FormField label={t('alarms.seconds')}><Input type="number" value={seconds} onChange={(e) => setSeconds(e.detail.value)} /></FormField>
       </div>
       <div className="pair">

@@ -34,9 +34,12 @@ export function Dialog({ title, act, children, word, code, disabled, size, subje
   const [error, setError] = useState<unknown>(null);
   useEffect(() => setError(null), [subject]);
   const form = useRef<HTMLFormElement>(null);
-  // The dialog itself puts the focus on its button to close.
+  // The modal focuses its close button. Move on to the first field, unless the user has already chosen one.
   useEffect(() => {
-    const soon = setTimeout(() => form.current?.querySelector<HTMLElement>('input:not([type=radio], [type=checkbox]), textarea, input:checked')?.focus(), 50);
+    const soon = setTimeout(() => {
+      if (form.current?.contains(document.activeElement)) return;
+      form.current?.querySelector<HTMLElement>('input:not([type=radio], [type=checkbox]), textarea, input:checked')?.focus();
+    }, 50);
     return () => clearTimeout(soon);
   }, []);
   const ready = !disabled && (word === undefined || typed.trim() === word);
