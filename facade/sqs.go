@@ -64,8 +64,11 @@ func sqsOperations() map[string]sqsOperation {
 // sqsBody is the largest request: a batch of 1 MiB, of which a client may write each byte as three.
 const sqsBody = 3<<20 + 64<<10
 
-// unknownSQSAction is the audited action of a request that is rejected before its action is known.
-const unknownSQSAction = "SQSRequest"
+// The audited actions of requests that are rejected before their action is known.
+const (
+	unknownSQSAction = "SQSRequest"
+	unknownSNSAction = "SNSRequest"
+)
 
 var sqsQueuePath = regexp.MustCompile(`^/[0-9]{12}/[^/]+/?$`)
 
@@ -83,6 +86,9 @@ func (a *API) passSQS(next http.Handler) http.Handler {
 		}
 		ev := eventOf(r.Context())
 		ev.sqs, ev.action = true, unknownSQSAction
+		if sqs.SigningService(r) == "sns" { // the body, which has the version, is parsed only after authentication
+			ev.action, ev.version = unknownSNSAction, sqs.SNSVersion
+		}
 		if claimed := sqs.ClaimedAction(r); a.sqs[claimed].handle != nil || a.services[sqs.SNSVersion][claimed].handle != nil {
 			ev.action = claimed
 		}

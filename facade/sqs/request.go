@@ -55,6 +55,14 @@ func Region(r *http.Request) string {
 	return ""
 }
 
+// SigningService returns the service that a request claims to be signed for, such as "sns", or "".
+func SigningService(r *http.Request) string {
+	if parts := strings.SplitN(credentialOf(r), "/", 5); len(parts) == 5 {
+		return parts[3]
+	}
+	return ""
+}
+
 // KeyID returns the access key ID that a request claims, without verifying it.
 func KeyID(r *http.Request) string {
 	id, _, _ := strings.Cut(credentialOf(r), "/")
