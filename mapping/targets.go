@@ -49,6 +49,20 @@ func (b *Broker) withRecord(ctx context.Context, ref dms.QueueRef, f func(*sessi
 	return f(s, q, r)
 }
 
+// CheckRoutingSize returns the error that a new queue with these groups would get for the size of their filters and targets.
+func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
+	var r layout.Record
+	for _, wanted := range groups {
+		g := layout.NewGroup(wanted.Name, time.Now())
+		g.SetRouting(wanted.Routing)
+		if g.Target != nil && !g.Target.Queue.ByName {
+			g.Target.Queue.ID = dms.NewQueueID() // the queue may have no ID yet, and only the length counts
+		}
+		r.Groups = append(r.Groups, g)
+	}
+	return r.CheckRoutingSize()
+}
+
 // UpdateGroup changes a group's filter or target. It passes a deep copy to change, possibly several times, and returns the error of
 // change as it is. The result applies to every message that is sent after the call returns.
 func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (updated dms.Group, err error) {

@@ -133,6 +133,10 @@ func testInvalidDefinitions(t *testing.T) {
 	for i := range 1000 {
 		fmt.Fprintf(&many, "- q%d\n", i)
 	}
+	var policies strings.Builder
+	for i := range 90 {
+		fmt.Fprintf(&policies, `{queue: q%d, attributes: {FilterPolicy: '{"k":["%s"]}'}},`, i, strings.Repeat("x", 3000))
+	}
 	const alarm = `alarms: [{name: x, metric: available_messages, comparison: ">", threshold: 1, `
 	for _, c := range []struct{ rest, want string }{
 		{"- {name: b, retention_hours: 720}\n- c", `line 3: queue "b": retention_hours must be 1 to 336`},
@@ -149,6 +153,8 @@ func testInvalidDefinitions(t *testing.T) {
 		{"- {name: b, groups: [{name: g, target: c}]}", `target queue "c" is neither`},
 		{"- {name: b, groups: [{name: g, target: clicks}]}", "forwarded only once"},
 		{"topics: [{name: t, subscriptions: [clicks]}]", "forwarded only once"},
+		{"topics:\n- name: t\n  subscriptions:\n  - a\n  - {queue: b c}", `line 7: topic "t": "b c" is not a valid queue name`},
+		{"topics: [{name: t, subscriptions: [" + policies.String() + "]}]", `line 3: topic "t": the filters and targets`},
 		{many.String(), "queue limit is 1000"},
 		{alarm + "queue: a, group: g}]", `alarm "x": group "g" of queue "a" is neither`},
 		{alarm + "severity: high}]", "severity must be"},

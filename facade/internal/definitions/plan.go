@@ -43,6 +43,8 @@ type item struct {
 	plan  *plan
 	queue *queueState // nil for an alarm
 	steps [phases][]func(context.Context) error
+	// routes holds the filters and targets that the steps write, by group name.
+	routes map[string]dms.Routing
 }
 
 // plan is a validated list of changes.
@@ -57,7 +59,7 @@ type plan struct {
 }
 
 func (p *plan) newItem(kind, name string, at position) *item {
-	it := &item{Change: Change{kind, name, Unchanged, []string{}}, position: at, plan: p}
+	it := &item{Change: Change{kind, name, Unchanged, []string{}}, position: at, plan: p, routes: make(map[string]dms.Routing)}
 	p.items = append(p.items, it)
 	return it
 }
@@ -134,6 +136,9 @@ func newPlan(ctx context.Context, project Project, f File) (_ *plan, err error) 
 	p.planTopics(slices.SortedStableFunc(slices.Values(f.Topics), func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) }))
 	for _, resolve := range p.references {
 		resolve()
+	}
+	for _, it := range p.items {
+		it.checkRoutingSize()
 	}
 	if err := p.planAlarms(ctx, slices.SortedStableFunc(slices.Values(f.Alarms), compareAlarms)); err != nil {
 		return nil, err

@@ -32,6 +32,7 @@ type Broker interface {
 	UpdateGroup(context.Context, dms.GroupRef, func(*dms.Routing) error) (dms.Group, error)
 	MakeSQSGroup(context.Context, dms.QueueRef) (dms.GroupID, error)
 	CheckRouting(dms.GroupRef, dms.Mode, dms.Routing) error
+	CheckRoutingSize([]dms.NewGroup) error
 	PutSQSTags(context.Context, dms.QueueRef, []dms.Tag) error
 }
 

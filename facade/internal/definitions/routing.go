@@ -70,6 +70,7 @@ func (it *item) routeGroup(d Group) {
 		if !it.checkRouting(d, g) {
 			return
 		}
+		it.routes[d.Name] = p.mergeRouting(d, g.Routing)
 		it.do(linkQueues, func(ctx context.Context) error {
 			if g.Ref.Group != "" {
 				_, err := p.Broker.UpdateGroup(ctx, dms.GroupRef{QueueRef: q.Ref, Group: g.Ref.Group}, func(r *dms.Routing) error {
@@ -101,6 +102,7 @@ func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
 	switch {
 	case to == nil:
 		it.reject("%s: target queue %q is neither in the file nor in the project", field, d.Target.Name)
+		return false
 	case to.Ref.Queue != "" && to.Ref.Queue == old.Queue.ID:
 	case to == q || to.IsTopic():
 		it.reject("%s: the target must be another queue", field)
@@ -113,7 +115,25 @@ func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
 	return changes(it, field+": paused", old.Paused, valueOr(d.Target.Paused, old.Paused)) || changed
 }
 
-// mergeRouting applies a definition. The target queue must have been created.
+// checkRoutingSize rejects a queue whose filters and targets would exceed their total size limit.
+func (it *item) checkRoutingSize() {
+	if len(it.routes) == 0 {
+		return
+	}
+	groups := make([]dms.NewGroup, len(it.queue.groups))
+	for i, g := range it.queue.groups {
+		routing, planned := it.routes[g.Name]
+		if !planned {
+			routing = g.Routing
+		}
+		groups[i] = dms.NewGroup{Name: g.Name, Routing: routing}
+	}
+	if err := it.plan.Broker.CheckRoutingSize(groups); err != nil {
+		it.reject("%s", reason(err))
+	}
+}
+
+// mergeRouting applies a definition. The target has no ID until its queue has been created.
 func (p *plan) mergeRouting(d Group, r dms.Routing) dms.Routing {
 	if r.Filter = valueOr(d.Filter, r.Filter); d.Target != nil {
 		t := *r.Target

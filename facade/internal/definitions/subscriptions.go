@@ -52,7 +52,9 @@ func (f *File) subscriptionsOf(s state, topic *queueState) (all []Subscription) 
 func (it *item) putSubscriptions(all []Subscription) {
 	q, seen := it.queue, make(map[string]bool)
 	var added []dms.NewGroup
+	topicLine := it.line
 	for _, d := range all[:min(len(all), dms.MaxTargetGroups+1)] {
+		it.line = cmp.Or(d.line, topicLine)
 		name := sns.GroupName(d.Name)
 		switch g := q.group(name); {
 		case seen[d.Name]:
@@ -62,6 +64,7 @@ func (it *item) putSubscriptions(all []Subscription) {
 			it.reject("subscription %s: use dead_letter_queue instead of RedrivePolicy", d.Name)
 		case g == nil:
 			routing := it.newSubscription(d)
+			it.routes[name] = routing
 			q.groups = append(q.groups, &dms.Group{Name: name, Routing: routing})
 			added = append(added, dms.NewGroup{Name: name, Routing: routing})
 		case sns.SubscriptionOf(g.Routing) == nil:
@@ -71,6 +74,7 @@ func (it *item) putSubscriptions(all []Subscription) {
 		}
 		seen[d.Name] = true
 	}
+	it.line = topicLine
 	if len(added) == 0 {
 		return
 	}
@@ -137,6 +141,7 @@ func (it *item) updateSubscription(g *dms.Group, d Subscription) {
 	} else if len(changed) == 0 {
 		return
 	}
+	it.routes[g.Name] = dms.Routing{Filter: g.Routing.Filter, Target: &next}
 	it.do(linkQueues, func(ctx context.Context) error {
 		_, err := it.plan.Broker.UpdateGroup(ctx, g.Ref, func(r *dms.Routing) error {
 			if rebind {
