@@ -24,6 +24,8 @@ type pubSub struct {
 	p tenancy.Project
 	// beforeRender, if set, runs while a subscription holds a lease.
 	beforeRender atomic.Pointer[func()]
+	// beforeMatch, if set, runs while a subscription evaluates its filter.
+	beforeMatch atomic.Pointer[func(payload []byte)]
 }
 
 type substringSubscription struct {
@@ -32,6 +34,9 @@ type substringSubscription struct {
 }
 
 func (s substringSubscription) Matches(payload []byte) bool {
+	if f := s.ps.beforeMatch.Load(); f != nil {
+		(*f)(payload)
+	}
 	return bytes.Contains(payload, []byte(s.contains))
 }
 

@@ -81,7 +81,7 @@ func (f *forwarder) deliver(b *forwardedBatch) error {
 	}
 	var rejected map[uint64]bool
 	if b.kind == dms.Live {
-		if rejected, err = s.rejected(f.ctx, b.messages); err != nil {
+		if rejected, err = f.filterBatch(b, s); err != nil {
 			return err
 		}
 	}

@@ -24,6 +24,7 @@ type Homes struct {
 	migrated atomic.Bool // nothing is left to take over from earlier versions
 
 	forwarding, retrying *semaphore.Weighted // see projectSlots
+	filtering            *semaphore.Weighted // see filterSlots
 	// Request handlers lead to these, and they send requests. Calling the methods directly would be an initialization cycle.
 	summon  func(dms.QueueID, uint64)
 	forward func(*forwarder)
@@ -39,6 +40,7 @@ func New(n *Node, p *project.Project) *Homes {
 	s.reached.s = s
 	s.summon, s.forward = s.summonCoordinator, (*forwarder).run
 	s.forwarding, s.retrying = semaphore.NewWeighted(projectSlots), semaphore.NewWeighted(retrySlots)
+	s.filtering = semaphore.NewWeighted(filterSlots())
 	return s
 }
 

@@ -1,7 +1,6 @@
 package home
 
 import (
-	"context"
 	"errors"
 	"strconv"
 	"sync"
@@ -62,44 +61,6 @@ func (n *Node) compile(group dms.GroupRef, source dms.Mode, r dms.Routing) (s se
 	}
 	s.subscription, err = n.CompileSubscription(group, source, r.Target.SNS)
 	return s, err
-}
-
-// rejected returns the sequences of the queue's messages that do not match. A message that exceeds the filter's cost limit matches,
-// so that it is not lost.
-func (s selector) rejected(ctx context.Context, all []streams.Message) (map[uint64]bool, error) {
-	rejected := make(map[uint64]bool)
-	for _, m := range all {
-		matches := s.subscription == nil || s.subscription.Matches(m.Payload)
-		var err error
-		if matches && s.filter != nil {
-			matches, err = s.filter.Matches(ctx, filter.Message{
-				Sequence: m.Seq, ID: string(layout.IDOf(m)), Sent: layout.OriginOf(m), Labels: layout.SubjectLabels(m.Subject), Payload: m.Payload,
-			})
-		}
-		switch {
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
-		case err != nil:
-			s.counts.tooCostly.Add(1)
-		case !matches:
-			rejected[m.Seq] = true
-		}
-	}
-	return rejected, nil
-}
-
-// filterRead applies the filter of a group that consumers poll. A forwarder filters after the lease instead, so that a change covers
-// its whole backlog. The caller does not hold h.mu.
-func (v *bufferedLine) filterRead(got []streams.Message) (rejected map[uint64]bool, err error) {
-	r := v.g.route.Load()
-	if r == nil || r.Filter == "" || r.Target != nil || v.kind != dms.Live {
-		return nil, nil
-	}
-	s, err := r.selector()
-	if err != nil {
-		return nil, err
-	}
-	return s.rejected(v.g.h.s.Base, got)
 }
 
 // render returns the copy of a message for a queue of the given mode.

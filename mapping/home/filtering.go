@@ -1,0 +1,103 @@
+package home
+
+import (
+	"context"
+	"runtime"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/filter"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+)
+
+// A filter can take tens of milliseconds per message, for each of many groups. The groups of a project take turns on a share of the
+// cores, so that they do not slow down other projects.
+
+const (
+	// filterTurn is how long a group keeps starting evaluations before it yields its slot.
+	filterTurn = 5 * time.Millisecond
+	// longestBatchFilter limits how long a forwarder holds its slots and its lease for filtering.
+	longestBatchFilter = 500 * time.Millisecond
+)
+
+// filterSlots is how many filters a project may evaluate at once on a node.
+func filterSlots() int64 { return int64(max(1, runtime.GOMAXPROCS(0)/2)) }
+
+// matches evaluates the filters. A message that exceeds the cost limit matches, so that it is not lost.
+func (s selector) matches(ctx context.Context, m streams.Message) (bool, error) {
+	matches := s.subscription == nil || s.subscription.Matches(m.Payload)
+	var err error
+	if matches && s.filter != nil {
+		matches, err = s.filter.Matches(ctx, filter.Message{
+			Sequence: m.Seq, ID: string(layout.IDOf(m)), Sent: layout.OriginOf(m), Labels: layout.SubjectLabels(m.Subject), Payload: m.Payload,
+		})
+	}
+	if ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	if err != nil {
+		s.counts.tooCostly.Add(1)
+	}
+	return matches || err != nil, nil
+}
+
+// filterSome evaluates messages for one turn, at least the first, and returns the rest. It adds the sequences of those that do not
+// match to rejected.
+func (s *Homes) filterSome(ctx context.Context, by selector, all []streams.Message, rejected map[uint64]bool) (rest []streams.Message, err error) {
+	if by.filter == nil && by.subscription == nil {
+		return nil, nil
+	}
+	if err := s.filtering.Acquire(ctx, 1); err != nil {
+		return all, err
+	}
+	defer s.filtering.Release(1)
+	begun := time.Now()
+	for i, m := range all {
+		matches, err := by.matches(ctx, m)
+		if err != nil {
+			return all[i:], err
+		}
+		if !matches {
+			rejected[m.Seq] = true
+		}
+		if time.Since(begun) >= filterTurn {
+			return all[i+1:], nil
+		}
+	}
+	return nil, nil
+}
+
+// filterRead applies the filter of a group that consumers poll. A forwarder filters after the lease instead, so that a change covers
+// its whole backlog. The caller does not hold h.mu.
+func (v *bufferedLine) filterRead(got []streams.Message) (rejected map[uint64]bool, err error) {
+	r := v.g.route.Load()
+	if r == nil || r.Filter == "" || r.Target != nil || v.kind != dms.Live {
+		return nil, nil
+	}
+	s, err := r.selector()
+	if err != nil {
+		return nil, err
+	}
+	homes := v.g.h.s
+	for rejected = make(map[uint64]bool); len(got) > 0 && err == nil; {
+		got, err = homes.filterSome(homes.Base, s, got, rejected)
+	}
+	return rejected, err
+}
+
+// filterBatch returns the sequences that do not match. If that takes too long, it shortens the batch to the evaluated messages; the
+// others return to the group when the lease ends.
+func (f *forwarder) filterBatch(b *forwardedBatch, s selector) (rejected map[uint64]bool, err error) {
+	rejected = make(map[uint64]bool)
+	for rest, begun := b.messages, time.Now(); ; {
+		if rest, err = f.g.h.s.filterSome(f.ctx, s, rest, rejected); err != nil {
+			return nil, err
+		}
+		if len(rest) == 0 || time.Since(begun) >= longestBatchFilter {
+			n := len(b.messages) - len(rest)
+			b.messages, b.results, b.reasons = b.messages[:n], b.results[:n], b.reasons[:n]
+			return rejected, nil
+		}
+	}
+}
