@@ -138,7 +138,7 @@ func (v *view) shows(ctx context.Context, m dms.Peeked, wanted *filter.Filter) (
 			return false, err
 		}
 	}
-	return wanted.Matches(ctx, filterable(m))
+	return v.s.matches(ctx, wanted, m)
 }
 
 // narrow restricts the view of a queue to what one group has not settled.
@@ -227,7 +227,11 @@ func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (pag
 		if err != nil {
 			return dms.Page{}, err
 		}
-		for _, f := range batch {
+		for i, f := range batch {
+			if i > 0 && wanted.HasExpression() && time.Now().After(w.ends) {
+				w.done = true
+				break
+			}
 			m, ok := v.describe(f)
 			if ok {
 				ok, err = v.shows(ctx, m, wanted)
@@ -248,14 +252,6 @@ func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (pag
 	}
 	page.Scanned = w.messages
 	return page, nil
-}
-
-func filterable(m dms.Peeked) filter.Message {
-	f := filter.Message{Sequence: m.Sequence, ID: string(m.ID), Sent: m.Sent, Labels: m.Labels, Payload: m.Payload}
-	if m.Dead != nil {
-		f.Reason = m.Dead.Reason
-	}
-	return f
 }
 
 // sequenceAt is the sequence of the first message that was stored at the time or later, or the one after the last message

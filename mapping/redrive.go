@@ -202,7 +202,11 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 		return nil, err
 	}
 	var chosen []streams.Message
-	for _, f := range batch {
+	began := time.Now()
+	for i, f := range batch {
+		if i > 0 && time.Since(began) > jobStep/8 {
+			break // a costly filter would otherwise make every step time out
+		}
 		if f.Seq > r.End {
 			r.Through = r.End
 			break
@@ -213,7 +217,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 		}
 		m, ok := inDead(f)
 		if ok {
-			ok, err = r.wanted.Matches(ctx, filterable(m))
+			ok, err = r.s.matches(ctx, r.wanted, m)
 		}
 		if err != nil {
 			return nil, err

@@ -40,6 +40,8 @@ type session struct {
 	counting   *semaphore.Weighted // of the one who counts them
 	queueCount recentCount
 
+	searching *semaphore.Weighted // see matches
+
 	holder cachedHolder
 
 	queueNames sync.Map // ids of queues by their names, as SQS clients ask for them
@@ -48,6 +50,7 @@ type session struct {
 func newSession(b *Broker, id tenancy.ProjectID) *session {
 	s := &session{Homes: home.New(b.Node, project.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
 	s.jobs, s.making, s.counting = newJobs(s), semaphore.NewWeighted(madeAtOnce), semaphore.NewWeighted(1)
+	s.searching = semaphore.NewWeighted(searchSlots())
 	return s
 }
 

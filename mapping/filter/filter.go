@@ -87,6 +87,9 @@ func Compile(s dms.Search) (*Filter, error) {
 	return f, nil
 }
 
+// HasExpression reports whether the search includes a CEL expression.
+func (f *Filter) HasExpression() bool { return f.expr != nil }
+
 func firstLine(s string) string {
 	line, _, _ := strings.Cut(s, "\n")
 	return line
