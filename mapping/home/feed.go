@@ -228,7 +228,9 @@ func (f *feed) position() error {
 
 // receive passes deliveries to the line.
 func (f *feed) receive(p *puller, got pulled) {
-	rejected, err := f.v.filterRead(got.messages)
+	evaluated, rejected, err := f.v.filterRead(got.messages)
+	left := uint64(len(got.messages) - evaluated) // the consumer is reset to deliver these again
+	got.messages, got.pending = got.messages[:evaluated], got.pending+left
 	if err != nil { // a direct read reports it
 		got = pulled{ended: true, failed: true}
 	}
@@ -247,7 +249,7 @@ func (f *feed) receive(p *puller, got pulled) {
 	if f.late = got.failed; got.failed {
 		f.exists, f.refused = false, true
 	}
-	if got.failed || got.redelivered || f.gap != 0 {
+	if got.failed || got.redelivered || left > 0 || f.gap != 0 {
 		f.detach()
 	}
 	f.notify()

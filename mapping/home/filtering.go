@@ -17,7 +17,7 @@ import (
 const (
 	// filterTurn is how long a group keeps starting evaluations before it yields its slot.
 	filterTurn = 5 * time.Millisecond
-	// longestBatchFilter limits how long a forwarder holds its slots and its lease for filtering.
+	// longestBatchFilter limits how long filtering delays a poll, or holds a forwarder's slots and lease.
 	longestBatchFilter = 500 * time.Millisecond
 )
 
@@ -45,9 +45,6 @@ func (s selector) matches(ctx context.Context, m streams.Message) (bool, error) 
 // filterSome evaluates messages for one turn, at least the first, and returns the rest. It adds the sequences of those that do not
 // match to rejected.
 func (s *Homes) filterSome(ctx context.Context, by selector, all []streams.Message, rejected map[uint64]bool) (rest []streams.Message, err error) {
-	if by.filter == nil && by.subscription == nil {
-		return nil, nil
-	}
 	if err := s.filtering.Acquire(ctx, 1); err != nil {
 		return all, err
 	}
@@ -68,36 +65,38 @@ func (s *Homes) filterSome(ctx context.Context, by selector, all []streams.Messa
 	return nil, nil
 }
 
-// filterRead applies the filter of a group that consumers poll. A forwarder filters after the lease instead, so that a change covers
-// its whole backlog. The caller does not hold h.mu.
-func (v *bufferedLine) filterRead(got []streams.Message) (rejected map[uint64]bool, err error) {
+// filterPrefix evaluates the first n messages: all, unless that takes too long, and at least one. It returns the sequences of those
+// that do not match.
+func (s *Homes) filterPrefix(ctx context.Context, by selector, all []streams.Message) (n int, rejected map[uint64]bool, err error) {
+	if len(all) == 0 || by.filter == nil && by.subscription == nil {
+		return len(all), nil, nil
+	}
+	rejected = make(map[uint64]bool)
+	for rest, begun := all, time.Now(); ; {
+		rest, err = s.filterSome(ctx, by, rest, rejected)
+		if err != nil || len(rest) == 0 || time.Since(begun) >= longestBatchFilter {
+			return len(all) - len(rest), rejected, err
+		}
+	}
+}
+
+// filterRead is filterPrefix for a group that consumers poll. The other messages must be read again. A forwarder filters after the
+// lease instead, so that a change covers its whole backlog. The caller does not hold h.mu.
+func (v *bufferedLine) filterRead(got []streams.Message) (n int, rejected map[uint64]bool, err error) {
 	r := v.g.route.Load()
 	if r == nil || r.Filter == "" || r.Target != nil || v.kind != dms.Live {
-		return nil, nil
+		return len(got), nil, nil
 	}
 	s, err := r.selector()
 	if err != nil {
-		return nil, err
+		return 0, nil, err
 	}
-	homes := v.g.h.s
-	for rejected = make(map[uint64]bool); len(got) > 0 && err == nil; {
-		got, err = homes.filterSome(homes.Base, s, got, rejected)
-	}
-	return rejected, err
+	return v.g.h.s.filterPrefix(v.g.h.s.Base, s, got)
 }
 
-// filterBatch returns the sequences that do not match. If that takes too long, it shortens the batch to the evaluated messages; the
-// others return to the group when the lease ends.
+// filterBatch shortens a batch to the evaluated messages. The others return to the group when the lease ends.
 func (f *forwarder) filterBatch(b *forwardedBatch, s selector) (rejected map[uint64]bool, err error) {
-	rejected = make(map[uint64]bool)
-	for rest, begun := b.messages, time.Now(); ; {
-		if rest, err = f.g.h.s.filterSome(f.ctx, s, rest, rejected); err != nil {
-			return nil, err
-		}
-		if len(rest) == 0 || time.Since(begun) >= longestBatchFilter {
-			n := len(b.messages) - len(rest)
-			b.messages, b.results, b.reasons = b.messages[:n], b.results[:n], b.reasons[:n]
-			return rejected, nil
-		}
-	}
+	n, rejected, err := f.g.h.s.filterPrefix(f.ctx, s, b.messages)
+	b.messages, b.results, b.reasons = b.messages[:n], b.results[:n], b.reasons[:n]
+	return rejected, err
 }

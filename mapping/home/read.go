@@ -103,17 +103,19 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
 	var got []streams.Message
+	var evaluated int
 	var rejected map[uint64]bool
 	revision := g.revision()
 	err := h.unlocked(func(ctx context.Context) (err error) {
 		if got, err = h.readOn(ctx, v, from, limit); err == nil {
-			rejected, err = v.filterRead(got)
+			evaluated, rejected, err = v.filterRead(got)
 		}
 		return err
 	})
 	if err != nil || g.revision() != revision || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
 		return err
 	}
+	got = got[:evaluated]
 	v.lastRead, v.readLittle = begun, len(got) < limit && sizeOf(got) < dms.MaxMessageSize/2
 	v.lastDirect = begun
 	if len(got) == 0 {
