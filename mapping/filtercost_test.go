@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"runtime"
 	"slices"
@@ -74,7 +75,7 @@ func TestPolledGroupGetsEveryMatchWhileOtherFiltersAreSlow(t *testing.T) {
 	for i := range max(1, runtime.GOMAXPROCS(0)/2) {
 		ps.group(topic, fmt.Sprint("g", i), subscribing("to", "nothing"))
 	}
-	ps.beforeMatch.Store(new(func([]byte) { streams.Sleep(t.Context(), 600*time.Millisecond) }))
+	ps.beforeMatch.Store(new(func([]byte) { streams.Sleep(t.Context(), time.Second) }))
 
 	// A turn fits only a few evaluations, so filtering a whole read would outlast a poll's timeout.
 	const digits = "[0,1,2,3,4,5,6,7]"
@@ -87,16 +88,19 @@ func TestPolledGroupGetsEveryMatchWhileOtherFiltersAreSlow(t *testing.T) {
 	}
 	next := 0
 	testkit.Eventually(t, func() (string, bool) {
-		got := receive(t, ps.b, g, live(dms.MaxBatch, time.Second))
+		ctx, cancel := context.WithTimeout(t.Context(), 13*time.Second) // the API's deadline for this poll
+		defer cancel()
+		batch, err := ps.b.Receive(ctx, g, live(dms.MaxBulkReceive, time.Second))
+		ps.check(err)
+		got := batch.Deliveries
 		for _, body := range bodies(got) {
 			if body != all[next] {
 				t.Fatalf("got %s, want %s", body, all[next])
 			}
-			if next += 2; next > dms.MaxBatch { // the group's first read is small, and this is from a full one
-				ps.beforeMatch.Store(nil)
-			}
+			next += 2
 		}
 		if len(got) > 0 {
+			ps.beforeMatch.Store(nil)
 			acknowledge(t, ps.b, g, dms.Live, acks(got), len(got))
 		}
 		return fmt.Sprint("next message: ", next), next == len(all)
