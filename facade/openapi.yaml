@@ -2184,6 +2184,7 @@ paths:
         breached `threshold` for `for_seconds`, and resolves when it has been within `resolve_threshold`
         for `resolve_for_seconds`. Missing data does not change the state. Notifications are JSON
         CloudEvents, signed according to Standard Webhooks with the bytes of `secret` as the key.
+        A secret of the form `whsec_BASE64` adds a second signature with the decoded key.
       requestBody:
         required: true
         content:

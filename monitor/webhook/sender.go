@@ -3,10 +3,7 @@ package webhook
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
 	"crypto/tls"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -109,14 +106,4 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 		return fmt.Errorf("the webhook returned status %d", res.StatusCode)
 	}
 	return nil
-}
-
-// Sign returns the signature header of a notification: "v1," and, in base64, the HMAC-SHA-256 of
-//
-//	id.timestamp.body
-func Sign(secret []byte, id, timestamp string, body []byte) string {
-	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte(id + "." + timestamp + "."))
-	mac.Write(body)
-	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }

@@ -1,0 +1,42 @@
+package webhook
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+)
+
+// secretPrefix marks a secret whose key follows in base64.
+const secretPrefix = "whsec_"
+
+// Sign returns the Webhook-Signature header of Standard Webhooks: "v1," and, in base64, the HMAC-SHA-256 of
+//
+//	id.timestamp.body
+//
+// The key is the secret's bytes. A secret of the form whsec_BASE64 adds a second signature, after a space, whose key is
+// the decoded value. Receivers accept a request if any signature matches, so either reading of the secret verifies.
+func Sign(secret []byte, id, timestamp string, body []byte) string {
+	header := signature(secret, id, timestamp, body)
+	if key, ok := decodeSecret(secret); ok {
+		header += " " + signature(key, id, timestamp, body)
+	}
+	return header
+}
+
+func signature(key []byte, id, timestamp string, body []byte) string {
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte(id + "." + timestamp + "."))
+	mac.Write(body)
+	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+}
+
+// decodeSecret returns the key in a whsec_ secret. Padding is optional.
+func decodeSecret(secret []byte) (key []byte, ok bool) {
+	encoded, ok := bytes.CutPrefix(secret, []byte(secretPrefix))
+	if !ok {
+		return nil, false
+	}
+	key, err := base64.RawStdEncoding.AppendDecode(nil, bytes.TrimRight(encoded, "=\r\n"))
+	return key, err == nil && len(key) > 0
+}
