@@ -38,6 +38,8 @@ type Project struct {
 	BoundOnly bool
 	// PubSub is set, for good, before the project stores its first topic, filter or target.
 	PubSub bool
+	// Delivery is set, for good and together with PubSub, before the project stores its first delivery policy or HTTP target.
+	Delivery bool
 }
 
 // Limits are what a project may use. They are checked before anything is stored.

@@ -44,6 +44,9 @@ type GroupFigures struct {
 	HasTarget    bool // the coordinator delivers the messages; no consumer polls
 	TargetPaused bool
 
+	Paused    bool // by its delivery policy
+	Throttled Throttle
+
 	Outcomes OutcomeTotals
 }
 

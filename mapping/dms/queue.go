@@ -275,6 +275,8 @@ type Group struct {
 	Routing Routing
 	// TargetStatus is set for a group with a target, if counters were requested.
 	TargetStatus *TargetStatus
+	// Throttled is set only if counters were requested.
+	Throttled Throttle
 	// FilterFailure is set for a group whose filter has failed, if counters were requested.
 	FilterFailure *FilterFailure
 	Outcomes      *GroupOutcomes // if they were requested

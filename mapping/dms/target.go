@@ -41,7 +41,8 @@ type Destination struct {
 
 // GroupTarget is where the queue coordinator delivers a group's messages.
 type GroupTarget struct {
-	Queue Destination
+	Queue Destination // zero if HTTP is set
+	HTTP  *HTTPTarget // a target never changes its kind
 	// DeadLetter receives the copies of a subscription whose Queue is missing.
 	DeadLetter Destination
 	Paused     bool
@@ -52,10 +53,11 @@ type GroupTarget struct {
 // IsSubscription reports whether the target is an SNS subscription.
 func (t *GroupTarget) IsSubscription() bool { return t != nil && len(t.SNS) > 0 }
 
-// Routing selects a group's messages, and says where they go.
+// Routing selects a group's messages, and says where and how they are delivered.
 type Routing struct {
-	Filter string       // a CEL expression; "" selects all messages
-	Target *GroupTarget // nil for a group that consumers poll
+	Filter   string       // a CEL expression; "" selects all messages
+	Target   *GroupTarget // nil for a group that consumers poll
+	Delivery DeliveryPolicy
 }
 
 // TargetStatus describes delivery to a target since the queue's coordinator started.
@@ -68,6 +70,11 @@ type TargetStatus struct {
 	Filtered     int64 // did not match
 	Discarded    int64 // by a subscription without a usable queue
 	DeadLettered int64 // to the group's dead letters or a subscription's dead-letter queue
+
+	// For HTTP targets only.
+	LastStatus  int  // of the latest response; 0 if there was none
+	Probing     bool // the endpoint is failing, so it receives one request at a time
+	NeedsSecret bool // the stored secret cannot be opened
 }
 
 // Published is a message of a topic as it was first stored, also after a redrive.
@@ -106,6 +113,8 @@ type RoutingTotals struct {
 	Delivered, Filtered, Discarded, DeadLettered int64 // messages of groups with a target
 	FailedAttempts                               int64 // batches that had to be retried
 	TooCostly                                    int64 // messages that passed a filter because they exceeded its cost limit
+
+	PushRequests, PushFailures, PushInFlight int64 // requests to HTTP targets
 }
 
 // ErrNoTargetQueue rejects a destination that does not exist, or that the caller may not see.

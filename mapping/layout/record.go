@@ -128,10 +128,11 @@ type Group struct {
 	Redriven bool `json:"again,omitempty"`
 	// SQS says that SQS clients receive from the group: each message counts by itself.
 	SQS bool `json:"sqs,omitempty"`
-	// Revision counts the changes of Filter and Target, so that a coordinator never goes back to older ones.
-	Revision uint32  `json:"revision,omitempty"`
-	Filter   string  `json:"filter,omitempty"`
-	Target   *Target `json:"target,omitempty"`
+	// Revision counts the changes of Filter, Target and Delivery, so that a coordinator never goes back to older ones.
+	Revision uint32    `json:"revision,omitempty"`
+	Filter   string    `json:"filter,omitempty"`
+	Target   *Target   `json:"target,omitempty"`
+	Delivery *Delivery `json:"delivery,omitempty"`
 
 	stored.Members `json:"-"`
 }

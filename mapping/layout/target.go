@@ -20,6 +20,7 @@ type Target struct {
 	DeadLetter Destination       `json:"dead_letter,omitzero"`
 	Paused     bool              `json:"paused,omitempty"`
 	SNS        map[string]string `json:"sns,omitempty"`
+	HTTP       *HTTPTarget       `json:"http,omitempty"`
 
 	stored.Members `json:"-"`
 }
@@ -39,18 +40,18 @@ func (d Destination) get() dms.Destination {
 
 func (d *Destination) set(to dms.Destination) { d.ID, d.Name, d.ByName = to.ID, to.Name, to.ByName }
 
-// Routing returns a deep copy of the group's filter and target.
+// Routing returns a deep copy of the group's filter, target and delivery policy.
 func (g *Group) Routing() dms.Routing {
-	r := dms.Routing{Filter: g.Filter}
+	r := dms.Routing{Filter: g.Filter, Delivery: g.Delivery.Policy()}
 	if t := g.Target; t != nil {
-		r.Target = &dms.GroupTarget{Queue: t.Queue.get(), DeadLetter: t.DeadLetter.get(), Paused: t.Paused, SNS: maps.Clone(t.SNS)}
+		r.Target = &dms.GroupTarget{Queue: t.Queue.get(), DeadLetter: t.DeadLetter.get(), Paused: t.Paused, SNS: maps.Clone(t.SNS), HTTP: t.HTTP.get()}
 	}
 	return r
 }
 
-// SetRouting stores a filter and a target under the next revision. It never removes a target.
+// SetRouting stores a filter, a target and a delivery policy under the next revision. It never removes a target.
 func (g *Group) SetRouting(r dms.Routing) {
-	g.Filter = r.Filter
+	g.Filter, g.Delivery = r.Filter, g.Delivery.with(r.Delivery)
 	g.Revision++
 	if r.Target == nil {
 		return
@@ -62,15 +63,16 @@ func (g *Group) SetRouting(r dms.Routing) {
 	t.Queue.set(r.Target.Queue)
 	t.DeadLetter.set(r.Target.DeadLetter)
 	t.Paused, t.SNS = r.Target.Paused, maps.Clone(r.Target.SNS)
+	t.HTTP = t.HTTP.with(r.Target.HTTP)
 	g.Target = &t
 }
 
 // HasTargets reports whether any group has a target.
 func (r *Record) HasTargets() bool { return countTargets(r.Groups) > 0 }
 
-// HasRouting reports whether any group has a filter or a target.
+// HasRouting reports whether any group has a filter, a target or a delivery policy.
 func (r *Record) HasRouting() bool {
-	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Filter != "" || g.Target != nil })
+	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Filter != "" || g.Target != nil || g.Delivery != nil })
 }
 
 func countTargets(groups []Group) (n int) {

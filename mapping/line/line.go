@@ -26,6 +26,9 @@ type Line struct {
 	delay     int64 // see SetDelay
 	unlimited bool  // the journal says that dead-lettering is off
 
+	backoff     func(failures int) int64 // see SetBackoff
+	preferFresh bool
+
 	now       int64 // of the latest Tick or Next
 	lists     [listCount]unitHeap
 	ring      keyRing

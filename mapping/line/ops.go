@@ -124,6 +124,7 @@ func (l *Line) Apply(o Op) {
 		*l = Line{
 			ordered: l.ordered, each: l.each, limit: l.limit, begun: true, labels: l.labels, pause: l.pause, crowding: l.crowding, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
 			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven, ledger: l.ledger,
+			backoff: l.backoff, preferFresh: l.preferFresh,
 		}
 		l.empty()
 		if l.peer != nil {

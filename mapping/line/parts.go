@@ -52,7 +52,7 @@ func (l *Line) timeOut(id uint64, now int64, reason string) {
 		if !b.reached {
 			o.Late, o.Charged = o.Charged, 0
 		}
-		if over != 0 {
+		if o = l.backOff(b, o, now); o.Places != 0 {
 			l.do(o)
 		}
 	}

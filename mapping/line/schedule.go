@@ -28,7 +28,9 @@ func (l *Line) Next(now int64, most int) []uint64 {
 	}
 	l.prepare(now, most)
 	order := []listID{prompt, fresh, retry}
-	if l.retryOwed {
+	if l.preferFresh {
+		order = []listID{fresh, retry, prompt}
+	} else if l.retryOwed {
 		order = []listID{prompt, retry, fresh}
 	}
 	peer := l.peer != nil && !l.peer.Held(now) && !l.BlocksPeer()

@@ -1,0 +1,72 @@
+package dms
+
+import "time"
+
+// Limits of a delivery policy.
+const (
+	MinDeliveryRate = 0.001 // messages a second
+	MaxDeliveryRate = 1_000_000
+	MaxInFlight     = 120_000
+	MinRetryDelay   = time.Second
+	MaxRetryDelay   = 12 * time.Hour
+
+	// DefaultMaxRetryDelay applies if a client sets only the first delay, and that is not longer.
+	DefaultMaxRetryDelay = 10 * time.Minute
+)
+
+// DeliveryPolicy limits how a consumer group's messages are delivered. The zero value sets no limits.
+type DeliveryPolicy struct {
+	Paused      bool
+	Rate        float64 // messages a second; 0 is unlimited
+	MaxInFlight int     // 0 is unlimited
+	Retry       Backoff
+}
+
+// Validate checks the limits. Its errors name the fields of the REST API.
+func (p DeliveryPolicy) Validate() error {
+	switch b := p.Retry; {
+	case p.Rate != 0 && !(p.Rate >= MinDeliveryRate && p.Rate <= MaxDeliveryRate):
+		return Errorf(BadManageBody, "delivery.rate must be from %v to %d messages a second, or 0 for no limit", MinDeliveryRate, MaxDeliveryRate)
+	case p.MaxInFlight < 0 || p.MaxInFlight > MaxInFlight:
+		return Errorf(BadManageBody, "delivery.max_in_flight must be from 1 to %d, or 0 for no limit", MaxInFlight)
+	case b == Backoff{}:
+	case !isRetryDelay(b.Min) || !isRetryDelay(b.Max):
+		return ErrBadRetryDelay
+	case b.Min > b.Max:
+		return Errorf(BadManageBody, "delivery.retry.min_seconds must not exceed max_seconds")
+	}
+	return nil
+}
+
+// ErrBadRetryDelay rejects a bound of a Backoff.
+var ErrBadRetryDelay = Errorf(BadManageBody, "delivery.retry.min_seconds and max_seconds must be whole numbers from 1 to %d", MaxRetryDelay/time.Second)
+
+func isRetryDelay(d time.Duration) bool {
+	return d >= MinRetryDelay && d <= MaxRetryDelay && d%time.Second == 0
+}
+
+// Backoff is a retry delay that doubles with each failure. The zero value is no delay.
+type Backoff struct{ Min, Max time.Duration }
+
+// jitter is the ratio of the longest to the shortest delay after the same number of failures.
+const jitter = 1.25
+
+// Delay returns the delay after a message's latest failure, where failures counts from 1 and random is from 0 to 1. The result is
+// always from Min to Max. It is at least Min * 2^(failures-1) until it nears Max, where the jitter subtracts instead of adding.
+func (b Backoff) Delay(failures int, random float64) time.Duration {
+	doubled := b.Min
+	for n := 1; n < failures && 0 < doubled && doubled < b.Max; n++ {
+		doubled *= 2
+	}
+	longest := min(float64(b.Max), jitter*float64(doubled))
+	shortest := max(float64(b.Min), longest/jitter)
+	return time.Duration(shortest + random*(longest-shortest))
+}
+
+// Throttle names the limit of a delivery policy that holds ready messages back. It is empty if none does.
+type Throttle string
+
+const (
+	ThrottledByRate   Throttle = "rate"
+	ThrottledInFlight Throttle = "max_in_flight"
+)

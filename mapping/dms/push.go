@@ -1,0 +1,127 @@
+package dms
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Limits of HTTP targets.
+const (
+	MaxTargetURL         = 2048 // bytes
+	MaxTargetConcurrency = 64
+	MaxTargetTimeout     = time.Minute
+	MaxTargetAttempts    = 1000
+)
+
+// HTTPTarget is an endpoint that receives one POST request per message. A zero number selects the default.
+type HTTPTarget struct {
+	URL         string
+	Secret      TargetSecret // input only: the broker seals it into Sealed and clears it
+	Sealed      string       // opaque and never shown; empty for SNS subscriptions
+	Concurrency int
+	Timeout     time.Duration
+	MaxAttempts int // not used for SNS subscriptions
+}
+
+// TargetSecret signs the requests to an HTTP target. Formatting, logging and JSON encoding hide it.
+type TargetSecret string
+
+const hiddenSecret = "[hidden]"
+
+func (TargetSecret) String() string               { return hiddenSecret }
+func (TargetSecret) GoString() string             { return hiddenSecret }
+func (TargetSecret) LogValue() slog.Value         { return slog.StringValue(hiddenSecret) }
+func (TargetSecret) MarshalJSON() ([]byte, error) { return []byte(`"` + hiddenSecret + `"`), nil }
+
+// IsHTTP reports whether the target, which can be nil, is an HTTP endpoint.
+func (t *GroupTarget) IsHTTP() bool { return t != nil && t.HTTP != nil }
+
+// Origin returns the scheme, host and port of the URL. The rest may contain a token.
+func (t *HTTPTarget) Origin() string {
+	u, err := url.Parse(t.URL)
+	if err != nil || u.Host == "" {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+// Validate checks the limits. Pusher.CheckURL decides whether the URL is allowed.
+func (t *HTTPTarget) Validate() error {
+	switch {
+	case len(t.URL) > MaxTargetURL || t.Origin() == "":
+		return Errorf(BadManageBody, "target.url must be an absolute URL of at most %d bytes", MaxTargetURL)
+	case t.Concurrency < 0 || t.Concurrency > MaxTargetConcurrency:
+		return Errorf(BadManageBody, "target.concurrency must be from 1 to %d", MaxTargetConcurrency)
+	case t.Timeout < 0 || t.Timeout > MaxTargetTimeout || t.Timeout%time.Second != 0:
+		return Errorf(BadManageBody, "target.timeout must be a whole number of seconds from 1 to %d", MaxTargetTimeout/time.Second)
+	case t.MaxAttempts < 0 || t.MaxAttempts > MaxTargetAttempts:
+		return Errorf(BadManageBody, "target.max_attempts must be from 1 to %d", MaxTargetAttempts)
+	}
+	return nil
+}
+
+// PushRequest is one POST request to an HTTP target.
+type PushRequest struct {
+	URL     string
+	Header  map[string]string
+	Body    []byte
+	Timeout time.Duration
+	// With ID and Secret, the Pusher adds the three Standard Webhooks headers.
+	ID     string
+	Secret []byte
+}
+
+// PushResult is the outcome of a PushRequest.
+type PushResult struct {
+	Status     int // 0 without a response
+	RetryAfter time.Duration
+	Reason     string // a fixed text without the URL; empty for 2xx
+}
+
+// Pusher sends requests to the addresses that the operator allows.
+type Pusher interface {
+	// CheckURL rejects a URL that can never be allowed. It does no I/O.
+	CheckURL(url string) error
+	Push(context.Context, PushRequest) PushResult
+}
+
+// PushClass says what a PushResult means for its message.
+type PushClass uint8
+
+const (
+	PushDelivered   PushClass = iota
+	PushFailed                // the endpoint responded with an error; the message is retried
+	PushUnavailable           // no response, or 429, 502, 503 or 504; the message is retried
+	PushRejected              // the message is dead-lettered at once
+)
+
+// ClassifyPush classifies a result for a target of the REST API.
+func ClassifyPush(r PushResult) PushClass {
+	switch r.Status {
+	case 0, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return PushUnavailable
+	}
+	if r.Status/100 == 2 {
+		return PushDelivered
+	}
+	return PushFailed
+}
+
+// Endpoint is the protocol of one HTTP target. It is safe for concurrent use.
+type Endpoint interface {
+	// Request fills in Header and Body. An *Error with the code Unavailable is retried without counting; any other is permanent.
+	Request(ctx context.Context, m Published) (PushRequest, error)
+	Classify(PushResult) PushClass
+	MaxAttempts() int
+	RetryDelay(failures int) time.Duration
+	// Rate is in messages a second; 0 is unlimited.
+	Rate() float64
+	// DeadLetter returns the copy for GroupTarget.DeadLetter, of which only Payload is used.
+	DeadLetter(PushRequest) (Message, error)
+}
+
+// EndpointCompiler builds the Endpoint of an SNS subscription from GroupTarget.SNS and the topic's Queue.SQS.
+type EndpointCompiler func(group GroupRef, attributes, topic map[string]string) (Endpoint, error)
