@@ -15,8 +15,9 @@ import (
 type backups struct{ *Node }
 
 var (
-	_ backup.FullService    = backups{}
-	_ backup.CachingService = backups{}
+	_ backup.FullService     = backups{}
+	_ backup.CachingService  = backups{}
+	_ backup.DeliveryService = backups{}
 )
 
 // Kinds of settings in a backup.
@@ -48,7 +49,7 @@ func (b backups) RefreshProjects(ctx context.Context) error {
 func (b backups) BackedUpProjects() []backup.Project {
 	all := []backup.Project{}
 	for _, p := range b.tenants.registry.All() {
-		all = append(all, backup.Project{ID: p.ID, Name: p.Name, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Limits: backup.Limits(p.Limits)})
+		all = append(all, backup.Project{ID: p.ID, Name: p.Name, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Delivery: p.Delivery, Limits: backup.Limits(p.Limits)})
 	}
 	return all
 }

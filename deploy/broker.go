@@ -36,7 +36,7 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 		Attendance: consumersElsewhere(n.control, n.apiNodes), Later: !n.homes, Between: n.between, Full: n.full, Log: n.log,
 		CompileSubscription: facade.CompileSubscription,
 		Node:                n.config.Node, Rest: n.askRest, Crowded: n.crowded, Overloaded: n.overloaded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
-		AllowTargets: n.allowTargetsIn, MemoryPressure: n.slowsAllTargets, Memory: n.ledger,
+		AllowTargets: n.allowTargetsIn, AllowDelivery: n.allowDeliveryIn, MemoryPressure: n.slowsAllTargets, Memory: n.ledger,
 	})
 	if err != nil {
 		return nil, err

@@ -62,7 +62,7 @@ func (n *Node) beginWithHomes(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := n.control.RaiseFormat(ctx, engine.FormatTargets); err != nil {
+	if err := n.control.RaiseFormat(ctx, engine.FormatDelivery); err != nil {
 		return err
 	}
 	return (&migration{store: n.control}).done(ctx)

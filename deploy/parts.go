@@ -77,6 +77,7 @@ func (n *Node) parts() (first, others []part) {
 		{"rest", n.tellRest},
 		{"data format", n.answerCopies},
 		{"data format of targets", n.answerTargets},
+		{"data format of delivery policies", n.answerDelivery},
 		{"quota usage", n.tellQuotaUsage},
 		{"consumers", n.tellConsumers},
 		{"settled messages", n.hearSettled},

@@ -29,6 +29,11 @@ func (b backups) StartRestore(ctx context.Context, req backup.RestoreRequest) (b
 	if err := b.checkUpgraded(ctx); err != nil {
 		return backup.RestorePlan{}, err
 	}
+	if req.Delivery {
+		if err := b.allowDelivery(ctx); err != nil {
+			return backup.RestorePlan{}, err
+		}
+	}
 	if req.PubSub {
 		if err := b.allowTargets(ctx); err != nil {
 			return backup.RestorePlan{}, err
@@ -77,6 +82,8 @@ func (b backups) StartRestore(ctx context.Context, req backup.RestoreRequest) (b
 		return err
 	})
 }
+
+func (b backups) AllowDelivery(ctx context.Context) error { return b.allowDelivery(ctx) }
 
 // checkUpgraded fails during a rolling upgrade. Older nodes would keep their caches of the project, and cannot read all restored data.
 func (b backups) checkUpgraded(ctx context.Context) error {

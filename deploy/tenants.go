@@ -102,7 +102,7 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 		return nil, err
 	}
 	return nil, retry(ctx, n.log, "check the data format", func(ctx context.Context) error {
-		if err := n.control.CheckFormat(ctx, engine.FormatTargets, engine.Version); err != nil {
+		if err := n.control.CheckFormat(ctx, engine.FormatDelivery, engine.Version); err != nil {
 			return err
 		}
 		if err := n.beginWithHomes(ctx); err != nil {

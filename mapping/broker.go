@@ -83,6 +83,8 @@ type Options struct {
 	AllowCopies func(context.Context, tenancy.ProjectID) error
 	// AllowTargets, if set, must succeed before a project stores a topic, a filter or a target.
 	AllowTargets func(context.Context, tenancy.ProjectID) error
+	// AllowDelivery, if set, must succeed before a project stores a delivery policy or an HTTP target. It implies AllowTargets.
+	AllowDelivery func(context.Context, tenancy.ProjectID) error
 	// CompileSubscription interprets SNS subscriptions. Without it they cannot be created, and existing ones deliver nothing.
 	CompileSubscription dms.SubscriptionCompiler
 }
@@ -101,8 +103,9 @@ type Broker struct {
 	crowded     func() bool
 	madeAsleep  func() bool
 
-	allowTargets func(context.Context, tenancy.ProjectID) error
-	drainFor     time.Duration
+	allowTargets  func(context.Context, tenancy.ProjectID) error
+	allowDelivery func(context.Context, tenancy.ProjectID) error
+	drainFor      time.Duration
 
 	stop       context.CancelCauseFunc // ends everything sessions do by themselves
 	base       context.Context
@@ -135,16 +138,17 @@ func New(o Options) (*Broker, error) {
 			Overloaded: o.Overloaded,
 			Memory:     o.Memory,
 		}),
-		sealer:      layout.Sealer{Sealer: boxes},
-		log:         o.Log.With("component", "mapping"),
-		maxSessions: o.MaxSessions,
-		idleClose:   o.IdleClose,
-		attendance:  o.Attendance,
-		consumers:   consumers.New(),
-		askRest:     o.Rest,
-		crowded:     o.Crowded,
-		madeAsleep:  o.MadeAsleep,
-		sessions:    make(map[tenancy.ProjectID]*session),
+		sealer:        layout.Sealer{Sealer: boxes},
+		log:           o.Log.With("component", "mapping"),
+		maxSessions:   o.MaxSessions,
+		idleClose:     o.IdleClose,
+		attendance:    o.Attendance,
+		consumers:     consumers.New(),
+		askRest:       o.Rest,
+		crowded:       o.Crowded,
+		madeAsleep:    o.MadeAsleep,
+		allowDelivery: o.AllowDelivery,
+		sessions:      make(map[tenancy.ProjectID]*session),
 	}
 	if b.maxSessions <= 0 {
 		b.maxSessions = 2000

@@ -36,7 +36,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	asleep := b.madeAsleep != nil && b.madeAsleep()
 	limit := limitFor(q, limits.Limits)
 	if limit.topics && limit.most > 0 {
-		if err := b.enableRouting(ctx, id); err != nil {
+		if err := b.enableRouting(ctx, id, false); err != nil {
 			return dms.Queue{}, err
 		}
 	}

@@ -181,7 +181,7 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	}
 	limit := limitFor(dms.NewQueue{Name: r.Name}, p.Limits)
 	if limit.topics || r.Record.HasRouting() {
-		if err := r.s.b.enableRouting(ctx, r.s.ID); err != nil {
+		if err := r.s.b.enableRouting(ctx, r.s.ID, r.Record.UsesDelivery()); err != nil {
 			return err
 		}
 	}

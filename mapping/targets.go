@@ -63,11 +63,14 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 	return r.CheckRoutingSize()
 }
 
-// UpdateGroup changes a group's filter or target. It passes a deep copy to change, possibly several times, and returns the error of
-// change as it is. The result applies to every message that is sent after the call returns.
+// UpdateGroup changes a group's filter, target or delivery policy. It passes a deep copy to change, possibly several times, and returns
+// the error of change as it is. A filter or target applies to every message that is sent after the call returns, and a policy to every
+// delivery that starts after it.
 func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (updated dms.Group, err error) {
-	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, _ *layout.Record) error {
-		s.drainTargets(ctx, ref)
+	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *layout.Record) error {
+		if reroutes(current.Find(ref.Group), change) {
+			s.drainTargets(ctx, ref)
+		}
 		var rejection error
 		r, err := s.Change(ctx, q, func(r *layout.Record) error {
 			g := r.Find(ref.Group)
@@ -101,12 +104,26 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(
 	return updated, err
 }
 
-// setRouting validates a filter and a target, and sets them in g. It does not check unchanged destinations, so a group whose queue
-// was deleted can still be paused.
+// reroutes reports whether change affects the filter or target of g, which can be nil. A new policy must not wait for the backlog.
+func reroutes(g *layout.Group, change func(*dms.Routing) error) bool {
+	if g == nil {
+		return false
+	}
+	old, next := g.Routing(), g.Routing()
+	err := change(&next)
+	next.Delivery = old.Delivery
+	return err == nil && !reflect.DeepEqual(old, next)
+}
+
+// setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged destinations, so a
+// group whose queue was deleted can still be paused.
 func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Group, next dms.Routing) (err error) {
 	old := g.Routing()
 	if reflect.DeepEqual(old, next) {
 		return nil
+	}
+	if err := next.Delivery.Validate(); err != nil {
+		return err
 	}
 	if err := s.checkRouting(ctx, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, q.Mode, old, next); err != nil {
 		return project.ToError(err)
@@ -124,7 +141,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 		}
 		next.Target = &t
 	}
-	if err := s.b.enableRouting(ctx, s.ID); err != nil {
+	if err := s.b.enableRouting(ctx, s.ID, next.Delivery != dms.DeliveryPolicy{} || next.Target.IsHTTP()); err != nil {
 		return err
 	}
 	g.SetRouting(next)
@@ -150,12 +167,16 @@ func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupT
 	return d, s.checkHopDestination(ctx, to)
 }
 
-// enableRouting must succeed before a topic, filter or target is stored.
-func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID) error {
-	if b.allowTargets == nil {
+// enableRouting must succeed before a topic, filter or target is stored, and with delivery before a delivery policy or HTTP target is.
+func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delivery bool) error {
+	allow := b.allowTargets
+	if delivery {
+		allow = b.allowDelivery
+	}
+	if allow == nil {
 		return nil
 	}
-	return project.ToError(b.allowTargets(ctx, id))
+	return project.ToError(allow(ctx, id))
 }
 
 // announceRoutes has the coordinator apply a record that was just written. A hibernating queue has no coordinator, and needs one only

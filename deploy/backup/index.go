@@ -27,6 +27,9 @@ const formatPubSub = 3
 // formatPartial is the format of backups that lack a project. Earlier versions would take them for complete.
 const formatPartial = 4
 
+// formatDelivery is the format of backups that may contain delivery policies or HTTP targets. Earlier versions would ignore them.
+const formatDelivery = 5
+
 const (
 	indexName = "backup.json"
 	// unfinishedName is the index of a backup that goes on.
@@ -56,6 +59,7 @@ type Project struct {
 	Limits    Limits            `json:"limits"`
 	BoundOnly bool              `json:"bound_only,omitempty"`
 	PubSub    bool              `json:"pub_sub,omitempty"`
+	Delivery  bool              `json:"delivery,omitempty"`
 	Ended     time.Time         `json:"ended,omitzero"` // by the clock of the node; zero while the backup goes on
 	Streams   []*Stream         `json:"streams"`
 	// Settings are records of the service about the project: access keys and alarms, with secrets that are sealed.
@@ -151,11 +155,14 @@ func (x *Index) encode() []byte {
 			x.Format = max(x.Format, formatAside)
 		}
 		if p.PubSub {
-			x.Format = formatPubSub
+			x.Format = max(x.Format, formatPubSub)
+		}
+		if p.Delivery {
+			x.Format = max(x.Format, formatDelivery)
 		}
 	}
 	if len(x.Missing) > 0 {
-		x.Format = formatPartial
+		x.Format = max(x.Format, formatPartial)
 	}
 	x.Sum = sum(streams.JSON(x))
 	return streams.JSON(x)
@@ -166,8 +173,8 @@ func parseIndex(data []byte) (*Index, error) {
 	if err := json.Unmarshal(data, x); err != nil {
 		return nil, fmt.Errorf("the backup index is corrupt: %w", err)
 	}
-	if x.Format < 1 || x.Format > formatPartial {
-		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, formatPartial)
+	if x.Format < 1 || x.Format > formatDelivery {
+		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, formatDelivery)
 	}
 	var compact bytes.Buffer
 	if x.Sum != "" && (json.Compact(&compact, data) != nil || sum(bytes.Replace(compact.Bytes(), []byte(x.Sum), nil, 1)) != x.Sum) {

@@ -63,6 +63,11 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 	}
 	head := queueHead{Name: cmp.Or(name, v.only.name), Stream: *v.only.stream, Record: v.only.record, Bytes: v.Bytes()}
 	head.Stream.Parts = nil
+	if head.Record.UsesDelivery() {
+		if err := c.requireDelivery(ctx); err != nil {
+			return restored, fmt.Errorf("queue %q: %w", head.Name, err)
+		}
+	}
 	r := c.newRestoring(v, id)
 	if err := r.upload(ctx, http.MethodPost, "queues", head, v.streams, &restored); err != nil {
 		return restored, fmt.Errorf("queue %q: %w", head.Name, err)
@@ -93,6 +98,11 @@ func (r *restoring) tell(format string, args ...any) {
 
 func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	req := r.request(later)
+	if req.Delivery {
+		if err := r.requireDelivery(ctx); err != nil {
+			return err
+		}
+	}
 	var plan RestorePlan
 	if err := r.ask(ctx, http.MethodPut, "/"+string(r.id), req, &plan); err != nil {
 		return err
@@ -131,7 +141,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 func (r *restoring) request(later []*Verified) RestoreRequest {
 	p := r.project
 	req := RestoreRequest{
-		Project: Project{ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Ended: p.Ended},
+		Project: Project{ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Delivery: p.Delivery, Ended: p.Ended},
 		Bytes:   r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
 	}
 	for _, s := range r.streams {

@@ -9,7 +9,7 @@ import (
 )
 
 // Format is the newest format of a data directory that this build reads. The cluster's records have a format too, which is
-// raised only when no node runs an older build. This build reads those up to FormatTargets.
+// raised only when no node runs an older build. This build reads those up to FormatDelivery.
 const Format = 3
 
 // FormatHomes is the format from which on the home of a queue serves its groups.
@@ -23,6 +23,9 @@ const FormatAside = 4
 
 // FormatTargets is the first format with topics, and with filters and targets of consumer groups.
 const FormatTargets = 5
+
+// FormatDelivery is the first format with delivery policies and HTTP targets.
+const FormatDelivery = 6
 
 // Version is the version of the embedded server.
 const Version = server.VERSION

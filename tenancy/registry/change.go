@@ -127,6 +127,7 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 	}
 	rec.Name, rec.Limits = p.Name, rec.Limits.as(p.Limits)
 	rec.Limits.PubSub = rec.Limits.PubSub || p.PubSub
+	rec.Delivery = rec.Delivery || p.Delivery
 	written, err := r.write(ctx, p.ID, e.revision, rec)
 	if err != nil {
 		return err
