@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -25,11 +26,12 @@ func newGroup() *cobra.Command {
 			groupHealth
 		}
 		health, all := s.health(q.ID), []listed{}
-		table := [][]string{append([]string{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}, healthHeader...)}
+		table := [][]string{slices.Concat([]string{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
 		for _, g := range groups {
 			h := health(g.ID)
 			all = append(all, listed{g, h})
-			table = append(table, append([]string{g.Name, number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}, h.cells()...))
+			counts := []string{g.Name, number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}
+			table = append(table, slices.Concat(counts, h.cells(), []string{deliveryCell(g)}))
 		}
 		return s.show(all, table)
 	}, "dms group list orders")
@@ -68,7 +70,7 @@ func newGroup() *cobra.Command {
 	}, "dms group delete orders billing")
 	destructive(remove)
 	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", listConsumers, "dms group consumers orders billing")
-	return family("group", "Manage consumer groups", list, create, newGroupUpdate(), newGroupTargets(), newGroupOutcomes(), consumers, newBlocked(), newSeek(), remove)
+	return family("group", "Manage consumer groups", list, create, newGroupUpdate(), newGroupPause(), newGroupResume(), newGroupTargets(), newGroupOutcomes(), consumers, newBlocked(), newSeek(), remove)
 }
 
 func listConsumers(s *session, args []string) error {

@@ -9,19 +9,24 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// routingFlags set the filter and the target of a group.
+// routingFlags set the filter, the target and the delivery policy of a group.
 type routingFlags struct {
 	filter, target string
 	paused         bool
+	delivery       deliveryFlags
 }
 
 func (f *routingFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.filter, "filter", "", "skip messages that do not match this CEL `expression`; empty for no filter")
 	cmd.Flags().StringVar(&f.target, "target", "", "deliver the messages to this `queue` instead of to consumers")
 	cmd.Flags().BoolVar(&f.paused, "paused", false, "pause delivery to the target; --paused=false resumes it")
+	f.delivery.addTo(cmd)
 }
 
 func (f *routingFlags) routing(s *session) (r client.Routing, err error) {
+	if r.Delivery, err = f.delivery.change(s.cmd); err != nil {
+		return r, err
+	}
 	given := s.cmd.Flags().Changed
 	if given("filter") {
 		r.Filter = &f.filter
@@ -39,20 +44,22 @@ func (f *routingFlags) routing(s *session) (r client.Routing, err error) {
 
 func newGroupUpdate() *cobra.Command {
 	var flags routingFlags
-	cmd := call("update QUEUE GROUP", "Change a group's filter or target", func(s *session, args []string) error {
+	cmd := call("update QUEUE GROUP", "Change a group's filter, target or delivery policy", func(s *session, args []string) error {
 		r, err := flags.routing(s)
 		if err != nil {
 			return err
 		}
 		if r == (client.Routing{}) {
-			return usage("nothing to update: set --filter, --target or --paused")
+			return usage("nothing to update: set --filter, --target, --paused, or a delivery flag such as --rate")
 		}
 		q, g, err := s.group(args[0], args[1])
 		if err != nil {
 			return err
 		}
+		keepRetryBound(r.Delivery, g)
 		return s.UpdateGroup(s.cmd.Context(), q, g.ID, r)
-	}, `dms group update orders eu --filter 'attributes.region == "eu"'`, "dms group update orders eu --paused=false")
+	}, `dms group update orders eu --filter 'attributes.region == "eu"'`, "dms group update orders eu --paused=false",
+		"dms group update orders billing --rate 50 --max-in-flight 20 --retry-min 1s --retry-max 10m")
 	flags.addTo(cmd)
 	return cmd
 }

@@ -134,6 +134,9 @@ type Group struct {
 	Filter string       `json:"filter,omitempty"`
 	Target *GroupTarget `json:"target,omitempty"`
 
+	Delivery      *DeliveryPolicy `json:"delivery,omitempty"`
+	DeliveryState string          `json:"delivery_state,omitempty"` // "paused", "throttled" or empty
+
 	LastFilterError *FilterFailure `json:"last_filter_error,omitempty"`
 
 	Outcomes *Outcomes `json:"outcomes,omitempty"` // see GroupsWithOutcomes

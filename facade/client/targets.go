@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// Routing sets the filter and the target of a group. A zero field changes nothing.
+// Routing sets the filter, the target and the delivery policy of a group. A zero field changes nothing.
 type Routing struct {
-	Filter *string       `json:"filter,omitempty"` // a CEL expression; "" removes the filter
-	Target RoutingTarget `json:"target,omitzero"`
+	Filter   *string        `json:"filter,omitempty"` // a CEL expression; "" removes the filter
+	Target   RoutingTarget  `json:"target,omitzero"`
+	Delivery DeliveryChange `json:"delivery,omitzero"`
 }
 
 // RoutingTarget is the part of a target that can be set.
@@ -58,7 +59,7 @@ func (c *Client) CreateRoutedGroup(ctx context.Context, queue, name string, at *
 	return made.Groups[0].ID, nil
 }
 
-// UpdateGroup changes a group's filter or target.
+// UpdateGroup changes a group's filter, target or delivery policy.
 func (c *Client) UpdateGroup(ctx context.Context, queue, group string, r Routing) error {
 	return c.call(ctx, http.MethodPatch, groupPath(queue, group), nil, r, nil)
 }

@@ -9,9 +9,6 @@ const (
 	MaxInFlight     = 120_000
 	MinRetryDelay   = time.Second
 	MaxRetryDelay   = 12 * time.Hour
-
-	// DefaultMaxRetryDelay applies if a client sets only the first delay, and that is not longer.
-	DefaultMaxRetryDelay = 10 * time.Minute
 )
 
 // DeliveryPolicy limits how a consumer group's messages are delivered. The zero value sets no limits.
@@ -24,29 +21,44 @@ type DeliveryPolicy struct {
 
 // Validate checks the limits. Its errors name the fields of the REST API.
 func (p DeliveryPolicy) Validate() error {
-	switch b := p.Retry; {
+	switch {
 	case p.Rate != 0 && !(p.Rate >= MinDeliveryRate && p.Rate <= MaxDeliveryRate):
 		return Errorf(BadManageBody, "delivery.rate must be from %v to %d messages a second, or 0 for no limit", MinDeliveryRate, MaxDeliveryRate)
 	case p.MaxInFlight < 0 || p.MaxInFlight > MaxInFlight:
 		return Errorf(BadManageBody, "delivery.max_in_flight must be from 1 to %d, or 0 for no limit", MaxInFlight)
-	case b == Backoff{}:
-	case !isRetryDelay(b.Min) || !isRetryDelay(b.Max):
-		return ErrBadRetryDelay
-	case b.Min > b.Max:
-		return Errorf(BadManageBody, "delivery.retry.min_seconds must not exceed max_seconds")
+	case p.Retry != Backoff{}:
+		return p.Retry.validate()
 	}
 	return nil
 }
 
-// ErrBadRetryDelay rejects a bound of a Backoff.
-var ErrBadRetryDelay = Errorf(BadManageBody, "delivery.retry.min_seconds and max_seconds must be whole numbers from 1 to %d", MaxRetryDelay/time.Second)
-
-func isRetryDelay(d time.Duration) bool {
-	return d >= MinRetryDelay && d <= MaxRetryDelay && d%time.Second == 0
-}
-
 // Backoff is a retry delay that doubles with each failure. The zero value is no delay.
 type Backoff struct{ Min, Max time.Duration }
+
+// NewBackoff returns the Backoff with the bounds that a client has given in seconds. They default to one second, and to ten minutes or
+// the first delay if that is longer.
+func NewBackoff(minSeconds, maxSeconds *int) (Backoff, error) {
+	b := Backoff{Min: MinRetryDelay}
+	if minSeconds != nil {
+		b.Min = time.Duration(*minSeconds) * time.Second
+	}
+	if b.Max = max(10*time.Minute, b.Min); maxSeconds != nil {
+		b.Max = time.Duration(*maxSeconds) * time.Second
+	}
+	return b, b.validate()
+}
+
+func (b Backoff) validate() error {
+	for _, d := range []time.Duration{b.Min, b.Max} {
+		if d < MinRetryDelay || d > MaxRetryDelay || d%time.Second != 0 {
+			return Errorf(BadManageBody, "delivery.retry.min_seconds and max_seconds must be whole numbers from 1 to %d", MaxRetryDelay/time.Second)
+		}
+	}
+	if b.Min > b.Max {
+		return Errorf(BadManageBody, "delivery.retry.min_seconds must not exceed max_seconds")
+	}
+	return nil
+}
 
 // jitter is the ratio of the longest to the shortest delay after the same number of failures.
 const jitter = 1.25

@@ -79,6 +79,8 @@ const (
 	RecentlyExpired
 	InPerMinute
 	OutPerMinute
+	Paused
+	Throttled
 	groupMetrics
 )
 
@@ -127,6 +129,8 @@ func Metrics(level Level) []Metric {
 		{"recently_expired", Group, Gauge, "count", "Messages that expired in the group's backlog in the last 15 minutes.", "dms_group_recently_expired"},
 		{"in_per_minute", Group, Gauge, "count", "Messages that entered the group's backlog in the last minute.", "dms_group_in_per_minute"},
 		{"out_per_minute", Group, Gauge, "count", "Messages that left the group's backlog in the last minute, with any outcome.", "dms_group_out_per_minute"},
+		{"paused", Group, Gauge, "boolean", "1 while the group's delivery policy pauses it.", "dms_group_paused"},
+		{"throttled", Group, Gauge, "boolean", "1 while the group's rate or max_in_flight holds ready messages back.", "dms_group_throttled"},
 	}
 }
 

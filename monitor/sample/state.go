@@ -88,15 +88,22 @@ func (s *stateTrack) resume(at time.Time, r Row) {
 
 // expectsProgress reports whether the stuck clock runs. A recent failure bridges short retry delays, but one failure alone cannot
 // reach the threshold.
-func expectsProgress(at time.Time, g dms.GroupFigures, threshold time.Duration) bool {
-	if g.Available == 0 || g.DeadQueue {
+func (k *track) expectsProgress(at time.Time, g dms.GroupFigures, threshold time.Duration) bool {
+	if g.Available == 0 || g.DeadQueue || pausedByPolicy(g) {
 		return false
 	}
 	if g.HasTarget && g.Outstanding > 0 { // storing a copy is never a long job
 		return true
 	}
-	return g.Ready() > 0 && !g.KeysBusy || g.Retrying > 0 || at.Sub(g.LastFailure) < threshold/2
+	deliverable := g.Ready() > 0 && !g.KeysBusy
+	if g.Throttled != "" { // the policy holds the messages back, unless the consumers let those in flight time out
+		deliverable = g.Outstanding > 0 && g.LastFailure.After(k.settles)
+	}
+	return deliverable || g.Retrying > 0 || at.Sub(g.LastFailure) < threshold/2
 }
+
+// pausedByPolicy reports whether nobody is to blame for a backlog. A paused target is reported as stuck.
+func pausedByPolicy(g dms.GroupFigures) bool { return g.Paused && !g.TargetPaused }
 
 // updateState sets the state metrics in v.
 func (k *track) updateState(at time.Time, g dms.GroupFigures, passed Counts, threshold time.Duration, v []int64) {
@@ -111,6 +118,12 @@ func (k *track) updateState(at time.Time, g dms.GroupFigures, passed Counts, thr
 	}
 	if s.followTrend(trendPoint{at, g.Ready(), k.settled}, threshold); g.DeadQueue {
 		s.growingSince, g.BlockedSince = time.Time{}, time.Time{}
+	}
+	if pausedByPolicy(g) {
+		g.BlockedKeys, g.BlockedSince = 0, time.Time{}
+	}
+	if pausedByPolicy(g) || g.Throttled != "" {
+		s.growingSince, s.trend = time.Time{}, nil
 	}
 	c, since := k.condition(at, g, threshold)
 	v[StateCode], v[StateSince] = int64(c), max(since.Unix(), 0)

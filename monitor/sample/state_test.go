@@ -17,16 +17,25 @@ func TestGroupStates(t *testing.T) {
 		reason  string
 		stuck   bool // the stuck clock runs
 	}{
-		"long job":          {group: figures{Available: 1, Outstanding: 1}, reason: "none"},
-		"long FIFO job":     {group: figures{Available: 9, Outstanding: 1, KeysBusy: true}, reason: "none"},
-		"retry delay":       {group: figures{Available: 1, Delayed: 1, LastFailure: start()}, reason: "none"},
-		"flat backlog":      {backlog: func(i int64) int64 { return 600 + i%7 }, traffic: working, reason: "none"},
-		"burst":             {backlog: func(i int64) int64 { return min(i/8, 1) * (1000 + i) }, traffic: working, reason: "none"},
-		"slow consumer":     {backlog: func(i int64) int64 { return 20 * i }, traffic: working, reason: "backlog_growing"},
-		"dead consumer":     {backlog: func(i int64) int64 { return 20 * i }, reason: "no_consumer", stuck: true},
-		"timeouts":          {group: figures{Available: 1, Outstanding: 1, Retrying: 1}, traffic: polling, reason: "not_acknowledging", stuck: true},
-		"failing target":    {group: figures{Available: 1, Outstanding: 1, HasTarget: true}, reason: "target_failing", stuck: true},
-		"paused target":     {group: figures{Available: 1, HasTarget: true, TargetPaused: true}, reason: "target_paused", stuck: true},
+		"long job":               {group: figures{Available: 1, Outstanding: 1}, reason: "none"},
+		"long FIFO job":          {group: figures{Available: 9, Outstanding: 1, KeysBusy: true}, reason: "none"},
+		"retry delay":            {group: figures{Available: 1, Delayed: 1, LastFailure: start()}, reason: "none"},
+		"flat backlog":           {backlog: func(i int64) int64 { return 600 + i%7 }, traffic: working, reason: "none"},
+		"burst":                  {backlog: func(i int64) int64 { return min(i/8, 1) * (1000 + i) }, traffic: working, reason: "none"},
+		"slow consumer":          {backlog: func(i int64) int64 { return 20 * i }, traffic: working, reason: "backlog_growing"},
+		"dead consumer":          {backlog: func(i int64) int64 { return 20 * i }, reason: "no_consumer", stuck: true},
+		"timeouts":               {group: figures{Available: 1, Outstanding: 1, Retrying: 1}, traffic: polling, reason: "not_acknowledging", stuck: true},
+		"failing target":         {group: figures{Available: 1, Outstanding: 1, HasTarget: true}, reason: "target_failing", stuck: true},
+		"paused target":          {group: figures{Available: 1, HasTarget: true, TargetPaused: true}, reason: "target_paused", stuck: true},
+		"paused":                 {group: figures{Paused: true, BlockedKeys: 1, BlockedSince: start(), Outstanding: 1, Retrying: 1}, backlog: func(i int64) int64 { return 20*i + 2 }, reason: "none"},
+		"paused with a target":   {group: figures{Available: 1, HasTarget: true, Paused: true}, reason: "none"},
+		"paused in both ways":    {group: figures{Available: 1, HasTarget: true, Paused: true, TargetPaused: true}, reason: "target_paused", stuck: true},
+		"below the send rate":    {group: figures{Throttled: dms.ThrottledByRate}, backlog: func(i int64) int64 { return 20 * i }, traffic: working, reason: "none"},
+		"very low rate":          {group: figures{Available: 9, Throttled: dms.ThrottledByRate, LastFailure: start()}, traffic: polling, reason: "none"},
+		"long jobs at the limit": {group: figures{Available: 9, Outstanding: 2, Throttled: dms.ThrottledInFlight}, traffic: polling, reason: "none"},
+		"timeouts at the limit": {
+			group: figures{Available: 9, Outstanding: 2, Throttled: dms.ThrottledInFlight, LastFailure: start().Add(time.Second)}, traffic: polling, reason: "not_acknowledging", stuck: true,
+		},
 		"blocked key":       {group: figures{Available: 25, BlockedKeys: 1, BlockedSince: start()}, traffic: working, reason: "failing_message"},
 		"dead letters":      {group: figures{DeadWaiting: 2}, reason: "has_dead_letters"},
 		"dead-letter queue": {group: figures{Available: 12, DeadWaiting: 12, DeadQueue: true}, reason: "dead_letter_queue"},
@@ -49,6 +58,11 @@ func TestGroupStates(t *testing.T) {
 				}
 				if seconds, _ := row.Value(StuckFor); i >= 6 && (seconds > 0) != c.stuck {
 					t.Fatalf("sample %d: stuck for %d s", i, seconds)
+				}
+				w.want("paused", row, Paused, flag(c.group.Paused))
+				w.want("throttled", row, Throttled, flag(c.group.Throttled != ""))
+				if growing, _ := row.Value(GrowingUnattended); growing > 0 && c.group.Paused {
+					t.Fatalf("sample %d: a paused group grows without a consumer", i)
 				}
 				if i == 15 { // another node takes over
 					w.tracker = NewTracker(project)

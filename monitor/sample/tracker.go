@@ -146,7 +146,7 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 		k.settled += acknowledged
 		k.deadEver = max(k.deadEver, g.DeadMade)
 	}
-	if k.settles.IsZero() || k.settled > before || !expectsProgress(at, g, t.threshold) {
+	if k.settles.IsZero() || k.settled > before || !k.expectsProgress(at, g, t.threshold) {
 		k.settles = at
 	}
 	k.seen, k.before, k.first, k.last = true, g, q.First, q.Last
@@ -160,6 +160,7 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 	k.stuckFor = int64(max(at.Sub(k.settles), 0) / time.Second)
 	v[StuckFor] = k.stuckFor
 	v[ReadyMessages], v[DelayedMessages], v[BlockedKeys] = g.Ready(), g.Delayed+q.Scheduled, g.BlockedKeys
+	v[Paused], v[Throttled] = flag(g.Paused), flag(g.Throttled != "")
 	k.updateState(at, g, passed, t.threshold, v)
 	switch {
 	case g.Available == 0:
@@ -172,7 +173,7 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 			v[TimeToDrain] = drain(g.Available, then.available-now.available, span)
 		}
 		v[GrowingUnattended] = 0
-		if !g.DeadQueue && !g.HasTarget && g.Ready() > 0 && now.available > then.available && now.produced > then.produced &&
+		if !g.DeadQueue && !g.HasTarget && !g.Paused && g.Throttled == "" && g.Ready() > 0 && now.available > then.available && now.produced > then.produced &&
 			now.totals.Delivered == then.totals.Delivered && now.totals.Polls == then.totals.Polls && g.Waiting == 0 {
 			v[GrowingUnattended] = 1
 		}
@@ -205,6 +206,13 @@ func (k *track) expired(q dms.QueueFigures, g dms.GroupFigures, settled int64) i
 	}
 	gone := k.before.Available + int64(q.Last-min(k.last, q.Last)) - settled - g.Available
 	return min(max(gone, 0), int64(q.First-from))
+}
+
+func flag(set bool) int64 {
+	if set {
+		return 1
+	}
+	return 0
 }
 
 func drain(left, less int64, span time.Duration) int64 {

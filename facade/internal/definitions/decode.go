@@ -206,7 +206,7 @@ func (d *decoder) checkValue(key, value *yaml.Node) {
 		if resolved(value).Tag == nullTag {
 			d.add(key.Line, "sqs_attributes has no value: write {} for an SQS queue with default settings, or remove the field")
 		}
-	case "filter", "target", "dead_letter_queue", "queue", "group":
+	case "filter", "target", "delivery", "retry", "dead_letter_queue", "queue", "group":
 		if isBlank(value) {
 			d.add(key.Line, "%s has no value: add one, or remove the field", key.Value)
 		}

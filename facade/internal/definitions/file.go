@@ -55,9 +55,10 @@ type Queue struct {
 // Group describes a consumer group.
 type Group struct {
 	position
-	Name   string  `json:"name"`
-	Filter *string `json:"filter,omitempty"`
-	Target *Target `json:"target,omitempty"`
+	Name     string    `json:"name"`
+	Filter   *string   `json:"filter,omitempty"`
+	Target   *Target   `json:"target,omitempty"`
+	Delivery *Delivery `json:"delivery,omitempty"`
 }
 
 // Alarm describes an alarm rule.

@@ -26,7 +26,7 @@ func (it *item) addGroups(w wantedQueue) {
 		case !it.check("group "+d.Name, dms.ValidateGroupName(d.Name)):
 		case seen[d.Name]:
 			it.reject("group %s is given twice", d.Name)
-		case d.Filter != nil || d.Target != nil:
+		case d.Filter != nil || d.Target != nil || d.Delivery != nil:
 			routed = append(routed, d)
 		case d.Name == w.SQSGroupName, d.Name == sqsGroupName && w.isSQS() && w.SQSGroup == nil && w.SQSGroupName == "": // the group of SQS clients
 		case q.group(d.Name) == nil:

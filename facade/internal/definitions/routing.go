@@ -24,7 +24,7 @@ func (q *queueState) targets() (n int) {
 }
 
 func describeGroup(g *dms.Group) Group {
-	d := Group{Name: g.Name}
+	d := Group{Name: g.Name, Delivery: describeDelivery(g.Routing.Delivery)}
 	if g.Routing.Filter != "" {
 		d.Filter = &g.Routing.Filter
 	}
@@ -36,7 +36,7 @@ func describeGroup(g *dms.Group) Group {
 	return d
 }
 
-// routeGroup plans a group that has a filter or a target in the file. A new group gets them at creation, so that it never
+// routeGroup plans a group that has a filter, a target or a policy in the file. A new group gets them at creation, so that it never
 // delivers without them.
 func (it *item) routeGroup(d Group) {
 	p, q := it.plan, it.queue
@@ -57,7 +57,7 @@ func (it *item) routeGroup(d Group) {
 			return
 		}
 		it.routes[d.Name] = p.mergeRouting(d, g.Routing)
-		if g.Ref.Group != "" {
+		if g.Ref.Group != "" || g == q.sqsGroup { // an earlier phase creates the latter
 			it.do(linkQueues, func(ctx context.Context) error {
 				_, err := p.Broker.UpdateGroup(ctx, dms.GroupRef{QueueRef: q.Ref, Group: g.Ref.Group}, func(r *dms.Routing) error {
 					*r = p.mergeRouting(d, *r)
@@ -77,10 +77,10 @@ func (it *item) routeGroup(d Group) {
 	})
 }
 
-// checkRouting validates a filter and a target, and reports whether the group must be written.
+// checkRouting validates a filter, a target and a policy, and reports whether the group must be written.
 func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
 	p, q, field := it.plan, it.queue, "group "+d.Name
-	changed = g.Ref.Group == ""
+	changed = it.checkDelivery(field, d.Delivery, g.Routing.Delivery) || g.Ref.Group == ""
 	if d.Filter != nil && changes(it, field+": filter", g.Routing.Filter, *d.Filter) {
 		err, known := p.filters[*d.Filter]
 		if !known {
@@ -135,6 +135,7 @@ func (it *item) checkRoutingSize() {
 
 // mergeRouting applies a definition. The target has no ID until its queue has been created.
 func (p *plan) mergeRouting(d Group, r dms.Routing) dms.Routing {
+	d.Delivery.applyTo(&r)
 	if r.Filter = valueOr(d.Filter, r.Filter); d.Target != nil {
 		t := *r.Target
 		t.Queue = dms.Destination{ID: p.queues[d.Target.Name].Ref.Queue, Name: d.Target.Name}

@@ -18,6 +18,7 @@ type Subscription struct {
 	Name            string         `json:"queue"`
 	DeadLetterQueue string         `json:"dead_letter_queue,omitempty"`
 	Attributes      sqs.Attributes `json:"attributes,omitempty"`
+	Delivery        *Delivery      `json:"delivery,omitempty"`
 }
 
 func (f *File) subscriptionsOf(topic *queueState) (all []Subscription) {
@@ -26,7 +27,7 @@ func (f *File) subscriptionsOf(topic *queueState) (all []Subscription) {
 		if stored == nil {
 			continue
 		}
-		d := Subscription{Name: target.Queue.Name, DeadLetterQueue: target.DeadLetter.Name, Attributes: sqs.Attributes{}}
+		d := Subscription{Name: target.Queue.Name, DeadLetterQueue: target.DeadLetter.Name, Attributes: sqs.Attributes{}, Delivery: describeDelivery(g.Routing.Delivery)}
 		for _, name := range stored.Differences(nil) {
 			d.Attributes[name] = stored[name]
 		}
@@ -126,7 +127,10 @@ func (it *item) newSubscription(d Subscription) dms.Routing {
 	it.check("subscription "+d.Name, d.applyTo(target, arn))
 	it.checkSubscriptionHop(d, d.Name, d.DeadLetterQueue)
 	it.note("subscribe %s", d.Name)
-	return dms.Routing{Target: target}
+	routing := dms.Routing{Target: target}
+	it.checkDelivery("subscription "+d.Name, d.Delivery, routing.Delivery)
+	d.Delivery.applyTo(&routing)
+	return routing
 }
 
 // checkSubscriptionHop checks the queues to which a subscription starts to deliver.
@@ -147,24 +151,28 @@ func (it *item) updateSubscription(g *dms.Group, d Subscription) {
 	for _, name := range changed {
 		changes(it, "subscription "+d.Name+": "+name, old[name], next.SNS[name])
 	}
+	newPolicy := it.checkDelivery("subscription "+d.Name, d.Delivery, g.Routing.Delivery)
 	q := it.plan.queues[d.Name]
 	rebind := !next.Queue.ByName && q != nil && q.Ref.Queue != next.Queue.ID
 	if rebind {
 		it.note("subscribe the recreated queue %s", d.Name)
 		it.checkSubscriptionHop(d, d.Name)
 		next.Queue = dms.Destination{Name: d.Name, ByName: true}
-	} else if len(changed) == 0 {
+	} else if len(changed) == 0 && !newPolicy {
 		return
 	}
 	if next.DeadLetter != g.Routing.Target.DeadLetter {
 		it.checkSubscriptionHop(d, d.DeadLetterQueue)
 	}
-	it.routes[g.Name] = dms.Routing{Filter: g.Routing.Filter, Target: &next}
+	planned := dms.Routing{Filter: g.Routing.Filter, Target: &next, Delivery: g.Routing.Delivery}
+	d.Delivery.applyTo(&planned)
+	it.routes[g.Name] = planned
 	it.do(linkQueues, func(ctx context.Context) error {
 		_, err := it.plan.Broker.UpdateGroup(ctx, g.Ref, func(r *dms.Routing) error {
 			if rebind {
 				r.Target.Queue = dms.Destination{Name: d.Name, ByName: true}
 			}
+			d.Delivery.applyTo(r)
 			return d.applyTo(r.Target, arn)
 		})
 		return err

@@ -1,0 +1,75 @@
+package definitions
+
+import (
+	"fmt"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+// Delivery describes a delivery policy. It replaces the whole policy, but an omitted Paused keeps its value, so that a routine
+// deployment does not resume a group that an operator has paused.
+type Delivery struct {
+	Paused      *bool   `json:"paused,omitempty"`
+	Rate        float64 `json:"rate,omitempty"`
+	MaxInFlight int     `json:"max_in_flight,omitempty"`
+	Retry       *Retry  `json:"retry,omitempty"`
+}
+
+// Retry describes the backoff of a delivery policy.
+type Retry struct {
+	Min *int `json:"min_seconds,omitempty"`
+	Max *int `json:"max_seconds,omitempty"`
+}
+
+// describeDelivery returns nil for a group without a policy.
+func describeDelivery(p dms.DeliveryPolicy) *Delivery {
+	if p == (dms.DeliveryPolicy{}) {
+		return nil
+	}
+	d := &Delivery{Rate: p.Rate, MaxInFlight: p.MaxInFlight}
+	if p.Paused {
+		d.Paused = &p.Paused
+	}
+	if p.Retry != (dms.Backoff{}) {
+		d.Retry = &Retry{new(int(p.Retry.Min / time.Second)), new(int(p.Retry.Max / time.Second))}
+	}
+	return d
+}
+
+// replace returns the policy that results from d, which can be nil.
+func (d *Delivery) replace(old dms.DeliveryPolicy) (p dms.DeliveryPolicy, err error) {
+	if d == nil {
+		return old, nil
+	}
+	p = dms.DeliveryPolicy{Paused: valueOr(d.Paused, old.Paused), Rate: d.Rate, MaxInFlight: d.MaxInFlight}
+	if d.Retry != nil {
+		if p.Retry, err = dms.NewBackoff(d.Retry.Min, d.Retry.Max); err != nil {
+			return old, err
+		}
+	}
+	return p, p.Validate()
+}
+
+// applyTo is replace for a definition that checkDelivery has accepted.
+func (d *Delivery) applyTo(r *dms.Routing) { r.Delivery, _ = d.replace(r.Delivery) }
+
+// checkDelivery validates a policy, and reports whether it changes the group.
+func (it *item) checkDelivery(field string, d *Delivery, old dms.DeliveryPolicy) bool {
+	next, err := d.replace(old)
+	if !it.check(field, err) {
+		return false
+	}
+	changes(it, field+": delivery.paused", old.Paused, next.Paused)
+	changes(it, field+": delivery.rate", old.Rate, next.Rate)
+	changes(it, field+": delivery.max_in_flight", old.MaxInFlight, next.MaxInFlight)
+	changes(it, field+": delivery.retry", retryText(old.Retry), retryText(next.Retry))
+	return old != next
+}
+
+func retryText(b dms.Backoff) string {
+	if b == (dms.Backoff{}) {
+		return "off"
+	}
+	return fmt.Sprintf("%d to %d s", b.Min/time.Second, b.Max/time.Second)
+}
