@@ -31,6 +31,15 @@ const (
 	otelSDK    = "go.opentelemetry.io/otel/sdk"
 )
 
+// protocolRules keep the request path that all protocols share from depending on one of them.
+func protocolRules() (rules []importRule) {
+	shared := []string{"dms/facade/internal/gate", "dms/facade/internal/queueops", "dms/facade/internal/decode", "dms/facade/internal/apierror"}
+	for _, protocol := range []string{"internal/rest", "internal/aws", "internal/keystone", "internal/sns", "sqs", "console"} {
+		rules = append(rules, importRule{packages: shared, never: "dms/facade/" + protocol, why: "the shared request path knows no protocol"})
+	}
+	return rules
+}
+
 func importRules() []importRule {
 	return []importRule{
 		{
@@ -105,7 +114,7 @@ const sharedVocabulary = "dms/mapping/dms"
 
 func TestLayersStayApart(t *testing.T) {
 	graph := moduleGraph(t)
-	for _, problem := range checkImports(graph, importRules()) {
+	for _, problem := range checkImports(graph, append(importRules(), protocolRules()...)) {
 		t.Error(problem)
 	}
 }

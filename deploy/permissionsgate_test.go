@@ -158,7 +158,7 @@ func (g *gate) call(c gateCall) {
 
 // checkCovered fails for each operation that the service has and the calls lack.
 func (g *gate) checkCovered(calls []gateCall) {
-	actions, err := os.ReadFile("../facade/testdata/awsactions.golden")
+	actions, err := os.ReadFile("../facade/internal/aws/testdata/actions.golden")
 	g.check(err)
 	var all []string
 	for line := range strings.Lines(string(actions)) {

@@ -1,4 +1,3 @@
-// Package facade answers HTTP: the DMS API, the exchange of tokens, the stream of events, and
-// errors. Its handlers read a request, call one other part of the service, and write the answer.
-// Package console serves pages for browsers.
+// Package facade assembles the HTTP API of a node from the packages below internal/: the request path that all protocols share
+// (gate and queueops), and an adapter for each protocol (rest, aws and keystone). Package console serves the web console.
 package facade

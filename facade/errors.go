@@ -1,226 +1,35 @@
 package facade
 
 import (
-	"context"
-	"errors"
 	"net/http"
-	"strconv"
 
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/aws"
+	"dms/facade/internal/gate"
+	"dms/facade/internal/keystone"
+	"dms/facade/internal/rest"
 	"dms/mapping/dms"
 )
 
-// errorRow says how one code is shown to clients. The numbers must stay: clients compare them.
-type errorRow struct {
-	code     dms.Code
-	status   int
-	number   int
-	prefix   string // what stands before the number in error_code
-	sentence string // the message, unless the error has one of its own
+// Published returns the HTTP status and the error code with which the API reports an error.
+func Published(err error) (status int, code string) {
+	row, _ := apierror.Lookup(err)
+	return row.Status, row.Text()
 }
 
-// text is the code in the form of current clients, for example "DMS.10240017".
-func (p errorRow) text() string { return p.prefix + p.digits() }
-
-func (p errorRow) digits() string {
-	if p.prefix == gateway {
-		return "0" + strconv.Itoa(p.number) // gateway codes have four digits
-	}
-	return strconv.Itoa(p.number)
+// Unavailable responds with 503 and the message why, in place of an API that has not started or must not serve.
+func Unavailable(w http.ResponseWriter, r *http.Request, why string) {
+	Refuse(w, r, dms.Errorf(dms.Unavailable, "%s", why))
 }
 
-const (
-	service = "DMS."
-	gateway = "APIGW."
-)
-
-// errorRows returns the one table of errors. Every dms.Code has exactly one row.
-func errorRows() []errorRow {
-	return []errorRow{
-		{dms.BadProjectID, 400, 10240005, service, "the project ID must be 32 lower-case hexadecimal digits"},
-		{dms.BadQueueID, 400, 10240015, service, "the queue ID is malformed"},
-		{dms.BadGroupID, 400, 10240016, service, "the consumer group ID is malformed"},
-		{dms.BadNameChars, 400, 10240007, service, "the name may contain only letters, digits, hyphens and underscores"},
-		{dms.BadQueueName, 400, 10240011, service, "the queue name must have 1 to 64 characters"},
-		{dms.BadGroupName, 400, 10240012, service, "the consumer group name must have 1 to 32 characters"},
-		{dms.BadDescription, 400, 10240013, service, "the description must have at most 160 characters"},
-		{dms.BadDescChars, 400, 10240010, service, "the description must not contain < or >"},
-		{dms.QueueExists, 400, 10240017, service, "a queue with this name already exists"},
-		{dms.GroupExists, 400, 10240018, service, "a consumer group with this name already exists in the queue"},
-		{dms.QueueNotFound, 404, 10240401, service, "the queue does not exist"},
-		{dms.GroupNotFound, 404, 10240405, service, "the consumer group does not exist"},
-		{dms.MessageNotFound, 404, 10240411, service, "the queue has no such message"},
-		{dms.JobNotFound, 404, 10240412, service, "the project has no such job"},
-		{dms.TooManyGroups, 400, 10240019, service, "the limit of consumer groups per queue is exceeded"},
-		{dms.QuotaExceeded, 400, 10240020, service, "the project's quota is exceeded"},
-		{dms.BadMaxConsume, 400, 10240022, service, "max_consume_count must be 1 to 100"},
-		{dms.BadRetention, 400, 10240027, service, "retention_hours must be a whole number from 1 to 336"},
-		{dms.RetentionNotSet, 400, 10240028, service, "retention_hours cannot be set on creation: update the queue to change the default of 72 hours"},
-
-		{dms.BadManageBody, 400, 10240009, service, "the request body is invalid for this operation"},
-		{dms.BadMessageJSON, 400, 10540012, service, "the request body is not valid JSON"},
-		{dms.BadFields, 400, 10540001, service, "the request body has unsupported fields"},
-		{dms.BadRequest, 400, 10540010, service, "the request is invalid for this operation"},
-		{dms.BadParameters, 400, 10540014, service, "a URL parameter has an invalid value"},
-		{dms.MessageTooBig, 400, 10540011, service, "the messages are larger than 524288 bytes"},
-		{dms.BadLabel, 400, 10240004, service, "a message can have at most 3 tags, each of 1 to 64 letters, digits, hyphens and underscores"},
-		{dms.BadLabelMatch, 400, 10550035, service, `tag_type must be "or" or "and"`},
-		{dms.BadMaxMessages, 400, 10240014, service, "max_msgs must be 1 to 10"},
-		{dms.BadTimeWait, 400, 10240021, service, "time_wait must be 1 to 60 seconds"},
-		{dms.BadAckWait, 400, 10542206, service, "ack_wait must be 0 to 43200 seconds"},
-		{dms.BadAckStatus, 400, 10540003, service, `status must be "success", "fail" or "release"`},
-		{dms.KeyReused, 409, 10240409, service, "the Idempotency-Key was used for another request less than two minutes ago: nothing was stored"},
-
-		{dms.ConsumeFailed, 400, 10542204, service, "the tag filter differs from the group's, or the group has too many messages in flight"},
-		{dms.HandleOfOther, 400, 10540004, service, "the receipt handle (handler) belongs to another queue or consumer group"},
-		{dms.HandleOfOtherKind, 400, 10542205, service, "the receipt handle (handler) of a message was used for a dead letter, or vice versa"},
-		{dms.HandleInvalid, 400, 10542209, service, "the receipt handle (handler) is unknown, expired or already used"},
-
-		{dms.BadTagKey, 400, 10240035, service, "a tag key must have 1 to 36 characters"},
-		{dms.BadTagKeyChars, 400, 10240036, service, `a tag key must not contain control characters or any of = * < > \ , | /`},
-		{dms.BadTagValue, 400, 10240038, service, "a tag value must have at most 43 characters"},
-		{dms.BadTagValChars, 400, 10240039, service, `a tag value must not contain control characters or any of = * < > \ , | /`},
-		{dms.BadTagAction, 400, 10240040, service, `action must be "create" or "delete"`},
-		{dms.BadTagSearch, 400, 10240041, service, `action must be "filter" or "count"`},
-		{dms.BadTagLimit, 400, 10240042, service, "limit must be 1 to 1000"},
-		{dms.BadTagOffset, 400, 10240043, service, "offset must be 0 or more"},
-		{dms.TooManyTags, 400, 10240044, service, "a queue can have at most 10 tags"},
-		{dms.DuplicateTag, 400, 10240045, service, "a tag key is given twice"},
-		{dms.TagNotFound, 404, 10240426, service, "the queue has no tag with this key"},
-
-		{dms.AlarmNotFound, 404, 10240441, service, "the alarm does not exist"},
-
-		{dms.TokenInvalid, 401, 10240101, service, "the token is not valid"},
-		{dms.TokenExpired, 401, 10240102, service, "the token has expired"},
-		{dms.TokenMissing, 401, 10240103, service, "the request has no token or signature"},
-		{dms.ProjectMismatch, 401, 10240104, service, "the credential does not belong to this project"},
-		{dms.SignatureBad, 401, 301, gateway, "the signature of the request is not valid"},
-		{dms.AccessDenied, 403, 10240311, service, "the caller's role does not permit this operation"},
-
-		{dms.ProjectNotFound, 404, 10240406, service, "the project does not exist"},
-		{dms.ProjectExists, 409, 10240017, service, "the project already exists"},
-		// Numbers of our own, outside of the published ranges.
-		{dms.AccessKeyNotFound, 404, 10240601, service, "the access key does not exist"},
-		{dms.AccessKeyFixed, 403, 10240602, service, "the access key is defined in the configuration file and can only be changed there"},
-		{dms.TooManyAccessKeys, 400, 10240603, service, "a project can have at most 100 access keys"},
-
-		{dms.NoSuchRoute, 404, 10240406, service, "no API route matches this URL"},
-		{dms.MethodNotAllowed, 405, 10240406, service, "method not allowed for this URL"},
-		{dms.BadEncoding, 415, 10540010, service, "request bodies must not be compressed or otherwise encoded"},
-		{dms.TooManyRequests, 429, 10240407, service, "too many requests; retry later"},
-		{dms.Unavailable, 503, 10250005, service, "service temporarily unavailable; the request may have been applied; retry it"},
-		{dms.Internal, 500, 10250003, service, "internal error; report the request ID to the service operator"},
-	}
-}
-
-// errorTable finds rows by code.
-type errorTable map[dms.Code]errorRow
-
-func newErrorTable() errorTable {
-	rows := errorRows()
-	t := make(errorTable, len(rows))
-	for _, row := range rows {
-		t[row.code] = row
-	}
-	return t
-}
-
-// lookup returns the row of an error and the message for the client. No other function turns errors
-// into HTTP statuses.
-func (t errorTable) lookup(err error) (errorRow, string) {
-	row := t[dms.Internal]
-	if e, ok := errors.AsType[*dms.Error](err); ok {
-		if known, ok := t[e.Code]; ok {
-			row = known
-		}
-		sentence := row.sentence
-		if e.Message != "" && row.code == e.Code {
-			sentence = e.Message
-		}
-		if e.At != "" {
-			sentence = e.At + ": " + sentence
-		}
-		return row, sentence
-	} else if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		row = t[dms.Unavailable] // the time is over, and the operation may have had its effect
-	}
-	return row, row.sentence
-}
-
-// cause is the part of err that only operators may see, nil if there is none.
-func cause(err error) error {
-	if e, ok := errors.AsType[*dms.Error](err); ok {
-		return e.Err
-	}
-	return err
-}
-
-// retryAfter is the usual Retry-After, in seconds. It is short because most limits count running
-// requests.
-const retryAfter = "1"
-
-// write answers with an error. The body has five members, and all are strings: the official client
-// cannot read other types there.
-func (t errorTable) write(w http.ResponseWriter, r *http.Request, err error) {
-	ev := eventOf(r.Context())
-	if ev.sqs {
-		t.writeSQS(w, r, err)
-		return
-	}
-	row, sentence := t.lookup(err)
-	ev.code, ev.cause = row.text(), cause(err)
-	ev.gone = r.Context().Err() != nil
-	setErrorHeaders(w.Header(), row.status)
+// Refuse writes an error in the format that the request's client expects. It is for requests that do not reach the API.
+func Refuse(w http.ResponseWriter, r *http.Request, err error) {
+	var protocol gate.Protocol = rest.Protocol{}
 	switch {
-	case isOperators(r):
-		writeProblem(w, row, sentence, ev.requestID)
-		return
-	case ev.keystone:
-		_ = writeJSON(w, row.status, keystoneError(row.status, sentence))
-		return
+	case aws.Matches(r):
+		protocol = &aws.Protocol{}
+	case keystone.Matches(r):
+		protocol = keystone.Protocol{}
 	}
-	body := make([]byte, 0, 256)
-	body = append(body, `{"error_code":"`...)
-	body = append(body, row.text()...)
-	body = append(body, `","error_msg":`...)
-	body = appendString(body, sentence)
-	body = append(body, `,"code":"`...)
-	body = append(body, row.codeString()...)
-	body = append(body, `","message":`...)
-	body = appendString(body, sentence)
-	body = append(body, `,"request_id":`...)
-	body = appendString(body, ev.requestID)
-	body = append(body, '}')
-
-	// The client may be gone. The log line has the status all the same.
-	_ = writeJSON(w, row.status, body)
-}
-
-func setErrorHeaders(h http.Header, status int) {
-	switch status {
-	case http.StatusUnauthorized:
-		h.Set("WWW-Authenticate", "Bearer")
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		if h.Get("Retry-After") == "" { // a limit may know better
-			h.Set("Retry-After", retryAfter)
-		}
-	}
-}
-
-// keystoneError is the body that clients of OpenStack's identity service read.
-func keystoneError(status int, sentence string) []byte {
-	body := strconv.AppendInt([]byte(`{"error":{"code":`), int64(status), 10)
-	body = append(body, `,"message":`...)
-	body = appendString(body, sentence)
-	body = append(body, `,"title":`...)
-	body = appendString(body, http.StatusText(status))
-	return append(body, `}}`...)
-}
-
-// codeString is the code in the form of older clients: the number alone, or the whole code of the
-// gateway, whose numbers are not unique.
-func (p errorRow) codeString() string {
-	if p.prefix == gateway {
-		return p.text()
-	}
-	return p.digits()
+	gate.Refuse(w, r, protocol, err)
 }

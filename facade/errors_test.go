@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"dms/facade/internal/apierror"
 	"dms/mapping/dms"
 
 	"github.com/google/go-cmp/cmp"
@@ -57,15 +58,15 @@ func codes(t *testing.T) map[dms.Code]bool {
 func TestEveryCodeIsPublishedOnce(t *testing.T) {
 	missing := codes(t)
 	seen := make(map[dms.Code]bool)
-	for _, row := range errorRows() {
-		if seen[row.code] {
-			t.Errorf("code %s has two rows", row.code)
+	for _, row := range apierror.Rows() {
+		if seen[row.Code] {
+			t.Errorf("code %s has two rows", row.Code)
 		}
-		seen[row.code] = true
-		if !missing[row.code] {
-			t.Errorf("row %s has no code", row.code)
+		seen[row.Code] = true
+		if !missing[row.Code] {
+			t.Errorf("row %s has no code", row.Code)
 		}
-		delete(missing, row.code)
+		delete(missing, row.Code)
 	}
 	for code := range missing {
 		t.Errorf("code %s has no row", code)
@@ -74,28 +75,27 @@ func TestEveryCodeIsPublishedOnce(t *testing.T) {
 
 func TestErrorTable(t *testing.T) {
 	var b strings.Builder
-	for _, row := range errorRows() {
-		fmt.Fprintf(&b, "%-27s %d %-12s %s\n", row.code, row.status, row.text(), row.sentence)
+	for _, row := range apierror.Rows() {
+		fmt.Fprintf(&b, "%-27s %d %-12s %s\n", row.Code, row.Status, row.Text(), row.Message)
 	}
 	golden(t, "errors.golden", b.String())
 }
 
 func TestEveryErrorIsFiveStrings(t *testing.T) {
-	a := &API{errors: newErrorTable()}
-	for _, row := range errorRows() {
+	for _, row := range apierror.Rows() {
 		for _, err := range []error{
-			&dms.Error{Code: row.code},
-			dms.Wrap(row.code, errors.New("secret cause")),
-			dms.Errorf(row.code, "quote \" and \x00 and \xff and ünï"),
-			fmt.Errorf("outer: %w", dms.Errorf(row.code, "inner")),
+			&dms.Error{Code: row.Code},
+			dms.Wrap(row.Code, errors.New("secret cause")),
+			dms.Errorf(row.Code, "quote \" and \x00 and \xff and ünï"),
+			fmt.Errorf("outer: %w", dms.Errorf(row.Code, "inner")),
 		} {
 			rec := httptest.NewRecorder()
 			req := httptest.NewRequest(http.MethodGet, "/", nil)
-			req = req.WithContext(context.WithValue(req.Context(), eventKey{}, &event{requestID: "r-12345678"}))
-			a.errors.write(rec, req, err)
+			req.Header.Set("X-Request-Id", "r-12345678")
+			Refuse(rec, req, err)
 
-			if rec.Code != row.status {
-				t.Errorf("%v: status %d, want %d", err, rec.Code, row.status)
+			if rec.Code != row.Status {
+				t.Errorf("%v: status %d, want %d", err, rec.Code, row.Status)
 			}
 			var body map[string]string
 			if err := json.Unmarshal(rec.Body.Bytes(), &body); err != nil {
@@ -104,22 +104,21 @@ func TestEveryErrorIsFiveStrings(t *testing.T) {
 			if len(body) != 5 || body["error_msg"] == "" || body["error_msg"] != body["message"] || body["request_id"] != "r-12345678" {
 				t.Errorf("the body is %s", rec.Body)
 			}
-			if body["error_code"] != row.text() || !strings.HasSuffix(row.text(), strings.TrimPrefix(body["code"], "APIGW.")) {
-				t.Errorf("the codes are %q and %q, want %q", body["error_code"], body["code"], row.text())
+			if body["error_code"] != row.Text() || !strings.HasSuffix(row.Text(), strings.TrimPrefix(body["code"], "APIGW.")) {
+				t.Errorf("the codes are %q and %q, want %q", body["error_code"], body["code"], row.Text())
 			}
 			if strings.Contains(rec.Body.String(), "secret") || strings.Contains(rec.Body.String(), "outer") {
 				t.Errorf("the body shows what only operators may see: %s", rec.Body)
 			}
-			retry := row.status == 429 || row.status == 503
+			retry := row.Status == 429 || row.Status == 503
 			if got := rec.Header().Get("Retry-After") != ""; got != retry {
-				t.Errorf("%s: Retry-After given: %v, want %v", row.code, got, retry)
+				t.Errorf("%s: Retry-After given: %v, want %v", row.Code, got, retry)
 			}
 		}
 	}
 }
 
 func TestErrorsWithoutCodeAreTranslated(t *testing.T) {
-	errs := newErrorTable()
 	for _, c := range []struct {
 		err  error
 		want dms.Code
@@ -129,21 +128,21 @@ func TestErrorsWithoutCodeAreTranslated(t *testing.T) {
 		{fmt.Errorf("ask: %w", context.DeadlineExceeded), dms.Unavailable},
 		{context.Canceled, dms.Unavailable},
 	} {
-		row, sentence := errs.lookup(c.err)
-		if row.code != c.want || sentence != row.sentence {
-			t.Errorf("%v becomes %s %q, want %s with its own sentence", c.err, row.code, sentence, c.want)
+		row, message := apierror.Lookup(c.err)
+		if row.Code != c.want || message != row.Message {
+			t.Errorf("%v becomes %s %q, want %s with its own message", c.err, row.Code, message, c.want)
 		}
 	}
 }
 
 func TestPublishedNumbersThatClientsKnow(t *testing.T) {
-	errs := newErrorTable()
 	got := make(map[dms.Code]string)
 	for _, code := range []dms.Code{
 		dms.QueueExists, dms.GroupExists, dms.QueueNotFound, dms.GroupNotFound, dms.MessageTooBig, dms.BadLabelMatch,
 		dms.TooManyRequests, dms.SignatureBad, dms.ProjectMismatch, dms.HandleInvalid, dms.HandleOfOther, dms.HandleOfOtherKind, dms.TagNotFound,
 	} {
-		got[code] = fmt.Sprint(errs[code].status, " ", errs[code].text(), " ", errs[code].codeString())
+		row, _ := apierror.Lookup(&dms.Error{Code: code})
+		got[code] = fmt.Sprint(row.Status, " ", row.Text(), " ", row.LegacyText())
 	}
 	want := map[dms.Code]string{
 		dms.QueueExists: "400 DMS.10240017 10240017", dms.GroupExists: "400 DMS.10240018 10240018",

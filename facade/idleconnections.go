@@ -18,7 +18,7 @@ func KeepIdle(s *http.Server, l net.Listener, idle time.Duration) net.Listener {
 	next := s.Handler
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 {
-			// An error shows again when the body is read.
+			// Reading the body reports any error.
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.ReadTimeout))
 		}
 		next.ServeHTTP(w, r)
@@ -40,16 +40,15 @@ func (l *idleListener) Accept() (net.Conn, error) {
 	return &idleConn{Conn: c, idle: l.idle, waiting: true}, nil
 }
 
-// idleConn is a connection whose read deadline begins when the first data arrives. This holds for
-// a new connection, and again after net/http has removed the deadline, which it does between the
-// TLS handshake and the first request.
+// idleConn is a connection whose read deadline starts when the first data arrives. That applies to a new connection, and again
+// after net/http has cleared the deadline, which it does between the TLS handshake and the first request.
 type idleConn struct {
 	net.Conn
 	idle time.Duration
 
 	mu         sync.Mutex
-	waiting    bool          // nothing has come since
-	timeToRead time.Duration // how long the client has when something comes; 0: as long as is set
+	waiting    bool          // no data has arrived since the deadline was cleared
+	timeToRead time.Duration // read timeout to apply when data arrives; 0 keeps the current deadline
 }
 
 // SetReadDeadline implements net.Conn.

@@ -5,51 +5,62 @@ import (
 	"strings"
 	"testing"
 
+	"dms/facade/internal/gate"
 	"dms/tenancy"
 
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 )
 
+func allRoutes(t *testing.T) []gate.Route {
+	t.Helper()
+	a, err := assemble(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	return a.routes()
+}
+
 func TestRouteTable(t *testing.T) {
 	var b strings.Builder
-	for _, rt := range routes() {
+	for _, rt := range allRoutes(t) {
 		needs := map[tenancy.Permission]string{
 			0: "public", tenancy.Observe: "observe", tenancy.Produce: "produce", tenancy.Consume: "consume", tenancy.Manage: "manage",
 			tenancy.Operate: "operate", tenancy.Inspect: "inspect",
-		}[rt.needs]
-		if rt.caller {
+		}[rt.Needs]
+		if rt.CallerOnly {
 			needs = "caller"
 		}
-		fmt.Fprintf(&b, "%-6s %-68s %-8s %-6s %d\n", rt.method, rt.pattern, needs, rt.class, rt.body)
+		fmt.Fprintf(&b, "%-6s %-68s %-8s %-6s %d\n", rt.Method, rt.Pattern, needs, rt.Class, rt.MaxBody)
 	}
 	golden(t, "routes.golden", b.String())
 }
 
 func TestEveryRouteSaysWhoMayUseIt(t *testing.T) {
-	for _, rt := range routes() {
-		if err := rt.validate(); err != nil {
+	for _, rt := range allRoutes(t) {
+		if err := rt.Validate(); err != nil {
 			t.Error(err)
 		}
-		if strings.Contains(rt.pattern, "{project}") && rt.public {
-			t.Errorf("%s %s of a project is public", rt.method, rt.pattern)
+		if strings.Contains(rt.Pattern, "{project}") && rt.Public {
+			t.Errorf("%s %s of a project is public", rt.Method, rt.Pattern)
 		}
 	}
-	rt := routes()[0]
-	rt.needs = 0
-	if rt.validate() == nil {
+	rt := allRoutes(t)[0]
+	rt.Needs = 0
+	if rt.Validate() == nil {
 		t.Error("a route without permission is accepted")
 	}
-	rt.caller = true
-	if err := rt.validate(); err != nil {
+	rt.CallerOnly = true
+	if err := rt.Validate(); err != nil {
 		t.Error(err)
 	}
-	rt.public = true
-	if rt.validate() == nil {
+	rt.Public = true
+	if rt.Validate() == nil {
 		t.Error("a public route that needs a caller is accepted")
 	}
-	rt.needs, rt.public, rt.caller = tenancy.Observe, true, false
-	if rt.validate() == nil {
+	rt.Needs, rt.Public, rt.CallerOnly = tenancy.Observe, true, false
+	if rt.Validate() == nil {
 		t.Error("a public route with a permission is accepted")
 	}
 }
@@ -62,7 +73,7 @@ func TestRoutesAreThoseOfTheDescription(t *testing.T) {
 	if err := yaml.Unmarshal(openAPI, &doc); err != nil {
 		t.Fatal(err)
 	}
-	// Parameters have longer names in the description.
+	// Parameters have longer names in the OpenAPI document.
 	names := strings.NewReplacer("{project_id}", "{project}", "{queue_id}", "{queue}", "{group_id}", "{group}", "{access_key_id}", "{access_key}", "{alarm_id}", "{alarm}", "{job_id}", "{job}")
 	described := make(map[string]bool)
 	for path, item := range doc.Paths {
@@ -81,8 +92,8 @@ func TestRoutesAreThoseOfTheDescription(t *testing.T) {
 		}
 	}
 	served := make(map[string]bool)
-	for _, rt := range routes() {
-		served[rt.method+" "+rt.pattern] = true
+	for _, rt := range allRoutes(t) {
+		served[rt.Method+" "+rt.Pattern] = true
 	}
 	if diff := cmp.Diff(described, served); diff != "" {
 		t.Errorf("routes (-described +served):\n%s", diff)

@@ -9,13 +9,13 @@ import (
 const (
 	headerTimeout  = 5 * time.Second
 	readTimeout    = 30 * time.Second // headers and body
-	writeTimeout   = 60 * time.Second // a default that every route sets anew
-	idleTimeout    = 2 * time.Minute  // longer than load balancers keep theirs
+	writeTimeout   = 60 * time.Second // a default that every route overrides
+	idleTimeout    = 2 * time.Minute  // longer than the idle timeout of load balancers
 	maxHeaderBytes = 32 << 10
 )
 
-// NewServer returns a server with time limits, so that a slow client cannot hold a connection for
-// ever. The caller listens, serves and shuts it down.
+// NewServer returns a server with timeouts, so that a slow client cannot hold a connection forever. The caller listens, serves and
+// shuts it down.
 func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 	return &http.Server{
 		Handler:           handler,

@@ -1,0 +1,53 @@
+package apierror
+
+import (
+	"context"
+	"errors"
+
+	"dms/mapping/dms"
+)
+
+var rowsByCode = func() map[dms.Code]Row {
+	byCode := make(map[dms.Code]Row)
+	for _, row := range Rows() {
+		byCode[row.Code] = row
+	}
+	return byCode
+}()
+
+// Lookup returns the row of an error and the message for the client. No other function turns errors into HTTP statuses.
+func Lookup(err error) (Row, string) {
+	row := rowsByCode[dms.Internal]
+	e, ok := errors.AsType[*dms.Error](err)
+	if !ok {
+		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+			row = rowsByCode[dms.Unavailable] // the operation may have been applied
+		}
+		return row, row.Message
+	}
+	if known, ok := rowsByCode[e.Code]; ok {
+		row = known
+	}
+	message := row.Message
+	if e.Message != "" && row.Code == e.Code {
+		message = e.Message
+	}
+	if e.At != "" {
+		message = e.At + ": " + message
+	}
+	return row, message
+}
+
+// Cause returns the part of err that only operators may see, or nil.
+func Cause(err error) error {
+	if e, ok := errors.AsType[*dms.Error](err); ok {
+		return e.Err
+	}
+	return err
+}
+
+// Is reports whether err has the code.
+func Is(err error, code dms.Code) bool {
+	coded, ok := errors.AsType[*dms.Error](err)
+	return ok && coded.Code == code
+}

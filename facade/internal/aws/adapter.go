@@ -1,0 +1,42 @@
+package aws
+
+import (
+	"log/slog"
+	"time"
+
+	"dms/facade/internal/gate"
+	"dms/facade/internal/queueops"
+	"dms/tenancy"
+)
+
+// Options are the dependencies and settings of an Adapter. facade.Options documents them.
+type Options struct {
+	Queues    Queues
+	Groups    Groups
+	Tags      Tags
+	Workbench Workbench
+	Targets   Targets
+	SQS       SQS
+
+	AnyCaller   *tenancy.Identity
+	KeyIdentity func(keyID string) tenancy.Identity
+	PublicURL   string
+	Region      string
+	Encrypted   bool
+
+	Log *slog.Logger
+	Now func() time.Time
+}
+
+// An Adapter serves the AWS endpoint.
+type Adapter struct {
+	gate    *gate.Gate
+	ops     *queueops.Ops
+	o       Options
+	actions actionTable
+}
+
+// New returns an adapter whose requests pass g.
+func New(g *gate.Gate, ops *queueops.Ops, o Options) *Adapter {
+	return &Adapter{gate: g, ops: ops, o: o, actions: newActionTable()}
+}

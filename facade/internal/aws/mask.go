@@ -1,0 +1,76 @@
+package aws
+
+import (
+	"maps"
+	"regexp"
+	"strings"
+
+	"dms/facade/internal/gate"
+	"dms/facade/internal/sns"
+	"dms/mapping/dms"
+)
+
+// A queue-scoped key cannot see other queues, even where the settings or messages of its own queues refer to them.
+
+// hiddenName replaces the name of a queue, topic or access key that the caller may not see. No queue can have this name, so a
+// client that writes a masked setting back gets an error.
+const hiddenName = "(hidden)"
+
+var queueOrTopicARN = regexp.MustCompile(`(arn:[\w-]*:(sqs|sns):[^:"\s]*:[^:"\s]*:)([\w.-]+)`)
+
+// maskARNs hides the queues and topics in a text that the caller may not see.
+func (a *Adapter) maskARNs(c *gate.Call, text string) string {
+	if !c.QueueScoped {
+		return text
+	}
+	return queueOrTopicARN.ReplaceAllStringFunc(text, func(arn string) string {
+		parts := queueOrTopicARN.FindStringSubmatch(arn)
+		prefix, service, name := parts[1], parts[2], parts[3]
+		if service == "sns" {
+			name = dms.TopicPrefix + name
+		}
+		if a.ops.MayObserveName(c, name) {
+			return arn
+		}
+		return prefix + hiddenName
+	})
+}
+
+// MaskAttributes applies maskARNs to the policies and the endpoint among SQS or SNS attributes. It does not modify its argument.
+func (a *Adapter) MaskAttributes(c *gate.Call, attributes map[string]string) map[string]string {
+	if !c.QueueScoped {
+		return attributes
+	}
+	masked := maps.Clone(attributes)
+	for name, value := range masked {
+		if name == sns.Endpoint || strings.HasSuffix(name, "Policy") && name != sns.FilterPolicy {
+			masked[name] = a.maskARNs(c, value)
+		}
+	}
+	return masked
+}
+
+// maskSubscription also hides which other access key has created the subscription.
+func (a *Adapter) maskSubscription(c *gate.Call, s sns.Subscription) sns.Subscription {
+	masked := a.MaskAttributes(c, s)
+	if creator := s[sns.Principal]; c.QueueScoped && creator != "" && creator != callerARN(c) {
+		masked[sns.Principal] = creator[:strings.IndexByte(creator, '/')+1] + hiddenName
+	}
+	return masked
+}
+
+// MaskGroup hides the destinations of a group's target that the caller may not see.
+func (a *Adapter) MaskGroup(c *gate.Call, g dms.Group) dms.Group {
+	if !c.QueueScoped || g.Routing.Target == nil {
+		return g
+	}
+	t := *g.Routing.Target
+	for _, d := range []*dms.Destination{&t.Queue, &t.DeadLetter} {
+		if d.ByName && !a.ops.MayObserveName(c, d.Name) || !d.ByName && d.ID != "" && !c.MayObserve(d.ID) {
+			*d = dms.Destination{Name: hiddenName}
+		}
+	}
+	t.SNS = a.maskSubscription(c, t.SNS)
+	g.Routing.Target = &t
+	return g
+}

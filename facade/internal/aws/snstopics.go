@@ -1,0 +1,223 @@
+package aws
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/facade/internal/sns"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+// createTopic also serves callers that may only observe, because frameworks use it to look up a topic's ARN.
+func (a *Adapter) createTopic(c *gate.Call, in snsRequest) (any, error) {
+	attributes, badAttributes := in.Attributes()
+	tags, badTags := in.Tags()
+	arn := a.TopicARN(c, in.Get("Name"))
+	topic, badTopic := sns.NewTopic(arn.Topic, arn.Region, attributes)
+	switch err := cmp.Or(badAttributes, badTags, badTopic); {
+	case err != nil:
+		return nil, err
+	case in.Get("DataProtectionPolicy") != "":
+		return nil, sns.Invalid("DataProtectionPolicy", "DMS does not support data protection policies")
+	}
+	result := sns.TopicResult{TopicArn: arn.String()}
+	switch err := a.matchTopic(c, topic.Name, attributes, tags); {
+	case !apierror.Is(err, dms.QueueNotFound):
+		return result, err
+	case c.Route.Needs != tenancy.Manage:
+		return nil, &dms.Error{Code: dms.AccessDenied}
+	case topic.FIFO() && attributes[sns.FifoTopic] == "":
+		return nil, sns.ErrFIFOName
+	}
+	if err := a.gate.CheckRoom(c); err != nil {
+		return nil, err
+	}
+	wanted := topic.Queue()
+	if len(tags) > 0 {
+		wanted.SQS[creationTags] = digestOf(tags)
+	}
+	q, err := a.o.Queues.CreateQueue(c.Context(), c.Project.ID, wanted)
+	if apierror.Is(err, dms.QueueExists) { // a concurrent request has created it
+		return result, a.matchTopic(c, topic.Name, attributes, tags)
+	}
+	if err != nil {
+		return nil, quotaAs(sns.TopicLimitExceeded, err)
+	}
+	c.NoteObject(q.Ref.Queue)
+	a.noteSNSAttributes(c, attributes)
+	if len(tags) == 0 {
+		return result, nil
+	}
+	return result, a.putTags(c, q.Ref, tags)
+}
+
+// creationTags is the internal attribute with the digest of the tags in CreateTopic. The tags are stored in a second step, which a
+// retry or a concurrent request with the same tags may have to complete.
+const creationTags = "dms.creation-tags"
+
+func digestOf(tags sqs.Tags) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", tags))) // fmt sorts the keys
+}
+
+// matchTopic returns an error unless the topic exists with the given attributes and tags.
+func (a *Adapter) matchTopic(c *gate.Call, name string, attributes map[string]string, tags sqs.Tags) error {
+	if err := a.findQueue(c, dms.TopicPrefix+name, true); err != nil {
+		return err
+	}
+	q, err := a.o.Queues.Queue(c.Context(), c.Queue)
+	if err != nil {
+		return err
+	}
+	have := sns.TopicOf(q.NewQueue)
+	want, err := have.With(attributes)
+	if err != nil {
+		return err
+	}
+	if names := have.Differences(want); len(names) > 0 {
+		return sns.Invalid("Attributes", "Topic already exists with different attributes: %s", strings.Join(names, ", "))
+	}
+	if len(tags) == 0 {
+		return nil
+	}
+	stored, err := a.o.Tags.QueueTags(c.Context(), c.Queue)
+	if err != nil {
+		return err
+	}
+	if len(stored) == 0 && c.Route.Needs == tenancy.Manage && q.SQS[creationTags] == digestOf(tags) {
+		return a.putTags(c, c.Queue, tags)
+	}
+	for key, value := range tags {
+		if !slices.Contains(stored, dms.Tag{Key: key, Value: value}) {
+			return sns.Invalid("Tags", "Topic already exists with different tags")
+		}
+	}
+	return nil
+}
+
+// currentTopic reads the topic c.Queue without a cache.
+func (a *Adapter) currentTopic(c *gate.Call) (sns.Topic, error) {
+	q, err := a.o.Queues.Queue(c.Context(), c.Queue)
+	return sns.TopicOf(q.NewQueue), err
+}
+
+func (a *Adapter) deleteTopic(c *gate.Call, _ snsRequest) (any, error) {
+	return a.deleteQueue(c, sqs.OfQueue{})
+}
+
+// visibleTopics returns the topics that the caller may see, by name.
+func (a *Adapter) visibleTopics(c *gate.Call) (map[string]dms.QueueRef, error) {
+	queues, err := a.o.Queues.Queues(c.Context(), c.Project.ID)
+	topics := make(map[string]dms.QueueRef)
+	for _, q := range queues {
+		if q.IsTopic() && c.MayObserve(q.Ref.Queue) {
+			topics[strings.TrimPrefix(q.Name, dms.TopicPrefix)] = q.Ref
+		}
+	}
+	return topics, err
+}
+
+func (a *Adapter) listTopics(c *gate.Call, in snsRequest) (any, error) {
+	start, err := in.PageStart()
+	if err != nil {
+		return nil, err
+	}
+	topics, err := a.visibleTopics(c)
+	var list sns.TopicList
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		if len(list.Topics.Members) == sns.PageSize {
+			list.NextToken = sns.NextToken(name)
+			break
+		}
+		if name >= start {
+			list.Topics.Add(sns.TopicResult{TopicArn: a.TopicARN(c, name).String()})
+		}
+	}
+	return list, err
+}
+
+func (a *Adapter) getTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
+	topic, err := a.currentTopic(c)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := a.subscriptions(c, c.Queue)
+	topic.Attributes = a.MaskAttributes(c, topic.Attributes)
+	return topic.Describe(in.topic, len(groups)), err
+}
+
+func (a *Adapter) setTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
+	return nil, a.changeTopic(c, in, func(sns.Topic) (map[string]string, error) { return in.Attribute(), nil })
+}
+
+// changeTopic sets the attributes that f returns. f may be called several times.
+func (a *Adapter) changeTopic(c *gate.Call, in snsRequest, f func(sns.Topic) (map[string]string, error)) error {
+	var set map[string]string
+	err := a.o.SQS.ChangeSQS(c.Context(), c.Queue, func(stored map[string]string) (dms.SQSChange, error) {
+		topic := sns.TopicOf(dms.NewQueue{Name: in.topic.Topic, SQS: stored})
+		changes, err := f(topic)
+		if err != nil {
+			return dms.SQSChange{}, err
+		}
+		if topic, err = topic.With(changes); err != nil {
+			return dms.SQSChange{}, err
+		}
+		set = changes
+		return dms.SQSChange{Attributes: topic.Stored(stored)}, nil
+	})
+	a.noteSNSAttributes(c, set) // also after an error, which may have followed the write
+	return err
+}
+
+func (a *Adapter) addTopicPermission(c *gate.Call, in snsRequest) (any, error) {
+	accounts, badAccounts := in.Strings("AWSAccountId")
+	actions, badActions := in.Strings("ActionName")
+	if err := cmp.Or(badAccounts, badActions); err != nil {
+		return nil, err
+	}
+	added := sqs.PermissionInput{Label: in.Get("Label"), Accounts: accounts, Actions: actions}
+	return nil, a.changeTopic(c, in, func(t sns.Topic) (map[string]string, error) {
+		policy, err := sqs.Attributes{sqs.Policy: t.Policy(in.topic)}.AddPermission(in.topic.String(), added)
+		return map[string]string{sqs.Policy: policy}, err
+	})
+}
+
+func (a *Adapter) removeTopicPermission(c *gate.Call, in snsRequest) (any, error) {
+	return nil, a.changeTopic(c, in, func(t sns.Topic) (map[string]string, error) {
+		policy, err := sqs.Attributes{sqs.Policy: t.Policy(in.topic)}.RemovePermission(in.Get("Label"))
+		return map[string]string{sqs.Policy: policy}, err
+	})
+}
+
+// tagTopic returns an empty result element, which the SDKs require of both tag changes.
+func (a *Adapter) tagTopic(c *gate.Call, in snsRequest) (any, error) {
+	tags, err := in.Tags()
+	if err != nil {
+		return nil, err
+	}
+	return struct{}{}, a.putTags(c, c.Queue, tags)
+}
+
+func (a *Adapter) untagTopic(c *gate.Call, in snsRequest) (any, error) {
+	keys, err := in.Strings("TagKeys")
+	if err == nil {
+		_, err = a.untagQueue(c, sqs.QueueInput{TagKeys: keys})
+	}
+	return struct{}{}, err
+}
+
+func (a *Adapter) listTopicTags(c *gate.Call, _ snsRequest) (any, error) {
+	tags, err := a.o.Tags.QueueTags(c.Context(), c.Queue)
+	var list sns.TagList
+	for _, t := range tags {
+		list.Tags.Add(sns.Tag(t))
+	}
+	return list, err
+}

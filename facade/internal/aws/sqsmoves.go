@@ -1,0 +1,174 @@
+package aws
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+// moveHandle is the content of a task handle, which is opaque to clients.
+type moveHandle struct {
+	Task   string `json:"taskId"`
+	Source string `json:"sourceArn"`
+}
+
+// maxTaskHandle limits a decoded task handle, in bytes.
+const maxTaskHandle = 1024
+
+// MaxMoveRate is the highest rate limit of a task, in messages per second.
+const MaxMoveRate = 500
+
+func (a *Adapter) startMoveTask(c *gate.Call, in sqs.MoveInput) (any, error) {
+	rate, err := in.MaxNumberOfMessagesPerSecond.Within("MaxNumberOfMessagesPerSecond", 1, MaxMoveRate, 0)
+	if err != nil {
+		return nil, err
+	}
+	var to dms.QueueRef
+	var name string
+	if in.DestinationArn != "" {
+		if name, err = a.findQueueByARN(c, "DestinationArn", in.DestinationArn); err != nil {
+			return nil, err
+		}
+		to = c.Queue
+	}
+	if _, err := a.findQueueByARN(c, "SourceArn", in.SourceArn); err != nil {
+		return nil, err
+	}
+	job, err := a.StartMove(c, to, name, rate)
+	if err != nil {
+		return nil, err
+	}
+	return sqs.TaskHandle{TaskHandle: taskHandle(job, in.SourceArn)}, nil
+}
+
+// StartMove starts to move the messages of the call's queue to the named queue, or to their sources if to is zero.
+func (a *Adapter) StartMove(c *gate.Call, to dms.QueueRef, name string, rate int) (dms.Job, error) {
+	if to.Queue != "" { // any queue can be named in a redrive policy, so its messages need not be dead letters
+		if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, "a move task with a destination"); err != nil {
+			return dms.Job{}, err
+		}
+	}
+	queues, err := a.o.Queues.Queues(c.Context(), c.Project.ID)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	dead, err := a.o.Queues.Queue(c.Context(), c.Queue)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	if slices.ContainsFunc(queues, func(q dms.Queue) bool { return q.Ref == to && q.Mode == dms.FIFO && dead.Mode != dms.FIFO }) {
+		// The messages have no order, and may lack the group and deduplication IDs that FIFO consumers rely on.
+		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Messages cannot be moved from a standard queue to a FIFO queue.")
+	}
+	c.Info.Object.Destination = cmp.Or(string(to.Queue), string(dms.ToSources))
+	sources := slices.DeleteFunc(queues, func(q dms.Queue) bool { return !q.DeadLettersGoTo(dead) })
+	if len(sources) == 0 {
+		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
+	}
+	forbidden := func(q dms.Queue) bool { return !c.May(tenancy.Manage, q.Ref.Queue) }
+	if to.Queue == "" && slices.ContainsFunc(sources, forbidden) { // the messages go back there
+		return dms.Job{}, &dms.Error{Code: dms.AccessDenied}
+	}
+	tasks, err := a.moveTasks(c)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	if slices.ContainsFunc(tasks, func(j dms.Job) bool { return j.State == dms.JobRunning }) {
+		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
+	}
+	return a.o.SQS.MoveQueued(c.Context(), c.Queue, to.Queue, name, rate)
+}
+
+// findQueueByARN finds the queue that a parameter names, and returns its name.
+func (a *Adapter) findQueueByARN(c *gate.Call, parameter, arn string) (string, error) {
+	missing := sqs.Errorf(sqs.ResourceNotFound, "The resource that you specified for the %s parameter doesn't exist.", parameter)
+	name, ok := a.queueOfARN(c, arn)
+	if !ok {
+		return "", missing
+	}
+	err := a.findSQSQueue(c, name, true)
+	if apierror.Is(err, dms.QueueNotFound) {
+		return "", missing
+	}
+	return name, err
+}
+
+func taskHandle(j dms.Job, source string) string {
+	text, err := json.Marshal(moveHandle{Task: string(j.ID), Source: source})
+	if err != nil { // encoding strings cannot fail
+		return ""
+	}
+	return base64.StdEncoding.EncodeToString(text)
+}
+
+// moveTasks returns the tasks of the call's queue, newest first.
+func (a *Adapter) moveTasks(c *gate.Call) ([]dms.Job, error) {
+	jobs, err := a.o.Workbench.Jobs(c.Context(), c.Queue)
+	return slices.DeleteFunc(jobs, func(j dms.Job) bool { return !j.Request.Queued }), err
+}
+
+func (a *Adapter) listMoveTasks(c *gate.Call, in sqs.MoveInput) (any, error) {
+	maximum, err := in.MaxResults.Within("MaxResults", 1, 10, 1)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := a.findQueueByARN(c, "SourceArn", in.SourceArn); err != nil {
+		return nil, err
+	}
+	tasks, err := a.moveTasks(c)
+	if err != nil {
+		return nil, err
+	}
+	var response sqs.MoveTasks
+	for _, j := range tasks[:min(maximum, len(tasks))] {
+		one := sqs.MoveTask{
+			SourceArn: in.SourceArn, Status: moveStates[j.State], StartedTimestamp: j.Created.UnixMilli(), Moved: j.Moved, ToMove: j.Total - j.Skipped, Rate: j.Request.Rate,
+		}
+		if j.Request.Other != "" {
+			one.DestinationArn = a.maskARNs(c, a.QueueARN(c, j.Request.OtherName))
+		}
+		switch {
+		case j.State == dms.JobRunning:
+			one.TaskHandle = taskHandle(j, in.SourceArn)
+		case j.State == dms.JobFailed && j.Problem == dms.ProblemOverQuota:
+			one.FailureReason = sqs.OverLimit.Code
+		case j.State == dms.JobFailed && j.Request.Other != "":
+			one.FailureReason = sqs.QueueDoesNotExist.Code
+		case j.State == dms.JobFailed:
+			one.FailureReason = "CouldNotDetermineMessageSource"
+		}
+		response.Results = append(response.Results, one)
+	}
+	return response, nil
+}
+
+var moveStates = map[dms.JobState]string{dms.JobRunning: "RUNNING", dms.JobDone: "COMPLETED", dms.JobCancelled: "CANCELLED", dms.JobFailed: "FAILED"}
+
+func (a *Adapter) cancelMoveTask(c *gate.Call, in sqs.TaskHandle) (any, error) {
+	var h moveHandle
+	text, err := base64.StdEncoding.DecodeString(in.TaskHandle)
+	if err != nil || len(text) > maxTaskHandle || json.Unmarshal(text, &h) != nil || h.Task == "" {
+		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Value for parameter TaskHandle is invalid.")
+	}
+	if _, err := a.findQueueByARN(c, "SourceArn", h.Source); err != nil {
+		return nil, err
+	}
+	missing := sqs.Errorf(sqs.ResourceNotFound, "Task does not exist.")
+	tasks, err := a.moveTasks(c)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(tasks, func(j dms.Job) bool { return string(j.ID) == h.Task && j.State == dms.JobRunning })
+	if i < 0 {
+		return nil, missing
+	}
+	job, err := a.o.Workbench.CancelJob(c.Context(), c.Queue, tasks[i].ID)
+	return sqs.MovedMessages{Moved: job.Moved}, err
+}

@@ -1,0 +1,158 @@
+package aws
+
+import (
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/facade/internal/sqsqueue"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+func (a *Adapter) createQueue(c *gate.Call, in sqs.CreateQueueInput) (any, error) {
+	if _, err := a.EnsureQueue(c, in); err != nil {
+		return nil, err
+	}
+	return sqs.QueueURL{QueueUrl: a.QueueURL(c, in.QueueName)}, nil
+}
+
+// EnsureQueue creates a queue unless it exists with the same attributes, and returns its ID.
+func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID, error) {
+	fifo := strings.EqualFold(in.Attributes[sqs.FifoQueue], "true")
+	if err := sqs.CheckName(in.QueueName, fifo); err != nil {
+		return "", err
+	}
+	if len(in.Tags) > 0 { // invalid tags must not leave a queue behind
+		if err := in.Tags.Check(); err != nil {
+			return "", err
+		}
+	}
+	if id, err := a.matchQueue(c, in); id != "" || err != nil {
+		return id, err
+	}
+	wanted, err := sqsqueue.New(in.QueueName, in.Attributes)
+	if err != nil {
+		return "", err
+	}
+	if err := a.bindDeadLetterQueue(c, wanted.SQS, wanted); err != nil {
+		return "", err
+	}
+	q, err := a.o.Queues.CreateQueue(c.Context(), c.Project.ID, wanted)
+	if apierror.Is(err, dms.QueueExists) { // a concurrent request has created it
+		if id, err := a.matchQueue(c, in); id != "" || err != nil {
+			return id, err
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	c.NoteObject(q.Ref.Queue)
+	a.noteSQSAttributes(c, in.Attributes, wanted.SQS)
+	if _, err := a.o.SQS.MakeSQSGroup(c.Context(), q.Ref); err != nil {
+		return "", err
+	}
+	if len(in.Tags) > 0 {
+		err = a.putTags(c, q.Ref, in.Tags)
+	}
+	return q.Ref.Queue, err
+}
+
+// matchQueue returns the ID of the queue that a client wants to create, or "" if it does not exist. It returns an error if the queue
+// exists with other attributes.
+func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID, error) {
+	var q dms.Queue
+	ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, in.QueueName, true)
+	if err == nil {
+		q, err = a.o.Queues.Queue(c.Context(), ref)
+	}
+	switch {
+	case apierror.Is(err, dms.QueueNotFound):
+		return "", nil
+	case err != nil:
+		return "", err
+	}
+	c.NoteObject(ref.Queue)
+	return ref.Queue, sqsqueue.Settings(q).Differs(in.Attributes)
+}
+
+func (a *Adapter) getQueueURL(c *gate.Call, in sqs.QueueInput) (any, error) {
+	if in.QueueName == "" {
+		return nil, sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter QueueName.")
+	}
+	if in.Account != "" && !a.ownsAccount(c, in.Account) {
+		return nil, &dms.Error{Code: dms.QueueNotFound}
+	}
+	if err := a.findSQSQueue(c, in.QueueName, true); err != nil {
+		return nil, err
+	}
+	return sqs.QueueURL{QueueUrl: a.QueueURL(c, in.QueueName)}, nil
+}
+
+const maxListed = 1000
+
+func (a *Adapter) listQueues(c *gate.Call, in sqs.ListInput) (any, error) {
+	urls, next, err := a.queuePage(c, in, func(q dms.Queue) bool { return strings.HasPrefix(q.Name, in.QueueNamePrefix) })
+	return sqs.QueueList{QueueUrls: urls, NextToken: next}, err
+}
+
+func (a *Adapter) listDeadLetterSources(c *gate.Call, in sqs.ListInput) (any, error) {
+	target, err := a.o.Queues.Queue(c.Context(), c.Queue)
+	if err != nil {
+		return nil, err
+	}
+	urls, next, err := a.queuePage(c, in, func(q dms.Queue) bool { return q.DeadLettersGoTo(target) })
+	if urls == nil {
+		urls = []string{}
+	}
+	return sqs.SourceList{QueueUrls: urls, NextToken: next}, err
+}
+
+// queuePage returns one page of the URLs of matching queues that the caller may see, sorted by name, and the token of the next page.
+func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, wanted func(dms.Queue) bool) (urls []string, next string, err error) {
+	maximum, err := in.MaxResults.Within("MaxResults", 1, maxListed, maxListed)
+	if err != nil {
+		return nil, "", err
+	}
+	after, err := base64.URLEncoding.DecodeString(in.NextToken)
+	if err != nil {
+		return nil, "", sqs.Errorf(sqs.InvalidParameterValue, "Invalid or expired next token.")
+	}
+	queues, err := a.o.Queues.Queues(c.Context(), c.Project.ID)
+	if err != nil {
+		return nil, "", err
+	}
+	var names []string
+	for _, q := range queues {
+		if !q.IsTopic() && q.Name > string(after) && wanted(q) && c.MayObserve(q.Ref.Queue) {
+			names = append(names, q.Name)
+		}
+	}
+	slices.Sort(names)
+	if len(names) > maximum {
+		names = names[:maximum]
+		if in.MaxResults != nil {
+			next = base64.URLEncoding.EncodeToString([]byte(names[maximum-1]))
+		}
+	}
+	for _, name := range names {
+		urls = append(urls, a.QueueURL(c, name))
+	}
+	return urls, next, nil
+}
+
+func (a *Adapter) deleteQueue(c *gate.Call, _ sqs.OfQueue) (any, error) {
+	return nil, a.ops.Delete(c)
+}
+
+// purgeQueue removes all messages, including delayed ones.
+func (a *Adapter) purgeQueue(c *gate.Call, _ sqs.OfQueue) (any, error) {
+	for _, source := range []dms.Source{dms.InDelay, dms.InQueue} {
+		if _, err := a.ops.Purge(c, dms.Purge{Source: source}); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,113 @@
+package aws
+
+import (
+	"fmt"
+
+	"dms/facade/internal/gate"
+	"dms/facade/internal/sqsqueue"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+func (a *Adapter) sendMessage(c *gate.Call, in sqs.SendInput) (any, error) {
+	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
+	if err != nil {
+		return nil, err
+	}
+	out, err := prepareMessage(c, q, sqsqueue.Attributes(q), in)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.storeMessages(c, q, []*outgoingMessage{out}); err != nil {
+		return nil, err
+	}
+	return out.response, out.err
+}
+
+// outgoingMessage is one message of a send, with its result.
+type outgoingMessage struct {
+	message  dms.Message
+	response sqs.SentMessage
+	err      error
+}
+
+// prepareMessage validates a message against the queue's attributes, and builds its stored form.
+func prepareMessage(c *gate.Call, q dms.Queue, attrs sqs.Attributes, in sqs.SendInput) (*outgoingMessage, error) {
+	content, delay, err := attrs.Accept(in)
+	if err != nil {
+		return nil, err
+	}
+	if content.Trace == "" {
+		content.Trace = sqs.TraceOf(c.Request.Header)
+	}
+	payload, err := content.Payload()
+	if err != nil {
+		return nil, err
+	}
+	m := dms.Message{Payload: payload, GroupKey: content.GroupID, Delay: delay}
+	if q.Mode == dms.FIFO {
+		m.Once = q.SQS[dms.SQSForgot] + " " + content.DeduplicationID
+		if q.SQS[dms.SQSOnceOfGroup] != "" {
+			m.Once += " " + content.GroupID
+		}
+	}
+	return &outgoingMessage{message: m, response: sqs.SentMessage{
+		ID: in.ID, MD5OfMessageBody: sqs.BodyMD5(in.MessageBody), MD5OfMessageAttributes: in.MessageAttributes.MD5(), MD5OfMessageSystemAttributes: in.MessageSystemAttributes.MD5(),
+	}}, nil
+}
+
+// Send stores messages, and records the result of each.
+func (a *Adapter) storeMessages(c *gate.Call, q dms.Queue, all []*outgoingMessage) error {
+	req := dms.Send{InOrder: q.Mode == dms.FIFO}
+	for _, out := range all {
+		req.Messages = append(req.Messages, out.message)
+	}
+	sent, err := a.ops.Send(c, req)
+	if err != nil {
+		return err
+	}
+	for i, s := range sent {
+		all[i].response.MessageID, all[i].err = string(s.ID), s.Err
+		if s.Sequence > 0 {
+			all[i].response.SequenceNumber = fmt.Sprintf("%020d", s.Sequence)
+		}
+	}
+	return nil
+}
+
+func (a *Adapter) sendMessageBatch(c *gate.Call, in sqs.SendBatch) (any, error) {
+	if err := sqs.CheckBatch(in.Entries, func(e sqs.SendInput) string { return e.ID }); err != nil {
+		return nil, err
+	}
+	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
+	if err != nil {
+		return nil, err
+	}
+	attrs := sqsqueue.Attributes(q)
+	if err := attrs.CheckEntries(in.Entries); err != nil {
+		return nil, err
+	}
+	var response sqs.SendResult
+	var valid []*outgoingMessage
+	for _, e := range in.Entries {
+		out, err := prepareMessage(c, q, attrs, e)
+		if err != nil {
+			response.Failed = append(response.Failed, toSQSError(sqs.InBatch(err)).Fail(e.ID))
+			continue
+		}
+		valid = append(valid, out)
+	}
+	if len(valid) > 0 {
+		if err := a.storeMessages(c, q, valid); err != nil {
+			return nil, err
+		}
+	}
+	for _, out := range valid {
+		if out.err != nil {
+			response.Failed = append(response.Failed, toSQSError(out.err).Fail(out.response.ID))
+			continue
+		}
+		response.Successful = append(response.Successful, out.response)
+	}
+	return response, nil
+}

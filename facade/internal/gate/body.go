@@ -1,0 +1,86 @@
+package gate
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"dms/facade/internal/apierror"
+	"dms/mapping/dms"
+)
+
+// readBody reads the whole body, once. Signature verification may need it before the handler runs.
+func (c *Call) readBody() error {
+	if c.bodyRead {
+		return nil
+	}
+	if c.Route.Public {
+		c.shortenReadTimeout()
+	}
+	c.bodyRead = true
+	limit := c.Route.MaxBody
+	if c.Request.ContentLength > limit {
+		c.Writer.Header().Set("Connection", "close") // the rest of the body is not read
+		return c.tooLarge(c.Request.ContentLength)
+	}
+	src := http.MaxBytesReader(c.Writer, c.Request.Body, limit)
+	var body []byte
+	var err error
+	if n := c.Request.ContentLength; n > 0 {
+		body = make([]byte, n)
+		_, err = io.ReadFull(src, body)
+	} else {
+		body, err = io.ReadAll(src)
+	}
+	c.Info.received = int64(len(body))
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return c.tooLarge(0)
+	}
+	if err != nil {
+		return &dms.Error{Code: dms.BadRequest, Message: "failed to read the complete request body", Err: err}
+	}
+	c.Body = body
+	return nil
+}
+
+// readBodyFirst reads the body before the request enters a pool. The sender may be unauthenticated or slow, so these bytes are
+// limited per address.
+func (g *Gate) readBodyFirst(c *Call) error {
+	size := c.Request.ContentLength
+	if c.bodyRead || size == 0 {
+		return c.readBody()
+	}
+	if size < 0 || size > c.Route.MaxBody {
+		size = c.Route.MaxBody
+	}
+	source := c.Info.source
+	if !g.limiters.uploads.Take(source, int(size)) {
+		return dms.Errorf(dms.TooManyRequests, "too many concurrent uploads from this address (limits.uploads_per_source); retry later")
+	}
+	defer g.limiters.uploads.Return(source, int(size))
+	return c.readBody()
+}
+
+// shortenReadTimeout reduces the time that the client has to send the rest of its body.
+func (c *Call) shortenReadTimeout() {
+	if !c.bodyRead && c.Request.ContentLength != 0 {
+		// Reading the body reports any error.
+		_ = http.NewResponseController(c.Writer).SetReadDeadline(time.Now().Add(unauthenticatedReadTimeout))
+	}
+}
+
+// tooLarge returns the error for an oversized body. size is 0 if the client did not declare it.
+func (c *Call) tooLarge(size int64) error {
+	if c.Route.Class == Sends && c.Route.Bulk {
+		return dms.Errorf(dms.MessageTooBig, "the request body must have at most %d bytes; split the request", c.Route.MaxBody)
+	}
+	if c.Route.Class == Sends {
+		return apierror.SendTooLarge(size)
+	}
+	code := dms.BadManageBody
+	if c.Route.Messages {
+		code = dms.BadRequest
+	}
+	return dms.Errorf(code, "the request body must have at most %d bytes", c.Route.MaxBody)
+}

@@ -1,0 +1,151 @@
+package gate
+
+import (
+	"testing"
+	"time"
+
+	"dms/tenancy"
+)
+
+// Who is refused is told to come again when others are not, as many in each second as the
+// pool can do with.
+func TestRefusedCallersAreSpread(t *testing.T) {
+	begin := time.Unix(1_700_000_000, 0)
+	for name, c := range map[string]struct {
+		size, admitted int // in the second before
+		refused        int
+		most           int // seconds that one of them is told
+	}{
+		"one":                             {100, 100, 1, 1},
+		"fewer than are admitted":         {100, 100, 50, 1},
+		"as many":                         {100, 100, 100, 2},
+		"five times as many":              {100, 100, 500, 10},
+		"none was admitted":               {160, 0, 50, 10},
+		"a pool of one":                   {1, 0, 3, 3},
+		"more than there are seconds for": {100, 100, 5000, maxRetryAfter},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := &pool{size: c.size, share: c.size, running: make(map[tenancy.ProjectID]int)}
+			for range c.admitted {
+				if err := p.enter("a", begin); err != nil {
+					t.Fatal(err)
+				}
+			}
+			now := begin.Add(time.Second)
+			p.total = p.size
+			told := make(map[time.Duration]int)
+			most := time.Duration(0)
+			for range c.refused {
+				if err := p.enter("a", now); err == nil {
+					t.Fatal("it was admitted")
+				}
+				wait := p.wait()
+				told[wait]++
+				most = max(most, wait)
+			}
+			if want := time.Duration(c.most) * time.Second; most != want {
+				t.Errorf("the longest wait is %v, want %v: %v", most, want, told)
+			}
+			if told[time.Second] > max(c.admitted/minAdmittedPerRetry, c.size/turnoverDivisor, 1) {
+				t.Errorf("%d are told to come in the next second", told[time.Second])
+			}
+			// When all have gone it begins anew.
+			if err := p.enter("a", now.Add(2*maxRetryAfter*time.Second)); err == nil {
+				t.Fatal("it was admitted")
+			}
+			if wait := p.wait(); wait != time.Second {
+				t.Errorf("later the first one is told to wait for %v, want 1s", wait)
+			}
+		})
+	}
+}
+
+// One second in which storage confirms much says little about the next.
+func TestInvitationsFollowThePaceOfLate(t *testing.T) {
+	p := &pool{size: 16, share: 16, running: make(map[tenancy.ProjectID]int)}
+	now := time.Unix(1_700_000_000, 0)
+	for _, admitted := range []int{100, 100, 100, 500} {
+		for range admitted {
+			if err := p.enter("a", now); err != nil {
+				t.Fatal(err)
+			}
+			p.leave("a")
+		}
+		now = now.Add(time.Second)
+	}
+	p.total = p.size
+	next := 0
+	for range 1000 {
+		if err := p.enter("a", now); err == nil {
+			t.Fatal("it was admitted")
+		}
+		if p.wait() == time.Second {
+			next++
+		}
+	}
+	if next < 50 || next > 100 {
+		t.Errorf("%d are told to come in the next second, want 50 to 100", next)
+	}
+}
+
+// demand has callers come to a pool that finishes so many requests a second, for a time.
+// Who is refused comes again when it is told to, and who was served at once, if it is to.
+func demand(t *testing.T, callers, pace int, returning bool, seconds int) (served, refused []int) {
+	const slots = 100 // of a second
+	begin := time.Unix(1_700_000_000, 0)
+	p := &pool{size: 256, share: 256, running: make(map[tenancy.ProjectID]int)}
+	come := make([]int, (seconds+maxRetryAfter+1)*slots) // by slot
+	for i := range callers {
+		come[i%slots]++
+	}
+	served, refused = make([]int, seconds), make([]int, seconds)
+	for slot := range seconds * slots {
+		second := slot / slots
+		// Storage confirms many at a time.
+		if slot%(slots/2) == slots/2-1 {
+			for range min(pace/2, p.total) {
+				p.leave("a")
+				served[second]++
+				if returning {
+					come[slot]++
+				}
+			}
+		}
+		for range come[slot] {
+			if p.enter("a", begin.Add(time.Duration(slot)*time.Second/slots)) != nil {
+				refused[second]++
+				come[slot+int(p.wait()/time.Second)*slots]++
+			}
+		}
+	}
+	return served, refused
+}
+
+// What comes once and at once is served about as soon as it can be: who was refused does
+// not stay away from a pool that has nothing to do.
+func TestABurstIsServedSoon(t *testing.T) {
+	const pace, within = 200, 10
+	for _, callers := range []int{300, 600, 1000} {
+		served, refused := demand(t, callers, pace, false, within)
+		if got := sum(served); got != callers {
+			t.Errorf("%d of %d are served within %ds, where %d can be in one; refused: %v", got, callers, within, pace, refused)
+		}
+	}
+}
+
+// Callers who are served and come right back leave no place to others. To invite these all
+// the same costs a refusal each.
+func TestFewComeInVain(t *testing.T) {
+	const pace, long = 200, 3 * maxRetryAfter
+	served, refused := demand(t, 1000, pace, true, long)
+	if done, vain := sum(served[maxRetryAfter:]), sum(refused[maxRetryAfter:]); done < pace*(long-maxRetryAfter)*9/10 || vain > done/4 {
+		t.Errorf("%d are served and %d refused, want at most a quarter; by second: %v", done, vain, refused)
+	}
+}
+
+func sum(all []int) (n int) {
+	for _, k := range all {
+		n += k
+	}
+	return n
+}

@@ -1,0 +1,171 @@
+package gate
+
+import (
+	"net/http"
+	"strings"
+
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/audit"
+)
+
+// Handler returns the handler of a route. The checks run in a fixed order: project ID, caller, membership, permission, queue ID,
+// group ID, query, body.
+func (g *Gate) Handler(rt Route) http.Handler {
+	if rt.Disabled {
+		rt.Handler = func(*Call) error { return &dms.Error{Code: dms.NoSuchRoute} }
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { g.Serve(w, r, rt, g.run) })
+}
+
+// Serve creates a call, passes it to run, and writes the error if there is one. A protocol that finds its operation in the body uses
+// Serve directly. Its run must call CheckAuthFailures, authenticate, complete the route, and call AuthorizeOwnProject and Execute.
+func (g *Gate) Serve(w http.ResponseWriter, r *http.Request, rt Route, run func(*Call) error) {
+	info := InfoOf(r.Context())
+	info.route, info.Action = rt.Pattern, rt.Action
+	info.Inspects = rt.Needs == tenancy.Inspect
+	info.CountUse = rt.Class == Sends || rt.Class == Polls || rt.Class == Acks
+	if rt.Protocol != nil {
+		info.protocol = rt.Protocol
+	}
+	c := &Call{Route: rt, Writer: w, Request: r, Info: info}
+	if err := run(c); err != nil {
+		reject(c, r, err)
+	}
+}
+
+func (g *Gate) run(c *Call) error {
+	rt := c.Route
+	if enc := c.Request.Header.Get("Content-Encoding"); enc != "" && !strings.EqualFold(enc, "identity") {
+		return &dms.Error{Code: dms.BadEncoding}
+	}
+	if !rt.Public || rt.Login {
+		if err := g.CheckAuthFailures(c); err != nil {
+			return err
+		}
+	}
+	if rt.Needs != 0 || rt.CallerOnly {
+		if err := g.authorize(c); err != nil {
+			return err
+		}
+	}
+	if err := c.parseURL(); err != nil {
+		return err
+	}
+	return g.Execute(c)
+}
+
+// Execute admits an authorized call and runs its handler.
+func (g *Gate) Execute(c *Call) error {
+	rt := c.Route
+	if err := c.checkQueueScope(); err != nil {
+		return err
+	}
+	if rt.Stores && rt.Class != Sends { // a send checks when it stores, so that a retry can succeed
+		if err := g.CheckRoom(c); err != nil {
+			return err
+		}
+	}
+	release, err := g.admitMemory(c)
+	if err != nil {
+		return err
+	}
+	defer release()
+	// Sign-ins and operator calls share this pool with all other calls that move no messages. A request therefore enters it only
+	// after its body has arrived, and an unauthenticated request never does.
+	if rt.Class == Admin {
+		if err := g.readBodyFirst(c); err != nil {
+			return err
+		}
+	}
+	if !rt.Public {
+		holder := c.Project.ID
+		if rt.Needs == tenancy.Operate {
+			holder = tenancy.Control // separate from callers without a project
+		}
+		pool, err := g.enterPool(c, holder)
+		if err != nil {
+			return err
+		}
+		defer pool.leave(holder)
+	}
+	source := c.Info.source
+	switch rt.Class {
+	case Polls:
+		if !g.limiters.polls.Enter(source) {
+			return dms.Errorf(dms.TooManyRequests, "too many concurrent long polls from this address (limits.polls_per_source); retry later")
+		}
+		defer g.limiters.polls.Leave(source)
+	case Streams:
+		if !g.limiters.streams.Enter(source) {
+			return dms.Errorf(dms.TooManyRequests, "too many event streams from this address (limits.streams_per_source); close one and retry")
+		}
+		defer g.limiters.streams.Leave(source)
+	}
+	if err := c.readBody(); err != nil {
+		return err
+	}
+	if rt.Class == Polls || rt.Class == Acks {
+		c.addCallerToContext()
+	}
+	if rt.Class == Polls || rt.Class == Streams {
+		return rt.Handler(c) // the handler sets its own timeout
+	}
+	cancel, err := c.SetTimeout(opTimeout)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	if rt.audited() {
+		return g.runAudited(c)
+	}
+	return rt.Handler(c)
+}
+
+// retryWhenFull is the Retry-After, in seconds, while the disks are full.
+const retryWhenFull = "5"
+
+// CheckRoom rejects a request that stores data while the disks are full.
+func (g *Gate) CheckRoom(c *Call) error {
+	if err := g.o.Room(); err != nil {
+		c.Writer.Header().Set("Retry-After", retryWhenFull)
+		return &dms.Error{Code: dms.Unavailable, Message: "the service's disks are nearly full; writes are rejected until space is freed", Err: err}
+	}
+	return nil
+}
+
+// enterPool takes a concurrency slot for a project in the pool of the call's class. The caller must leave the pool for the same
+// project.
+func (g *Gate) enterPool(c *Call, holder tenancy.ProjectID) (*pool, error) {
+	pool := g.pools[c.Route.Class]
+	if err := pool.enter(holder, g.o.Now()); err != nil {
+		c.retryAfter(pool.wait())
+		return nil, err
+	}
+	return pool, nil
+}
+
+// TakeSlot takes a concurrency slot for a login route, which holds none until its handler has verified the credential.
+func (g *Gate) TakeSlot(c *Call, project tenancy.ProjectID) (release func(), err error) {
+	pool, err := g.enterPool(c, project)
+	if err != nil {
+		return nil, err
+	}
+	return func() { pool.leave(project) }, nil
+}
+
+// ConsoleHandler wraps a handler of the web console. Addresses that guess sessions are limited like those that guess tokens.
+func (g *Gate) ConsoleHandler(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		info := InfoOf(r.Context())
+		info.route, info.anonymous = g.o.Console.Route(r.URL.Path), !g.o.Console.Presented(r)
+		if !info.anonymous {
+			if err := g.CheckAuthFailures(&Call{Writer: w, Request: r, Info: info}); err != nil {
+				WriteError(w, r, err)
+				return
+			}
+		}
+		origin := audit.Origin{Source: addressText(info), Network: sourceText(info), RequestID: info.RequestID}
+		h.ServeHTTP(w, r.WithContext(audit.WithOrigin(r.Context(), origin)))
+	})
+}

@@ -1,0 +1,120 @@
+package keystone
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/decode"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/token"
+
+	"github.com/go-chi/chi/v5"
+)
+
+// createToken issues a token in exchange for an access key and its secret, or for another token. The user name is the access key
+// ID. The service neither accepts nor forwards passwords of identity providers.
+func (a *Adapter) createToken(c *gate.Call) error {
+	req, err := parseAuth(c.Body)
+	if err != nil {
+		return decode.ManageError(err)
+	}
+	var id tenancy.Identity
+	var notAfter time.Time
+	if req.method == methodToken {
+		id, notAfter, err = a.gate.VerifyToken(c.Context(), c.Request, req.secret)
+	} else {
+		id, notAfter, err = a.o.Sessions.VerifySecret(req.user, req.secret, c.Request.RemoteAddr)
+		switch {
+		case errors.Is(err, tenancy.ErrUnauthenticated):
+			err = &dms.Error{Code: dms.SignatureBad, Message: "invalid access key ID or password", Err: err}
+		case err != nil:
+			err = apierror.Unavailable(err)
+		case notAfter.IsZero():
+			notAfter = a.o.Now().Add(24 * time.Hour)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	c.SetCaller(id)
+	return a.issueToken(c, tokenInfo{id: id, method: req.method, provider: id.Issuer, protocol: "oidc", expires: notAfter}, req.scope)
+}
+
+// federate exchanges an identity provider's token for an unscoped token, which can then be exchanged for a project's token.
+func (a *Adapter) federate(c *gate.Call) error {
+	scheme, raw, _ := strings.Cut(c.Request.Header.Get("Authorization"), " ")
+	if raw = strings.TrimSpace(raw); !strings.EqualFold(scheme, "Bearer") || raw == "" || len(c.Request.Header.Values("Authorization")) != 1 {
+		return &dms.Error{Code: dms.TokenMissing}
+	}
+	return a.exchange(c, raw, chi.URLParam(c.Request, "idp"), chi.URLParam(c.Request, "protocol"), scope{unscoped: true})
+}
+
+// exchangeToken exchanges an identity provider's ID token for a token of this service.
+func (a *Adapter) exchangeToken(c *gate.Call) error {
+	idToken, scope, err := parseExchange(c.Body)
+	if err != nil {
+		return decode.ManageError(err)
+	}
+	return a.exchange(c, idToken, c.Request.Header.Get("X-Idp-Id"), "oidc", scope)
+}
+
+// exchange responds with a token of this service in exchange for an identity provider's token.
+func (a *Adapter) exchange(c *gate.Call, raw, provider, protocol string, s scope) error {
+	id, notAfter, err := a.o.Exchange.VerifyIDToken(c.Context(), provider, raw)
+	if err == nil {
+		err = a.gate.CheckCertificate(c.Request, id)
+	}
+	if err != nil {
+		return gate.TokenError(err)
+	}
+	c.SetCaller(id)
+	return a.issueToken(c, tokenInfo{id: id, method: "mapped", provider: provider, protocol: protocol, expires: notAfter}, s)
+}
+
+// issueToken responds with a token for the scope.
+func (a *Adapter) issueToken(c *gate.Call, i tokenInfo, s scope) error {
+	c.Info.CountUse = true
+	project, err := a.chooseProject(s, a.usableProjects(i.id))
+	if err != nil {
+		return err
+	}
+	release, err := a.gate.TakeSlot(c, project)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if project == "" {
+		i.id.Offers, i.id.Grants = a.usableProjects(i.id), nil
+		i.domain = s.domain
+	} else {
+		grant := a.usableProjects(i.id)[project]
+		admitted, err := a.gate.AdmitLogin(c, project, grant.Name)
+		if err != nil {
+			return err
+		}
+		if admitted.Name != "" {
+			grant.Name = admitted.Name
+		}
+		i.id.Grants, i.id.Offers = map[tenancy.ProjectID]tenancy.Grant{project: grant}, nil
+	}
+	sealed, expires, err := a.o.Exchange.Issue(i.id, i.expires)
+	switch {
+	case errors.Is(err, tenancy.ErrExpired):
+		return dms.Wrap(dms.TokenExpired, err)
+	case errors.Is(err, token.ErrTooLarge):
+		return &dms.Error{Code: dms.BadManageBody, Message: "the identity has too many projects for one token: name a project", Err: err}
+	case errors.Is(err, token.ErrTooOften):
+		return &dms.Error{Code: dms.BadManageBody, Message: "the token was exchanged too often: sign in again", Err: err}
+	case err != nil:
+		return dms.Wrap(dms.Internal, err)
+	}
+	i.issued, i.expires = a.o.Now(), expires
+	i.id.TokenID = "" // the ID belongs to the presented token
+	c.Writer.Header().Set(subjectTokenHeader, sealed)
+	return c.JSON(http.StatusCreated, a.describeToken(c.Request, i))
+}

@@ -1,0 +1,69 @@
+package keystone
+
+import (
+	"errors"
+	"net/http"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+// showToken describes the token in X-Subject-Token. Any caller who has the token may inspect it, because that caller could also
+// use it.
+func (a *Adapter) showToken(c *gate.Call) error {
+	t, err := a.subjectToken(c)
+	if err != nil {
+		return err
+	}
+	if err := a.gate.CheckCertificate(c.Request, t.Identity); err != nil {
+		return noSuchToken(err)
+	}
+	c.Writer.Header().Set(subjectTokenHeader, c.Request.Header.Get(subjectTokenHeader))
+	issued := t.Issued
+	if issued.IsZero() {
+		issued = a.o.Now()
+	}
+	method := "mapped"
+	if t.Identity.KeyID != "" {
+		method = "password"
+	}
+	return c.JSON(http.StatusOK, a.describeToken(c.Request, tokenInfo{
+		id: t.Identity, method: method, provider: t.Identity.Issuer, protocol: "oidc", issued: issued, expires: t.Expires,
+	}))
+}
+
+// revokeToken revokes the token in X-Subject-Token and all tokens that were issued in exchange for it. A certificate-bound token
+// can be revoked without the certificate, because its owner may have lost that.
+func (a *Adapter) revokeToken(c *gate.Call) error {
+	t, err := a.subjectToken(c)
+	if err != nil {
+		return err
+	}
+	object := &c.Info.Object
+	object.Token = t.Identity.TokenID
+	if id, only := gate.OnlyProject(t.Identity); only && id != c.Project.ID {
+		object.Project = id
+	}
+	if err := a.o.Sessions.RevokeToken(c.Context(), t, t.Identity); err != nil {
+		return apierror.Unavailable(err)
+	}
+	return c.NoContent()
+}
+
+func (a *Adapter) subjectToken(c *gate.Call) (tenancy.Token, error) {
+	raw := c.Request.Header.Values(subjectTokenHeader)
+	if len(raw) != 1 {
+		return tenancy.Token{}, dms.Errorf(dms.BadManageBody, "X-Subject-Token must be given once")
+	}
+	t, err := a.o.Sessions.InspectToken(c.Context(), raw[0])
+	if errors.Is(err, tenancy.ErrExpired) || errors.Is(err, tenancy.ErrUnauthenticated) {
+		return tenancy.Token{}, noSuchToken(err)
+	}
+	return t, gate.TokenError(err)
+}
+
+func noSuchToken(why error) error {
+	return &dms.Error{Code: dms.NoSuchRoute, Message: "there is no such token", Err: why}
+}

@@ -1,0 +1,97 @@
+package queueops
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+const (
+	// drainGrace is how long a node that is shutting down may still check that the queue and the group exist.
+	drainGrace = 500 * time.Millisecond
+	// pollSlack is how much longer than the consumer's wait a request may take. It is long enough for JetStream to elect a leader.
+	pollSlack = 15 * time.Second
+)
+
+var errDraining = errors.New("the node is shutting down")
+
+// Send sends to c.Queue for all APIs. While the disks are full, only the retry of a stored send succeeds: if it were
+// rejected until its deduplication window has passed, the client would store the messages twice.
+func (o *Ops) Send(c *gate.Call, req dms.Send) ([]dms.Sent, error) {
+	req.Rejection = o.Gate.CheckRoom(c)
+	if req.Rejection != nil && !req.Deduplicated() {
+		return nil, req.Rejection
+	}
+	sent, err := o.Messages.Send(c.Context(), c.Queue, req)
+	if req.Rejection != nil && err == nil {
+		c.Writer.Header().Del("Retry-After")
+	}
+	return sent, err
+}
+
+// Deliver waits for messages of the call's group and passes them to write. If the client does not receive them, they are requeued.
+func (o *Ops) Deliver(c *gate.Call, rec dms.Receive, write func([]dms.Delivery) error) error {
+	client := c.Context()
+	cancel, err := c.SetTimeout(rec.Wait + pollSlack)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	// A node that is shutting down stops waiting for messages. It still has drainGrace to check that the queue and the group
+	// exist; after that the response is 503.
+	rec.Until = o.Draining.Done()
+	ctx, stop := context.WithCancelCause(c.Context())
+	defer stop(nil)
+	defer context.AfterFunc(o.Draining, func() {
+		ending := time.AfterFunc(drainGrace, func() { stop(errDraining) })
+		context.AfterFunc(ctx, func() { ending.Stop() })
+	})()
+
+	batch, err := o.Messages.Receive(ctx, c.Group, rec)
+	switch {
+	case err != nil && errors.Is(context.Cause(ctx), errDraining):
+		return dms.Wrap(dms.Unavailable, err)
+	case err != nil:
+		return err
+	case len(batch.Deliveries) == 0:
+		_ = write(nil) // the client may have disconnected
+		return nil
+	}
+	// Requeue messages that were not sent, also after a panic.
+	delivered := false
+	defer func() {
+		if !delivered && batch.Return != nil {
+			batch.Return()
+		}
+	}()
+	if err := client.Err(); err != nil {
+		return dms.Wrap(dms.Unavailable, err)
+	}
+	if err := o.checkStillConsumes(c); err != nil {
+		return err
+	}
+	err = write(batch.Deliveries)
+	if err == nil {
+		// Flush returns an error if the connection is broken.
+		err = http.NewResponseController(c.Writer).Flush()
+	}
+	delivered = err == nil || errors.Is(err, http.ErrNotSupported)
+	if !delivered {
+		c.Info.NoteUndelivered(err)
+	}
+	return nil
+}
+
+// checkStillConsumes checks that the caller of a poll may still receive messages from the call's queue.
+func (o *Ops) checkStillConsumes(c *gate.Call) error {
+	caller, err := o.Gate.CurrentCaller(c)
+	if err == nil && !caller.CanOn(tenancy.Consume, c.Project.ID, string(c.Queue.Queue)) {
+		return &dms.Error{Code: dms.AccessDenied}
+	}
+	return err
+}

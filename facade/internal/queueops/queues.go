@@ -1,0 +1,58 @@
+package queueops
+
+import (
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+)
+
+// Delete deletes the call's queue, and adds its name to the audit record.
+func (o *Ops) Delete(c *gate.Call) error {
+	if name := o.Name(c, c.Queue.Queue); name != "" {
+		c.Info.Object.QueueNames = []string{name}
+	}
+	return o.Queues.DeleteQueue(c.Context(), c.Queue)
+}
+
+// Purge purges the call's queue for any API, and adds the source and the count to the audit record.
+func (o *Ops) Purge(c *gate.Call, p dms.Purge) (int64, error) {
+	if p.Cause != "" {
+		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "selecting dead letters by their cause"); err != nil {
+			return 0, err
+		}
+	}
+	c.Info.DryRun, c.Info.Object.Source = p.DryRun, string(p.Source)
+	if p.Group != "" {
+		c.NoteObject(c.Queue.Queue, p.Group)
+	}
+	n, err := o.Workbench.Purge(c.Context(), c.Queue, p)
+	if err == nil && !p.DryRun {
+		if c.Info.Object.Messages == nil {
+			c.Info.Object.Messages = new(int64)
+		}
+		*c.Info.Object.Messages += n // an SQS purge has two sources
+	}
+	return n, err
+}
+
+// Name returns the name of a queue in the call's project, or "" if it is unknown.
+func (o *Ops) Name(c *gate.Call, id dms.QueueID) string {
+	if o.SQS == nil {
+		return ""
+	}
+	q, _, _ := o.SQS.SQSQueue(c.Context(), dms.QueueRef{Project: c.Project.ID, Queue: id}) // an unreadable queue can still be deleted
+	return q.Name
+}
+
+// MayObserveName is Call.MayObserve for a queue name. A queue that is missing or cannot be read counts as hidden.
+func (o *Ops) MayObserveName(c *gate.Call, name string) bool {
+	if !c.QueueScoped {
+		return true
+	}
+	if c.VisibleNames == nil {
+		c.VisibleNames = make(map[string]bool)
+		for id := range c.Caller().Grants[c.Project.ID].Queues {
+			c.VisibleNames[o.Name(c, dms.QueueID(id))] = true
+		}
+	}
+	return name != "" && c.VisibleNames[name]
+}

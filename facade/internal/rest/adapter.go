@@ -1,0 +1,162 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"dms/facade/internal/aws"
+	"dms/facade/internal/definitions"
+	"dms/facade/internal/gate"
+	"dms/facade/internal/queueops"
+	"dms/facade/live"
+	"dms/tenancy"
+)
+
+// Options are the dependencies and settings of an Adapter. facade.Options documents the fields that it has too.
+type Options struct {
+	Gate *gate.Gate
+	Ops  *queueops.Ops
+	AWS  *aws.Adapter
+
+	Queues      Queues
+	Groups      Groups
+	Tags        Tags
+	Targets     Targets
+	SQS         SQS
+	Messages    Messages
+	Workbench   Workbench
+	Triage      Triage
+	FilterTests FilterTests
+	Locator     Locator
+
+	Metrics     Metrics
+	Alarms      Alarms
+	Figures     Figures
+	Samples     Samples
+	SampleEvery time.Duration
+	Heartbeat   time.Duration
+
+	Tenants       Tenants
+	Cluster       Cluster
+	AccessKeys    AccessKeys
+	Audit         Audit
+	Trail         Trail
+	ProjectLimits tenancy.Limits
+	StoredBytes   func(context.Context, tenancy.ProjectID) (int64, error)
+
+	// Definitions is the template of every project's definitions. Without a Broker or Alarms, their routes respond with 404.
+	Definitions definitions.Project
+	Encrypted   bool
+	// Draining is canceled when the node starts to shut down.
+	Draining context.Context
+	Log      *slog.Logger
+	Now      func() time.Time
+}
+
+// An Adapter serves the REST API. Its handlers are grouped by subject, and each group has only the dependencies that it uses.
+type Adapter struct {
+	queues      *queueAPI
+	messages    *messageAPI
+	monitoring  *monitoringAPI
+	projects    *projectAPI
+	definitions *definitionsAPI
+}
+
+// New returns an adapter. The caller must close it.
+func New(o Options) (a *Adapter, err error) {
+	o.Heartbeat = cmp.Or(max(o.Heartbeat, 0), defaultHeartbeat)
+	a = &Adapter{
+		queues: &queueAPI{
+			ops: o.Ops, aws: o.AWS, queues: o.Queues, groups: o.Groups, tags: o.Tags, targets: o.Targets, sqs: o.SQS,
+			workbench: o.Workbench, encrypted: o.Encrypted,
+		},
+		messages: &messageAPI{
+			gate: o.Gate, ops: o.Ops, targets: o.Targets, messages: o.Messages, workbench: o.Workbench, triage: o.Triage,
+			filterTests: o.FilterTests, locator: o.Locator,
+		},
+		monitoring: &monitoringAPI{
+			gate: o.Gate, workbench: o.Workbench, metrics: o.Metrics, alarms: o.Alarms, figures: o.Figures, samples: o.Samples,
+			sampleEvery: o.SampleEvery, heartbeat: o.Heartbeat, draining: o.Draining, log: o.Log, now: o.Now,
+		},
+		projects: &projectAPI{
+			gate: o.Gate, queues: o.Queues, tenants: o.Tenants, cluster: o.Cluster, accessKeys: o.AccessKeys, audit: o.Audit,
+			trail: o.Trail, projectLimits: o.ProjectLimits, storedBytes: o.StoredBytes, log: o.Log,
+		},
+		definitions: &definitionsAPI{
+			gate: o.Gate, template: o.Definitions, log: o.Log,
+		},
+	}
+	a.monitoring.hub, err = live.NewHub(live.Options{Look: a.monitoring.projectReader, Every: refreshInterval, Linger: refreshLinger})
+	if err != nil {
+		return nil, err
+	}
+	return a, nil
+}
+
+// Close stops the readers of event streams and waits for them. No request may be running.
+func (a *Adapter) Close() { a.monitoring.hub.Close() }
+
+// queueAPI serves queues, consumer groups and resource tags.
+type queueAPI struct {
+	ops       *queueops.Ops
+	aws       *aws.Adapter
+	queues    Queues
+	groups    Groups
+	tags      Tags
+	targets   Targets
+	sqs       SQS
+	workbench Workbench
+	encrypted bool
+}
+
+// messageAPI sends, delivers, inspects and redrives messages.
+type messageAPI struct {
+	gate        *gate.Gate
+	ops         *queueops.Ops
+	targets     Targets
+	messages    Messages
+	workbench   Workbench
+	triage      Triage
+	filterTests FilterTests
+	locator     Locator
+}
+
+// monitoringAPI serves metrics, alarms, health reports and event streams.
+type monitoringAPI struct {
+	gate        *gate.Gate
+	workbench   Workbench
+	metrics     Metrics
+	alarms      Alarms
+	figures     Figures
+	samples     Samples
+	sampleEvery time.Duration
+	heartbeat   time.Duration
+	draining    context.Context
+	log         *slog.Logger
+	now         func() time.Time
+	hub         *live.Hub
+}
+
+// projectAPI serves access keys, quotas, the audit trail and the admin API.
+type projectAPI struct {
+	gate          *gate.Gate
+	queues        Queues
+	tenants       Tenants
+	cluster       Cluster
+	accessKeys    AccessKeys
+	audit         Audit
+	trail         Trail
+	projectLimits tenancy.Limits
+	storedBytes   func(context.Context, tenancy.ProjectID) (int64, error)
+	log           *slog.Logger
+}
+
+// definitionsAPI exports and applies definitions files.
+type definitionsAPI struct {
+	gate     *gate.Gate
+	template definitions.Project
+	log      *slog.Logger
+	turns    definitions.Turns
+}

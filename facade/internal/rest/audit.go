@@ -1,0 +1,115 @@
+package rest
+
+import (
+	"encoding/base64"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/tenancy/audit"
+)
+
+// auditItem is a record with its sequence number. It has exactly the stored fields, because the hash covers them.
+type auditItem struct {
+	Sequence uint64 `json:"sequence"`
+	audit.Record
+	Hash []byte `json:"hash"`
+}
+
+type auditList struct {
+	Records []auditItem `json:"records"`
+	Next    string      `json:"next,omitempty"`
+}
+
+type auditReport struct {
+	Intact  bool        `json:"intact"`
+	Records int64       `json:"records"`
+	First   uint64      `json:"first"`
+	Last    uint64      `json:"last"`
+	From    *time.Time  `json:"from,omitempty"`
+	To      *time.Time  `json:"to,omitempty"`
+	Head    []byte      `json:"head,omitempty"`
+	Broken  *auditBreak `json:"broken,omitempty"`
+}
+
+type auditBreak struct {
+	Sequence uint64 `json:"sequence"`
+	Reason   string `json:"reason"`
+}
+
+func (a *projectAPI) listAudit(c *gate.Call) error {
+	q, err := parseAuditQuery(c)
+	if err != nil {
+		return err
+	}
+	page, err := a.trail.Page(c.Context(), c.AuditTrail(), q)
+	if err != nil {
+		return apierror.Unavailable(err)
+	}
+	list := auditList{Records: make([]auditItem, len(page.Entries))}
+	for i, e := range page.Entries {
+		list.Records[i] = auditItem{Sequence: e.Sequence, Record: e.Record, Hash: e.Hash}
+	}
+	if page.Next > 0 {
+		list.Next = auditCursor(q.OldestFirst, page.Next)
+	}
+	return c.JSON(http.StatusOK, list)
+}
+
+func (a *projectAPI) verifyAudit(c *gate.Call) error {
+	r, err := a.trail.Verify(c.Context(), c.AuditTrail())
+	if err != nil {
+		return apierror.Unavailable(err)
+	}
+	report := auditReport{Intact: r.Broken == nil, Records: r.Records, First: r.First, Last: r.Last, Head: r.Head}
+	if r.Records > 0 {
+		report.From, report.To = &r.From, &r.To
+	}
+	if r.Broken != nil {
+		report.Broken = &auditBreak{Sequence: r.Broken.Sequence, Reason: r.Broken.Reason}
+	}
+	return c.JSON(http.StatusOK, report)
+}
+
+func parseAuditQuery(c *gate.Call) (audit.Query, error) {
+	p := &c.Query
+	q := audit.Query{
+		Action: p.Single("action"), Actor: p.Single("actor"), From: p.Time("from"), To: p.Time("to"),
+		Limit:       p.Int("limit", defaultPage, 1, audit.MaxPage, dms.BadParameters),
+		OldestFirst: p.Choice("order", "newest", "oldest") == "oldest",
+	}
+	if cursor := p.Single("cursor"); cursor != "" {
+		oldest, after, ok := parseAuditCursor(cursor)
+		if !ok || oldest != q.OldestFirst {
+			p.Reject(dms.Errorf(dms.BadParameters, "invalid cursor: use the next value of the previous page"))
+		}
+		q.After = after
+	}
+	return q, p.Err
+}
+
+// auditCursor encodes the direction of a list and the record after which it continues.
+func auditCursor(oldest bool, after uint64) string {
+	direction := "n"
+	if oldest {
+		direction = "o"
+	}
+	return base64.RawURLEncoding.EncodeToString([]byte(direction + strconv.FormatUint(after, 10)))
+}
+
+func parseAuditCursor(s string) (oldest bool, after uint64, ok bool) {
+	text, err := base64.RawURLEncoding.DecodeString(s)
+	if err != nil || len(text) < 2 {
+		return false, 0, false
+	}
+	after, err = strconv.ParseUint(string(text[1:]), 10, 64)
+	if err != nil || after == 0 || !strings.ContainsRune("no", rune(text[0])) {
+		return false, 0, false
+	}
+	oldest = text[0] == 'o'
+	return oldest, after, s == auditCursor(oldest, after)
+}

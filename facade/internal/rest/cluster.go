@@ -1,0 +1,41 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/monitor/cluster"
+)
+
+func (a *projectAPI) showCluster(c *gate.Call) error {
+	s, err := a.cluster.Cluster(c.Context())
+	if err != nil {
+		return dms.Wrap(dms.Unavailable, err)
+	}
+	return c.JSON(http.StatusOK, s)
+}
+
+func (a *projectAPI) removeMember(c *gate.Call) error {
+	return changeMember(c, a.cluster.RemoveMember)
+}
+
+func (a *projectAPI) retireMember(c *gate.Call) error {
+	return changeMember(c, a.cluster.RetireMember)
+}
+
+func changeMember(c *gate.Call, change func(context.Context, string) error) error {
+	c.Info.Object.Member = c.Item
+	err := change(c.Context(), c.Item)
+	switch {
+	case errors.Is(err, cluster.ErrNoMember):
+		return &dms.Error{Code: dms.NoSuchRoute, Message: "the cluster has no node with this name", Err: err}
+	case errors.Is(err, cluster.ErrNotNow):
+		return dms.Errorf(dms.BadParameters, "%s", err)
+	case err != nil:
+		return dms.Wrap(dms.Unavailable, err)
+	}
+	return c.NoContent()
+}

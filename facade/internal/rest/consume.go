@@ -1,0 +1,108 @@
+package rest
+
+import (
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+)
+
+// Limits of the consume parameters, in seconds.
+const (
+	minWait, maxWait       = 1, 60
+	minAckWait, maxAckWait = 0, int(dms.MaxHold / time.Second)
+)
+
+// consume delivers messages of the group to the client.
+func (a *messageAPI) consume(c *gate.Call, kind dms.Kind) error {
+	rec, err := parseReceive(c, kind)
+	if err != nil {
+		return err
+	}
+	return a.ops.Deliver(c, rec, func(all []dms.Delivery) error {
+		if len(all) == 0 {
+			return gate.WriteJSON(c.Writer, http.StatusOK, []byte(`[]`)) // clients need the empty array
+		}
+		return gate.WriteJSON(c.Writer, http.StatusOK, appendDeliveries(all, kind))
+	})
+}
+
+// parseReceive parses the parameters of a consume request.
+func parseReceive(c *gate.Call, kind dms.Kind) (dms.Receive, error) {
+	q := &c.Query
+	fallback, limit := dms.DefaultMax, dms.MaxBatch
+	if c.Route.Bulk {
+		fallback, limit = dms.MaxBulkReceive, dms.MaxBulkReceive
+	}
+	rec := dms.Receive{
+		Kind:    kind,
+		Max:     q.Int("max_msgs", fallback, 1, limit, dms.BadMaxMessages),
+		Wait:    q.Seconds("time_wait", dms.DefaultWait, minWait, maxWait, dms.BadTimeWait),
+		AckWait: q.Seconds("ack_wait", dms.DefaultAckWait, minAckWait, maxAckWait, dms.BadAckWait),
+	}
+	include := q.Single("include")
+	if rec.Meta = include == "meta"; include != "" && !rec.Meta {
+		q.Reject(dms.Errorf(dms.BadParameters, `include must be "meta"`))
+	}
+	if kind == dms.Dead {
+		return rec, q.Err // dead letters are not filtered
+	}
+	rec.Labels = queryMessageTags(q, "tag")
+	switch q.Single("tag_type") {
+	case "", "or":
+		rec.Match = dms.AnyLabel
+	case "and":
+		rec.Match = dms.AllLabels
+	default:
+		q.Reject(&dms.Error{Code: dms.BadLabelMatch})
+	}
+	return rec, q.Err
+}
+
+// appendDeliveries encodes the response to a consumer. It copies the stored payloads unchanged.
+func appendDeliveries(deliveries []dms.Delivery, kind dms.Kind) []byte {
+	size := len(`[]`)
+	for _, d := range deliveries {
+		size += len(`{"message":,"handler":""},`) + len(d.Payload) + len(d.Handle)
+	}
+	dst := make([]byte, 0, size)
+	dst = append(dst, '[')
+	for i, d := range deliveries {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		payload := d.Payload
+		if kind == dms.Dead { // dead letters are delivered without tags
+			payload = stripMessageTags(payload)
+		}
+		dst = append(dst, `{"message":`...)
+		dst = append(dst, payload...)
+		dst = append(dst, `,"handler":`...)
+		dst = gate.AppendJSONString(dst, string(d.Handle))
+		if d.Meta != nil {
+			dst = append(dst, `,"meta":`...)
+			dst = appendMeta(dst, *d.Meta)
+		}
+		dst = append(dst, '}')
+	}
+	return append(dst, ']')
+}
+
+type metaItem struct {
+	ID         dms.MessageID `json:"id,omitempty"`
+	Sequence   uint64        `json:"sequence"`
+	Sent       timestamp     `json:"sent"`
+	Labels     []string      `json:"labels,omitempty"`
+	Deliveries int           `json:"delivery_count"`
+	First      *timestamp    `json:"first_delivered,omitempty"`
+}
+
+func appendMeta(dst []byte, m dms.Meta) []byte {
+	encoded, err := json.Marshal(metaItem{ID: m.ID, Sequence: m.Sequence, Sent: timestamp(m.Sent), Labels: m.Labels, Deliveries: m.Deliveries, First: timestampOrNil(m.First)})
+	if err != nil { // encoding these types cannot fail
+		return append(dst, "null"...)
+	}
+	return append(dst, encoded...)
+}

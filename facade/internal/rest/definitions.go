@@ -1,0 +1,103 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/definitions"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+const (
+	// applyBudget is how long one request keeps starting changes. The rest of the request's timeout is for planning and a
+	// failover.
+	applyBudget = 5 * time.Second
+	// maxAuditedQueues limits the size of an audit record.
+	maxAuditedQueues = 100
+)
+
+// definitionsOf fails if the API was built without the operations that definitions need.
+func (a *definitionsAPI) definitionsOf(p tenancy.Project) (definitions.Project, error) {
+	project := a.template
+	if project.Broker == nil || project.Alarms == nil {
+		return definitions.Project{}, &dms.Error{Code: dms.NoSuchRoute}
+	}
+	project.Project, project.Turns = p, &a.turns
+	return project, nil
+}
+
+func (a *definitionsAPI) exportDefinitions(c *gate.Call) error {
+	p, err := a.definitionsOf(c.Project)
+	if err != nil {
+		return err
+	}
+	f, err := p.Export(c.Context(), c.ManagesProject())
+	if err != nil {
+		return err
+	}
+	return c.JSON(http.StatusOK, f)
+}
+
+func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
+	o := definitions.Options{DryRun: c.Query.Flag("dry_run", false), Budget: applyBudget}
+	if c.Query.Err != nil {
+		return c.Query.Err
+	}
+	for name, values := range c.Query.Values {
+		if name != "dry_run" || values[0] == "" { // a mistyped dry run must not apply the file
+			return dms.Errorf(dms.BadParameters, "the only valid query is dry_run=true or dry_run=false")
+		}
+	}
+	if err := c.CheckData(gate.MovesMessages, gate.AllQueues, "a definitions file"); err != nil { // it can set targets
+		return err
+	}
+	if o.DryRun {
+		c.Route.Action, c.Info.DryRun = "previewDefinitions", true
+	}
+	o.Reserve = func(bytes int64) (func(), error) { return a.gate.ReserveMemory(c, tenancy.MemoryParsing, bytes) }
+	result, err := a.apply(c.Context(), c.Project, c.Body, o)
+	object := &c.Info.Object
+	for _, id := range result.Queues[:min(len(result.Queues), maxAuditedQueues)] {
+		object.Queues = append(object.Queues, string(id))
+	}
+	if step, ok := errors.AsType[*definitions.StepError](err); ok {
+		row, message := apierror.Lookup(err)
+		if row.Status < http.StatusInternalServerError { // the gate does not record a rejected call
+			err = errors.Join(err, a.gate.WriteAuditRecord(c, c.AuditTrail(), row.Status, row.Text()))
+		}
+		return &dms.Error{Code: row.Code, Err: err, Message: fmt.Sprintf("%s: %s; the file may be partly applied: apply it again to finish", step.Object, message)}
+	}
+	if err != nil {
+		return err
+	}
+	return c.JSON(http.StatusOK, result)
+}
+
+func (a *definitionsAPI) apply(ctx context.Context, project tenancy.Project, file []byte, o definitions.Options) (definitions.Result, error) {
+	p, err := a.definitionsOf(project)
+	if err != nil {
+		return definitions.Result{}, err
+	}
+	return p.Apply(ctx, file, o)
+}
+
+// Preload applies a definitions file without authentication or an audit record. It logs the settings that were not applied.
+func (a *Adapter) Preload(ctx context.Context, project tenancy.Project, file []byte) error {
+	result, err := a.definitions.apply(ctx, project, file, definitions.Options{})
+	for _, c := range result.Changes {
+		if c.Action == definitions.Differs {
+			result.Warnings = append(result.Warnings, fmt.Sprintf("%s %q: %s", c.Kind, c.Name, strings.Join(c.Details, "; ")))
+		}
+	}
+	for _, warning := range result.Warnings {
+		a.definitions.log.WarnContext(ctx, "definition not fully applied", "warning", warning)
+	}
+	return err
+}

@@ -1,0 +1,87 @@
+package rest
+
+import (
+	"net/http"
+	"sync"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/decode"
+	"dms/facade/internal/gate"
+	"dms/facade/strictjson"
+	"dms/mapping/dms"
+)
+
+const (
+	// maxDeletes is how many queues one request may delete.
+	maxDeletes = 100
+	// concurrentDeletes is how many of them are deleted at the same time.
+	concurrentDeletes = 4
+)
+
+type deletedQueues struct {
+	Queues []deletedQueue `json:"queues"`
+}
+
+type deletedQueue struct {
+	ID      string `json:"id"`
+	Deleted bool   `json:"deleted"`
+	Code    string `json:"error_code,omitempty"`
+	Message string `json:"error_msg,omitempty"`
+	name    string
+}
+
+// deleteQueues deletes several queues and reports the result of each.
+func (a *queueAPI) deleteQueues(c *gate.Call) error {
+	var ids []string
+	err := decode.Body(c.Body, decode.Fields{{"queues", func(r *strictjson.Reader, name string) error {
+		return r.Array(name, func(i int) error {
+			if i == maxDeletes {
+				return dms.Errorf(dms.BadManageBody, "queues must have at most %d elements", maxDeletes)
+			}
+			id, err := r.Text("a queue ID")
+			ids = append(ids, id)
+			return err
+		})
+	}}})
+	if err != nil {
+		return decode.ManageError(err)
+	}
+	if len(ids) == 0 {
+		return dms.Errorf(dms.BadManageBody, "queues must have 1 to %d elements", maxDeletes)
+	}
+	response := deletedQueues{Queues: make([]deletedQueue, len(ids))}
+	slots := make(chan struct{}, concurrentDeletes)
+	var wg sync.WaitGroup
+	for i, id := range ids {
+		slots <- struct{}{}
+		wg.Go(func() { // ends with this call
+			defer func() { <-slots }()
+			response.Queues[i] = a.deleteOne(c, id)
+		})
+	}
+	wg.Wait()
+	object := &c.Info.Object
+	for _, q := range response.Queues {
+		if q.Deleted {
+			object.Queues = append(object.Queues, q.ID)
+		}
+		if q.name != "" {
+			object.QueueNames = append(object.QueueNames, q.name)
+		}
+	}
+	return c.JSON(http.StatusOK, response)
+}
+
+func (a *queueAPI) deleteOne(c *gate.Call, text string) deletedQueue {
+	id, err := c.ParseQueueID(text)
+	var name string
+	if err == nil {
+		name = a.ops.Name(c, id)
+		err = a.queues.DeleteQueue(c.Context(), dms.QueueRef{Project: c.Project.ID, Queue: id})
+	}
+	if err != nil {
+		row, message := apierror.Lookup(err)
+		return deletedQueue{ID: apierror.Shorten(text), Code: row.Text(), Message: message}
+	}
+	return deletedQueue{ID: text, Deleted: true, name: name}
+}

@@ -1,0 +1,199 @@
+package rest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"time"
+
+	"dms/facade/live"
+	"dms/mapping/dms"
+	"dms/monitor/sample"
+	"dms/tenancy"
+)
+
+// The names of events.
+const (
+	topicQueues = "queues"
+	topicGroups = "groups"
+	topicAlarms = "alarms"
+	topicJobs   = "jobs"
+	topicStatus = "status"
+)
+
+const (
+	// refreshInterval is how often a project is read. A change is sent within this time.
+	refreshInterval = time.Second
+	refreshLinger   = 15 * time.Second
+	refreshTimeout  = 5 * time.Second
+	// storedPerSecond sets how often alarms and jobs are read. They are stored as separate records, so they cost more to read than
+	// statistics. The interval is one second for each storedPerSecond records, and at least two seconds.
+	storedPerSecond = 10
+)
+
+// queueEvent holds a queue's statistics.
+type queueEvent struct {
+	ID        dms.QueueID `json:"id"`
+	Name      string      `json:"name"`
+	Mode      dms.Mode    `json:"queue_mode"`
+	Messages  int64       `json:"messages"`
+	Bytes     int64       `json:"bytes"`
+	Produced  uint64      `json:"produced_messages"`
+	Scheduled int64       `json:"scheduled_messages"`
+}
+
+// groupEvent holds a group's statistics, named like the metrics.
+type groupEvent struct {
+	ID        dms.GroupID `json:"id"`
+	Queue     dms.QueueID `json:"queue_id"`
+	Name      string      `json:"name"`
+	Available int64       `json:"available_messages"`
+	InFlight  int64       `json:"in_flight_messages"`
+	Dead      int64       `json:"dead_letters"`
+	Waiting   int64       `json:"waiting_consumers"`
+	Oldest    *timestamp  `json:"oldest_message_at"`
+
+	Ready       int64      `json:"ready_messages"`
+	Delayed     int64      `json:"delayed_messages"`
+	BlockedKeys int64      `json:"blocked_keys"`
+	Consumed    *int64     `json:"consumed_total"`
+	DeadQueue   bool       `json:"dead_letter_queue"`
+	State       string     `json:"state"`
+	Reason      string     `json:"reason"`
+	Since       *timestamp `json:"since"`
+	groupFlow
+}
+
+// statusEvent reports whether a topic's data is current.
+type statusEvent struct {
+	ID    string `json:"id"`    // of the topic
+	State string `json:"state"` // current or stale
+}
+
+// updateEvent is the data of an event.
+type updateEvent struct {
+	Full    bool              `json:"full"` // Changed is the complete list
+	Changed []json.RawMessage `json:"changed"`
+	Removed []string          `json:"removed"` // ids
+}
+
+func encodeUpdate(u live.Update, redacted bool) []byte {
+	e := updateEvent{Full: u.Full, Changed: make([]json.RawMessage, len(u.Changed)), Removed: make([]string, len(u.Removed))}
+	for i, item := range u.Changed {
+		e.Changed[i] = item.Data
+		if redacted && item.Less != nil {
+			e.Changed[i] = item.Less
+		}
+	}
+	for i, item := range u.Removed {
+		e.Removed[i] = item.ID
+	}
+	return mustJSON(e)
+}
+
+// mustJSON encodes one of this package's types, which cannot fail.
+func mustJSON(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return []byte("{}")
+	}
+	return b
+}
+
+// projectReader returns a function that reads the state of a project, once for all its event streams.
+func (a *monitoringAPI) projectReader(subject string) func(context.Context) live.Seen {
+	turn := 0 // calls until alarms and jobs are read again
+	var latest latestSample
+	return func(ctx context.Context) live.Seen {
+		l := a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0, &latest)
+		if turn--; turn < 0 {
+			stored := len(l.seen.Topics[topicAlarms]) + len(l.seen.Topics[topicJobs])
+			turn = max(2, stored/storedPerSecond) - 1
+		}
+		return l.seen
+	}
+}
+
+// readProject reads the statistics of queues and groups and, if stored is true, alarms and jobs.
+func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.ProjectID, stored bool, latest *latestSample) *projectState {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	l := &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}, incomplete: make(map[dms.QueueID]bool)}
+	l.seen.Unsure = func(topic string, i live.Item) bool {
+		return topic == topicStatus || l.incomplete[dms.QueueID(i.Owner)]
+	}
+	queues, figuresErr := a.figures.Figures(ctx, project)
+	if l.noteTopics(figuresErr, topicQueues, topicGroups) {
+		l.queues(queues, a.recentRows(ctx, project, latest))
+		l.seen.Partial = map[string]bool{topicQueues: l.unknown, topicGroups: len(l.incomplete) > 0}
+	}
+	errs := []error{figuresErr}
+	if stored {
+		if a.alarms != nil {
+			rules, states, err := a.alarms.Alarms(ctx, project)
+			errs = append(errs, err)
+			if l.noteTopics(err, topicAlarms) {
+				for i, rule := range rules {
+					l.add(topicAlarms, string(rule.ID), "", a.newAlarmItem(rule, states[i]))
+					added := l.seen.Topics[topicAlarms]
+					added[len(added)-1].Less = mustJSON(a.newAlarmItem(redactWebhooks(rule), states[i]))
+				}
+			}
+		}
+		jobs, err := a.workbench.Jobs(ctx, dms.QueueRef{Project: project})
+		errs = append(errs, err)
+		if l.noteTopics(err, topicJobs) {
+			for _, j := range jobs {
+				l.add(topicJobs, string(j.ID), "", newJobItem(j))
+			}
+		}
+	}
+	if err := errors.Join(errs...); err != nil && ctx.Err() == nil {
+		a.log.LogAttrs(ctx, slog.LevelDebug, "failed to read project state; live events are incomplete", slog.String("project", string(project)), slog.Any("err", err))
+	}
+	return l
+}
+
+// projectState is the result of readProject.
+type projectState struct {
+	seen       live.Seen
+	incomplete map[dms.QueueID]bool // queues whose groups are not all known
+	unknown    bool                 // some queues have no data
+}
+
+// noteTopics records in the status topic whether the topics could be read.
+func (l *projectState) noteTopics(err error, topics ...string) bool {
+	state := "current"
+	if err != nil {
+		state = "stale"
+	}
+	for _, t := range topics {
+		l.add(topicStatus, t, "", statusEvent{t, state})
+		if err == nil {
+			l.seen.Topics[t] = nil // the topic may be empty
+		}
+	}
+	return err == nil
+}
+
+func (l *projectState) add(topic, id, owner string, v any) {
+	l.seen.Topics[topic] = append(l.seen.Topics[topic], live.Item{ID: id, Owner: owner, Data: mustJSON(v)})
+}
+
+func (l *projectState) queues(queues []dms.QueueFigures, rows map[dms.GroupID]sample.Row) {
+	for _, q := range queues {
+		id := q.Ref.Queue
+		if q.Unknown || !q.Complete {
+			l.incomplete[id] = true
+		}
+		if q.Unknown {
+			l.unknown = true
+			continue
+		}
+		l.add(topicQueues, string(id), string(id), newQueueEvent(q))
+		for _, g := range q.Groups {
+			l.add(topicGroups, string(g.ID), string(id), newGroupEvent(q, g, rows[g.ID]))
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package rest
+
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"time"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/facade/live"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+const (
+	// defaultHeartbeat keeps proxies from closing an idle stream.
+	defaultHeartbeat = 15 * time.Second
+	// recheckInterval is how often an idle stream checks its credential. Every stream also checks it before it sends events.
+	recheckInterval = 5 * time.Second
+	// maxStreamTime is the maximum duration of a stream. Clients then reconnect, which spreads them over the nodes. Streams of
+	// signed requests end earlier.
+	maxStreamTime       = time.Hour
+	maxSignedStreamTime = 15 * time.Minute
+	// streamWriteTimeout is how long a client may take to receive one write.
+	streamWriteTimeout = 10 * time.Second
+	// reconnectMillis is how long a client waits before it reconnects.
+	reconnectMillis = "2000"
+)
+
+// streamEvents sends the changes of a project as they happen, as server-sent events (HTML,
+// section 9.2).
+func (a *monitoringAPI) streamEvents(c *gate.Call) error {
+	lifetime, err := streamLifetime(c)
+	if err != nil {
+		return err
+	}
+	h := c.Writer.Header()
+	h.Set("Content-Type", "text/event-stream")
+	h.Set("X-Accel-Buffering", "no") // disables buffering in proxies
+	if c.Request.Method == http.MethodHead {
+		return nil
+	}
+	cursor := c.Request.Header.Get("Last-Event-ID")
+	if len(cursor) > 64 {
+		cursor = ""
+	}
+	request := c.Request
+	subscriber := a.hub.Join(string(c.Project.ID), cursor)
+	defer subscriber.Leave()
+	s := &stream{to: c.Writer, control: http.NewResponseController(c.Writer)}
+	s.text("retry: " + reconnectMillis + "\n\n")
+	if !s.flush() {
+		return nil
+	}
+	end := time.NewTimer(lifetime)
+	defer end.Stop()
+	beat := time.NewTicker(a.heartbeat)
+	defer beat.Stop()
+	recheck := time.NewTicker(min(recheckInterval, a.heartbeat))
+	defer recheck.Stop()
+	for {
+		cursor, updates, more := subscriber.News()
+		if why, bye := a.recheckStream(c, request); bye {
+			s.bye(why)
+			return nil
+		}
+		if s.updates(cursor, visibleUpdates(c, updates), !c.ManagesProject()); !s.flush() {
+			return nil
+		}
+		select {
+		case <-more:
+		case <-beat.C:
+			s.text(": heartbeat\n\n")
+		case <-recheck.C:
+		case <-end.C:
+			s.bye(closeEvent{"time", "the stream reached its maximum duration; reconnect"})
+			return nil
+		case <-a.draining.Done():
+			s.bye(closeEvent{"draining", "the node is shutting down; reconnect"})
+			return nil
+		case <-c.Context().Done():
+			return nil
+		}
+	}
+}
+
+// streamLifetime returns the maximum duration of the stream.
+func streamLifetime(c *gate.Call) (time.Duration, error) {
+	maximum := maxStreamTime
+	if c.Signed {
+		maximum = maxSignedStreamTime
+	}
+	wanted := c.Query.Seconds("seconds", maximum, 1, int(maxStreamTime/time.Second), dms.BadParameters)
+	return min(wanted, maximum), c.Query.Err
+}
+
+// visibleUpdates removes the items that a queue-scoped caller may not see.
+func visibleUpdates(c *gate.Call, updates []live.Update) []live.Update {
+	if !c.QueueScoped {
+		return updates
+	}
+	caller := c.Caller()
+	keep := func(items []live.Item) (kept []live.Item) {
+		for _, i := range items {
+			if caller.CanOn(tenancy.Observe, c.Project.ID, i.Owner) {
+				kept = append(kept, i)
+			}
+		}
+		return kept
+	}
+	var out []live.Update
+	for _, u := range updates {
+		if u.Topic != topicQueues && u.Topic != topicGroups && u.Topic != topicStatus {
+			continue // this topic covers the whole project
+		}
+		if u.Topic != topicStatus {
+			u.Changed, u.Removed = keep(u.Changed), keep(u.Removed)
+		}
+		if u.Full || len(u.Changed)+len(u.Removed) > 0 {
+			out = append(out, u)
+		}
+	}
+	return out
+}
+
+// recheckStream checks whether the caller may still read the stream, and returns the final event if not. If the check itself
+// fails, the stream continues.
+func (a *monitoringAPI) recheckStream(c *gate.Call, request *http.Request) (why closeEvent, bye bool) {
+	caller, err := a.gate.CurrentCaller(c)
+	// If the caller's scope has changed, the stream must restart.
+	if may := caller.Can(tenancy.Observe, c.Project.ID); err == nil && (may == c.QueueScoped || !may && !caller.Limited(c.Project.ID)) {
+		err = &dms.Error{Code: dms.AccessDenied}
+	}
+	if err == nil {
+		c.Request = request.WithContext(tenancy.NewContext(request.Context(), caller))
+		return why, false
+	}
+	row, message := apierror.Lookup(err)
+	switch row.Status {
+	case http.StatusUnauthorized:
+		return closeEvent{"signed_out", message}, true
+	case http.StatusForbidden:
+		return closeEvent{"refused", message}, true
+	}
+	return why, false
+}
+
+// closeEvent is the last event of a stream that the service ends.
+type closeEvent struct {
+	Reason string `json:"reason"` // time, draining, signed_out or refused
+	Detail string `json:"detail"`
+}
+
+// stream writes server-sent events. A failed connection ends the stream, and is not an error of the service.
+type stream struct {
+	to      http.ResponseWriter
+	control *http.ResponseController
+	buf     bytes.Buffer
+}
+
+func (s *stream) text(t string) { s.buf.WriteString(t) }
+
+// updates writes one event for each changed topic. Only the last event has the cursor as its ID, so a client that received only
+// some of them reconnects with its earlier cursor and gets all of them again.
+func (s *stream) updates(cursor string, updates []live.Update, redacted bool) {
+	for i, u := range updates {
+		id := ""
+		if i == len(updates)-1 {
+			id = cursor
+		}
+		s.event(u.Topic, id, encodeUpdate(u, redacted))
+	}
+}
+
+func (s *stream) bye(g closeEvent) {
+	s.event("bye", "", mustJSON(g))
+	s.flush()
+}
+
+// event writes one event, whose data is JSON and so has no line breaks.
+func (s *stream) event(name, id string, data []byte) {
+	s.text("event: " + name + "\n")
+	if id != "" {
+		s.text("id: " + id + "\n")
+	}
+	s.text("data: ")
+	s.buf.Write(data)
+	s.text("\n\n")
+}
+
+// flush sends the written events. It reports false if the client does not receive them.
+func (s *stream) flush() bool {
+	if s.buf.Len() == 0 {
+		return true
+	}
+	if err := s.control.SetWriteDeadline(time.Now().Add(streamWriteTimeout)); err != nil && !errors.Is(err, http.ErrNotSupported) {
+		return false
+	}
+	_, err := s.to.Write(s.buf.Bytes())
+	s.buf.Reset()
+	return err == nil && s.control.Flush() == nil
+}

@@ -1,0 +1,62 @@
+package rest
+
+import (
+	"net/http"
+	"time"
+
+	"dms/facade/internal/decode"
+	"dms/facade/internal/gate"
+	"dms/facade/strictjson"
+	"dms/mapping/dms"
+)
+
+type extended struct {
+	Message []extendedItem `json:"message"`
+}
+
+type extendedItem struct {
+	Handler dms.Handle `json:"handler"`
+}
+
+// extend extends the visibility timeout of deliveries.
+func (a *messageAPI) extend(c *gate.Call, kind dms.Kind) error {
+	wanted, err := parseExtend(c.Body)
+	if err != nil {
+		return decode.BodyError(err, dms.BadMessageJSON, dms.BadFields)
+	}
+	handles, err := a.workbench.Extend(c.Context(), c.Group, kind, wanted)
+	if err != nil {
+		return err
+	}
+	response := extended{Message: make([]extendedItem, len(handles))}
+	for i, h := range handles {
+		response.Message[i].Handler = h
+	}
+	return c.JSON(http.StatusOK, response)
+}
+
+func parseExtend(body []byte) (wanted []dms.Extend, err error) {
+	err = decode.Body(body, decode.Fields{{"message", func(r *strictjson.Reader, name string) error {
+		return r.Array(name, func(i int) error {
+			if i == maxAcks {
+				return dms.Errorf(dms.BadRequest, "message must have at most %d elements", maxAcks)
+			}
+			var e dms.Extend
+			var seconds int
+			err := decode.Fields{
+				{"handler", decode.Into(&e.Handle, decode.Text)},
+				{"ack_wait", decode.Into(&seconds, decode.Int(dms.BadAckWait))},
+			}.Read(r, "an element of message")
+			if err == nil && e.Handle == "" {
+				err = dms.Errorf(dms.BadFields, "an element of message has no handler")
+			}
+			e.AckWait = time.Duration(seconds) * time.Second
+			wanted = append(wanted, e)
+			return err
+		})
+	}}})
+	if err == nil && len(wanted) == 0 {
+		err = dms.Errorf(dms.BadFields, "message must have 1 to %d elements", maxAcks)
+	}
+	return wanted, err
+}

@@ -1,0 +1,112 @@
+package rest
+
+import (
+	"errors"
+	"net/http"
+
+	"dms/facade/internal/decode"
+	"dms/facade/internal/gate"
+	"dms/facade/internal/sns"
+	"dms/facade/sqs"
+	"dms/facade/strictjson"
+	"dms/mapping/dms"
+)
+
+type filterTestResult struct {
+	Result    string `json:"result"`
+	Delivered bool   `json:"delivered"`
+	Reason    string `json:"reason,omitempty"`
+}
+
+func (a *messageAPI) testFilter(c *gate.Call) error {
+	test, err := parseFilterTest(c.Body)
+	if err != nil {
+		return decode.ManageError(err)
+	}
+	if test.Sequence != 0 {
+		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "a filter test on a stored message"); err != nil {
+			return err
+		}
+		c.Info.Inspects = true
+	}
+	v, err := a.filterTests.TestFilter(c.Context(), c.Queue, test)
+	if err != nil {
+		return err
+	}
+	out := filterTestResult{Result: "no_match", Delivered: v.Delivers(), Reason: v.Reason}
+	if v.Matches {
+		out.Result = "match"
+	} else if v.Failed {
+		out.Result = "error"
+	}
+	return c.JSON(http.StatusOK, out)
+}
+
+func parseFilterTest(body []byte) (test dms.FilterTest, err error) {
+	var policy, scope string
+	message := func(r *strictjson.Reader, _ string) (err error) {
+		test.Message, _, err = parseMessage(r)
+		return err
+	}
+	err = decode.Body(body, decode.Fields{
+		{"filter", decode.Into(&test.Routing.Filter, decode.Text[string])}, {"group_id", decode.Into(&test.Group, optionalGroup)},
+		{"filter_policy", decode.Into(&policy, objectOrText)}, {"filter_policy_scope", decode.Into(&scope, decode.Text[string])},
+		{"message", message}, {"sequence", decode.Into(&test.Sequence, parseSequenceNumber)},
+	})
+	switch {
+	case err != nil:
+		return test, err
+	case !exactlyOne(test.Routing.Filter != "", policy != "", test.Group != ""):
+		return test, dms.Errorf(dms.BadManageBody, "set exactly one of filter, filter_policy and group_id")
+	case !exactlyOne(test.Message.Payload != nil, test.Sequence != 0):
+		return test, dms.Errorf(dms.BadManageBody, "set exactly one of message and sequence")
+	case policy == "" && scope != "":
+		return test, dms.Errorf(dms.BadManageBody, "filter_policy_scope requires filter_policy")
+	case policy == "":
+		return test, nil
+	}
+	attributes, err := sns.Subscription{}.With(map[string]string{sns.FilterPolicy: policy, sns.FilterPolicyScope: scope})
+	if invalid, ok := errors.AsType[*sqs.Error](err); ok {
+		return test, dms.Errorf(dms.BadManageBody, "%s", invalid.Message)
+	}
+	test.Routing.Target = &dms.GroupTarget{SNS: attributes}
+	return test, err
+}
+
+// objectOrText reads a JSON object, or a string that contains one, as its text.
+func objectOrText(r *strictjson.Reader, name string) (string, error) {
+	if r.Kind() != strictjson.Object {
+		return r.Text(name)
+	}
+	raw, _, err := r.Raw(maxValueDepth)
+	return string(raw), err
+}
+
+func exactlyOne(conditions ...bool) bool {
+	n := 0
+	for _, holds := range conditions {
+		if holds {
+			n++
+		}
+	}
+	return n == 1
+}
+
+// searchFailuresItem reports the messages on which the filter of a search or redrive failed.
+type searchFailuresItem struct {
+	Count int64  `json:"count"`
+	First string `json:"first"`
+}
+
+type filterFailureItem struct {
+	Reason    string    `json:"reason"`
+	OverLimit bool      `json:"over_limit"`
+	At        timestamp `json:"at"`
+}
+
+func newFilterFailureItem(f *dms.FilterFailure) *filterFailureItem {
+	if f == nil {
+		return nil
+	}
+	return &filterFailureItem{f.Reason, f.OverLimit, timestamp(f.At)}
+}

@@ -1,0 +1,100 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/monitor/sample"
+	"dms/tenancy"
+)
+
+const (
+	// sampleGrace covers a change of the monitoring leader. A sample is recent for three intervals plus this time.
+	sampleGrace = 15 * time.Second
+	// sampleTimeout keeps an unavailable history from delaying the live counts.
+	sampleTimeout = 2 * time.Second
+)
+
+// latestSample caches a project's sample until the next one is due.
+type latestSample struct {
+	at   time.Time
+	rows map[dms.GroupID]sample.Row
+}
+
+// recentRows returns the rows of the project's groups, or nil if no recent sample can be read.
+func (a *monitoringAPI) recentRows(ctx context.Context, project tenancy.ProjectID, latest *latestSample) map[dms.GroupID]sample.Row {
+	if a.samples != nil && a.now().Sub(latest.at) >= a.sampleEvery {
+		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
+		defer cancel()
+		if f, ok, err := a.samples.Last(ctx, project); ok && err == nil {
+			*latest = latestSample{f.At, make(map[dms.GroupID]sample.Row, len(f.Rows))}
+			for _, r := range f.Rows {
+				latest.rows[r.Group] = r
+			}
+		}
+	}
+	if a.now().Sub(latest.at) > 3*a.sampleEvery+sampleGrace {
+		return nil
+	}
+	return latest.rows
+}
+
+func newQueueEvent(q dms.QueueFigures) queueEvent {
+	return queueEvent{q.Ref.Queue, q.Name, q.Mode, q.Messages, q.Bytes, q.Last, q.Scheduled}
+}
+
+func newGroupEvent(q dms.QueueFigures, g dms.GroupFigures, latest sample.Row) groupEvent {
+	status := sample.StatusOf(latest, g)
+	e := groupEvent{
+		ID: g.ID, Queue: q.Ref.Queue, Name: g.Name, Available: g.Available, InFlight: g.Outstanding, Dead: g.DeadWaiting,
+		Waiting: g.Waiting, Oldest: timestampOrNil(g.Oldest), Ready: g.Ready(), Delayed: g.Delayed + q.Scheduled,
+		BlockedKeys: g.BlockedKeys, DeadQueue: g.DeadQueue, State: status.State, Reason: status.Reason, Since: timestampOrNil(status.Since),
+		groupFlow: newGroupFlow(g, latest),
+	}
+	if n, ok := latest.Value(sample.ConsumedMessages); ok {
+		e.Consumed = &n
+	}
+	return e
+}
+
+type healthReport struct {
+	Complete  bool         `json:"complete"`
+	Threshold float64      `json:"threshold_seconds"`
+	Queues    []queueEvent `json:"queues"`
+	Groups    []groupEvent `json:"groups"`
+}
+
+// showHealth lists the counts and states of the consumer groups that the caller may observe.
+func (a *monitoringAPI) showHealth(c *gate.Call) (err error) {
+	var only dms.QueueID
+	if id := c.Query.Single("queue_id"); id != "" {
+		only, err = c.ParseQueueID(id)
+		c.Query.Reject(err)
+	}
+	if c.Query.Err != nil {
+		return c.Query.Err
+	}
+	queues, err := a.figures.Figures(c.Context(), c.Project.ID)
+	if err != nil {
+		return apierror.Unavailable(err)
+	}
+	rows := a.recentRows(c.Context(), c.Project.ID, &latestSample{})
+	report := healthReport{Complete: true, Threshold: sample.Threshold(a.sampleEvery).Seconds(), Queues: []queueEvent{}, Groups: []groupEvent{}}
+	for _, q := range queues {
+		if only != "" && q.Ref.Queue != only || !c.MayObserve(q.Ref.Queue) {
+			continue
+		}
+		report.Complete = report.Complete && q.Complete
+		if !q.Unknown {
+			report.Queues = append(report.Queues, newQueueEvent(q))
+		}
+		for _, g := range q.Groups {
+			report.Groups = append(report.Groups, newGroupEvent(q, g, rows[g.ID]))
+		}
+	}
+	return c.JSON(http.StatusOK, report)
+}

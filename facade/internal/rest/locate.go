@@ -1,0 +1,105 @@
+package rest
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+type locationItem struct {
+	Status   dms.Presence   `json:"status"`
+	Sequence uint64         `json:"sequence,omitempty"`
+	Due      *timestamp     `json:"due,omitempty"`
+	Groups   []groupHistory `json:"groups"`
+	Scanned  int            `json:"scanned"`
+	Next     string         `json:"next,omitempty"`
+}
+
+type groupHistory struct {
+	Group          dms.GroupID     `json:"group_id"`
+	Name           string          `json:"name"`
+	State          dms.State       `json:"state,omitempty"`
+	Outcome        dms.Outcome     `json:"outcome,omitempty"`
+	Until          *timestamp      `json:"leased_until,omitempty"`
+	Failures       int             `json:"failures"`
+	LastError      string          `json:"last_error,omitempty"`
+	Dead           *deadItem       `json:"dead,omitempty"`
+	DeadSequence   uint64          `json:"dead_letter_sequence,omitempty"`
+	Redriven       *redrivenItem   `json:"redriven,omitempty"`
+	Copy           *messageRefItem `json:"copy,omitempty"`
+	DeadLetterCopy *messageRefItem `json:"dead_letter_copy,omitempty"`
+}
+
+type redrivenItem struct {
+	State   dms.State   `json:"state,omitempty"`
+	Outcome dms.Outcome `json:"outcome"`
+}
+
+type messageRefItem struct {
+	Queue     dms.QueueID   `json:"queue_id"`
+	Name      string        `json:"queue_name"`
+	ID        dms.MessageID `json:"message_id"`
+	Confirmed bool          `json:"confirmed"`
+}
+
+// groupHistories leaves out the references to queues that the caller may not see.
+func groupHistories(c *gate.Call, all []dms.GroupHistory) []groupHistory {
+	visible := func(r *dms.MessageRef) *messageRefItem {
+		if r == nil || r.ID == "" || !c.MayObserve(r.Queue) {
+			return nil
+		}
+		return (*messageRefItem)(r)
+	}
+	items := make([]groupHistory, len(all))
+	for i, g := range all {
+		items[i] = groupHistory{
+			Group: g.Group, Name: g.Name, State: g.State, Outcome: g.Outcome, Until: timestampOrNil(g.Until), Failures: g.Failed,
+			LastError: g.LastError, Dead: newDeadItem(g.Dead), DeadSequence: g.DeadSequence, Redriven: (*redrivenItem)(g.Redriven),
+			Copy: visible(g.Copy), DeadLetterCopy: visible(g.DeadLetterCopy),
+		}
+	}
+	return items
+}
+
+// locateMessage finds a message by its ID. Only a caller who may inspect the queue gets its contents, because a consumer could not
+// otherwise read a settled message.
+func (a *messageAPI) locateMessage(c *gate.Call) error {
+	const operation = "finding a message"
+	if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, operation); err != nil {
+		return err
+	}
+	c.Info.Inspects = true
+	id, err := dms.ParseMessageID(c.Item)
+	c.Query.Reject(err)
+	req := dms.Locate{ID: id, Cursor: c.Query.Single("cursor")}
+	if c.Query.Err != nil {
+		return c.Query.Err
+	}
+	req.MayRead = func(q dms.QueueID) bool { return c.CheckData(gate.ReadsContents, q, operation) == nil }
+	release, err := a.gate.ReserveMemory(c, tenancy.MemoryResponses, gate.ScanMemory)
+	if err != nil {
+		return err
+	}
+	defer release()
+	found, err := a.locator.Locate(c.Context(), c.Queue, req)
+	if err != nil {
+		return err
+	}
+	item := locationItem{Status: found.Presence, Sequence: found.Sequence, Groups: groupHistories(c, found.Groups), Scanned: found.Scanned, Next: found.Next}
+	if found.Message != nil {
+		item.Due = timestampOrNil(found.Message.Due)
+	}
+	body, err := json.Marshal(item)
+	if err == nil && found.Message != nil && c.May(tenancy.Inspect, c.Queue.Queue) {
+		body, err = appendPeeked(append(body[:len(body)-1], `,"message":`...), *found.Message)
+		body = append(body, '}')
+	}
+	if err != nil {
+		return dms.Wrap(dms.Internal, err)
+	}
+	_ = gate.WriteJSON(c.Writer, http.StatusOK, body)
+	return nil
+}

@@ -1,0 +1,127 @@
+package rest
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/monitor/history"
+	"dms/monitor/sample"
+)
+
+// Limits of a metrics query.
+const (
+	maxMetrics = 10
+	maxQueues  = 100
+	minStep    = time.Second
+	maxStep    = 24 * time.Hour
+	// defaultPoints is the approximate number of points if the query has no step.
+	defaultPoints = 120
+)
+
+type metricList struct {
+	Metrics []sample.Metric `json:"metrics"`
+}
+
+type metricData struct {
+	From   int64          `json:"from"` // epoch milliseconds
+	To     int64          `json:"to"`
+	Step   int64          `json:"step"` // seconds
+	Series []metricSeries `json:"series"`
+}
+
+type metricSeries struct {
+	Metric  string        `json:"metric"`
+	Unit    string        `json:"unit"`
+	QueueID dms.QueueID   `json:"queue_id"`
+	GroupID dms.GroupID   `json:"group_id,omitempty"`
+	Points  []metricPoint `json:"points"`
+}
+
+type metricPoint struct {
+	Time  int64    `json:"timestamp"` // epoch milliseconds, the beginning of the step
+	Value *float64 `json:"value"`     // null if there is no data
+}
+
+// showMetrics lists the available metrics, or returns the data of those that the query names.
+func (a *monitoringAPI) showMetrics(c *gate.Call) error {
+	if !c.Query.Has("metric") {
+		return c.JSON(http.StatusOK, metricList{sample.All()})
+	}
+	now := a.now()
+	q, err := parseMetricQuery(c, now)
+	if err != nil {
+		return err
+	}
+	found, err := a.metrics.Query(c.Context(), c.Project.ID, q, now)
+	if err != nil {
+		return apierror.Unavailable(err)
+	}
+	data := metricData{From: q.From.UnixMilli(), To: q.To.UnixMilli(), Step: int64(q.Step / time.Second), Series: make([]metricSeries, len(found))}
+	for i, s := range found {
+		one := metricSeries{Metric: s.Metric.ID, Unit: s.Metric.Unit, QueueID: s.Key.Queue, GroupID: s.Key.Group}
+		for p, v := range s.Points {
+			one.Points = append(one.Points, metricPoint{q.From.Add(time.Duration(p) * q.Step).UnixMilli(), v})
+		}
+		data.Series[i] = one
+	}
+	return c.JSON(http.StatusOK, data)
+}
+
+// parseMetricQuery parses the parameters of a metrics query.
+func parseMetricQuery(c *gate.Call, now time.Time) (q history.Query, err error) {
+	p := &c.Query
+	for _, value := range p.Values["metric"] {
+		for id := range strings.SplitSeq(value, ",") {
+			m, _, ok := sample.Find(id)
+			if !ok {
+				return q, dms.Errorf(dms.BadParameters, "unknown metric; omit the metric parameter to list the available metrics")
+			}
+			q.Metrics = append(q.Metrics, m)
+		}
+	}
+	if len(q.Metrics) > maxMetrics {
+		return q, dms.Errorf(dms.BadParameters, "metric must name at most %d metrics", maxMetrics)
+	}
+	if v := p.Single("queue"); v != "" {
+		q.Key.Queue, err = c.ParseQueueID(v)
+		p.Reject(err)
+	}
+	if v := p.Single("queues"); v != "" {
+		q.Queues = make(map[dms.QueueID]bool)
+		for text := range strings.SplitSeq(v, ",") {
+			id, err := c.ParseQueueID(text)
+			p.Reject(err)
+			q.Queues[id] = true
+		}
+		if len(q.Queues) > maxQueues {
+			p.Reject(dms.Errorf(dms.BadParameters, "queues must name at most %d queues", maxQueues))
+		}
+	}
+	if v := p.Single("group"); v != "" {
+		q.Key.Group, err = dms.ParseGroupID(v)
+		p.Reject(err)
+	}
+	q.To = p.UnixMillis("to", now)
+	q.From = p.UnixMillis("from", q.To.Add(-time.Hour))
+	span := q.To.Sub(q.From)
+	if span <= 0 || span > history.CoarseFor {
+		p.Reject(dms.Errorf(dms.BadParameters, "from must be before to, by at most 72 hours"))
+	}
+	q.Step = max((span / defaultPoints).Truncate(10*time.Second), 10*time.Second)
+	if v := p.Single("step"); v != "" {
+		n, err := strconv.Atoi(v)
+		if err != nil || n < int(minStep/time.Second) || n > int(maxStep/time.Second) {
+			p.Reject(dms.Errorf(dms.BadParameters, "step must be 1 to 86400 seconds"))
+		}
+		q.Step = time.Duration(n) * time.Second
+	}
+	if p.Err == nil && q.Points() > history.MostPoints {
+		p.Reject(dms.Errorf(dms.BadParameters, "step is too small: there would be more than %d points", history.MostPoints))
+	}
+	return q, p.Err
+}

@@ -1,0 +1,77 @@
+package rest
+
+import (
+	"math"
+
+	"dms/mapping/dms"
+	"dms/monitor/sample"
+)
+
+// accountItem divides a group's messages into its backlog and their outcomes.
+type accountItem struct {
+	Messages     int64  `json:"messages"`
+	Backlog      int64  `json:"backlog"`
+	Acknowledged *int64 `json:"acknowledged"`
+	DeadLettered *int64 `json:"dead_lettered"`
+	Filtered     *int64 `json:"filtered"`
+	Discarded    *int64 `json:"discarded"`
+	Skipped      *int64 `json:"skipped"`
+	Expired      *int64 `json:"expired"`
+	Unknown      int64  `json:"unknown"`
+	Complete     bool   `json:"complete"`
+}
+
+type outcomesItem struct {
+	accountItem
+	Redriven     accountItem `json:"redriven"`
+	FilterErrors int64       `json:"filter_errors"`
+}
+
+func newOutcomesItem(o *dms.GroupOutcomes) *outcomesItem {
+	if o == nil {
+		return nil
+	}
+	return &outcomesItem{newAccountItem(o.Account), newAccountItem(o.Redriven), o.FilterErrors}
+}
+
+func newAccountItem(a dms.Account) accountItem {
+	known := func(n int64) *int64 {
+		if n == 0 && a.Incomplete {
+			return nil
+		}
+		return &n
+	}
+	return accountItem{
+		Messages: a.Backlog + a.Sum(), Backlog: a.Backlog, Acknowledged: known(a.Acknowledged), DeadLettered: known(a.DeadLettered),
+		Filtered: known(a.Filtered), Discarded: known(a.Discarded), Skipped: known(a.Skipped), Expired: known(a.Expired),
+		Unknown: a.Unknown, Complete: !a.Incomplete,
+	}
+}
+
+// groupFlow shows whether a group loses messages, and why its backlog grows or shrinks.
+type groupFlow struct {
+	Health    string   `json:"health"`
+	Discarded *int64   `json:"recently_discarded"`
+	Expired   *int64   `json:"recently_expired"`
+	In        *float64 `json:"in_per_second"`
+	Out       *float64 `json:"out_per_second"`
+}
+
+func newGroupFlow(g dms.GroupFigures, latest sample.Row) groupFlow {
+	value := func(column int) *int64 {
+		if n, ok := latest.Value(column); ok {
+			return &n
+		}
+		return nil
+	}
+	perSecond := func(column int) *float64 {
+		if n := value(column); n != nil {
+			return new(math.Round(float64(*n)/60*100) / 100)
+		}
+		return nil
+	}
+	return groupFlow{
+		Health: sample.HealthOf(latest, g), Discarded: value(sample.RecentlyDiscarded), Expired: value(sample.RecentlyExpired),
+		In: perSecond(sample.InPerMinute), Out: perSecond(sample.OutPerMinute),
+	}
+}

@@ -1,0 +1,85 @@
+package rest
+
+import (
+	"time"
+
+	"dms/facade/internal/gate"
+	"dms/facade/internal/sns"
+	"dms/facade/internal/sqsqueue"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+type createdQueue struct {
+	ID   dms.QueueID `json:"id"`
+	Name string      `json:"name"`
+}
+
+type queueList struct {
+	Total  count       `json:"total"`
+	Queues []queueItem `json:"queues"`
+}
+
+type queueItem struct {
+	ID          dms.QueueID `json:"id"`
+	Name        string      `json:"name"`
+	Description *string     `json:"description"`
+	Mode        dms.Mode    `json:"queue_mode"`
+	Reservation int64       `json:"reservation"`
+	Created     millis      `json:"created"`
+	EffDate     millis      `json:"eff_date"`
+	MaxSize     int         `json:"max_msg_size_byte"`
+	Produced    count       `json:"produced_messages"`
+	Groups      count       `json:"group_count"`
+	Redrive     string      `json:"redrive_policy,omitempty"`
+	MaxConsume  int         `json:"max_consume_count,omitempty"`
+	Keep        dms.Keep    `json:"keep,omitempty"` // absent for the default
+
+	SQS      sqs.Attributes `json:"sqs_attributes,omitzero"` // nil unless an SQS client has configured the queue
+	SNS      sqs.Attributes `json:"sns_attributes,omitzero"` // nil unless the queue is a topic
+	Warnings []string       `json:"warnings,omitempty"`
+	sqsLinks
+}
+
+// newQueueItem describes a queue. It includes the dead-letter settings only if deadLetters is set.
+func (a *queueAPI) newQueueItem(q dms.Queue, deadLetters bool) queueItem {
+	item := queueItem{
+		ID: q.Ref.Queue, Name: q.Name, Description: q.Description, Mode: q.Mode,
+		Reservation: reservation(q), Created: millis(q.Created), EffDate: millis(q.Created),
+		MaxSize: dms.MaxMessageSize, Produced: count(q.Messages), Groups: count(q.Groups), Keep: q.Keep,
+	}
+	if q.IsTopic() {
+		item.SNS = sns.TopicOf(q.NewQueue).Attributes
+		item.Warnings = item.SNS.Warnings(a.encrypted)
+	} else if sqsqueue.Configured(q) {
+		item.SQS = sqsqueue.Settings(q)
+		item.Warnings = item.SQS.Warnings(a.encrypted)
+	}
+	if deadLetters {
+		item.Redrive = redrivePolicy(q)
+		item.MaxConsume = q.MaxConsumeCount // omitted without dead letters
+	}
+	return item
+}
+
+// visibleQueueItem is newQueueItem with masked attributes.
+func (a *queueAPI) visibleQueueItem(c *gate.Call, q dms.Queue, deadLetters bool) queueItem {
+	item := a.newQueueItem(q, deadLetters)
+	item.SQS, item.SNS = a.aws.MaskAttributes(c, item.SQS), a.aws.MaskAttributes(c, item.SNS)
+	return item
+}
+
+// reservation is how long the queue keeps messages, in minutes.
+func reservation(q dms.Queue) int64 {
+	if q.Retention == 0 {
+		return int64(dms.Retention / time.Minute)
+	}
+	return int64(q.Retention / time.Minute)
+}
+
+func redrivePolicy(q dms.Queue) string {
+	if q.DeadLetters() {
+		return "enable"
+	}
+	return "disable"
+}

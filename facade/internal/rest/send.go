@@ -1,0 +1,84 @@
+package rest
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+)
+
+func (a *messageAPI) sendMessages(c *gate.Call) error { return a.send(c, parseSend) }
+
+func (a *messageAPI) sendBulk(c *gate.Call) error { return a.send(c, parseBulkSend) }
+
+// importMessages leaves the size of a message to the broker, so that it accepts every message that an export can contain.
+func (a *messageAPI) importMessages(c *gate.Call) error {
+	return a.send(c, func(body []byte) (sendRequest, error) {
+		return parseMessages(body, dms.MaxBulkSend, func(dms.Message, int) error { return nil })
+	})
+}
+
+func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error)) error {
+	key, err := idempotencyKey(c.Request.Header)
+	if err != nil {
+		return err
+	}
+	req, err := parse(c.Body)
+	if err != nil {
+		return err
+	}
+	sent, err := a.ops.Send(c, dms.Send{Messages: req.messages, Key: key})
+	if err != nil {
+		return err
+	}
+	if len(sent) != len(req.messages) {
+		return dms.Wrap(dms.Internal, errors.New("result count does not match message count"))
+	}
+	_ = gate.WriteJSON(c.Writer, http.StatusCreated, appendSent(nil, sent, req.returnIDs))
+	return nil
+}
+
+// idempotencyKey returns the request's idempotency key, or "" if it has none.
+func idempotencyKey(h http.Header) (string, error) {
+	values := h.Values("Idempotency-Key")
+	if len(values) == 0 {
+		return "", nil
+	}
+	key := values[0]
+	bad := func(r rune) bool { return r < 0x21 || r > 0x7e }
+	if len(values) > 1 || len(key) < 1 || len(key) > 255 || strings.ContainsFunc(key, bad) {
+		return "", dms.Errorf(dms.BadRequest, "Idempotency-Key must be given once, with 1 to 255 visible ASCII characters")
+	}
+	return key, nil
+}
+
+// appendSent appends the response to a send: one element for each message, in order. Clients require error_code to be a number
+// here, unlike elsewhere.
+func appendSent(dst []byte, sent []dms.Sent, ids bool) []byte {
+	dst = append(dst, `{"messages":[`...)
+	for i, s := range sent {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		if s.Err != nil {
+			row, message := apierror.Lookup(s.Err)
+			dst = append(dst, `{"error":`...)
+			dst = gate.AppendJSONString(dst, message)
+			dst = append(dst, `,"error_code":`...)
+			dst = strconv.AppendInt(dst, int64(row.Number), 10)
+			dst = append(dst, `,"state":1}`...)
+			continue
+		}
+		dst = append(dst, `{"error":null,"error_code":null,"state":0`...)
+		if ids {
+			dst = append(dst, `,"id":`...)
+			dst = gate.AppendJSONString(dst, string(s.ID))
+		}
+		dst = append(dst, '}')
+	}
+	return append(dst, `]}`...)
+}

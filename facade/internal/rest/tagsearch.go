@@ -1,0 +1,127 @@
+package rest
+
+import (
+	"net/http"
+
+	"dms/facade/internal/decode"
+	"dms/facade/internal/gate"
+	"dms/facade/strictjson"
+	"dms/mapping/dms"
+)
+
+type foundQueues struct {
+	Resources  []foundQueue `json:"resources"`
+	TotalCount count        `json:"total_count"`
+}
+
+type foundCount struct {
+	TotalCount count `json:"total_count"`
+}
+
+type foundQueue struct {
+	ID     dms.QueueID `json:"resource_id"`
+	Name   string      `json:"resource_name"`
+	Detail *string     `json:"resource_detail"` // always null
+	Tags   []tagItem   `json:"tags"`
+}
+
+// maxPage is the largest page of a search, and its default.
+const maxPage = 1000
+
+// tagSearch is a search for queues by their tags.
+type tagSearch struct {
+	query         dms.TagQuery
+	countOnly     bool
+	limit, offset int
+}
+
+// findQueues searches queues by their tags and names, or counts them.
+func (a *queueAPI) findQueues(c *gate.Call) error {
+	search, err := parseTagSearch(c.Body)
+	if err != nil {
+		return decode.ManageError(err)
+	}
+	found, err := a.tags.FindQueues(c.Context(), c.Project.ID, search.query)
+	if err != nil {
+		return err
+	}
+	if search.countOnly {
+		return c.JSON(http.StatusOK, foundCount{TotalCount: count(len(found))})
+	}
+	from := min(search.offset, len(found))
+	to := min(from+search.limit, len(found))
+	response := foundQueues{TotalCount: count(len(found)), Resources: make([]foundQueue, 0, to-from)}
+	for _, q := range found[from:to] {
+		response.Resources = append(response.Resources, foundQueue{ID: q.Queue, Name: q.Name, Tags: newTagItems(q.Tags)})
+	}
+	return c.JSON(http.StatusOK, response)
+}
+
+func parseTagSearch(body []byte) (tagSearch, error) {
+	s := tagSearch{limit: maxPage}
+	var action string
+	err := decode.Body(body, decode.Fields{
+		{"action", decode.Into(&action, decode.Text)},
+		{"limit", decode.Into(&s.limit, decode.Int(dms.BadTagLimit))},
+		{"offset", decode.Into(&s.offset, decode.Int(dms.BadTagOffset))},
+		{"tags", decode.Into(&s.query.All, parseTagValues)},
+		{"tags_any", decode.Into(&s.query.Any, parseTagValues)},
+		{"not_tags", decode.Into(&s.query.NotAll, parseTagValues)},
+		{"not_tags_any", decode.Into(&s.query.NotAny, parseTagValues)},
+		{"matches", decode.Into(&s.query.NameContains, parseMatches)},
+	})
+	switch {
+	case err != nil:
+		return s, err
+	case s.limit < 1 || s.limit > maxPage:
+		return s, &dms.Error{Code: dms.BadTagLimit}
+	case s.offset < 0:
+		return s, &dms.Error{Code: dms.BadTagOffset}
+	case action != "filter" && action != "count":
+		return s, &dms.Error{Code: dms.BadTagSearch}
+	}
+	s.countOnly = action == "count"
+	return s, s.query.Validate()
+}
+
+func parseTagValues(r *strictjson.Reader, name string) ([]dms.TagValues, error) {
+	var list []dms.TagValues
+	err := r.Array(name, func(i int) error {
+		if i == dms.MaxTags {
+			return dms.Errorf(dms.TooManyTags, "%s may have at most %d keys", name, dms.MaxTags)
+		}
+		var t dms.TagValues
+		err := decode.Fields{{"key", decode.Into(&t.Key, decode.Text)}, {"values", func(r *strictjson.Reader, name string) error {
+			return r.Array(name, func(i int) error {
+				if i == dms.MaxTags {
+					return dms.Errorf(dms.TooManyTags, "a key may have at most %d values", dms.MaxTags)
+				}
+				v, err := r.Text("a value")
+				t.Values = append(t.Values, v)
+				return err
+			})
+		}}}.Read(r, "an element of "+name)
+		if err == nil {
+			err = t.Validate()
+		}
+		list = append(list, t)
+		return err
+	})
+	return list, err
+}
+
+// parseMatches reads a search by queue name, the only supported match.
+func parseMatches(r *strictjson.Reader, name string) (contains string, err error) {
+	err = r.Array(name, func(i int) error {
+		if i > 0 {
+			return dms.Errorf(dms.BadManageBody, "matches may have one element")
+		}
+		var key string
+		err := decode.Fields{{"key", decode.Into(&key, decode.Text)}, {"value", decode.Into(&contains, decode.Text)}}.Read(r, "an element of matches")
+		if err == nil && key != "resource_name" {
+			err = dms.Errorf(dms.BadManageBody, "the key of matches must be resource_name")
+		}
+		return err
+	})
+	return contains, err
+}

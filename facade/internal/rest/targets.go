@@ -1,0 +1,162 @@
+package rest
+
+import (
+	"net/http"
+	"slices"
+
+	"dms/facade/internal/decode"
+	"dms/facade/internal/gate"
+	"dms/facade/strictjson"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+var errNoTargets = dms.Errorf(dms.BadManageBody, "filters and targets are not enabled on this service")
+
+type routingItem struct {
+	Filter string           `json:"filter,omitempty"`
+	Target *groupTargetItem `json:"target,omitempty"`
+
+	FilterFailure *filterFailureItem `json:"last_filter_error,omitempty"`
+}
+
+type groupTargetItem struct {
+	QueueID      dms.QueueID       `json:"queue_id,omitempty"`
+	QueueName    string            `json:"queue_name"`
+	Paused       bool              `json:"paused"`
+	Subscription map[string]string `json:"subscription,omitempty"`
+	DeadLetter   string            `json:"dead_letter_queue_name,omitempty"`
+	Status       *targetStatusItem `json:"status,omitempty"`
+}
+
+type targetStatusItem struct {
+	Delivered    int64      `json:"delivered"`
+	Filtered     int64      `json:"filtered"`
+	Discarded    int64      `json:"discarded"`
+	DeadLettered int64      `json:"dead_lettered"`
+	Failing      bool       `json:"failing"`
+	LastSuccess  *timestamp `json:"last_success_at,omitempty"`
+	LastError    string     `json:"last_error,omitempty"`
+	LastErrorAt  *timestamp `json:"last_error_at,omitempty"`
+}
+
+type updatedGroup struct {
+	createdGroup
+	routingItem
+}
+
+func newRoutingItem(g dms.Group) routingItem {
+	item, t := routingItem{Filter: g.Routing.Filter, FilterFailure: newFilterFailureItem(g.FilterFailure)}, g.Routing.Target
+	if t == nil {
+		return item
+	}
+	item.Target = &groupTargetItem{QueueID: t.Queue.ID, QueueName: t.Queue.Name, Paused: t.Paused, Subscription: t.SNS, DeadLetter: t.DeadLetter.Name}
+	if s := g.TargetStatus; s != nil {
+		item.Target.Status = &targetStatusItem{
+			Delivered: s.Delivered, Filtered: s.Filtered, Discarded: s.Discarded, DeadLettered: s.DeadLettered, Failing: !s.FailingSince.IsZero(),
+			LastSuccess: timestampOrNil(s.LastSuccess), LastError: s.LastError, LastErrorAt: timestampOrNil(s.LastErrorAt),
+		}
+	}
+	return item
+}
+
+// targetFields is the "target" of a request.
+type targetFields struct {
+	queue  dms.QueueID
+	paused *bool
+}
+
+func parseTargetFields(c *gate.Call, r *strictjson.Reader, name string) (t targetFields, err error) {
+	noHTTP := func(*strictjson.Reader, string) error {
+		return dms.Errorf(dms.BadManageBody, "HTTP targets are not supported; set target.queue_id to deliver to a queue")
+	}
+	err = decode.Fields{{"queue_id", decode.Into(&t.queue, c.ReadQueueID)}, {"paused", decode.IntoNew(&t.paused, decode.Bool)}, {"url", noHTTP}}.Read(r, name)
+	return t, err
+}
+
+func (t targetFields) applyTo(target *dms.GroupTarget) {
+	if t.queue != "" && t.queue != target.Queue.ID {
+		target.Queue = dms.Destination{ID: t.queue}
+	}
+	if t.paused != nil {
+		target.Paused = *t.paused
+	}
+}
+
+func parseNewTarget(c *gate.Call, r *strictjson.Reader, name string) (target dms.GroupTarget, err error) {
+	t, err := parseTargetFields(c, r, name)
+	if err == nil && t.queue == "" {
+		err = dms.Errorf(dms.BadManageBody, "target.queue_id is required")
+	}
+	t.applyTo(&target)
+	return target, err
+}
+
+// checkNewRouting is CheckRouting for the groups of a create request.
+func (a *queueAPI) checkNewRouting(c *gate.Call, wanted []dms.NewGroup) error {
+	for _, g := range wanted {
+		if g.Routing == (dms.Routing{}) {
+			continue
+		}
+		if a.targets == nil {
+			return errNoTargets
+		}
+		if err := c.CheckRouting(c.Queue.Queue, g.Routing); err != nil {
+			return err
+		}
+		auditTarget(c, g.Routing.Target)
+	}
+	return nil
+}
+
+func auditTarget(c *gate.Call, t *dms.GroupTarget) {
+	if o := &c.Info.Object; t != nil && t.Queue.ID != "" {
+		o.Targets = append(o.Targets, string(t.Queue.ID))
+	}
+}
+
+func (a *queueAPI) updateGroup(c *gate.Call) error {
+	var filter *string
+	var target *targetFields
+	err := decode.Body(c.Body, decode.Fields{{"filter", decode.IntoNew(&filter, decode.Text[string])}, {"target", decode.IntoNew(&target, withCall(c, parseTargetFields))}})
+	switch {
+	case err != nil:
+		return decode.ManageError(err)
+	case filter == nil && (target == nil || *target == targetFields{}):
+		return dms.Errorf(dms.BadManageBody, "the update is empty: set filter, target.queue_id or target.paused")
+	case a.targets == nil:
+		return errNoTargets
+	}
+	g, err := a.targets.UpdateGroup(c.Context(), c.Group, func(r *dms.Routing) error {
+		switch {
+		case r.Target.IsSubscription() && (filter != nil || target.queue != ""):
+			return dms.Errorf(dms.BadManageBody, "only target.paused can be set for an SNS subscription; use SetSubscriptionAttributes")
+		case target != nil && r.Target == nil:
+			return dms.Errorf(dms.BadManageBody, "the consumer group has no target; create another group with one")
+		case target != nil:
+			target.applyTo(r.Target)
+		}
+		if filter != nil {
+			r.Filter = *filter
+		}
+		return c.CheckRouting(c.Queue.Queue, *r)
+	})
+	if err != nil {
+		return err
+	}
+	auditTarget(c, g.Routing.Target)
+	return c.JSON(http.StatusOK, updatedGroup{createdGroup{ID: g.Ref.Group, Name: g.Name}, newRoutingItem(a.aws.MaskGroup(c, g))})
+}
+
+// groupToCheck returns a group of the call's queue. It returns the zero value if the group does not exist, or if the caller's roles
+// make the checks unnecessary.
+func groupToCheck(c *gate.Call, targets Targets, id dms.GroupID) (dms.Group, error) {
+	if targets == nil || c.ManagesProject() && c.May(tenancy.Consume, gate.AllQueues) {
+		return dms.Group{}, nil
+	}
+	groups, err := targets.Routes(c.Context(), c.Queue)
+	if i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref.Group == id }); i >= 0 {
+		return groups[i], err
+	}
+	return dms.Group{}, err
+}

@@ -1,0 +1,90 @@
+package facade
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+
+	"github.com/go-chi/chi/v5"
+)
+
+// routes returns every route of the API, except for the AWS endpoint and the console.
+func (a *API) routes() []gate.Route {
+	document := gate.Route{Method: http.MethodGet, Pattern: "/openapi.yaml", Public: true, MaxBody: gate.NoBody, Handler: serveOpenAPI}
+	return slices.Concat(a.rest.Routes(), a.keystone.Routes(), a.rest.AdminRoutes(), []gate.Route{document})
+}
+
+func (a *API) newRouter(console Console) (*chi.Mux, error) {
+	mux := chi.NewRouter()
+	mux.Use(a.aws.Middleware, ignoreExtraSlashes(mux))
+	for _, rt := range a.routes() {
+		var err error
+		rt.Action, err = operationName(rt)
+		if err := errors.Join(rt.Validate(), err); err != nil {
+			return nil, err
+		}
+		h := a.gate.Handler(rt)
+		mux.Method(rt.Method, rt.Pattern, h)
+		// HEAD is not served where GET receives messages, because the client would never see them.
+		if rt.Method == http.MethodGet && rt.Class != gate.Polls {
+			mux.Method(http.MethodHead, rt.Pattern, h)
+		}
+	}
+	if console != nil {
+		mux.Handle("/console", a.gate.ConsoleHandler(http.RedirectHandler("/console/", http.StatusMovedPermanently)))
+		mux.Handle("/console/*", a.gate.ConsoleHandler(console))
+	}
+	mux.NotFound(func(w http.ResponseWriter, r *http.Request) {
+		gate.WriteError(w, r, &dms.Error{Code: dms.NoSuchRoute})
+	})
+	mux.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Allow", strings.Join(allowedMethods(mux, r), ", "))
+		gate.WriteError(w, r, &dms.Error{Code: dms.MethodNotAllowed})
+	})
+	return mux, nil
+}
+
+// ignoreExtraSlashes accepts URLs with doubled or trailing slashes: if no route matches, it removes them. Only the router sees the
+// changed path, because signatures cover the original.
+func ignoreExtraSlashes(mux *chi.Mux) func(http.Handler) http.Handler {
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			path := routedPath(r)
+			if (strings.HasSuffix(path, "/") || strings.Contains(path, "//")) && !mux.Match(chi.NewRouteContext(), r.Method, path) {
+				chi.RouteContext(r.Context()).RoutePath = collapseSlashes(path)
+			}
+			next.ServeHTTP(w, r)
+		})
+	}
+}
+
+func collapseSlashes(path string) string {
+	return "/" + strings.Join(strings.FieldsFunc(path, func(r rune) bool { return r == '/' }), "/")
+}
+
+// routedPath returns the path that the router matches. An escaped slash in it is not a separator.
+func routedPath(r *http.Request) string {
+	if r.URL.RawPath != "" {
+		return r.URL.RawPath
+	}
+	return r.URL.Path
+}
+
+// allowedMethods lists the methods that the request's URL supports.
+func allowedMethods(mux *chi.Mux, r *http.Request) []string {
+	path := chi.RouteContext(r.Context()).RoutePath
+	if path == "" {
+		path = routedPath(r)
+	}
+	var methods []string
+	for _, m := range []string{http.MethodDelete, http.MethodGet, http.MethodHead, http.MethodPatch, http.MethodPost, http.MethodPut} {
+		if mux.Match(chi.NewRouteContext(), m, path) || mux.Match(chi.NewRouteContext(), m, routedPath(r)) {
+			methods = append(methods, m)
+		}
+	}
+	return methods
+}
