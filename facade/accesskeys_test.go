@@ -28,7 +28,7 @@ func aKey() tenancy.AccessKey {
 	}
 }
 
-// withKey lets every operation on access keys succeed with the one key.
+// withKey makes every access key operation succeed with one key.
 func withKey(f *fake) {
 	f.listKeys = func(context.Context, tenancy.ProjectID) ([]tenancy.AccessKey, error) {
 		return []tenancy.AccessKey{aKey()}, nil
@@ -45,7 +45,7 @@ func withKey(f *fake) {
 	f.deleteKey = func(context.Context, tenancy.ProjectID, string) error { return nil }
 }
 
-func TestAccessKeysAnswer(t *testing.T) {
+func TestAccessKeyResponses(t *testing.T) {
 	limited := tenancy.AccessKey{
 		ID: "LIMITED", Project: project, Created: time.Unix(1_900_000_001, 0), CreatedBy: "bob", Expires: time.Unix(2_000_000_000, 0),
 		LastUsed: time.Unix(1_900_000_600, 0), Rotated: time.Unix(1_900_000_700, 0), OverlapEnd: time.Unix(1_900_001_000, 0),
@@ -87,7 +87,7 @@ func TestAccessKeysAnswer(t *testing.T) {
 	}
 }
 
-func TestWhatIsAskedOfAccessKeysReachesTheStore(t *testing.T) {
+func TestAccessKeyRequestsReachTheStore(t *testing.T) {
 	var got []any
 	f := &fake{
 		createKey: func(_ context.Context, p tenancy.Project, by tenancy.Identity, n tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret, error) {
@@ -139,8 +139,8 @@ func TestWhatIsAskedOfAccessKeysReachesTheStore(t *testing.T) {
 	}
 }
 
-// TestAccessKeysTakeNothingElse gives, among others, every member of an answer as input.
-func TestAccessKeysTakeNothingElse(t *testing.T) {
+// The inputs include every field of a response.
+func TestAccessKeysRejectUnknownFields(t *testing.T) {
 	f := &fake{}
 	s := serve(t, f, nil)
 	many := strings.Repeat(`{"queue_id":"`+queueID+`","permissions":["observe"]},`, 2)
@@ -173,7 +173,7 @@ func TestAccessKeysTakeNothingElse(t *testing.T) {
 	}
 }
 
-func TestWithoutAccessKeysThereIsNoURL(t *testing.T) {
+func TestAccessKeyRoutesCanBeDisabled(t *testing.T) {
 	s := serve(t, &fake{}, func(o *facade.Options, _ *http.Server) { o.AccessKeys = nil })
 	for method, path := range map[string]string{"GET": keysPath, "POST": keysPath + "/A/rotate", "DELETE": keysPath + "/A"} {
 		if got := s.do(method, path, ``); got.status != 404 || got.code() != "DMS.10240406" {
@@ -182,9 +182,8 @@ func TestWithoutAccessKeysThereIsNoURL(t *testing.T) {
 	}
 }
 
-// TestACallerLimitedToQueuesDoesNothingElse drives every route as a caller who may
-// produce into one queue.
-func TestACallerLimitedToQueuesDoesNothingElse(t *testing.T) {
+// The caller may only send to one queue.
+func TestQueueScopedCallerIsLimitedOnEveryRoute(t *testing.T) {
 	const other = "00000000-0000-4000-8000-000000000000"
 	f := stocked()
 	s := serve(t, f, nil)
@@ -201,14 +200,14 @@ func TestACallerLimitedToQueuesDoesNothingElse(t *testing.T) {
 		case strings.HasSuffix(rt.pattern, "{project}/queues") && rt.method == "GET":
 			want = ""
 		case strings.HasSuffix(rt.pattern, "{project}/events"):
-			continue // see TestCallersOfOneQueueHearOfThatOnly
+			continue // see TestQueueScopedCallerGetsOnlyItsEvents
 		case strings.HasSuffix(rt.pattern, "{project}/health"):
 			continue // see TestHealthNeedsARecentSampleAndHidesOtherQueues
 		}
 		got := s.do(rt.method, rt.path(project), rt.body(), "X-Auth-Token", "limited")
 		have := fmt.Sprint(got.status, " ", got.code())
 		if rt.needs == "operate" && got.problem() == "access_denied" {
-			have = "403 DMS.10240311" // in the shape of operators' errors
+			have = "403 DMS.10240311" // problem details
 		}
 		if want != "" && have != want || want == "" && got.status >= 400 {
 			t.Errorf("%s %s: got %d %s, want %s", rt.method, rt.pattern, got.status, got.body, want)

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestHandlersThatCountByThemselvesAreAnsweredOneByOne(t *testing.T) {
+func TestIndependentAcksHaveOneResultEach(t *testing.T) {
 	f := stocked()
 	var got []any
 	var failed error

@@ -24,7 +24,7 @@ import (
 
 const alarmID = "00112233445566778899aabbccddeeff"
 
-// monitoring is what stands behind metrics and alarms: one rule, whose state is given.
+// monitoring fakes metrics and alarms, with one rule in a given state.
 type monitoring struct {
 	rule  alarm.Rule
 	state alarm.State
@@ -92,10 +92,10 @@ func monitored(t *testing.T, m *monitoring) *service {
 	})
 }
 
-// hook is an address that lets whoever knows it write to a channel.
+// hook is a webhook URL that contains a secret.
 const hook = "https://hooks.example.com:8443/T0/B0/s3cret?key=s3cret"
 
-func TestAddressesOfWebhooksAreForThoseWhoMayChangeThem(t *testing.T) {
+func TestOnlyManagersSeeWebhookURLs(t *testing.T) {
 	m := &monitoring{rule: alarm.Rule{ID: alarmID, Name: "a", Metric: "queued_messages", Comparison: alarm.Above, Severity: alarm.Major, Webhooks: []alarm.Webhook{{URL: hook}}}}
 	s, _ := live(t, func(o *facade.Options) { o.Alarms = m })
 	told := map[string]func(token string) string{
@@ -124,7 +124,7 @@ func TestAddressesOfWebhooksAreForThoseWhoMayChangeThem(t *testing.T) {
 const someAlarm = `{"name":"backlog","metric":"available_messages","comparison":">","threshold":100,"for_seconds":600,
 	"resolve_threshold":50,"queue_id":"` + queueID + `","webhooks":[{"url":"https://example.com/","secret":"0123456789abcdef"}]}`
 
-func TestAlarmsAreMadeShownAndChanged(t *testing.T) {
+func TestAlarmsAreCreatedShownAndUpdated(t *testing.T) {
 	m := &monitoring{}
 	s := monitored(t, m)
 	made := s.do(http.MethodPost, base+"/alarms", someAlarm)
@@ -175,7 +175,7 @@ func TestAlarmsAreMadeShownAndChanged(t *testing.T) {
 	}
 }
 
-func TestAlarmsShowWhatIsWrong(t *testing.T) {
+func TestAlarmsShowFiringTargets(t *testing.T) {
 	v := 11.0
 	m := &monitoring{rule: alarm.Rule{ID: alarmID, Severity: alarm.Critical}, state: alarm.State{Targets: map[string]alarm.Target{
 		"a": {Key: sample.Key{Queue: queueID, Group: groupID}, QueueName: "orders", GroupName: "billing", Status: alarm.Firing, Since: time.UnixMilli(5), Value: &v},
@@ -200,7 +200,7 @@ func TestAlarmsShowWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestBadAlarmsAreRefusedByField(t *testing.T) {
+func TestInvalidAlarmErrorsNameTheField(t *testing.T) {
 	s := monitored(t, &monitoring{})
 	for field, body := range map[string]string{
 		"threshold is missing":       `{"name":"x"}`,
@@ -221,7 +221,7 @@ func TestBadAlarmsAreRefusedByField(t *testing.T) {
 	}
 }
 
-func TestAlarmsCanBeTakenToPrometheus(t *testing.T) {
+func TestAlarmsExportAsPrometheusRules(t *testing.T) {
 	s := monitored(t, &monitoring{rule: alarm.Rule{ID: alarmID, Name: "backlog", Metric: "available_messages", Comparison: alarm.Above, Threshold: 3}})
 	got := s.do(http.MethodGet, base+"/alarms?format=prometheus", "")
 	if got.status != http.StatusOK || got.header.Get("Content-Type") != "application/yaml" || !strings.Contains(got.body, "dms_group_messages_available{project=") {
@@ -229,7 +229,7 @@ func TestAlarmsCanBeTakenToPrometheus(t *testing.T) {
 	}
 }
 
-func TestWhoMayDoWhatWithAlarms(t *testing.T) {
+func TestAlarmPermissions(t *testing.T) {
 	for role, may := range map[string][2]bool{"viewer": {true, false}, "producer": {true, false}, "consumer": {true, false}, "manager": {true, true}, "operator": {false, false}} {
 		s := monitored(t, &monitoring{rule: alarm.Rule{ID: alarmID, Severity: alarm.Info}})
 		for i, c := range []struct{ method, path, body string }{
@@ -252,7 +252,7 @@ func TestWhoMayDoWhatWithAlarms(t *testing.T) {
 	}
 }
 
-func TestMetricsAreListedAndAsked(t *testing.T) {
+func TestMetricsAreListedAndQueried(t *testing.T) {
 	m := &monitoring{}
 	s := monitored(t, m)
 	if got := s.do(http.MethodGet, base+"/metrics", ""); got.status != http.StatusOK || !strings.Contains(got.body, `"id":"oldest_message_age","level":"group"`) {
@@ -301,7 +301,7 @@ func TestMetricsAreListedAndAsked(t *testing.T) {
 	}
 }
 
-// manyQueues names one queue too many for a question about metrics.
+// manyQueues names one more queue than a metrics query allows.
 func manyQueues() string {
 	ids := make([]string, 101)
 	for i := range ids {

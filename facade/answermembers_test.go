@@ -16,9 +16,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// TestNoMemberOfAnswersCanBeSent sends every member that any answer has, in every object
-// of every request body that does not take it, and expects each to be refused.
-func TestNoMemberOfAnswersCanBeSent(t *testing.T) {
+// Every response field is sent in every request object that does not accept it, and must be rejected.
+func TestRequestsRejectResponseOnlyFields(t *testing.T) {
 	doc, err := openapitest.Document()
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +81,7 @@ func TestNoMemberOfAnswersCanBeSent(t *testing.T) {
 	}
 }
 
-// collect gathers the names of all members that a schema describes.
+// collect gathers the names of all fields in a schema.
 func collect(s *openapi3.Schema, into map[string]bool) {
 	for name, p := range s.Properties {
 		if !into[name] {
@@ -98,14 +97,14 @@ func collect(s *openapi3.Schema, into map[string]bool) {
 	}
 }
 
-// place is an object of a body, and the members that it may have.
+// place is an object in a body, with the fields that it may have.
 type place struct {
 	object map[string]any
 	takes  map[string]bool
 }
 
-// places finds the objects of a body that the schema describes. What is the tenant's own,
-// such as bodies of messages, has no description and may have any member.
+// places finds the objects that the schema describes in a body. User data, such as message bodies, has no schema and may have any
+// field.
 func places(v any, s *openapi3.Schema) (all []place) {
 	switch v := v.(type) {
 	case map[string]any:
@@ -153,7 +152,7 @@ func bodySchema(t *testing.T, doc *openapi3.T, rt listed) *openapi3.Schema {
 	return nil
 }
 
-// replaced fills in a template of the description, which has longer names.
+// replaced expands a path template of the OpenAPI document, whose parameters have longer names.
 func replaced(template string) string {
 	for from, to := range map[string]string{"{project_id}": project, "{queue_id}": queueID, "{group_id}": groupID, "{key}": "k", "{access_key_id}": keyID, "{alarm_id}": alarmID, "{message_id}": "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "{sequence}": "7"} {
 		template = strings.ReplaceAll(template, from, to)

@@ -21,7 +21,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// operators are the routes of operators with what they take.
+// operators lists the admin routes with their bodies.
 func operators(id string) map[string]string {
 	return map[string]string{
 		"GET /admin/v1/projects": "", "POST /admin/v1/projects": `{"name":"x"}`, "GET /admin/v1/projects/" + id: "",
@@ -32,8 +32,7 @@ func operators(id string) map[string]string {
 	}
 }
 
-// TestEveryChangeIsRecordedOnce drives every route and expects one record of those that
-// change something, one count of those that move messages, and none of the others.
+// A route that changes something writes one record, a route that moves messages adds one count, and other routes do neither.
 func TestEveryChangeIsRecordedOnce(t *testing.T) {
 	f := benched()
 	withKey(f)
@@ -115,8 +114,7 @@ func TestEveryChangeIsRecordedOnce(t *testing.T) {
 	}
 }
 
-// settled waits until there are as many records as wanted: counts are made after the
-// answer.
+// settled waits for the wanted number of records, because counts are added after the response.
 func settled(t *testing.T, f *fake, want int) []recorded {
 	t.Helper()
 	var all []recorded
@@ -127,7 +125,7 @@ func settled(t *testing.T, f *fake, want int) []recorded {
 	return all
 }
 
-func TestARecordTellsWhatWasMade(t *testing.T) {
+func TestAuditRecordNamesCreatedObjects(t *testing.T) {
 	f := stocked()
 	f.tenants = nil
 	withKey(f)
@@ -166,7 +164,7 @@ func TestARecordTellsWhatWasMade(t *testing.T) {
 	}
 }
 
-func TestWithoutARecordNothingIsChanged(t *testing.T) {
+func TestChangesAreRejectedWhileAuditIsUnavailable(t *testing.T) {
 	f := stocked()
 	f.unrecorded = func() error { return errors.New("no quorum") }
 	s := serve(t, f, nil)
@@ -179,7 +177,7 @@ func TestWithoutARecordNothingIsChanged(t *testing.T) {
 	if calls := f.called(); calls != "" {
 		t.Errorf("unrecorded calls came as far as %s", calls)
 	}
-	// What moves messages, or only reads, does not wait for records.
+	// Message operations and reads do not depend on the audit trail.
 	for _, c := range [][2]string{{"GET", base + "/queues"}, {"POST", queuePath + "/messages"}, {"GET", groupPath + "/messages"}, {"POST", groupPath + "/ack"}} {
 		if got := s.do(c[0], c[1], (listed{method: c[0], pattern: c[1]}).body()); got.status >= 300 {
 			t.Errorf("%s %s: %d %s", c[0], c[1], got.status, got.body)
@@ -187,10 +185,10 @@ func TestWithoutARecordNothingIsChanged(t *testing.T) {
 	}
 }
 
-func TestAChangeThatCouldNotBeRecordedIsNoSuccess(t *testing.T) {
+func TestChangeFailsIfItsAuditRecordIsNotStored(t *testing.T) {
 	f := stocked()
 	asked := 0
-	f.unrecorded = func() error { // ready before, gone after
+	f.unrecorded = func() error { // available before the change, unavailable after it
 		if asked++; asked > 1 {
 			return errors.New("no quorum")
 		}
@@ -225,7 +223,7 @@ func TestAnUncertainChangeIsRecordedAsSuch(t *testing.T) {
 	}
 }
 
-func TestTheRecordIsWrittenAlthoughTheClientIsGone(t *testing.T) {
+func TestAuditRecordIsWrittenAfterClientDisconnects(t *testing.T) {
 	f := stocked()
 	ctx, cancel := context.WithCancel(t.Context())
 	entered := make(chan struct{})
@@ -250,7 +248,7 @@ func TestTheRecordIsWrittenAlthoughTheClientIsGone(t *testing.T) {
 	}
 }
 
-func TestRefusalsGoToTheTrailOfWhomTheyConcern(t *testing.T) {
+func TestRejectionsAreCountedInTheRightTrail(t *testing.T) {
 	f := stocked()
 	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) {
 		return dms.Queue{}, &dms.Error{Code: dms.QueueNotFound}
@@ -286,7 +284,7 @@ func TestRefusalsGoToTheTrailOfWhomTheyConcern(t *testing.T) {
 	}
 }
 
-// TestIssuedTokensAreCounted issues one by every way there is, and refuses one.
+// The test issues a token by every method, and has one request rejected.
 func TestIssuedTokensAreCounted(t *testing.T) {
 	f := identityService(map[tenancy.ProjectID]tenancy.Grant{project: {Name: "shop", Roles: []tenancy.Role{tenancy.Producer}}})
 	s := serve(t, f, nil)

@@ -68,7 +68,7 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-func TestCredentialHeadersGivenTwiceAreRefused(t *testing.T) {
+func TestDuplicateCredentialHeadersAreRejected(t *testing.T) {
 	s := serve(t, &fake{}, nil)
 	for _, header := range []string{"X-Auth-Token", "Authorization"} {
 		req, err := http.NewRequestWithContext(t.Context(), "GET", s.server.URL+base+"/queues", nil)
@@ -87,7 +87,7 @@ func TestCredentialHeadersGivenTwiceAreRefused(t *testing.T) {
 	}
 }
 
-func TestWithoutSignaturesSignedRequestsAreRefused(t *testing.T) {
+func TestSignedRequestsAreRejectedWithoutAVerifier(t *testing.T) {
 	s := serve(t, &fake{}, func(o *facade.Options, _ *http.Server) { o.Signatures = nil })
 	got := s.do("GET", base+"/queues", "", "X-Auth-Token", "", "Authorization", "SDK-HMAC-SHA256 Access=a")
 	if got.status != 401 || got.code() != "APIGW.0301" {
@@ -125,9 +125,8 @@ func TestAdmission(t *testing.T) {
 	}
 }
 
-// TestEveryRouteAsksWhoIsCalling drives all routes with every role, without any
-// credential and with those of another project.
-func TestEveryRouteAsksWhoIsCalling(t *testing.T) {
+// The test calls every route with every role, without a credential, and with another project's credential.
+func TestEveryRouteChecksTheCaller(t *testing.T) {
 	f := &fake{workbench: fakeWorkbench{err: &dms.Error{Code: dms.QueueNotFound}}} // nothing exists
 	s := serve(t, f, nil)
 	permissions := map[string]tenancy.Permission{
@@ -164,8 +163,8 @@ func TestEveryRouteAsksWhoIsCalling(t *testing.T) {
 	}
 }
 
-// TestChecksComeInOrder lets every check fail that comes after the one in question.
-func TestChecksComeInOrder(t *testing.T) {
+// In each case, all checks after the expected one would also fail.
+func TestChecksRunInOrder(t *testing.T) {
 	s := serve(t, &fake{}, nil)
 	const badQuery = "?max_msgs=0"
 	for _, c := range []struct{ path, token, code string }{

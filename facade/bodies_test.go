@@ -15,8 +15,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// described returns the description of what each route takes as its body, by method and
-// pattern without the names of parameters.
+// described returns the schema of each route's request body, by method and pattern without parameter names.
 func described(t *testing.T) map[string]*openapi3.Schema {
 	t.Helper()
 	doc, err := openapitest.Document()
@@ -46,7 +45,7 @@ var parameter = regexp.MustCompile(`{\w+}`)
 
 func unnamed(pattern string) string { return parameter.ReplaceAllString(pattern, "{}") }
 
-// bodyOf is a body under test, whose members are changed in place.
+// bodyOf is a body under test, whose fields are changed in place.
 type bodyOf struct {
 	t     *testing.T
 	route listed
@@ -63,7 +62,7 @@ func (b *bodyOf) send() (answer, string) {
 	return b.ask(string(body)), string(body)
 }
 
-// alike sends the body with a member given in two ways, which must be answered alike.
+// alike sends the body with two spellings of a field, which must get the same response.
 func (b *bodyOf) alike(in map[string]any, name string, one, other func()) {
 	before, had := in[name]
 	one()
@@ -81,7 +80,7 @@ func (b *bodyOf) alike(in map[string]any, name string, one, other func()) {
 	b.tried++
 }
 
-// try writes each member of an object in the ways that mean the same.
+// try sends each field of an object in all equivalent spellings.
 func (b *bodyOf) try(s *openapi3.Schema, in map[string]any) {
 	for _, part := range slices.Concat(s.AllOf, s.OneOf, s.AnyOf) {
 		b.try(part.Value, in)
@@ -89,7 +88,7 @@ func (b *bodyOf) try(s *openapi3.Schema, in map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		p := s.Properties[name].Value
 		set := func(v any) func() { return func() { in[name] = v } }
-		// Nothing chosen is not all.
+		// An empty selection does not mean all.
 		if name != "sequences" && name != "cause" && (name != "group_key" || !strings.HasSuffix(b.route.pattern, "/redrive")) {
 			b.alike(in, name, func() { delete(in, name) }, set(nil))
 		}
@@ -114,7 +113,7 @@ func (b *bodyOf) try(s *openapi3.Schema, in map[string]any) {
 	}
 }
 
-// inner tries the members of an object inside, which is made if the body has none.
+// inner tries the fields of a nested object, and creates it if the body has none.
 func (b *bodyOf) inner(s *openapi3.Schema, in map[string]any, name string, wrap func(any) any) {
 	before, had := in[name]
 	object, _ := before.(map[string]any)
@@ -132,7 +131,7 @@ func (b *bodyOf) inner(s *openapi3.Schema, in map[string]any, name string, wrap 
 	}
 }
 
-// names puts something wrong behind the first element, which the refusal must name.
+// names appends an invalid element, which the error must name.
 func (b *bodyOf) names(in map[string]any, name string) {
 	before := in[name].([]any)
 	in[name] = []any{before[0], true}
@@ -147,10 +146,9 @@ func (b *bodyOf) names(in map[string]any, name string) {
 	in[name] = before
 }
 
-// TestEveryBodyIsReadAlike goes through all routes by their description, so that it finds a
-// new one: null is absent, a number may be text, an empty list is an empty map, and who sent
-// a list is told which element is wrong.
-func TestEveryBodyIsReadAlike(t *testing.T) {
+// The routes come from the OpenAPI document, so new ones are covered. null means absent, a number may be a string, an empty list
+// is an empty map, and an error names the invalid element of a list.
+func TestAllBodiesAreParsedConsistently(t *testing.T) {
 	s := serve(t, &fake{}, nil)
 	bodies := described(t)
 	tried := 0
@@ -182,8 +180,8 @@ func TestEveryBodyIsReadAlike(t *testing.T) {
 	}
 }
 
-// A plus stands for a blank in a query, and many clients write the one of a time zone bare.
-func TestTimesOfQueriesMayHaveABarePlus(t *testing.T) {
+// A plus in a query decodes as a space, and many clients do not escape the plus of a time zone.
+func TestQueryTimesMayHaveAnUnescapedPlus(t *testing.T) {
 	doc, err := openapitest.Document()
 	if err != nil {
 		t.Fatal(err)

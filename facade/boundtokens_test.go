@@ -18,7 +18,7 @@ import (
 	"dms/tenancy/oidc/oidctest"
 )
 
-// boundService is an API that asks for client certificates, over real verifiers.
+// boundService is an API that requests client certificates and uses real verifiers.
 type boundService struct {
 	*service
 	plainURL string // the same API without TLS
@@ -72,8 +72,8 @@ func (b *boundService) over(t *testing.T, authority *certtest.Authority, cert *t
 	return &http.Client{Transport: checked}
 }
 
-// TestTokensBoundToCertificates asks for every kind of credential, over every kind of
-// connection, in a project that admits all and in one that admits bound tokens only.
+// The test tries every kind of credential over every kind of connection, in a project that accepts all tokens and in one that
+// accepts only bound tokens.
 func TestTokensBoundToCertificates(t *testing.T) {
 	authority := certtest.NewAuthority(t)
 	mine, other := authority.Issue(t, "mine"), authority.Issue(t, "other")
@@ -158,7 +158,7 @@ func TestTokensBoundToCertificates(t *testing.T) {
 				case rescope:
 					body := `{"auth":{"identity":{"methods":["token"],"token":{"id":"` + credential.token + `"}},"scope":{"project":{"id":"` + string(oidctest.Project1) + `"}}}}`
 					got = b.with(client, "POST", tokensPath, body, "X-Auth-Token", "")
-				case federate: // such a token is for no project, and opens nothing
+				case federate: // such a token is unscoped and grants nothing
 					got = b.with(client, "POST", federationPath, "", "X-Auth-Token", "", "Authorization", "Bearer "+credential.token)
 				case signature:
 					got = b.with(client, "GET", identityBase+"/queues", "", "X-Auth-Token", "", "Authorization", "SDK-HMAC-SHA256 Access=a")
@@ -174,7 +174,7 @@ func TestTokensBoundToCertificates(t *testing.T) {
 				if got.header.Get("X-Subject-Token") != "" != (credential.kind != bearer && credential.kind != signature && want == good) {
 					t.Errorf("%s: a token was issued: %t", name, got.header.Get("X-Subject-Token") != "")
 				}
-				// A token of ours is bound as the one it was exchanged for.
+				// An issued token keeps the binding of the token that it was exchanged for.
 				if token := got.header.Get("X-Subject-Token"); token != "" {
 					id, _, err := b.verify.VerifyToken(t.Context(), token)
 					if err != nil || id.Bound() != (credential.boundTo != "") {
@@ -189,8 +189,8 @@ func TestTokensBoundToCertificates(t *testing.T) {
 	}
 }
 
-// A header in which a proxy would tell the certificate is anybody's to send.
-func TestCertificatesInHeadersCountForNothing(t *testing.T) {
+// Any client can send the header in which a proxy would forward a certificate.
+func TestCertificatesInHeadersAreIgnored(t *testing.T) {
 	authority := certtest.NewAuthority(t)
 	mine := authority.Issue(t, "mine")
 	b := serveBound(t, authority, false)
@@ -204,8 +204,8 @@ func TestCertificatesInHeadersCountForNothing(t *testing.T) {
 	}
 }
 
-// A certificate that ends while its connection lives is no certificate any more.
-func TestACertificateMayEndWhileItsConnectionLives(t *testing.T) {
+// An expired certificate is rejected even on a connection that is still open.
+func TestCertificateExpiresOnAnOpenConnection(t *testing.T) {
 	authority := certtest.NewAuthority(t)
 	mine := authority.Issue(t, "mine")
 	b := serveBound(t, authority, false)
@@ -215,13 +215,13 @@ func TestACertificateMayEndWhileItsConnectionLives(t *testing.T) {
 	if got := ask(); got.status != 200 {
 		t.Fatalf("got %d %s", got.status, got.body)
 	}
-	b.later.Store(int64(2 * time.Hour)) // the certificate is good for one
+	b.later.Store(int64(2 * time.Hour)) // the certificate is valid for one hour
 	if got := ask(); got.status != 401 {
 		t.Errorf("after the end of the certificate: got %d %s", got.status, got.body)
 	}
 }
 
-// What a project admits is told to its members and to nobody else.
+// Only members learn which credentials a project accepts.
 func TestOnlyMembersLearnThatAProjectAdmitsBoundTokensOnly(t *testing.T) {
 	authority := certtest.NewAuthority(t)
 	b := serveBound(t, authority, true)

@@ -13,7 +13,7 @@ import (
 	"dms/monitor/cluster"
 )
 
-// fakeCluster is one of two nodes that are left.
+// fakeCluster is a cluster with two remaining nodes.
 type fakeCluster struct{ err error }
 
 func (f fakeCluster) Cluster(context.Context) (cluster.State, error) {
@@ -56,7 +56,7 @@ func TestOperatorsRemoveAndRetireMembers(t *testing.T) {
 	}
 }
 
-func TestOperatorsAreToldHowTheClusterIs(t *testing.T) {
+func TestOperatorsSeeClusterStatus(t *testing.T) {
 	s := serve(t, stocked(), nil)
 	got := s.do("GET", "/admin/v1/cluster", "", "X-Auth-Token", "operator")
 	for _, want := range []string{`"verdict":"2 of 3, can lose none"`, `"silent_members":["n3"]`, `"reason":"draining"`, `"what":"a hole"`} {
@@ -78,9 +78,8 @@ func TestOperatorsAreToldHowTheClusterIs(t *testing.T) {
 	}
 }
 
-// While the disks are full what stores is refused, and what consumes, settles and deletes
-// goes on.
-func TestWithoutRoomOnlyWhatStoresIsRefused(t *testing.T) {
+// While the disks are full, writes are rejected. Consuming, acknowledging and deleting continue.
+func TestFullDisksRejectOnlyWrites(t *testing.T) {
 	var roomy atomic.Bool
 	s := serve(t, stocked(), func(o *facade.Options, _ *http.Server) {
 		o.Room = func() error {

@@ -11,7 +11,7 @@ import (
 	"dms/tenancy"
 )
 
-// signedIn is a console in which somebody has signed in with the cookie "session=ok".
+// signedIn is a console with one session, whose cookie is "session=ok".
 type signedIn struct {
 	mu   sync.Mutex
 	err  error
@@ -59,7 +59,7 @@ func TestStreamsEndWithTheSessionThatOpenedThem(t *testing.T) {
 		}
 	}
 	console.end(fmt.Errorf("storage: %w", tenancy.ErrUnavailable))
-	for got := (eventRead{}); got.comment != "heartbeat"; { // what is not known ends nothing
+	for got := (eventRead{}); got.comment != "heartbeat"; { // a failed check does not end the stream
 		if got = e.next(); got.name == "bye" || got == (eventRead{}) {
 			t.Fatalf("while nobody knows it ends with %s", got.data)
 		}
@@ -92,7 +92,7 @@ func TestTheConsoleIsServedBesideTheAPI(t *testing.T) {
 		want   int
 		header []string
 	}{
-		{"GET", 404, nil}, // as the fake answers
+		{"GET", 404, nil}, // the fake's default
 		{"GET", 404, []string{"Sec-Fetch-Site", "same-origin"}},
 		{"GET", 403, []string{"Sec-Fetch-Site", "cross-site"}},
 		{"POST", 403, []string{"Origin", "https://evil.example"}},

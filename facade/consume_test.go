@@ -17,7 +17,7 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// waiting answers a receive only when its context ends, and counts those that wait.
+// waiting blocks each receive until its context ends, and counts the waiting calls.
 func waiting(parked *atomic.Int64) func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
 	return func(ctx context.Context, _ dms.GroupRef, req dms.Receive) (dms.Batch, error) {
 		parked.Add(1)
@@ -31,7 +31,7 @@ func waiting(parked *atomic.Int64) func(context.Context, dms.GroupRef, dms.Recei
 	}
 }
 
-func TestDrainingEndsLongPollsWithNothing(t *testing.T) {
+func TestDrainEndsLongPollsWithAnEmptyResponse(t *testing.T) {
 	var parked atomic.Int64
 	f := &fake{receive: waiting(&parked)}
 	s := serve(t, f, nil)
@@ -59,7 +59,7 @@ func TestDrainingEndsLongPollsWithNothing(t *testing.T) {
 	if got := s.do("GET", groupPath+"/deadletters?time_wait=60", ""); got.status != 200 || got.body != "[]" {
 		t.Errorf("a poll while draining: got %d %s, want 200 []", got.status, got.body)
 	}
-	// The last one was looked up as well: what does not exist is refused to the end.
+	// The last poll also checked its queue: a missing queue is an error even during shutdown.
 	if n := strings.Count(f.called(), "Receive"); n != polls+1 {
 		t.Errorf("%d polls reached the storage, want %d", n, polls+1)
 	}
@@ -71,9 +71,8 @@ func TestDrainingEndsLongPollsWithNothing(t *testing.T) {
 	}
 }
 
-// TestDrainingDoesNotAnswerForWhatItCannotSee drains while the storage has not told yet
-// whether the queue exists: "nothing" would be an answer about a queue of anybody.
-func TestDrainingDoesNotAnswerForWhatItCannotSee(t *testing.T) {
+// The node drains before the broker has confirmed that the queue exists. An empty response would wrongly imply that it does.
+func TestDrainFailsPollsOfUnverifiedQueues(t *testing.T) {
 	started := make(chan struct{})
 	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
 		close(started)
@@ -90,7 +89,7 @@ func TestDrainingDoesNotAnswerForWhatItCannotSee(t *testing.T) {
 	}
 }
 
-func TestDrainingPassesOnWhatWasReceived(t *testing.T) {
+func TestDrainDeliversReceivedMessages(t *testing.T) {
 	started := make(chan struct{})
 	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
 		close(started)
@@ -110,9 +109,8 @@ func TestDrainingPassesOnWhatWasReceived(t *testing.T) {
 	}
 }
 
-// TestDeliveriesOfAClientThatIsGoneGoBack lets the client hang up while it waits; the
-// storage answers with messages all the same.
-func TestDeliveriesOfAClientThatIsGoneGoBack(t *testing.T) {
+// The client disconnects while it waits, and the broker still returns messages.
+func TestDeliveriesAreRequeuedAfterDisconnect(t *testing.T) {
 	parked := make(chan struct{})
 	returned := make(chan struct{})
 	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
@@ -149,14 +147,14 @@ func TestDeliveriesOfAClientThatIsGoneGoBack(t *testing.T) {
 	})
 }
 
-// brokenWriter is a connection that breaks while the answer is written.
+// brokenWriter is a connection that fails while the response is written.
 type brokenWriter struct{ header http.Header }
 
 func (w brokenWriter) Header() http.Header       { return w.header }
 func (w brokenWriter) WriteHeader(int)           {}
 func (w brokenWriter) Write([]byte) (int, error) { return 0, net.ErrClosed }
 
-func TestDeliveriesThatCannotBeWrittenGoBack(t *testing.T) {
+func TestDeliveriesAreRequeuedAfterWriteError(t *testing.T) {
 	returned := 0
 	f := &fake{receive: func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
 		return dms.Batch{
@@ -179,7 +177,7 @@ func TestDeliveriesThatCannotBeWrittenGoBack(t *testing.T) {
 	}
 }
 
-func TestDeliveriesThatWereWrittenStay(t *testing.T) {
+func TestWrittenDeliveriesStayInFlight(t *testing.T) {
 	f := stocked()
 	f.receive = func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
 		return dms.Batch{
@@ -193,8 +191,7 @@ func TestDeliveriesThatWereWrittenStay(t *testing.T) {
 	}
 }
 
-// TestLongPollsOutlastTheReadTimeout holds that a client which waits in silence is not
-// taken for one that is gone.
+// A silently waiting client must not be treated as disconnected.
 func TestLongPollsOutlastTheReadTimeout(t *testing.T) {
 	const readTimeout = 100 * time.Millisecond
 	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
@@ -228,9 +225,8 @@ func TestReceivingEndsSoonAfterTheWait(t *testing.T) {
 	}
 }
 
-// TestBodiesComeBackByteForByte sends values through the API into a store of one
-// message and back.
-func TestBodiesComeBackByteForByte(t *testing.T) {
+// The values pass through the API into a one-message store and back.
+func TestBodiesAreDeliveredByteForByte(t *testing.T) {
 	var stored []byte
 	f := &fake{
 		send: func(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
@@ -263,7 +259,7 @@ func TestBodiesComeBackByteForByte(t *testing.T) {
 			{`{"tags":["t"],"attributes": {"v": ` + v + `} ,"body": ` + v + ` }`, `{"body":` + v + `,"attributes":{"v": ` + v + `},"tags":["t"]}`},
 		} {
 			if strings.Count(v, "[") > 100 && strings.Contains(c.message, "attributes") {
-				continue // one too deep as an attribute
+				continue // one level too deep as an attribute
 			}
 			if got := s.with(s.plain, "POST", queuePath+"/messages", `{"messages":[`+c.message+`]}`); got.status != 201 {
 				t.Errorf("send %.80s: %d %s", c.message, got.status, got.body)

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestConsumersAreNamedAndTheirAddressesAreForThoseWhoMayChangeTheQueue(t *testing.T) {
+func TestOnlyManagersSeeConsumerAddresses(t *testing.T) {
 	f := stocked()
 	at := func(s int) time.Time { return time.Unix(1_800_000_000+int64(s), 0) }
 	f.workbench.present = dms.Consumers{Since: at(0), Complete: true, Consumers: []dms.Consumer{
@@ -42,7 +42,7 @@ func TestConsumersAreNamedAndTheirAddressesAreForThoseWhoMayChangeTheQueue(t *te
 	}
 }
 
-func TestTheStorageHearsWhoMovesMessages(t *testing.T) {
+func TestBrokerReceivesTheCaller(t *testing.T) {
 	f := stocked()
 	var heard []dms.Caller
 	hear := func(ctx context.Context) {

@@ -83,7 +83,7 @@ func TestUnknownURLsAndMethods(t *testing.T) {
 	}
 }
 
-func TestHeadersOfEveryAnswer(t *testing.T) {
+func TestHeadersOfEveryResponse(t *testing.T) {
 	s := serve(t, stocked(), nil)
 	for _, path := range []string{base + "/queues", queuePath + "?include_deadletter=x", "/nowhere", "/openapi.yaml"} {
 		got := s.with(s.plain, "GET", path, "")
@@ -93,7 +93,7 @@ func TestHeadersOfEveryAnswer(t *testing.T) {
 	}
 }
 
-func TestEncodedBodiesAreRefused(t *testing.T) {
+func TestEncodedBodiesAreRejected(t *testing.T) {
 	s := serve(t, stocked(), nil)
 	for encoding, status := range map[string]int{"gzip": 415, "x": 415, "identity": 201, "Identity": 201} {
 		got := s.do("POST", base+"/queues", `{"name":"q"}`, "Content-Encoding", encoding)
@@ -103,7 +103,7 @@ func TestEncodedBodiesAreRefused(t *testing.T) {
 	}
 }
 
-func TestAPanicIsAnsweredAndLogged(t *testing.T) {
+func TestPanicReturns500AndIsLogged(t *testing.T) {
 	f := stocked()
 	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) { panic("secret state") }
 	s := serve(t, f, nil)
@@ -119,7 +119,7 @@ func TestAPanicIsAnsweredAndLogged(t *testing.T) {
 	}
 }
 
-// TestOneLinePerRequest checks what the log tells, and that it tells no secret.
+// The log line has the expected fields and no secret.
 func TestOneLinePerRequest(t *testing.T) {
 	var mu sync.Mutex
 	var observed []facade.Observation
@@ -137,7 +137,7 @@ func TestOneLinePerRequest(t *testing.T) {
 	sent := s.do("POST", queuePath+"/messages?x=canary-query", `{"messages":[{"body":"canary-body"}]}`, "X-Request-Id", "request-1", "Idempotency-Key", "canary-key")
 	acked := s.do("POST", groupPath+"/ack", `{"message":[{"handler":"canary-handler"}]}`, "X-Request-Id", "request-2")
 	lost := s.with(s.plain, "GET", "/v2/canary-path", "", "X-Request-Id", "request-3", "X-Auth-Token", "canary-token")
-	s.server.Close() // waits for the requests to end, their lines included
+	s.server.Close() // waits until the requests have ended and are logged
 
 	var got []map[string]any
 	if failed := strings.Count(s.log.String(), `"msg":"request"`); failed != 1 {
@@ -185,7 +185,7 @@ func TestOneLinePerRequest(t *testing.T) {
 	}
 }
 
-func TestAFullNodeRefusesAtOnce(t *testing.T) {
+func TestFullNodeRejectsImmediately(t *testing.T) {
 	var parked atomic.Int64
 	f := stocked()
 	f.receive = waiting(&parked)
@@ -213,7 +213,7 @@ func TestAFullNodeRefusesAtOnce(t *testing.T) {
 	}
 }
 
-func TestAnotherProjectIsRefusedOnlyByAFullNode(t *testing.T) {
+func TestOtherProjectsAreRejectedOnlyWhenTheNodeIsFull(t *testing.T) {
 	var parked atomic.Int64
 	f := stocked()
 	f.receive = waiting(&parked)
@@ -233,7 +233,7 @@ func TestAnotherProjectIsRefusedOnlyByAFullNode(t *testing.T) {
 	}
 }
 
-// TestBodiesOfUnknownLength sends chunks: as much as the route takes, and more.
+// The test sends chunked bodies at the route's limit and above it.
 func TestBodiesOfUnknownLength(t *testing.T) {
 	s := serve(t, stocked(), nil)
 	for _, c := range []struct {
@@ -261,8 +261,8 @@ func TestBodiesOfUnknownLength(t *testing.T) {
 	}
 }
 
-// TestABodyThatEndsEarly announces more than it sends.
-func TestABodyThatEndsEarly(t *testing.T) {
+// The client declares more bytes than it sends.
+func TestTruncatedBodyIsRejected(t *testing.T) {
 	f := stocked()
 	s := serve(t, f, nil)
 	conn, err := net.Dial("tcp", s.server.Listener.Addr().String())

@@ -14,7 +14,7 @@ import (
 	"dms/tenancy/token"
 )
 
-// verifiers are the real ones, of an identity provider and of sealed tokens, at noon.
+// verifiers holds real verifiers for an identity provider and for sealed tokens, with the clock at noon.
 type verifiers struct {
 	set    *oidc.Set
 	sealer *token.Sealer
@@ -55,16 +55,16 @@ func newVerifiers(t *testing.T, p *oidctest.Provider) *verifiers {
 	return &verifiers{set, sealer}
 }
 
-// identityBase is below the project that the provider's tokens are for.
+// identityBase is the path of the project that the provider's tokens are for.
 const identityBase = "/v2/" + string(oidctest.Project1)
 
-// A stranger learns nothing from the answer to a bad token, and no bad token is taken.
-func TestEveryBadTokenHasTheSameAnswer(t *testing.T) {
+// No invalid token is accepted, and the response does not reveal why.
+func TestAllInvalidTokensGetTheSameResponse(t *testing.T) {
 	p := oidctest.Start(t)
 	v := newVerifiers(t, p)
 	f := stocked()
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Tokens, o.Exchange = v, v })
-	// One answer is checked against the description; the others are equal to it.
+	// One response is validated against the OpenAPI document; the others must equal it.
 	client := s.client
 	ask := func(header, value string) answer {
 		return s.with(client, "GET", identityBase+"/queues", "", "X-Auth-Token", "", header, value, "X-Request-Id", "the-same-request")
@@ -98,8 +98,8 @@ func TestEveryBadTokenHasTheSameAnswer(t *testing.T) {
 	}
 }
 
-// headerValue reports whether a token can be sent in a header as it is: clients refuse
-// control characters, servers trim blanks and refuse long headers.
+// headerValue reports whether a token can be sent in a header unchanged: clients reject control characters, and servers trim
+// spaces and reject long headers.
 func headerValue(token string) bool {
 	if token == "" || len(token) > 16<<10+4<<10 || token[0] == ' ' || token[len(token)-1] == ' ' {
 		return false

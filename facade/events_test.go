@@ -22,7 +22,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// figures is what a project's queues are like; tests change it.
+// figures fakes the statistics of a project's queues; tests change them.
 type figures struct {
 	mu     sync.Mutex
 	queues []dms.QueueFigures
@@ -61,7 +61,7 @@ type eventRead struct {
 	name, id, data, comment string
 }
 
-// follow opens a stream as a viewer, unless the headers say otherwise.
+// follow opens a stream as a viewer, unless the headers override that.
 func (s *service) follow(query string, headers ...string) (*events, answer) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -79,8 +79,7 @@ func (s *service) follow(query string, headers ...string) (*events, answer) {
 	return &events{s.t, bufio.NewReader(res.Body), cancel}, answer{status: res.StatusCode, header: res.Header}
 }
 
-// next reads one event or comment; the empty one is the end. The server, or the end of
-// the test, ends the wait.
+// next reads one event or comment. An empty event marks the end of the stream. It blocks until the server writes or the test ends.
 func (e *events) next() (got eventRead) {
 	e.t.Helper()
 	for {
@@ -106,7 +105,7 @@ func (e *events) next() (got eventRead) {
 	}
 }
 
-// described checks the data of an event against the description of the API.
+// described validates the data of an event against the OpenAPI document.
 func (e *events) described(got eventRead) {
 	e.t.Helper()
 	if got.name == "" {
@@ -130,7 +129,7 @@ func (e *events) described(got eventRead) {
 	}
 }
 
-// until reads to an event that matches, and returns it and the last mark before.
+// until reads up to a matching event, and returns it and the last cursor before it.
 func (e *events) until(name, part string) (got eventRead, mark string) {
 	e.t.Helper()
 	var last string
@@ -161,7 +160,7 @@ func live(t *testing.T, change func(*facade.Options)) (*service, *figures) {
 	}), f
 }
 
-func TestEventsTellWhatIsThereAndWhatChanges(t *testing.T) {
+func TestEventsSendSnapshotThenChanges(t *testing.T) {
 	s, f := live(t, nil)
 	e, a := s.follow("")
 	if a.status != 200 || a.header.Get("Content-Type") != "text/event-stream" || a.header.Get("X-Accel-Buffering") != "no" || a.header.Get("Cache-Control") != "no-store" {
@@ -196,7 +195,7 @@ func TestEventsTellWhatIsThereAndWhatChanges(t *testing.T) {
 	}
 }
 
-func TestWhoComesBackHearsWhatItMissed(t *testing.T) {
+func TestReconnectingClientGetsMissedEvents(t *testing.T) {
 	s, f := live(t, nil)
 	e, _ := s.follow("")
 	_, mark := e.until("status", "current")
@@ -214,7 +213,7 @@ func TestWhoComesBackHearsWhatItMissed(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotKnownIsNotZero(t *testing.T) {
+func TestUnknownStatisticsAreNotReportedAsZero(t *testing.T) {
 	s, f := live(t, nil)
 	e, _ := s.follow("")
 	e.until("status", `"id":"queues","state":"current"`)
@@ -232,7 +231,7 @@ func TestWhatIsNotKnownIsNotZero(t *testing.T) {
 	e.until("status", `"id":"queues","state":"current"`)
 }
 
-func TestCallersOfOneQueueHearOfThatOnly(t *testing.T) {
+func TestQueueScopedCallerGetsOnlyItsEvents(t *testing.T) {
 	s, f := live(t, nil)
 	f.set(nil, queueOf(queueID, 3), queueOf(otherQueue, 4))
 	e, a := s.follow("", "X-Auth-Token", "limited")
@@ -320,7 +319,7 @@ func TestSignedStreamsEndWithTheirKey(t *testing.T) {
 	}
 }
 
-// askedWith notes what each question about a token came with.
+// askedWith records the context of each token verification.
 type askedWith struct {
 	facade.Tokens
 	contexts chan string
@@ -334,7 +333,7 @@ func (a askedWith) VerifyToken(ctx context.Context, token string) (tenancy.Ident
 	return a.Tokens.VerifyToken(ctx, token)
 }
 
-func TestAStreamDoesNotGrowWithEachLookAtItsCaller(t *testing.T) {
+func TestStreamContextDoesNotGrowWithRechecks(t *testing.T) {
 	asked := askedWith{contexts: make(chan string, 5)}
 	s, _ := live(t, func(o *facade.Options) {
 		asked.Tokens, o.Heartbeat = o.Tokens, time.Millisecond
@@ -342,7 +341,7 @@ func TestAStreamDoesNotGrowWithEachLookAtItsCaller(t *testing.T) {
 	})
 	s.follow("")
 	<-asked.contexts // before the stream
-	<-asked.contexts // as it begins
+	<-asked.contexts // when the stream starts
 	first := strings.Count(<-asked.contexts, "WithValue")
 	for range 4 {
 		if n := strings.Count(<-asked.contexts, "WithValue"); n != first {
@@ -374,7 +373,7 @@ func TestStreamsAreBounded(t *testing.T) {
 	}
 }
 
-func TestStreamsAreForThoseWhoMayObserve(t *testing.T) {
+func TestStreamsRequireObservePermission(t *testing.T) {
 	s, _ := live(t, nil)
 	for token, want := range map[string]int{"stranger": 401, "operator": 403, "nonsense": 401, "": 401} {
 		if a := s.do("GET", base+"/events", "", "X-Auth-Token", token); a.status != want {

@@ -19,11 +19,11 @@ func (f *fake) VerifyToken(_ context.Context, token string) (tenancy.Identity, t
 		return identity(project, role), time.Time{}, nil
 	}
 	switch token {
-	case "limited": // to producing into and observing the one queue
+	case "limited": // may send to and observe one queue
 		id := identity(project)
 		id.Grants[project] = tenancy.Grant{Name: "shop", Queues: map[string][]tenancy.Permission{queueID: {tenancy.Produce}}}
 		return id, time.Time{}, nil
-	case "keeper": // may do everything with the one queue, and look at another
+	case "keeper": // has all permissions on one queue, and may observe another
 		id := identity(project)
 		id.Grants[project] = tenancy.Grant{Name: "shop", Queues: map[string][]tenancy.Permission{
 			queueID:   {tenancy.Observe, tenancy.Produce, tenancy.Consume, tenancy.Manage, tenancy.Inspect},
@@ -159,8 +159,7 @@ func (f *fake) Project(id tenancy.ProjectID) (tenancy.Project, error) {
 	return tenancy.Project{}, tenancy.ErrNoProject
 }
 
-// fakeTenants is the fake as the list of projects: access keys have methods of the same
-// names.
+// fakeTenants adapts the fake to Tenants, whose method names collide with those of AccessKeys.
 type fakeTenants struct{ *fake }
 
 func (f fakeTenants) Create(_ context.Context, p tenancy.Project) error {
@@ -222,7 +221,7 @@ func (f *fake) VerifySecret(keyID, secret, source string) (tenancy.Identity, tim
 }
 
 func (f *fake) noteKey(name string) error {
-	_ = f.note(name) // its error is about queues
+	_ = f.note(name) // its default error is about queues
 	return &dms.Error{Code: dms.AccessKeyNotFound}
 }
 

@@ -13,8 +13,8 @@ import (
 	"dms/tenancy/audit"
 )
 
-// fake is the rest of the service. A call of a function that is not set answers that
-// the queue does not exist; the name of every call is noted.
+// fake is the rest of the service. A method whose function is not set reports that the queue does not exist. The name of every
+// call is recorded.
 type fake struct {
 	createQueue     func(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error)
 	queues          func(context.Context, tenancy.ProjectID) ([]dms.Queue, error)
@@ -193,4 +193,4 @@ func (f *fake) Admit(ctx context.Context, id tenancy.ProjectID, name string) (te
 	return f.admit(ctx, id, name)
 }
 
-// VerifyToken knows tokens named like roles, and some that are wrong.
+// VerifyToken accepts tokens that are named like roles, and knows several invalid ones.

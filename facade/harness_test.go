@@ -43,11 +43,11 @@ type service struct {
 	t      *testing.T
 	api    *facade.API
 	server *httptest.Server
-	client *http.Client // checks answers against the description
+	client *http.Client // validates responses against the OpenAPI document
 	plain  *http.Client // does not
 	log    *testkit.Buffer
 
-	requests *testkit.Buffer // a line for each
+	requests *testkit.Buffer // the access log
 }
 
 func options(f *fake) facade.Options {
@@ -96,14 +96,14 @@ func serve(t *testing.T, f *fake, change func(*facade.Options, *http.Server)) *s
 	return s
 }
 
-// answer is what came back.
+// answer is a received response.
 type answer struct {
 	status int
 	header http.Header
 	body   string
 }
 
-// code is the published error code of the answer.
+// code returns the error code of the response.
 func (a answer) code() string {
 	var e struct {
 		Code string `json:"error_code"`
@@ -114,7 +114,7 @@ func (a answer) code() string {
 	return e.Code
 }
 
-// do sends a request as a manager, unless the headers, given in pairs, say otherwise.
+// do sends a request as a manager, unless the headers, given in pairs, override that.
 func (s *service) do(method, path, body string, headers ...string) answer {
 	s.t.Helper()
 	return s.with(s.client, method, path, body, headers...)
@@ -139,7 +139,7 @@ func (s *service) with(client *http.Client, method, path, body string, headers .
 	return answer{res.StatusCode, res.Header, string(got)}
 }
 
-// setHeaders sets the token, and then headers given in pairs; an empty value takes one away.
+// setHeaders sets the token, and then the headers, given in pairs. An empty value removes a header.
 func setHeaders(req *http.Request, token string, headers []string) {
 	req.Header.Set("X-Auth-Token", token)
 	for i := 0; i < len(headers); i += 2 {

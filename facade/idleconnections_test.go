@@ -16,7 +16,7 @@ import (
 	"dms/tenancy/certtest"
 )
 
-// pipes is a listener of connections in memory, whose time can be that of a test.
+// pipes is a listener of in-memory connections, which work with a fake clock.
 type pipes chan net.Conn
 
 func (l pipes) Accept() (net.Conn, error) {
@@ -29,8 +29,8 @@ func (l pipes) Accept() (net.Conn, error) {
 func (l pipes) Addr() net.Addr { return &net.TCPAddr{} }
 func (l pipes) Close() error   { return nil }
 
-// silently serves a connection that waits so long before each piece of what it sends, and
-// returns the answers that come, and after how long the server closes.
+// silently serves a connection that pauses before each piece that it sends. It returns the responses, and the time until the
+// server closes the connection.
 func silently(t *testing.T, secure bool, pieces ...any) (answers string, closed time.Duration) {
 	t.Helper()
 	server := facade.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -22,8 +22,7 @@ const (
 	federationPath = "/v3/OS-FEDERATION/identity_providers/idp/protocols/oidc/auth"
 )
 
-// identityService is a service with one access key, one token of ours for no project, and
-// the tokens of exchange.
+// identityService returns a service with one access key, one unscoped token, and the tokens of exchange.
 func identityService(offers map[tenancy.ProjectID]tenancy.Grant) *fake {
 	f := exchange(offers)
 	f.secret = func(id, secret, source string) (tenancy.Identity, time.Time, error) {
@@ -37,7 +36,7 @@ func identityService(offers map[tenancy.ProjectID]tenancy.Grant) *fake {
 	return f
 }
 
-// keystoneError demands the shape that clients of the identity service read.
+// keystoneError requires the error format that Keystone clients read.
 func keystoneError(t *testing.T, a answer) {
 	t.Helper()
 	var e map[string]map[string]any
@@ -130,7 +129,7 @@ func TestTokensAreIssued(t *testing.T) {
 	}
 }
 
-func TestAnIssuedTokenSaysWhatItIsFor(t *testing.T) {
+func TestIssuedTokenDescribesItsScope(t *testing.T) {
 	s := serve(t, identityService(nil), func(o *facade.Options, _ *http.Server) {
 		o.PublicURL, o.Region, o.Domain = "https://dms.example.com", "eu-de", "acme"
 		o.Now = func() time.Time { return time.Unix(1_900_000_000, 0) }
@@ -155,7 +154,7 @@ func TestAnIssuedTokenSaysWhatItIsFor(t *testing.T) {
 	}
 }
 
-func TestIdentityQuestionsAreAnswered(t *testing.T) {
+func TestKeystoneLookups(t *testing.T) {
 	f := &fake{}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) {
 		o.PublicURL = "https://dms.example.com"
@@ -188,8 +187,7 @@ func TestIdentityQuestionsAreAnswered(t *testing.T) {
 			t.Errorf("%s as %s:\n got %d %s\nwant %d %s", c.path, c.token, got.status, got.body, c.status, c.want)
 		}
 	}
-	// A name that the credential does not carry is looked up, and the id stands in for one
-	// that nobody knows.
+	// A name that the credential lacks is looked up. The ID replaces an unknown name.
 	if got := s.do("GET", "/v3/projects?name=bank", "", "X-Auth-Token", "nameless"); !strings.Contains(got.body, `"id":"`+foreign+`","name":"bank"`) || strings.Contains(got.body, project) {
 		t.Errorf("the nameless project: %s", got.body)
 	}
@@ -218,7 +216,7 @@ func TestIdentityQuestionsAreAnswered(t *testing.T) {
 		if path == tokensPath {
 			continue
 		}
-		// A signature will do.
+		// A signature is also accepted.
 		f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Viewer), nil }
 		if got := s.do("GET", path, "", "X-Auth-Token", "", "Authorization", "SDK-HMAC-SHA256 Access=a"); got.status != 200 {
 			t.Errorf("%s, signed: %d %s", path, got.status, got.body)
@@ -229,7 +227,7 @@ func TestIdentityQuestionsAreAnswered(t *testing.T) {
 	}
 }
 
-func TestTheHostOfARequestNamesTheService(t *testing.T) {
+func TestCatalogUsesTheRequestHost(t *testing.T) {
 	s := serve(t, &fake{}, nil)
 	for host, want := range map[string]string{
 		"dms.example.com:8443": "http://dms.example.com:8443/v3/", "[::1]:80": "http://[::1]:80/v3/",
@@ -250,7 +248,7 @@ func TestTheHostOfARequestNamesTheService(t *testing.T) {
 		err = json.NewDecoder(res.Body).Decode(&body)
 		res.Body.Close()
 		if want == "" {
-			continue // the server itself refuses such a request
+			continue // net/http rejects such a request
 		}
 		if err != nil || len(body.Version.Links) != 1 || body.Version.Links[0].Href != want {
 			t.Errorf("host %q: %+v, %v, want %s", host, body, err, want)
@@ -304,7 +302,7 @@ func TestTokensAreShownAndRevoked(t *testing.T) {
 	}
 }
 
-func TestFederatedTokensAreForNoProject(t *testing.T) {
+func TestFederatedTokensAreUnscoped(t *testing.T) {
 	grants := map[tenancy.ProjectID]tenancy.Grant{project: {Name: "shop"}, foreign: {Name: "bank"}}
 	f := exchange(grants)
 	s := serve(t, f, nil)
@@ -342,7 +340,7 @@ func TestFederatedTokensAreForNoProject(t *testing.T) {
 	}
 }
 
-func TestWithoutSessionsThereAreNoTokens(t *testing.T) {
+func TestTokenRoutesRequireSessions(t *testing.T) {
 	s := serve(t, &fake{}, func(o *facade.Options, _ *http.Server) { o.Sessions, o.Exchange = nil, nil })
 	for _, c := range [][2]string{{"POST", tokensPath}, {"GET", tokensPath}, {"DELETE", tokensPath}, {"POST", federationPath}} {
 		got := s.do(c[0], c[1], `{}`, "X-Subject-Token", "x")

@@ -25,7 +25,7 @@ func limited(t *testing.T, f *fake, l facade.Limits) (*service, *testkit.Clock) 
 	}), c
 }
 
-func TestAProjectIsHeldToItsRate(t *testing.T) {
+func TestProjectRequestRateIsLimited(t *testing.T) {
 	s, clock := limited(t, stocked(), facade.Limits{RequestsPerSecond: 3})
 	for i := range 3 {
 		got := s.do("GET", base+"/queues", "")
@@ -51,14 +51,14 @@ func TestAProjectIsHeldToItsRate(t *testing.T) {
 	}
 }
 
-func TestAProjectIsHeldToItsBytes(t *testing.T) {
+func TestProjectByteRateIsLimited(t *testing.T) {
 	s, clock := limited(t, stocked(), facade.Limits{BytesPerSecond: 1000})
 	body := `{"messages":[{"body":"` + strings.Repeat("x", 10_000) + `"}]}`
 	if got := s.do("POST", queuePath+"/messages", body); got.status != 201 {
 		t.Fatalf("first: %d %s", got.status, got.body)
 	}
 	var got answer
-	testkit.Eventually(t, func() (string, bool) { // bytes are charged after the answer
+	testkit.Eventually(t, func() (string, bool) { // bytes are charged after the response
 		got = s.do("GET", base+"/quotas", "")
 		return strconv.Itoa(got.status), got.status == 429
 	})
@@ -71,7 +71,7 @@ func TestAProjectIsHeldToItsBytes(t *testing.T) {
 	}
 }
 
-func TestWrongCredentialsAreSlowedDownByAddress(t *testing.T) {
+func TestAuthFailuresAreThrottledByAddress(t *testing.T) {
 	s, clock := limited(t, stocked(), facade.Limits{FailuresPerSecond: 10})
 	const bad, good = "192.0.2.1", "192.0.2.2"
 	from := func(address, token string) answer {
@@ -80,7 +80,7 @@ func TestWrongCredentialsAreSlowedDownByAddress(t *testing.T) {
 	}
 	refused := 0
 	for range 200 {
-		// Every sort of wrong credential counts, also at the exchange.
+		// Every kind of invalid credential counts, including at the token exchange.
 		got := from(bad, []string{"nonsense", "expired", "stranger"}[refused%3])
 		switch got.status {
 		case 401:
@@ -90,7 +90,7 @@ func TestWrongCredentialsAreSlowedDownByAddress(t *testing.T) {
 			t.Fatalf("got %d %s", got.status, got.body)
 		}
 	}
-	if refused < 50 || refused > 55 { // a failure counts when it has been answered
+	if refused < 50 || refused > 55 { // a failure is counted after the response
 		t.Errorf("%d failures were looked at, want 50", refused)
 	}
 	got := from(bad, "manager")
@@ -119,9 +119,8 @@ func TestWrongCredentialsAreSlowedDownByAddress(t *testing.T) {
 	}
 }
 
-// TestKeysAreLockedForWhoeverTriesNotForTheProxy expects verifiers to be told of the
-// client that the proxy tells of.
-func TestKeysAreLockedForWhoeverTriesNotForTheProxy(t *testing.T) {
+// Verifiers must get the client address that the proxy reports.
+func TestKeyLockoutUsesTheClientAddress(t *testing.T) {
 	f := stocked()
 	var sources []string
 	note := func(source string) {
@@ -154,7 +153,7 @@ func TestKeysAreLockedForWhoeverTriesNotForTheProxy(t *testing.T) {
 	}
 }
 
-func TestNobodyWaitsForMoreMessagesThanHeMay(t *testing.T) {
+func TestConcurrentLongPollsAreLimited(t *testing.T) {
 	for what, l := range map[string]facade.Limits{"a source": {PollsPerSource: 2}, "a project": {PollsPerProject: 2}} {
 		var parked atomic.Int64
 		f := stocked()
@@ -183,8 +182,7 @@ func TestNobodyWaitsForMoreMessagesThanHeMay(t *testing.T) {
 	}
 }
 
-// TestABusyNodeIsSharedEvenly lets one project take three quarters of the node before
-// another comes.
+// One project takes three quarters of the slots before another arrives.
 func TestABusyNodeIsSharedEvenly(t *testing.T) {
 	var parked atomic.Int64
 	f := stocked()
@@ -215,7 +213,7 @@ func TestABusyNodeIsSharedEvenly(t *testing.T) {
 	}
 }
 
-func TestNegativeLimitsAreRefused(t *testing.T) {
+func TestNegativeLimitsAreRejected(t *testing.T) {
 	o := options(&fake{})
 	o.Limits.BytesPerSecond = -1
 	if _, err := facade.New(o); err == nil {

@@ -13,9 +13,8 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// TestTheLogIsNeitherForgedNorTalkative sends line breaks, escape sequences and JSON in
-// every place where a caller can put text, and canaries where secrets are.
-func TestTheLogIsNeitherForgedNorTalkative(t *testing.T) {
+// The test puts line breaks, escape sequences and JSON wherever a caller can send text, and canaries in place of secrets.
+func TestLogHasNoInjectedLinesOrSecrets(t *testing.T) {
 	s := serve(t, stocked(), nil)
 	const forged = `{"level":"ERROR","msg":"forged"}`
 	nasty := []string{
@@ -28,7 +27,7 @@ func TestTheLogIsNeitherForgedNorTalkative(t *testing.T) {
 	secret := func() string { secrets++; return fmt.Sprintf("%s-%d", canary, secrets) }
 	calls := 0
 	for _, n := range nasty {
-		// In headers only what HTTP lets through.
+		// Headers can carry only the characters that HTTP allows.
 		header := strings.Map(func(r rune) rune {
 			if r < ' ' && r != '\t' || r == 0x7f {
 				return '?'
@@ -71,7 +70,7 @@ func TestTheLogIsNeitherForgedNorTalkative(t *testing.T) {
 	if calls < 200 || secrets < 100 {
 		t.Fatalf("only %d calls with %d secrets", calls, secrets)
 	}
-	// Lines are written after the answers; the server itself refuses a request or two.
+	// Lines are written after the responses, and net/http rejects a few requests itself.
 	testkit.Eventually(t, func() (string, bool) {
 		n := strings.Count(s.requests.String(), "\n")
 		return fmt.Sprintf("%d lines of %d calls", n, calls), n >= calls-5
@@ -108,7 +107,7 @@ func quoted(s string) string {
 	return string(b)
 }
 
-// raw sends a request whose answer does not matter.
+// raw sends a request and ignores the response.
 func (s *service) raw(method, path, body string, headers ...string) {
 	s.t.Helper()
 	req, err := http.NewRequestWithContext(s.t.Context(), method, s.server.URL+path, strings.NewReader(body))

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// stocked is a service in which everything is there.
+// stocked returns a fake in which every operation succeeds.
 func stocked() *fake {
 	text := "for <nobody>"
 	empty := ""
@@ -88,7 +88,7 @@ func stocked() *fake {
 	}
 }
 
-func TestOperationsAnswerAsPublished(t *testing.T) {
+func TestOperationsRespondAsPublished(t *testing.T) {
 	const (
 		normalItem = `"id":"` + queueID + `","name":"orders","description":"","queue_mode":"NORMAL","reservation":4320,"created":1495701557000,"eff_date":1495701557000,"max_msg_size_byte":524288,"produced_messages":2147483647,"group_count":2`
 		fifoItem   = `"id":"00000000-0000-4000-8000-000000000000","name":"events","description":null,"queue_mode":"FIFO","reservation":4320,"created":1495701556000,"eff_date":1495701556000,"max_msg_size_byte":524288,"produced_messages":0,"group_count":0`
@@ -160,8 +160,7 @@ func TestOperationsAnswerAsPublished(t *testing.T) {
 				t.Errorf("%s %s%s %s\n got %d %s\nwant %d %s", c.method, version, c.path, c.body, got.status, got.body, c.status, c.want)
 			}
 		}
-		// These answers hold numbers that no decoder keeps, so that they are not checked
-		// against the description.
+		// These responses have numbers that decoders cannot represent, so they are not validated against the OpenAPI document.
 		for _, c := range []struct{ path, want string }{
 			{g + "/messages", `[{"message":{"body":{"foo": "123="},"attributes":{"a":1e400},"tags":["t1"]},"handler":"eyJ-_1"},{"message":{"body":"x"},"handler":"h2"}]`},
 			{g + "/deadletters", `[{"message":{"body":{"foo": "123="},"attributes":{"a":1e400}},"handler":"eyJ-_1"},{"message":{"body":"x"},"handler":"h2"}]`},
@@ -197,7 +196,7 @@ func TestEmptyListsAreArrays(t *testing.T) {
 	}
 }
 
-func TestWhatIsAskedReachesTheService(t *testing.T) {
+func TestRequestsReachTheService(t *testing.T) {
 	var got []any
 	f := stocked()
 	f.createQueue = func(_ context.Context, p tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
@@ -274,7 +273,7 @@ func TestWhatIsAskedReachesTheService(t *testing.T) {
 	}
 }
 
-func TestNewNamesWhatIsMissing(t *testing.T) {
+func TestNewNamesMissingOptions(t *testing.T) {
 	for name, forget := range map[string]func(*facade.Options){
 		"Queues":   func(o *facade.Options) { o.Queues = nil },
 		"Groups":   func(o *facade.Options) { o.Groups = nil },
@@ -298,7 +297,7 @@ func TestNewNamesWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestTheDescriptionIsServed(t *testing.T) {
+func TestOpenAPIDocumentIsServed(t *testing.T) {
 	s := serve(t, &fake{}, nil)
 	got := s.do(http.MethodGet, "/openapi.yaml", "", "X-Auth-Token", "")
 	if got.status != 200 || got.body != string(facade.OpenAPI()) || got.header.Get("Content-Type") != "application/yaml" {

@@ -11,8 +11,7 @@ import (
 	"dms/tenancy"
 )
 
-// everyPath calls with every path of the description that has the method, its parameters
-// filled in.
+// everyPath iterates over the documented paths that have the method, with their parameters filled in.
 func everyPath(t *testing.T, method string, with func(path string)) {
 	t.Helper()
 	doc, err := openapitest.Document()
@@ -40,7 +39,7 @@ func everyPath(t *testing.T, method string, with func(path string)) {
 	}
 }
 
-func TestHEADAnswersLikeGETButTakesNothing(t *testing.T) {
+func TestHEADMatchesGETAndConsumesNothing(t *testing.T) {
 	f := stocked()
 	s := serve(t, f, nil)
 	const id = "X-Request-Id"
@@ -65,14 +64,14 @@ func TestHEADAnswersLikeGETButTakesNothing(t *testing.T) {
 	})
 }
 
-func TestHEADOfAStreamEndsAtOnce(t *testing.T) {
+func TestHEADOfAStreamEndsImmediately(t *testing.T) {
 	s, _ := live(t, nil)
 	if got := s.with(s.plain, http.MethodHead, base+"/events", ""); got.status != 200 || got.header.Get("Content-Type") != "text/event-stream" {
 		t.Errorf("status %d, %v", got.status, got.header)
 	}
 }
 
-func TestSlashesTooManyAreForgiven(t *testing.T) {
+func TestExtraSlashesAreIgnored(t *testing.T) {
 	s := serve(t, stocked(), nil)
 	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
 		everyPath(t, method, func(path string) {
@@ -82,7 +81,7 @@ func TestSlashesTooManyAreForgiven(t *testing.T) {
 			want := s.with(s.plain, method, path, "", "X-Request-Id", "0123456789")
 			for _, sent := range []string{path + "/", "/" + path, strings.ReplaceAll(path, "/", "//"), path + "//"} {
 				got := s.with(s.plain, method, sent, "", "X-Request-Id", "0123456789")
-				// Some answers tell their own URL.
+				// Some responses contain their own URL.
 				if body := strings.ReplaceAll(got.body, sent, path); got.status != want.status || body != want.body {
 					t.Errorf("%s %s: %d %.200s, want %d %.200s", method, sent, got.status, got.body, want.status, want.body)
 				}
@@ -91,8 +90,8 @@ func TestSlashesTooManyAreForgiven(t *testing.T) {
 	}
 }
 
-// A variable that is empty in somebody's script must not make another call of it.
-func TestAnEmptyParameterIsNoOtherCall(t *testing.T) {
+// An empty variable in a user's script must not turn the request into a different operation.
+func TestEmptyPathParameterMatchesNoOtherRoute(t *testing.T) {
 	f := &fake{}
 	s := serve(t, f, nil)
 	for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
@@ -108,7 +107,7 @@ func TestAnEmptyParameterIsNoOtherCall(t *testing.T) {
 			}
 		})
 	}
-	if did := f.called(); did != "RotateKey" { // of the key without a name
+	if did := f.called(); did != "RotateKey" { // deletes the tag with the empty key
 		t.Errorf("called were %s", did)
 	}
 }
@@ -127,7 +126,7 @@ func TestSignaturesCoverThePathAsItWasSent(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotThereYetAnswersLikeTheAPI(t *testing.T) {
+func TestUnavailableUsesTheClientsErrorFormat(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		facade.Unavailable(w, r, "the node is starting")
 	}))
@@ -144,7 +143,7 @@ func TestWhatIsNotThereYetAnswersLikeTheAPI(t *testing.T) {
 		}
 	}
 
-	// Clients of SQS repeat requests only after errors that they can read.
+	// SQS clients retry only errors that they can parse.
 	s.client = http.DefaultClient
 	for kind, want := range map[string]string{
 		"application/x-amz-json-1.0": `"__type":"com.amazonaws.sqs#ServiceUnavailable"`, "application/x-www-form-urlencoded": "<Code>ServiceUnavailable</Code>",

@@ -15,7 +15,7 @@ import (
 
 const projects = "/admin/v1/projects"
 
-// problem reads an operators' error.
+// problem parses an error of the admin API.
 func (a answer) problem() string {
 	var p struct {
 		Code   string
@@ -27,7 +27,7 @@ func (a answer) problem() string {
 	return p.Code
 }
 
-func TestOperatorsKeepTheListOfProjects(t *testing.T) {
+func TestOperatorsManageProjects(t *testing.T) {
 	f := &fake{}
 	s := serve(t, f, nil)
 	operator := func(method, path, body string) answer {
@@ -37,7 +37,7 @@ func TestOperatorsKeepTheListOfProjects(t *testing.T) {
 	for _, step := range []struct {
 		method, path, body string
 		status             int
-		want               string // the answer, or the code of the problem
+		want               string // the response, or the problem's code
 	}{
 		{"GET", projects, "", 200, `{"projects":[]}`},
 		{"POST", projects, `{"id":"` + project + `","name":"shop","limits":{"queues":7}}`, 201,
@@ -144,7 +144,7 @@ func TestProjectsAreReadStrictly(t *testing.T) {
 	}
 }
 
-func TestOnlyOperatorsOperate(t *testing.T) {
+func TestAdminRoutesRequireAnOperator(t *testing.T) {
 	f := &fake{tenants: []tenancy.Project{{ID: project, Limits: tenancy.DefaultLimits()}}}
 	s := serve(t, f, nil)
 	seen := 0
@@ -191,7 +191,7 @@ func TestOperatorsOfABoundProjectNeedABoundToken(t *testing.T) {
 	}
 }
 
-func TestWithoutTenantsThereAreNoOperators(t *testing.T) {
+func TestAdminRoutesRequireTenants(t *testing.T) {
 	s := serve(t, &fake{}, func(o *facade.Options, _ *http.Server) { o.Tenants = nil })
 	if got := s.do("GET", projects, "", "X-Auth-Token", "operator"); got.status != 404 || got.problem() != "no_such_route" {
 		t.Errorf("got %d %s", got.status, got.body)

@@ -18,8 +18,7 @@ import (
 	"dms/tenancy/accesskey"
 )
 
-// behindProxy runs a service that knows one access key, and a proxy before it that writes
-// the host of the service itself into its requests. The proxy tells what it was asked for.
+// behindProxy runs a service with one access key behind a proxy that rewrites the Host header and forwards the original host.
 func behindProxy(t *testing.T, change func(o *facade.Options, proxy string)) (s *service, proxy string) {
 	t.Helper()
 	var target *url.URL
@@ -42,7 +41,7 @@ func behindProxy(t *testing.T, change func(o *facade.Options, proxy string)) (s 
 	return s, front.URL
 }
 
-// signed sends a message, signed as of the time for the host of the URL.
+// signed sends a message that is signed at the given time for the URL's host.
 func (s *service) signed(to string, at time.Time) answer {
 	s.t.Helper()
 	const body = `{"messages":[{"body":1}]}`
@@ -65,7 +64,7 @@ func (s *service) signed(to string, at time.Time) answer {
 	return answer{res.StatusCode, res.Header, string(got)}
 }
 
-func TestSignaturesSurviveProxiesThatWriteTheirOwnHost(t *testing.T) {
+func TestSignaturesWorkBehindHostRewritingProxies(t *testing.T) {
 	trust := limit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
 	for name, c := range map[string]struct {
 		change func(o *facade.Options, proxy string)
@@ -76,21 +75,20 @@ func TestSignaturesSurviveProxiesThatWriteTheirOwnHost(t *testing.T) {
 		"neither":                       {func(*facade.Options, string) {}, 401},
 	} {
 		s, proxy := behindProxy(t, c.change)
-		for range 7 { // five wrong ones lock a key
+		for range 7 { // five wrong signatures lock a key
 			if got := s.signed(proxy, time.Now()); got.status != c.status {
 				t.Errorf("%s: got %d %s, want %d", name, got.status, got.body, c.status)
 			}
 		}
-		// What goes past the proxy has another host.
+		// A request that bypasses the proxy has another host.
 		if got := s.signed(strings.Replace(s.server.URL, "127.0.0.1", "localhost", 1), time.Now()); got.status != 201 {
 			t.Errorf("%s, past the proxy: got %d %s", name, got.status, got.body)
 		}
 	}
 }
 
-// TestBrowsersSurviveProxiesThatWriteTheirOwnHost tells where a page is from as browsers do
-// without TLS: by Origin alone.
-func TestBrowsersSurviveProxiesThatWriteTheirOwnHost(t *testing.T) {
+// Without TLS, browsers identify a page's site only by the Origin header.
+func TestSessionsWorkBehindHostRewritingProxies(t *testing.T) {
 	const public = "http://dms.example.com"
 	s := serve(t, stocked(), func(o *facade.Options, _ *http.Server) { o.Console, o.PublicURL = &signedIn{}, public })
 	for origin, want := range map[string]int{public: 200, s.server.URL: 200, "http://evil.example": 403} {
@@ -101,7 +99,7 @@ func TestBrowsersSurviveProxiesThatWriteTheirOwnHost(t *testing.T) {
 	}
 }
 
-func TestAClockThatIsOffIsTold(t *testing.T) {
+func TestClockSkewIsReported(t *testing.T) {
 	s, _ := behindProxy(t, func(*facade.Options, string) {})
 	signed := time.Now().Add(-17 * time.Minute)
 	got := s.signed(s.server.URL, signed)
@@ -112,8 +110,8 @@ func TestAClockThatIsOffIsTold(t *testing.T) {
 	onlyStrings(t, got.body)
 }
 
-// TestNoBodyIsReadOfWhoNamesNoKey sends requests that wait until their body is wanted.
-func TestNoBodyIsReadOfWhoNamesNoKey(t *testing.T) {
+// The requests wait for 100 Continue before they send their body.
+func TestBodyIsNotReadForAnUnknownKey(t *testing.T) {
 	s, _ := behindProxy(t, func(*facade.Options, string) {})
 	for id, want := range map[string]int{keyID: 100, "UNKNOWN": 401} {
 		r := httptest.NewRequest("POST", "http://dms"+queuePath+"/messages", nil)

@@ -16,26 +16,26 @@ import (
 
 const (
 	seenQueue   = "11111111-1111-4111-8111-111111111111" // that keeper may observe
-	hiddenQueue = "22222222-2222-4222-8222-222222222222" // of which keeper knows nothing
+	hiddenQueue = "22222222-2222-4222-8222-222222222222" // hidden from keeper
 )
 
-// named is a place in a request, beside the path of its URL, that names a queue.
+// named is a location in a request, other than the URL path, that names a queue.
 type named struct {
 	listed
 	query  string   // a parameter, or
-	member []string // a way through the body; "[]" is an element of an array
+	member []string // a path in the body; "[]" is an array element
 }
 
 func (n named) String() string {
 	return fmt.Sprint(n.method, " ", n.pattern, " ", n.query, strings.Join(n.member, "."))
 }
 
-// namesQueue tells by its name, or by what it may be, whether a text is the id of a queue.
+// namesQueue reports whether a field holds a queue ID, judging by its name or schema.
 func namesQueue(name string, s *openapi3.Schema) bool {
 	return s.Type.Includes("string") && len(s.Enum) == 0 && (strings.Contains(name, "queue") || strings.HasPrefix(s.Pattern, "^[0-9a-f]{8}"))
 }
 
-// members calls found with the way to everything in a body that names a queue.
+// members calls found with the path of every field in a body that names a queue.
 func members(name string, ref *openapi3.SchemaRef, way []string, found func([]string)) {
 	if ref == nil || len(way) > 10 {
 		return
@@ -55,7 +55,7 @@ func members(name string, ref *openapi3.SchemaRef, way []string, found func([]st
 	}
 }
 
-// allNamed reads from the description where requests name queues.
+// allNamed lists where requests name queues, according to the OpenAPI document.
 func allNamed(t *testing.T) []named {
 	t.Helper()
 	doc, err := openapitest.Document()
@@ -86,7 +86,7 @@ func allNamed(t *testing.T) []named {
 	return all
 }
 
-// put sets what is at the end of the way, and makes what is missing on it.
+// put sets the value at a path, and creates missing parents.
 func put(in any, way []string, v string) any {
 	if len(way) == 0 {
 		return v
@@ -122,9 +122,8 @@ func (n named) request(t *testing.T, queue string) (path, body string) {
 	return path, string(text)
 }
 
-// TestNoRequestNamesAQueueBeyondItsCallersRights sends, as a caller who may do everything
-// with one queue, every request that names another somewhere else than in its path.
-func TestNoRequestNamesAQueueBeyondItsCallersRights(t *testing.T) {
+// A caller with all permissions on one queue sends every request that names another queue outside its path.
+func TestEveryQueueInARequestIsAuthorized(t *testing.T) {
 	f := stocked()
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Figures = &figures{} })
 	tried := make(map[string]bool)

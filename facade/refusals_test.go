@@ -16,7 +16,7 @@ import (
 	"dms/tenancy/accesskey"
 )
 
-func TestBadInputIsRefusedBeforeAnythingHappens(t *testing.T) {
+func TestInvalidInputIsRejectedWithoutSideEffects(t *testing.T) {
 	x := strings.Repeat
 	createQueue := base + "/queues"
 	createGroups := queuePath + "/groups"
@@ -190,7 +190,7 @@ func onlyStrings(t *testing.T, body string) {
 	}
 }
 
-func TestHeaderThatMakesASendRepeatableIsChecked(t *testing.T) {
+func TestIdempotencyKeyIsValidated(t *testing.T) {
 	s := serve(t, &fake{}, nil)
 	for _, key := range []string{strings.Repeat("k", 256), "a b", "é"} {
 		got := s.do("POST", queuePath+"/messages", `{"messages":[{"body":1}]}`, "Idempotency-Key", key)
@@ -200,7 +200,7 @@ func TestHeaderThatMakesASendRepeatableIsChecked(t *testing.T) {
 	}
 }
 
-func TestAKeyOfAnotherRequestIsAConflict(t *testing.T) {
+func TestReusedIdempotencyKeyIsAConflict(t *testing.T) {
 	s := serve(t, &fake{send: func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) {
 		return nil, &dms.Error{Code: dms.KeyReused}
 	}}, nil)
@@ -210,7 +210,7 @@ func TestAKeyOfAnotherRequestIsAConflict(t *testing.T) {
 	}
 }
 
-func TestEveryRefusalOfTheServiceIsPassedOn(t *testing.T) {
+func TestServiceErrorsReachTheClient(t *testing.T) {
 	codes := map[dms.Code]struct {
 		status int
 		text   string
@@ -267,8 +267,7 @@ func TestEveryRefusalOfTheServiceIsPassedOn(t *testing.T) {
 			if rt.needsCluster() {
 				continue
 			}
-			// Deleting several queues tells of each queue by itself, and events of what cannot
-			// be known at the moment.
+			// A batch delete reports errors per queue, and an event stream reports them as stale topics.
 			if rt.needs == "public" || strings.HasSuffix(rt.pattern, "/events") || rt.needs == "caller" || rt.needs == "operate" || strings.HasSuffix(rt.pattern, "/tags/") || strings.HasSuffix(rt.pattern, "/queues/delete") {
 				continue
 			}
@@ -296,7 +295,7 @@ func TestRemovingAnAbsentTag(t *testing.T) {
 	}
 }
 
-// listed is one line of the golden file of routes.
+// listed is one line of routes.golden.
 type listed struct{ method, pattern, needs string }
 
 func readRoutes(t *testing.T) []listed {
@@ -326,7 +325,7 @@ func (l listed) readsContents() bool { return strings.Contains(l.pattern, "/by-i
 // needsCluster reports whether the fakes cannot serve the route. The CLI tests cover it.
 func (l listed) needsCluster() bool { return strings.HasSuffix(l.pattern, "/definitions") }
 
-// body returns a body that the route takes.
+// body returns a valid body for the route.
 func (l listed) body() string {
 	if strings.HasSuffix(l.pattern, "/sqs-attributes") {
 		return `{"attributes":{"DelaySeconds":"1"}}`

@@ -37,7 +37,7 @@ func TestRouteTable(t *testing.T) {
 	golden(t, "routes.golden", b.String())
 }
 
-func TestEveryRouteSaysWhoMayUseIt(t *testing.T) {
+func TestEveryRouteHasOneAccessRule(t *testing.T) {
 	for _, rt := range allRoutes(t) {
 		if err := rt.Validate(); err != nil {
 			t.Error(err)
@@ -65,7 +65,7 @@ func TestEveryRouteSaysWhoMayUseIt(t *testing.T) {
 	}
 }
 
-func TestRoutesAreThoseOfTheDescription(t *testing.T) {
+func TestRoutesMatchOpenAPI(t *testing.T) {
 	var doc struct {
 		Servers []struct{ URL string }
 		Paths   map[string]map[string]yaml.Node

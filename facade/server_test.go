@@ -29,9 +29,8 @@ func TestServersHaveLimits(t *testing.T) {
 	}
 }
 
-// TestRequestsThatProxiesMightReadOtherwise sends requests whose end is in doubt, each
-// with another request hidden behind it. None may be answered twice.
-func TestRequestsThatProxiesMightReadOtherwise(t *testing.T) {
+// Each request has an ambiguous length and hides another request behind it. None may get two responses.
+func TestRequestSmugglingIsPrevented(t *testing.T) {
 	const hidden = "GET /hidden-request HTTP/1.1\r\nHost: a\r\n\r\n"
 	path := base + "/queues"
 	for name, request := range map[string]string{

@@ -19,7 +19,7 @@ import (
 
 const exchangePath = "/v3.0/OS-AUTH/id-token/tokens"
 
-// exchange returns a service whose identity provider vouches for a caller with grants.
+// exchange returns a service whose identity provider accepts a caller with the grants.
 func exchange(grants map[tenancy.ProjectID]tenancy.Grant) *fake {
 	return &fake{
 		idToken: func(_ context.Context, provider, token string) (tenancy.Identity, time.Time, error) {
@@ -144,7 +144,7 @@ func TestAnExchangedTokenIsDescribed(t *testing.T) {
 	}
 }
 
-func TestExchangeForAProjectThatIsNotThere(t *testing.T) {
+func TestExchangeForAMissingProject(t *testing.T) {
 	f := exchange(map[tenancy.ProjectID]tenancy.Grant{project: {}})
 	f.admit = func(context.Context, tenancy.ProjectID, string) (tenancy.Project, error) {
 		return tenancy.Project{}, tenancy.ErrNoProject
@@ -156,7 +156,7 @@ func TestExchangeForAProjectThatIsNotThere(t *testing.T) {
 	}
 }
 
-func TestWithoutAnExchangeThereIsNoURL(t *testing.T) {
+func TestExchangeRoutesCanBeDisabled(t *testing.T) {
 	s := serve(t, &fake{}, func(o *facade.Options, _ *http.Server) { o.Exchange = nil })
 	if got := s.do("POST", exchangePath, `{}`); got.status != 404 || got.code() != "DMS.10240406" {
 		t.Errorf("got %d %s", got.status, got.body)

@@ -21,10 +21,10 @@ import (
 	"dms/tenancy/testkit"
 )
 
-const bodySize = 1000 // of what upload announces
+const bodySize = 1000 // the length that upload declares
 
-// upload sends a request but for its body, and returns the connection and the first status
-// that comes: 100 once somebody waits for the body.
+// upload sends a request without its body, and returns the connection and the first status: 100 once the server waits for the
+// body.
 func (s *service) upload(method, path string, headers ...string) (net.Conn, *bufio.Reader, int) {
 	s.t.Helper()
 	conn, err := net.Dial("tcp", s.server.Listener.Addr().String())
@@ -43,7 +43,7 @@ func (s *service) upload(method, path string, headers ...string) (net.Conn, *buf
 	return conn, answers, s.status(answers)
 }
 
-// status reads the next answer, without its body.
+// status reads the next response, without its body.
 func (s *service) status(answers *bufio.Reader) int {
 	s.t.Helper()
 	res, err := http.ReadResponse(answers, nil)
@@ -53,7 +53,7 @@ func (s *service) status(answers *bufio.Reader) int {
 	return res.StatusCode
 }
 
-// signsIn lets the service know an access key, and its signatures.
+// signsIn makes the service accept one access key and its signatures.
 func signsIn() *fake {
 	f, known := stocked(), identityService(map[tenancy.ProjectID]tenancy.Grant{project: {Name: "shop"}})
 	f.secret, f.idToken, f.issue = known.secret, known.idToken, known.issue
@@ -63,10 +63,10 @@ func signsIn() *fake {
 
 const signIn = `{"auth":{"identity":{"methods":["password"],"password":{"user":{"name":"` + keyID + `","password":"` + secret40 + `"}}}}}`
 
-func TestSlowUploadsShutOutNobody(t *testing.T) {
+func TestSlowUploadsDoNotBlockOthers(t *testing.T) {
 	s := serve(t, signsIn(), nil)
 	const signature = "SDK-HMAC-SHA256 Access=a"
-	for range 100 { // the node works on 128 requests of this kind, 96 of one project
+	for range 100 { // the node admits 128 requests of this class, 96 per project
 		for _, c := range [][]string{
 			{"POST", tokensPath}, {"POST", exchangePath}, {"GET", "/v3"},
 			{"POST", base + "/queues", "Authorization", signature}, {"POST", queuePath + "/messages", "Authorization", signature},
@@ -95,9 +95,8 @@ func TestSlowUploadsShutOutNobody(t *testing.T) {
 	}
 }
 
-// TestStrangersWhoAreLookedIntoShutOutNobody has tokens looked into that a provider must
-// be asked about, which does not answer.
-func TestStrangersWhoAreLookedIntoShutOutNobody(t *testing.T) {
+// Verifying the tokens requires an identity provider that does not respond.
+func TestSlowAuthenticationDoesNotBlockOthers(t *testing.T) {
 	f := signsIn()
 	known := f.idToken
 	var asking atomic.Int64
@@ -127,7 +126,7 @@ func TestStrangersWhoAreLookedIntoShutOutNobody(t *testing.T) {
 	}
 }
 
-func TestWhatAnAddressUploadsIsBounded(t *testing.T) {
+func TestUploadsAreLimitedByAddress(t *testing.T) {
 	s := serve(t, signsIn(), func(o *facade.Options, _ *http.Server) {
 		o.Limits.UploadsPerSource = 3 * bodySize
 		o.Proxies = limit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
@@ -162,8 +161,8 @@ func TestWhatAnAddressUploadsIsBounded(t *testing.T) {
 	})
 }
 
-// TestStrangersHaveLessTimeForTheirBodies sends requests whose bodies never come.
-func TestStrangersHaveLessTimeForTheirBodies(t *testing.T) {
+// The bodies of the requests never arrive.
+func TestUnauthenticatedBodiesHaveAShorterTimeout(t *testing.T) {
 	for _, c := range []struct {
 		path, token, answer string
 		after               time.Duration

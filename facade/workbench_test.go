@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// fakeWorkbench answers with what it has, and keeps what it was asked.
+// fakeWorkbench returns fixed results and records its arguments.
 type fakeWorkbench struct {
 	page    dms.Page
 	history dms.History
@@ -109,7 +109,7 @@ func benched() *fake {
 	return f
 }
 
-func TestTheWorkbenchAnswersAsDescribed(t *testing.T) {
+func TestMessageManagementMatchesOpenAPI(t *testing.T) {
 	const (
 		first  = `{"sequence":7,"id":"m-7","sent":"2026-01-31T12:00:00.123Z","size":63,"labels":["t1"],"state":"in_flight","leased_until":"2026-01-31T12:01:00.123Z","body":{"foo": "123="},"attributes":{"a":1e400}}`
 		letter = `"dead":{"group_id":"` + groupID + `","source_sequence":4,"failures":3,"reason":"no such customer","cause":"no such customer","died":"2026-01-31T12:00:00.123Z"}`
@@ -164,7 +164,7 @@ func TestTheWorkbenchAnswersAsDescribed(t *testing.T) {
 	}
 }
 
-func TestTimesThatNobodyCanCountAreTheBeginningAndTheEnd(t *testing.T) {
+func TestOutOfRangeTimesAreClamped(t *testing.T) {
 	begin, end := time.Unix(0, 0), time.Unix(1<<32, 0)
 	for sent, want := range map[string]time.Time{
 		"0000-01-01T00:00:00+01:00": begin, "1677-01-01T00:00:00Z": begin, "2263-01-01T00:00:00Z": end, "9999-12-31T23:59:59-01:00": end,
@@ -187,7 +187,7 @@ func TestTimesThatNobodyCanCountAreTheBeginningAndTheEnd(t *testing.T) {
 	}
 }
 
-func TestTheWorkbenchRefusesWhatItCannotDo(t *testing.T) {
+func TestMessageManagementRejectsInvalidRequests(t *testing.T) {
 	group := `"group_id":"` + groupID + `"`
 	for _, c := range []struct{ method, path, body, names string }{
 		{"GET", queuePath + "/messages?source=nowhere", ``, "source"},
@@ -255,9 +255,9 @@ func TestTheWorkbenchRefusesWhatItCannotDo(t *testing.T) {
 	}
 }
 
-// A member that is there and names nothing must not destroy more than its neighbours: null
-// and an empty value are both refused, or both as if the member were left out.
-func TestWhatNamesNothingIsNotEverything(t *testing.T) {
+// An empty selector must not widen a destructive operation: null and an empty value are either both rejected, or both treated as
+// absent.
+func TestEmptySelectorDoesNotSelectEverything(t *testing.T) {
 	redrive := `"group_id":"` + groupID + `","target":"group"`
 	for _, c := range []struct {
 		path, rest, member, empty string
@@ -296,7 +296,7 @@ func TestWhatNamesNothingIsNotEverything(t *testing.T) {
 	}
 }
 
-func TestSeveralQueuesAreDeletedEachByItself(t *testing.T) {
+func TestBatchDeleteReportsEachQueue(t *testing.T) {
 	f := benched()
 	const missing = "00000000-0000-4000-8000-000000000009"
 	f.deleteQueue = func(_ context.Context, ref dms.QueueRef) error {
@@ -314,7 +314,7 @@ func TestSeveralQueuesAreDeletedEachByItself(t *testing.T) {
 	}
 }
 
-func TestLookingNeedsMoreThanSeeing(t *testing.T) {
+func TestPeekRequiresInspectPermission(t *testing.T) {
 	s := serve(t, benched(), nil)
 	for role, status := range map[string]int{"viewer": 403, "producer": 403, "operator": 403, "consumer": 200, "manager": 200} {
 		for _, path := range []string{"/messages", "/messages/7"} {
@@ -325,7 +325,7 @@ func TestLookingNeedsMoreThanSeeing(t *testing.T) {
 	}
 }
 
-func TestConsumersAreToldMoreOnRequest(t *testing.T) {
+func TestConsumeIncludesMetadataOnRequest(t *testing.T) {
 	f := benched()
 	at := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
 	f.receive = func(_ context.Context, _ dms.GroupRef, r dms.Receive) (dms.Batch, error) {

@@ -7,14 +7,13 @@ import (
 	"dms/tenancy"
 )
 
-// Who is refused is told to come again when others are not, as many in each second as the
-// pool can do with.
-func TestRefusedCallersAreSpread(t *testing.T) {
+// Retries are scheduled so that each second gets only as many as the pool can serve.
+func TestRetriesAreSpreadOverTime(t *testing.T) {
 	begin := time.Unix(1_700_000_000, 0)
 	for name, c := range map[string]struct {
 		size, admitted int // in the second before
 		refused        int
-		most           int // seconds that one of them is told
+		most           int // longest Retry-After, in seconds
 	}{
 		"one":                             {100, 100, 1, 1},
 		"fewer than are admitted":         {100, 100, 50, 1},
@@ -49,7 +48,7 @@ func TestRefusedCallersAreSpread(t *testing.T) {
 			if told[time.Second] > max(c.admitted/minAdmittedPerRetry, c.size/turnoverDivisor, 1) {
 				t.Errorf("%d are told to come in the next second", told[time.Second])
 			}
-			// When all have gone it begins anew.
+			// After an idle period, the schedule starts over.
 			if err := p.enter("a", now.Add(2*maxRetryAfter*time.Second)); err == nil {
 				t.Fatal("it was admitted")
 			}
@@ -60,8 +59,8 @@ func TestRefusedCallersAreSpread(t *testing.T) {
 	}
 }
 
-// One second in which storage confirms much says little about the next.
-func TestInvitationsFollowThePaceOfLate(t *testing.T) {
+// One second of high throughput does not predict the next.
+func TestRetryScheduleFollowsTheAverageRate(t *testing.T) {
 	p := &pool{size: 16, share: 16, running: make(map[tenancy.ProjectID]int)}
 	now := time.Unix(1_700_000_000, 0)
 	for _, admitted := range []int{100, 100, 100, 500} {
@@ -88,10 +87,10 @@ func TestInvitationsFollowThePaceOfLate(t *testing.T) {
 	}
 }
 
-// demand has callers come to a pool that finishes so many requests a second, for a time.
-// Who is refused comes again when it is told to, and who was served at once, if it is to.
+// demand simulates callers of a pool that completes pace requests per second. A rejected caller retries after its Retry-After. If
+// returning is set, a served caller sends its next request immediately.
 func demand(t *testing.T, callers, pace int, returning bool, seconds int) (served, refused []int) {
-	const slots = 100 // of a second
+	const slots = 100 // per second
 	begin := time.Unix(1_700_000_000, 0)
 	p := &pool{size: 256, share: 256, running: make(map[tenancy.ProjectID]int)}
 	come := make([]int, (seconds+maxRetryAfter+1)*slots) // by slot
@@ -121,9 +120,8 @@ func demand(t *testing.T, callers, pace int, returning bool, seconds int) (serve
 	return served, refused
 }
 
-// What comes once and at once is served about as soon as it can be: who was refused does
-// not stay away from a pool that has nothing to do.
-func TestABurstIsServedSoon(t *testing.T) {
+// A burst is served almost as fast as possible: rejected callers do not wait while the pool is idle.
+func TestBurstIsServedPromptly(t *testing.T) {
 	const pace, within = 200, 10
 	for _, callers := range []int{300, 600, 1000} {
 		served, refused := demand(t, callers, pace, false, within)
@@ -133,9 +131,8 @@ func TestABurstIsServedSoon(t *testing.T) {
 	}
 }
 
-// Callers who are served and come right back leave no place to others. To invite these all
-// the same costs a refusal each.
-func TestFewComeInVain(t *testing.T) {
+// Served callers that return immediately leave no slots for others. Scheduling early retries would only cause more rejections.
+func TestFewRetriesAreRejectedAgain(t *testing.T) {
 	const pace, long = 200, 3 * maxRetryAfter
 	served, refused := demand(t, 1000, pace, true, long)
 	if done, vain := sum(served[maxRetryAfter:]), sum(refused[maxRetryAfter:]); done < pace*(long-maxRetryAfter)*9/10 || vain > done/4 {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestLabelsAreTakenFromTheEndOfAPayloadOnly(t *testing.T) {
+func TestMessageTagsAreStrippedOnlyFromTheEnd(t *testing.T) {
 	for payload, want := range map[string]string{
 		`{"body":1}`:                                   `{"body":1}`,
 		`{"body":1,"tags":["a"]}`:                      `{"body":1}`,
@@ -36,8 +36,7 @@ func TestLabelsAreTakenFromTheEndOfAPayloadOnly(t *testing.T) {
 	}
 }
 
-// FuzzStripMessageTags checks that stripping undoes exactly what assembling added, for
-// any body and attributes.
+// Stripping removes exactly the tags that were added, for any body and attributes.
 func FuzzStripMessageTags(f *testing.F) {
 	f.Add([]byte(`["a"]`), []byte(`{"tags":["a"]}`), "a", "b", uint8(2))
 	f.Add([]byte(`",\"tags\":[\"a\"]}"`), []byte(nil), "x", "", uint8(1))

@@ -62,7 +62,7 @@ func TestSendBodiesAreAssembledVerbatim(t *testing.T) {
 	}
 }
 
-func TestSendBodiesAreRefused(t *testing.T) {
+func TestInvalidSendBodiesAreRejected(t *testing.T) {
 	one := func(member string) string { return `{"messages":[{"body":1,` + member + `}]}` }
 	many := func(n int) string {
 		return `{"messages":[` + strings.TrimSuffix(strings.Repeat(`{"body":1},`, n), ",") + `]}`
@@ -131,9 +131,9 @@ func codeOf(err error) dms.Code {
 }
 
 func TestSizeOfASendIsBoundedToTheByte(t *testing.T) {
-	// Two bodies and one object of attributes; white space between tokens is free.
+	// Two bodies and one attributes object. Whitespace between tokens does not count.
 	body := func(size int) string {
-		second := `{"k": "v"}` // 9 bytes without the blank
+		second := `{"k": "v"}` // 9 bytes without the space
 		first := size - len(`""`) - 9 - len(`1`)
 		return fmt.Sprintf(`{"messages":[{"body": "%s"},  {"attributes":%s , "body":1}]}`, strings.Repeat("é", first/2)+strings.Repeat("x", first%2), second)
 	}
@@ -151,8 +151,7 @@ func TestSizeOfASendIsBoundedToTheByte(t *testing.T) {
 	}
 }
 
-// FuzzParseSend checks that whatever is taken leads to payloads that are what was
-// sent, as far as the standard library can tell.
+// Every accepted body yields payloads that match what encoding/json reads from it.
 func FuzzParseSend(f *testing.F) {
 	f.Add([]byte(`{"return_id":true,"messages":[{"body":"x","attributes":{"a":1},"tags":["t1"],"delay_time":6000.9},{"body":{"foo":[]}}]}`))
 	f.Add([]byte(`{"messages":[{"delayTime":1e3,"tags":["a","a"],"body":" \ud800"}],"returnId":false}`))
