@@ -65,7 +65,7 @@ func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 	facade.Unavailable(w, r, why)
 }
 
-// route serves backups and the runbook beside the API, and the development identity provider if there is one.
+// route serves backups, the runbook and the providers of "dms login" beside the API, and the development identity provider if there is one.
 func (n *Node) route(api http.Handler) http.Handler {
 	// A ServeMux would answer unclean paths with redirects. Clients of the API do not sign the
 	// request again for a redirect.
@@ -77,6 +77,8 @@ func (n *Node) route(api http.Handler) http.Handler {
 			n.backups.ServeHTTP(w, r)
 		case r.URL.Path == runbookPath && (r.Method == http.MethodGet || r.Method == http.MethodHead):
 			serveRunbook(w, r)
+		case r.URL.Path == loginPath && r.Method == http.MethodGet:
+			n.serveLoginProviders(w)
 		default:
 			api.ServeHTTP(w, r)
 		}

@@ -32,6 +32,14 @@ func checkFiles(c Config) error {
 			_, err := config.ReadAuthorities(p.CAFile)
 			found(at+".ca_file", err)
 		}
+		if p.JWKSFile != "" {
+			_, err := config.ReadJWKS(p.JWKSFile)
+			found(at+".jwks_file", err)
+		}
+		if p.DiscoveryTokenFile != "" {
+			_, err := config.ReadToken(p.DiscoveryTokenFile)
+			found(at+".discovery_token_file", err)
+		}
 		if p.Console != nil && p.Console.ClientSecretFile != "" {
 			_, err := config.ReadSecret(p.Console.ClientSecretFile)
 			found(at+".console.client_secret_file", err)

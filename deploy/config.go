@@ -23,6 +23,7 @@ type (
 	ClaimExpressions  = config.ClaimExpressions
 	ClaimRule         = config.ClaimRule
 	ConsoleClient     = config.ConsoleClient
+	CLIClient         = config.CLIClient
 	AccessKey         = config.AccessKey
 	Bytes             = config.Bytes
 )

@@ -10,7 +10,6 @@ import (
 
 	"dms/deploy/config"
 	"dms/facade/console"
-	"dms/tenancy/oidc"
 	"dms/tenancy/registry"
 	"dms/tenancy/session"
 )
@@ -80,13 +79,12 @@ func (n *Node) instance(base string) string {
 
 // consoleProvider returns the identity provider with which people sign in to the console.
 func consoleProvider(p IdentityProvider) (one console.Provider, err error) {
-	one = console.Provider{ID: p.ID, Name: p.Console.Name, Issuer: p.Issuer, ClientID: p.Console.ClientID, Scopes: p.Console.Scopes, Client: oidc.NewClient(nil)}
-	if p.CAFile != "" {
-		roots, err := config.ReadAuthorities(p.CAFile)
-		if err != nil {
-			return one, fmt.Errorf("ca_file: %w", err)
-		}
-		one.Client = oidc.NewClient(roots)
+	one = console.Provider{
+		ID: p.ID, Name: p.Console.Name, Issuer: p.Issuer, ClientID: p.Console.ClientID, Scopes: p.Console.Scopes,
+		UserInfo: p.Console.UserInfo, SkipConsent: p.Console.SkipConsent, SignOutByGET: p.Console.SignOut == "get",
+	}
+	if one.Client, err = providerClient(p); err != nil {
+		return one, err
 	}
 	if p.Console.ClientSecretFile != "" {
 		secret, err := config.ReadSecret(p.Console.ClientSecretFile)

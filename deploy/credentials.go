@@ -87,6 +87,16 @@ func (c *credentials) VerifyIDToken(ctx context.Context, provider, raw string) (
 	return id, expires, err
 }
 
+// VerifyWithUserInfo implements console.UserInfoTokens.
+func (c *credentials) VerifyWithUserInfo(ctx context.Context, provider, raw, userInfo string) (tenancy.Identity, time.Time, error) {
+	id, expires, err := c.providers.VerifyWithUserInfo(ctx, provider, raw, userInfo)
+	if err != nil {
+		return tenancy.Identity{}, time.Time{}, err
+	}
+	id, err = c.current(id, foreignTokenID(raw))
+	return id, expires, err
+}
+
 // Issue implements facade.Exchange.
 func (c *credentials) Issue(id tenancy.Identity, notAfter time.Time) (string, time.Time, error) {
 	if id.TokenID != "" {

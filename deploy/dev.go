@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"dms/deploy/config"
@@ -46,6 +47,7 @@ type Dev struct {
 	*Node
 	folder   string
 	provider *devidp.Provider
+	rotating sync.Once // starts the rotation of the token file
 }
 
 // The second project is there to show that its users cannot reach the data of the first one.
@@ -184,6 +186,7 @@ func (d *Dev) addCredentials(log *slog.Logger) error {
 	d.providers = []IdentityProvider{{
 		ID: devProvider, Issuer: provider.Issuer(), Audience: []string{devidp.Audience}, RequireAccessType: true,
 		Console: &ConsoleClient{Name: "Development", ClientID: devidp.ConsoleClient},
+		CLI:     &CLIClient{ClientID: devidp.CLIClient},
 	}}
 	return nil
 }
@@ -200,6 +203,10 @@ func (d *Dev) WriteEnv() error {
 	if err := files.Replace(idTokenFile, []byte(idToken+"\n")); err != nil {
 		return fmt.Errorf("write ID token: %w", err)
 	}
+	if err := d.writeTokenFile(); err != nil {
+		return err
+	}
+	d.rotating.Do(func() { d.background.start(d.rotateTokenFile) })
 	var tokens [2]string
 	for i := range p {
 		if tokens[i], err = d.provider.MintAccess(devUser, p[i].ID, devTokenLife); err != nil {
@@ -216,6 +223,7 @@ func (d *Dev) WriteEnv() error {
 		{"DMS_ACCESS_KEY", d.accessKeys[0].ID},
 		{"DMS_SECRET_KEY", string(d.accessKeys[0].Secret)},
 		{"DMS_TOKEN", tokens[0]},
+		{"DMS_TOKEN_FILE", d.tokenFile()},
 		{"DMS_ID_TOKEN_FILE", idTokenFile},
 		{"DMS_USERNAME", devUser},
 		{"DMS_PASSWORD", devPassword},

@@ -100,7 +100,7 @@ func TestDevTellsAShellHowToCallIt(t *testing.T) {
 	d, _ := startDev(t, folder)
 	env := readEnv(t, folder)
 	for _, name := range []string{"DMS_ENDPOINT", "DMS_ADMIN", "DMS_IDP_ID", "DMS_ISSUER", "DMS_PROJECT_ID", "DMS_PROJECT_NAME",
-		"DMS_ACCESS_KEY", "DMS_SECRET_KEY", "DMS_TOKEN", "DMS_ID_TOKEN_FILE", "DMS_USERNAME", "DMS_PASSWORD",
+		"DMS_ACCESS_KEY", "DMS_SECRET_KEY", "DMS_TOKEN", "DMS_TOKEN_FILE", "DMS_ID_TOKEN_FILE", "DMS_USERNAME", "DMS_PASSWORD",
 		"DMS_PROJECT2_ID", "DMS_PROJECT2_NAME", "DMS_ACCESS_KEY2", "DMS_SECRET_KEY2", "DMS_TOKEN2", "AWS_ENDPOINT_URL", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION", "AWS_DEFAULT_REGION"} {
 		if env[name] == "" {
 			t.Errorf("%s is not set", name)
@@ -110,7 +110,7 @@ func TestDevTellsAShellHowToCallIt(t *testing.T) {
 	for name := range env {
 		t.Errorf("%s is set, which nobody was told of", name)
 	}
-	for _, name := range []string{"dev.env", "id-token"} {
+	for _, name := range []string{"dev.env", "id-token", "token"} {
 		info, err := os.Stat(filepath.Join(folder, name))
 		if err != nil || info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: mode %v, %v, want 0600", name, info.Mode(), err)

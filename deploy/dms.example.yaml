@@ -172,6 +172,12 @@ identity_providers:
     audience: [dms]
     # CAs for the issuer's certificate. Defaults to the system CAs.
     # ca_file: tls/login-ca.pem
+    # JSON Web Key Set with the signing keys, used instead of discovery. Read again every ten minutes.
+    # jwks_file: login-keys.json
+    # File with a bearer token for fetching the discovery document and the keys. Read for each fetch.
+    # discovery_token_file: /var/run/secrets/kubernetes.io/serviceaccount/token
+    # Compare the client_id claim with audience if a token has no aud claim, as with Amazon Cognito.
+    client_id_as_audience: false
     # Reject bearer tokens whose type is not at+jwt.
     require_access_type: false
     # Tolerated clock difference, 1s to 5m. 0s means 1m.
@@ -194,11 +200,14 @@ identity_providers:
       roles: '["viewer"]'
       # Conditions that every token must meet.
       rules:
-        - expression: claims.?email_verified.orValue(true) == true # Must evaluate to true.
+        - expression: '!has(claims.email) || claims.?email_verified.orValue(true) == true' # Must evaluate to true.
           message: the address is not verified # Logged for a rejected token.
+      # Condition that a bearer token must meet to count as an access token. By default, tokens with
+      # a claim of ID tokens, such as nonce or at_hash, are rejected.
+      # access_token: claims.token_use == "access"
 
     # Console sign-in through this provider; omit it to disable that. Register the service's
-    # /console/callback URL as the redirect URI.
+    # /console/callback URL as the redirect URI, and /console/ as the post-logout redirect URI.
     console:
       # Name on the sign-in page. Defaults to the provider's id.
       name: Example
@@ -206,6 +215,20 @@ identity_providers:
       client_id: dms-console
       # File with the client secret. Omit it for a public client, which uses only PKCE.
       # client_secret_file: secrets/console
+      # Scopes in addition to openid. Defaults to profile and offline_access, if supported.
+      # scopes: [profile, offline_access]
+      # If the access token is not accepted, add the UserInfo endpoint's claims to those of the ID token.
+      userinfo: false
+      # Request offline_access without prompt=consent. Microsoft Entra ID never gets that parameter.
+      skip_consent: false
+      # Request to the provider's sign-out endpoint: post (the default; with the ID token) or get (without it).
+      # sign_out: post
+
+    # Sign-in with "dms login" through this provider; omit it to disable that. Register a public
+    # client that may use the device authorization grant and refresh tokens.
+    cli:
+      # OAuth client ID.
+      client_id: dms-cli
       # Scopes in addition to openid. Defaults to profile and offline_access, if supported.
       # scopes: [profile, offline_access]
 

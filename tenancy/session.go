@@ -19,8 +19,12 @@ type Session struct {
 	// provider only.
 	ByID    bool
 	Expires time.Time // of the token that says who the caller is
-	Started time.Time
-	Used    time.Time // when it was last used, to about a minute
+	// Received is when the tokens were received. It is zero in sessions of older nodes.
+	Received time.Time `json:",omitzero"`
+	// UserInfo is the provider's UserInfo response, which adds claims to the ID token, or "".
+	UserInfo string `json:",omitempty"`
+	Started  time.Time
+	Used     time.Time // when it was last used, to about a minute
 	// Refreshing is until when a node may be renewing the tokens. Other nodes must not use the
 	// refresh token until then.
 	Refreshing time.Time

@@ -187,6 +187,12 @@ type IdentityProvider struct {
 	// CAFile has the authorities of the issuer's certificate, in PEM. Empty means those of the
 	// system.
 	CAFile string `yaml:"ca_file"`
+	// JWKSFile has the signing keys as a JSON Web Key Set. If it is set, tokens are verified without calling the issuer.
+	JWKSFile string `yaml:"jwks_file"`
+	// DiscoveryTokenFile has a bearer token for fetching the discovery document and the signing keys.
+	DiscoveryTokenFile string `yaml:"discovery_token_file"`
+	// ClientIDAsAudience compares client_id with Audience if a token has no aud claim.
+	ClientIDAsAudience bool `yaml:"client_id_as_audience"`
 	// RequireAccessType refuses bearer tokens without the type at+jwt. Set it for every issuer that
 	// writes the type.
 	RequireAccessType bool             `yaml:"require_access_type"`
@@ -196,6 +202,8 @@ type IdentityProvider struct {
 	Claims            ClaimExpressions `yaml:"claims"`
 	// Console lets people sign in to the console with this provider. Without it they cannot.
 	Console *ConsoleClient `yaml:"console"`
+	// CLI enables "dms login" with this provider.
+	CLI *CLIClient `yaml:"cli"`
 }
 
 // ClaimExpressions are CEL expressions for the claims of a token. The defaults are those of
@@ -206,6 +214,8 @@ type ClaimExpressions struct {
 	Projects string      `yaml:"projects"`
 	Roles    string      `yaml:"roles"`
 	Rules    []ClaimRule `yaml:"rules"`
+	// AccessToken is true for access tokens. It replaces the built-in test for ID tokens.
+	AccessToken string `yaml:"access_token"`
 }
 
 // ClaimRule refuses tokens if the expression is not true for their claims.

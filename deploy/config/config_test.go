@@ -37,6 +37,7 @@ func TestExampleConfigurationLoads(t *testing.T) {
 			Rules: []ClaimRule{{`claims.?email_verified.orValue(true) == true`, "the address is not verified"}},
 		},
 		Console: &ConsoleClient{Name: "Example", ClientID: "dms-console"},
+		CLI:     &CLIClient{ClientID: "dms-cli"},
 	}}
 	want.AccessKeys = []AccessKey{{
 		ID: "EXAMPLEKEY01", SecretFile: filepath.Join(here, "secrets/examplekey01"),

@@ -25,6 +25,12 @@ type ConsoleClient struct {
 	// ClientSecretFile is empty for a public client, which only PKCE protects.
 	ClientSecretFile string   `yaml:"client_secret_file"`
 	Scopes           []string `yaml:"scopes"` // beside openid; if left out profile and offline_access, as far as the provider has them
+	// UserInfo adds the claims of the UserInfo endpoint to those of the ID token.
+	UserInfo bool `yaml:"userinfo"`
+	// SkipConsent requests offline_access without prompt=consent.
+	SkipConsent bool `yaml:"skip_consent"`
+	// SignOut is the HTTP method for the provider's sign-out endpoint: "post" or "get". Empty means "post".
+	SignOut string `yaml:"sign_out"`
 }
 
 func defaultConsole() ConsoleOptions {
@@ -47,13 +53,9 @@ func (c Config) validateConsole() error {
 			continue
 		}
 		at := fmt.Sprintf("identity_providers[%d].console", i)
-		if p.Console.ClientID == "" {
-			errs = append(errs, fmt.Errorf("%s.client_id: missing", at))
-		}
-		for _, s := range p.Console.Scopes {
-			if s == "" || strings.ContainsAny(s, " \t\r\n") {
-				errs = append(errs, fmt.Errorf("%s.scopes: %q must be a single scope", at, s))
-			}
+		errs = append(errs, validateClient(at, p.Console.ClientID, p.Console.Scopes)...)
+		if s := p.Console.SignOut; s != "" && s != "post" && s != "get" {
+			errs = append(errs, fmt.Errorf("%s.sign_out: %q, expected post or get", at, s))
 		}
 		if !c.SecureBrowsers() && !IsLoopback(c.API.Listen) {
 			errs = append(errs, fmt.Errorf("%s: session cookies would be sent in plain text; set tls_cert_file and tls_key_file, or set api.public_url to the https URL of your TLS proxy", at))

@@ -56,11 +56,12 @@ func TestExamplesOfIdentityProviders(t *testing.T) {
 				shop: {Roles: producerConsumer}, billing: {Roles: []tenancy.Role{tenancy.Viewer}},
 			}},
 			others: map[string]changedClaims{
-				"in no group": {"groups": nil}, "in other groups": {"groups": []string{"/dms", "/dms/" + string(shop), "/x/dms/" + string(shop) + "/manager"}},
+				"unknown role": {"groups": []string{"/dms/" + string(shop) + "/admin"}},
+				"in no group":  {"groups": nil}, "in other groups": {"groups": []string{"/dms", "/dms/" + string(shop), "/x/dms/" + string(shop) + "/manager"}},
 			},
 			refused: map[string]changedClaims{
 				"a refresh token": {"typ": "Refresh"}, "of no kind": {"typ": nil}, "address not verified": {"email_verified": false},
-				"unknown role": {"groups": []string{"/dms/" + string(shop) + "/admin"}}, "no subject": {"sub": nil},
+				"no subject": {"sub": nil},
 			},
 		},
 		"entra": {
@@ -75,7 +76,7 @@ func TestExamplesOfIdentityProviders(t *testing.T) {
 				shop: {Name: "shop", Roles: []tenancy.Role{tenancy.Producer, tenancy.Consumer, tenancy.Manager}},
 			}},
 			others:  map[string]changedClaims{"in no team": {"groups": nil}, "in other teams": {"groups": []string{"acme:design", "evil:shop"}}},
-			refused: map[string]changedClaims{"address not verified": {"email_verified": false}, "without an address": {"email_verified": nil}},
+			refused: map[string]changedClaims{"address not verified": {"email_verified": false}, "address of unknown state": {"email_verified": nil}},
 		},
 		"kubernetes": {
 			want: tenancy.Identity{Subject: "system:serviceaccount:shop:checkout", Name: "checkout", Grants: projectGrants{
@@ -126,21 +127,6 @@ func TestExamplesOfIdentityProviders(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestEveryExampleIsTested(t *testing.T) {
-	files, err := filepath.Glob("../examples/identity/*")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range files {
-		if _, err := os.Stat(filepath.Join("testdata", "claims", strings.TrimSuffix(filepath.Base(f), ".yaml")+".json")); err != nil {
-			t.Errorf("%s has no claims to test it with: %v", f, err)
-		}
-	}
-	if len(files) < 4 {
-		t.Errorf("there are %d examples, want at least 4", len(files))
 	}
 }
 

@@ -137,6 +137,8 @@ func (c *Config) resolve(folder string) error {
 	for i := range c.IdentityProviders {
 		at := fmt.Sprintf("identity_providers[%d].", i)
 		paths[at+"ca_file"] = &c.IdentityProviders[i].CAFile
+		paths[at+"jwks_file"] = &c.IdentityProviders[i].JWKSFile
+		paths[at+"discovery_token_file"] = &c.IdentityProviders[i].DiscoveryTokenFile
 		if k := c.IdentityProviders[i].Console; k != nil {
 			paths[at+"console.client_secret_file"] = &k.ClientSecretFile
 		}

@@ -12,6 +12,25 @@ import (
 	"dms/tenancy/oidc"
 )
 
+// CLIClient is "dms login" as a public client of an identity provider. It uses the device authorization grant.
+type CLIClient struct {
+	ClientID string   `yaml:"client_id"`
+	Scopes   []string `yaml:"scopes"` // in addition to openid; the default is that of ConsoleClient
+}
+
+// validateClient checks the settings that all OAuth clients have.
+func validateClient(at, clientID string, scopes []string) (errs []error) {
+	if clientID == "" {
+		errs = append(errs, fmt.Errorf("%s.client_id: missing", at))
+	}
+	for _, s := range scopes {
+		if s == "" || strings.ContainsAny(s, " \t\r\n") {
+			errs = append(errs, fmt.Errorf("%s.scopes: %q must be a single scope", at, s))
+		}
+	}
+	return errs
+}
+
 func (c Config) validateProviders() error {
 	var errs []error
 	ids := make(map[string]bool)
@@ -40,6 +59,9 @@ func (c Config) validateProviders() error {
 			if err := p.VerifierOptions().Validate(); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %w", at, err))
 			}
+		}
+		if p.CLI != nil {
+			errs = append(errs, validateClient(at+".cli", p.CLI.ClientID, p.CLI.Scopes)...)
 		}
 	}
 	return errors.Join(errs...)
@@ -71,12 +93,12 @@ func isDevelopmentIssuer(u *url.URL) bool {
 
 // VerifierOptions returns the options of a verifier of its tokens, without what the files say.
 func (p IdentityProvider) VerifierOptions() oidc.Options {
-	e := claims.Expressions{Subject: p.Claims.Subject, Name: p.Claims.Name, Projects: p.Claims.Projects, Roles: p.Claims.Roles}
+	e := claims.Expressions{Subject: p.Claims.Subject, Name: p.Claims.Name, Projects: p.Claims.Projects, Roles: p.Claims.Roles, AccessToken: p.Claims.AccessToken}
 	for _, r := range p.Claims.Rules {
 		e.Rules = append(e.Rules, claims.Rule(r))
 	}
 	return oidc.Options{
-		ID: p.ID, Issuer: p.Issuer, Audience: p.Audience, RequireAccessType: p.RequireAccessType,
+		ID: p.ID, Issuer: p.Issuer, Audience: p.Audience, ClientIDAsAudience: p.ClientIDAsAudience, RequireAccessType: p.RequireAccessType,
 		Claims: e, Skew: p.ClockSkew, Life: p.MaxLifetime, StaleKeys: p.StaleKeys,
 	}
 }

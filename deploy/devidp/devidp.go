@@ -21,6 +21,8 @@ const (
 	Path = "/idp"
 	// ConsoleClient is the id of the console, a public client: it has no secret and must use PKCE.
 	ConsoleClient = "dms-console"
+	// CLIClient is the ID of "dms login", a public client that uses the device authorization grant.
+	CLIClient = "dms-cli"
 	// Audience is what access tokens and ID tokens are for.
 	Audience = "dms"
 	// ProjectsClaim is the claim with the projects of the user.
@@ -111,6 +113,9 @@ func New(o Options) (*Provider, error) {
 		GrantTypeRefreshToken:    true,
 		DefaultLogoutRedirectURI: "/",
 		SupportedScopes:          []string{"openid", "profile", "offline_access"},
+		DeviceAuthorization: op.DeviceAuthorizationConfig{
+			Lifetime: signInLife, PollInterval: time.Second, UserFormPath: u.Path + "/device", UserCode: op.UserCodeBase20,
+		},
 	}, p.store, op.StaticIssuer(o.Issuer),
 		op.WithAllowInsecure(), op.WithCrypto(p.store), op.WithCORSOptions(nil))
 	if err != nil {
@@ -118,6 +123,8 @@ func New(o Options) (*Provider, error) {
 	}
 	l := login{store: p.store, log: o.Log.With("component", "devidp"), path: u.Path, hint: o.Hint, back: op.AuthCallbackURL(provider)}
 	p.mux.HandleFunc("GET "+u.Path+"/login", l.show)
+	p.mux.HandleFunc("GET "+u.Path+"/device", l.showDevice)
+	p.mux.HandleFunc("POST "+u.Path+"/device", l.checkDevice)
 	// The interceptor puts the issuer into the context, because op reads it there.
 	p.mux.Handle("POST "+u.Path+"/login", op.NewIssuerInterceptor(provider.IssuerFromRequest).HandlerFunc(l.check))
 	p.mux.Handle(u.Path+"/", http.StripPrefix(u.Path, provider))

@@ -22,24 +22,35 @@ type login struct {
 }
 
 func (l login) show(w http.ResponseWriter, r *http.Request) {
-	l.render(w, r, http.StatusOK, r.FormValue("request"), "")
+	l.render(w, r, http.StatusOK, page{Request: r.FormValue("request")})
 }
 
 func (l login) check(w http.ResponseWriter, r *http.Request) {
 	id, name := r.PostFormValue("request"), r.PostFormValue("username")
 	if err := l.store.signIn(id, name, r.PostFormValue("password")); err != nil {
 		l.log.LogAttrs(r.Context(), slog.LevelInfo, "sign-in refused", slog.Any("error", err))
-		l.render(w, r, http.StatusUnauthorized, id, err.Error())
+		l.render(w, r, http.StatusUnauthorized, page{Request: id, Message: err.Error()})
 		return
 	}
 	http.Redirect(w, r, l.back(r.Context(), id), http.StatusSeeOther)
 }
 
-func (l login) render(w http.ResponseWriter, r *http.Request, status int, id, message string) {
-	page, err := template.New("login").Parse(loginPage)
+// page is the content of login.html.
+type page struct {
+	Action, Request, Message, Hint string
+	Device, Done                   bool // the page approves a device; it has been approved
+	UserCode                       string
+}
+
+func (l login) render(w http.ResponseWriter, r *http.Request, status int, p page) {
+	p.Action, p.Hint = l.path+"/login", l.hint
+	if p.Device {
+		p.Action = l.path + "/device"
+	}
+	t, err := template.New("login").Parse(loginPage)
 	var b bytes.Buffer
 	if err == nil {
-		err = page.Execute(&b, struct{ Action, Request, Message, Hint string }{l.path + "/login", id, message, l.hint})
+		err = t.Execute(&b, p)
 	}
 	if err != nil {
 		l.log.LogAttrs(r.Context(), slog.LevelError, "failed to render the sign-in page", slog.Any("error", err))

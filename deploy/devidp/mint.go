@@ -47,7 +47,7 @@ func (s *store) mint(kind, name string, project tenancy.ProjectID, ttl time.Dura
 	if kind != accessType {
 		audience = append(audience, ConsoleClient)
 	}
-	return s.sign(kind, u, rand.Text(), audience, nil, s.now().Add(ttl))
+	return s.sign(kind, u, ConsoleClient, rand.Text(), audience, nil, s.now().Add(ttl))
 }
 
 // claims are the claims of our own tokens. op makes the ID tokens of sign-ins, and userinfo.go adds
@@ -65,9 +65,9 @@ type claims struct {
 	Projects []Membership `json:"dms_projects"`
 }
 
-func (s *store) sign(kind string, u User, id string, audience, scopes []string, expires time.Time) (string, error) {
+func (s *store) sign(kind string, u User, client, id string, audience, scopes []string, expires time.Time) (string, error) {
 	payload, err := json.Marshal(claims{
-		Issuer: s.issuer, Subject: u.Name, Audience: audience, Client: ConsoleClient,
+		Issuer: s.issuer, Subject: u.Name, Audience: audience, Client: client,
 		Issued: s.now().Unix(), Expires: expires.Unix(), ID: id,
 		Scope: strings.Join(scopes, " "), Name: u.FullName, Projects: projectsOf(u),
 	})

@@ -52,8 +52,9 @@ func (s *session) GetSubject() string                    { return s.user }
 func (s *session) Done() bool                            { return s.user != "" }
 func (s *session) SetCurrentScopes(scopes []string)      { s.scopes = scopes }
 
-// client is the console, the only client. It implements op's Client.
+// client is the console or the CLI. It implements op's Client.
 type client struct {
+	id              string
 	path            string // of the issuer
 	redirects       []string
 	logoutRedirects []string
@@ -61,7 +62,7 @@ type client struct {
 
 var _ op.Client = client{}
 
-func (client) GetID() string                       { return ConsoleClient }
+func (c client) GetID() string                     { return c.id }
 func (c client) RedirectURIs() []string            { return c.redirects }
 func (c client) PostLogoutRedirectURIs() []string  { return c.logoutRedirects }
 func (client) ApplicationType() op.ApplicationType { return op.ApplicationTypeUserAgent }
@@ -69,7 +70,10 @@ func (client) AuthMethod() oidc.AuthMethod         { return oidc.AuthMethodNone 
 func (client) ResponseTypes() []oidc.ResponseType {
 	return []oidc.ResponseType{oidc.ResponseTypeCode}
 }
-func (client) GrantTypes() []oidc.GrantType {
+func (c client) GrantTypes() []oidc.GrantType {
+	if c.id == CLIClient {
+		return []oidc.GrantType{oidc.GrantTypeDeviceCode, oidc.GrantTypeRefreshToken}
+	}
 	return []oidc.GrantType{oidc.GrantTypeCode, oidc.GrantTypeRefreshToken}
 }
 func (c client) LoginURL(id string) string { return c.path + "/login?request=" + id }

@@ -36,6 +36,7 @@ type store struct {
 	requests  map[string]*session // by id
 	codes     map[string]string   // to ids of requests
 	refreshes map[string]*session // by refresh token
+	devices   map[string]*session // by device code; their id is the user code
 	pending   map[string]pending  // access tokens to be signed, by id
 }
 
@@ -43,6 +44,7 @@ type store struct {
 // right after the other.
 type pending struct {
 	user    string
+	client  string
 	scopes  []string
 	expires time.Time
 }
@@ -56,20 +58,28 @@ var (
 func newStore(o Options, users map[string]User, key signingKey, path string) *store {
 	return &store{
 		issuer: o.Issuer, users: users, key: key, now: o.Now,
-		client:    client{path: path, redirects: o.Redirects, logoutRedirects: o.LogoutRedirects},
+		client:    client{id: ConsoleClient, path: path, redirects: o.Redirects, logoutRedirects: o.LogoutRedirects},
 		requests:  make(map[string]*session),
 		codes:     make(map[string]string),
 		refreshes: make(map[string]*session),
+		devices:   make(map[string]*session),
 		pending:   make(map[string]pending),
 	}
 }
 
-// signIn checks the password and marks the request as signed in.
-func (s *store) signIn(id, name, password string) error {
+func (s *store) checkPassword(name, password string) error {
 	u, known := s.users[name]
 	got, want := sha256.Sum256([]byte(password)), sha256.Sum256([]byte(u.Password))
 	if subtle.ConstantTimeCompare(got[:], want[:]) != 1 || !known {
 		return errors.New("user name or password is wrong")
+	}
+	return nil
+}
+
+// signIn checks the password and marks the request as signed in.
+func (s *store) signIn(id, name, password string) error {
+	if err := s.checkPassword(name, password); err != nil {
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -192,15 +202,11 @@ func (s *store) create(r op.TokenRequest) (id string, expires time.Time) {
 		}
 	}
 	id, expires = rand.Text(), now.Add(tokenLife)
-	s.pending[id] = pending{user: r.GetSubject(), scopes: r.GetScopes(), expires: expires}
+	s.pending[id] = pending{user: r.GetSubject(), client: sessionOf(r).client, scopes: r.GetScopes(), expires: expires}
 	return id, expires
 }
 
 func (s *store) CreateAccessAndRefreshTokens(_ context.Context, r op.TokenRequest, current string) (string, string, time.Time, error) {
-	from, ok := r.(*session)
-	if !ok {
-		return "", "", time.Time{}, errors.New("not a session")
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if current != "" {
@@ -210,7 +216,7 @@ func (s *store) CreateAccessAndRefreshTokens(_ context.Context, r op.TokenReques
 		}
 		delete(s.refreshes, current)
 	}
-	next := *from
+	next := sessionOf(r)
 	next.ends = s.now().Add(refreshLife)
 	refresh := rand.Text()
 	if err := s.put(s.refreshes, refresh, &next); err != nil {
@@ -247,7 +253,7 @@ func (s *store) Encrypt(text string) (string, error) {
 	if !ok {
 		return "", errUnknown
 	}
-	return s.sign(accessType, s.users[p.user], id, []string{Audience}, p.scopes, p.expires)
+	return s.sign(accessType, s.users[p.user], p.client, id, []string{Audience}, p.scopes, p.expires)
 }
 
 // Decrypt is the inverse of Encrypt for access tokens.

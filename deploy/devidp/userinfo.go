@@ -44,6 +44,9 @@ func (s *store) GetPrivateClaimsFromScopes(context.Context, string, string, []st
 }
 
 func (s *store) GetClientByClientID(_ context.Context, id string) (op.Client, error) {
+	if id == CLIClient {
+		return client{id: CLIClient}, nil
+	}
 	if id != ConsoleClient {
 		return nil, errUnknown
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// refreshBefore is how long before their end tokens are renewed. refreshFor is how long one
-	// node keeps the others from doing so.
+	// refreshBefore is how long before they expire tokens are renewed, at most half their lifetime.
+	// refreshFor is how long one node keeps the others from doing so.
 	refreshBefore = 2 * time.Minute
 	refreshFor    = 20 * time.Second
 	refreshPoll   = 200 * time.Millisecond
@@ -71,6 +71,9 @@ func (c *Console) find(ctx context.Context, secret string) (tenancy.Session, ten
 
 // verify returns the owner of the session, by its tokens.
 func (c *Console) verify(ctx context.Context, one tenancy.Session) (tenancy.Identity, time.Time, error) {
+	if tokens, ok := c.o.Tokens.(UserInfoTokens); ok && one.ByID && one.UserInfo != "" {
+		return tokens.VerifyWithUserInfo(ctx, one.Provider, one.ID, one.UserInfo)
+	}
 	if one.ByID {
 		return c.o.Tokens.VerifyIDToken(ctx, one.Provider, one.ID)
 	}
@@ -83,12 +86,17 @@ func (c *Console) verify(ctx context.Context, one tenancy.Session) (tenancy.Iden
 
 // judge finds out which token says who the caller is. It should be the access token, but some
 // providers issue access tokens that only they can read.
-func (c *Console) judge(ctx context.Context, one tenancy.Session) (tenancy.Session, tenancy.Identity, error) {
-	one.ByID = false
+func (c *Console) judge(ctx context.Context, p *provider, one tenancy.Session) (tenancy.Session, tenancy.Identity, error) {
+	one.ByID, one.UserInfo, one.Received = false, "", c.o.Now().UTC()
 	id, end, err := c.verify(ctx, one)
 	if errors.Is(err, tenancy.ErrUnauthenticated) && one.ID != "" {
 		one.ByID = true
 		var second error
+		if p.UserInfo {
+			if one.UserInfo, second = p.fetchUserInfo(ctx, one.Access); second != nil {
+				return one, id, second
+			}
+		}
 		if id, end, second = c.verify(ctx, one); second != nil {
 			return one, id, fmt.Errorf("access token: %w; ID token: %w", err, second)
 		}
@@ -105,7 +113,7 @@ func (c *Console) renewed(ctx context.Context, secret string, one tenancy.Sessio
 		now := c.o.Now()
 		left := one.Expires.Sub(now)
 		switch {
-		case left > refreshBefore, one.Refresh == "" && left > 0:
+		case left > min(refreshBefore, one.Expires.Sub(one.Received)/2) && left > 0, one.Refresh == "" && left > 0:
 			return one, nil
 		case one.Refresh == "":
 			return one, fmt.Errorf("%w at %s, and there is no refresh token", tenancy.ErrExpired, one.Expires.Format(time.RFC3339))
@@ -182,7 +190,7 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 		if id := idToken(token); id != "" {
 			next.ID = id
 		}
-		next, _, err = c.judge(ctx, next)
+		next, _, err = c.judge(ctx, p, next)
 	}
 	switch {
 	case errors.Is(err, errRefused), errors.Is(err, tenancy.ErrUnauthenticated):
@@ -199,6 +207,14 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 		}
 		return one, fmt.Errorf("%w: %w", tenancy.ErrExpired, err)
 	case err != nil:
+		if next.Refresh != "" && next.Refresh != spent {
+			// The provider has rotated the refresh token, so the next attempt needs the new one.
+			_, stored := c.o.Sessions.Change(ctx, secret, func(there tenancy.Session) (tenancy.Session, error) {
+				there.Refresh = next.Refresh
+				return there, nil
+			})
+			err = errors.Join(err, stored)
+		}
 		if one.Expires.After(c.o.Now()) {
 			return one, nil // the provider may be back before they end
 		}
@@ -206,6 +222,7 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 	}
 	return c.o.Sessions.Change(ctx, secret, func(there tenancy.Session) (tenancy.Session, error) {
 		there.Access, there.ID, there.Refresh = next.Access, next.ID, next.Refresh
+		there.UserInfo, there.Received = next.UserInfo, next.Received
 		there.ByID, there.Expires, there.Refreshing = next.ByID, next.Expires, time.Time{}
 		return there, nil
 	})

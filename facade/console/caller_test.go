@@ -28,11 +28,12 @@ type desk struct {
 	mu      sync.Mutex
 	now     time.Time
 	session *tenancy.Session
-	refresh string // the one that is good
+	refresh string        // the one that is good
+	life    time.Duration // of new access tokens
 }
 
 func newDesk(t *testing.T) (*desk, *Console) {
-	d := &desk{t: t, now: time.Now().UTC().Truncate(time.Second), refresh: "r0"}
+	d := &desk{t: t, now: time.Now().UTC().Truncate(time.Second), refresh: "r0", life: time.Hour}
 	d.server = httptest.NewServer(d)
 	t.Cleanup(d.server.Close)
 	c := newConsole(t, func(o *Options) {
@@ -77,7 +78,7 @@ func (d *desk) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	d.refresh = fmt.Sprintf("r%d", d.asked.Load())
-	_ = json.NewEncoder(w).Encode(map[string]any{"access_token": d.access(time.Hour), "refresh_token": d.refresh, "token_type": "Bearer"})
+	_ = json.NewEncoder(w).Encode(map[string]any{"access_token": d.access(d.life), "refresh_token": d.refresh, "token_type": "Bearer"})
 }
 
 func (d *desk) VerifyToken(_ context.Context, token string) (tenancy.Identity, time.Time, error) {
@@ -175,6 +176,46 @@ func TestTokensAreNotRenewedBeforeTheirEndIsNear(t *testing.T) {
 	d.pass(57 * time.Minute)
 	if _, err := caller(t, c); err != nil || d.asked.Load() != 0 {
 		t.Errorf("%v, asked %d times", err, d.asked.Load())
+	}
+}
+
+func TestShortLivedTokensAreRenewedAtHalfTheirLifetime(t *testing.T) {
+	d, c := newDesk(t)
+	d.life = time.Minute
+	d.pass(59 * time.Minute)
+	for second := range 60 {
+		if _, err := caller(t, c); err != nil || d.asked.Load() != int64(1+second/30) {
+			t.Fatalf("after %d s: %v, %d refreshes", second, err, d.asked.Load())
+		}
+		d.pass(time.Second)
+	}
+}
+
+// keyless cannot verify tokens while its keys are missing.
+type keyless struct {
+	*desk
+	missing bool
+}
+
+func (k *keyless) VerifyToken(ctx context.Context, token string) (tenancy.Identity, time.Time, error) {
+	if k.missing {
+		return tenancy.Identity{}, time.Time{}, tenancy.ErrUnavailable
+	}
+	return k.desk.VerifyToken(ctx, token)
+}
+
+func TestARotatedRefreshTokenSurvivesATransientError(t *testing.T) {
+	d, c := newDesk(t)
+	tokens := &keyless{d, true}
+	c.o.Tokens = tokens
+	d.pass(61 * time.Minute)
+	if _, err := caller(t, c); !errors.Is(err, tenancy.ErrUnavailable) {
+		t.Fatalf("got %v, want unavailable", err)
+	}
+	tokens.missing = false
+	d.pass(refreshFor)
+	if id, err := caller(t, c); err != nil || id.Subject != "alice" {
+		t.Errorf("after the error: %v, %v", id, err)
 	}
 }
 

@@ -194,7 +194,7 @@ var errorCode = regexp.MustCompile(`^[a-z_]{1,40}$`)
 
 // begin makes a session of the tokens.
 func (c *Console) begin(ctx context.Context, w http.ResponseWriter, r *http.Request, p *provider, t trip, token *oauth2.Token) error {
-	one, id, err := c.judge(ctx, tenancy.Session{
+	one, id, err := c.judge(ctx, p, tenancy.Session{
 		Provider: p.ID, Access: token.AccessToken, ID: idToken(token), Refresh: token.RefreshToken,
 	})
 	if err != nil {
@@ -262,7 +262,9 @@ func (c *Console) failed(w http.ResponseWriter, r *http.Request, err error, back
 	case errors.Is(err, errTooManySignIns):
 		w.Header().Set("Retry-After", "60")
 		c.refuse(w, r, http.StatusTooManyRequests, back, why, "There have been too many sign-ins. Try again in a minute.")
-	case errors.Is(err, errRefused), errors.Is(err, tenancy.ErrUnauthenticated), errors.Is(err, tenancy.ErrExpired):
+	case errors.Is(err, tenancy.ErrUnauthenticated):
+		c.refuse(w, r, http.StatusForbidden, back, why, "This service rejected the identity provider's token. The service log has the reason under the request ID below.")
+	case errors.Is(err, errRefused), errors.Is(err, tenancy.ErrExpired):
 		c.refuse(w, r, http.StatusForbidden, back, why, "The identity provider's response is invalid.")
 	default:
 		w.Header().Set("Retry-After", "5")

@@ -117,6 +117,30 @@ func TestProvidersAreAskedForWhatTheyHave(t *testing.T) {
 	}
 }
 
+func TestOfflineAccessIsRequestedWithConsent(t *testing.T) {
+	for name, tt := range map[string]struct {
+		says     string
+		provider Provider
+		want     string
+	}{
+		"by default":             {want: "consent"},
+		"without offline_access": {provider: Provider{Scopes: []string{"profile"}}},
+		"skip_consent":           {provider: Provider{SkipConsent: true}},
+		"Entra ID":               {says: `"cloud_instance_name":"microsoftonline.com",`},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprintf(w, `{%s"issuer":%q,"authorization_endpoint":%[2]q,"token_endpoint":%[2]q}`, tt.says, "http://"+r.Host)
+		}))
+		defer server.Close()
+		p := tt.provider
+		p.ID, p.Issuer, p.ClientID, p.Client = "one", server.URL, "console", server.Client()
+		to, err := ask(newConsole(t, func(o *Options) { o.Providers = []Provider{p} }), http.MethodGet, loginPath).Location()
+		if err != nil || to.Query().Get("prompt") != tt.want {
+			t.Errorf("%s: redirected to %v, %v; want the prompt %q", name, to, err, tt.want)
+		}
+	}
+}
+
 func FuzzOpenTrip(f *testing.F) {
 	o := options()
 	now := time.Now()

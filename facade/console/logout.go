@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"time"
 
 	"dms/tenancy"
@@ -16,8 +17,12 @@ const leaveWithin = time.Minute
 // token. It must not be in a URL, because URLs are logged. So it is kept in a session of its own,
 // with which nobody can sign in.
 func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Request, one tenancy.Session) *string {
-	if _, to := c.signOutAt(ctx, one); to == "" {
+	p, to := c.signOutAt(ctx, one)
+	if to == "" {
 		return nil
+	}
+	if p.SignOutByGET {
+		return signOutURL(to, p.ClientID, c.base(r)+Path)
 	}
 	secret, err := c.o.Sessions.Start(ctx, tenancy.Session{Provider: one.Provider, ID: one.ID, Owner: one.Owner, Project: one.Project})
 	if err != nil {
@@ -27,6 +32,20 @@ func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	c.setCookie(w, logoutCookie, secret, leaveWithin, http.SameSiteStrictMode)
 	s := c.base(r) + logoutPath
 	return &s
+}
+
+// signOutURL returns a sign-out request without the ID token, or nil. The provider may ask the user to confirm it.
+func signOutURL(endpoint, clientID, back string) *string {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return nil
+	}
+	query := u.Query()
+	query.Set("client_id", clientID)
+	query.Set("post_logout_redirect_uri", back)
+	query.Set("logout_uri", back) // Amazon Cognito's name for it
+	u.RawQuery = query.Encode()
+	return new(u.String())
 }
 
 // signOutAt returns the provider of the session, and its URL for signing out, or "".

@@ -5,14 +5,13 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
 
 	"dms/tenancy/accesskey"
+	"dms/tenancy/oidc"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
@@ -28,6 +27,12 @@ type Provider struct {
 	ClientID string
 	Secret   Secret
 	Scopes   []string // beside openid; nil means profile and offline_access, if it offers them
+	// UserInfo adds the claims of the UserInfo endpoint to the ID token, if that token identifies the user.
+	UserInfo bool
+	// SkipConsent requests offline_access without prompt=consent.
+	SkipConsent bool
+	// SignOutByGET redirects to the sign-out endpoint instead of posting the ID token to it.
+	SignOutByGET bool
 	// Client calls the provider. It must limit what it reads, and follow no redirects.
 	Client *http.Client
 }
@@ -53,7 +58,9 @@ type endpoints struct {
 	auth     oauth2.Endpoint
 	verifier *gooidc.IDTokenVerifier
 	signOut  string   // "" if it has none
+	userInfo string   // "" if it has none
 	scopes   []string // nil if it does not say
+	entra    bool     // it is Microsoft Entra ID
 }
 
 var errProvider = errors.New("the identity provider")
@@ -85,16 +92,17 @@ func (p *provider) ask(ctx context.Context) (*endpoints, error) {
 		SignOut string   `json:"end_session_endpoint"`
 		Methods []string `json:"token_endpoint_auth_methods_supported"`
 		Scopes  []string `json:"scopes_supported"`
+		Cloud   any      `json:"cloud_instance_name"`
 	}
 	if err := found.Claims(&more); err != nil {
 		return nil, err
 	}
 	e := &endpoints{
-		auth: found.Endpoint(), signOut: more.SignOut, scopes: more.Scopes,
+		auth: found.Endpoint(), signOut: more.SignOut, userInfo: found.UserInfoEndpoint(), scopes: more.Scopes, entra: more.Cloud != nil,
 		verifier: found.Verifier(&gooidc.Config{ClientID: p.ClientID, Now: p.now}),
 	}
 	for _, u := range []string{e.auth.AuthURL, e.auth.TokenURL, e.signOut} {
-		if err := checkEndpoint(u); err != nil {
+		if err := oidc.CheckEndpoint(u); u != "" && err != nil {
 			return nil, err
 		}
 	}
@@ -106,33 +114,10 @@ func (p *provider) ask(ctx context.Context) (*endpoints, error) {
 	return e, nil
 }
 
-// checkEndpoint accepts https, and http on this machine only. An endpoint may have a query, unlike
-// an issuer.
-func checkEndpoint(s string) error {
-	u, err := url.Parse(s)
-	if err != nil || s == "" || u.Scheme == "https" && u.Host != "" {
-		return err
-	}
-	ip := net.ParseIP(u.Hostname())
-	if u.Scheme == "http" && (u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()) {
-		return nil
-	}
-	return fmt.Errorf("endpoint %q is not https", s)
-}
-
 func (p *provider) config(e *endpoints, redirect string) *oauth2.Config {
-	scopes := p.Scopes
-	if scopes == nil {
-		for _, s := range []string{"profile", gooidc.ScopeOfflineAccess} {
-			if e.offers(s) {
-				scopes = append(scopes, s)
-			}
-		}
+	return &oauth2.Config{
+		ClientID: p.ClientID, ClientSecret: string(p.Secret), Endpoint: e.auth, RedirectURL: redirect, Scopes: oidc.Scopes(p.Scopes, e.scopes),
 	}
-	if !slices.Contains(scopes, gooidc.ScopeOpenID) {
-		scopes = append([]string{gooidc.ScopeOpenID}, scopes...)
-	}
-	return &oauth2.Config{ClientID: p.ClientID, ClientSecret: string(p.Secret), Endpoint: e.auth, RedirectURL: redirect, Scopes: scopes}
 }
 
 // offers reports whether the provider has the scope. Some refuse a request with a scope that they
@@ -147,7 +132,13 @@ func (p *provider) authURL(e *endpoints, t trip) string {
 	if !e.offers(gooidc.ScopeOfflineAccess) {
 		o = append(o, oauth2.AccessTypeOffline) // Google needs this, and others ignore it
 	}
-	return p.config(e, t.Redirect).AuthCodeURL(t.State, o...)
+	config := p.config(e, t.Redirect)
+	// OpenID Connect Core 1.0, section 11, requires the prompt. Entra ID does not need it, and would ask for an
+	// administrator's approval at every sign-in if users cannot consent.
+	if slices.Contains(config.Scopes, gooidc.ScopeOfflineAccess) && !p.SkipConsent && !e.entra {
+		o = append(o, oauth2.SetAuthURLParam("prompt", "consent"))
+	}
+	return config.AuthCodeURL(t.State, o...)
 }
 
 // exchange exchanges a code for tokens, and checks that they belong to this sign-in. If they are
@@ -222,8 +213,7 @@ func (p *provider) refresh(ctx context.Context, refresh string) (*oauth2.Token, 
 
 // refusal tells a refusal of the provider from other errors.
 func refusal(err error) error {
-	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && r.Response != nil && r.Response.StatusCode/100 == 4 &&
-		r.Response.StatusCode != http.StatusTooManyRequests && r.Response.StatusCode != http.StatusRequestTimeout {
+	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && r.Response != nil && oidc.IsRejection(r.Response.StatusCode) {
 		// The error has only the code, because the whole answer may have tokens.
 		return fmt.Errorf("%w: %w answers %d %.64q", errRefused, errProvider, r.Response.StatusCode, r.ErrorCode)
 	}

@@ -25,6 +25,8 @@ type Expressions struct {
 	Roles string
 	// Rules refuse genuine tokens that the operator does not want.
 	Rules []Rule
+	// AccessToken is a condition that is true for access tokens and false for ID tokens. It has no default.
+	AccessToken string
 }
 
 // Rule is a condition on the claims. A token is refused if the condition is not true.
@@ -50,6 +52,7 @@ const maxRules = 64
 type Mapping struct {
 	subject, name, projects, roles *expression
 	rules                          []rule
+	accessToken                    *expression // nil if not set
 }
 
 type rule struct {
@@ -82,6 +85,9 @@ func Compile(e Expressions) (*Mapping, error) {
 		name:     compile("name", e.Name, d.Name, isText),
 		projects: compile("projects", e.Projects, d.Projects, isProjects),
 		roles:    compile("roles", e.Roles, d.Roles, isTexts),
+	}
+	if e.AccessToken != "" {
+		m.accessToken = compile("access_token", e.AccessToken, "", isBool)
 	}
 	for i, r := range e.Rules {
 		field := fmt.Sprintf("rules[%d]", i)

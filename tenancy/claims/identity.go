@@ -28,15 +28,35 @@ func (m *Mapping) Identity(payload []byte) (tenancy.Identity, error) {
 		return tenancy.Identity{}, err
 	}
 	for _, r := range m.rules {
-		v, err := r.evaluate(claims)
-		if err != nil {
+		if err := r.check(claims); err != nil {
 			return tenancy.Identity{}, err
 		}
-		if v != types.True {
-			return tenancy.Identity{}, fmt.Errorf("%s: %s", r.field, r.message)
-		}
 	}
-	var id tenancy.Identity
+	return m.identity(claims)
+}
+
+// CheckAccessToken evaluates Expressions.AccessToken. It returns false if that expression is not set.
+func (m *Mapping) CheckAccessToken(payload []byte) (set bool, err error) {
+	if m.accessToken == nil {
+		return false, nil
+	}
+	claims, err := parse(payload)
+	if err != nil {
+		return true, err
+	}
+	return true, rule{m.accessToken, "the token is not an access token"}.check(claims)
+}
+
+func (r rule) check(claims map[string]any) error {
+	v, err := r.evaluate(claims)
+	if err == nil && v != types.True {
+		err = fmt.Errorf("%s: %s", r.field, r.message)
+	}
+	return err
+}
+
+// identity evaluates the subject, the name and the projects, but not the rules.
+func (m *Mapping) identity(claims map[string]any) (id tenancy.Identity, err error) {
 	if id.Subject, err = m.subject.text(claims); err != nil {
 		return tenancy.Identity{}, err
 	}

@@ -96,9 +96,9 @@ func (x *expression) evaluate(claims map[string]any) (ref.Val, error) {
 	}
 	if e, ok := errors.AsType[*types.Err](err); ok {
 		if at := x.ast.NativeRep().SourceInfo().GetStartLocation(e.NodeID()); at.Line() > 0 {
-			return nil, fmt.Errorf("%s: line %d, column %d: no value for these claims", x.field, at.Line(), at.Column()+1)
+			return nil, evaluationError{fmt.Sprintf("%s: line %d, column %d: no value for these claims", x.field, at.Line(), at.Column()+1), e.Error()}
 		}
-		return nil, fmt.Errorf("%s: no value for these claims", x.field)
+		return nil, evaluationError{x.field + ": no value for these claims", e.Error()}
 	}
 	return nil, fmt.Errorf("%s: evaluation was aborted", x.field)
 }

@@ -23,7 +23,41 @@ func (o object) isIDToken() bool {
 	return kind == "ID" || nonce && kind != "Bearer"
 }
 
-// identity checks the claims and returns the identity that they describe.
+// checkAccessToken rejects ID tokens. The configured expression replaces the built-in test.
+func (v *Verifier) checkAccessToken(h header, payload []byte, o object) error {
+	if set, err := v.mapping.CheckAccessToken(payload); set {
+		return err
+	}
+	if !h.isAccess() && o.isIDToken() {
+		return errors.New("an ID token cannot be used as an access token; if this is an access token, set claims.access_token")
+	}
+	return nil
+}
+
+// audienceClaim returns the name of the claim that is compared with the configured audience.
+func (v *Verifier) audienceClaim(o object) string {
+	if o["aud"] == nil && v.o.ClientIDAsAudience {
+		return "client_id"
+	}
+	return "aud"
+}
+
+func (v *Verifier) checkAudience(o object) error {
+	claim := v.audienceClaim(o)
+	if o[claim] == nil {
+		return fmt.Errorf("the token has no %s claim", claim)
+	}
+	audience, err := o.texts(claim)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(v.o.Audience, a) }) {
+		return fmt.Errorf("audience mismatch: %s has none of %q", claim, v.o.Audience)
+	}
+	return nil
+}
+
+// identity checks the token's own claims, o, and returns the identity that the expressions find in payload.
 func (v *Verifier) identity(payload []byte, o object) (tenancy.Identity, time.Time, error) {
 	fail := func(err error) (tenancy.Identity, time.Time, error) {
 		return tenancy.Identity{}, time.Time{}, err
@@ -35,12 +69,8 @@ func (v *Verifier) identity(payload []byte, o object) (tenancy.Identity, time.Ti
 	if issuer != v.o.Issuer { // go-oidc makes an exception for one issuer
 		return fail(errors.New("issuer mismatch"))
 	}
-	audience, err := o.texts("aud")
-	if err != nil {
+	if err := v.checkAudience(o); err != nil {
 		return fail(err)
-	}
-	if !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(v.o.Audience, a) }) {
-		return fail(errors.New("audience mismatch"))
 	}
 	certificate, err := readConfirmation(o["cnf"])
 	if err != nil {
@@ -116,7 +146,7 @@ func (v *Verifier) checkTimes(o object, now time.Time) (time.Time, error) {
 	case hasStart && start.After(now.Add(v.o.Skew)):
 		return time.Time{}, errors.New("nbf is in the future")
 	case hasIssued && expires.Sub(issued) > v.o.Life:
-		return time.Time{}, fmt.Errorf("lifetime %s exceeds %s", expires.Sub(issued), v.o.Life)
+		return time.Time{}, fmt.Errorf("lifetime %s exceeds %s (max_lifetime)", expires.Sub(issued), v.o.Life)
 	case !hasIssued && expires.Sub(now) > v.o.Life:
 		return time.Time{}, fmt.Errorf("exp is more than %s away and there is no iat", v.o.Life)
 	case !now.Before(end):

@@ -12,7 +12,10 @@ import (
 
 // algorithms returns the algorithms that are accepted, whatever a provider lists.
 func algorithms() []string {
-	return []string{gooidc.RS256, gooidc.PS256, gooidc.ES256, gooidc.EdDSA}
+	return []string{
+		gooidc.RS256, gooidc.RS384, gooidc.RS512, gooidc.PS256, gooidc.PS384, gooidc.PS512,
+		gooidc.ES256, gooidc.ES384, gooidc.ES512, gooidc.EdDSA,
+	}
 }
 
 // header has the members of a token's header that are used.

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	jose "github.com/go-jose/go-jose/v4"
@@ -25,6 +26,12 @@ type providerKey struct {
 	jose.JSONWebKey
 	name  keyName
 	print string // hash of the key
+}
+
+// CheckKeys returns an error unless the text is a JSON Web Key Set with a usable public key.
+func CheckKeys(text []byte) error {
+	_, err := readKeys(text)
+	return err
 }
 
 // readKeys reads a key set. It leaves out keys that cannot be used, for example those for
@@ -57,7 +64,7 @@ func readKeys(body []byte) ([]providerKey, error) {
 		seen[name] = true
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("keys: none of %d is usable", len(set.Keys))
+		return nil, fmt.Errorf("keys: none of %d is usable: expected a public RSA (2048 to 8192 bits), EC or Ed25519 signing key", len(set.Keys))
 	}
 	return keys, nil
 }
@@ -71,11 +78,24 @@ func usable(key jose.JSONWebKey) bool {
 		// A large exponent would make each verification slow.
 		return k.N.BitLen() >= 2048 && k.N.BitLen() <= 8192 && k.E >= 3 && k.E <= 1<<31-1
 	case *ecdsa.PublicKey:
-		return k.Curve == elliptic.P256()
+		return curveAlgorithm(k.Curve) != ""
 	case ed25519.PublicKey:
 		return len(k) == ed25519.PublicKeySize
 	}
 	return false
+}
+
+// curveAlgorithm returns the only algorithm for a curve (RFC 7518, section 3.4), or "".
+func curveAlgorithm(curve elliptic.Curve) string {
+	switch curve {
+	case elliptic.P256():
+		return gooidc.ES256
+	case elliptic.P384():
+		return gooidc.ES384
+	case elliptic.P521():
+		return gooidc.ES512
+	}
+	return ""
 }
 
 // fits reports whether the key is for the algorithm.
@@ -83,11 +103,11 @@ func fits(key jose.JSONWebKey, algorithm string) bool {
 	if key.Algorithm != "" && key.Algorithm != algorithm {
 		return false
 	}
-	switch key.Key.(type) {
+	switch k := key.Key.(type) {
 	case *rsa.PublicKey:
-		return algorithm == gooidc.RS256 || algorithm == gooidc.PS256
+		return slices.Contains([]string{gooidc.RS256, gooidc.RS384, gooidc.RS512, gooidc.PS256, gooidc.PS384, gooidc.PS512}, algorithm)
 	case *ecdsa.PublicKey:
-		return algorithm == gooidc.ES256
+		return algorithm == curveAlgorithm(k.Curve)
 	case ed25519.PublicKey:
 		return algorithm == gooidc.EdDSA
 	}
@@ -114,7 +134,7 @@ func choose(keys []providerKey, h header) (providerKey, error) {
 		found = key
 	}
 	if found.print == "" {
-		return providerKey{}, errors.New("the key is unknown")
+		return providerKey{}, errors.New("the key is unknown: the provider has no signing key with the token's kid and algorithm")
 	}
 	return found, nil
 }

@@ -34,7 +34,8 @@ const (
 type keySet struct {
 	issuer string
 	client *http.Client
-	stale  time.Duration // for so long old keys are used when no new ones can be fetched
+	read   func() ([]byte, error) // if set, returns the keys in place of the provider
+	stale  time.Duration          // for so long old keys are used when no new ones can be fetched
 	now    func() time.Time
 	log    *slog.Logger
 
@@ -48,16 +49,16 @@ type keySet struct {
 	keys    []providerKey
 	fetched time.Time            // when the last fetch succeeded; zero if none has
 	tried   time.Time            // when the last fetch began
-	failing bool                 // the last fetch failed, which was logged
+	failure error                // of the last fetch, which was logged; nil if it succeeded
 	waiting chan struct{}        // closed at the end of the running fetch; nil if none is running
 	missing map[string]time.Time // names that were not found, and when
 }
 
-func newKeySet(issuer string, client *http.Client, stale time.Duration, now func() time.Time, log *slog.Logger) *keySet {
+func newKeySet(o Options) *keySet {
 	life, end := context.WithCancelCause(context.Background())
 	return &keySet{
-		issuer: issuer, client: guardedClient(client), stale: stale, now: now, log: log, life: life, end: end,
-		missing: make(map[string]time.Time),
+		issuer: o.Issuer, client: guardedClient(o.Client), read: o.ReadKeys, stale: o.StaleKeys, now: o.Now,
+		log: o.Log.With("component", "oidc", "provider", o.ID), life: life, end: end, missing: make(map[string]time.Time),
 	}
 }
 
@@ -162,26 +163,43 @@ func (k *keySet) holds(name keyName) bool {
 func (k *keySet) fetch(done chan struct{}) {
 	ctx, cancel := context.WithTimeout(k.life, fetchTimeout)
 	defer cancel()
-	keys, err := fetchKeys(ctx, k.client, k.issuer)
+	keys, err := k.load(ctx)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	defer close(done)
 	k.waiting = nil
 	if err != nil {
-		if !k.failing && k.life.Err() == nil { // logged once for each outage
+		if k.failure == nil && k.life.Err() == nil { // logged once for each outage
 			k.log.LogAttrs(ctx, slog.LevelWarn, "failed to fetch identity provider keys", slog.Any("error", err))
 		}
-		k.failing = true
+		k.failure = err
 		return
 	}
-	if k.failing {
+	if k.failure != nil {
 		k.log.LogAttrs(ctx, slog.LevelInfo, "identity provider keys are available again")
 	}
-	k.failing = false
+	k.failure = nil
 	if k.fetched.IsZero() {
 		k.running.Go(k.refresh) // until close
 	}
 	k.keys, k.fetched = keys, k.now()
+}
+
+func (k *keySet) load(ctx context.Context) ([]providerKey, error) {
+	if k.read == nil {
+		return fetchKeys(ctx, k.client, k.issuer)
+	}
+	text, err := k.read()
+	if err != nil {
+		return nil, err
+	}
+	return readKeys(text)
+}
+
+func (k *keySet) lastFailure() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.failure
 }
 
 // refresh fetches the keys regularly, so that a withdrawn key is forgotten even if nobody sends
@@ -200,7 +218,7 @@ func (k *keySet) refresh() {
 		}
 		k.mu.Lock()
 		next := refreshEvery
-		if k.failing {
+		if k.failure != nil {
 			next = retryEvery
 		}
 		k.mu.Unlock()
@@ -220,7 +238,7 @@ func (k *keySet) isMissing(kid string) bool {
 func (k *keySet) noteMissing(kid string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.failing {
+	if k.failure != nil {
 		return
 	}
 	if len(k.missing) >= maxMissing {

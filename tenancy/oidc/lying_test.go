@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"math/big"
@@ -106,10 +103,6 @@ func TestLyingProviders(t *testing.T) {
 		change(o)
 		return oidctest.JSON(t, o)
 	}
-	p384, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
 	rsaKey, ecKey := oidctest.Public("rsa", "", k.RSA.Public()), oidctest.Public("ec", "", k.EC.Public())
 	good := encode(rsaKey)
 	document := func(change func(p *idp, d m)) func(*idp) {
@@ -192,7 +185,7 @@ func TestLyingProviders(t *testing.T) {
 		"keys: a modulus of zeros":              set(change(rsaKey, func(o m) { o["n"] = oidctest.B64(strings.Repeat("\x00", 256)) })),
 		"keys: a certificate of another key":    set(change(rsaKey, func(o m) { o["x5c"] = []string{"MIIB"} })),
 		"keys: a point off the curve":           set(change(ecKey, func(o m) { o["x"] = o["y"] })),
-		"keys: of P-384":                        set(encode(oidctest.Public("rsa", "", p384.Public()))),
+		"keys: of P-224":                        set(change(ecKey, func(o m) { o["crv"] = "P-224" })),
 		"keys: of secp256k1":                    set(change(ecKey, func(o m) { o["crv"] = "secp256k1" })),
 		"keys: for key agreement":               set(`{"kty":"OKP","crv":"X25519","x":"` + strings.Repeat("A", 43) + `","kid":"rsa"}`),
 		"keys: short Ed25519":                   set(`{"kty":"OKP","crv":"Ed25519","x":"AAAA","kid":"rsa"}`),

@@ -20,13 +20,15 @@ const (
 // can compute it. So digests need not be compared in constant time.
 type tokenDigest [sha256.Size]byte
 
-func digest(raw string, exchange bool) tokenDigest {
-	if len(raw) > maxToken {
+func digest(p presented) tokenDigest {
+	if len(p.raw) > maxToken {
 		return tokenDigest{} // never remembered
 	}
 	h := sha256.New()
-	h.Write(strconv.AppendBool(nil, exchange))
-	h.Write([]byte(raw))
+	h.Write(strconv.AppendBool(nil, p.exchange))
+	h.Write(append(strconv.AppendInt(nil, int64(len(p.userInfo)), 10), ' '))
+	h.Write([]byte(p.userInfo))
+	h.Write([]byte(p.raw))
 	return tokenDigest(h.Sum(nil))
 }
 

@@ -37,6 +37,11 @@ type Options struct {
 	ID       string   // name of the provider in this service, as X-Idp-Id carries it
 	Issuer   string   // exact; https, or http on a loopback address
 	Audience []string // a token must name at least one, exactly
+	// ClientIDAsAudience compares client_id with Audience if a token has no aud claim.
+	ClientIDAsAudience bool
+	// ReadKeys, if set, returns the signing keys as a JSON Web Key Set, and the provider is never called.
+	// It is called as often as keys would be fetched.
+	ReadKeys func() ([]byte, error)
 	// RequireAccessType refuses bearer tokens without the type at+jwt of RFC 9068. It should be set
 	// for each provider that can write the type. Without it, only the claims tell ID tokens from
 	// access tokens.
@@ -117,8 +122,7 @@ func New(o Options) (*Verifier, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	o.Audience = slices.Clone(o.Audience)
-	keys := newKeySet(o.Issuer, o.Client, o.StaleKeys, o.Now, o.Log.With("component", "oidc", "provider", o.ID))
-	return &Verifier{o: o, mapping: mapping, keys: keys}, nil
+	return &Verifier{o: o, mapping: mapping, keys: newKeySet(o)}, nil
 }
 
 // Close stops the fetching of keys and waits for its end.
@@ -136,21 +140,28 @@ func (v *Verifier) Issuer() string { return v.o.Issuer }
 // tenancy.ErrUnauthenticated. The reason in the error is for the log only. The identity's grants must not
 // be changed.
 func (v *Verifier) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
-	return v.recallOrVerify(ctx, raw, false)
+	return v.recallOrVerify(ctx, presented{raw: raw})
 }
 
 // VerifyIDToken is Verify for the exchange of tokens. It accepts ID tokens, too, because the official
 // clients send them. keystoneauth usually sends access tokens.
 func (v *Verifier) VerifyIDToken(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
-	return v.recallOrVerify(ctx, raw, true)
+	return v.recallOrVerify(ctx, presented{raw: raw, exchange: true})
 }
 
-func (v *Verifier) recallOrVerify(ctx context.Context, raw string, exchange bool) (tenancy.Identity, time.Time, error) {
-	sum := digest(raw, exchange)
+// presented is a token and how it was presented.
+type presented struct {
+	raw      string
+	exchange bool   // ID tokens are accepted
+	userInfo string // further claims as a JSON object, or ""
+}
+
+func (v *Verifier) recallOrVerify(ctx context.Context, p presented) (tenancy.Identity, time.Time, error) {
+	sum := digest(p)
 	if id, expires, ok := v.recall(sum); ok {
 		return id, expires, nil
 	}
-	return v.verify(ctx, raw, sum, exchange)
+	return v.verify(ctx, p, sum)
 }
 
 // recall returns the remembered result for a token. The token must not have ended, and the provider
@@ -164,12 +175,12 @@ func (v *Verifier) recall(sum tokenDigest) (tenancy.Identity, time.Time, bool) {
 	return t.identity, t.expires, true
 }
 
-func (v *Verifier) verify(ctx context.Context, raw string, sum tokenDigest, exchange bool) (tenancy.Identity, time.Time, error) {
+func (v *Verifier) verify(ctx context.Context, p presented, sum tokenDigest) (tenancy.Identity, time.Time, error) {
 	v.memory.verified.Add(1)
-	id, expires, key, err := v.judge(ctx, raw, exchange)
+	id, expires, key, err := v.judge(ctx, p)
 	switch {
 	case err == nil:
-		v.memory.put(sum, verified{id, expires, key, len(raw) + grantSize*len(id.Grants)})
+		v.memory.put(sum, verified{id, expires, key, len(p.raw) + grantSize*len(id.Grants)})
 		return id, expires, nil
 	case errors.Is(err, tenancy.ErrExpired), errors.Is(err, tenancy.ErrUnavailable):
 		err = fmt.Errorf("token of %s: %w", v.o.ID, err)
@@ -181,14 +192,38 @@ func (v *Verifier) verify(ctx context.Context, raw string, sum tokenDigest, exch
 	return tenancy.Identity{}, time.Time{}, err
 }
 
-func (v *Verifier) judge(ctx context.Context, raw string, exchange bool) (id tenancy.Identity, expires time.Time, key keyName, err error) {
-	h, err := readHeader(raw)
+func (v *Verifier) judge(ctx context.Context, p presented) (id tenancy.Identity, expires time.Time, key keyName, err error) {
+	h, err := readHeader(p.raw)
 	if err != nil {
 		return id, expires, "", err
 	}
-	if err := h.checkType(v.o.RequireAccessType && !exchange); err != nil {
+	if err := h.checkType(v.o.RequireAccessType && !p.exchange); err != nil {
 		return id, expires, "", err
 	}
+	payload, key, err := v.checkSignature(ctx, p.raw, h)
+	if err != nil {
+		return id, expires, "", err
+	}
+	o, err := readObject(payload)
+	if err != nil {
+		return id, expires, "", fmt.Errorf("claims: %w", err)
+	}
+	if !p.exchange {
+		if err := v.checkAccessToken(h, payload, o); err != nil {
+			return id, expires, "", err
+		}
+	}
+	if p.userInfo != "" {
+		if payload, err = withUserInfo(o, p.userInfo); err != nil {
+			return id, expires, "", fmt.Errorf("UserInfo response: %w", err)
+		}
+	}
+	id, expires, err = v.identity(payload, o)
+	return id, expires, key, err
+}
+
+// checkSignature returns the payload of a token and the key that has signed it.
+func (v *Verifier) checkSignature(ctx context.Context, raw string, h header) (payload json.RawMessage, key keyName, err error) {
 	signature := &tokenSignature{keys: v.keys, header: h}
 	token, err := gooidc.NewVerifier(v.o.Issuer, signature, &gooidc.Config{
 		SupportedSigningAlgs: algorithms(),
@@ -196,21 +231,10 @@ func (v *Verifier) judge(ctx context.Context, raw string, exchange bool) (id ten
 		SkipExpiryCheck:      true,
 	}).Verify(ctx, raw)
 	if err != nil {
-		return id, expires, "", cmp.Or(signature.unavailable, err)
+		return nil, "", cmp.Or(signature.unavailable, err)
 	}
-	var payload json.RawMessage
-	if err := token.Claims(&payload); err != nil {
-		return id, expires, "", err
-	}
-	o, err := readObject(payload)
-	if err != nil {
-		return id, expires, "", fmt.Errorf("claims: %w", err)
-	}
-	if !exchange && !h.isAccess() && o.isIDToken() {
-		return id, expires, "", errors.New("an ID token cannot be used as an access token")
-	}
-	id, expires, err = v.identity(payload, o)
-	return id, expires, signature.key, err
+	err = token.Claims(&payload)
+	return payload, signature.key, err
 }
 
 // checkURL accepts https anywhere and http on a loopback address.

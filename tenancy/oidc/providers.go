@@ -45,18 +45,31 @@ func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Ti
 	if len(raw) > maxToken {
 		return refuse(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
 	}
-	sum := digest(raw, false)
+	sum := digest(presented{raw: raw})
 	// To look into all memories is faster than to read the issuer in the token.
 	for _, v := range s.byID {
 		if id, expires, ok := v.recall(sum); ok {
 			return id, expires, nil
 		}
 	}
-	v, ok := s.byIssuer[unverifiedIssuer(raw)]
-	if !ok {
-		return refuse(errors.New("unknown token issuer"))
+	v, err := s.issuerOf(raw)
+	if err != nil {
+		return refuse(err)
 	}
-	return v.verify(ctx, raw, sum, false)
+	return v.verify(ctx, presented{raw: raw}, sum)
+}
+
+// issuerOf returns the verifier for the issuer that a token names.
+func (s *Set) issuerOf(raw string) (*Verifier, error) {
+	issuer := unverifiedIssuer(raw)
+	if issuer == "" {
+		return nil, errors.New("the token is not a JWT with an iss claim; opaque and encrypted tokens are not accepted")
+	}
+	v, ok := s.byIssuer[issuer]
+	if !ok {
+		return nil, errors.New("unknown token issuer: no identity provider has exactly the issuer in the iss claim")
+	}
+	return v, nil
 }
 
 // Verified returns how many tokens were remembered, and how many were verified, good or bad, since
@@ -83,21 +96,23 @@ func refuse(err error) (tenancy.Identity, time.Time, error) {
 }
 
 func unverifiedIssuer(raw string) string {
+	_, o := unverifiedClaims(raw)
+	return o.told("iss")
+}
+
+// unverifiedClaims returns nil if the token has no readable claims.
+func unverifiedClaims(raw string) ([]byte, object) {
 	parts := strings.Split(raw, ".")
 	if len(parts) != 3 {
-		return ""
+		return nil, nil
 	}
-	b, err := base64.RawURLEncoding.DecodeString(parts[1])
+	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil {
-		return ""
+		return nil, nil
 	}
-	o, err := readObject(b)
+	o, err := readObject(payload)
 	if err != nil {
-		return ""
+		return nil, nil
 	}
-	var issuer string
-	if o.text("iss", &issuer) != nil {
-		return ""
-	}
-	return issuer
+	return payload, o
 }

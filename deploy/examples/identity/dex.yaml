@@ -3,7 +3,10 @@
 # Add a static client "dms" to Dex, and let clients ask for the scopes openid, email,
 # profile and groups. Dex access tokens have the form of ID tokens, so they are not
 # accepted as bearer tokens: clients exchange their ID token for a DMS token
-# (the official SDK does this automatically with WithIdTokenFile).
+# ("dms login" and the official SDK's WithIdTokenFile do this automatically).
+#
+# For "dms login", add the public client dms-cli with the redirect URI /device/callback.
+# A machine's token has no address; it needs a group from the table below.
 
 # For the node settings, see ../../dms.example.yaml.
 node: n1
@@ -18,7 +21,7 @@ tenants:
 identity_providers:
   - id: dex
     issuer: https://dex.example.com
-    audience: [dms]
+    audience: [dms, dms-cli]
     claims:
       subject: claims.sub
       name: claims.?email.orValue("")
@@ -29,5 +32,8 @@ identity_providers:
           "acme:platform": {"id": "8f14e45fceea167a5a36dedd4bea2543", "name": "shop", "roles": ["manager"]}
         }, claims.?groups.orValue([]).filter(g, g in table).map(g, table[g]))
       rules:
-        - expression: claims.email_verified == true
+        - expression: '!has(claims.email) || claims.?email_verified.orValue(false) == true'
           message: the address is not verified
+    cli:
+      client_id: dms-cli
+      scopes: [profile, email, groups, offline_access]

@@ -2,11 +2,12 @@
 #
 # A pod asks for its token with a projected volume:
 #   - serviceAccountToken: {path: dms, audience: dms, expirationSeconds: 3600}
-# The nodes of this service must reach the API server's /.well-known/openid-configuration
-# and /openid/v1/jwks without credentials: bind the ClusterRole
-# system:service-account-issuer-discovery to the group system:unauthenticated.
 # "kubectl get --raw /.well-known/openid-configuration" shows the issuer.
-# With the Helm chart, set automountServiceAccountToken to get the ca_file below.
+#
+# DMS fetches the signing keys with its own service account, which Kubernetes allows by
+# default. With the Helm chart, set automountServiceAccountToken to get the two files below.
+# If DMS runs outside the cluster, replace both settings with jwks_file, and write that file
+# with "kubectl get --raw /openid/v1/jwks".
 
 # For the node settings, see ../../dms.example.yaml.
 node: n1
@@ -22,6 +23,7 @@ identity_providers:
   - id: kubernetes
     issuer: https://kubernetes.default.svc.cluster.local
     ca_file: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
+    discovery_token_file: /var/run/secrets/kubernetes.io/serviceaccount/token
     audience: [dms]
     # Kubernetes sets no token type.
     require_access_type: false

@@ -44,7 +44,7 @@ func (c *corpus) algorithms() {
 	c.header("algorithm: in upper case", `{"ALG":"RS256","kid":"rsa","typ":"at+jwt"}`)
 	good := c.p.Claims(nil)
 	for _, alg := range []jose.SignatureAlgorithm{jose.RS384, jose.RS512, jose.PS384, jose.PS512} {
-		c.add("algorithm: "+string(alg)+", truly", Sign(c.t, alg, "rsa", "at+jwt", c.keys.RSA, good))
+		c.add("algorithm: "+string(alg)+" with a key for RS256 only", Sign(c.t, alg, "rs-only", "at+jwt", c.keys.OtherRSA, good))
 	}
 	for _, k := range []struct {
 		alg jose.SignatureAlgorithm
