@@ -29,7 +29,15 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
+	targetKeys, err := n.keys.Sealing("targets")
+	if err != nil {
+		return nil, err
+	}
+	if n.pusher, err = n.newPusher(); err != nil {
+		return nil, err
+	}
 	n.broker, err = mapping.New(mapping.Options{
+		Pusher: n.pusher, TargetKeys: targetKeys,
 		Tenants: &n.tenants, SealingKeys: sealing, Nodes: n.apiNodes, Damaged: n.repair.Suspect, Unreadable: n.unreadable,
 		Fronts: firstMessages(n.control, n.apiNodes), Held: n.quotaUsage(), Fullest: mostUsed(n.control, n.apiNodes),
 		HasSpace:   n.hasSpace,
@@ -44,5 +52,8 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 	for _, s := range n.storage.Supervisors() {
 		s.BeforeWork(n.broker.WriteThrough)
 	}
-	return n.broker.Close, nil
+	return func(ctx context.Context) error {
+		defer n.pusher.Close()
+		return n.broker.Close(ctx)
+	}, nil
 }

@@ -63,7 +63,7 @@ func (n *Node) followKeyRotation(context.Context) (stop, error) {
 		defer cancel()
 		all, err := noderpc.Ask[sealingReport](within, n.control, n.apiNodes, sealingTopic, struct{}{})
 		if err == nil && n.rotation.agree(all, newest, n.apiNodes, time.Now()) {
-			err = errors.Join(n.keystore.Reseal(within), n.alarms.Reseal(within))
+			err = errors.Join(n.keystore.Reseal(within), n.alarms.Reseal(within), n.resealTargets(within))
 			if err == nil && !sealed {
 				sealed = true
 				n.log.Info("key rotation: all nodes and stored secrets use the newest sealing key", "older", fmt.Sprint(older))

@@ -23,6 +23,7 @@ import (
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/monitor/watch"
+	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/audit/trail"
@@ -93,6 +94,7 @@ type Node struct {
 	trail                  *trail.Trail
 	migration              *migration
 	broker                 *mapping.Broker
+	pusher                 *webhook.Pusher
 	credentials            *credentials
 	history                *history.History
 	alarms                 *watch.Rules

@@ -191,7 +191,7 @@ func (c *copying) selectQueues() (unread []string) {
 	}
 	var forwarding, others []string
 	for _, name := range slices.Concat(c.queues, unread) {
-		if id, _ := layout.ParseStreamName(name); c.records[id] != nil && c.records[id].HasTargets() {
+		if id, _ := layout.ParseStreamName(name); c.records[id] != nil && c.records[id].Forwards() {
 			forwarding = append(forwarding, name)
 		} else {
 			others = append(others, name)

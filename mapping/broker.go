@@ -12,6 +12,7 @@ import (
 	"dms/mapping/consumers"
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -87,6 +88,11 @@ type Options struct {
 	AllowDelivery func(context.Context, tenancy.ProjectID) error
 	// CompileSubscription interprets SNS subscriptions. Without it they cannot be created, and existing ones deliver nothing.
 	CompileSubscription dms.SubscriptionCompiler
+	// Pusher, if set, enables HTTP targets. It requires TargetKeys, which seal their secrets: newest first, the same on all nodes.
+	Pusher     dms.Pusher
+	TargetKeys []seal.Key
+	// CompileEndpoint, if set, enables SNS subscriptions over HTTP.
+	CompileEndpoint dms.EndpointCompiler
 }
 
 // Broker carries out the operations of all projects on one node.
@@ -94,6 +100,7 @@ type Broker struct {
 	*project.Host
 	*home.Node
 	sealer      layout.Sealer
+	pushing     push.Config
 	log         *slog.Logger
 	maxSessions int
 	idleClose   time.Duration
@@ -155,6 +162,9 @@ func New(o Options) (*Broker, error) {
 	}
 	if b.idleClose <= 0 {
 		b.idleClose = 10 * time.Minute
+	}
+	if b.pushing, err = newPushConfig(o); err != nil {
+		return nil, err
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
 	if b.Node, err = home.NewNode(b.base, o.Between); err != nil {

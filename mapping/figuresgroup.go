@@ -26,7 +26,7 @@ func (f *figures) group(ctx context.Context, q *project.Queue, g layout.Group, s
 		out.Outcomes = at.Totals.Figures()
 	}
 	if g.Target != nil {
-		out.HasTarget, out.TargetPaused = true, g.Target.Paused
+		out.HasTarget, out.HTTPTarget, out.TargetPaused = true, g.Target.HTTP != nil, g.Target.Paused
 	}
 	switch {
 	case len(g.Labels) > 0:

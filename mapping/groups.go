@@ -123,6 +123,7 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 	for i, g := range r.Groups {
 		if groups[i] = groupOf(ref, g); view.Counters && g.Target != nil {
 			groups[i].TargetStatus = new(report.Targets[g.ID].Status)
+			groups[i].TargetStatus.NeedsSecret = s.needsSecret(groups[i].Routing.Target) // also without a coordinator
 		}
 		if failure, ok := report.FilterFailures[g.ID]; ok {
 			groups[i].FilterFailure = &failure
@@ -175,6 +176,9 @@ func (s *session) fixLabels(ctx context.Context, q *project.Queue, id dms.GroupI
 	g, err := s.Group(ctx, q, id)
 	if err != nil {
 		return layout.Group{}, err
+	}
+	if g.Target != nil && g.Target.HTTP != nil {
+		return layout.Group{}, dms.Errorf(dms.BadParameters, "the consumer group delivers to an HTTP target; create another group to consume the messages")
 	}
 	if g.Target != nil {
 		return layout.Group{}, dms.Errorf(dms.BadParameters, "the consumer group delivers to a target queue; consume from that queue")

@@ -54,7 +54,7 @@ func (s *session) flows(ctx context.Context) (dms.Flows, error) {
 
 // checkHopSource rejects new groups with a target on a queue that receives copies.
 func (s *session) checkHopSource(ctx context.Context, q *project.Queue, wanted []dms.NewGroup) error {
-	if q.IsTopic() || !slices.ContainsFunc(wanted, func(g dms.NewGroup) bool { return g.Routing.Target != nil }) {
+	if q.IsTopic() || !slices.ContainsFunc(wanted, func(g dms.NewGroup) bool { return g.Routing.Target.Forwards() }) {
 		return nil
 	}
 	flows, err := s.flows(ctx)
@@ -79,7 +79,7 @@ func (s *session) flowsFrom(ctx context.Context, q *project.Queue) (dms.Flows, e
 		if err != nil {
 			return nil, err
 		}
-		flow := dms.Flow{Forwards: r.HasTargets()}
+		flow := dms.Flow{Forwards: r.Forwards()}
 		if next != nil {
 			flow.DeadLetterQueue = next.Name
 		}

@@ -3,10 +3,12 @@ package mapping
 import (
 	"context"
 	"reflect"
+	"strings"
 	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -55,7 +57,9 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 	for _, wanted := range groups {
 		g := layout.NewGroup(wanted.Name, time.Now())
 		g.SetRouting(wanted.Routing)
-		if g.Target != nil && !g.Target.Queue.ByName {
+		if t := wanted.Routing.Target; t.IsHTTP() && t.HTTP.Secret != "" {
+			g.Target.HTTP.Sealed = strings.Repeat("x", push.SealedLen(len(t.HTTP.Secret)))
+		} else if t != nil && !t.IsHTTP() && !t.Queue.ByName {
 			g.Target.Queue.ID = dms.NewQueueID() // the queue may have no ID yet, and only the length counts
 		}
 		r.Groups = append(r.Groups, g)
@@ -119,8 +123,8 @@ func reroutes(g *layout.Group, change func(*dms.Routing) error) bool {
 // group whose queue was deleted can still be paused.
 func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Group, next dms.Routing) (err error) {
 	old := g.Routing()
-	if reflect.DeepEqual(old, next) {
-		return nil
+	if next.Target, err = s.sealTarget(old.Target, next.Target); err != nil || reflect.DeepEqual(old, next) {
+		return err
 	}
 	if err := next.Delivery.Validate(); err != nil {
 		return err
@@ -130,7 +134,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 	}
 	if next.Target != nil {
 		t := *next.Target
-		if old.Target == nil || t.Queue != old.Target.Queue {
+		if !t.IsHTTP() && (old.Target == nil || t.Queue != old.Target.Queue) {
 			t.Queue, err = s.bind(ctx, q, &t, t.Queue)
 		}
 		if err == nil && t.DeadLetter != (dms.Destination{}) && (old.Target == nil || t.DeadLetter != old.Target.DeadLetter) {

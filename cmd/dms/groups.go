@@ -55,9 +55,10 @@ func newGroup() *cobra.Command {
 			return err
 		}
 		return s.show(map[string]string{"id": id, "name": args[1]}, [][]string{{id}})
-	}, "dms group create orders billing", `dms group create orders eu --filter 'attributes.region == "eu"' --target orders-eu`)
+	}, "dms group create orders billing", `dms group create orders eu --filter 'attributes.region == "eu"' --target orders-eu`,
+		"dms group create orders hook --target-url https://example.com/orders --secret-file hook.secret")
 	flags.addTo(create)
-	create.Flags().BoolVar(&newest, "newest", false, "start after the newest message instead of at the oldest; implied by --target")
+	create.Flags().BoolVar(&newest, "newest", false, "start after the newest message instead of at the oldest; implied by --target and --target-url")
 	remove := call("delete QUEUE GROUP", "Delete a group with its dead letters", func(s *session, args []string) error {
 		q, g, err := s.group(args[0], args[1])
 		if err != nil {

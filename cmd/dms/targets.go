@@ -13,6 +13,7 @@ import (
 type routingFlags struct {
 	filter, target string
 	paused         bool
+	http           httpTargetFlags
 	delivery       deliveryFlags
 }
 
@@ -20,11 +21,15 @@ func (f *routingFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.filter, "filter", "", "skip messages that do not match this CEL `expression`; empty for no filter")
 	cmd.Flags().StringVar(&f.target, "target", "", "deliver the messages to this `queue` instead of to consumers")
 	cmd.Flags().BoolVar(&f.paused, "paused", false, "pause delivery to the target; --paused=false resumes it")
+	f.http.addTo(cmd)
 	f.delivery.addTo(cmd)
 }
 
 func (f *routingFlags) routing(s *session) (r client.Routing, err error) {
 	if r.Delivery, err = f.delivery.change(s.cmd); err != nil {
+		return r, err
+	}
+	if err = f.http.applyTo(s.cmd, &r.Target); err != nil {
 		return r, err
 	}
 	given := s.cmd.Flags().Changed
@@ -50,7 +55,7 @@ func newGroupUpdate() *cobra.Command {
 			return err
 		}
 		if r == (client.Routing{}) {
-			return usage("nothing to update: set --filter, --target, --paused, or a delivery flag such as --rate")
+			return usage("nothing to update: set --filter, --target, --target-url, --paused, or a delivery flag such as --rate")
 		}
 		q, g, err := s.group(args[0], args[1])
 		if err != nil {
@@ -99,11 +104,13 @@ func routingRow(g client.Group) []string {
 	if !t.Status.LastSuccess.IsZero() {
 		success = moment(t.Status.LastSuccess)
 	}
-	if t.Status.LastError != "" {
+	if t.Status.NeedsSecret {
+		failure = "the target needs a secret; set it with --secret-file"
+	} else if t.Status.LastError != "" {
 		failure = moment(t.Status.LastErrorAt) + " " + t.Status.LastError
 	}
 	return []string{
-		g.Name, cmp.Or(g.Filter, t.Subscription["FilterPolicy"]), t.QueueName, strconv.FormatBool(t.Paused),
+		g.Name, cmp.Or(g.Filter, t.Subscription["FilterPolicy"]), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(t.Paused),
 		outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered), outcomeCell(a, a.Discarded), success, failure,
 	}
 }

@@ -87,7 +87,9 @@ type restoring struct {
 }
 
 func (c *Client) newRestoring(v *Verified, id tenancy.ProjectID) *restoring {
-	return &restoring{Client: c, rewriter: newRewriter(v), id: id, progress: newProgress(c.Tell, fmt.Sprintf("project %s: restored", id), v.streams)}
+	rewriter := newRewriter(v)
+	rewriter.isCopy = id != v.project.ID
+	return &restoring{Client: c, rewriter: rewriter, id: id, progress: newProgress(c.Tell, fmt.Sprintf("project %s: restored", id), v.streams)}
 }
 
 func (r *restoring) tell(format string, args ...any) {
@@ -129,6 +131,9 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		return fmt.Errorf("%w; the project is unavailable until a restore completes", err)
 	}
 	r.tell("restored %d queues, %s", len(r.queues), megabytes(r.Bytes()))
+	if n := r.httpTargets(); n > 0 && r.isCopy {
+		r.tell(`paused %d HTTP targets and subscriptions; resume each with "dms group update --paused=false", and give a target its secret with --secret-file`, n)
+	}
 	if n := len(r.project.Settings) - end.Left; n > 0 && r.id == r.project.ID && !plan.KeepsSettings {
 		r.tell("restored %d access keys and alarms; delete or rotate again any key that you changed after the backup", n)
 	}

@@ -17,6 +17,8 @@ type rewriter struct {
 	// age is added to the time of everything that expires, so that the time since the backup does not count towards retention.
 	age  time.Duration
 	last map[dms.GroupID]uint64 // the last sequence of each group's queue
+	// isCopy means that the project is restored under another ID. A copy must not call the original's endpoints unasked.
+	isCopy bool
 }
 
 func newRewriter(v *Verified) *rewriter {
@@ -68,8 +70,32 @@ func (r *rewriter) rewriteRecord(m *streams.Message) {
 		if len(record.Groups) > 0 {
 			record.Restored = &layout.Restored{At: r.now.UnixMilli(), Last: q.stream.Last}
 		}
+		if r.isCopy {
+			pauseHTTPTargets(&record)
+		}
 		m.Payload = streams.JSON(record)
 	}
+}
+
+func pauseHTTPTargets(record *layout.Record) {
+	for i := range record.Groups {
+		if routing := record.Groups[i].Routing(); routing.Target.IsHTTP() {
+			routing.Target.Paused = true
+			record.Groups[i].SetRouting(routing)
+		}
+	}
+}
+
+// httpTargets counts the HTTP targets and subscriptions of the project.
+func (r *rewriter) httpTargets() (n int) {
+	for _, q := range r.queues {
+		for _, g := range q.record.Groups {
+			if g.Routing().Target.IsHTTP() {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // rewriteCopy drops the copy of a message that was sent after its queue was read, because its sequence will be used again.

@@ -17,9 +17,16 @@ type Routing struct {
 type RoutingTarget struct {
 	QueueID string `json:"queue_id,omitempty"`
 	Paused  *bool  `json:"paused,omitempty"`
+
+	// For an HTTP target:
+	URL         string `json:"url,omitempty"`
+	Secret      string `json:"secret,omitempty"`
+	Concurrency int    `json:"concurrency,omitempty"`
+	Timeout     int    `json:"timeout,omitempty"` // seconds
+	MaxAttempts int    `json:"max_attempts,omitempty"`
 }
 
-// GroupTarget is the queue that a group delivers to.
+// GroupTarget is the queue or URL that a group delivers to.
 type GroupTarget struct {
 	QueueID         string            `json:"queue_id,omitempty"`
 	QueueName       string            `json:"queue_name"`
@@ -27,6 +34,13 @@ type GroupTarget struct {
 	Subscription    map[string]string `json:"subscription,omitempty"` // the attributes of an SNS subscription
 	DeadLetterQueue string            `json:"dead_letter_queue_name,omitempty"`
 	Status          TargetStatus      `json:"status"`
+
+	// For an HTTP target:
+	Host        string `json:"host,omitempty"` // with scheme and port
+	URL         string `json:"url,omitempty"`  // only for callers who manage the queue
+	Concurrency int    `json:"concurrency,omitempty"`
+	Timeout     int    `json:"timeout,omitempty"` // seconds
+	MaxAttempts int    `json:"max_attempts,omitempty"`
 }
 
 // TargetStatus describes delivery since the queue's coordinator started.
@@ -39,6 +53,9 @@ type TargetStatus struct {
 	LastSuccess  time.Time `json:"last_success_at,omitzero"`
 	LastError    string    `json:"last_error,omitempty"`
 	LastErrorAt  time.Time `json:"last_error_at,omitzero"`
+	LastStatus   int       `json:"last_status,omitempty"`
+	Probing      bool      `json:"probing,omitempty"`
+	NeedsSecret  bool      `json:"needs_secret,omitempty"`
 }
 
 // CreateRoutedGroup is CreateGroup with a filter or a target. A group with a target begins after the newest message by default.

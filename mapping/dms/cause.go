@@ -37,10 +37,19 @@ var (
 	// idPattern matches UUIDs and words that contain a digit.
 	idPattern     = regexp.MustCompile(`[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}|[[:alpha:]]*\d[[:alnum:]]*`)
 	numberPattern = regexp.MustCompile(`\d+(?:\.\d+)*`)
+	statusPattern = regexp.MustCompile(`^` + statusPrefix + `\d{3}$`)
 )
+
+const statusPrefix = "the endpoint returned HTTP "
+
+// StatusReason is the failure reason for a response of an HTTP target. CauseOf does not mask its status.
+func StatusReason(status int) string { return statusPrefix + strconv.Itoa(status) }
 
 // CauseOf returns the first line of a failure reason with numbers and IDs masked. The result is never empty.
 func CauseOf(reason string) string {
+	if statusPattern.MatchString(reason) {
+		return reason
+	}
 	line, _, _ := strings.Cut(strings.TrimSpace(reason), "\n")
 	line = strings.Join(strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 	line = idPattern.ReplaceAllStringFunc(line, func(word string) string {

@@ -42,6 +42,7 @@ type GroupFigures struct {
 	DeadQueue    bool      // the backlog is the content of a dead-letter queue
 
 	HasTarget    bool // the coordinator delivers the messages; no consumer polls
+	HTTPTarget   bool
 	TargetPaused bool
 
 	Paused    bool // by its delivery policy

@@ -2,14 +2,19 @@ package dms
 
 // Flow says where the messages of a queue or topic go by themselves. It refers to queues by name.
 type Flow struct {
-	Forwards        bool     // it has a group with a target
+	Forwards        bool     // it has a group whose target stores copies
 	Destinations    []string // of those groups, including the dead-letter queues of subscriptions
 	DeadLetterQueue string   // of its SQS redrive policy
 }
 
+// Forwards reports whether the target, which can be nil, may store copies in a queue. Delivery over HTTP is not a hop.
+func (t *GroupTarget) Forwards() bool {
+	return t != nil && (t.HTTP == nil || t.DeadLetter != Destination{})
+}
+
 // AddRouting adds a group. nameOf returns the name of the queue that a destination means now, or "".
 func (f *Flow) AddRouting(r Routing, nameOf func(Destination) string) {
-	if r.Target == nil {
+	if !r.Target.Forwards() {
 		return
 	}
 	f.Forwards = true

@@ -1,9 +1,9 @@
 package dms
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
-	"net/http"
 	"net/url"
 	"time"
 )
@@ -14,6 +14,16 @@ const (
 	MaxTargetConcurrency = 64
 	MaxTargetTimeout     = time.Minute
 	MaxTargetAttempts    = 1000
+
+	minTargetSecret, maxTargetSecret = 16, 256 // bytes
+)
+
+// Defaults of HTTP targets.
+const (
+	defaultTargetConcurrency       = 4
+	defaultSubscriptionConcurrency = 16
+	defaultTargetTimeout           = 15 * time.Second
+	defaultTargetAttempts          = 20
 )
 
 // HTTPTarget is an endpoint that receives one POST request per message. A zero number selects the default.
@@ -39,6 +49,19 @@ func (TargetSecret) MarshalJSON() ([]byte, error) { return []byte(`"` + hiddenSe
 // IsHTTP reports whether the target, which can be nil, is an HTTP endpoint.
 func (t *GroupTarget) IsHTTP() bool { return t != nil && t.HTTP != nil }
 
+// EffectiveHTTP returns the HTTP target, which must exist, with its defaults filled in.
+func (r Routing) EffectiveHTTP() HTTPTarget {
+	t, concurrency := *r.Target.HTTP, defaultTargetConcurrency
+	if r.Target.IsSubscription() {
+		concurrency = defaultSubscriptionConcurrency
+	} else {
+		t.MaxAttempts = cmp.Or(t.MaxAttempts, defaultTargetAttempts)
+	}
+	t.Concurrency = cmp.Or(t.Concurrency, min(r.Delivery.MaxInFlight, MaxTargetConcurrency), concurrency)
+	t.Timeout = cmp.Or(t.Timeout, defaultTargetTimeout)
+	return t
+}
+
 // Origin returns the scheme, host and port of the URL. The rest may contain a token.
 func (t *HTTPTarget) Origin() string {
 	u, err := url.Parse(t.URL)
@@ -53,6 +76,14 @@ func (t *HTTPTarget) Validate() error {
 	switch {
 	case len(t.URL) > MaxTargetURL || t.Origin() == "":
 		return Errorf(BadManageBody, "target.url must be an absolute URL of at most %d bytes", MaxTargetURL)
+	case t.Secret != "" && (len(t.Secret) < minTargetSecret || len(t.Secret) > maxTargetSecret):
+		return Errorf(BadManageBody, "target.secret must have %d to %d bytes", minTargetSecret, maxTargetSecret)
+	}
+	return t.validateNumbers()
+}
+
+func (t *HTTPTarget) validateNumbers() error {
+	switch {
 	case t.Concurrency < 0 || t.Concurrency > MaxTargetConcurrency:
 		return Errorf(BadManageBody, "target.concurrency must be from 1 to %d", MaxTargetConcurrency)
 	case t.Timeout < 0 || t.Timeout > MaxTargetTimeout || t.Timeout%time.Second != 0:
@@ -61,6 +92,18 @@ func (t *HTTPTarget) Validate() error {
 		return Errorf(BadManageBody, "target.max_attempts must be from 1 to %d", MaxTargetAttempts)
 	}
 	return nil
+}
+
+// CheckTargetNumbers validates the settings of an HTTP target as a client gives them: nil is absent, 0 is invalid, timeout is seconds.
+func CheckTargetNumbers(concurrency, timeout, maxAttempts *int) error {
+	orInvalid := func(n *int) int {
+		if n == nil {
+			return 0
+		}
+		return cmp.Or(min(max(*n, -1), MaxTargetAttempts+1), -1)
+	}
+	t := HTTPTarget{Concurrency: orInvalid(concurrency), Timeout: time.Duration(orInvalid(timeout)) * time.Second, MaxAttempts: orInvalid(maxAttempts)}
+	return t.validateNumbers()
 }
 
 // PushRequest is one POST request to an HTTP target.
@@ -101,7 +144,7 @@ const (
 // ClassifyPush classifies a result for a target of the REST API.
 func ClassifyPush(r PushResult) PushClass {
 	switch r.Status {
-	case 0, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+	case 0, 429, 502, 503, 504:
 		return PushUnavailable
 	}
 	if r.Status/100 == 2 {

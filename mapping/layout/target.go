@@ -70,6 +70,11 @@ func (g *Group) SetRouting(r dms.Routing) {
 // HasTargets reports whether any group has a target.
 func (r *Record) HasTargets() bool { return countTargets(r.Groups) > 0 }
 
+// Forwards reports whether the target of any group may store copies in a queue.
+func (r *Record) Forwards() bool {
+	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Routing().Target.Forwards() })
+}
+
 // HasRouting reports whether any group has a filter, a target or a delivery policy.
 func (r *Record) HasRouting() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Filter != "" || g.Target != nil || g.Delivery != nil })

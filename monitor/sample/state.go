@@ -92,7 +92,7 @@ func (k *track) expectsProgress(at time.Time, g dms.GroupFigures, threshold time
 	if g.Available == 0 || g.DeadQueue || pausedByPolicy(g) {
 		return false
 	}
-	if g.HasTarget && g.Outstanding > 0 { // storing a copy is never a long job
+	if g.HasTarget && !g.HTTPTarget && g.Outstanding > 0 { // storing a copy is never a long job, but a request may be
 		return true
 	}
 	deliverable := g.Ready() > 0 && !g.KeysBusy

@@ -50,6 +50,10 @@ func ParseAllowed(s string) (a Allowed, err error) {
 	return a, nil
 }
 
+func (a Allowed) covers(port uint16, plain bool) bool {
+	return (a.Port == 0 || a.Port == port) && (a.Plain || !plain)
+}
+
 // guard decides which addresses the service may connect to.
 type guard struct{ allowed []Allowed }
 
@@ -68,7 +72,7 @@ func (g guard) control(plain bool) func(network, address string, _ syscall.RawCo
 func (g guard) check(at netip.AddrPort, plain bool) error {
 	ip := at.Addr().WithZone("").Unmap()
 	for _, a := range g.allowed {
-		if a.Network.Contains(ip) && (a.Port == 0 || a.Port == at.Port()) && (a.Plain || !plain) {
+		if a.Network.Contains(ip) && a.covers(at.Port(), plain) {
 			return nil
 		}
 	}

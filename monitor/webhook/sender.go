@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strconv"
 	"time"
 )
 
@@ -76,13 +75,9 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 	if err != nil {
 		return ErrForbidden
 	}
-	at := strconv.FormatInt(s.now().Unix(), 10)
 	req.Header.Set("Content-Type", "application/cloudevents+json")
 	req.Header.Set("User-Agent", "dms")
-	// The headers of the Standard Webhooks specification.
-	req.Header.Set("Webhook-Id", m.ID)
-	req.Header.Set("Webhook-Timestamp", at)
-	req.Header.Set("Webhook-Signature", Sign(m.Secret, m.ID, at, m.Body))
+	setSignature(req.Header, m.Secret, m.ID, s.now(), m.Body)
 	client := s.secure
 	if u.Scheme == "http" {
 		client = s.plain

@@ -5,6 +5,9 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"net/http"
+	"strconv"
+	"time"
 )
 
 // secretPrefix marks a secret whose key follows in base64.
@@ -22,6 +25,14 @@ func Sign(secret []byte, id, timestamp string, body []byte) string {
 		header += " " + signature(key, id, timestamp, body)
 	}
 	return header
+}
+
+// setSignature sets the three headers of Standard Webhooks.
+func setSignature(h http.Header, secret []byte, id string, now time.Time, body []byte) {
+	at := strconv.FormatInt(now.Unix(), 10)
+	h.Set("Webhook-Id", id)
+	h.Set("Webhook-Timestamp", at)
+	h.Set("Webhook-Signature", Sign(secret, id, at, body))
 }
 
 func signature(key []byte, id, timestamp string, body []byte) string {

@@ -16,7 +16,7 @@ import (
 	"dms/monitor/alarm"
 )
 
-// Export describes the project, sorted by name. Only managers may see webhook URLs, which often contain a secret.
+// Export describes the project, sorted by name. Only managers may see the URLs of webhooks and targets, which often contain a secret.
 func (p Project) Export(ctx context.Context, manager bool) (File, error) {
 	f := File{Format: format, Queues: []Queue{}, Alarms: []Alarm{}}
 	s, err := p.read(ctx, func(string) bool { return true })
@@ -25,7 +25,8 @@ func (p Project) Export(ctx context.Context, manager bool) (File, error) {
 	}
 	f.omitBrokenLinks(s)
 	for _, name := range slices.Sorted(maps.Keys(s.queues)) {
-		if q := s.queues[name]; q.IsTopic() {
+		q := s.queues[name]
+		if f.omitHTTPTargets(q, manager); q.IsTopic() {
 			f.addTopic(q)
 		} else {
 			f.addQueue(q)

@@ -31,10 +31,10 @@ func (f *File) omitBrokenLinks(s state) {
 		}
 		q := s.queues[name]
 		q.groups = slices.DeleteFunc(q.groups, func(g *dms.Group) bool {
-			if g.Routing.Target != nil {
+			if g.Routing.Target.Forwards() {
 				f.omit("queue %q: group %s, because the queue receives forwarded messages, and a message is forwarded only once", name, g.Name)
 			}
-			return g.Routing.Target != nil
+			return g.Routing.Target.Forwards()
 		})
 	}
 }
@@ -58,7 +58,7 @@ func (f *File) omitBrokenRedrive(s state, q *queueState) {
 // omitsTarget reports whether a group must be left out. It may also remove the dead-letter queue of a subscription.
 func (f *File) omitsTarget(s state, q *queueState, g *dms.Group) bool {
 	t := g.Routing.Target
-	if t == nil {
+	if !t.Forwards() {
 		return false
 	}
 	if sns.SubscriptionOf(g.Routing) == nil {

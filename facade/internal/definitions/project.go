@@ -35,6 +35,8 @@ type Broker interface {
 	MakeSQSGroupNamed(context.Context, dms.QueueRef, ...string) (dms.GroupID, error)
 	CheckRouting(dms.GroupRef, dms.Mode, dms.Routing) error
 	CheckRoutingSize([]dms.NewGroup) error
+	CheckHTTPTarget(old, next *dms.GroupTarget) error
+	HasTargetSecret(tenancy.ProjectID, *dms.HTTPTarget, dms.TargetSecret) bool
 	PutSQSTags(context.Context, dms.QueueRef, []dms.Tag) error
 }
 

@@ -7,10 +7,17 @@ import (
 	"dms/mapping/dms"
 )
 
-// Target describes the queue to which a consumer group forwards its messages.
+// Target describes the queue or URL to which a consumer group delivers its messages.
 type Target struct {
-	Name   string `json:"queue"`
-	Paused *bool  `json:"paused,omitempty"`
+	Name string `json:"queue,omitempty"`
+
+	URL         string           `json:"url,omitempty"`
+	Secret      dms.TargetSecret `json:"secret,omitempty"`
+	Concurrency *int             `json:"concurrency,omitempty"`
+	Timeout     *int             `json:"timeout,omitempty"`
+	MaxAttempts *int             `json:"max_attempts,omitempty"`
+
+	Paused *bool `json:"paused,omitempty"`
 }
 
 // targets counts the groups that have a target, including subscriptions.
@@ -29,7 +36,10 @@ func describeGroup(g *dms.Group) Group {
 		d.Filter = &g.Routing.Filter
 	}
 	if t := g.Routing.Target; t != nil {
-		if d.Target = (&Target{Name: t.Queue.Name}); t.Paused {
+		if d.Target = (&Target{Name: t.Queue.Name}); t.IsHTTP() {
+			d.Target = describeHTTP(t.HTTP)
+		}
+		if t.Paused {
 			d.Target.Paused = &t.Paused
 		}
 	}
@@ -50,6 +60,9 @@ func (it *item) routeGroup(d Group) {
 		return
 	} else if g.Routing.Target.IsSubscription() {
 		it.reject("group %s is a subscription: define it under subscriptions", d.Name)
+		return
+	} else if t := g.Routing.Target; d.Target != nil && (t.IsHTTP() && d.Target.Name != "" || !t.IsHTTP() && d.Target.URL != "") {
+		it.keeps("group "+d.Name, "with another kind of target", immutable)
 		return
 	}
 	p.references = append(p.references, func() {
@@ -93,6 +106,9 @@ func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
 	}
 	if d.Target == nil {
 		return changed
+	}
+	if d.Target.hasHTTPFields() || g.Routing.Target.IsHTTP() {
+		return it.checkHTTPTarget(field, d.Target, g) || changed
 	}
 	old, to := g.Routing.Target, p.queues[d.Target.Name]
 	switch {
@@ -138,7 +154,11 @@ func (p *plan) mergeRouting(d Group, r dms.Routing) dms.Routing {
 	d.Delivery.applyTo(&r)
 	if r.Filter = valueOr(d.Filter, r.Filter); d.Target != nil {
 		t := *r.Target
-		t.Queue = dms.Destination{ID: p.queues[d.Target.Name].Ref.Queue, Name: d.Target.Name}
+		if to := p.queues[d.Target.Name]; to != nil {
+			t.Queue = dms.Destination{ID: to.Ref.Queue, Name: d.Target.Name}
+		} else {
+			t.HTTP = d.Target.mergeHTTP(t.HTTP)
+		}
 		t.Paused, r.Target = valueOr(d.Target.Paused, t.Paused), &t
 	}
 	return r

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"dms/facade/client"
+
+	"github.com/spf13/cobra"
+)
+
+// maxSecretFile is well above the longest secret, so the server reports the limit.
+const maxSecretFile = 4 << 10
+
+// httpTargetFlags set the HTTP target of a group. The secret is read from a file, because other users can see a command line.
+type httpTargetFlags struct {
+	url, secretFile          string
+	concurrency, maxAttempts int
+	timeout                  time.Duration
+}
+
+func (f *httpTargetFlags) addTo(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.url, "target-url", "", "POST the messages to this `URL` instead of delivering them to consumers")
+	cmd.Flags().StringVar(&f.secretFile, "secret-file", "", "sign the requests with the secret in this `file`; - reads standard input")
+	cmd.Flags().IntVar(&f.concurrency, "concurrency", 0, "send at most this `number` of requests at a time (initially 4)")
+	cmd.Flags().DurationVar(&f.timeout, "target-timeout", 0, "fail a request after this `duration` (initially 15s)")
+	cmd.Flags().IntVar(&f.maxAttempts, "max-attempts", 0, "dead-letter a message after this `number` of failed requests (initially 20)")
+}
+
+func (f *httpTargetFlags) applyTo(cmd *cobra.Command, t *client.RoutingTarget) (err error) {
+	given := cmd.Flags().Changed
+	switch {
+	case given("target-url") && given("target"):
+		return usage("--target cannot be combined with --target-url")
+	case given("target-url") && f.url == "":
+		return usage("--target-url must not be empty")
+	case given("concurrency") && f.concurrency < 1, given("max-attempts") && f.maxAttempts < 1:
+		return usage("--concurrency and --max-attempts must be at least 1")
+	case given("target-timeout") && (f.timeout < time.Second || f.timeout%time.Second != 0):
+		return usage("--target-timeout must be whole seconds, such as 30s")
+	}
+	t.URL, t.Concurrency, t.Timeout, t.MaxAttempts = f.url, f.concurrency, int(f.timeout/time.Second), f.maxAttempts
+	if given("secret-file") {
+		t.Secret, err = readTargetSecret(cmd.InOrStdin(), f.secretFile)
+	}
+	return err
+}
+
+// readTargetSecret ignores a final line break.
+func readTargetSecret(from io.Reader, path string) (string, error) {
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return "", fmt.Errorf("--secret-file: %w", err)
+		}
+		defer file.Close()
+		from = file
+	}
+	text, err := io.ReadAll(io.LimitReader(from, maxSecretFile))
+	if err != nil {
+		return "", fmt.Errorf("--secret-file: %w", err)
+	}
+	secret := strings.TrimRight(string(text), "\r\n")
+	if secret == "" {
+		return "", usage("--secret-file: the secret is empty")
+	}
+	return secret, nil
+}

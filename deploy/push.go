@@ -1,0 +1,23 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+
+	"dms/monitor/webhook"
+)
+
+// newPusher returns the HTTP client of targets and SNS subscriptions.
+func (n *Node) newPusher() (*webhook.Pusher, error) {
+	return webhook.NewPusher(webhook.PushOptions{}), nil
+}
+
+// resealTargets seals the secrets of all HTTP targets with the newest key.
+func (n *Node) resealTargets(ctx context.Context) (err error) {
+	for _, p := range n.tenants.registry.All() {
+		if p.Delivery {
+			err = errors.Join(err, n.broker.ResealTargets(ctx, p.ID))
+		}
+	}
+	return err
+}

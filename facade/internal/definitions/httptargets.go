@@ -1,0 +1,79 @@
+package definitions
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+// describeHTTP leaves out the secret, and the settings that follow their defaults.
+func describeHTTP(t *dms.HTTPTarget) *Target {
+	given := func(n int) *int {
+		if n == 0 {
+			return nil
+		}
+		return &n
+	}
+	return &Target{URL: t.URL, Concurrency: given(t.Concurrency), Timeout: given(int(t.Timeout / time.Second)), MaxAttempts: given(t.MaxAttempts)}
+}
+
+// omitHTTPTargets says that secrets are not exported. It removes the groups from the snapshot unless the caller may see their URLs.
+func (f *File) omitHTTPTargets(q *queueState, manager bool) {
+	q.groups = slices.DeleteFunc(q.groups, func(g *dms.Group) bool {
+		switch t := g.Routing.Target; {
+		case !t.IsHTTP() || t.IsSubscription():
+			return false
+		case manager:
+			f.omit("queue %q: group %s: the secret of its target", q.Name, g.Name)
+		default:
+			f.omit("queue %q: group %s, whose target URL only managers can export", q.Name, g.Name)
+		}
+		return !manager
+	})
+}
+
+func (d *Target) hasHTTPFields() bool {
+	return d.URL != "" || d.Secret != "" || d.Concurrency != nil || d.Timeout != nil || d.MaxAttempts != nil
+}
+
+// mergeHTTP applies the definition to a target, which is nil for a new group.
+func (d *Target) mergeHTTP(old *dms.HTTPTarget) *dms.HTTPTarget {
+	t := valueOr(old, dms.HTTPTarget{})
+	t.URL, t.Secret = cmp.Or(d.URL, t.URL), d.Secret
+	t.Concurrency, t.MaxAttempts = valueOr(d.Concurrency, t.Concurrency), valueOr(d.MaxAttempts, t.MaxAttempts)
+	t.Timeout = time.Duration(valueOr(d.Timeout, int(t.Timeout/time.Second))) * time.Second
+	return &t
+}
+
+// checkHTTPTarget validates the target of a group, and reports whether it changes. Its messages name only the host, because the rest
+// of a URL may be secret.
+func (it *item) checkHTTPTarget(field string, d *Target, g *dms.Group) (changed bool) {
+	p, old := it.plan, g.Routing.Target
+	if d.Name != "" {
+		it.reject("%s: a target has either a queue, or a url with its settings", field)
+		return false
+	}
+	next := d.mergeHTTP(old.HTTP)
+	if !it.check(field, cmp.Or(dms.CheckTargetNumbers(d.Concurrency, d.Timeout, d.MaxAttempts), p.Broker.CheckHTTPTarget(old, &dms.GroupTarget{HTTP: next}))) {
+		return false
+	}
+	was := valueOr(old.HTTP, dms.HTTPTarget{})
+	if changed = next.URL != was.URL; changed {
+		it.note("push %s to %s", g.Name, next.Origin())
+	}
+	switch {
+	case d.Secret == "" && was.Sealed == "":
+		it.warn("%s delivers nothing until its target has a secret: set it in the file", field)
+	case d.Secret != "" && old.HTTP != nil && !p.Broker.HasTargetSecret(p.ID, old.HTTP, d.Secret):
+		it.note("replace the secret of %s", field)
+		changed = true
+	}
+	return slices.Contains([]bool{
+		changed, changes(it, field+": concurrency", was.Concurrency, next.Concurrency),
+		changes(it, field+": timeout", int(was.Timeout/time.Second), int(next.Timeout/time.Second)),
+		changes(it, field+": max_attempts", was.MaxAttempts, next.MaxAttempts),
+		changes(it, field+": paused", old.Paused, valueOr(d.Paused, old.Paused)),
+	}, true)
+}

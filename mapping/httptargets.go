@@ -1,0 +1,114 @@
+package mapping
+
+import (
+	"cmp"
+	"context"
+	"crypto/subtle"
+	"errors"
+	"slices"
+
+	"dms/mapping/dms"
+	"dms/mapping/internal/push"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+)
+
+func newPushConfig(o Options) (c push.Config, err error) {
+	if c.Pusher, c.Compile = o.Pusher, o.CompileEndpoint; o.Pusher != nil {
+		c.Secrets, err = push.NewSecrets(o.TargetKeys)
+	}
+	return c, err
+}
+
+// CheckHTTPTarget validates an HTTP target that replaces old, which is nil for a new one. An unchanged URL is not checked again, so
+// a target that the operator has stopped allowing can still be paused.
+func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
+	switch t := next.HTTP; {
+	case b.pushing.Pusher == nil, next.IsSubscription() && b.pushing.Compile == nil:
+		return push.ErrDisabled
+	case next.Queue != dms.Destination{}:
+		return dms.Errorf(dms.BadManageBody, "a target has either a queue or a URL")
+	case old.IsHTTP() && old.HTTP.URL == t.URL:
+		return t.Validate()
+	default:
+		return cmp.Or(t.Validate(), b.pushing.Pusher.CheckURL(t.URL))
+	}
+}
+
+// HasTargetSecret reports whether a stored target of the project is signed with the secret.
+func (b *Broker) HasTargetSecret(id tenancy.ProjectID, t *dms.HTTPTarget, secret dms.TargetSecret) bool {
+	return secret != "" && subtle.ConstantTimeCompare(b.pushing.Secrets.Open(id, t.Sealed), []byte(secret)) == 1
+}
+
+// sealTarget validates a target that replaces old; both can be nil. For an HTTP target it returns a copy with the secret sealed.
+func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, error) {
+	if old != nil && old.IsHTTP() != next.IsHTTP() {
+		return nil, dms.Errorf(dms.BadManageBody, "a target cannot change between a queue and a URL; create another group")
+	}
+	if !next.IsHTTP() {
+		return next, nil
+	}
+	if err := s.b.CheckHTTPTarget(old, next); err != nil {
+		return nil, err
+	}
+	target, endpoint := *next, *next.HTTP
+	if endpoint.Sealed = ""; old != nil {
+		endpoint.Sealed = old.HTTP.Sealed
+	}
+	if endpoint.Secret != "" && !s.b.HasTargetSecret(s.ID, &endpoint, endpoint.Secret) {
+		endpoint.Sealed = s.b.pushing.Secrets.Seal(s.ID, []byte(endpoint.Secret))
+	}
+	endpoint.Secret, target.HTTP = "", &endpoint
+	return &target, nil
+}
+
+// needsSecret reports whether a target's secret is missing, or was sealed in another project or cluster.
+func (s *session) needsSecret(t *dms.GroupTarget) bool {
+	return t.IsHTTP() && !t.IsSubscription() && s.b.pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
+}
+
+// ResealTargets seals the secrets of a project's targets with the newest key. It skips those that no key opens, and resumes no queue.
+func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error {
+	s, release, err := b.session(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer release()
+	queues, err := s.List(ctx)
+	if err != nil {
+		return err
+	}
+	outdated := func(g layout.Group) bool { return s.reseal(&g) }
+	for _, listed := range queues {
+		if listed.Record == nil || !slices.ContainsFunc(listed.Record.Groups, outdated) {
+			continue
+		}
+		q, failed := s.Queue(ctx, listed.Ref.Queue)
+		if failed == nil {
+			// A running coordinator has opened the secret already, so it need not be told.
+			_, failed = s.ChangeExisting(ctx, q, func(r *layout.Record) error {
+				for i := range r.Groups {
+					s.reseal(&r.Groups[i])
+				}
+				return nil
+			})
+		}
+		if !project.Has(failed, dms.QueueNotFound) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+// reseal reports whether it has changed the group.
+func (s *session) reseal(g *layout.Group) (changed bool) {
+	r := g.Routing()
+	if !r.Target.IsHTTP() {
+		return false
+	}
+	if r.Target.HTTP.Sealed, changed = s.b.pushing.Secrets.Reseal(s.ID, r.Target.HTTP.Sealed); changed {
+		g.SetRouting(r)
+	}
+	return changed
+}

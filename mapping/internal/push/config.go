@@ -1,0 +1,24 @@
+package push
+
+import "dms/mapping/dms"
+
+// Config is what a node needs to deliver to HTTP targets.
+type Config struct {
+	Pusher  dms.Pusher // nil disables HTTP targets
+	Secrets Secrets
+	Compile dms.EndpointCompiler // nil disables SNS subscriptions over HTTP
+}
+
+// ErrDisabled rejects a target that the node cannot serve.
+var ErrDisabled = dms.Errorf(dms.BadManageBody, "HTTP targets are not enabled on this service")
+
+// Endpoint returns the protocol of a group's HTTP target. topic is the Queue.SQS of its queue.
+func (c Config) Endpoint(group dms.GroupRef, r dms.Routing, topic map[string]string) (dms.Endpoint, error) {
+	switch {
+	case c.Pusher == nil, r.Target.IsSubscription() && c.Compile == nil:
+		return nil, ErrDisabled
+	case r.Target.IsSubscription():
+		return c.Compile(group, r.Target.SNS, topic)
+	}
+	return REST{Group: group, Attempts: r.EffectiveHTTP().MaxAttempts}, nil
+}

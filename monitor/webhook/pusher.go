@@ -1,0 +1,171 @@
+package webhook
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+const (
+	// drainTimeout limits how long a response body is read so that its connection can be reused.
+	drainTimeout = time.Second
+	// maxRetryAfter keeps the header's value from overflowing. Callers apply their own, lower limit.
+	maxRetryAfter = 24 * time.Hour
+
+	idlePerHost = dms.MaxTargetConcurrency
+	idleInTotal = 1024
+	idleTimeout = 30 * time.Second
+)
+
+// Reasons of requests without a response. Tenants read them, so they contain nothing about the URL or the network.
+const (
+	reasonTimeout    = "the endpoint did not respond in time"
+	reasonConnection = "the connection failed"
+)
+
+// PushOptions configure a Pusher.
+type PushOptions struct {
+	Allowed []Allowed
+	TLS     *tls.Config // nil uses the system's root certificates
+	// Resolve and Dial replace the system's resolver and dialer. Dial is called only with allowed addresses.
+	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
+	Dial    func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
+}
+
+// Pusher is the dms.Pusher. It uses HTTP/1.1 without proxies, redirects, cookies or decompression, and is safe for concurrent use.
+type Pusher struct {
+	guard     guard
+	transport *http.Transport
+}
+
+// NewPusher returns a Pusher, which must be closed.
+func NewPusher(o PushOptions) *Pusher {
+	c := &connector{guard: guard{o.Allowed}, tls: cmp.Or(o.TLS, new(tls.Config)), resolve: o.Resolve, dial: o.Dial}
+	if c.resolve == nil {
+		c.resolve = systemResolve
+	}
+	if c.dial == nil {
+		c.dial = systemDial
+	}
+	return &Pusher{guard: c.guard, transport: &http.Transport{
+		DialContext: c.connectPlain, DialTLSContext: c.connectTLS, DisableCompression: true, MaxResponseHeaderBytes: maxAnswer,
+		MaxIdleConnsPerHost: idlePerHost, MaxIdleConns: idleInTotal, IdleConnTimeout: idleTimeout,
+	}}
+}
+
+// Close closes the idle connections.
+func (p *Pusher) Close() { p.transport.CloseIdleConnections() }
+
+// literalAddresses returns the addresses of a host that needs no resolver, or nil.
+func literalAddresses(host string) []netip.Addr {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{ip}
+	}
+	if name := strings.ToLower(strings.TrimSuffix(host, ".")); name == "localhost" || strings.HasSuffix(name, ".localhost") {
+		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
+	}
+	return nil
+}
+
+// CheckURL rejects a URL to which no request could be sent. It does not resolve names: Push checks their addresses.
+func (p *Pusher) CheckURL(raw string) error {
+	reject := func(problem string) error { return dms.Errorf(dms.BadManageBody, "the URL %s", problem) }
+	const ask = "; an operator can allow it with targets.allow"
+	u, err := url.Parse(raw)
+	switch {
+	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http":
+		return reject("must have the form https://HOST/PATH")
+	case u.User != nil:
+		return reject("must not contain a user name or password")
+	case strings.ContainsFunc(raw, func(r rune) bool { return r == '#' || r <= ' ' || r > '~' }):
+		return reject("must not contain a fragment, spaces or characters outside ASCII")
+	}
+	plain, defaultPort := u.Scheme == "http", "443"
+	if plain {
+		defaultPort = "80"
+	}
+	n, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16)
+	if err != nil || n == 0 {
+		return reject("has an invalid port")
+	}
+	port, ips := uint16(n), literalAddresses(u.Hostname())
+	switch {
+	case plain && !slices.ContainsFunc(p.guard.allowed, func(a Allowed) bool { return a.Plain }):
+		return reject("uses plain HTTP instead of HTTPS" + ask)
+	case (plain || port != 443) && !slices.ContainsFunc(p.guard.allowed, func(a Allowed) bool { return a.covers(port, plain) }):
+		return reject(fmt.Sprintf("uses port %d", port) + ask)
+	case ips != nil && !slices.ContainsFunc(ips, func(ip netip.Addr) bool { return p.guard.check(netip.AddrPortFrom(ip, port), plain) == nil }):
+		return reject("has an address that is not allowed" + ask)
+	}
+	return nil
+}
+
+// Push makes one attempt. The status decides its result; the response body is discarded.
+func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(r.Body))
+	if err != nil {
+		return dms.PushResult{Reason: errNoAddress.Error()}
+	}
+	req.Header.Set("User-Agent", "dms")
+	for name, value := range r.Header {
+		req.Header.Set(name, value)
+	}
+	if r.ID != "" && len(r.Secret) > 0 {
+		setSignature(req.Header, r.Secret, r.ID, time.Now(), r.Body)
+	}
+	res, err := p.transport.RoundTrip(req)
+	if err != nil {
+		return dms.PushResult{Reason: reasonOf(ctx, err)}
+	}
+	defer res.Body.Close()
+	if res.Body != http.NoBody && res.StatusCode != http.StatusSwitchingProtocols { // reading an upgraded connection ignores the context
+		defer time.AfterFunc(drainTimeout, cancel).Stop()
+		_, _ = io.CopyN(io.Discard, res.Body, maxAnswer)
+	}
+	if res.StatusCode/100 == 2 {
+		return dms.PushResult{Status: res.StatusCode}
+	}
+	return dms.PushResult{
+		Status: res.StatusCode, Reason: dms.StatusReason(res.StatusCode), RetryAfter: parseRetryAfter(res.Header.Get("Retry-After"), time.Now()),
+	}
+}
+
+// reasonOf never uses the text of a network error, which may contain addresses or the endpoint's bytes.
+func reasonOf(ctx context.Context, err error) string {
+	switch timed, ok := errors.AsType[net.Error](err); {
+	case errors.Is(err, errNoAddress):
+		return errNoAddress.Error()
+	case errors.Is(err, errHandshake):
+		return errHandshake.Error()
+	case ctx.Err() != nil, ok && timed.Timeout():
+		return reasonTimeout
+	}
+	return reasonConnection
+}
+
+// parseRetryAfter reads seconds or a date. It returns 0 for an invalid value or a date in the past.
+func parseRetryAfter(value string, now time.Time) time.Duration {
+	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil || errors.Is(err, strconv.ErrRange) {
+		return time.Duration(min(seconds, uint64(maxRetryAfter/time.Second))) * time.Second
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return min(max(at.Sub(now), 0), maxRetryAfter)
+	}
+	return 0
+}
