@@ -131,6 +131,9 @@ func (o DevOptions) config() (Config, string, error) {
 	// All callers come from this machine, and one would be slowed down for the mistakes of the
 	// others.
 	c.Limits.FailuresPerSecond = 0
+	if !o.AllowRemote { // otherwise anyone who can connect could reach the services of this machine
+		c.Targets.Allow = []string{"http://127.0.0.0/8", "http://::1"}
+	}
 	c.Stop.Drain = 0 // there is no load balancer
 	c.API.Listen, c.Admin.Listen = cmp.Or(o.Listen, c.API.Listen), cmp.Or(o.Admin, c.Admin.Listen)
 	folder, err := filepath.Abs(cmp.Or(o.Data, ".dms"))

@@ -253,6 +253,12 @@ access_keys:
     # Any of viewer, producer, consumer, manager and operator.
     roles: [manager]
 
+# HTTP targets and SNS subscriptions over HTTP.
+targets:
+  # Destinations allowed in addition to public HTTPS addresses on port 443: a network, an address
+  # or address:port. The prefix http:// allows plain HTTP. Every project can send requests there.
+  # allow: ["10.20.0.0/16", "http://10.1.2.3:8080"]
+
 # Metric history and alarms.
 monitoring:
   # Sampling interval, 200ms to 10m.

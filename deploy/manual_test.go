@@ -134,7 +134,7 @@ func TestDocsNameOnlyExistingCodesMetricsAndSettings(t *testing.T) {
 	for reference, pattern := range map[string]string{
 		"errors.md":        `DMS\.\d+`,
 		"metrics.md":       `dms_(node|group|queue|project|monitor|alarm)_\w+`,
-		"configuration.md": `(api|admin|cluster|disk|tenants|queues|limits|audit|console|monitoring|stop|log)\.[a-z_.]{4,}`,
+		"configuration.md": `(api|admin|cluster|disk|tenants|queues|limits|audit|console|monitoring|targets|stop|log)\.[a-z_.]{4,}`,
 	} {
 		known, names := pages["deploy/docs/reference/"+reference], regexp.MustCompile("`"+pattern+"`")
 		for page, content := range pages {

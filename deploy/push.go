@@ -9,7 +9,11 @@ import (
 
 // newPusher returns the HTTP client of targets and SNS subscriptions.
 func (n *Node) newPusher() (*webhook.Pusher, error) {
-	return webhook.NewPusher(webhook.PushOptions{}), nil
+	allowed, err := n.config.Targets.Allowed()
+	if err != nil {
+		return nil, err
+	}
+	return webhook.NewPusher(webhook.PushOptions{Allowed: allowed}), nil
 }
 
 // resealTargets seals the secrets of all HTTP targets with the newest key.

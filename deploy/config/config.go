@@ -26,6 +26,7 @@ type Config struct {
 	Scrub   ScrubOptions    `yaml:"scrub"`
 	Tenants TenantOptions   `yaml:"tenants"`
 	Queues  QueueOptions    `yaml:"queues"`
+	Targets TargetOptions   `yaml:"targets"`
 	Limits  RequestLimits   `yaml:"limits"`
 	Audit   AuditOptions    `yaml:"audit"`
 	Stop    ShutdownOptions `yaml:"stop"`

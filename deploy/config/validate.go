@@ -29,6 +29,7 @@ func (c Config) Validate() error {
 		c.validateAccessKeys(),
 		c.validateLog(),
 		c.Monitoring.validate(),
+		c.Targets.validate(),
 		c.validateConsole(),
 	)
 }
