@@ -13,7 +13,6 @@ import (
 	"os"
 	"path"
 	"strings"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -22,6 +21,7 @@ import (
 // bucket is a store in S3, or in something that answers as S3 does.
 type bucket struct {
 	client       *minio.Client
+	credentials  *credentialChain
 	name, prefix string
 }
 
@@ -49,8 +49,9 @@ func OpenStoreTrusting(name, caFile string) (Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	chain := newCredentialChain(transport)
 	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds:     s3Credentials(transport),
+		Creds:     credentials.New(chain),
 		Transport: transport,
 		Secure:    endpoint.Scheme == "https",
 		Region:    cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
@@ -58,7 +59,7 @@ func OpenStoreTrusting(name, caFile string) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return &bucket{client: client, name: u.Host, prefix: strings.Trim(u.Path, "/")}, nil
+	return &bucket{client: client, credentials: chain, name: u.Host, prefix: strings.Trim(u.Path, "/")}, nil
 }
 
 func s3Transport(caFiles ...string) (*http.Transport, error) {
@@ -84,25 +85,6 @@ func s3Transport(caFiles ...string) (*http.Transport, error) {
 		transport.TLSClientConfig.RootCAs = pool
 	}
 	return transport, nil
-}
-
-// roleTimeout limits each request for the credentials of a role.
-const roleTimeout = 5 * time.Second
-
-// s3Credentials uses a role only if the environment names its source, so machines outside AWS never wait for a metadata service.
-func s3Credentials(transport *http.Transport) *credentials.Credentials {
-	chain := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
-	role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: roleTimeout}}
-	switch {
-	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
-	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
-	case os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT") != "":
-		role.Endpoint = os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")
-	default:
-		return credentials.NewChainCredentials(chain)
-	}
-	return credentials.NewChainCredentials(append(chain, role))
 }
 
 func (b *bucket) Write(ctx context.Context, name string, data []byte) error {
@@ -140,7 +122,11 @@ func (b *bucket) explain(name string, err error) error {
 	case minio.NoSuchKey:
 		err = ErrAbsent
 	case minio.AccessDenied:
-		err = fmt.Errorf("%w: %w", errDenied, err)
+		reason := errDenied
+		if b.credentials.unsigned.Load() {
+			reason = errNoCredentials
+		}
+		err = fmt.Errorf("%w: %w", reason, err)
 	}
 	return fmt.Errorf("%s/%s: %w", b, name, err)
 }

@@ -1,0 +1,141 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// mockOnly is a transport that reaches one test server and nothing else.
+type mockOnly struct{ *httptest.Server }
+
+func (m mockOnly) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Host != m.Listener.Addr().String() {
+		return nil, errors.New("the test forbids " + r.URL.Host)
+	}
+	return m.Client().Transport.RoundTrip(r)
+}
+
+// newIssuer mocks STS and the credential services of containers and instances. It accepts the token "good".
+func newIssuer(t *testing.T) *httptest.Server {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		expiry := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+		switch {
+		case r.FormValue("WebIdentityToken") == "good":
+			fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>
+				<AccessKeyId>web</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>%s</Expiration>
+				</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, expiry)
+		case r.FormValue("WebIdentityToken") != "":
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, `<ErrorResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><Error><Code>InvalidIdentityToken</Code>
+				<Message>wrong audience</Message></Error></ErrorResponse>`)
+		case r.URL.Path == "/container":
+			fmt.Fprintf(w, `{"AccessKeyId":"container","SecretAccessKey":"s","Expiration":%q}`, expiry)
+		case r.URL.Path == "/empty":
+			fmt.Fprint(w, "{}")
+		default:
+			w.WriteHeader(http.StatusForbidden)
+		}
+	}))
+	t.Cleanup(s.Close)
+	return s
+}
+
+// setAWS replaces all AWS variables, and the home directory.
+func setAWS(t *testing.T, variables ...string) {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	t.Setenv("HOME", t.TempDir())
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+}
+
+func tempFile(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestEachCredentialSourceGivesAKeyOrItsError(t *testing.T) {
+	issuer := newIssuer(t)
+	good, bad := "AWS_WEB_IDENTITY_TOKEN_FILE="+tempFile(t, "good"), "AWS_WEB_IDENTITY_TOKEN_FILE="+tempFile(t, "bad")
+	sts, container := "AWS_ENDPOINT_URL_STS="+issuer.URL, "AWS_CONTAINER_CREDENTIALS_FULL_URI="+issuer.URL
+	profiles := "AWS_SHARED_CREDENTIALS_FILE=" + tempFile(t, "[one]\naws_access_key_id=file\naws_secret_access_key=s\n[bare]\nregion=x\n")
+	for _, c := range []struct {
+		name      string
+		variables []string
+		key, err  string
+	}{
+		{name: "nothing"},
+		{name: "no home directory", variables: []string{"HOME="}},
+		{name: "no default profile", variables: []string{profiles}},
+		{name: "variables come first", variables: []string{"AWS_ACCESS_KEY_ID=env", "AWS_SECRET_ACCESS_KEY=s", good, sts}, key: "env"},
+		{name: "half a key", variables: []string{"AWS_ACCESS_KEY_ID=env"}, err: "must be set together"},
+		{name: "profile", variables: []string{profiles, "AWS_PROFILE=one"}, key: "file"},
+		{name: "missing profile", variables: []string{profiles, "AWS_PROFILE=two"}, err: `shared credentials file: section "two"`},
+		{name: "profile without a key", variables: []string{profiles, "AWS_PROFILE=bare"}, err: "no access key"},
+		{name: "profile without a key, and a role", variables: []string{profiles, "AWS_PROFILE=bare", good, sts}, key: "web"},
+		{name: "broken default profile", variables: []string{"AWS_SHARED_CREDENTIALS_FILE=" + tempFile(t, "[default]\naws_access_key_id=x\n")}, err: "partial"},
+		{name: "STS at the general endpoint", variables: []string{good, "AWS_ENDPOINT_URL=" + issuer.URL}, key: "web"},
+		{name: "STS at its own endpoint", variables: []string{good, sts, "AWS_ENDPOINT_URL=http://127.0.0.1:0"}, key: "web"},
+		{name: "rejected token", variables: []string{bad, sts}, err: "web identity: InvalidIdentityToken: wrong audience"},
+		{name: "missing token", variables: []string{good + ".absent", sts}, err: "no such file"},
+		{name: "container", variables: []string{container + "/container"}, key: "container"},
+		{name: "container denied", variables: []string{container + "/denied"}, err: "container credentials: 403"},
+		{name: "container without a key", variables: []string{container + "/empty"}, err: "no access key"},
+		{name: "instance denied", variables: []string{"AWS_EC2_METADATA_SERVICE_ENDPOINT=" + issuer.URL}, err: "instance role: 403"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			setAWS(t, c.variables...)
+			value, err := newCredentialChain(mockOnly{issuer}).Retrieve()
+			if value.AccessKeyID != c.key || (err != nil) != (c.err != "") || !strings.Contains(fmt.Sprint(err), c.err) {
+				t.Errorf("got key %q and error %v, want %q and %q", value.AccessKeyID, err, c.key, c.err)
+			}
+		})
+	}
+}
+
+func TestMissingCredentialsAreNotReportedAsMissingPermissions(t *testing.T) {
+	var requests atomic.Int64
+	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, "<Error><Code>AccessDenied</Code></Error>")
+	}))
+	defer s3.Close()
+	for _, c := range []struct {
+		want      string
+		requests  int64
+		variables []string
+	}{
+		{"InvalidIdentityToken", 0, []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + tempFile(t, "bad"), "AWS_ENDPOINT_URL_STS=" + newIssuer(t).URL}},
+		{"no AWS credentials were found", 1, nil},
+	} {
+		setAWS(t, append(c.variables, "AWS_ENDPOINT_URL="+s3.URL, "AWS_REGION=eu-west-0")...)
+		store, err := OpenStore("s3://backups/monday")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = (&taking{to: store}).readIfPresent(t.Context(), indexName)
+		if text := fmt.Sprint(err); !strings.Contains(text, c.want) || strings.Contains(text, "s3:GetObject") {
+			t.Errorf("got %q, want %q", text, c.want)
+		}
+		if n := requests.Swap(0); n != c.requests {
+			t.Errorf("%s: S3 received %d requests, want %d", c.want, n, c.requests)
+		}
+	}
+}
