@@ -41,9 +41,14 @@ type manifests map[string]any
 
 func render(t *testing.T, values ...string) manifests {
 	t.Helper()
+	return renderRelease(t, "queues", values...)
+}
+
+func renderRelease(t *testing.T, release string, values ...string) manifests {
+	t.Helper()
 	set := "--set=" + strings.Join(values, ",")
 	helm(t, "lint", "--strict", chartDir, set)
-	text := helm(t, "template", "queues", chartDir, "--namespace", "shop", set)
+	text := helm(t, "template", release, chartDir, "--namespace", "shop", set)
 	all := make(manifests)
 	for d := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var one map[string]any
@@ -95,11 +100,12 @@ func checkDefaultChart(t *testing.T, binary string) {
 }
 
 func checkChartValues(t *testing.T, binary string) {
-	values := []string{"replicas=5,tlsSecret=api,storage.className=fast,requiredTopologyKey=,podMonitor.enabled=true,backup.to=s3://b"}
+	values := []string{"replicas=5,tlsSecret=api,storage.className=fast,requiredTopologyKey=,podMonitor.enabled=true,podMonitor.cluster=paris,backup.to=s3://b"}
 	want := map[string]string{
 		nodePod + "affinity":                 "<nil>",
 		nodeConfig:                           "queues-4.queues-nodes.shop.svc:6222",
 		"PodMonitor queues|spec|jobLabel":    "app.kubernetes.io/name",
+		"PodMonitor queues|spec":             "replacement:paris targetLabel:cluster",
 		backupPod + "metadata|labels":        "name:dms-backup",
 		backupPod + "spec|containers|0|args": "--url=https://queues.shop.svc --keys=/keys --to=s3://b/$(JOB_NAME) --ca=/tls/tls.crt]",
 	}
@@ -115,6 +121,30 @@ func checkChartValues(t *testing.T, binary string) {
 
 	regrown := render(t, "replicas=4,nodes.3.name=queues-3b,nodes.0.zone=a,nodes.1.zone=b,nodes.2.zone=c,nodes.3.zone=a")
 	checkConfig(t, binary, regrown.at(nodeConfig), "queues-3b")
+}
+
+// Helm allows release names of up to 53 characters.
+func checkLongReleaseNames(t *testing.T, binary string) {
+	const longest = "message-queues-for-the-shop-in-the-eu-central-regions"
+	for release, node := range map[string]string{
+		longest[:29] + "n": longest[:29] + "n-2", // fits, and keeps its name
+		longest[:32] + "x": longest[:27] + "-2",
+		longest[:46]:       longest[:27] + "-2",
+		longest:            longest[:27] + "-2",
+	} {
+		m := renderRelease(t, release, "backup.to=s3://b")
+		config := m.at("ConfigMap " + release + "|data|dms.yaml")
+		for resource := range m {
+			kind, name, _ := strings.Cut(resource, " ")
+			if len(name) > 63 || len(name) > 52 && (kind == "StatefulSet" || kind == "CronJob") {
+				t.Errorf("the name of %s is too long", resource)
+			}
+			if kind == "StatefulSet" && !strings.Contains(config, "address: "+name+"-2."+release+"-nodes.") {
+				t.Errorf("no peer has the address of the pod %s-2:\n%s", name, config)
+			}
+		}
+		checkConfig(t, binary, config, node)
+	}
 }
 
 // runBackupJob runs the job's command against a local service.

@@ -61,6 +61,8 @@ automountServiceAccountToken: false
 podMonitor:
   enabled: false
   labels: {}
+  # The "cluster" label of the metrics. Set it if one Prometheus scrapes several releases.
+  cluster: ""
 
 backup:
   # s3://bucket/prefix, or a directory in backup.volumeMounts. Each run writes a new backup below it.

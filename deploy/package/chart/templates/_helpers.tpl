@@ -3,13 +3,24 @@ app.kubernetes.io/name: dms
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- /* Shortens a name to 52 characters, the limit of StatefulSets and CronJobs. A hash keeps shortened names distinct. */ -}}
+{{- define "dms.workloadName" -}}
+{{- if le (len .) 52 -}}
+{{ . }}
+{{- else -}}
+{{ trunc 43 . }}-{{ sha256sum . | trunc 8 }}
+{{- end -}}
+{{- end }}
+
 {{- /* The configuration of all nodes: each finds its own entry in the peers by its host name. */ -}}
 {{- define "dms.config" -}}
 {{- $peers := list -}}
 {{- $domain := printf "%s-nodes.%s.svc" .Release.Name .Release.Namespace -}}
 {{- range $i := until (int .Values.replicas) -}}
-{{- $pod := printf "%s-%d" $.Release.Name $i -}}
-{{- $peer := dict "name" $pod "address" (printf "%s.%s:6222" $pod $domain) -}}
+{{- $pod := printf "%s-%d" (include "dms.workloadName" $.Release.Name) $i -}}
+{{- /* A node's name has at most 32 characters. A node whose name differs from its pod's is found by its address. */ -}}
+{{- $name := ternary $pod (printf "%s-%d" (trunc 28 $.Release.Name | trimSuffix "-") $i) (le (len $pod) 32) -}}
+{{- $peer := dict "name" $name "address" (printf "%s.%s:6222" $pod $domain) -}}
 {{- $custom := get ($.Values.nodes | default dict) (toString $i) | default dict -}}
 {{- $peers = append $peers (mustMergeOverwrite $peer $custom) -}}
 {{- end -}}

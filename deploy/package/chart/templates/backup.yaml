@@ -3,7 +3,7 @@
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ .Release.Name }}-backup
+  name: {{ include "dms.workloadName" (printf "%s-backup" .Release.Name) }}
   labels: {{- include "dms.labels" . | nindent 4 }}
 spec:
   schedule: {{ $backup.schedule | quote }}

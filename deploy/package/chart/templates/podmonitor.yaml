@@ -14,4 +14,8 @@ spec:
     matchLabels: {{- include "dms.labels" . | nindent 6 }}
   podMetricsEndpoints:
     - port: admin
+      {{- with .Values.podMonitor.cluster }}
+      relabelings:
+        - {targetLabel: cluster, replacement: {{ quote . }}}
+      {{- end }}
 {{- end }}

@@ -1,7 +1,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "dms.workloadName" .Release.Name }}
   labels: {{- include "dms.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
