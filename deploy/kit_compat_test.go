@@ -4,10 +4,8 @@ package deploy_test
 
 import (
 	"context"
-	"encoding/json"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -36,46 +34,6 @@ func TestRulesOfTheKitDoWhatTheySay(t *testing.T) {
 	tool(t, "examples/monitoring/prometheus", "promtool", "check", "rules", "rules.yml")
 	tool(t, "examples/monitoring/prometheus", "promtool", "test", "rules", "rules_test.yml")
 	tool(t, "examples/monitoring/alertmanager", "amtool", "check-config", "alertmanager.yml")
-}
-
-// expressions returns every PromQL expression of the kit by where it stands.
-func expressions(t *testing.T) map[string]string {
-	t.Helper()
-	all := make(map[string]string)
-	for _, r := range kitRules(t) {
-		all["rule "+r.Record+r.Alert] = r.Expr
-	}
-	boards, err := filepath.Glob("examples/monitoring/grafana/*.json")
-	if err != nil || len(boards) != 2 {
-		t.Fatalf("dashboards %v, %v", boards, err)
-	}
-	for _, path := range boards {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var board struct {
-			Panels []struct {
-				Title   string
-				Targets []struct{ Expr string }
-			}
-			Templating struct {
-				List []struct{ Name, Query string }
-			}
-		}
-		if err := json.Unmarshal(text, &board); err != nil {
-			t.Fatalf("%s: %v", path, err)
-		}
-		for _, p := range board.Panels {
-			for _, target := range p.Targets {
-				all[path+" "+p.Title+" "+target.Expr] = target.Expr
-			}
-		}
-		for _, v := range board.Templating.List {
-			all[path+" variable "+v.Name] = v.Query
-		}
-	}
-	return all
 }
 
 // checkKit holds every expression of the kit against what nodes export.

@@ -1,7 +1,9 @@
 package deploy_test
 
 import (
+	"encoding/json"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -99,6 +101,70 @@ func TestTheCollectorTakesWhatIsPushed(t *testing.T) {
 				if _, ok := names.defined[name]; !ok {
 					t.Errorf("the pipeline of %s uses %s, which is not defined", signal, name)
 				}
+			}
+		}
+	}
+}
+
+// expressions returns every PromQL expression of the kit by where it stands.
+func expressions(t *testing.T) map[string]string {
+	t.Helper()
+	all := make(map[string]string)
+	for _, r := range kitRules(t) {
+		all["rule "+r.Record+r.Alert] = r.Expr
+	}
+	boards, err := filepath.Glob("examples/monitoring/grafana/*.json")
+	if err != nil || len(boards) != 2 {
+		t.Fatalf("dashboards %v, %v", boards, err)
+	}
+	for _, path := range boards {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var board struct {
+			Panels []struct {
+				Title   string
+				Targets []struct{ Expr string }
+			}
+			Templating struct {
+				List []struct{ Name, Query string }
+			}
+		}
+		if err := json.Unmarshal(text, &board); err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		for _, p := range board.Panels {
+			for _, target := range p.Targets {
+				all[path+" "+p.Title+" "+target.Expr] = target.Expr
+			}
+		}
+		for _, v := range board.Templating.List {
+			all[path+" variable "+v.Name] = v.Query
+		}
+	}
+	return all
+}
+
+func TestQueriesSelectOnlyDMSAndKeepClustersApart(t *testing.T) {
+	grouping := regexp.MustCompile(`\b(?:by|on) \(([^)]*)\)`)
+	for where, expr := range expressions(t) {
+		isRule := strings.HasPrefix(where, "rule ")
+		for _, name := range metricsOf(expr) {
+			want := name + `{job="dms",cluster=~"$cluster"`
+			switch {
+			case isRule && strings.HasPrefix(name, "dms"):
+				continue
+			case isRule, strings.HasSuffix(where, " variable cluster"):
+				want = name + `{job="dms"`
+			}
+			if strings.Count(expr, name) != strings.Count(expr, want) {
+				t.Errorf("%s does not always select %s}", where, want)
+			}
+		}
+		for _, m := range grouping.FindAllStringSubmatch(expr, -1) {
+			if isRule && !strings.HasPrefix(m[1], "cluster") {
+				t.Errorf("%s mixes clusters in %q", where, m[0])
 			}
 		}
 	}

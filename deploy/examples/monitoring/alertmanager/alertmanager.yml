@@ -2,7 +2,7 @@
 # dms.yaml, for the alarms of tenants, which carry the label alarm_id.
 route:
   receiver: operators
-  group_by: [alertname, project, queue_id]
+  group_by: [alertname, cluster, project, queue_id]
   group_wait: 30s
   group_interval: 5m
   repeat_interval: 12h

@@ -1,8 +1,11 @@
 # An OpenTelemetry Collector that receives and forwards metrics and traces. Set
-# OTEL_EXPORTER_OTLP_ENDPOINT=http://collector:4318 in the environment of each node.
+# OTEL_EXPORTER_OTLP_ENDPOINT=http://collector:4318 in the environment of each node. For gRPC, use port 4317
+# and set OTEL_EXPORTER_OTLP_PROTOCOL=grpc. For several clusters, set OTEL_RESOURCE_ATTRIBUTES=cluster=NAME.
 receivers:
   otlp:
     protocols:
+      grpc:
+        endpoint: 0.0.0.0:4317
       http:
         endpoint: 0.0.0.0:4318
 

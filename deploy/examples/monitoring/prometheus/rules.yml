@@ -101,7 +101,11 @@ groups:
         expr: histogram_quantile(0.99, sum by (cluster, job, le) (rate(messaging_client_operation_duration_seconds_bucket{job="dms",messaging_operation_name="send"}[5m])))
 
       - alert: DMSNodeDown
-        expr: up{job="dms"} == 0
+        # A node that pushes over OTLP has no "up" series. It counts as down for an hour after its last push.
+        expr: |
+          up{job="dms"} == 0
+            or (max by (cluster, job, instance) (last_over_time(dms_node_ready{job="dms"}[1h]))
+              unless on (cluster, job, instance) (dms_node_ready or last_over_time(up{job="dms"}[2h])))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -237,7 +241,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.instance }} is close to its memory budget, and sends are throttled
-            {{- range printf "topk(1, sum by (project) (dms_project_memory_bytes{job=%q, instance=%q}))" $labels.job $labels.instance | query -}}
+            {{- range printf "topk(1, sum by (project) (dms_project_memory_bytes{cluster=%q, job=%q, instance=%q}))" $labels.cluster $labels.job $labels.instance | query -}}
             ; project {{ .Labels.project }} holds the most ({{ .Value | humanize1024 }}B){{ end }}
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmemorypressure"
       - alert: DMSProjectMemoryThrottled

@@ -217,6 +217,24 @@ tests:
           - exp_labels: {severity: warning, job: dms}
             exp_annotations: {summary: 2 replicas are lagging or offline, runbook_url: /runbook#dmsreplicasbehind}
 
+  - name: a node that stops pushing is down, unlike an upgraded node or a removed scrape target
+    interval: 1m
+    input_series:
+      - {series: 'dms_node_ready{job="dms",cluster="paris",instance="a"}', values: '1x10'}
+      - {series: 'dms_node_ready{job="dms",cluster="oslo",instance="a",service_version="1"}', values: '1x10'}
+      - {series: 'dms_node_ready{job="dms",cluster="oslo",instance="a",service_version="2"}', values: '_x10 1x80'}
+      - {series: 'dms_node_ready{job="dms",instance="scraped"}', values: '1x10'}
+      - {series: 'up{job="dms",instance="scraped"}', values: '1x10'}
+      - {series: 'up{job="checkout",instance="other"}', values: '0x90'}
+    alert_rule_test:
+      - {alertname: DMSNodeDown, eval_time: 14m}
+      - alertname: DMSNodeDown
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dms, cluster: paris, instance: a}
+            exp_annotations: {summary: Node a is unreachable, runbook_url: /runbook#dmsnodedown}
+      - {alertname: DMSNodeDown, eval_time: 75m}
+
   - name: nobody watches, or what is seen is old
     interval: 1m
     input_series:
@@ -440,6 +458,7 @@ tests:
       - {series: 'dms_project_memory_bytes{job="dms",instance="a",project="large",use="groups"}', values: '2097152x10'}
       - {series: 'dms_project_memory_bytes{job="dms",instance="a",project="large",use="storage"}', values: '2097152x10'}
       - {series: 'dms_project_memory_bytes{job="dms",instance="a",project="small",use="storage"}', values: '3145728x10'}
+      - {series: 'dms_project_memory_bytes{job="dms",cluster="oslo",instance="a",project="elsewhere",use="storage"}', values: '9437184x10'}
       - {series: 'dms_project_memory_throttled{job="dms",instance="a",project="large"}', values: '1x10'}
       - {series: 'dms_project_memory_throttled{job="dms",instance="b",project="large"}', values: '1x10'}
     alert_rule_test:
