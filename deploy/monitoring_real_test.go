@@ -301,8 +301,8 @@ func tracesGoThrough(t *testing.T, c *deploytest.Cluster, received *pushed, logg
 	}
 	drainAll(deploytest.NewCaller(t, c.URL(t, 1), project, token), "/queues/"+q.ID+"/groups/"+g.Groups[0].ID, 1)
 	within(t, "spans", func() (string, bool) {
-		server, send := received.find("POST /v2/{project}/queues/{queue}/messages", trace), received.find("send "+q.ID, trace)
-		receive := received.find("receive "+q.ID, "")
+		server, send := received.find("POST /v2/{project}/queues/{queue}/messages", trace), received.find("send traced", trace)
+		receive := received.find("receive traced", "")
 		state := fmt.Sprintf("%d of requests, %d of sends, %d of consumes", len(server), len(send), len(receive))
 		if len(server) != 1 || len(send) != 1 || len(receive) != 1 {
 			return state, false

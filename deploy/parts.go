@@ -92,6 +92,7 @@ func (n *Node) parts() (first, others []part) {
 		{"backups", n.answerBackups},
 		{"api", n.makeAPI},
 		{"node metrics", n.exportNode},
+		{"series of deleted queues", n.dropDeletedSeries},
 		{"requests", n.takeRequests},
 		{"catch-up", n.finishCatchUp},
 	}

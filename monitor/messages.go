@@ -1,13 +1,16 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"dms/mapping/dms"
 	"dms/monitor/sample"
+	"dms/tenancy"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -29,6 +32,11 @@ type settlementSource interface {
 	ObserveSettlements(func(context.Context, dms.Settlement))
 }
 
+// nameSource is Messages that know the names of the queues and groups that they have just served. An unknown name is empty.
+type nameSource interface {
+	CachedNames(dms.GroupRef) (queue, group string)
+}
+
 const system = "dms"
 
 // metered measures the calls of Messages, and puts them into spans.
@@ -39,21 +47,22 @@ type metered struct {
 	traced  bool
 	// observed is set if next is a settlementSource.
 	observed bool
+	names    nameSource // may be nil
 
-	duration messagingconv.ClientOperationDuration
-	sent     messagingconv.ClientSentMessages
-	consumed messagingconv.ClientConsumedMessages
+	duration       messagingconv.ClientOperationDuration
+	sent, consumed *queueSeries
 }
 
 // Measure returns Messages that measure and trace each call as OpenTelemetry's conventions say, and
 // count it for the samples.
 func (t *Telemetry) Measure(next Messages, traffic *sample.Traffic) (Messages, error) {
 	meter := t.provider.Meter("dms/monitor")
-	m := &metered{next: next, traffic: traffic, tracer: t.tracer(), traced: t.traces.on}
+	m := &metered{next: next, traffic: traffic, tracer: t.tracer(), traced: t.traces.on, sent: t.sent, consumed: t.consumed}
+	m.names, _ = next.(nameSource)
 	var errs [3]error
 	m.duration, errs[0] = messagingconv.NewClientOperationDuration(meter, metric.WithExplicitBucketBoundaries(requestTimes()...))
-	m.sent, errs[1] = messagingconv.NewClientSentMessages(meter)
-	m.consumed, errs[2] = messagingconv.NewClientConsumedMessages(meter)
+	_, errs[1] = messagingconv.NewClientSentMessagesObservable(meter, metric.WithInt64Callback(m.sent.observe))
+	_, errs[2] = messagingconv.NewClientConsumedMessagesObservable(meter, metric.WithInt64Callback(m.consumed.observe))
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)
 	}
@@ -68,8 +77,7 @@ func (m *metered) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]d
 	begin := time.Now()
 	var span trace.Span
 	if m.traced {
-		ctx, span = m.tracer.Start(ctx, "send "+string(ref.Queue), trace.WithSpanKind(trace.SpanKindProducer),
-			trace.WithAttributes(spanAttributes("send", "send", ref, "", len(req.Messages))...))
+		ctx, span = m.tracer.Start(ctx, "send", trace.WithSpanKind(trace.SpanKindProducer))
 		if parent := traceparent(ctx); parent != "" {
 			messages := make([]dms.Message, len(req.Messages)) // those of the caller must not change
 			for i, msg := range req.Messages {
@@ -87,9 +95,10 @@ func (m *metered) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]d
 			bytes += len(req.Messages[i].Payload)
 		}
 	}
+	m.describe(span, "send", "send", dms.GroupRef{QueueRef: ref}, len(req.Messages))
 	m.end(ctx, span, "send", "send", begin, err)
 	if stored > 0 {
-		m.sent.Inst().Add(ctx, int64(stored), metric.WithAttributeSet(attribute.NewSet(queueAttributes("send", ref, "")...)))
+		m.sent.add(ref, "", stored, time.Now())
 	}
 	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue}, sample.Counts{Requests: 1, Bytes: uint64(bytes)}, begin)
 	return sent, err
@@ -107,8 +116,8 @@ func (m *metered) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive
 				links = append(links, link)
 			}
 		}
-		_, span = m.tracer.Start(ctx, "receive "+string(ref.Queue), trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(begin),
-			trace.WithLinks(links...), trace.WithAttributes(spanAttributes("receive", "receive", ref.QueueRef, ref.Group, n)...))
+		_, span = m.tracer.Start(ctx, "receive", trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(begin), trace.WithLinks(links...))
+		m.describe(span, "receive", "receive", ref, n)
 	}
 	m.end(ctx, span, "receive", "receive", begin, err)
 	counts := sample.Counts{Polls: 1}
@@ -116,7 +125,7 @@ func (m *metered) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive
 		counts.Delivered = uint64(n)
 	}
 	if n > 0 {
-		m.consumed.Inst().Add(ctx, int64(n), metric.WithAttributeSet(attribute.NewSet(queueAttributes("receive", ref.QueueRef, ref.Group)...)))
+		m.consumed.add(ref.QueueRef, ref.Group, n, time.Now())
 	}
 	m.count(ref, counts, begin)
 	return batch, err
@@ -151,8 +160,8 @@ func (m *metered) recordSettlement(ctx context.Context, s dms.Settlement) {
 	}
 	var span trace.Span
 	if m.traced {
-		ctx, span = m.tracer.Start(ctx, "ack "+string(s.Group.Queue), trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(s.Begin),
-			trace.WithAttributes(spanAttributes("ack", "settle", s.Group.QueueRef, s.Group.Group, s.Entries)...))
+		ctx, span = m.tracer.Start(ctx, "ack", trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(s.Begin))
+		m.describe(span, "ack", "settle", s.Group, s.Entries)
 	}
 	m.end(ctx, span, "ack", "settle", s.Begin, s.Err)
 	var counts sample.Counts
@@ -193,20 +202,34 @@ func (m *metered) end(ctx context.Context, span trace.Span, name, kind string, b
 	span.End()
 }
 
-// queueAttributes name a queue and a group. The number of their values is not limited here: beyond the
-// limit of series, the SDK counts all together.
-func queueAttributes(name string, ref dms.QueueRef, group dms.GroupID) []attribute.KeyValue {
-	attrs := []attribute.KeyValue{
-		attribute.String("messaging.operation.name", name), attribute.String("messaging.system", system),
-		attribute.String("messaging.destination.name", string(ref.Queue)), attribute.String("dms.project", string(ref.Project)),
+// describe names a span, which may be nil, after its queue. It runs after the call, which loads the names. An ID stands in for
+// a name that is not known, such as that of a queue that does not exist.
+func (m *metered) describe(span trace.Span, operation, kind string, ref dms.GroupRef, messages int) {
+	if span == nil || !span.IsRecording() {
+		return
 	}
-	if group != "" {
-		attrs = append(attrs, attribute.String("messaging.consumer.group.name", string(group)))
+	var queue, group string
+	if m.names != nil {
+		queue, group = m.names.CachedNames(ref)
 	}
-	return attrs
+	queue, group = cmp.Or(strings.TrimPrefix(queue, dms.TopicPrefix), string(ref.Queue)), cmp.Or(group, string(ref.Group))
+	attrs := append(queueAttributes(operation, ref.Project, queue, group), attribute.String("dms.queue.id", string(ref.Queue)),
+		attribute.String("messaging.operation.type", kind), attribute.Int("messaging.batch.message_count", messages))
+	if ref.Group != "" {
+		attrs = append(attrs, attribute.String("dms.group.id", string(ref.Group)))
+	}
+	span.SetName(operation + " " + queue)
+	span.SetAttributes(attrs...)
 }
 
-func spanAttributes(name, kind string, ref dms.QueueRef, group dms.GroupID, n int) []attribute.KeyValue {
-	return append(queueAttributes(name, ref, group),
-		attribute.String("messaging.operation.type", kind), attribute.Int("messaging.batch.message_count", n))
+// queueAttributes identify a queue and a group: by ID in metrics, and by name in spans.
+func queueAttributes(operation string, project tenancy.ProjectID, queue, group string) []attribute.KeyValue {
+	attrs := []attribute.KeyValue{
+		attribute.String("messaging.operation.name", operation), attribute.String("messaging.system", system),
+		attribute.String("messaging.destination.name", queue), attribute.String("dms.project", string(project)),
+	}
+	if group != "" {
+		attrs = append(attrs, attribute.String("messaging.consumer.group.name", group))
+	}
+	return attrs
 }

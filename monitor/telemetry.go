@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
+
+	"dms/monitor/internal/export"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"go.opentelemetry.io/otel/attribute"
-	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
 	otelprom "go.opentelemetry.io/otel/exporters/prometheus"
 	"go.opentelemetry.io/otel/metric"
 	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
@@ -31,19 +31,19 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Telemetry is the telemetry of one node. It uses no global state, so several nodes can run in one
-// process.
+// Telemetry is the telemetry of one node. Several nodes can run in one process.
 type Telemetry struct {
 	registry *prometheus.Registry
 	provider *sdkmetric.MeterProvider
 	traces   traces
 	series   int
 	log      *slog.Logger
+
+	sent, consumed *queueSeries
 }
 
-// Start creates the exporters. Metrics can always be scraped. Metrics and traces are also pushed if
-// the standard variables of OpenTelemetry name an endpoint (OTEL_EXPORTER_OTLP_ENDPOINT and its
-// variants for each signal).
+// Start creates the exporters. Metrics can always be scraped. Metrics and traces are also pushed if the standard variables
+// of OpenTelemetry name a collector. An invalid variable is logged and ignored.
 func Start(o Options) (*Telemetry, error) {
 	if o.Node == "" || o.Log == nil {
 		return nil, errors.New("telemetry: a node name and a logger are required")
@@ -60,52 +60,25 @@ func Start(o Options) (*Telemetry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)
 	}
-	res, err := describe(o)
-	if err != nil {
-		return nil, fmt.Errorf("telemetry: %w", err)
-	}
-	options := []sdkmetric.Option{
-		sdkmetric.WithReader(exporter), sdkmetric.WithResource(res), sdkmetric.WithCardinalityLimit(o.Series),
-	}
-	if pushes("METRICS") {
-		push, err := otlpmetrichttp.New(context.Background())
-		if err != nil {
-			return nil, fmt.Errorf("telemetry: push metrics: %w", err)
-		}
-		options = append(options, sdkmetric.WithReader(sdkmetric.NewPeriodicReader(push)))
-	}
-	t := &Telemetry{
-		registry: registry, series: o.Series, log: o.Log.With("component", "monitor"),
-		provider: sdkmetric.NewMeterProvider(options...),
-	}
-	if t.traces, err = startTraces(res); err != nil {
-		return nil, errors.Join(fmt.Errorf("telemetry: %w", err), t.provider.Shutdown(context.Background()))
-	}
-	return t, nil
-}
-
-// describe returns the attributes of everything that is exported. OTEL_RESOURCE_ATTRIBUTES can
-// replace them.
-func describe(o Options) (*resource.Resource, error) {
 	own := resource.NewSchemaless(
 		attribute.String("service.name", "dms"),
 		attribute.String("service.version", o.Version),
 		attribute.String("service.instance.id", o.Node),
 	)
-	given, err := resource.New(context.Background(), resource.WithFromEnv())
-	if err != nil {
-		return nil, err
-	}
-	return resource.Merge(own, given)
+	settings, log := export.FromEnvironment(), o.Log.With("component", "monitor")
+	meters, tracers := settings.Providers(own, log, sdkmetric.WithReader(exporter), sdkmetric.WithCardinalityLimit(o.Series))
+	return &Telemetry{
+		registry: registry, provider: meters, traces: newTraces(tracers, settings.TraceContext), series: o.Series, log: log,
+		sent: newQueueSeries("send", o.Series), consumed: newQueueSeries("receive", o.Series),
+	}, nil
 }
 
-// pushes reports whether the variables ask for a signal to be pushed. They must name an endpoint.
-// The exporters would use localhost without one, and each node without a collector would complain.
-func pushes(signal string) bool {
-	if os.Getenv("OTEL_SDK_DISABLED") == "true" || os.Getenv("OTEL_"+signal+"_EXPORTER") == "none" {
-		return false
+// CheckEnvironment describes the OTEL_* variables that Start would ignore, wholly or in part.
+func CheckEnvironment() (problems []string) {
+	for _, p := range export.FromEnvironment().Problems {
+		problems = append(problems, p.Variable+": "+p.Reason)
 	}
-	return os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT") != "" || os.Getenv("OTEL_EXPORTER_OTLP_"+signal+"_ENDPOINT") != ""
+	return problems
 }
 
 func (t *Telemetry) MeterProvider() metric.MeterProvider { return t.provider }

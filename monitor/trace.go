@@ -2,15 +2,13 @@ package monitor
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"go.opentelemetry.io/otel/propagation"
-	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
@@ -23,18 +21,16 @@ type traces struct {
 	provider trace.TracerProvider
 	on       bool
 	stop     func(context.Context) error
+	// continues is set if a request continues the trace in its headers.
+	continues bool
 }
 
-func startTraces(res *resource.Resource) (traces, error) {
-	if !pushes("TRACES") {
-		return traces{provider: noop.NewTracerProvider(), stop: func(context.Context) error { return nil }}, nil
+// newTraces takes nil if traces are not pushed.
+func newTraces(p *sdktrace.TracerProvider, continues bool) traces {
+	if p == nil {
+		return traces{provider: noop.NewTracerProvider(), stop: func(context.Context) error { return nil }}
 	}
-	exporter, err := otlptracehttp.New(context.Background())
-	if err != nil {
-		return traces{}, fmt.Errorf("push traces: %w", err)
-	}
-	p := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter), sdktrace.WithResource(res))
-	return traces{provider: p, on: true, stop: p.Shutdown}, nil
+	return traces{provider: p, on: true, stop: p.Shutdown, continues: continues}
 }
 
 func (t *Telemetry) tracer() trace.Tracer { return t.traces.provider.Tracer("dms") }
@@ -48,7 +44,10 @@ func (t *Telemetry) Trace(next http.Handler) http.Handler {
 	tracer := t.tracer()
 	from := propagation.TraceContext{}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx := from.Extract(r.Context(), propagation.HeaderCarrier(r.Header))
+		ctx := r.Context()
+		if t.traces.continues {
+			ctx = from.Extract(ctx, propagation.HeaderCarrier(r.Header))
+		}
 		ctx, span := tracer.Start(ctx, knownMethod(r.Method), trace.WithSpanKind(trace.SpanKindServer))
 		defer span.End()
 		next.ServeHTTP(w, r.WithContext(ctx))
@@ -62,7 +61,10 @@ func (q Request) End(ctx context.Context) {
 		return
 	}
 	span.SetAttributes(q.attributes()...)
-	if q.Route != "" {
+	if q.Action != "" {
+		span.SetName(q.Service + "." + q.Action)
+		span.SetAttributes(attribute.String("rpc.system", "aws-api"), attribute.String("rpc.service", q.Service), attribute.String("rpc.method", q.Action))
+	} else if q.Route != "" {
 		span.SetName(knownMethod(q.Method) + " " + q.Route)
 	}
 	if q.Status >= http.StatusInternalServerError {
