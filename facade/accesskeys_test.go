@@ -83,7 +83,7 @@ func TestAccessKeyResponses(t *testing.T) {
 		t.Errorf("a key that is not there: %d %s", got.status, got.body)
 	}
 	if strings.Contains(s.log.String(), secret40) {
-		t.Error("the log tells a secret")
+		t.Error("the log contains a secret")
 	}
 }
 
@@ -169,7 +169,7 @@ func TestAccessKeysRejectUnknownFields(t *testing.T) {
 		}
 	}
 	if calls := f.called(); calls != "" {
-		t.Errorf("refused requests went on to %s", calls)
+		t.Errorf("rejected requests went on to %s", calls)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestAccessKeyRoutesCanBeDisabled(t *testing.T) {
 // The caller may only send to one queue.
 func TestQueueScopedCallerIsLimitedOnEveryRoute(t *testing.T) {
 	const other = "00000000-0000-4000-8000-000000000000"
-	f := stocked()
+	f := populated()
 	s := serve(t, f, nil)
 	for _, rt := range readRoutes(t) {
 		if rt.needs == "public" || rt.needs == "caller" {
@@ -213,7 +213,7 @@ func TestQueueScopedCallerIsLimitedOnEveryRoute(t *testing.T) {
 			t.Errorf("%s %s: got %d %s, want %s", rt.method, rt.pattern, got.status, got.body, want)
 		}
 		if want != "" && f.called() != before {
-			t.Errorf("%s %s: a refused caller reached %s", rt.method, rt.pattern, strings.TrimPrefix(f.called(), before))
+			t.Errorf("%s %s: a rejected caller reached %s", rt.method, rt.pattern, strings.TrimPrefix(f.called(), before))
 		}
 		if !queue {
 			continue

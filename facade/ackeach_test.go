@@ -10,7 +10,7 @@ import (
 )
 
 func TestIndependentAcksHaveOneResultEach(t *testing.T) {
-	f := stocked()
+	f := populated()
 	var got []any
 	var failed error
 	f.acknowledgeEach = func(_ context.Context, ref dms.GroupRef, k dms.Kind, acks []dms.Ack) ([]error, error) {

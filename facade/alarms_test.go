@@ -216,7 +216,7 @@ func TestInvalidAlarmErrorsNameTheField(t *testing.T) {
 	} {
 		got := s.do(http.MethodPost, base+"/alarms", body)
 		if got.status != http.StatusBadRequest || !strings.Contains(got.body, field) {
-			t.Errorf("%s: %d %s, want a refusal that says %q", body, got.status, got.body, field)
+			t.Errorf("%s: %d %s, want a rejection that says %q", body, got.status, got.body, field)
 		}
 	}
 }
@@ -247,7 +247,7 @@ func TestAlarmPermissions(t *testing.T) {
 			}
 		}
 		if got := s.do(http.MethodGet, base+"/alarms", "", "X-Auth-Token", "stranger"); got.status != http.StatusUnauthorized {
-			t.Errorf("a stranger gets %d", got.status)
+			t.Errorf("a non-member gets %d", got.status)
 		}
 	}
 }
@@ -265,14 +265,14 @@ func TestMetricsAreListedAndQueried(t *testing.T) {
 		t.Errorf("%d %s, want %s", got.status, got.body, want)
 	}
 	if len(m.query.Metrics) != 2 || m.query.Key != (sample.Key{Queue: queueID, Group: groupID}) {
-		t.Errorf("asked %+v", m.query)
+		t.Errorf("the query is %+v", m.query)
 	}
 	const another = "00000000-0000-4000-8000-000000000000"
 	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages&queues="+queueID+","+another, ""); got.status != 200 || !maps.Equal(m.query.Queues, map[dms.QueueID]bool{queueID: true, another: true}) {
-		t.Errorf("two queues: %d, asked %+v", got.status, m.query)
+		t.Errorf("two queues: %d, the query is %+v", got.status, m.query)
 	}
 	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages", ""); got.status != 200 || m.query.Queues != nil || m.query.Step != 30*time.Second || m.query.To.Sub(m.query.From) != time.Hour {
-		t.Errorf("by default %v in steps of %v are asked for (%d)", m.query.To.Sub(m.query.From), m.query.Step, got.status)
+		t.Errorf("by default %v in steps of %v are queried (%d)", m.query.To.Sub(m.query.From), m.query.Step, got.status)
 	}
 	for query, says := range map[string]string{
 		"metric=nonsense":                                                      "metric",
@@ -292,12 +292,12 @@ func TestMetricsAreListedAndQueried(t *testing.T) {
 		"metric=queued_messages&from=" + strconv.Itoa(1_800_000_000_001):       "from",
 	} {
 		if got := s.do(http.MethodGet, base+"/metrics?"+query, ""); says == "" && got.status != 200 || says != "" && (got.status != http.StatusBadRequest || !strings.Contains(got.body, says)) {
-			t.Errorf("%s: %d %s, want a refusal that says %q", query, got.status, got.body, says)
+			t.Errorf("%s: %d %s, want a rejection that says %q", query, got.status, got.body, says)
 		}
 	}
 	m.err = errors.New("secret detail")
 	if got := s.do(http.MethodGet, base+"/metrics?metric=queued_messages", ""); got.status != http.StatusServiceUnavailable || strings.Contains(got.body, "secret") {
-		t.Errorf("a failing store answers %d %s", got.status, got.body)
+		t.Errorf("a failing store returns %d %s", got.status, got.body)
 	}
 }
 

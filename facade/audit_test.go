@@ -34,7 +34,7 @@ func operators(id string) map[string]string {
 
 // A route that changes something writes one record, a route that moves messages adds one count, and other routes do neither.
 func TestEveryChangeIsRecordedOnce(t *testing.T) {
-	f := benched()
+	f := withWorkbench()
 	withKey(f)
 	withDeadLetterSource(f)
 	f.revoke = func(context.Context, tenancy.Token, tenancy.Identity) error { return nil }
@@ -126,7 +126,7 @@ func settled(t *testing.T, f *fake, want int) []recorded {
 }
 
 func TestAuditRecordNamesCreatedObjects(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.tenants = nil
 	withKey(f)
 	f.inspect = func(context.Context, string) (tenancy.Token, error) {
@@ -159,13 +159,13 @@ func TestAuditRecordNamesCreatedObjects(t *testing.T) {
 			t.Errorf("%s %s: %d records (-want +got):\n%s", row.method, row.path, len(records), diff)
 		}
 		if text, err := json.Marshal(records); err != nil || strings.Contains(string(text), "secret") || strings.Contains(string(text), secret40) {
-			t.Errorf("%s %s: the record tells a name: %s", row.method, row.path, text)
+			t.Errorf("%s %s: the record reveals a name: %s", row.method, row.path, text)
 		}
 	}
 }
 
 func TestChangesAreRejectedWhileAuditIsUnavailable(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.unrecorded = func() error { return errors.New("no quorum") }
 	s := serve(t, f, nil)
 	for path, body := range map[string]string{base + "/queues": `{"name":"q"}`, tagsPath: `{"tag":{"key":"k"}}`} {
@@ -186,7 +186,7 @@ func TestChangesAreRejectedWhileAuditIsUnavailable(t *testing.T) {
 }
 
 func TestChangeFailsIfItsAuditRecordIsNotStored(t *testing.T) {
-	f := stocked()
+	f := populated()
 	asked := 0
 	f.unrecorded = func() error { // available before the change, unavailable after it
 		if asked++; asked > 1 {
@@ -200,12 +200,12 @@ func TestChangeFailsIfItsAuditRecordIsNotStored(t *testing.T) {
 		t.Errorf("got %d %s", got.status, got.body)
 	}
 	if got := f.called(); got != "CreateQueue" {
-		t.Errorf("the service was asked for %q", got)
+		t.Errorf("the service got %q", got)
 	}
 }
 
 func TestAnUncertainChangeIsRecordedAsSuch(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.deleteQueue = func(context.Context, dms.QueueRef) error { return dms.Wrap(dms.Unavailable, errors.New("no answer")) }
 	f.createQueue = func(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error) { panic("a handler") }
 	s := serve(t, f, nil)
@@ -224,7 +224,7 @@ func TestAnUncertainChangeIsRecordedAsSuch(t *testing.T) {
 }
 
 func TestAuditRecordIsWrittenAfterClientDisconnects(t *testing.T) {
-	f := stocked()
+	f := populated()
 	ctx, cancel := context.WithCancel(t.Context())
 	entered := make(chan struct{})
 	f.deleteQueue = func(ctx context.Context, _ dms.QueueRef) error {
@@ -249,7 +249,7 @@ func TestAuditRecordIsWrittenAfterClientDisconnects(t *testing.T) {
 }
 
 func TestRejectionsAreCountedInTheRightTrail(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) {
 		return dms.Queue{}, &dms.Error{Code: dms.QueueNotFound}
 	}
@@ -317,7 +317,7 @@ func TestIssuedTokensAreCounted(t *testing.T) {
 }
 
 func TestManagersReadTheTrail(t *testing.T) {
-	f := stocked()
+	f := populated()
 	s := serve(t, f, nil)
 	for range 5 {
 		s.do("POST", base+"/queues", `{"name":"q"}`)

@@ -14,7 +14,7 @@ import (
 )
 
 func TestCredentials(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.signature = func(r *http.Request, body []byte) (tenancy.Identity, error) {
 		if strings.Contains(r.Header.Get("Authorization"), "Signature=good") && string(body) == r.Header.Get("X-Body") {
 			return identity(project, tenancy.Manager), nil
@@ -54,17 +54,17 @@ func TestCredentials(t *testing.T) {
 			t.Errorf("%s: got %d %s, want %d %s", what, got.status, got.body, c.status, c.code)
 		}
 		if strings.Contains(got.body, "secret") {
-			t.Errorf("%s: the answer tells details: %s", what, got.body)
+			t.Errorf("%s: the response reveals details: %s", what, got.body)
 		}
 		if got.status == 401 {
-			onlyStrings(t, got.body)
+			requireFiveStrings(t, got.body)
 		}
 	}
 	if !strings.Contains(s.log.String(), "secret detail") {
-		t.Error("the log does not tell details either")
+		t.Error("the log lacks the details too")
 	}
 	if strings.Contains(s.log.String(), "nonsense") {
-		t.Error("the log tells a token")
+		t.Error("the log contains a token")
 	}
 }
 
@@ -106,7 +106,7 @@ func TestAdmission(t *testing.T) {
 		"it knows better":    {&dms.Error{Code: dms.QuotaExceeded}, 400, "DMS.10240020"},
 	} {
 		var asked string
-		f := stocked()
+		f := populated()
 		f.admit = func(_ context.Context, id tenancy.ProjectID, name string) (tenancy.Project, error) {
 			asked = fmt.Sprint(id, " ", name)
 			return tenancy.Project{}, c.err
@@ -158,7 +158,7 @@ func TestEveryRouteChecksTheCaller(t *testing.T) {
 			t.Errorf("foreign %s %s: got %d %s", rt.method, rt.pattern, got.status, got.body)
 		}
 		if after := f.called(); after != before {
-			t.Errorf("%s %s: refused callers reached %s", rt.method, rt.pattern, strings.TrimPrefix(after, before))
+			t.Errorf("%s %s: rejected callers reached %s", rt.method, rt.pattern, strings.TrimPrefix(after, before))
 		}
 	}
 }
@@ -182,7 +182,7 @@ func TestChecksRunInOrder(t *testing.T) {
 	}
 	long := strings.Repeat(" ", 900_000)
 	if got := s.do("POST", base+"/queues/y/messages", long, "X-Auth-Token", "nonsense"); got.code() != "DMS.10240101" {
-		t.Errorf("a stranger's long body: got %d %s", got.status, got.body)
+		t.Errorf("an unauthenticated long body: got %d %s", got.status, got.body)
 	}
 	if got := s.do("POST", base+"/queues/y/messages", long); got.code() != "DMS.10240015" {
 		t.Errorf("a long body for a bad queue ID: got %d %s", got.status, got.body)

@@ -50,11 +50,11 @@ type bodyOf struct {
 	t     *testing.T
 	route listed
 	root  map[string]any
-	ask   func(body string) answer
+	ask   func(body string) response
 	tried int
 }
 
-func (b *bodyOf) send() (answer, string) {
+func (b *bodyOf) send() (response, string) {
 	body, err := json.Marshal(b.root)
 	if err != nil {
 		b.t.Fatal(err)
@@ -62,15 +62,15 @@ func (b *bodyOf) send() (answer, string) {
 	return b.ask(string(body)), string(body)
 }
 
-// alike sends the body with two spellings of a field, which must get the same response.
-func (b *bodyOf) alike(in map[string]any, name string, one, other func()) {
+// requireSameResponse sends the body with two spellings of a field, which must get the same response.
+func (b *bodyOf) requireSameResponse(in map[string]any, name string, one, other func()) {
 	before, had := in[name]
 	one()
 	want, _ := b.send()
 	other()
 	got, body := b.send()
 	if got.status != want.status || got.code() != want.code() {
-		b.t.Errorf("%s %s %s: %d %s, want it answered like the other way to write %s: %d %s",
+		b.t.Errorf("%s %s %s: %d %s, want the same response as for the other spelling of %s: %d %s",
 			b.route.method, b.route.pattern, body, got.status, got.body, name, want.status, want.body)
 	}
 	delete(in, name)
@@ -90,7 +90,7 @@ func (b *bodyOf) try(s *openapi3.Schema, in map[string]any) {
 		set := func(v any) func() { return func() { in[name] = v } }
 		// An empty selection does not mean all.
 		if name != "sequences" && name != "cause" && (name != "group_key" || !strings.HasSuffix(b.route.pattern, "/redrive")) {
-			b.alike(in, name, func() { delete(in, name) }, set(nil))
+			b.requireSameResponse(in, name, func() { delete(in, name) }, set(nil))
 		}
 		switch {
 		case p.Type.Includes("integer") || p.Type.Includes("number"):
@@ -98,9 +98,9 @@ func (b *bodyOf) try(s *openapi3.Schema, in map[string]any) {
 			if p.Min != nil {
 				n = *p.Min
 			}
-			b.alike(in, name, set(n), set(fmt.Sprint(n)))
+			b.requireSameResponse(in, name, set(n), set(fmt.Sprint(n)))
 		case p.Type.Includes("object"):
-			b.alike(in, name, set(map[string]any{}), set([]any{}))
+			b.requireSameResponse(in, name, set(map[string]any{}), set([]any{}))
 			b.inner(p, in, name, func(v any) any { return v })
 		case p.Type.Includes("array"):
 			if _, given := in[name]; given {
@@ -141,7 +141,7 @@ func (b *bodyOf) names(in map[string]any, name string) {
 		want = "message 2: "
 	}
 	if got.status != 400 || !strings.Contains(got.body, want) {
-		b.t.Errorf("%s %s %s: %d %s, want a refusal with %q", b.route.method, b.route.pattern, body, got.status, got.body, want)
+		b.t.Errorf("%s %s %s: %d %s, want a rejection with %q", b.route.method, b.route.pattern, body, got.status, got.body, want)
 	}
 	in[name] = before
 }
@@ -161,7 +161,7 @@ func TestAllBodiesAreParsedConsistently(t *testing.T) {
 		if rt.needs == "operate" {
 			token = "operator"
 		}
-		b := bodyOf{t: t, route: rt, root: make(map[string]any), ask: func(body string) answer {
+		b := bodyOf{t: t, route: rt, root: make(map[string]any), ask: func(body string) response {
 			return s.with(s.plain, rt.method, rt.path(project), body, "X-Auth-Token", token)
 		}}
 		if body := rt.body(); body != "" {
@@ -171,12 +171,12 @@ func TestAllBodiesAreParsedConsistently(t *testing.T) {
 		}
 		b.try(schema, b.root)
 		if b.tried == 0 {
-			t.Errorf("%s %s: its description tells no member of its body", rt.method, rt.pattern)
+			t.Errorf("%s %s: its schema has no fields", rt.method, rt.pattern)
 		}
 		tried += b.tried
 	}
 	if tried < 200 {
-		t.Errorf("only %d ways to write a member were tried", tried)
+		t.Errorf("only %d spellings of fields were tried", tried)
 	}
 }
 
@@ -186,7 +186,7 @@ func TestQueryTimesMayHaveAnUnescapedPlus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := serve(t, benched(), nil)
+	s := serve(t, withWorkbench(), nil)
 	tried := 0
 	for _, rt := range readRoutes(t) {
 		for path, item := range doc.Paths.Map() {

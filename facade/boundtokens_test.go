@@ -30,7 +30,7 @@ type boundService struct {
 
 func serveBound(t *testing.T, authority *certtest.Authority, boundOnly bool) *boundService {
 	t.Helper()
-	b := &boundService{idp: oidctest.Start(t), fake: stocked()}
+	b := &boundService{idp: oidctest.Start(t), fake: populated()}
 	b.verify = newVerifiers(t, b.idp)
 	b.fake.admit = func(_ context.Context, id tenancy.ProjectID, name string) (tenancy.Project, error) {
 		return tenancy.Project{ID: id, Name: name, Limits: tenancy.DefaultLimits(), BoundOnly: boundOnly}, nil
@@ -149,7 +149,7 @@ func TestTokensBoundToCertificates(t *testing.T) {
 				if connection.plain {
 					b.server.URL = b.plainURL
 				}
-				var got answer
+				var got response
 				switch credential.kind {
 				case bearer:
 					got = b.with(client, "GET", identityBase+"/queues", "", "X-Auth-Token", credential.token)
@@ -211,7 +211,7 @@ func TestCertificateExpiresOnAnOpenConnection(t *testing.T) {
 	b := serveBound(t, authority, false)
 	token := b.idp.Access(t, oidctest.M{"cnf": oidctest.M{"x5t#S256": certtest.Thumbprint(mine).String()}})
 	client := b.over(t, authority, &mine)
-	ask := func() answer { return b.with(client, "GET", identityBase+"/queues", "", "X-Auth-Token", token) }
+	ask := func() response { return b.with(client, "GET", identityBase+"/queues", "", "X-Auth-Token", token) }
 	if got := ask(); got.status != 200 {
 		t.Fatalf("got %d %s", got.status, got.body)
 	}
@@ -228,10 +228,10 @@ func TestOnlyMembersLearnThatAProjectAdmitsBoundTokensOnly(t *testing.T) {
 	client := b.over(t, authority, nil)
 	member := b.with(client, "GET", identityBase+"/queues", "", "X-Auth-Token", b.idp.Access(t, nil))
 	if !strings.Contains(member.body, "bound to a client certificate") {
-		t.Errorf("a member is told %s", member.body)
+		t.Errorf("a member gets %s", member.body)
 	}
 	stranger := b.with(client, "GET", "/v2/"+string(oidctest.Project2)+"/queues", "", "X-Auth-Token", b.idp.Access(t, nil))
 	if stranger.code() != "DMS.10240104" || strings.Contains(stranger.body, "certificate") {
-		t.Errorf("a stranger is told %s", stranger.body)
+		t.Errorf("a non-member gets %s", stranger.body)
 	}
 }

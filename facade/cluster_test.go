@@ -42,7 +42,7 @@ func TestOperatorsRemoveAndRetireMembers(t *testing.T) {
 	}{
 		{"n3", nil, 204}, {"n9", nil, 404}, {"n3", fmt.Errorf("%w: it runs", cluster.ErrNotNow), 400}, {"n3", errors.New("secret detail"), 503},
 	} {
-		s := serve(t, stocked(), func(o *facade.Options, _ *http.Server) { o.Cluster = fakeCluster{c.err} })
+		s := serve(t, populated(), func(o *facade.Options, _ *http.Server) { o.Cluster = fakeCluster{c.err} })
 		for _, call := range [][2]string{{"DELETE", ""}, {"POST", "/retire"}} {
 			got := s.do(call[0], "/admin/v1/cluster/members/"+c.member+call[1], "", "X-Auth-Token", "operator")
 			if got.status != c.want || strings.Contains(got.body, "secret") || c.want == 400 && !strings.Contains(got.body, "it runs") {
@@ -50,14 +50,14 @@ func TestOperatorsRemoveAndRetireMembers(t *testing.T) {
 			}
 		}
 	}
-	s := serve(t, stocked(), func(o *facade.Options, _ *http.Server) { o.Cluster = nil })
+	s := serve(t, populated(), func(o *facade.Options, _ *http.Server) { o.Cluster = nil })
 	if got := s.do("DELETE", "/admin/v1/cluster/members/n3", "", "X-Auth-Token", "operator"); got.status != 404 {
 		t.Errorf("without a cluster: %d", got.status)
 	}
 }
 
 func TestOperatorsSeeClusterStatus(t *testing.T) {
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	got := s.do("GET", "/admin/v1/cluster", "", "X-Auth-Token", "operator")
 	for _, want := range []string{`"verdict":"2 of 3, can lose none"`, `"silent_members":["n3"]`, `"reason":"draining"`, `"what":"a hole"`} {
 		if got.status != 200 || !strings.Contains(got.body, want) {
@@ -71,7 +71,7 @@ func TestOperatorsSeeClusterStatus(t *testing.T) {
 		404: func(o *facade.Options, _ *http.Server) { o.Cluster = nil },
 		503: func(o *facade.Options, _ *http.Server) { o.Cluster = fakeCluster{errors.New("secret detail")} },
 	} {
-		s := serve(t, stocked(), change)
+		s := serve(t, populated(), change)
 		if got := s.do("GET", "/admin/v1/cluster", "", "X-Auth-Token", "operator"); got.status != want || strings.Contains(got.body, "secret") {
 			t.Errorf("%d %s, want %d", got.status, got.body, want)
 		}
@@ -81,7 +81,7 @@ func TestOperatorsSeeClusterStatus(t *testing.T) {
 // While the disks are full, writes are rejected. Consuming, acknowledging and deleting continue.
 func TestFullDisksRejectOnlyWrites(t *testing.T) {
 	var roomy atomic.Bool
-	s := serve(t, stocked(), func(o *facade.Options, _ *http.Server) {
+	s := serve(t, populated(), func(o *facade.Options, _ *http.Server) {
 		o.Room = func() error {
 			if roomy.Load() {
 				return nil

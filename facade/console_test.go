@@ -105,6 +105,6 @@ func TestTheConsoleIsServedBesideTheAPI(t *testing.T) {
 		}
 	}
 	if console.used != 3 {
-		t.Errorf("the session was used %d times, want 3: what is refused is no use", console.used)
+		t.Errorf("the session was used %d times, want 3: a rejected request does not count", console.used)
 	}
 }

@@ -36,7 +36,7 @@ func TestDrainEndsLongPollsWithAnEmptyResponse(t *testing.T) {
 	f := &fake{receive: waiting(&parked)}
 	s := serve(t, f, nil)
 	const polls = 5
-	answers := make(chan answer, polls)
+	answers := make(chan response, polls)
 	for range polls {
 		go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	}
@@ -80,7 +80,7 @@ func TestDrainFailsPollsOfUnverifiedQueues(t *testing.T) {
 		return dms.Batch{}, fmt.Errorf("look the queue up: %w", context.Cause(ctx))
 	}}
 	s := serve(t, f, nil)
-	answers := make(chan answer, 1)
+	answers := make(chan response, 1)
 	go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	<-started
 	s.api.Drain()
@@ -100,7 +100,7 @@ func TestDrainDeliversReceivedMessages(t *testing.T) {
 		}, nil
 	}}
 	s := serve(t, f, nil)
-	answers := make(chan answer, 1)
+	answers := make(chan response, 1)
 	go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	<-started
 	s.api.Drain()
@@ -135,7 +135,7 @@ func TestDeliveriesAreRequeuedAfterDisconnect(t *testing.T) {
 	<-parked
 	hangUp()
 	if err := <-ended; err == nil {
-		t.Fatal("the request was answered")
+		t.Fatal("the request got a response")
 	}
 	select {
 	case <-returned:
@@ -178,7 +178,7 @@ func TestDeliveriesAreRequeuedAfterWriteError(t *testing.T) {
 }
 
 func TestWrittenDeliveriesStayInFlight(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.receive = func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
 		return dms.Batch{
 			Deliveries: []dms.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},

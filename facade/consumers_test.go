@@ -14,7 +14,7 @@ import (
 )
 
 func TestOnlyManagersSeeConsumerAddresses(t *testing.T) {
-	f := stocked()
+	f := populated()
 	at := func(s int) time.Time { return time.Unix(1_800_000_000+int64(s), 0) }
 	f.workbench.present = dms.Consumers{Since: at(0), Complete: true, Consumers: []dms.Consumer{
 		{
@@ -34,7 +34,7 @@ func TestOnlyManagersSeeConsumerAddresses(t *testing.T) {
 		}
 	}
 	if d := cmp.Diff(aGroup(), f.workbench.asked[0]); d != "" {
-		t.Errorf("asked for (-want +got):\n%s", d)
+		t.Errorf("calls (-want +got):\n%s", d)
 	}
 	f.workbench.present = dms.Consumers{Since: at(0)}
 	if got := s.do("GET", groupPath+"/consumers", ""); strings.TrimSpace(got.body) != `{"consumers":[],"since":"2027-01-15T08:00:00Z","complete":false}` {
@@ -43,7 +43,7 @@ func TestOnlyManagersSeeConsumerAddresses(t *testing.T) {
 }
 
 func TestBrokerReceivesTheCaller(t *testing.T) {
-	f := stocked()
+	f := populated()
 	var heard []dms.Caller
 	hear := func(ctx context.Context) {
 		by, _ := dms.CallerOf(ctx)

@@ -62,11 +62,11 @@ const identityBase = "/v2/" + string(oidctest.Project1)
 func TestAllInvalidTokensGetTheSameResponse(t *testing.T) {
 	p := oidctest.Start(t)
 	v := newVerifiers(t, p)
-	f := stocked()
+	f := populated()
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Tokens, o.Exchange = v, v })
 	// One response is validated against the OpenAPI document; the others must equal it.
 	client := s.client
-	ask := func(header, value string) answer {
+	ask := func(header, value string) response {
 		return s.with(client, "GET", identityBase+"/queues", "", "X-Auth-Token", "", header, value, "X-Request-Id", "the-same-request")
 	}
 	if got := ask("X-Auth-Token", p.Access(t, nil)); got.status != 200 {

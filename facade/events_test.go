@@ -62,7 +62,7 @@ type eventRead struct {
 }
 
 // follow opens a stream as a viewer, unless the headers override that.
-func (s *service) follow(query string, headers ...string) (*events, answer) {
+func (s *service) follow(query string, headers ...string) (*events, response) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
 	s.t.Cleanup(cancel)
@@ -76,7 +76,7 @@ func (s *service) follow(query string, headers ...string) (*events, answer) {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { _ = res.Body.Close() })
-	return &events{s.t, bufio.NewReader(res.Body), cancel}, answer{status: res.StatusCode, header: res.Header}
+	return &events{s.t, bufio.NewReader(res.Body), cancel}, response{status: res.StatusCode, header: res.Header}
 }
 
 // next reads one event or comment. An empty event marks the end of the stream. It blocks until the server writes or the test ends.
@@ -219,14 +219,14 @@ func TestUnknownStatisticsAreNotReportedAsZero(t *testing.T) {
 	e.until("status", `"id":"queues","state":"current"`)
 	f.set(errors.New("no leader"))
 	if got, _ := e.until("status", "stale"); got.data != `{"full":false,"changed":[{"id":"groups","state":"stale"},{"id":"queues","state":"stale"}],"removed":[]}` {
-		t.Errorf("without figures: %s", got.data)
+		t.Errorf("without statistics: %s", got.data)
 	}
 	unknown := queueOf(queueID, 0)
 	unknown.Unknown, unknown.Groups = true, nil
 	f.set(nil, unknown, queueOf(otherQueue, 1))
 	got, _ := e.until("queues", otherQueue)
 	if strings.Contains(got.data, queueID) {
-		t.Errorf("of a queue without a leader it is told %s", got.data)
+		t.Errorf("a queue without a leader is reported as %s", got.data)
 	}
 	e.until("status", `"id":"queues","state":"current"`)
 }
@@ -319,13 +319,13 @@ func TestSignedStreamsEndWithTheirKey(t *testing.T) {
 	}
 }
 
-// askedWith records the context of each token verification.
-type askedWith struct {
+// contextRecorder records the context of each token verification.
+type contextRecorder struct {
 	facade.Tokens
 	contexts chan string
 }
 
-func (a askedWith) VerifyToken(ctx context.Context, token string) (tenancy.Identity, time.Time, error) {
+func (a contextRecorder) VerifyToken(ctx context.Context, token string) (tenancy.Identity, time.Time, error) {
 	select {
 	case a.contexts <- fmt.Sprint(ctx):
 	default:
@@ -334,7 +334,7 @@ func (a askedWith) VerifyToken(ctx context.Context, token string) (tenancy.Ident
 }
 
 func TestStreamContextDoesNotGrowWithRechecks(t *testing.T) {
-	asked := askedWith{contexts: make(chan string, 5)}
+	asked := contextRecorder{contexts: make(chan string, 5)}
 	s, _ := live(t, func(o *facade.Options) {
 		asked.Tokens, o.Heartbeat = o.Tokens, time.Millisecond
 		o.Tokens = asked

@@ -37,7 +37,7 @@ func TestFilterTestRequests(t *testing.T) {
 		{tenancy.Consume, `{"filter":"true","filter_policy_scope":"MessageBody",` + given, 400, "requires filter_policy"},
 		{tenancy.Consume, `{"filter_policy":{"a":{"b":[1]}},` + given, 400, "MessageBody"},
 	} {
-		f := stocked()
+		f := populated()
 		s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Tokens = queueRights{queueID: {c.may}} })
 		got := s.with(s.plain, "POST", queuePath+"/filter-test", c.body)
 		if got.status != c.status || !strings.Contains(string(got.body), c.want) || len(f.workbench.asked) > 0 != (c.status == 200) {

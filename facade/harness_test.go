@@ -96,15 +96,15 @@ func serve(t *testing.T, f *fake, change func(*facade.Options, *http.Server)) *s
 	return s
 }
 
-// answer is a received response.
-type answer struct {
+// response is a received response.
+type response struct {
 	status int
 	header http.Header
 	body   string
 }
 
 // code returns the error code of the response.
-func (a answer) code() string {
+func (a response) code() string {
 	var e struct {
 		Code string `json:"error_code"`
 	}
@@ -115,12 +115,12 @@ func (a answer) code() string {
 }
 
 // do sends a request as a manager, unless the headers, given in pairs, override that.
-func (s *service) do(method, path, body string, headers ...string) answer {
+func (s *service) do(method, path, body string, headers ...string) response {
 	s.t.Helper()
 	return s.with(s.client, method, path, body, headers...)
 }
 
-func (s *service) with(client *http.Client, method, path, body string, headers ...string) answer {
+func (s *service) with(client *http.Client, method, path, body string, headers ...string) response {
 	s.t.Helper()
 	req, err := http.NewRequestWithContext(s.t.Context(), method, s.server.URL+path, strings.NewReader(body))
 	if err != nil {
@@ -136,7 +136,7 @@ func (s *service) with(client *http.Client, method, path, body string, headers .
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return answer{res.StatusCode, res.Header, string(got)}
+	return response{res.StatusCode, res.Header, string(got)}
 }
 
 // setHeaders sets the token, and then the headers, given in pairs. An empty value removes a header.

@@ -25,7 +25,7 @@ func (s storedSample) Last(context.Context, tenancy.ProjectID) (sample.Frame, bo
 
 func TestHealthNeedsARecentSampleAndHidesOtherQueues(t *testing.T) {
 	for stored, want := range map[storedSample]string{{}: "healthy", {age: time.Hour}: "unknown", {err: errors.New("no leader")}: "unknown"} {
-		s := serve(t, stocked(), func(o *facade.Options, _ *http.Server) {
+		s := serve(t, populated(), func(o *facade.Options, _ *http.Server) {
 			o.Samples, o.SampleEvery = stored, 10*time.Minute
 			o.Figures = &figures{queues: []dms.QueueFigures{queueOf(queueID, 3), queueOf(hiddenQueue, 1)}}
 		})

@@ -29,9 +29,9 @@ func (l pipes) Accept() (net.Conn, error) {
 func (l pipes) Addr() net.Addr { return &net.TCPAddr{} }
 func (l pipes) Close() error   { return nil }
 
-// silently serves a connection that pauses before each piece that it sends. It returns the responses, and the time until the
+// serveWithPauses serves a connection that pauses before each piece that it sends. It returns the responses, and the time until the
 // server closes the connection.
-func silently(t *testing.T, secure bool, pieces ...any) (answers string, closed time.Duration) {
+func serveWithPauses(t *testing.T, secure bool, pieces ...any) (answers string, closed time.Duration) {
 	t.Helper()
 	server := facade.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err != nil || int64(len(body)) != r.ContentLength {
@@ -100,9 +100,9 @@ func TestIdleConnectionsAreKept(t *testing.T) {
 		for _, secure := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, TLS %t", name, secure), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					answers, closed := silently(t, secure, c.pieces...)
+					answers, closed := serveWithPauses(t, secure, c.pieces...)
 					if answers != c.answers || closed.Round(s) != c.closed {
-						t.Errorf("answers %q and closed after %v, want %q and %v", answers, closed, c.answers, c.closed)
+						t.Errorf("responses %q and closed after %v, want %q and %v", answers, closed, c.answers, c.closed)
 					}
 				})
 			})

@@ -37,7 +37,7 @@ func identityService(offers map[tenancy.ProjectID]tenancy.Grant) *fake {
 }
 
 // keystoneError requires the error format that Keystone clients read.
-func keystoneError(t *testing.T, a answer) {
+func keystoneError(t *testing.T, a response) {
 	t.Helper()
 	var e map[string]map[string]any
 	if err := json.Unmarshal([]byte(a.body), &e); err != nil || len(e) != 1 || len(e["error"]) != 3 ||
@@ -45,7 +45,7 @@ func keystoneError(t *testing.T, a answer) {
 		t.Errorf("not an error of the identity service: %d %s", a.status, a.body)
 	}
 	if strings.Contains(a.body, "secret") {
-		t.Errorf("the error tells details: %s", a.body)
+		t.Errorf("the error reveals details: %s", a.body)
 	}
 }
 
@@ -125,7 +125,7 @@ func TestTokensAreIssued(t *testing.T) {
 		}
 	}
 	if log := s.log.String(); strings.Contains(log, secret40) || strings.Contains(log, "token-of") {
-		t.Errorf("the log tells a secret: %s", log)
+		t.Errorf("the log contains a secret: %s", log)
 	}
 }
 

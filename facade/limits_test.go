@@ -26,7 +26,7 @@ func limited(t *testing.T, f *fake, l facade.Limits) (*service, *testkit.Clock) 
 }
 
 func TestProjectRequestRateIsLimited(t *testing.T) {
-	s, clock := limited(t, stocked(), facade.Limits{RequestsPerSecond: 3})
+	s, clock := limited(t, populated(), facade.Limits{RequestsPerSecond: 3})
 	for i := range 3 {
 		got := s.do("GET", base+"/queues", "")
 		if want := `"project";r=` + strconv.Itoa(2-i) + `;t=1`; got.status != 200 || got.header.Get("RateLimit") != want || got.header.Get("RateLimit-Policy") != `"project";q=3;w=1` {
@@ -37,7 +37,7 @@ func TestProjectRequestRateIsLimited(t *testing.T) {
 	if got.status != 429 || got.code() != "DMS.10240407" || got.header.Get("Retry-After") != "1" || got.header.Get("RateLimit") != `"project";r=0;t=1` {
 		t.Errorf("too many: %d %s %v", got.status, got.body, got.header)
 	}
-	onlyStrings(t, got.body)
+	requireFiveStrings(t, got.body)
 	if got := s.do("GET", "/v3/projects", ""); got.status != 429 {
 		t.Errorf("too many, on a route of no project: %d %s", got.status, got.body)
 	}
@@ -52,12 +52,12 @@ func TestProjectRequestRateIsLimited(t *testing.T) {
 }
 
 func TestProjectByteRateIsLimited(t *testing.T) {
-	s, clock := limited(t, stocked(), facade.Limits{BytesPerSecond: 1000})
+	s, clock := limited(t, populated(), facade.Limits{BytesPerSecond: 1000})
 	body := `{"messages":[{"body":"` + strings.Repeat("x", 10_000) + `"}]}`
 	if got := s.do("POST", queuePath+"/messages", body); got.status != 201 {
 		t.Fatalf("first: %d %s", got.status, got.body)
 	}
-	var got answer
+	var got response
 	testkit.Eventually(t, func() (string, bool) { // bytes are charged after the response
 		got = s.do("GET", base+"/quotas", "")
 		return strconv.Itoa(got.status), got.status == 429
@@ -72,9 +72,9 @@ func TestProjectByteRateIsLimited(t *testing.T) {
 }
 
 func TestAuthFailuresAreThrottledByAddress(t *testing.T) {
-	s, clock := limited(t, stocked(), facade.Limits{FailuresPerSecond: 10})
+	s, clock := limited(t, populated(), facade.Limits{FailuresPerSecond: 10})
 	const bad, good = "192.0.2.1", "192.0.2.2"
-	from := func(address, token string) answer {
+	from := func(address, token string) response {
 		t.Helper()
 		return s.do("GET", base+"/queues", "", "X-Auth-Token", token, "X-Forwarded-For", address)
 	}
@@ -121,7 +121,7 @@ func TestAuthFailuresAreThrottledByAddress(t *testing.T) {
 
 // Verifiers must get the client address that the proxy reports.
 func TestKeyLockoutUsesTheClientAddress(t *testing.T) {
-	f := stocked()
+	f := populated()
 	var sources []string
 	note := func(source string) {
 		sources = append(sources, limit.Peer(source).String())
@@ -138,7 +138,7 @@ func TestKeyLockoutUsesTheClientAddress(t *testing.T) {
 	password := `{"auth":{"identity":{"methods":["password"],"password":{"user":{"name":"A","password":"wrong"}}}}}`
 	var want []string
 	for from, address := range map[string]string{"192.0.2.1": "192.0.2.1", "192.0.2.9, 2001:db8::1": "2001:db8::1", "": "127.0.0.1"} {
-		for _, got := range []answer{
+		for _, got := range []response{
 			s.do("POST", tokensPath, password, "X-Forwarded-For", from),
 			s.do("GET", base+"/queues", "", "X-Auth-Token", "", "Authorization", "SDK-HMAC-SHA256 Access=a", "X-Forwarded-For", from),
 		} {
@@ -149,17 +149,17 @@ func TestKeyLockoutUsesTheClientAddress(t *testing.T) {
 		}
 	}
 	if !slices.Equal(sources, want) {
-		t.Errorf("verifiers were told of %v, want %v", sources, want)
+		t.Errorf("verifiers got %v, want %v", sources, want)
 	}
 }
 
 func TestConcurrentLongPollsAreLimited(t *testing.T) {
 	for what, l := range map[string]facade.Limits{"a source": {PollsPerSource: 2}, "a project": {PollsPerProject: 2}} {
 		var parked atomic.Int64
-		f := stocked()
+		f := populated()
 		f.receive = waiting(&parked)
 		s, _ := limited(t, f, l)
-		answers := make(chan answer, 2)
+		answers := make(chan response, 2)
 		for range 2 {
 			go func() { // received below
 				answers <- s.do("GET", groupPath+"/messages?time_wait=60", "", "X-Forwarded-For", "192.0.2.1")
@@ -171,7 +171,7 @@ func TestConcurrentLongPollsAreLimited(t *testing.T) {
 			t.Errorf("%s: got %d %s", what, got.status, got.body)
 		}
 		if got := s.do("GET", base+"/queues", ""); got.status != 200 {
-			t.Errorf("%s: what does not wait: %d %s", what, got.status, got.body)
+			t.Errorf("%s: a request that is not a poll: %d %s", what, got.status, got.body)
 		}
 		s.api.Drain()
 		for range 2 {
@@ -185,10 +185,10 @@ func TestConcurrentLongPollsAreLimited(t *testing.T) {
 // One project takes three quarters of the slots before another arrives.
 func TestABusyNodeIsSharedEvenly(t *testing.T) {
 	var parked atomic.Int64
-	f := stocked()
+	f := populated()
 	f.receive = waiting(&parked)
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Capacity.Polls = 8 })
-	answers := make(chan answer, 8)
+	answers := make(chan response, 8)
 	poll := func(p tenancy.ProjectID, token string) {
 		go func() { // received below
 			answers <- s.do("GET", strings.Replace(groupPath, project, string(p), 1)+"/messages?time_wait=60", "", "X-Auth-Token", token)
@@ -201,7 +201,7 @@ func TestABusyNodeIsSharedEvenly(t *testing.T) {
 	poll(foreign, "stranger")
 	testkit.Eventually(t, func() (string, bool) { return "the other is not waiting", parked.Load() == 7 })
 	if got := s.do("GET", groupPath+"/messages", ""); got.status != 429 {
-		t.Errorf("who has more than half: %d %s", got.status, got.body)
+		t.Errorf("the project with more than half: %d %s", got.status, got.body)
 	}
 	poll(foreign, "stranger")
 	testkit.Eventually(t, func() (string, bool) { return "the other's second is not waiting", parked.Load() == 8 })

@@ -15,7 +15,7 @@ import (
 
 // The test puts line breaks, escape sequences and JSON wherever a caller can send text, and canaries in place of secrets.
 func TestLogHasNoInjectedLinesOrSecrets(t *testing.T) {
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	const forged = `{"level":"ERROR","msg":"forged"}`
 	nasty := []string{
 		"a\r\n" + forged, "a\n" + forged, "\x1b[2J\x1b[31mred", "\x1b]0;title\x07", `","level":"ERROR","msg":"forged`, forged,
@@ -78,7 +78,7 @@ func TestLogHasNoInjectedLinesOrSecrets(t *testing.T) {
 	text := s.requests.String() + s.log.String()
 	if strings.Contains(text, canary) {
 		at := strings.Index(text, canary)
-		t.Errorf("the log tells a secret: …%.200s…", text[max(0, at-150):])
+		t.Errorf("the log contains a secret: …%.200s…", text[max(0, at-150):])
 	}
 	for scan := bufio.NewScanner(strings.NewReader(text)); scan.Scan(); {
 		line := scan.Text()

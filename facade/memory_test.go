@@ -40,7 +40,7 @@ func TestAProjectWithoutMemoryIsThrottledOnEveryAPI(t *testing.T) {
 			c.limit(ledger)
 			var all sync.WaitGroup
 			defer all.Wait()
-			expect := func(throttled bool, status int, code string, request func() answer) {
+			expect := func(throttled bool, status int, code string, request func() response) {
 				all.Go(func() {
 					switch got := request(); {
 					case throttled && (got.status < 400 || !strings.Contains(got.body, code) || !strings.Contains(got.body, "memory") || got.header.Get("Retry-After") == ""):
@@ -50,19 +50,19 @@ func TestAProjectWithoutMemoryIsThrottledOnEveryAPI(t *testing.T) {
 					}
 				})
 			}
-			aws := func(service, form string) func() answer {
-				return func() answer {
+			aws := func(service, form string) func() response {
+				return func() response {
 					return s.with(s.plain, "POST", "/", form, "X-Auth-Token", "", "Authorization", "AWS4-HMAC-SHA256 Credential=KEY/20260101/us-east-1/"+service+"/aws4_request")
 				}
 			}
-			expect(c.sends, 201, "DMS.10240407", func() answer { return s.do("POST", queuePath+"/messages", send) })
-			expect(c.polls, 200, "DMS.10240407", func() answer { return s.do("GET", groupPath+"/messages", "") })
-			expect(false, 200, "", func() answer {
+			expect(c.sends, 201, "DMS.10240407", func() response { return s.do("POST", queuePath+"/messages", send) })
+			expect(c.polls, 200, "DMS.10240407", func() response { return s.do("GET", groupPath+"/messages", "") })
+			expect(false, 200, "", func() response {
 				return s.do("POST", groupPath+"/ack", `{"message":[{"handler":"h","status":"success"}]}`)
 			})
-			expect(false, 204, "", func() answer { return s.do("DELETE", queuePath, "") })
+			expect(false, 204, "", func() response { return s.do("DELETE", queuePath, "") })
 			if c.sends {
-				expect(true, 0, "DMS.10240407", func() answer { return s.do("POST", queuePath+"/bulk/messages", send) })
+				expect(true, 0, "DMS.10240407", func() response { return s.do("POST", queuePath+"/bulk/messages", send) })
 				expect(true, 0, "<Code>RequestThrottled<", aws("sqs", "Action=SendMessage&Version=2012-11-05"))
 				expect(true, 0, "<Code>Throttled<", aws("sns", "Action=Publish&Version=2010-03-31"))
 			}

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// stocked returns a fake in which every operation succeeds.
-func stocked() *fake {
+// populated returns a fake in which every operation succeeds.
+func populated() *fake {
 	text := "for <nobody>"
 	empty := ""
 	normal := dms.Queue{
@@ -104,7 +104,7 @@ func TestOperationsRespondAsPublished(t *testing.T) {
 		tags       = "/queue/" + queueID + "/tags"
 		quotas     = `{"quotas":{"resources":[{"type":"queue","quota":30,"used":2,"min":0,"max":500}]}}`
 	)
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	for _, version := range []string{"/v1", "/v1.0", "/v2"} {
 		for _, c := range []struct {
 			method, path, body string
@@ -173,7 +173,7 @@ func TestOperationsRespondAsPublished(t *testing.T) {
 }
 
 func TestEmptyListsAreArrays(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.queues = func(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return nil, nil }
 	f.groups = func(context.Context, dms.QueueRef, dms.GroupView) (dms.Queue, []dms.Group, error) {
 		return dms.Queue{Ref: aQueue()}, nil, nil
@@ -198,7 +198,7 @@ func TestEmptyListsAreArrays(t *testing.T) {
 
 func TestRequestsReachTheService(t *testing.T) {
 	var got []any
-	f := stocked()
+	f := populated()
 	f.createQueue = func(_ context.Context, p tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
 		got = append(got, p, q)
 		return dms.Queue{NewQueue: q, Ref: aQueue()}, nil

@@ -40,7 +40,7 @@ func everyPath(t *testing.T, method string, with func(path string)) {
 }
 
 func TestHEADMatchesGETAndConsumesNothing(t *testing.T) {
-	f := stocked()
+	f := populated()
 	s := serve(t, f, nil)
 	const id = "X-Request-Id"
 	everyPath(t, http.MethodGet, func(path string) {
@@ -72,7 +72,7 @@ func TestHEADOfAStreamEndsImmediately(t *testing.T) {
 }
 
 func TestExtraSlashesAreIgnored(t *testing.T) {
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
 		everyPath(t, method, func(path string) {
 			if strings.HasSuffix(path, "/") || path == "/v3" {
@@ -114,7 +114,7 @@ func TestEmptyPathParameterMatchesNoOtherRoute(t *testing.T) {
 
 func TestSignaturesCoverThePathAsItWasSent(t *testing.T) {
 	var signed string
-	f := stocked()
+	f := populated()
 	f.signature = func(r *http.Request, _ []byte) (tenancy.Identity, error) {
 		signed = r.URL.Path
 		return identity(project, tenancy.Manager), nil

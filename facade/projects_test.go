@@ -16,7 +16,7 @@ import (
 const projects = "/admin/v1/projects"
 
 // problem parses an error of the admin API.
-func (a answer) problem() string {
+func (a response) problem() string {
 	var p struct {
 		Code   string
 		Status int
@@ -30,7 +30,7 @@ func (a answer) problem() string {
 func TestOperatorsManageProjects(t *testing.T) {
 	f := &fake{}
 	s := serve(t, f, nil)
-	operator := func(method, path, body string) answer {
+	operator := func(method, path, body string) response {
 		t.Helper()
 		return s.do(method, path, body, "X-Auth-Token", "operator")
 	}
@@ -65,7 +65,7 @@ func TestOperatorsManageProjects(t *testing.T) {
 			t.Errorf("%s %s %s: %d %s, want %d %s", step.method, step.path, step.body, got.status, got.body, step.status, step.want)
 		}
 		if strings.Contains(got.body, "secret") {
-			t.Errorf("%s %s: the answer tells details: %s", step.method, step.path, got.body)
+			t.Errorf("%s %s: the response reveals details: %s", step.method, step.path, got.body)
 		}
 	}
 	if got := operator("POST", projects, `{}`); got.status != 201 || len(f.All()) != 1 {
@@ -140,7 +140,7 @@ func TestProjectsAreReadStrictly(t *testing.T) {
 		}
 	}
 	if diff := cmp.Diff([]tenancy.Project{{ID: project, Limits: tenancy.DefaultLimits()}}, f.All()); diff != "" {
-		t.Errorf("refused requests changed projects (-want +got):\n%s", diff)
+		t.Errorf("rejected requests changed projects (-want +got):\n%s", diff)
 	}
 }
 

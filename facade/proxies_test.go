@@ -31,7 +31,7 @@ func behindProxy(t *testing.T, change func(o *facade.Options, proxy string)) (s 
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = serve(t, stocked(), func(o *facade.Options, _ *http.Server) {
+	s = serve(t, populated(), func(o *facade.Options, _ *http.Server) {
 		o.Signatures = keys
 		change(o, front.URL)
 	})
@@ -42,7 +42,7 @@ func behindProxy(t *testing.T, change func(o *facade.Options, proxy string)) (s 
 }
 
 // signed sends a message that is signed at the given time for the URL's host.
-func (s *service) signed(to string, at time.Time) answer {
+func (s *service) signed(to string, at time.Time) response {
 	s.t.Helper()
 	const body = `{"messages":[{"body":1}]}`
 	req, err := http.NewRequestWithContext(s.t.Context(), "POST", to+queuePath+"/messages", strings.NewReader(body))
@@ -61,7 +61,7 @@ func (s *service) signed(to string, at time.Time) answer {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return answer{res.StatusCode, res.Header, string(got)}
+	return response{res.StatusCode, res.Header, string(got)}
 }
 
 func TestSignaturesWorkBehindHostRewritingProxies(t *testing.T) {
@@ -90,7 +90,7 @@ func TestSignaturesWorkBehindHostRewritingProxies(t *testing.T) {
 // Without TLS, browsers identify a page's site only by the Origin header.
 func TestSessionsWorkBehindHostRewritingProxies(t *testing.T) {
 	const public = "http://dms.example.com"
-	s := serve(t, stocked(), func(o *facade.Options, _ *http.Server) { o.Console, o.PublicURL = &signedIn{}, public })
+	s := serve(t, populated(), func(o *facade.Options, _ *http.Server) { o.Console, o.PublicURL = &signedIn{}, public })
 	for origin, want := range map[string]int{public: 200, s.server.URL: 200, "http://evil.example": 403} {
 		got := s.do("POST", base+"/queue/resource_instances/action", `{"action":"count"}`, "X-Auth-Token", "", "Cookie", "session=ok", "Origin", origin)
 		if got.status != want {
@@ -107,7 +107,7 @@ func TestClockSkewIsReported(t *testing.T) {
 	if want := fmt.Sprintf(told, signed.UTC().Format(time.RFC3339)); got.status != 401 || got.code() != "APIGW.0301" || !strings.Contains(got.body, want) {
 		t.Errorf("got %d %s, want it to say %q", got.status, got.body, want)
 	}
-	onlyStrings(t, got.body)
+	requireFiveStrings(t, got.body)
 }
 
 // The requests wait for 100 Continue before they send their body.

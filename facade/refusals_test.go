@@ -174,15 +174,15 @@ func TestInvalidInputIsRejectedWithoutSideEffects(t *testing.T) {
 		if got.status != 400 || got.code() != c.code {
 			t.Errorf("%s %s %.120s\n got %d %.300s\nwant 400 %s", c.method, c.path, c.body, got.status, got.body, c.code)
 		}
-		onlyStrings(t, got.body)
+		requireFiveStrings(t, got.body)
 	}
 	if calls := f.called(); calls != "" {
-		t.Errorf("refused requests reached the service: %s", calls)
+		t.Errorf("rejected requests reached the service: %s", calls)
 	}
 }
 
-// onlyStrings fails unless body is an object of five strings.
-func onlyStrings(t *testing.T, body string) {
+// requireFiveStrings fails unless body is an object of five strings.
+func requireFiveStrings(t *testing.T, body string) {
 	t.Helper()
 	var all map[string]string
 	if err := json.Unmarshal([]byte(body), &all); err != nil || len(all) != 5 {
@@ -279,7 +279,7 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 			if got.status != want.status || got.code() != want.text || strings.Contains(got.body, "secret") {
 				t.Errorf("%s, %s %s: got %d %s, want %d %s", code, rt.method, rt.pattern, got.status, got.body, want.status, want.text)
 			}
-			onlyStrings(t, got.body)
+			requireFiveStrings(t, got.body)
 		}
 	}
 }

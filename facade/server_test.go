@@ -64,7 +64,7 @@ func TestRequestSmugglingIsPrevented(t *testing.T) {
 				t.Fatalf("after %q: %v", answers, err)
 			}
 			if n := strings.Count(string(answers), "HTTP/1.1 "); n != 1 || !strings.HasPrefix(string(answers), "HTTP/1.1 4") && !strings.HasPrefix(string(answers), "HTTP/1.1 5") {
-				t.Errorf("%d answers: %.300q", n, answers)
+				t.Errorf("%d responses: %.300q", n, answers)
 			}
 		})
 	}

@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/testkit"
 )
 
-func (s *service) listTopics() answer {
+func (s *service) listTopics() response {
 	return s.with(s.plain, "POST", "/", "Action=ListTopics&Version=2010-03-31", "X-Auth-Token", "",
 		"Authorization", "AWS4-HMAC-SHA256 Credential=KEY/20260101/us-east-1/sns/aws4_request")
 }

@@ -63,7 +63,7 @@ func TestTargetsRequireRightsOnBothQueues(t *testing.T) {
 		"bound by name":            {both, manage, dms.GroupTarget{Queue: dms.Destination{Name: "q", ByName: true}}, true, false},
 		"hidden dead-letter queue": {both, manage, dms.GroupTarget{Queue: byID.Queue, DeadLetter: dms.Destination{ID: hiddenQueue}}, true, false},
 	} {
-		f := stocked()
+		f := populated()
 		s := serve(t, f, func(o *facade.Options, _ *http.Server) {
 			o.Targets, o.Tokens = fakeTargets{&f.workbench, &c.stored}, queueRights{queueID: c.source, seenQueue: c.target}
 		})
@@ -85,7 +85,7 @@ func TestTargetsRequireRightsOnBothQueues(t *testing.T) {
 }
 
 func TestTargetRequests(t *testing.T) {
-	f := stocked()
+	f := populated()
 	subscription := &dms.GroupTarget{Queue: dms.Destination{Name: "q", ByName: true}, SNS: map[string]string{"TopicArn": "arn"}}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Targets = fakeTargets{&f.workbench, subscription} })
 	for _, c := range []struct {

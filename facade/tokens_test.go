@@ -97,13 +97,13 @@ func TestIDTokensAreExchanged(t *testing.T) {
 		result := got.header.Get("X-Subject-Token")
 		if got.status >= 400 {
 			result = got.code()
-			onlyStrings(t, got.body)
+			requireFiveStrings(t, got.body)
 		}
 		if got.status != c.status || result != c.want || got.header.Get("X-Request-Id") == "" {
 			t.Errorf("%s: got %d %s %s, want %d %s", name, got.status, result, got.body, c.status, c.want)
 		}
 		if strings.Contains(got.body, "secret") || strings.Contains(s.log.String(), "id.token") || strings.Contains(s.log.String(), "token-of") {
-			t.Errorf("%s: a secret is told in %s or %s", name, got.body, s.log)
+			t.Errorf("%s: a secret appears in %s or %s", name, got.body, s.log)
 		}
 	}
 }

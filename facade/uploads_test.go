@@ -53,9 +53,9 @@ func (s *service) status(answers *bufio.Reader) int {
 	return res.StatusCode
 }
 
-// signsIn makes the service accept one access key and its signatures.
-func signsIn() *fake {
-	f, known := stocked(), identityService(map[tenancy.ProjectID]tenancy.Grant{project: {Name: "shop"}})
+// withSignIn makes the service accept one access key and its signatures.
+func withSignIn() *fake {
+	f, known := populated(), identityService(map[tenancy.ProjectID]tenancy.Grant{project: {Name: "shop"}})
 	f.secret, f.idToken, f.issue = known.secret, known.idToken, known.issue
 	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
 	return f
@@ -64,7 +64,7 @@ func signsIn() *fake {
 const signIn = `{"auth":{"identity":{"methods":["password"],"password":{"user":{"name":"` + keyID + `","password":"` + secret40 + `"}}}}}`
 
 func TestSlowUploadsDoNotBlockOthers(t *testing.T) {
-	s := serve(t, signsIn(), nil)
+	s := serve(t, withSignIn(), nil)
 	const signature = "SDK-HMAC-SHA256 Access=a"
 	for range 100 { // the node admits 128 requests of this class, 96 per project
 		for _, c := range [][]string{
@@ -97,7 +97,7 @@ func TestSlowUploadsDoNotBlockOthers(t *testing.T) {
 
 // Verifying the tokens requires an identity provider that does not respond.
 func TestSlowAuthenticationDoesNotBlockOthers(t *testing.T) {
-	f := signsIn()
+	f := withSignIn()
 	known := f.idToken
 	var asking atomic.Int64
 	f.idToken = func(ctx context.Context, provider, token string) (tenancy.Identity, time.Time, error) {
@@ -127,7 +127,7 @@ func TestSlowAuthenticationDoesNotBlockOthers(t *testing.T) {
 }
 
 func TestUploadsAreLimitedByAddress(t *testing.T) {
-	s := serve(t, signsIn(), func(o *facade.Options, _ *http.Server) {
+	s := serve(t, withSignIn(), func(o *facade.Options, _ *http.Server) {
 		o.Limits.UploadsPerSource = 3 * bodySize
 		o.Proxies = limit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
 	})
@@ -142,7 +142,7 @@ func TestUploadsAreLimitedByAddress(t *testing.T) {
 			first = conn
 		}
 	}
-	from := func(address string) answer {
+	from := func(address string) response {
 		t.Helper()
 		return s.do("POST", exchangePath, `{"auth":{"id_token":{"id":"good.id.token"}}}`, "X-Auth-Token", "", "X-Idp-Id", "idp", "X-Forwarded-For", address)
 	}
@@ -164,8 +164,8 @@ func TestUploadsAreLimitedByAddress(t *testing.T) {
 // The bodies of the requests never arrive.
 func TestUnauthenticatedBodiesHaveAShorterTimeout(t *testing.T) {
 	for _, c := range []struct {
-		path, token, answer string
-		after               time.Duration
+		path, token, response string
+		after                 time.Duration
 	}{
 		{tokensPath, "", "400", 10 * time.Second},
 		{base + "/queues", "nonsense", "401", 10 * time.Second},
@@ -173,7 +173,7 @@ func TestUnauthenticatedBodiesHaveAShorterTimeout(t *testing.T) {
 		{base + "/queues", "manager", "400", 30 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			api, err := facade.New(options(signsIn()))
+			api, err := facade.New(options(withSignIn()))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -187,9 +187,9 @@ func TestUnauthenticatedBodiesHaveAShorterTimeout(t *testing.T) {
 			if _, err := fmt.Fprintf(near, "POST %s HTTP/1.1\r\nHost: a\r\nX-Auth-Token: %s\r\nContent-Length: 9\r\n\r\n", c.path, c.token); err != nil {
 				t.Fatal(err)
 			}
-			answer, err := io.ReadAll(near)
-			if after := time.Since(begin).Round(time.Second); err != nil || !strings.HasPrefix(string(answer), "HTTP/1.1 "+c.answer) || after != c.after {
-				t.Errorf("%s as %q: %.20q after %s, %v, want %s after %s", c.path, c.token, answer, after, err, c.answer, c.after)
+			response, err := io.ReadAll(near)
+			if after := time.Since(begin).Round(time.Second); err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 "+c.response) || after != c.after {
+				t.Errorf("%s as %q: %.20q after %s, %v, want %s after %s", c.path, c.token, response, after, err, c.response, c.after)
 			}
 			close(l)
 			_ = server.Close()

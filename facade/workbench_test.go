@@ -89,8 +89,8 @@ func (f *fakeWorkbench) CancelJob(_ context.Context, ref dms.QueueRef, id dms.Jo
 
 const jobID = "7b1f3c8e-0000-4000-8000-000000000001"
 
-func benched() *fake {
-	f := stocked()
+func withWorkbench() *fake {
+	f := populated()
 	at := time.Date(2026, 1, 31, 12, 0, 0, 123_456_789, time.UTC)
 	letter := &dms.DeadLetter{Group: groupID, Sequence: 4, Deliveries: 3, Reason: "no such customer", Died: at}
 	message := dms.Peeked{
@@ -153,7 +153,7 @@ func TestMessageManagementMatchesOpenAPI(t *testing.T) {
 		{"GET", base + "/jobs/" + jobID, ``, 200, job, []any{dms.QueueRef{Project: project}, dms.JobID(jobID)}},
 		{"POST", base + "/jobs/" + jobID + "/cancel", ``, 200, job, []any{dms.QueueRef{Project: project}, dms.JobID(jobID)}},
 	} {
-		f := benched()
+		f := withWorkbench()
 		got := serve(t, f, nil).do(c.method, c.path, c.body)
 		if got.status != c.status || c.want != "" && got.body != c.want {
 			t.Errorf("%s %s:\n got %d %s\nwant %d %s", c.method, c.path, got.status, got.body, c.status, c.want)
@@ -169,7 +169,7 @@ func TestOutOfRangeTimesAreClamped(t *testing.T) {
 	for sent, want := range map[string]time.Time{
 		"0000-01-01T00:00:00+01:00": begin, "1677-01-01T00:00:00Z": begin, "2263-01-01T00:00:00Z": end, "9999-12-31T23:59:59-01:00": end,
 	} {
-		f := benched()
+		f := withWorkbench()
 		s := serve(t, f, nil)
 		if got := s.do("GET", queuePath+"/messages?from_time="+sent, ""); got.status != 200 {
 			t.Errorf("from %s: %d %s", sent, got.status, got.body)
@@ -247,10 +247,10 @@ func TestMessageManagementRejectsInvalidRequests(t *testing.T) {
 		{"POST", groupPath + "/ack", `{"message":[{"handler":"h","status":"fail","reason":""}]}`, "reason"},
 		{"GET", groupPath + "/messages?include=everything", ``, "include"},
 	} {
-		f := benched()
+		f := withWorkbench()
 		got := serve(t, f, nil).do(c.method, c.path, c.body)
 		if (got.status != 400 && got.status != 404) || !strings.Contains(got.body, c.names) || len(f.workbench.asked) > 0 {
-			t.Errorf("%s %s %s: %d %s, want a refusal that names %s", c.method, c.path, c.body, got.status, got.body, c.names)
+			t.Errorf("%s %s %s: %d %s, want a rejection that names %s", c.method, c.path, c.body, got.status, got.body, c.names)
 		}
 	}
 }
@@ -278,7 +278,7 @@ func TestEmptySelectorDoesNotSelectEverything(t *testing.T) {
 		{tagsPath + "/action", `"action":"delete"`, "tags", `[]`, true},
 	} {
 		ask := func(members ...string) (int, []any, string) {
-			f := benched()
+			f := withWorkbench()
 			members = slices.DeleteFunc(append(members, c.rest), func(m string) bool { return m == "" })
 			got := serve(t, f, nil).do("POST", c.path, "{"+strings.Join(members, ",")+"}")
 			return got.status, f.workbench.asked, f.called()
@@ -287,7 +287,7 @@ func TestEmptySelectorDoesNotSelectEverything(t *testing.T) {
 		for _, value := range []string{"null", c.empty} {
 			status, asked, called := ask(`"` + c.member + `":` + value)
 			if c.refused && (status != 400 || len(asked) > 0 || called != "") {
-				t.Errorf("%s with %s %s: %d, and asked for %v %s", c.path, c.member, value, status, asked, called)
+				t.Errorf("%s with %s %s: %d, and the service got %v %s", c.path, c.member, value, status, asked, called)
 			}
 			if d := cmp.Diff(all, asked); !c.refused && (status > 202 || d != "") {
 				t.Errorf("%s with %s %s: %d, not as without it (-want +got):\n%s", c.path, c.member, value, status, d)
@@ -297,7 +297,7 @@ func TestEmptySelectorDoesNotSelectEverything(t *testing.T) {
 }
 
 func TestBatchDeleteReportsEachQueue(t *testing.T) {
-	f := benched()
+	f := withWorkbench()
 	const missing = "00000000-0000-4000-8000-000000000009"
 	f.deleteQueue = func(_ context.Context, ref dms.QueueRef) error {
 		if ref.Queue == missing {
@@ -315,7 +315,7 @@ func TestBatchDeleteReportsEachQueue(t *testing.T) {
 }
 
 func TestPeekRequiresInspectPermission(t *testing.T) {
-	s := serve(t, benched(), nil)
+	s := serve(t, withWorkbench(), nil)
 	for role, status := range map[string]int{"viewer": 403, "producer": 403, "operator": 403, "consumer": 200, "manager": 200} {
 		for _, path := range []string{"/messages", "/messages/7"} {
 			if got := s.do("GET", queuePath+path, "", "X-Auth-Token", role); got.status != status {
@@ -326,7 +326,7 @@ func TestPeekRequiresInspectPermission(t *testing.T) {
 }
 
 func TestConsumeIncludesMetadataOnRequest(t *testing.T) {
-	f := benched()
+	f := withWorkbench()
 	at := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
 	f.receive = func(_ context.Context, _ dms.GroupRef, r dms.Receive) (dms.Batch, error) {
 		d := dms.Delivery{Payload: []byte(`{"body":"x"}`), Handle: "h"}

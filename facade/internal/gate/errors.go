@@ -54,7 +54,7 @@ const (
 )
 
 // reject writes an error response and then discards a large unread body. Many clients read the response only after they have
-// sent the whole request, and would see a connection reset instead. r is the original request: c.r may have a canceled context.
+// sent the whole request, and would see a connection reset instead. r is the original request: c.Request may have a canceled context.
 func reject(c *Call, r *http.Request, err error) {
 	c.shortenReadTimeout()
 	WriteError(c.Writer, r, err)

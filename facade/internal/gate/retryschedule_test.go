@@ -32,28 +32,28 @@ func TestRetriesAreSpreadOverTime(t *testing.T) {
 			}
 			now := begin.Add(time.Second)
 			p.total = p.size
-			told := make(map[time.Duration]int)
+			scheduled := make(map[time.Duration]int)
 			most := time.Duration(0)
 			for range c.refused {
 				if err := p.enter("a", now); err == nil {
-					t.Fatal("it was admitted")
+					t.Fatal("a full pool admitted a request")
 				}
 				wait := p.wait()
-				told[wait]++
+				scheduled[wait]++
 				most = max(most, wait)
 			}
 			if want := time.Duration(c.most) * time.Second; most != want {
-				t.Errorf("the longest wait is %v, want %v: %v", most, want, told)
+				t.Errorf("the longest wait is %v, want %v: %v", most, want, scheduled)
 			}
-			if told[time.Second] > max(c.admitted/minAdmittedPerRetry, c.size/turnoverDivisor, 1) {
-				t.Errorf("%d are told to come in the next second", told[time.Second])
+			if scheduled[time.Second] > max(c.admitted/minAdmittedPerRetry, c.size/turnoverDivisor, 1) {
+				t.Errorf("%d retries are scheduled for the next second", scheduled[time.Second])
 			}
 			// After an idle period, the schedule starts over.
 			if err := p.enter("a", now.Add(2*maxRetryAfter*time.Second)); err == nil {
-				t.Fatal("it was admitted")
+				t.Fatal("a full pool admitted a request")
 			}
 			if wait := p.wait(); wait != time.Second {
-				t.Errorf("later the first one is told to wait for %v, want 1s", wait)
+				t.Errorf("after an idle period the wait is %v, want 1s", wait)
 			}
 		})
 	}
@@ -76,26 +76,26 @@ func TestRetryScheduleFollowsTheAverageRate(t *testing.T) {
 	next := 0
 	for range 1000 {
 		if err := p.enter("a", now); err == nil {
-			t.Fatal("it was admitted")
+			t.Fatal("a full pool admitted a request")
 		}
 		if p.wait() == time.Second {
 			next++
 		}
 	}
 	if next < 50 || next > 100 {
-		t.Errorf("%d are told to come in the next second, want 50 to 100", next)
+		t.Errorf("%d retries are scheduled for the next second, want 50 to 100", next)
 	}
 }
 
-// demand simulates callers of a pool that completes pace requests per second. A rejected caller retries after its Retry-After. If
+// simulate simulates callers of a pool that completes pace requests per second. A rejected caller retries after its Retry-After. If
 // returning is set, a served caller sends its next request immediately.
-func demand(t *testing.T, callers, pace int, returning bool, seconds int) (served, refused []int) {
+func simulate(t *testing.T, callers, pace int, returning bool, seconds int) (served, refused []int) {
 	const slots = 100 // per second
 	begin := time.Unix(1_700_000_000, 0)
 	p := &pool{size: 256, share: 256, running: make(map[tenancy.ProjectID]int)}
-	come := make([]int, (seconds+maxRetryAfter+1)*slots) // by slot
+	arrivals := make([]int, (seconds+maxRetryAfter+1)*slots) // by slot
 	for i := range callers {
-		come[i%slots]++
+		arrivals[i%slots]++
 	}
 	served, refused = make([]int, seconds), make([]int, seconds)
 	for slot := range seconds * slots {
@@ -106,14 +106,14 @@ func demand(t *testing.T, callers, pace int, returning bool, seconds int) (serve
 				p.leave("a")
 				served[second]++
 				if returning {
-					come[slot]++
+					arrivals[slot]++
 				}
 			}
 		}
-		for range come[slot] {
+		for range arrivals[slot] {
 			if p.enter("a", begin.Add(time.Duration(slot)*time.Second/slots)) != nil {
 				refused[second]++
-				come[slot+int(p.wait()/time.Second)*slots]++
+				arrivals[slot+int(p.wait()/time.Second)*slots]++
 			}
 		}
 	}
@@ -124,9 +124,9 @@ func demand(t *testing.T, callers, pace int, returning bool, seconds int) (serve
 func TestBurstIsServedPromptly(t *testing.T) {
 	const pace, within = 200, 10
 	for _, callers := range []int{300, 600, 1000} {
-		served, refused := demand(t, callers, pace, false, within)
+		served, refused := simulate(t, callers, pace, false, within)
 		if got := sum(served); got != callers {
-			t.Errorf("%d of %d are served within %ds, where %d can be in one; refused: %v", got, callers, within, pace, refused)
+			t.Errorf("%d of %d are served within %ds, where %d can be in one; rejected: %v", got, callers, within, pace, refused)
 		}
 	}
 }
@@ -134,9 +134,9 @@ func TestBurstIsServedPromptly(t *testing.T) {
 // Served callers that return immediately leave no slots for others. Scheduling early retries would only cause more rejections.
 func TestFewRetriesAreRejectedAgain(t *testing.T) {
 	const pace, long = 200, 3 * maxRetryAfter
-	served, refused := demand(t, 1000, pace, true, long)
-	if done, vain := sum(served[maxRetryAfter:]), sum(refused[maxRetryAfter:]); done < pace*(long-maxRetryAfter)*9/10 || vain > done/4 {
-		t.Errorf("%d are served and %d refused, want at most a quarter; by second: %v", done, vain, refused)
+	served, refused := simulate(t, 1000, pace, true, long)
+	if done, wasted := sum(served[maxRetryAfter:]), sum(refused[maxRetryAfter:]); done < pace*(long-maxRetryAfter)*9/10 || wasted > done/4 {
+		t.Errorf("%d are served and %d rejected, want at most a quarter; by second: %v", done, wasted, refused)
 	}
 }
 

@@ -87,7 +87,7 @@ func FuzzParseAcks(f *testing.F) {
 			} `json:"message"`
 		}
 		if err := json.Unmarshal(body, &want); err != nil {
-			t.Fatalf("taken, but %v", err)
+			t.Fatalf("accepted, but %v", err)
 		}
 		if len(got) != len(want.Message) {
 			t.Fatalf("%d entries, want %d", len(got), len(want.Message))

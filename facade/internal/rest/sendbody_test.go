@@ -115,11 +115,11 @@ func TestInvalidSendBodiesAreRejected(t *testing.T) {
 		}
 	}
 	if _, err := parseSend([]byte(many(10))); err != nil {
-		t.Errorf("10 messages are refused: %v", err)
+		t.Errorf("10 messages are rejected: %v", err)
 	}
 	deep := `{"messages":[{"body":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + `}]}`
 	if _, err := parseSend([]byte(deep)); err != nil {
-		t.Errorf("a body of depth 1000 is refused: %v", err)
+		t.Errorf("a body of depth 1000 is rejected: %v", err)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestSizeOfASendIsBoundedToTheByte(t *testing.T) {
 		return fmt.Sprintf(`{"messages":[{"body": "%s"},  {"attributes":%s , "body":1}]}`, strings.Repeat("é", first/2)+strings.Repeat("x", first%2), second)
 	}
 	if _, err := parseSend([]byte(body(dms.MaxMessageSize))); err != nil {
-		t.Errorf("the largest send is refused: %v", err)
+		t.Errorf("the largest send is rejected: %v", err)
 	}
 	_, err := parseSend([]byte(body(dms.MaxMessageSize + 1)))
 	if codeOf(err) != dms.MessageTooBig {
@@ -146,7 +146,7 @@ func TestSizeOfASendIsBoundedToTheByte(t *testing.T) {
 	}
 	for _, part := range []string{"524289", "524288"} {
 		if !strings.Contains(err.Error(), part) {
-			t.Errorf("the error does not tell the size %s: %v", part, err)
+			t.Errorf("the error does not name the size %s: %v", part, err)
 		}
 	}
 }
@@ -172,7 +172,7 @@ func FuzzParseSend(f *testing.F) {
 			} `json:"messages"`
 		}
 		if err := json.Unmarshal(body, &want); err != nil {
-			t.Fatalf("taken, but %v", err)
+			t.Fatalf("accepted, but %v", err)
 		}
 		if len(want.Messages) != len(req.messages) || len(req.messages) < 1 || len(req.messages) > dms.MaxBatch {
 			t.Fatalf("%d messages, want %d", len(req.messages), len(want.Messages))

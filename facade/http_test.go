@@ -23,7 +23,7 @@ import (
 )
 
 func TestRequestIDs(t *testing.T) {
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	for given, kept := range map[string]bool{
 		"":                       false,
 		"12345678":               true,
@@ -39,13 +39,13 @@ func TestRequestIDs(t *testing.T) {
 			got := s.with(s.plain, "GET", path, "", "X-Request-Id", given)
 			id := got.header.Get("X-Request-Id")
 			if kept && id != given {
-				t.Errorf("%q is answered with %q", given, id)
+				t.Errorf("%q is returned as %q", given, id)
 			}
 			if !kept && !regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`).MatchString(id) {
-				t.Errorf("%q is answered with %q, want a new UUID", given, id)
+				t.Errorf("%q is returned as %q, want a new UUID", given, id)
 			}
 			if got.status >= 400 && !strings.Contains(got.body, `"request_id":"`+id+`"`) {
-				t.Errorf("the error %s does not tell the ID %s", got.body, id)
+				t.Errorf("the error %s does not name the ID %s", got.body, id)
 			}
 		}
 	}
@@ -75,7 +75,7 @@ func TestUnknownURLsAndMethods(t *testing.T) {
 			t.Errorf("%s %s: got %d, Allow %q, want %d, %q", c.method, c.path, got.status, got.header.Get("Allow"), c.status, c.allow)
 		}
 		if c.method != "HEAD" {
-			onlyStrings(t, got.body)
+			requireFiveStrings(t, got.body)
 			if got.code() != "DMS.10240406" {
 				t.Errorf("%s %s: code %s", c.method, c.path, got.code())
 			}
@@ -84,7 +84,7 @@ func TestUnknownURLsAndMethods(t *testing.T) {
 }
 
 func TestHeadersOfEveryResponse(t *testing.T) {
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	for _, path := range []string{base + "/queues", queuePath + "?include_deadletter=x", "/nowhere", "/openapi.yaml"} {
 		got := s.with(s.plain, "GET", path, "")
 		if got.header.Get("X-Content-Type-Options") != "nosniff" || got.header.Get("Cache-Control") != "no-store" {
@@ -94,7 +94,7 @@ func TestHeadersOfEveryResponse(t *testing.T) {
 }
 
 func TestEncodedBodiesAreRejected(t *testing.T) {
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	for encoding, status := range map[string]int{"gzip": 415, "x": 415, "identity": 201, "Identity": 201} {
 		got := s.do("POST", base+"/queues", `{"name":"q"}`, "Content-Encoding", encoding)
 		if got.status != status {
@@ -104,7 +104,7 @@ func TestEncodedBodiesAreRejected(t *testing.T) {
 }
 
 func TestPanicReturns500AndIsLogged(t *testing.T) {
-	f := stocked()
+	f := populated()
 	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) { panic("secret state") }
 	s := serve(t, f, nil)
 	got := s.do("GET", queuePath, "")
@@ -123,7 +123,7 @@ func TestPanicReturns500AndIsLogged(t *testing.T) {
 func TestOneLinePerRequest(t *testing.T) {
 	var mu sync.Mutex
 	var observed []facade.Observation
-	f := stocked()
+	f := populated()
 	f.acknowledge = func(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (int, error) {
 		return 0, dms.Wrap(dms.Unavailable, context.DeadlineExceeded)
 	}
@@ -176,7 +176,7 @@ func TestOneLinePerRequest(t *testing.T) {
 		t.Errorf("log lines (-want +got):\n%s", diff)
 	}
 	if strings.Contains(s.log.String()+s.requests.String(), "canary") {
-		t.Errorf("the logs tell secrets: %s %s", s.log, s.requests)
+		t.Errorf("the logs contain secrets: %s %s", s.log, s.requests)
 	}
 	mu.Lock()
 	defer mu.Unlock()
@@ -187,11 +187,11 @@ func TestOneLinePerRequest(t *testing.T) {
 
 func TestFullNodeRejectsImmediately(t *testing.T) {
 	var parked atomic.Int64
-	f := stocked()
+	f := populated()
 	f.receive = waiting(&parked)
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Capacity.Polls = 4 })
 	const share = 3 // of one project
-	answers := make(chan answer, share)
+	answers := make(chan response, share)
 	for range share {
 		go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	}
@@ -215,10 +215,10 @@ func TestFullNodeRejectsImmediately(t *testing.T) {
 
 func TestOtherProjectsAreRejectedOnlyWhenTheNodeIsFull(t *testing.T) {
 	var parked atomic.Int64
-	f := stocked()
+	f := populated()
 	f.receive = waiting(&parked)
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Capacity.Polls = 1 })
-	answers := make(chan answer, 1)
+	answers := make(chan response, 1)
 	go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	testkit.Eventually(t, func() (string, bool) { return "it is not waiting", parked.Load() == 1 })
 	other := strings.Replace(groupPath, project, foreign, 1) + "/messages"
@@ -235,7 +235,7 @@ func TestOtherProjectsAreRejectedOnlyWhenTheNodeIsFull(t *testing.T) {
 
 // The test sends chunked bodies at the route's limit and above it.
 func TestBodiesOfUnknownLength(t *testing.T) {
-	s := serve(t, stocked(), nil)
+	s := serve(t, populated(), nil)
 	for _, c := range []struct {
 		body   string
 		status int
@@ -255,7 +255,7 @@ func TestBodiesOfUnknownLength(t *testing.T) {
 		}
 		body, err := io.ReadAll(res.Body)
 		res.Body.Close()
-		if got := (answer{res.StatusCode, res.Header, string(body)}); err != nil || got.status != c.status || got.code() != c.code {
+		if got := (response{res.StatusCode, res.Header, string(body)}); err != nil || got.status != c.status || got.code() != c.code {
 			t.Errorf("%d bytes: got %d %s (%v), want %d %s", len(c.body), got.status, got.body, err, c.status, c.code)
 		}
 	}
@@ -263,7 +263,7 @@ func TestBodiesOfUnknownLength(t *testing.T) {
 
 // The client declares more bytes than it sends.
 func TestTruncatedBodyIsRejected(t *testing.T) {
-	f := stocked()
+	f := populated()
 	s := serve(t, f, nil)
 	conn, err := net.Dial("tcp", s.server.Listener.Addr().String())
 	if err != nil {
@@ -292,7 +292,7 @@ func TestTruncatedBodyIsRejected(t *testing.T) {
 
 func TestOperationsHaveADeadline(t *testing.T) {
 	var left time.Duration
-	f := stocked()
+	f := populated()
 	f.queues = func(ctx context.Context, _ tenancy.ProjectID) ([]dms.Queue, error) {
 		if deadline, ok := ctx.Deadline(); ok {
 			left = time.Until(deadline)

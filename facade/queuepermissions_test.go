@@ -55,8 +55,8 @@ func members(name string, ref *openapi3.SchemaRef, way []string, found func([]st
 	}
 }
 
-// allNamed lists where requests name queues, according to the OpenAPI document.
-func allNamed(t *testing.T) []named {
+// queueReferences lists where requests name queues, according to the OpenAPI document.
+func queueReferences(t *testing.T) []named {
 	t.Helper()
 	doc, err := openapitest.Document()
 	if err != nil {
@@ -124,10 +124,10 @@ func (n named) request(t *testing.T, queue string) (path, body string) {
 
 // A caller with all permissions on one queue sends every request that names another queue outside its path.
 func TestEveryQueueInARequestIsAuthorized(t *testing.T) {
-	f := stocked()
+	f := populated()
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Figures = &figures{} })
 	tried := make(map[string]bool)
-	for _, n := range allNamed(t) {
+	for _, n := range queueReferences(t) {
 		tried[n.String()] = true
 		for queue, want := range map[string]string{seenQueue: "403 DMS.10240311", hiddenQueue: "404 DMS.10240401"} {
 			if strings.HasSuffix(n.pattern, "/health") { // open to callers who may observe the queue

@@ -33,7 +33,7 @@ func TestRequestsRejectResponseOnlyFields(t *testing.T) {
 		}
 	}
 	if len(members) < 60 {
-		t.Fatalf("only %d members of answers are described: %v", len(members), slices.Sorted(maps.Keys(members)))
+		t.Fatalf("only %d response fields are described: %v", len(members), slices.Sorted(maps.Keys(members)))
 	}
 	f := &fake{tenants: []tenancy.Project{{ID: project, Limits: tenancy.DefaultLimits()}}}
 	m := &monitoring{}
@@ -77,7 +77,7 @@ func TestRequestsRejectResponseOnlyFields(t *testing.T) {
 		t.Errorf("only %d bodies were sent", tried)
 	}
 	if calls := f.called() + strings.Join(m.calls, " "); calls != "" {
-		t.Errorf("refused requests reached the service: %s", calls)
+		t.Errorf("rejected requests reached the service: %s", calls)
 	}
 }
 
