@@ -72,6 +72,7 @@ func observe(requests *monitor.Requests, tls bool) func(context.Context, facade.
 	return func(ctx context.Context, o facade.Observation) {
 		r := monitor.Request{
 			Method: o.Method, Route: o.Route, TLS: tls, Status: o.Status, Code: o.Code, Duration: o.Duration,
+			AWSService: o.AWSService, Action: o.Action,
 		}
 		requests.Record(ctx, r)
 		r.End(ctx)

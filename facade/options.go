@@ -139,6 +139,9 @@ type Observation struct {
 	Duration time.Duration
 	Received int64 // bytes of the request body that were read
 	Sent     int64 // bytes of the response body
+	// AWSService is "SQS", "SNS" or "STS" if Action is an action of that service, and otherwise "".
+	AWSService string
+	Action     string // name of the operation, "" when the URL is unknown
 }
 
 // Load counts the running requests of one class, and those that the node has rejected since it started.

@@ -18,8 +18,8 @@ type Request struct {
 	Status   int
 	Code     string // the service's error code, "" for a success
 	Duration time.Duration
-	// Service and Action name an AWS operation, such as "SQS" and "SendMessage". They are empty for other requests.
-	Service, Action string
+	// AWSService, such as "SQS", is set if Action is an action of that service. Both appear only in spans.
+	AWSService, Action string
 }
 
 // Requests measures HTTP requests as OpenTelemetry's conventions say.

@@ -61,9 +61,9 @@ func (q Request) End(ctx context.Context) {
 		return
 	}
 	span.SetAttributes(q.attributes()...)
-	if q.Action != "" {
-		span.SetName(q.Service + "." + q.Action)
-		span.SetAttributes(attribute.String("rpc.system", "aws-api"), attribute.String("rpc.service", q.Service), attribute.String("rpc.method", q.Action))
+	if q.AWSService != "" {
+		span.SetName(q.AWSService + "." + q.Action)
+		span.SetAttributes(attribute.String("rpc.system", "aws-api"), attribute.String("rpc.service", q.AWSService), attribute.String("rpc.method", q.Action))
 	} else if q.Route != "" {
 		span.SetName(knownMethod(q.Method) + " " + q.Route)
 	}

@@ -45,6 +45,7 @@ func (a *Adapter) Middleware(next http.Handler) http.Handler {
 		if claimed := sqs.ClaimedAction(r); a.actions[sqsVersion][claimed].handle != nil || a.actions[sqs.SNSVersion][claimed].handle != nil {
 			rt.Action = claimed
 		}
+		defer a.noteService(gate.InfoOf(r.Context()), protocol)
 		a.gate.Serve(w, r, rt, func(c *gate.Call) error { return a.run(c, protocol) })
 	})
 }

@@ -17,6 +17,8 @@ type Info struct {
 	DryRun    bool         // the call is a preview and changes nothing
 	Inspects  bool         // the call shows messages: the audit trail counts successes by queue
 	CountUse  bool         // the call moves messages or issues a token: the audit trail counts successes
+	// AWSService is "SQS", "SNS" or "STS" if Action is an action of that service.
+	AWSService string
 
 	protocol   Protocol
 	route      string

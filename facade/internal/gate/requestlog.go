@@ -21,6 +21,9 @@ type Observation struct {
 	Duration time.Duration
 	Received int64 // bytes of the request body that were read
 	Sent     int64 // bytes of the response body
+	// AWSService is "SQS", "SNS" or "STS" if Action is an action of that service, and otherwise "".
+	AWSService string
+	Action     string // name of the operation, "" when the URL is unknown
 }
 
 // statusClientGone is the status in logs and metrics for a client that disconnected before the response. It is never sent.
@@ -43,7 +46,7 @@ func (g *Gate) finish(r *http.Request, info *Info, rec *recorder, took time.Dura
 	if g.o.Observe != nil {
 		g.o.Observe(r.Context(), Observation{
 			Method: knownMethod(r.Method), Route: info.route, Status: status, Code: info.Code, Project: info.project,
-			Duration: took, Received: info.received, Sent: rec.sent,
+			Duration: took, Received: info.received, Sent: rec.sent, AWSService: info.AWSService, Action: info.Action,
 		})
 	}
 }
