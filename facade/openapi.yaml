@@ -3237,8 +3237,8 @@ paths:
       summary: Change a consumer group's filter or target
       description: |
         Waits up to five seconds for the target to catch up. The change then applies to all undelivered
-        messages of a group with a target, and to the unread messages of any other group. A group cannot
-        gain or lose its target. Of an SNS subscription, only `target.paused` can be changed.
+        messages of a group with a target queue. In any other group a new filter applies to the unread messages.
+        A group cannot gain or lose its target, or change between a queue and a URL. Of an SNS subscription, only `target.paused` can be changed.
         Requires `manage` and `consume` on the queue, and `manage` on the target queue.
       requestBody:
         required: true
@@ -4378,6 +4378,7 @@ components:
             queue_names: {type: array, items: {type: string}, description: Names of deleted queues.}
             sequence: {type: integer, description: The skipped or dead-lettered message.}
             targets: {type: array, items: {type: string}, description: IDs of the queues that the groups deliver to.}
+            endpoints: {type: array, items: {type: string}, description: 'Scheme, host and port of the URLs that the groups deliver to.'}
             destination: {type: string, description: 'ID of the queue that messages are moved to, or `sources` if they return to their source queues.'}
             attributes: {type: array, items: {type: string}, description: 'SQS attributes that were set, each as `name=value` truncated to 256 bytes.'}
             source: {type: string, description: 'The source of a purge. An SQS purge has `queue`, and includes delayed messages.'}
@@ -4561,13 +4562,42 @@ components:
               target:
                 type: object
                 description: |
-                  A queue of the same project that receives a copy of each matching message. The group starts
-                  at the end of its queue by default, and only its dead letters can be consumed.
+                  Receives each matching message: either a queue of the same project (`queue_id`), or an HTTP endpoint
+                  (`url` and `secret`). The group starts at the end of its queue by default, and only its dead letters
+                  can be consumed.
                 additionalProperties: false
-                required: [queue_id]
                 properties:
                   queue_id: {$ref: '#/components/schemas/QueueID'}
+                  url: {$ref: '#/components/schemas/TargetURL'}
+                  secret: {$ref: '#/components/schemas/TargetSecret'}
+                  concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
+                  timeout: {$ref: '#/components/schemas/TargetTimeout'}
+                  max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
                   paused: {type: boolean, default: false}
+    TargetURL:
+      type: string
+      maxLength: 2048
+      description: Receives one POST per message. An HTTPS URL with a public address, unless targets.allow permits others.
+    TargetSecret:
+      type: string
+      minLength: 16
+      maxLength: 256
+      description: Signs the requests as in Standard Webhooks. It is never returned.
+    TargetConcurrency:
+      type: integer
+      minimum: 1
+      maximum: 64
+      description: Requests at a time. The default is `delivery.max_in_flight` up to 64 if that is set, and otherwise 4.
+    TargetTimeout:
+      type: integer
+      minimum: 1
+      maximum: 60
+      description: Seconds until a request fails. The default is 15.
+    TargetMaxAttempts:
+      type: integer
+      minimum: 1
+      maximum: 1000
+      description: Failed requests after which a message becomes a dead letter. The default is 20.
     GroupFilter:
       type: string
       maxLength: 1024
@@ -4582,6 +4612,11 @@ components:
           additionalProperties: false
           properties:
             queue_id: {$ref: '#/components/schemas/QueueID'}
+            url: {$ref: '#/components/schemas/TargetURL'}
+            secret: {$ref: '#/components/schemas/TargetSecret'}
+            concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
+            timeout: {$ref: '#/components/schemas/TargetTimeout'}
+            max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
             paused: {type: boolean}
     FilterTest:
       type: object
@@ -4631,12 +4666,17 @@ components:
         target: {$ref: '#/components/schemas/GroupTarget'}
     GroupTarget:
       type: object
-      description: The queue that a group delivers to. A subscription that is bound to a queue name has no `queue_id`. A queue that the caller may not see has none either, and its name is `(hidden)`.
+      description: The queue or URL that a group delivers to. An HTTP target has `host`, and an empty `queue_name`. A subscription that is bound to a queue name has no `queue_id`. A queue that the caller may not see has none either, and its name is `(hidden)`.
       additionalProperties: false
       required: [queue_name, paused]
       properties:
         queue_id: {$ref: '#/components/schemas/QueueID'}
         queue_name: {type: string}
+        host: {type: string, description: 'Scheme, host and port of the URL.'}
+        url: {type: string, description: Only for callers with `manage` on the queue.}
+        concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
+        timeout: {$ref: '#/components/schemas/TargetTimeout'}
+        max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
         paused: {type: boolean}
         subscription: {type: object, additionalProperties: {type: string}, description: The attributes of an SNS subscription.}
         dead_letter_queue_name: {type: string, description: From the redrive policy of a subscription.}
@@ -4654,6 +4694,9 @@ components:
             last_success_at: {type: string, format: date-time}
             last_error: {type: string}
             last_error_at: {type: string, format: date-time}
+            last_status: {type: integer, description: The HTTP status of the latest request. Absent if it got no response.}
+            probing: {type: boolean, description: 'The endpoint keeps failing, so it gets one request at a time.'}
+            needs_secret: {type: boolean, description: Nothing is delivered until `target.secret` is set.}
     CreatedGroups:
       type: object
       additionalProperties: false
@@ -5756,9 +5799,14 @@ components:
               target:
                 type: object
                 additionalProperties: false
-                required: [queue]
+                description: Either `queue` or `url`. Exports omit `secret`, and a target without one delivers nothing.
                 properties:
                   queue: {type: string, description: Queue name.}
+                  url: {$ref: '#/components/schemas/TargetURL'}
+                  secret: {$ref: '#/components/schemas/TargetSecret'}
+                  concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
+                  timeout: {$ref: '#/components/schemas/TargetTimeout'}
+                  max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
                   paused: {type: boolean}
         tags: {type: object, additionalProperties: {type: string}}
     TopicDefinition:

@@ -54,6 +54,7 @@ type Object struct {
 	Destination string   `json:"destination,omitempty"` // of moved messages: a queue ID, or "sources"
 	Attributes  []string `json:"attributes,omitempty"`  // SQS attributes that were set, each as a clipped "name=value"
 	Targets     []string `json:"targets,omitempty"`     // IDs of the queues that the groups deliver to
+	Endpoints   []string `json:"endpoints,omitempty"`   // scheme, host and port of the URLs that the groups deliver to
 
 	Source   string `json:"source,omitempty"`   // of a purge
 	Messages *int64 `json:"messages,omitempty"` // removed by a purge; nil if unknown, and for a dry run

@@ -125,7 +125,7 @@ func (a *queueAPI) listGroups(c *gate.Call) error {
 	}
 	for _, g := range groups[from:to] {
 		item := groupItem{
-			ID: g.Ref.Group, Name: g.Name, routingItem: newRoutingItem(a.aws.MaskGroup(c, g)),
+			ID: g.Ref.Group, Name: g.Name, routingItem: newRoutingItem(c, a.aws.MaskGroup(c, g)),
 			Produced: count(g.Produced), Consumed: count(g.Consumed), Available: count(g.Available), Outcomes: newOutcomesItem(g.Outcomes),
 		}
 		if dead {

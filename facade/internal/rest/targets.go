@@ -27,6 +27,7 @@ type groupTargetItem struct {
 	Subscription map[string]string `json:"subscription,omitempty"`
 	DeadLetter   string            `json:"dead_letter_queue_name,omitempty"`
 	Status       *targetStatusItem `json:"status,omitempty"`
+	httpTargetItem
 }
 
 type targetStatusItem struct {
@@ -38,6 +39,9 @@ type targetStatusItem struct {
 	LastSuccess  *timestamp `json:"last_success_at,omitempty"`
 	LastError    string     `json:"last_error,omitempty"`
 	LastErrorAt  *timestamp `json:"last_error_at,omitempty"`
+	LastStatus   int        `json:"last_status,omitempty"`
+	Probing      bool       `json:"probing,omitempty"`
+	NeedsSecret  bool       `json:"needs_secret,omitempty"`
 }
 
 type updatedGroup struct {
@@ -45,16 +49,18 @@ type updatedGroup struct {
 	routingItem
 }
 
-func newRoutingItem(g dms.Group) routingItem {
+func newRoutingItem(c *gate.Call, g dms.Group) routingItem {
 	item, t := routingItem{Filter: g.Routing.Filter, FilterFailure: newFilterFailureItem(g.FilterFailure)}, g.Routing.Target
 	if t == nil {
 		return item
 	}
 	item.Target = &groupTargetItem{QueueID: t.Queue.ID, QueueName: t.Queue.Name, Paused: t.Paused, Subscription: t.SNS, DeadLetter: t.DeadLetter.Name}
+	item.Target.httpTargetItem = newHTTPTargetItem(c, g.Routing)
 	if s := g.TargetStatus; s != nil {
 		item.Target.Status = &targetStatusItem{
 			Delivered: s.Delivered, Filtered: s.Filtered, Discarded: s.Discarded, DeadLettered: s.DeadLettered, Failing: !s.FailingSince.IsZero(),
 			LastSuccess: timestampOrNil(s.LastSuccess), LastError: s.LastError, LastErrorAt: timestampOrNil(s.LastErrorAt),
+			LastStatus: s.LastStatus, Probing: s.Probing, NeedsSecret: s.NeedsSecret,
 		}
 	}
 	return item
@@ -63,32 +69,46 @@ func newRoutingItem(g dms.Group) routingItem {
 // targetFields is the "target" of a request.
 type targetFields struct {
 	queue  dms.QueueID
+	http   httpTargetFields
 	paused *bool
 }
 
 func parseTargetFields(c *gate.Call, r *strictjson.Reader, name string) (t targetFields, err error) {
-	noHTTP := func(*strictjson.Reader, string) error {
-		return dms.Errorf(dms.BadManageBody, "HTTP targets are not supported; set target.queue_id to deliver to a queue")
+	fields := append(t.http.fields(), decode.Fields{{"queue_id", decode.Into(&t.queue, c.ReadQueueID)}, {"paused", decode.IntoNew(&t.paused, decode.Bool)}}...)
+	if err = fields.Read(r, name); err != nil {
+		return t, err
 	}
-	err = decode.Fields{{"queue_id", decode.Into(&t.queue, c.ReadQueueID)}, {"paused", decode.IntoNew(&t.paused, decode.Bool)}, {"url", noHTTP}}.Read(r, name)
-	return t, err
+	return t, t.http.validate()
 }
 
-func (t targetFields) applyTo(target *dms.GroupTarget) {
+func (t targetFields) applyTo(target *dms.GroupTarget) error {
+	if err := t.checkKind(target); err != nil {
+		return err
+	}
+	t.http.applyTo(target)
 	if t.queue != "" && t.queue != target.Queue.ID {
 		target.Queue = dms.Destination{ID: t.queue}
 	}
 	if t.paused != nil {
 		target.Paused = *t.paused
 	}
+	return nil
 }
 
 func parseNewTarget(c *gate.Call, r *strictjson.Reader, name string) (target dms.GroupTarget, err error) {
 	t, err := parseTargetFields(c, r, name)
-	if err == nil && t.queue == "" {
-		err = dms.Errorf(dms.BadManageBody, "target.queue_id is required")
+	switch {
+	case err != nil:
+		return target, err
+	case t.queue != "":
+	case t.http.url == nil:
+		return target, dms.Errorf(dms.BadManageBody, "target.url or target.queue_id is required")
+	case t.http.secret == nil:
+		return target, dms.Errorf(dms.BadManageBody, "target.secret is required with target.url")
+	default:
+		target.HTTP = new(dms.HTTPTarget)
 	}
-	t.applyTo(&target)
+	err = t.applyTo(&target)
 	return target, err
 }
 
@@ -110,7 +130,9 @@ func (a *queueAPI) checkNewRouting(c *gate.Call, wanted []dms.NewGroup) error {
 }
 
 func auditTarget(c *gate.Call, t *dms.GroupTarget) {
-	if o := &c.Info.Object; t != nil && t.Queue.ID != "" {
+	if o := &c.Info.Object; t.IsHTTP() {
+		o.Endpoints = append(o.Endpoints, t.HTTP.Origin())
+	} else if t != nil && t.Queue.ID != "" {
 		o.Targets = append(o.Targets, string(t.Queue.ID))
 	}
 }
@@ -123,18 +145,20 @@ func (a *queueAPI) updateGroup(c *gate.Call) error {
 	case err != nil:
 		return decode.ManageError(err)
 	case filter == nil && (target == nil || *target == targetFields{}):
-		return dms.Errorf(dms.BadManageBody, "the update is empty: set filter, target.queue_id or target.paused")
+		return dms.Errorf(dms.BadManageBody, "the update is empty: set filter or a field of target")
 	case a.targets == nil:
 		return errNoTargets
 	}
 	g, err := a.targets.UpdateGroup(c.Context(), c.Group, func(r *dms.Routing) error {
 		switch {
-		case r.Target.IsSubscription() && (filter != nil || target.queue != ""):
+		case r.Target.IsSubscription() && (filter != nil || target.queue != "" || target.http.given()):
 			return dms.Errorf(dms.BadManageBody, "only target.paused can be set for an SNS subscription; use SetSubscriptionAttributes")
 		case target != nil && r.Target == nil:
 			return dms.Errorf(dms.BadManageBody, "the consumer group has no target; create another group with one")
 		case target != nil:
-			target.applyTo(r.Target)
+			if err := target.applyTo(r.Target); err != nil {
+				return err
+			}
 		}
 		if filter != nil {
 			r.Filter = *filter
@@ -145,7 +169,7 @@ func (a *queueAPI) updateGroup(c *gate.Call) error {
 		return err
 	}
 	auditTarget(c, g.Routing.Target)
-	return c.JSON(http.StatusOK, updatedGroup{createdGroup{ID: g.Ref.Group, Name: g.Name}, newRoutingItem(a.aws.MaskGroup(c, g))})
+	return c.JSON(http.StatusOK, updatedGroup{createdGroup{ID: g.Ref.Group, Name: g.Name}, newRoutingItem(c, a.aws.MaskGroup(c, g))})
 }
 
 // groupToCheck returns a group of the call's queue. It returns the zero value if the group does not exist, or if the caller's roles

@@ -1,0 +1,83 @@
+package rest
+
+import (
+	"cmp"
+	"time"
+
+	"dms/facade/internal/decode"
+	"dms/facade/internal/gate"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+// httpTargetItem is the part of a response that describes an HTTP target. It never has the secret.
+type httpTargetItem struct {
+	Host        string `json:"host,omitempty"`
+	URL         string `json:"url,omitempty"`
+	Concurrency int    `json:"concurrency,omitempty"`
+	Timeout     int    `json:"timeout,omitempty"`
+	MaxAttempts int    `json:"max_attempts,omitempty"`
+}
+
+// newHTTPTargetItem shows the URL, which may contain a token, only to callers who manage the queue.
+func newHTTPTargetItem(c *gate.Call, r dms.Routing) (item httpTargetItem) {
+	if !r.Target.IsHTTP() {
+		return item
+	}
+	t := r.EffectiveHTTP()
+	item = httpTargetItem{Host: t.Origin(), Concurrency: t.Concurrency, Timeout: int(t.Timeout / time.Second), MaxAttempts: t.MaxAttempts}
+	if c.May(tenancy.Manage, c.Queue.Queue) {
+		item.URL = t.URL
+	}
+	return item
+}
+
+// httpTargetFields are the fields of a request that set an HTTP target. Absent ones are nil.
+type httpTargetFields struct {
+	url                               *string
+	secret                            *dms.TargetSecret
+	concurrency, timeout, maxAttempts *int
+}
+
+func (f *httpTargetFields) fields() decode.Fields {
+	number := decode.Int(dms.BadManageBody)
+	return decode.Fields{
+		{"url", decode.IntoNew(&f.url, decode.Text[string])}, {"secret", decode.IntoNew(&f.secret, decode.Text[dms.TargetSecret])},
+		{"concurrency", decode.IntoNew(&f.concurrency, number)}, {"timeout", decode.IntoNew(&f.timeout, number)},
+		{"max_attempts", decode.IntoNew(&f.maxAttempts, number)},
+	}
+}
+
+func (f httpTargetFields) given() bool { return f != httpTargetFields{} }
+
+// validate checks what the broker cannot, because it takes a zero value as absent.
+func (f httpTargetFields) validate() error {
+	if f.secret != nil && *f.secret == "" {
+		return dms.Errorf(dms.BadManageBody, "target.secret must not be empty")
+	}
+	return dms.CheckTargetNumbers(f.concurrency, f.timeout, f.maxAttempts)
+}
+
+// applyTo requires that target is an HTTP target if any field is given.
+func (f httpTargetFields) applyTo(target *dms.GroupTarget) {
+	if !f.given() {
+		return
+	}
+	t := target.HTTP
+	t.URL, t.Secret = *cmp.Or(f.url, &t.URL), *cmp.Or(f.secret, &t.Secret)
+	t.Concurrency, t.MaxAttempts = *cmp.Or(f.concurrency, &t.Concurrency), *cmp.Or(f.maxAttempts, &t.MaxAttempts)
+	if f.timeout != nil {
+		t.Timeout = time.Duration(*f.timeout) * time.Second
+	}
+}
+
+// checkKind rejects fields that belong to the other kind of target.
+func (t targetFields) checkKind(target *dms.GroupTarget) error {
+	switch {
+	case target.IsHTTP() && t.queue != "":
+		return dms.Errorf(dms.BadManageBody, "a target with a url cannot have a queue_id; create another group to deliver to a queue")
+	case !target.IsHTTP() && t.http.given():
+		return dms.Errorf(dms.BadManageBody, "a target with a queue_id cannot have url, secret, concurrency, timeout or max_attempts; create another group to deliver to a URL")
+	}
+	return nil
+}
