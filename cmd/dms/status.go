@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 )
 
@@ -12,13 +14,14 @@ func newStatus() *cobra.Command {
 			Waiting int64  `json:"waiting"`
 			Dead    int64  `json:"dead_letters"`
 			*groupHealth
+			DeliveryState string `json:"delivery_state,omitempty"`
 		}
 		queues, err := s.Queues(s.cmd.Context())
 		if err != nil {
 			return err
 		}
 		health := s.health("")
-		all, table := []line{}, [][]string{append([]string{"QUEUE", "GROUP", "WAITING", "DEAD LETTERS"}, healthHeader...)}
+		all, table := []line{}, [][]string{slices.Concat([]string{"QUEUE", "GROUP", "WAITING", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
 		for _, q := range queues {
 			groups, err := s.Groups(s.cmd.Context(), q.ID)
 			if err != nil {
@@ -26,12 +29,12 @@ func newStatus() *cobra.Command {
 			}
 			if len(groups) == 0 && q.Messages > 0 {
 				all = append(all, line{Queue: q.Name, Waiting: q.Messages})
-				table = append(table, append([]string{q.Name, "(none)", number(q.Messages), "0"}, groupHealth{State: "-"}.cells()...))
+				table = append(table, slices.Concat([]string{q.Name, "(none)", number(q.Messages), "0"}, groupHealth{State: "-"}.cells(), []string{"-"}))
 			}
 			for _, g := range groups {
 				if h := health(g.ID); h.loses() || g.Available > 0 || g.DeadAvailable > 0 || h.Delayed != nil && *h.Delayed > 0 {
-					all = append(all, line{q.Name, g.Name, g.Available, h.deadLetters(g), &h})
-					table = append(table, append([]string{q.Name, g.Name, number(g.Available), number(h.deadLetters(g))}, h.cells()...))
+					all = append(all, line{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState})
+					table = append(table, slices.Concat([]string{q.Name, g.Name, number(g.Available), number(h.deadLetters(g))}, h.cells(), []string{deliveryCell(g)}))
 				}
 			}
 		}
