@@ -63,6 +63,7 @@ var gateCalls = []gateCall{
 	// Moving live messages.
 	{"createGroups", 403, "", `{"groups":[{"name":"copy","target":{"queue_id":"$mine"},"position":{"to":"begin"}}]}`},
 	{"updateGroup", 403, "group_id=$forwarding", `{"target":{"queue_id":"$mine"}}`},
+	{"updateGroup", 403, "group_id=$forwarding", `{"delivery":{"paused":false}}`},
 	{"moveGroup", 403, "group_id=$forwarding", `{"to":"begin"}`},
 	{"redriveDeadLetters", 403, "", `{"group_id":"$forwarding","target":"group"}`},
 	{"redriveDeadLetters", 403, "", `{"group_id":"$forwarding","target":"other","queue_id":"$mine"}`},

@@ -117,7 +117,7 @@ func TestClientCommands(t *testing.T) {
 		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics, "targets": testTargets,
 		"webhooks": testDefinitionWebhooks, "transfer": testMessageImportAndExport, "resume": testMessageImportResumes,
 		"show": testShowByID, "tail": testTailReportsMissedMessages,
-		"lost": testLostMessages,
+		"lost": testLostMessages, "policy": testDeliveryPolicy,
 		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
 	} {
 		t.Run(name, func(t *testing.T) {

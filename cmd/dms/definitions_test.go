@@ -85,6 +85,7 @@ func TestDefinitions(t *testing.T) {
 	t.Run("earlier console exports", testFormat1)
 	t.Run("responses match OpenAPI", testDefinitionResponses)
 	t.Run("filters and targets", testDefinitionTargets)
+	t.Run("delivery policies", testDefinitionPolicies)
 	t.Run("manual", func(t *testing.T) {
 		page, err := os.ReadFile("../../deploy/docs/guide/definitions.md")
 		if err != nil {

@@ -19,3 +19,15 @@ func TestEarlierClientCannotBackUpTargets(t *testing.T) {
 		t.Error("the project was served")
 	}
 }
+
+func TestDeliveryPoliciesNeedBackupFormat5(t *testing.T) {
+	paced := Project{ID: "paced", PubSub: true, Delivery: true}
+	h := &server{service: listedProjects{projects: []Project{paced}}}
+	if _, err := h.projectFor(t.Context(), "paced", formatPubSub); err == nil {
+		t.Error("the project was served to an earlier client")
+	}
+	x := Index{Projects: []*Project{&paced, {ID: "routed", PubSub: true}}, Missing: []MissingProject{{}}}
+	if read, err := parseIndex(x.encode()); err != nil || read.Format != 5 {
+		t.Errorf("the index is %+v, %v; want format 5", read, err)
+	}
+}

@@ -31,6 +31,7 @@ func TestRestore(t *testing.T) {
 		"queues into a live project":       singleQueues,
 		"messages set aside":               setAside,
 		"filters and targets":              restoredTargets,
+		"delivery policies":                restoredPolicies,
 		"changes through another node":     changedElsewhere,
 		"counts of outcomes":               restoredOutcomes,
 		"large queue":                      largeQueue,

@@ -173,6 +173,7 @@ func queueRows() []row {
 				return n.rest("PATCH", n.queue, object{"redrive_policy": "enable", "max_consume_count": k})
 			})
 		}),
+		limitRow("delivery policy", section+"[Delivery policy](../guide/delivery.md)", exceedPolicyLimits),
 		limitRow("in-flight messages", section+"Messages per group that are in flight, failed or blocked by their key", holdUntilTheLimit),
 		// Two million messages do not fit into the test's time. The budget for group state, which the row exceeds, ends the search earlier.
 		limitRow("look-ahead", section+"[Look-ahead](../guide/ordering.md#look-ahead-limit) for other keys", func(n *tenant) {
@@ -219,4 +220,18 @@ func holdUntilTheLimit(n *tenant) {
 
 func (n *tenant) search(queue, filter string) request {
 	return n.rest("GET", queue+"/messages?filter="+url.QueryEscape(filter), nil)
+}
+
+// exceedPolicyLimits also keeps polls waiting at a rate whose timer fires as often as it can.
+func exceedPolicyLimits(n *tenant) {
+	queue := n.createQueue(object{"name": "paced"})
+	group := n.createGroup(queue, object{"name": "g"})
+	set := func(policy object) request { return n.rest("PATCH", group, object{"delivery": policy}) }
+	n.limit(1_000_000, func(k int) request { return set(object{"rate": k}) })
+	n.limit(120_000, func(k int) request { return set(object{"max_in_flight": k}) })
+	n.limit(12*3600, func(k int) request { return set(object{"retry": object{"max_seconds": k}}) })
+	n.accepted(set(object{"rate": 100, "retry": object{"max_seconds": 1}}))
+	n.fill(queue, 2000, plain)
+	n.repeat(32, n.rest("GET", group+"/messages?time_wait=1&ack_wait=1", nil))
+	n.beforeDrain = func() { n.accepted(set(nil)) }
 }

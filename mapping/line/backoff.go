@@ -41,3 +41,12 @@ func (o Op) only(places uint16) Op {
 	o.Places, o.Charged, o.Late = o.Places&places, o.Charged&places, o.Late&places
 	return o
 }
+
+// HasDelayed reports whether a message waits for a delay to end.
+func (l *Line) HasDelayed() bool { return l.has(delayed) }
+
+// NotePaced records a lease under a rate limit. The journal stores the latest time, so that a successor knows when the next is due.
+func (l *Line) NotePaced(now int64) { l.paced, l.pacedUnsaved = max(l.paced, now), true }
+
+// Paced returns the latest time given to NotePaced, or 0.
+func (l *Line) Paced() int64 { return l.paced }

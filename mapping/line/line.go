@@ -26,8 +26,10 @@ type Line struct {
 	delay     int64 // see SetDelay
 	unlimited bool  // the journal says that dead-lettering is off
 
-	backoff     func(failures int) int64 // see SetBackoff
-	preferFresh bool
+	backoff      func(failures int) int64 // see SetBackoff
+	preferFresh  bool
+	paced        int64 // see NotePaced
+	pacedUnsaved bool
 
 	now       int64 // of the latest Tick or Next
 	lists     [listCount]unitHeap

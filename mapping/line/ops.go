@@ -36,6 +36,7 @@ type Op struct {
 	Exempt    int    `json:"exempt,omitempty"`    // failures in Count that do not count towards the limit
 	Tally     *Tally `json:"tally,omitempty"`     // the counts after this operation
 	Expected  []Run  `json:"expected,omitempty"`  // see Line.Expect
+	Paced     int64  `json:"paced,omitempty"`     // see Line.NotePaced
 
 	outcome Outcome // of the messages that it settles; replay finds it in Tally
 }
@@ -85,6 +86,9 @@ func (l *Line) Unsaved() []Op {
 		ops = append(ops, Op{Do: finish, Runs: l.skipped})
 		l.skipped = nil
 	}
+	if l.pacedUnsaved {
+		ops, l.pacedUnsaved = append(ops, Op{Do: finish, Paced: l.paced}), false
+	}
 	l.ledger.appendTo(ops)
 	return ops
 }
@@ -124,7 +128,7 @@ func (l *Line) Apply(o Op) {
 		*l = Line{
 			ordered: l.ordered, each: l.each, limit: l.limit, begun: true, labels: l.labels, pause: l.pause, crowding: l.crowding, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
 			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven, ledger: l.ledger,
-			backoff: l.backoff, preferFresh: l.preferFresh,
+			backoff: l.backoff, preferFresh: l.preferFresh, paced: l.paced, pacedUnsaved: l.pacedUnsaved,
 		}
 		l.empty()
 		if l.peer != nil {
@@ -136,6 +140,7 @@ func (l *Line) Apply(o Op) {
 		l.pause = *o.Pause
 		l.moments.push(moment{l.pause.Until, 0, false}) // Next finds out what can be handed out then
 	case finish:
+		l.paced = max(l.paced, o.Paced)
 		for _, r := range o.Runs {
 			l.applyFinish(r, o.outcome)
 		}
@@ -378,6 +383,9 @@ func (l *Line) Snapshot() []Op {
 	}
 	if l.unlimited {
 		ops = append(ops, Op{Do: finish, Unlimited: new(true)})
+	}
+	if l.paced > 0 {
+		ops = append(ops, Op{Do: finish, Paced: l.paced})
 	}
 	if l.ledger.open {
 		ops = append(ops, Op{Do: finish, Tally: new(l.ledger.Tally), Expected: slices.Clone(l.ledger.expected)})

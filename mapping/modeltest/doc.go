@@ -1,4 +1,4 @@
-// Package modeltest compares the service, on a cluster of three NATS servers, with two models. It holds tests only.
+// Package modeltest compares the service, on a cluster of three NATS servers, with models. It holds tests only.
 //
 // The broker model (reference_test.go) calls the Broker and checks safety in detail: lease timeouts, receipt handles, tags,
 // delays and dead letters, also while servers crash.
@@ -13,9 +13,12 @@
 //
 // The target model (targets_test.go) checks safety, progress, bounds and conservation for a topic with filtered targets.
 //
+// The delivery model (delivery_test.go) checks safety and progress under rates, limits on messages in flight, pauses and backoff.
+//
 // Without build tags, the tests play a sample with fixed seeds. Long runs need the soak tag:
 //
 //	go test -tags soak -timeout 1h -v -run 'TestAPIModel$' ./mapping/modeltest -model.n 200000
 //	go test -tags soak -timeout 1h -v -run 'TestTargetModel$' ./mapping/modeltest -model.n 2000
+//	go test -tags soak -timeout 1h -v -run 'TestDeliveryModel$' ./mapping/modeltest -model.n 20000
 //	go test -tags soak -timeout 1h -v -run 'FollowsTheReference$' ./mapping/modeltest -model.n 20000
 package modeltest

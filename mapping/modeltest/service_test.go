@@ -99,7 +99,7 @@ func (s *service) startNode(i int) {
 	s.must(err)
 	caller := manager{s.base.project}
 	api, err := facade.New(facade.Options{
-		Queues: b, Groups: b, Messages: messages, Tags: b, Workbench: b, SQS: b,
+		Queues: b, Groups: b, Messages: messages, Tags: b, Workbench: b, SQS: b, Targets: b,
 		Projects: caller, Tokens: caller, AnyCaller: new(caller.identity()), Audit: audit, Trail: audit, Log: log,
 	})
 	s.must(err)

@@ -1,0 +1,34 @@
+package backup_test
+
+import (
+	"testing"
+
+	"dms/deploy/backup"
+)
+
+func restoredPolicies(t *testing.T, s *shop) {
+	const policy = `"delivery":{"paused":true,"rate":0.5,"max_in_flight":3,"retry":{"min_seconds":2,"max_seconds":60}}`
+	s.create()
+	s.Must(201, "POST", "/queues", `{"name":"paced"}`, nil)
+	s.Must(201, "POST", s.queues()["paced"]+"/groups", `{"groups":[{"name":"g",`+policy+`}]}`, nil)
+	s.send(s.queues()["paced"], "held")
+	folder, p := s.backUp()
+	if index, err := backup.Open(t.Context(), folder); err != nil || index.Format != 5 {
+		t.Fatalf("the backup is %+v, %v; want format 5", index, err)
+	}
+
+	whole, single := newShop(t, s.cluster), newShop(t, s.cluster)
+	must(t, whole.client.Restore(t.Context(), folder, p, whole.id))
+	single.create()
+	must(t, single.restoreQueue(single.client, folder, p, "paced", ""))
+	for _, to := range []*shop{whole, single} {
+		queue, group := to.find("paced")
+		contains(t, get(to.Caller, queue+"/groups"), policy)
+		contains(t, get(to.Caller, group+"/messages?time_wait=1"), "[]")
+		to.Must(200, "PATCH", group, `{"delivery":{"paused":false}}`, nil)
+		to.expect(group, "messages", "success", "held")
+		if _, p := to.backUp(); !p.Delivery {
+			t.Error("an earlier version could restore the next backup")
+		}
+	}
+}
