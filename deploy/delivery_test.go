@@ -128,7 +128,7 @@ func (a twoAPIs) testPolicyIsVisible() {
 		a.rest.Must(201, "POST", "/alarms", fmt.Sprintf(`{"name":%q,"metric":%[1]q,"comparison":">","threshold":0,"for_seconds":0,"queue_id":%q}`, c.state, path.Base(queue)), nil)
 	}
 	awaitText("/alarms", `"firing"`)
-	awaitText("/audit", `"attributes":["delivery.paused=true","delivery.rate=0","delivery.max_in_flight=1","delivery.retry=off"]`)
+	awaitText("/audit", `"attributes":["delivery=paused:true rate:0 max_in_flight:1 retry:off"]`)
 }
 
 func (a twoAPIs) testMoveIgnoresPolicy() {

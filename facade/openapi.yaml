@@ -3234,12 +3234,13 @@ paths:
     patch:
       operationId: updateGroup
       tags: [groups]
-      summary: Change a consumer group's filter or target
+      summary: Change a consumer group's filter, target or delivery policy
       description: |
-        Waits up to five seconds for the target to catch up. The change then applies to all undelivered
+        A change of the filter or target waits up to five seconds for the target to catch up. It then applies to all undelivered
         messages of a group with a target queue. In any other group a new filter applies to the unread messages.
-        A group cannot gain or lose its target, or change between a queue and a URL. Of an SNS subscription, only `target.paused` can be changed.
-        Requires `manage` and `consume` on the queue, and `manage` on the target queue.
+        A group cannot gain or lose its target, or change between a queue and a URL. Of an SNS subscription, only `target.paused` and `delivery` can be changed.
+        Requires `manage` and `consume` on the queue, and `manage` on the target queue. `manage` on the queue is
+        enough to change `delivery` of a group without a target, and to pause any group with `delivery.paused`.
       requestBody:
         required: true
         content:
@@ -4380,7 +4381,7 @@ components:
             targets: {type: array, items: {type: string}, description: IDs of the queues that the groups deliver to.}
             endpoints: {type: array, items: {type: string}, description: 'Scheme, host and port of the URLs that the groups deliver to.'}
             destination: {type: string, description: 'ID of the queue that messages are moved to, or `sources` if they return to their source queues.'}
-            attributes: {type: array, items: {type: string}, description: 'SQS attributes that were set, each as `name=value` truncated to 256 bytes.'}
+            attributes: {type: array, items: {type: string}, description: 'SQS attributes and delivery policies that were set, each as `name=value` truncated to 256 bytes.'}
             source: {type: string, description: 'The source of a purge. An SQS purge has `queue`, and includes delayed messages.'}
             messages: {type: integer, minimum: 0, description: The number of messages that a purge removed. Absent for a dry run.}
             alarm: {type: string}
@@ -4559,6 +4560,7 @@ components:
               name: {type: string, pattern: '^[A-Za-z0-9_-]{1,32}$'}
               position: {$ref: '#/components/schemas/Position'}
               filter: {$ref: '#/components/schemas/GroupFilter'}
+              delivery: {$ref: '#/components/schemas/DeliveryChange'}
               target:
                 type: object
                 description: |
@@ -4602,10 +4604,64 @@ components:
       type: string
       maxLength: 1024
       description: A CEL expression, as for browsing messages. The group skips messages that do not match. Empty means no filter.
+    DeliveryChange:
+      type: [object, 'null']
+      description: |
+        Sets parts of a group's delivery policy. An omitted field keeps its value. `null` removes a field or the whole policy.
+        A poll that the policy holds back waits, and ends without messages.
+      additionalProperties: false
+      properties:
+        paused: {type: [boolean, 'null']}
+        rate: {type: [number, 'null'], minimum: 0, maximum: 1000000, description: 'Messages a second for the whole group, from 0.001. 0 is no limit.'}
+        max_in_flight: {type: [integer, 'null'], minimum: 0, maximum: 120000, description: 0 is no limit.}
+        retry:
+          type: [object, 'null']
+          description: The delay after a failure or timeout, which doubles each time. It is replaced as a whole.
+          additionalProperties: false
+          properties:
+            min_seconds: {type: [integer, 'null'], minimum: 1, maximum: 43200, description: Defaults to 1.}
+            max_seconds: {type: [integer, 'null'], minimum: 1, maximum: 43200, description: 'Defaults to 600, or to `min_seconds` if that is more.'}
+    DeliveryPolicy:
+      type: object
+      description: Absent for a group without a policy. A limit that is not set is absent.
+      additionalProperties: false
+      required: [paused]
+      properties:
+        paused: {type: boolean}
+        rate: {type: number, description: Messages a second.}
+        max_in_flight: {type: integer}
+        retry:
+          type: object
+          additionalProperties: false
+          required: [min_seconds, max_seconds]
+          properties:
+            min_seconds: {type: integer}
+            max_seconds: {type: integer}
+    DeliveryState:
+      type: string
+      description: |
+        Present only while the delivery policy holds messages back. `throttled` means that messages are ready, and that `rate` or
+        `max_in_flight` was reached within the last five seconds. It is not reported without message counts.
+      enum: [paused, throttled]
+    DeliveryDefinition:
+      type: object
+      description: Replaces the group's delivery policy. Only an omitted `paused` keeps its value.
+      additionalProperties: false
+      properties:
+        paused: {type: boolean}
+        rate: {type: number}
+        max_in_flight: {type: integer}
+        retry:
+          type: object
+          additionalProperties: false
+          properties:
+            min_seconds: {type: integer}
+            max_seconds: {type: integer}
     GroupChange:
       type: object
       additionalProperties: false
       properties:
+        delivery: {$ref: '#/components/schemas/DeliveryChange'}
         filter: {$ref: '#/components/schemas/GroupFilter'}
         target:
           type: object
@@ -4664,6 +4720,8 @@ components:
         name: {type: string}
         filter: {$ref: '#/components/schemas/GroupFilter'}
         target: {$ref: '#/components/schemas/GroupTarget'}
+        delivery: {$ref: '#/components/schemas/DeliveryPolicy'}
+        delivery_state: {$ref: '#/components/schemas/DeliveryState'}
     GroupTarget:
       type: object
       description: The queue or URL that a group delivers to. An HTTP target has `host`, and an empty `queue_name`. A subscription that is bound to a queue name has no `queue_id`. A queue that the caller may not see has none either, and its name is `(hidden)`.
@@ -4749,6 +4807,8 @@ components:
                   $ref: '#/components/schemas/Label'
               filter: {$ref: '#/components/schemas/GroupFilter'}
               target: {$ref: '#/components/schemas/GroupTarget'}
+              delivery: {$ref: '#/components/schemas/DeliveryPolicy'}
+              delivery_state: {$ref: '#/components/schemas/DeliveryState'}
               last_filter_error: {$ref: '#/components/schemas/LastFilterError'}
               tag_type: {type: string, enum: [or, and], description: Whether a message needs one of the tags or all of them.}
               outcomes: {$ref: '#/components/schemas/GroupOutcomes'}
@@ -5796,6 +5856,7 @@ components:
             properties:
               name: {type: string}
               filter: {type: string, description: A CEL expression. The empty string removes the filter.}
+              delivery: {$ref: '#/components/schemas/DeliveryDefinition'}
               target:
                 type: object
                 additionalProperties: false
@@ -5826,6 +5887,7 @@ components:
             properties:
               queue: {type: string}
               dead_letter_queue: {type: string}
+              delivery: {$ref: '#/components/schemas/DeliveryDefinition'}
               attributes: {type: object, additionalProperties: {type: string}}
         groups: {type: array, items: {type: object}, description: 'Consumer groups other than subscriptions, as in QueueDefinition.'}
         tags: {type: object, additionalProperties: {type: string}}
@@ -6212,6 +6274,7 @@ components:
           description: '`discarding` or `expiring` if the group has lost messages in the last 15 minutes, and otherwise its state.'
           type: string
           enum: [discarding, expiring, stuck, blocked, falling_behind, dead_letters, unknown, healthy]
+        delivery_state: {$ref: '#/components/schemas/DeliveryState'}
         recently_discarded: {type: [integer, 'null'], description: 'Messages discarded in the last 15 minutes, as of the latest sample.'}
         recently_expired: {type: [integer, 'null'], description: 'Messages that expired in the backlog in the last 15 minutes, as of the latest sample.'}
         in_per_second: {type: [number, 'null'], description: Rate at which messages entered the group's backlog in the last minute.}

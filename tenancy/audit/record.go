@@ -52,7 +52,7 @@ type Object struct {
 	Sequence   uint64   `json:"sequence,omitempty"`    // of a skipped or dead-lettered message
 
 	Destination string   `json:"destination,omitempty"` // of moved messages: a queue ID, or "sources"
-	Attributes  []string `json:"attributes,omitempty"`  // SQS attributes that were set, each as a clipped "name=value"
+	Attributes  []string `json:"attributes,omitempty"`  // SQS attributes and delivery policies that were set, each as a clipped "name=value"
 	Targets     []string `json:"targets,omitempty"`     // IDs of the queues that the groups deliver to
 	Endpoints   []string `json:"endpoints,omitempty"`   // scheme, host and port of the URLs that the groups deliver to
 

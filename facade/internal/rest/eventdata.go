@@ -54,14 +54,15 @@ type groupEvent struct {
 	Waiting   int64       `json:"waiting_consumers"`
 	Oldest    *timestamp  `json:"oldest_message_at"`
 
-	Ready       int64      `json:"ready_messages"`
-	Delayed     int64      `json:"delayed_messages"`
-	BlockedKeys int64      `json:"blocked_keys"`
-	Consumed    *int64     `json:"consumed_total"`
-	DeadQueue   bool       `json:"dead_letter_queue"`
-	State       string     `json:"state"`
-	Reason      string     `json:"reason"`
-	Since       *timestamp `json:"since"`
+	Ready         int64      `json:"ready_messages"`
+	Delayed       int64      `json:"delayed_messages"`
+	BlockedKeys   int64      `json:"blocked_keys"`
+	Consumed      *int64     `json:"consumed_total"`
+	DeadQueue     bool       `json:"dead_letter_queue"`
+	State         string     `json:"state"`
+	Reason        string     `json:"reason"`
+	Since         *timestamp `json:"since"`
+	DeliveryState string     `json:"delivery_state,omitempty"`
 	groupFlow
 }
 

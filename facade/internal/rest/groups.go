@@ -78,6 +78,7 @@ func parseNewGroups(c *gate.Call, maximum int) ([]dms.NewGroup, error) {
 		err := decode.Fields{
 			{"name", decode.Into(&g.Name, decode.Text)}, {"position", decode.IntoNew(&g.Position, parsePosition)},
 			{"filter", decode.Into(&g.Routing.Filter, decode.Text)}, {"target", decode.IntoNew(&g.Routing.Target, withCall(c, parseNewTarget))},
+			{"delivery", decode.Into(&g.Routing.Delivery, parseNewDelivery)},
 		}.Read(r, "a group")
 		if err != nil {
 			return err

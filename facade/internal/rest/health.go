@@ -53,7 +53,7 @@ func newGroupEvent(q dms.QueueFigures, g dms.GroupFigures, latest sample.Row) gr
 		ID: g.ID, Queue: q.Ref.Queue, Name: g.Name, Available: g.Available, InFlight: g.Outstanding, Dead: g.DeadWaiting,
 		Waiting: g.Waiting, Oldest: timestampOrNil(g.Oldest), Ready: g.Ready(), Delayed: g.Delayed + q.Scheduled,
 		BlockedKeys: g.BlockedKeys, DeadQueue: g.DeadQueue, State: status.State, Reason: status.Reason, Since: timestampOrNil(status.Since),
-		groupFlow: newGroupFlow(g, latest),
+		DeliveryState: deliveryState(g.Paused, g.Throttled), groupFlow: newGroupFlow(g, latest),
 	}
 	if n, ok := latest.Value(sample.ConsumedMessages); ok {
 		e.Consumed = &n

@@ -17,6 +17,9 @@ type routingItem struct {
 	Filter string           `json:"filter,omitempty"`
 	Target *groupTargetItem `json:"target,omitempty"`
 
+	Delivery      *policyItem `json:"delivery,omitempty"`
+	DeliveryState string      `json:"delivery_state,omitempty"`
+
 	FilterFailure *filterFailureItem `json:"last_filter_error,omitempty"`
 }
 
@@ -51,6 +54,7 @@ type updatedGroup struct {
 
 func newRoutingItem(c *gate.Call, g dms.Group) routingItem {
 	item, t := routingItem{Filter: g.Routing.Filter, FilterFailure: newFilterFailureItem(g.FilterFailure)}, g.Routing.Target
+	item.Delivery, item.DeliveryState = newPolicyItem(g.Routing.Delivery), deliveryState(g.Routing.Delivery.Paused, g.Throttled)
 	if t == nil {
 		return item
 	}
@@ -121,6 +125,12 @@ func (a *queueAPI) checkNewRouting(c *gate.Call, wanted []dms.NewGroup) error {
 		if a.targets == nil {
 			return errNoTargets
 		}
+		if g.Routing.Delivery != (dms.DeliveryPolicy{}) {
+			auditDelivery(c, g.Routing.Delivery)
+		}
+		if g.Routing.Filter == "" && g.Routing.Target == nil {
+			continue
+		}
 		if err := c.CheckRouting(c.Queue.Queue, g.Routing); err != nil {
 			return err
 		}
@@ -140,19 +150,27 @@ func auditTarget(c *gate.Call, t *dms.GroupTarget) {
 func (a *queueAPI) updateGroup(c *gate.Call) error {
 	var filter *string
 	var target *targetFields
-	err := decode.Body(c.Body, decode.Fields{{"filter", decode.IntoNew(&filter, decode.Text[string])}, {"target", decode.IntoNew(&target, withCall(c, parseTargetFields))}})
+	var delivery deliveryPatch
+	err := decode.Body(c.Body, decode.Fields{
+		{"filter", decode.IntoNew(&filter, decode.Text[string])}, {"target", decode.IntoNew(&target, withCall(c, parseTargetFields))},
+		{"delivery", decode.Into(&delivery, parseDeliveryPatch)},
+	}, "delivery")
 	switch {
 	case err != nil:
 		return decode.ManageError(err)
-	case filter == nil && (target == nil || *target == targetFields{}):
-		return dms.Errorf(dms.BadManageBody, "the update is empty: set filter or a field of target")
+	case filter == nil && (target == nil || *target == targetFields{}) && delivery == deliveryPatch{}:
+		return dms.Errorf(dms.BadManageBody, "the update is empty: set filter, or a field of target or delivery")
 	case a.targets == nil:
 		return errNoTargets
 	}
 	g, err := a.targets.UpdateGroup(c.Context(), c.Group, func(r *dms.Routing) error {
-		switch {
+		switch r.Delivery = delivery.applyTo(r.Delivery); {
+		case filter == nil && target == nil:
+			if !delivery.mayMoveData(r.Target) {
+				return nil
+			}
 		case r.Target.IsSubscription() && (filter != nil || target.queue != "" || target.http.given()):
-			return dms.Errorf(dms.BadManageBody, "only target.paused can be set for an SNS subscription; use SetSubscriptionAttributes")
+			return dms.Errorf(dms.BadManageBody, "only target.paused and delivery can be set for an SNS subscription; use SetSubscriptionAttributes")
 		case target != nil && r.Target == nil:
 			return dms.Errorf(dms.BadManageBody, "the consumer group has no target; create another group with one")
 		case target != nil:
@@ -168,7 +186,9 @@ func (a *queueAPI) updateGroup(c *gate.Call) error {
 	if err != nil {
 		return err
 	}
-	auditTarget(c, g.Routing.Target)
+	if auditTarget(c, g.Routing.Target); delivery != (deliveryPatch{}) {
+		auditDelivery(c, g.Routing.Delivery)
+	}
 	return c.JSON(http.StatusOK, updatedGroup{createdGroup{ID: g.Ref.Group, Name: g.Name}, newRoutingItem(c, a.aws.MaskGroup(c, g))})
 }
 
