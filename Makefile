@@ -87,15 +87,16 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 
 .PHONY: test
 test: tools ## Run the unit, cluster and API tests (needs only Go)
-	@failed=0; for m in $(MODULES); do (cd $$m && $(GOTEST) -p $(P) ./...) || failed=1; done; exit $$failed
+	@failed=0; .ci/in-memory $(GOTEST) -p $(P) ./... || failed=1; \
+	for m in $(filter-out .,$(MODULES)); do (cd $$m && $(GOTEST) -p $(P) ./...) || failed=1; done; exit $$failed
 
 .PHONY: check
-check: vet vet-darwin staticcheck api-check lint-js console-test ## Run the linters, the API check and the console's unit tests
+check: lint-go api-check lint-js console-test ## Run the linters, the API check and the console's unit tests
 
 .PHONY: test-race
 test-race: tools ## Run the race detector on the concurrent packages (needs gcc)
 	@.ci/packages --check race
-	@$(GOTEST) $(RACE) -p 2 $(CONCURRENT)
+	@.ci/in-memory $(GOTEST) $(RACE) -p 2 $(CONCURRENT)
 
 .PHONY: test-compat
 test-compat: tools ## Test with third-party programs: SQS clients, curl, Prometheus
@@ -137,9 +138,12 @@ perf: browser build ## Check the speed bounds (needs an idle machine)
 	cd $(CONSOLE) && DMS_PERF=1 node e2e/run.mjs acceptance console.test || failed=1; \
 	exit $$failed
 
+.PHONY: lint-go
+lint-go: vet vet-darwin staticcheck
+
 .PHONY: vet
 vet: tools
-	@out=$$(gofmt -l $(SOURCES)); [ -z "$$out" ] || { echo "not formatted:"; echo "$$out"; exit 1; }
+	@out=$$(find $(SOURCES) -name node_modules -prune -o -name '*.go' -exec gofmt -l {} +); [ -z "$$out" ] || { echo "not formatted:"; echo "$$out"; exit 1; }
 	@for m in $(LINTED); do (cd $$m && go vet -tags $(TAGS) ./...); done
 
 .PHONY: vet-darwin

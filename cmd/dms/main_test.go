@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dms/deploy"
+	"dms/tenancy/testkit"
 
 	"go.uber.org/goleak"
 )
@@ -121,7 +122,7 @@ func TestTheSealingKeyIsRotatedInSteps(t *testing.T) {
 
 // dev says when it serves, does so, and ends in order when it is asked to.
 func TestDevServesUntilItIsStopped(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), ".dms")
+	dir := filepath.Join(testkit.DiskDir(t), ".dms") // in memory, the service would warn about the file system
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	reader, writer := io.Pipe()

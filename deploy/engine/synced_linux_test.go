@@ -5,16 +5,18 @@ import (
 	"path/filepath"
 	"testing"
 
+	"dms/tenancy/testkit"
+
 	"golang.org/x/sys/unix"
 )
 
 // A file system that knows synced folders has new accounts on disk when they are
 // confirmed. Another one is told of in the log, and the start restores what was lost.
 func TestNewAccountsAreSyncedWhereTheDiskCan(t *testing.T) {
-	trial := t.TempDir()
+	trial := testkit.DiskDir(t)
 	can := setFlags(trial, flagSync) == nil
 	o := lone(t)
-	o.Log = discard()
+	o.Dir, o.Log = filepath.Join(testkit.DiskDir(t), "data"), discard()
 	r, had, err := openResolver(o, o.MaxStore)
 	if err != nil {
 		t.Fatal(err)
