@@ -87,6 +87,7 @@ func tellsBrowsersFromClients(t *testing.T, s *signInCluster) {
 // A newcomer signs in at the development identity provider's page, by whatever name the
 // browser knows the machine.
 func TestDevLetsPeopleIntoTheConsole(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	runDev(t, folder)
 	env, err := os.ReadFile(filepath.Join(folder, "dev.env"))

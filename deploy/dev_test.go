@@ -96,6 +96,7 @@ func send(t *testing.T, req *http.Request) int {
 }
 
 func TestDevTellsAShellHowToCallIt(t *testing.T) {
+	t.Parallel()
 	folder := filepath.Join(t.TempDir(), "it's a folder")
 	d, _ := startDev(t, folder)
 	env := readEnv(t, folder)
@@ -123,6 +124,7 @@ func TestDevTellsAShellHowToCallIt(t *testing.T) {
 }
 
 func TestDevTakesAnyCredentialsOnlyIfItIsTold(t *testing.T) {
+	t.Parallel()
 	for _, any := range []bool{false, true} {
 		d, _ := startDev(t, t.TempDir(), func(o *DevOptions) { o.AnyCredentials = any })
 		for credential, want := range map[string]int{"": http.StatusForbidden, "AWS4-HMAC-SHA256 Credential=test/20260101/x/sqs/aws4_request, SignedHeaders=host, Signature=0": http.StatusForbidden} {
@@ -142,6 +144,7 @@ func TestDevTakesAnyCredentialsOnlyIfItIsTold(t *testing.T) {
 }
 
 func TestDevAdmitsItsCredentials(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	d, _ := startDev(t, folder)
 	env := readEnv(t, folder)
@@ -191,6 +194,7 @@ func TestDevAdmitsItsCredentials(t *testing.T) {
 
 // The id token is exchanged the way the official SDK does it.
 func TestDevExchangesItsIDToken(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	d, _ := startDev(t, folder)
 	env := readEnv(t, folder)
@@ -224,6 +228,7 @@ func TestDevExchangesItsIDToken(t *testing.T) {
 
 // Two services side by side find every global, and a restart every promise of the folder.
 func TestDevsRunSideBySideAndKeepTheirFolders(t *testing.T) {
+	t.Parallel()
 	one, two := t.TempDir(), t.TempDir()
 	d1, stop1 := startDev(t, one)
 	d2, _ := startDev(t, two)
