@@ -93,6 +93,9 @@ func run(ctx context.Context, o options) error {
 	if err := o.show(ctx, s, "SQS", "SNS", snsPairs()); err != nil {
 		return err
 	}
+	if err := o.show(ctx, s, "poll", "push", pushPairs()); err != nil {
+		return err
+	}
 	if o.only == "" || o.only == "wake" {
 		shares := s.readShares()
 		if err := wake(ctx, s); err != nil {

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/facade"
 	"dms/mapping"
+	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/accounts"
@@ -83,7 +85,8 @@ func startService(ctx context.Context, encrypted bool) (*service, error) {
 	log := slog.New(slog.DiscardHandler)
 	s.broker, err = mapping.New(mapping.Options{
 		Tenants: everything{s}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Nodes: 1, Log: log,
-		CompileSubscription: facade.CompileSubscription,
+		CompileSubscription: facade.CompileSubscription, TargetKeys: []seal.Key{{ID: 1, Secret: [32]byte{2}}},
+		Pusher: webhook.NewPusher(webhook.PushOptions{Allowed: []webhook.Allowed{{Network: netip.MustParsePrefix("127.0.0.1/32"), Plain: true}}}),
 	})
 	if err != nil {
 		return nil, errors.Join(err, s.stop())

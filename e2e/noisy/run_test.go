@@ -25,7 +25,7 @@ type row struct {
 }
 
 func allRows() []row {
-	return slices.Concat(memoryRows(), languageRows(), messageRows(), queueRows(), awsRows(), projectRows(), rateRows())
+	return slices.Concat(memoryRows(), languageRows(), messageRows(), queueRows(), awsRows(), projectRows(), pushRows(), rateRows())
 }
 
 // These limits are lower than their defaults, which two cores cannot reach.
@@ -55,6 +55,7 @@ func runRows(t *testing.T, rows []row) {
 				"polls_per_project": polls, "streams_per_project": streams, "uploads_per_source": uploadBytes,
 			},
 			"monitoring": object{"alarms_per_project": alarms},
+			"targets":    object{"allow": []string{"http://127.0.0.1"}},
 		},
 	})
 	check(t, err)

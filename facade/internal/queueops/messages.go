@@ -27,6 +27,7 @@ func (o *Ops) Send(c *gate.Call, req dms.Send) ([]dms.Sent, error) {
 	if req.Rejection != nil && !req.Deduplicated() {
 		return nil, req.Rejection
 	}
+	keepTrace(c.Request.Header, req.Messages)
 	sent, err := o.Messages.Send(c.Context(), c.Queue, req)
 	if req.Rejection != nil && err == nil {
 		c.Writer.Header().Del("Retry-After")
