@@ -23,6 +23,7 @@ func TestFilesRoundTrip(t *testing.T) {
 	service(t, "--any-credentials")
 	t.Run("one hop in any order", testOneHopInAnyOrder)
 	t.Run("SQS queue rules", testSQSQueueRules)
+	t.Run("SQS queue creation", testSQSQueueCreation)
 	t.Run("links that broke later", testExportOfBrokenLinks)
 	t.Run("random projects", func(t *testing.T) { testRandomProjects(t, 2) })
 	t.Run("random messages", func(t *testing.T) { testRandomMessages(t, 1) })
