@@ -13,6 +13,8 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+
+	"github.com/nats-io/nats.go"
 )
 
 var cluster *enginetest.Cluster
@@ -29,8 +31,9 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 // testNode is one of two nodes that serve a queue with one group.
 type testNode struct {
 	*Homes
-	q     *project.Queue
-	group dms.GroupID
+	q       *project.Queue
+	group   dms.GroupID
+	control *nats.Conn // leads to the other nodes
 }
 
 // twoNodes makes a project with a queue, and two nodes.
@@ -42,7 +45,8 @@ func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
 	var both [2]testNode
 	for i := range both {
 		base, stop := context.WithCancel(context.Background())
-		n, err := NewNode(base, cluster.ConnVia(t, i, accounts.Control))
+		control := cluster.ConnVia(t, i, accounts.Control)
+		n, err := NewNode(base, control)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +74,7 @@ func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		both[i] = testNode{s, known, group.ID}
+		both[i] = testNode{s, known, group.ID, control}
 	}
 	return both[0], both[1]
 }

@@ -18,7 +18,8 @@ func (s testNode) addGroup(t *testing.T) testNode {
 	if _, err := s.Change(t.Context(), s.q, func(r *layout.Record) error { return r.AddGroups([]layout.Group{g}, 2) }); err != nil {
 		t.Fatal(err)
 	}
-	return testNode{s.Homes, s.q, g.ID}
+	s.group = g.ID
+	return s
 }
 
 // Messages that go when all groups have settled them stay for a group that begins just then.
