@@ -76,17 +76,3 @@ func waitFor(ctx context.Context, do func()) error {
 		return ctx.Err()
 	}
 }
-
-// forEach calls do for each number below n, at most atOnce of them at a time, and waits for all.
-func forEach(n, atOnce int, do func(i int)) {
-	var all sync.WaitGroup
-	slots := make(chan struct{}, atOnce)
-	for i := range n {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
-			do(i)
-		})
-	}
-	all.Wait()
-}

@@ -15,7 +15,30 @@ import (
 	"dms/tenancy/streams"
 )
 
-// receive is Receive, but does not note who consumes.
+// Receive waits for messages of the group, or for its dead letters. An empty batch
+// means that none arrived in time.
+func (b *Broker) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
+	by, known := dms.CallerOf(ctx)
+	if !known || req.Kind != dms.Live {
+		return b.receive(ctx, ref, req)
+	}
+	poll := b.consumers.Polls(ref, by)
+	batch, err := b.receive(ctx, ref, req)
+	if project.Has(err, dms.GroupNotFound) || project.Has(err, dms.QueueNotFound) {
+		poll.Refused()
+		return batch, err
+	}
+	poll.Gets(batch.ID, len(batch.Deliveries), time.Now().Add(req.AckWait))
+	if requeue := batch.Return; requeue != nil {
+		batch.Return = func() {
+			b.noteReturned(batch.ID, len(batch.Deliveries))
+			requeue()
+		}
+	}
+	return batch, err
+}
+
+// receive is Receive without tracking the consumer.
 func (b *Broker) receive(ctx context.Context, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {

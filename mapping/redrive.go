@@ -121,7 +121,6 @@ type redrive struct {
 	revision uint64
 	wanted   *filter.Filter
 	target   *project.Queue // nil for dms.ToGroup
-	pause    time.Duration  // before the next try, after one that failed
 	// unremoved are dead letters that are at their target, and count as moved. Their removal may have failed only in part.
 	unremoved []uint64
 	task      moveTask // used if Request.Queued
@@ -252,16 +251,19 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 // run works on the job until it has ended, or another node has taken it over.
 func (r *redrive) run(ctx context.Context) error {
 	defer r.task.release()
+	backoff := streams.NewBackoff(200*time.Millisecond, jobStep/2)
 	for !r.Ended() {
-		began := time.Now()
+		began, wait := time.Now(), time.Duration(0)
 		moved, err := r.step(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			r.failed(err)
+			if r.failed(err); r.State != dms.JobFailed {
+				wait = backoff.Next()
+			}
 		} else {
-			if r.pause = 0; r.Failed == 0 {
+			if backoff.Reset(); r.Failed == 0 {
 				r.Problem = r.task.waiting // an earlier problem was about a step that has succeeded since
 			}
 			if r.through() && r.State == dms.JobRunning {
@@ -271,7 +273,6 @@ func (r *redrive) run(ctx context.Context) error {
 		if err := r.save(ctx); err != nil {
 			return err
 		}
-		wait := r.pause
 		if r.Request.Rate > 0 {
 			wait = max(wait, time.Duration(moved)*time.Second/time.Duration(r.Request.Rate)-time.Since(began))
 		}
@@ -293,9 +294,7 @@ func (r *redrive) failed(err error) {
 	final := known && (own.Code == dms.QueueNotFound || own.Code == dms.GroupNotFound || own.Code == dms.BadParameters)
 	if final || r.Request.Stop {
 		r.State = dms.JobFailed
-		return
 	}
-	r.pause = min(max(2*r.pause, 200*time.Millisecond), jobStep/2)
 }
 
 // save writes into the job's record how far it is. It notices if the job was cancelled, or another node has taken it over.

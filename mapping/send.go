@@ -70,17 +70,17 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		}
 		defer s.TellDelayed(q, later)
 	}
-	store := func() error { return s.Store(ctx, q, now, later) }
-	if req.InOrder {
-		store = func() error { return s.StoreInOrder(ctx, q, now) }
+	switch {
+	case project.CanShareID(req) && (request != "" || b.Serving()): // version 0.1.0 expects an ID on every message
+		err = s.StoreShared(ctx, q, out)
+	case request != "":
+		err = s.StoreOnce(ctx, q, out)
+	case req.InOrder:
+		err = s.StoreInOrder(ctx, q, now)
+	default:
+		err = s.Store(ctx, q, now, later)
 	}
-	if request != "" {
-		store = func() error { return s.StoreOnce(ctx, q, out) }
-	}
-	if project.CanShareID(req) && (request != "" || b.Serving()) { // version 0.1.0 expects an ID on every message
-		store = func() error { return s.StoreShared(ctx, q, out) }
-	}
-	if err := store(); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	s.TellStored(ref.Queue, now)

@@ -26,29 +26,6 @@ type Attendance struct {
 	Tell func(context.Context, []consumers.Word)
 }
 
-// Receive waits for messages of the group, or for its dead letters. An empty batch
-// means that none came in time.
-func (b *Broker) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
-	by, known := dms.CallerOf(ctx)
-	if !known || req.Kind != dms.Live {
-		return b.receive(ctx, ref, req)
-	}
-	poll := b.consumers.Polls(ref, by)
-	batch, err := b.receive(ctx, ref, req)
-	if project.Has(err, dms.GroupNotFound) || project.Has(err, dms.QueueNotFound) {
-		poll.Refused()
-		return batch, err
-	}
-	poll.Gets(batch.ID, len(batch.Deliveries), time.Now().Add(req.AckWait))
-	if giveBack := batch.Return; giveBack != nil {
-		batch.Return = func() {
-			b.noteReturned(batch.ID, len(batch.Deliveries))
-			giveBack()
-		}
-	}
-	return batch, err
-}
-
 // noteAcknowledged notes that a caller has settled or failed deliveries, so it does not have them any more. With whole it
 // has nothing left of their batches either.
 func (b *Broker) noteAcknowledged(ctx context.Context, run []*entry, whole bool) {
