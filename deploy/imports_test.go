@@ -60,6 +60,11 @@ func importRules() []importRule {
 			why:      "the engine stores bytes and must not learn what a queue is",
 		},
 		{
+			packages: []string{"dms/mapping/internal/..."},
+			never:    "dms/mapping/home",
+			why:      "the parts of the queue coordinator declare what they need, and cannot reach the state under its lock",
+		},
+		{
 			packages: []string{"dms/deploy/config"},
 			never:    "dms/deploy/engine",
 			why:      "to read and check a configuration starts nothing",

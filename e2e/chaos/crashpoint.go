@@ -27,7 +27,7 @@ func crashes() []overlay.Change {
 		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]dms.Sent, len(out))\n"),
 		at(`Unlucky("receive")`, "mapping/consume.go", "	back := home.Batch{"),
 		at(`Unlucky("ack")`, "mapping/ack.go", "	if each {\n		return 0, nil\n"),
-		at(`Now("dead")`, "mapping/home/deadletters.go", "		pause = streams.FirstPause\n		for i, d := range dying {\n"),
+		at(`Now("dead")`, "mapping/home/deadletters.go", "		backoff.Reset()\n		for i, d := range exhausted {\n"),
 	}
 }
 
@@ -45,7 +45,7 @@ func crashAt(points []string) func(context.Context, *field) error {
 			return err
 		}
 		began := time.Now()
-		if point == "dead" { // which only the home of a queue comes to, and it stays on its node while that lives
+		if point == "dead" { // only a coordinator reaches it, and that stays on its node while the node is up
 			for _, other := range f.others(n) {
 				if err := other.stop(ctx); err != nil {
 					f.complain("stop of %s: %.600v", other.name, err)

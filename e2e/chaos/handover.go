@@ -19,7 +19,7 @@ func handsOver() []overlay.Change {
 	for streams.Sleep(n.base, 100*time.Millisecond) {
 		for _, h := range n.AllHomes() {
 			if rand.IntN(10) == 0 && planted.Counted() {
-				h.letGo(func(*Home) bool { return true })
+				h.handOverIf(func(*Home) bool { return true })
 			}
 		}
 	}

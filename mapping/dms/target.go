@@ -72,9 +72,9 @@ type TargetStatus struct {
 	DeadLettered int64 // to the group's dead letters or a subscription's dead-letter queue
 
 	// For HTTP targets only.
-	LastStatus  int  // of the latest response; 0 if there was none
-	Probing     bool // the endpoint is failing, so it receives one request at a time
-	NeedsSecret bool // the stored secret cannot be opened
+	LastStatus  int  `json:",omitempty"` // of the latest response; 0 if there was none
+	Probing     bool `json:",omitempty"` // the endpoint is failing, so it receives one request at a time
+	NeedsSecret bool `json:",omitempty"` // the stored secret cannot be opened
 }
 
 // Published is a message of a topic as it was first stored, also after a redrive.

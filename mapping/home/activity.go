@@ -35,16 +35,6 @@ func (g *servedGroup) activity(first uint64) (a Activity) {
 	return a
 }
 
-// HasDelayed reports whether the queue may have messages that were sent with a delay.
-func (h *Home) HasDelayed() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.movesDelayed
-}
-
-// ToListBlocked asks for a group's blocked keys.
-var ToListBlocked = topic[BlockedRequest, Blocked]{"blocked", (*Home).listBlocked, false}
-
 // BlockedRequest names a group and the first sequence that its queue retains.
 type BlockedRequest struct {
 	Group dms.GroupID `json:"group"`
@@ -64,13 +54,13 @@ type BlockedKey struct {
 	Kind dms.Kind `json:"kind"`
 }
 
-func (h *Home) listBlocked(r BlockedRequest, answer func(Blocked, error)) {
+func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
 	if err := h.lockOpen(); err != nil {
-		answer(Blocked{}, err)
+		respond(Blocked{}, err)
 		return
 	}
 	defer h.mu.Unlock()
-	h.letGoIfReplaced()
+	h.stopIfFenced()
 	g := h.group(r.Group)
 	var out Blocked
 	for kind, first := range map[dms.Kind]uint64{dms.Live: r.First, dms.Redriven: 0} {
@@ -88,7 +78,7 @@ func (h *Home) listBlocked(r BlockedRequest, answer func(Blocked, error)) {
 			out.add(BlockedKey{k, kind})
 		}
 	}
-	answer(out, nil)
+	respond(out, nil)
 }
 
 func (b *Blocked) add(k BlockedKey) {

@@ -1,64 +1,56 @@
 package home
 
 import (
-	"encoding/json"
 	"math/rand/v2"
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/peer"
 	"dms/tenancy/streams"
-
-	"github.com/nats-io/nats.go"
 )
 
-// The node that is asked first becomes the home of a queue. So a node that has just started has no homes. Nodes tell each other
-// how many homes they have, and a node that has many ends some. The next node that is asked becomes the home. A home that nobody
-// uses ends, too.
+// The first node to get a request for a queue becomes its coordinator, so a restarted node has none. Nodes therefore
+// announce how many queues they coordinate, and an overloaded node hands some over to whichever node gets the next request.
+// Idle coordinators stop too.
 
 const (
-	// balanceEvery is how often nodes do that.
+	// balanceEvery is how often a node announces its load and hands queues over.
 	balanceEvery = 20 * time.Second
-	// unusedAfter is how long a home may be unused.
-	unusedAfter = 5 * time.Minute
-	// homesSubject is the subject on which they tell each other.
-	homesSubject = "node.homes"
+	// idleTimeout is how long a coordinator may be idle.
+	idleTimeout = 5 * time.Minute
 )
 
-// homeCount is how many homes a node has.
-type homeCount struct {
-	Node  string `json:"node"`
-	Homes int    `json:"homes"`
-
-	at time.Time // when it was heard
+// peerLoad is the last load that another node announced.
+type peerLoad struct {
+	queues int
+	at     time.Time
 }
 
-// noteHomes notes how many homes another node has.
-func (n *Node) noteHomes(m *nats.Msg) {
-	var h homeCount
-	if json.Unmarshal(m.Data, &h) == nil && h.Node != n.Name() {
-		h.at = time.Now()
+func (n *Node) recordLoad(l peer.Load) {
+	if l.Node != n.Name() {
 		n.mu.Lock()
-		n.others[h.Node] = h
-		n.mu.Unlock()
+		defer n.mu.Unlock()
+		n.others[l.Node] = peerLoad{l.Queues, time.Now()}
 	}
 }
 
-// Balance runs until the broker is closed.
+// Balance spreads coordinators over the nodes, and stops idle ones. It runs until the broker is closed.
 func (n *Node) Balance() {
 	for streams.Sleep(n.base, balanceEvery) {
 		all := n.AllHomes()
-		if n.otherNodes != nil {
-			_ = n.otherNodes.Conn.Publish(homesSubject, streams.JSON(homeCount{Node: n.Name(), Homes: len(all)})) // and again soon
+		if n.peers != nil {
+			n.peers.AnnounceLoad(peer.Load{Node: n.Name(), Queues: len(all)})
 		}
-		for range n.tooMany(len(all)) {
-			all[rand.IntN(len(all))].letGo(func(h *Home) bool { return h.hasPolls() })
+		for range n.excessCoordinators(len(all)) {
+			all[rand.IntN(len(all))].handOverIf(func(h *Home) bool { return h.hasPolls() })
 		}
 		for _, h := range all {
-			h.letGoUnused(unusedAfter)
+			h.stopIfIdle(idleTimeout)
 		}
 	}
 }
 
+// AllHomes returns the coordinators on this node.
 func (n *Node) AllHomes() (all []*Home) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -72,17 +64,17 @@ func (n *Node) AllHomes() (all []*Home) {
 	return all
 }
 
-// tooMany is how many homes this node should end, so that no node has many more than another.
-func (n *Node) tooMany(own int) int {
+// excessCoordinators returns how many queues this node should hand over, so that no node has many more than another.
+func (n *Node) excessCoordinators(own int) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	least := own
-	for node, h := range n.others {
-		if time.Since(h.at) > 3*balanceEvery {
+	for node, load := range n.others {
+		if time.Since(load.at) > 3*balanceEvery {
 			delete(n.others, node)
 			continue
 		}
-		least = min(least, h.Homes)
+		least = min(least, load.queues)
 	}
 	if own < least+least/2+4 {
 		return 0
@@ -90,7 +82,7 @@ func (n *Node) tooMany(own int) int {
 	return max((own-least)/8, 1)
 }
 
-// hasPolls reports whether somebody waits for messages. The caller holds h.mu.
+// hasPolls reports whether a client is waiting for messages. The caller holds h.mu.
 func (h *Home) hasPolls() bool {
 	for _, g := range h.groups {
 		if g.hasPolls() {
@@ -100,14 +92,16 @@ func (h *Home) hasPolls() bool {
 	return false
 }
 
-// letGoUnused ends a home that nobody has used for some time, unless somebody waits, or something is handed out or delayed.
-func (h *Home) letGoUnused(unused time.Duration) {
-	h.letGo(func(h *Home) bool { return time.Since(h.lastUsed) > unused && !h.hasPolls() && !h.anyOut() })
+// stopIfIdle stops a coordinator that has been idle for the given time, unless it has waiting polls or pending work.
+func (h *Home) stopIfIdle(unused time.Duration) {
+	h.handOverIf(func(h *Home) bool {
+		return time.Since(h.lastUsed) > unused && !h.hasPolls() && !h.hasPendingWorkLocked()
+	})
 }
 
-// LetGoUnused does that for the home of a queue, if it is on this node.
+// LetGoUnused stops the queue's coordinator if it is on this node, has been idle for the given time, and has no work.
 func (n *Node) LetGoUnused(ref dms.QueueRef, unused time.Duration) {
-	if h := n.homeOf(ref.Project, ref.Queue); h != nil {
-		h.letGoUnused(unused)
+	if h := n.coordinatorOf(ref.Project, ref.Queue); h != nil {
+		h.stopIfIdle(unused)
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-func TestANodeWithManyHomesLetsGoOfSome(t *testing.T) {
+func TestOverloadedNodeHandsOverCoordinators(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		own    int
@@ -17,13 +18,13 @@ func TestANodeWithManyHomesLetsGoOfSome(t *testing.T) {
 		{"few in all", 4, []int{0, 1}, 1},
 		{"many more than a node that was restarted", 60, []int{55, 4}, 7},
 	} {
-		n := &Node{others: make(map[string]homeCount)}
+		n := &Node{others: make(map[string]peerLoad)}
 		for i, has := range c.others {
-			n.others[string(rune('a'+i))] = homeCount{Homes: has, at: time.Now()}
+			n.others[string(rune('a'+i))] = peerLoad{queues: has, at: time.Now()}
 		}
-		n.others["down"] = homeCount{at: time.Now().Add(-time.Hour)}
-		if got := n.tooMany(c.own); got != c.want {
-			t.Errorf("%s: of %d homes it lets %d go, want %d", c.name, c.own, got, c.want)
+		n.others["down"] = peerLoad{at: time.Now().Add(-time.Hour)}
+		if got := n.excessCoordinators(c.own); got != c.want {
+			t.Errorf("%s: of %d queues it hands over %d, want %d", c.name, c.own, got, c.want)
 		}
 	}
 }

@@ -13,19 +13,16 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// How any node counts and browses the messages of a queue, taking its Extent into account.
+// Counting and browsing the messages of a queue through its Extent, on any node.
 
-// extentRequest asks a coordinator for the list of copies. It also wakes the journal writer, and so starts a round
-// of removal.
+// extentRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
 type extentRequest struct {
 	PurgedTo uint64 `json:"purged_to,omitempty"` // the stream was purged up to this sequence, and copies must go too
 }
 
-var toTellExtent = topic[extentRequest, Extent]{name: "extent", do: (*Home).tellExtent}
-
-func (h *Home) tellExtent(r extentRequest, answer func(Extent, error)) {
+func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
 	if err := h.lockOpen(); err != nil {
-		answer(Extent{}, err)
+		respond(Extent{}, err)
 		return
 	}
 	defer h.mu.Unlock()
@@ -33,9 +30,9 @@ func (h *Home) tellExtent(r extentRequest, answer func(Extent, error)) {
 		h.notePurged(r.PurgedTo)
 		h.mustWrite = true // a replaced coordinator must not confirm the purge
 	}
-	h.letGoIfReplaced()
+	h.stopIfFenced()
 	e := h.space.extent
-	h.whenStored(func(err error) { answer(e, err) })
+	h.whenJournaled(func(err error) { respond(e, err) })
 }
 
 // ExtentOf reads a queue's extent from its journal, without the list of copies. It starts no coordinator.
@@ -43,11 +40,11 @@ func (s *Homes) ExtentOf(ctx context.Context, q dms.Queue, r *layout.Record) (Ex
 	if !mayHaveExtent(q, r) || r.Stream.Asleep() {
 		return Extent{}, nil
 	}
-	last, _, err := s.latestPage(ctx, q.Ref.Queue)
+	last, _, err := s.lastPage(ctx, q.Ref.Queue)
 	if project.Unreadable(err) {
 		return Extent{}, nil // the queue can still be listed and deleted
 	}
-	return last.Extent.summary(), project.ToError(err)
+	return Extent(last.Extent).summary(), project.ToError(err)
 }
 
 // VisibleState converts the state of a queue's stream to that of the queue.
@@ -74,7 +71,7 @@ func (s *Homes) extentOf(ctx context.Context, q *project.Queue) (Extent, error) 
 func (s *Homes) PurgeCopies(ctx context.Context, q *project.Queue, last uint64) error {
 	e, err := s.extentOf(ctx, q)
 	if err == nil && e.Count > 0 {
-		_, err = Ask(ctx, s, q, toTellExtent, extentRequest{PurgedTo: last})
+		_, err = Ask(ctx, s, q, toGetExtent, extentRequest{PurgedTo: last})
 	}
 	return err
 }
@@ -90,7 +87,7 @@ type Contents struct {
 func (s *Homes) ContentsOf(ctx context.Context, q *project.Queue) (Contents, error) {
 	e, err := s.extentOf(ctx, q)
 	if err == nil && e.Count > 0 {
-		e, err = Ask(ctx, s, q, toTellExtent, extentRequest{})
+		e, err = Ask(ctx, s, q, toGetExtent, extentRequest{})
 	}
 	return Contents{e, s, q}, err
 }
@@ -103,9 +100,9 @@ func (c Contents) read(ctx context.Context, seq uint64) (streams.Message, bool, 
 	return m, err == nil, err
 }
 
-// ScanCopies reads up to most of the copies from first to last. It returns none only if there are none.
-func (c Contents) ScanCopies(ctx context.Context, first, last uint64, most int) ([]streams.Message, error) {
-	return copyReader(c.read).scan(ctx, c.Copies.Within(first, last), most)
+// ScanCopies reads up to maxCount of the copies from first to last. It returns none only if there are none.
+func (c Contents) ScanCopies(ctx context.Context, first, last uint64, maxCount int) ([]streams.Message, error) {
+	return copyReader(c.read).scan(ctx, c.Copies.Within(first, last), maxCount)
 }
 
 // CopyAt returns the first copy whose original was stored at the time or later, or 0.

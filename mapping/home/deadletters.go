@@ -1,6 +1,7 @@
 package home
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -11,88 +12,100 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// How a home makes dead letters of messages that have failed as often as their queue allows.
+// Dead-lettering of messages that have used up their attempts.
 
-// buryAtOnce is how many dead letters of a group are stored at the same time.
-const buryAtOnce = 16
+// deadLetterConcurrency is how many dead letters of a group are stored at once.
+const deadLetterConcurrency = 16
 
-// buryBytes limits the messages that all groups of a project read at the same time to dead-letter them. Each counts as leastBuried or more.
+// deadLetterBytes limits the messages that all groups of a project read at once to dead-letter them. Each counts as
+// minDeadLetterCost or more.
 const (
-	buryBytes   = 16 << 20
-	leastBuried = 32 << 10
+	deadLetterBytes   = 16 << 20
+	minDeadLetterCost = 32 << 10
 )
 
-// fullPause is the retry interval while the project has no room for dead letters.
-const fullPause = 2 * time.Second
+// quotaRetryPause is the retry interval while the project has no room for dead letters.
+const quotaRetryPause = 2 * time.Second
 
-// startBurying makes dead letters in the background of what has failed for the last time. The caller holds h.mu.
-func (g *servedGroup) startBurying(v *bufferedLine) {
-	if !v.burying && len(v.FirstDying(1)) > 0 {
-		v.burying = true
-		g.h.s.Spawn(func() { g.buryAll(v) })
+// startDeadLettering dead-letters the line's exhausted messages in the background. The caller holds h.mu.
+func (g *servedGroup) startDeadLettering(v *bufferedLine) {
+	if !v.deadLettering && len(v.FirstDying(1)) > 0 {
+		v.deadLettering = true
+		g.h.s.Spawn(func() { g.deadLetterAll(v) })
 	}
 }
 
-// buryAll goes on until no message is left that has failed for the last time. First the journal has the failure, then the
-// dead letter is stored, and then the message is done.
-func (g *servedGroup) buryAll(v *bufferedLine) {
+// deadLetterAll runs until the line has no exhausted messages. It journals the final failure, then stores the dead letter,
+// and then settles the message. It holds h.mu except while it waits for storage.
+func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 	h := g.h
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	defer func() { v.burying = false }()
-	for pause, most := streams.FirstPause, buryAtOnce; ; pause = min(2*pause, streams.LongestPause) {
-		dying := v.FirstDying(most)
-		if h.endedBy != nil || len(dying) == 0 {
+	defer func() { v.deadLettering = false }()
+	backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause)
+	for maxCount := deadLetterConcurrency; ; {
+		exhausted := v.FirstDying(maxCount)
+		if h.endedBy != nil || len(exhausted) == 0 {
 			return
 		}
-		gen, size := v.Gen(), int64(max(v.meanSize, leastBuried))
+		gen, size := v.Gen(), int64(max(v.meanSize, minDeadLetterCost))
 		written := make(chan error, 1)
 		h.changed[v.name] = v.Line
-		h.whenStored(func(err error) { written <- err })
+		h.whenJournaled(func(err error) { written <- err })
 		h.mu.Unlock()
-		stored := make([]bool, len(dying))
-		expired := make([]bool, len(dying))
-		err := <-written
-		if err == nil {
-			err = runEach(len(dying), v.kind == dms.Live && h.Q.Mode == dms.Normal, func(i int) error {
-				if err := h.s.burying.Acquire(h.s.Base, size); err != nil {
-					return err
-				}
-				defer h.s.burying.Release(size)
-				outcome, err := g.buryOne(h.s.Base, v, gen, dying[i].Seq, dying[i].Failures, dying[i].Reason)
-				stored[i], expired[i] = err == nil, outcome == line.Expired
+		stored := make([]bool, len(exhausted))
+		expired := make([]bool, len(exhausted))
+		store := func(i int) error {
+			if err := h.s.deadLettering.Acquire(h.s.Base, size); err != nil {
 				return err
-			})
+			}
+			defer h.s.deadLettering.Release(size)
+			outcome, err := g.deadLetterOne(h.s.Base, v, gen, exhausted[i].Seq, exhausted[i].Failures, exhausted[i].Reason)
+			stored[i], expired[i] = err == nil, outcome == line.Expired
+			return err
 		}
-		most = buryAtOnce
+		err := <-written
+		var concurrent errgroup.Group
+		for i := 0; i < len(exhausted) && err == nil; i++ {
+			if v.kind == dms.Live && h.Q.Mode == dms.Normal {
+				concurrent.Go(func() error { return store(i) })
+			} else { // an ordered line keeps its order, and stops at the first error
+				err = store(i)
+			}
+		}
+		err = cmp.Or(err, concurrent.Wait())
+		maxCount = deadLetterConcurrency
 		if !slices.Contains(stored, true) {
 			h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", project.ErrAttr(err))
+			pause := backoff.Next()
 			if project.Has(err, dms.QuotaExceeded) {
-				pause, most = fullPause, 1
+				pause, maxCount = quotaRetryPause, 1
 			}
 			streams.Sleep(h.s.Base, pause)
 			h.mu.Lock()
 			continue
 		}
 		h.mu.Lock()
-		pause = streams.FirstPause
-		for i, d := range dying {
+		backoff.Reset()
+		for i, d := range exhausted {
 			if !stored[i] {
 				continue
 			}
 			if v.Gen() == gen && expired[i] {
 				v.Expired(d.Seq)
 			}
-			if v.Gen() == gen { // after a move the group gets the message anew
+			if v.Gen() == gen { // after a seek, the message is delivered again
 				v.Buried(d.Seq)
 				v.dropBody(d.Seq)
 			}
-			for _, f := range v.whenBuried[d.Seq] {
+			for _, f := range v.onDeadLettered[d.Seq] {
 				f()
 			}
-			delete(v.whenBuried, d.Seq)
+			delete(v.onDeadLettered, d.Seq)
 		}
 		h.noteChange(v)
 		g.newMessages(dms.Dead)
@@ -100,22 +113,22 @@ func (g *servedGroup) buryAll(v *bufferedLine) {
 	}
 }
 
-// buryOne stores one dead letter, unless the message has expired.
-func (g *servedGroup) buryOne(ctx context.Context, v *bufferedLine, gen uint32, seq uint64, failures int, reason string) (line.Outcome, error) {
-	got, err := g.readDying(ctx, v, seq)
+// deadLetterOne stores one dead letter, unless the message has expired.
+func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen uint32, seq uint64, failures int, reason string) (line.Outcome, error) {
+	got, err := g.readExhausted(ctx, v, seq)
 	if err != nil || len(got) == 0 {
 		return line.Expired, err
 	}
-	return line.DeadLettered, g.storeLetter(ctx, v, gen, got[0], failures, reason)
+	return line.DeadLettered, g.storeDeadLetter(ctx, v, gen, got[0], failures, reason)
 }
 
-func (g *servedGroup) storeLetter(ctx context.Context, v *bufferedLine, gen uint32, f streams.Message, failures int, reason string) error {
+func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen uint32, f streams.Message, failures int, reason string) error {
 	seq := f.Seq
 	l := layout.Letter{At: layout.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: layout.IDOf(f), Sent: layout.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
 	l.Lineage = layout.LineageOf(f)
 	if v.kind == dms.Redriven {
 		l.RedrivenSeq = seq
-		l.Seq, _ = strconv.ParseUint(f.Header.Get(layout.HeaderSource), 10, 64) // 0 when it is not known
+		l.Seq, _ = strconv.ParseUint(f.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
 	}
 	target, err := g.h.s.DeadQueueOf(ctx, g.h.Q, g.ref.Group)
 	if err != nil {
@@ -131,8 +144,8 @@ func (g *servedGroup) storeLetter(ctx context.Context, v *bufferedLine, gen uint
 	return g.h.s.Bury(ctx, l)
 }
 
-// readDying reads a message from whichever replica has it. It returns none if the message has expired or was purged.
-func (g *servedGroup) readDying(ctx context.Context, v *bufferedLine, seq uint64) ([]streams.Message, error) {
+// readExhausted reads a message from whichever replica has it. It returns none if the message has expired or was purged.
+func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq uint64) ([]streams.Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
 	f, err := g.h.s.readOne(ctx, v.stream, seq)

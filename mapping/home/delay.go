@@ -4,36 +4,66 @@ import (
 	"context"
 	"strconv"
 
+	"dms/mapping/dms"
+	"dms/mapping/internal/delay"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
 )
 
-// Delayed messages wait in a stream of their own. Their subjects say in which slot of 10 s they are due, so that the home of
-// their queue reads only what is due soon. It then moves them into the queue (movedelayed.go).
+// DelayRequest reports a change to a queue's delayed messages. The zero value means that some are about to be stored.
+type DelayRequest struct {
+	Due    int64 `json:"due,omitempty"`    // when the first stored message is due, Unix milliseconds
+	Purged bool  `json:"purged,omitempty"` // all delayed messages were purged
+	// PurgedTo is the last purged sequence. A lagging replica still returns those messages.
+	PurgedTo uint64 `json:"purged_to,omitempty"`
+	// Scheduled means that some messages carry a JetStream schedule of version 0.1.0.
+	Scheduled bool `json:"scheduled,omitempty"`
+}
 
-// PrepareDelay makes that stream, and tells the home of the queue that a delayed message will come. The journal has that
-// before the message is stored. So a home looks for the message even if all nodes have stopped meanwhile.
+func (s *Homes) newMover(q *project.Queue) *delay.Mover {
+	return delay.NewMover(delay.Config{
+		Queue: q, Storage: s.Project, Memory: s.Memory, Log: s.Log, Warn: s.LimitedLog,
+		Spawn: s.Spawn, ReadBySeq: s.readMessages, OnStored: s.TellStored,
+	})
+}
+
+// delay activates the mover, and responds once the journal shows that the queue has pending work.
+func (h *Home) delay(d DelayRequest, respond func(struct{}, error)) {
+	if err := h.lockOpen(); err != nil {
+		respond(struct{}{}, err)
+		return
+	}
+	defer h.mu.Unlock()
+	h.mover.Notify(h.base, delay.Notice(d))
+	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+}
+
+// HasDelayed reports whether the queue may have messages that were sent with a delay.
+func (h *Home) HasDelayed() bool { return h.mover.Active() }
+
+// PrepareDelay must precede storing a delayed message. It creates the delay stream, and marks the queue's journal, so that the
+// message is moved even if all nodes stop right after it is stored.
 func (s *Homes) PrepareDelay(ctx context.Context, q *project.Queue) error {
 	if err := s.DelayStore.Ensure(ctx); err != nil {
 		return err
 	}
 	s.Delays.Store(true)
 	if !s.n.Serving() {
-		return nil // nodes of an earlier version move it
+		return nil // nodes of version 0.1.0 move it
 	}
 	_, err := Ask(ctx, s, q, ToDelay, DelayRequest{})
 	return err
 }
 
-// TellDelayed tells the home of the queue when the first of the stored messages is due.
+// TellDelayed reports to the queue's coordinator, in the background, when the first of the stored messages is due.
 func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 	if !s.n.Serving() {
 		return
 	}
 	d := DelayRequest{}
 	for _, o := range later {
-		at, _ := strconv.ParseInt(o.Message.Header.Get(layout.HeaderDue), 10, 64) // a question has none
+		at, _ := strconv.ParseInt(o.Message.Header.Get(layout.HeaderDue), 10, 64) // a project.NewQuestion has none
 		if at > 0 && (d.Due == 0 || at < d.Due) {
 			d.Due = at
 		}
@@ -47,25 +77,11 @@ func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 	})
 }
 
-// readDelayed passes on the delayed messages that match, from a sequence on, and returns the last sequence. The leader says
-// that there are no more: a slot is read once, so what a replica lacks would stay behind.
-func (s *Homes) readDelayed(ctx context.Context, filter string, from uint64, found func(*layout.DueMessage)) (last uint64, err error) {
-	for last = from - 1; ; {
-		got, err := s.ScanToEnd(ctx, layout.DelayStream, filter, last+1, dueAtOnce, dueRead)
-		if streams.NoStream(err) {
-			return last, nil
-		}
-		if err != nil || len(got) == 0 {
-			return last, err
-		}
-		for _, f := range got {
-			last = f.Seq
-			d, err := layout.NewDueMessage(f)
-			if err != nil {
-				s.LimitedLog.Warn(ctx, "failed to read a delayed message", project.ErrAttr(err))
-				continue
-			}
-			found(d)
-		}
+// notifyMover delivers a notice to the queue's mover, on any node.
+func (s *Homes) notifyMover(ctx context.Context, id dms.QueueID, n delay.Notice) error {
+	q, err := s.Queue(ctx, id)
+	if err == nil {
+		_, err = Ask(ctx, s, q, ToDelay, DelayRequest(n))
 	}
+	return err
 }

@@ -3,7 +3,6 @@ package home
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"dms/mapping/dms"
@@ -11,9 +10,9 @@ import (
 	"dms/mapping/project"
 )
 
-// What a home does when one of its groups is deleted, or its queue.
+// Deletion of groups and queues.
 
-// ForgetDeleted drops the groups that a record of the queue lacks, once it is sure that the record is no old one.
+// ForgetDeleted removes the groups that the record lacks, after it has confirmed their deletion with the latest record.
 func (h *Home) ForgetDeleted(ctx context.Context, r *layout.Record) error {
 	missing := h.GroupsNotIn(r)
 	if len(missing) == 0 {
@@ -26,8 +25,8 @@ func (h *Home) ForgetDeleted(ctx context.Context, r *layout.Record) error {
 	return err
 }
 
-// GroupsNotIn returns the groups served here that the queue's record does not have. They were deleted, or made after the
-// record was read.
+// GroupsNotIn returns the groups served here that the queue's record lacks. They were deleted, or created after the record
+// was read.
 func (h *Home) GroupsNotIn(r *layout.Record) (missing []dms.GroupID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -39,7 +38,7 @@ func (h *Home) GroupsNotIn(r *layout.Record) (missing []dms.GroupID) {
 	return missing
 }
 
-// ForgetGroups drops groups that were deleted.
+// ForgetGroups removes deleted groups.
 func (h *Home) ForgetGroups(deleted []dms.GroupID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -57,23 +56,23 @@ func (h *Home) ForgetGroups(deleted []dms.GroupID) {
 	h.wakeWriter() // which removes messages that only they had not settled
 }
 
-// EndHome ends the home of a deleted queue if it is on another node. If that node does not get the message, the home ends
-// with its next write.
+// EndHome stops the coordinator of a deleted queue if it is on another node. If the request is lost, the coordinator stops
+// at its next write.
 func (s *Homes) EndHome(ctx context.Context, q *project.Queue) {
-	last, _, err := s.latestPage(ctx, q.Ref.Queue)
-	node, _, _ := strings.Cut(last.Home, ".")
-	if err != nil || s.n.otherNodes == nil || node == "" || node == s.n.Name() {
+	last, _, err := s.lastPage(ctx, q.Ref.Queue)
+	node := last.Node()
+	if err != nil || !s.n.isPeer(node) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_, _ = askNode(ctx, s, q, node, toEnd, struct{}{}, "")
+	_, _ = callNode(ctx, s, q, node, toEnd, struct{}{}, "")
 }
 
-var errQueueGone = dms.Errorf(dms.QueueNotFound, "the queue does not exist")
+var errQueueDeleted = dms.Errorf(dms.QueueNotFound, "the queue does not exist")
 
-// deleted ends the home, because its queue is deleted.
-func (h *Home) deleted(_ struct{}, answer func(struct{}, error)) {
-	h.end(errQueueGone)
-	answer(struct{}{}, nil)
+// deleted stops the coordinator of a deleted queue.
+func (h *Home) deleted(_ struct{}, respond func(struct{}, error)) {
+	h.end(errQueueDeleted)
+	respond(struct{}{}, nil)
 }

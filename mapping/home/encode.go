@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Nodes send each other answers as JSON. The payloads of messages follow the JSON as they are.
+// The response to a poll is the length of a JSON header, that header, and the unchanged payloads.
 
 // grantHead is the JSON of Granted, without the payloads.
 type grantHead struct {
@@ -32,11 +32,7 @@ type grantHeadMessage struct {
 	Size    int         `json:"size"`
 }
 
-func encode(answer any) []byte {
-	g, ok := answer.(Granted)
-	if !ok {
-		return streams.JSON(answer)
-	}
+func encodeGranted(g Granted) []byte {
 	if len(g.Messages) == 0 && !g.Late {
 		return nil
 	}
@@ -55,18 +51,14 @@ func encode(answer any) []byte {
 	return out
 }
 
-var errCutOff = errors.New("truncated response from another node")
+var errTruncated = errors.New("truncated response from another node")
 
-func decode(data []byte, into any) error {
-	g, ok := into.(*Granted)
-	if !ok {
-		return json.Unmarshal(data, into)
-	}
+func decodeGranted(data []byte, g *Granted) error {
 	if len(data) == 0 {
 		return nil
 	}
 	if len(data) < 4 || uint64(len(data)) < 4+uint64(binary.BigEndian.Uint32(data)) {
-		return errCutOff
+		return errTruncated
 	}
 	n := 4 + int(binary.BigEndian.Uint32(data))
 	var head grantHead
@@ -77,7 +69,7 @@ func decode(data []byte, into any) error {
 	rest := data[n:]
 	for _, m := range head.Messages {
 		if m.Size < 0 || m.Size > len(rest) {
-			return errCutOff
+			return errTruncated
 		}
 		g.Messages = append(g.Messages, grantedMessage{m.Delivery, streams.Message{Seq: m.Seq, Subject: m.Subject, Header: m.Header, Stored: m.Sent, Payload: rest[:m.Size:m.Size]}})
 		rest = rest[m.Size:]

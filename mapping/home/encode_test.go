@@ -13,26 +13,27 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-func TestMessagesTravelBetweenNodesAsTheyAre(t *testing.T) {
+func TestGrantedBatchSurvivesEncoding(t *testing.T) {
+	t.Parallel()
 	sent := time.UnixMilli(1769860800123).UTC()
 	g := Granted{Kind: dms.Live, Gen: 2, Deadline: 7, Messages: []grantedMessage{
 		{line.Delivery{Seq: 3, Failures: 1, First: 5}, streams.Message{Seq: 3, Subject: "q.a", Header: nats.Header{layout.HeaderTrace: {"t"}}, Stored: sent, Payload: []byte(`{"body":"<a> \n"}`)}},
 		{line.Delivery{Seq: 4}, streams.Message{Seq: 4, Subject: "q.b", Stored: sent, Payload: []byte{}}},
 	}}
-	data := encode(g)
+	data := encodeGranted(g)
 	var got Granted
-	if err := decode(data, &got); err != nil {
+	if err := decodeGranted(data, &got); err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(g, got, cmp.AllowUnexported(grantedMessage{}, streams.Message{})); d != "" {
 		t.Errorf("a batch (-sent +got):\n%s", d)
 	}
 	for n := 1; n < len(data); n++ {
-		if err := decode(data[:n], new(Granted)); err == nil {
+		if err := decodeGranted(data[:n], new(Granted)); err == nil {
 			t.Fatalf("%d of %d bytes are taken for a batch", n, len(data))
 		}
 	}
-	if err := decode(encode(Granted{}), &Granted{}); err != nil {
+	if err := decodeGranted(encodeGranted(Granted{}), &Granted{}); err != nil {
 		t.Errorf("no batch: %v", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 
@@ -16,14 +17,7 @@ import (
 //
 // An extent only shrinks, and is journaled before any data is deleted. So deleting what is outside a journaled extent is
 // safe at any time, even for a coordinator that has been replaced.
-type Extent struct {
-	Removed uint64 `json:"removed,omitempty"`
-	Count   uint64 `json:"count,omitempty"` // of the copies
-	First   uint64 `json:"first,omitempty"` // sequence of the first copy
-	Epoch   string `json:"epoch,omitempty"` // of the stream that holds the copies
-	// Copies is never modified in place. Journal pages omit it while it is unchanged.
-	Copies line.Runs `json:"copies,omitempty"`
-}
+type Extent journal.Extent
 
 func (e Extent) withCopies(copies line.Runs) Extent {
 	e.Copies, e.Count, e.First = copies, copies.Count(0), 0
@@ -40,11 +34,12 @@ func (e Extent) summary() Extent {
 }
 
 // followedBy returns the extent after a journal page.
-func (e Extent) followedBy(p page) Extent {
-	if p.Extent.Count > 0 && p.Extent.Copies == nil {
-		return p.Extent.withCopies(e.Copies)
+func (e Extent) followedBy(p journal.Page) Extent {
+	next := Extent(p.Extent)
+	if next.Count > 0 && next.Copies == nil {
+		return next.withCopies(e.Copies)
 	}
-	return p.Extent
+	return next
 }
 
 func (e Extent) equal(other Extent) bool {
@@ -97,7 +92,7 @@ func (h *Home) currentExtent() Extent {
 	return h.space.extent
 }
 
-// setExtent changes the extent, and has the next journal write store it. The caller holds h.mu.
+// setExtent changes the extent, and starts a journal write for it. The caller holds h.mu.
 func (h *Home) setExtent(e Extent) {
 	s := &h.space
 	if e.equal(s.extent) {
@@ -118,17 +113,17 @@ func (h *Home) extentToStore(snapshot bool) Extent {
 	return h.space.extent
 }
 
-// journaledExtent returns the current extent once the journal has it. With prove it forces a write, which fails if this
-// coordinator has been replaced.
-func (h *Home) journaledExtent(ctx context.Context, prove bool) (Extent, error) {
+// journaledExtent returns the current extent once the journal has it. With forceWrite it writes even without changes, which
+// fails if this coordinator has been replaced.
+func (h *Home) journaledExtent(ctx context.Context, forceWrite bool) (Extent, error) {
 	written := make(chan error, 1)
 	h.mu.Lock()
 	e := h.space.extent
 	if h.endedBy != nil {
 		written <- h.endedBy
 	} else {
-		h.mustWrite = h.mustWrite || prove
-		h.whenStored(func(err error) { written <- err })
+		h.mustWrite = h.mustWrite || forceWrite
+		h.whenJournaled(func(err error) { written <- err })
 	}
 	h.mu.Unlock()
 	select {
@@ -139,7 +134,7 @@ func (h *Home) journaledExtent(ctx context.Context, prove bool) (Extent, error) 
 	}
 }
 
-// skipRemoved marks the removed messages as done in a line that has just begun or moved. The caller holds h.mu.
+// skipRemoved settles the removed messages in a line that has just begun or changed its position. The caller holds h.mu.
 func (h *Home) skipRemoved(v *bufferedLine, o line.Outcome) {
 	if e := h.space.extent; v.kind == dms.Live && v.Floor() < e.Removed {
 		v.FinishAs(e.Copies.Gaps(v.Floor()+1, e.Removed), o)
@@ -160,7 +155,7 @@ func (h *Home) removeThrough(last uint64, o line.Outcome) {
 	h.setExtent(next)
 	for g, v := range h.liveLines {
 		v.Purged(last)
-		v.forgetRead()
+		v.dropCache()
 		h.noteChange(v)
 		g.serve()
 	}

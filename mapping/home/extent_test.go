@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/tenancy"
@@ -98,19 +99,19 @@ func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
 	if e, failed := old.journaledExtent(ctx, false); err != nil || failed != nil || e.Count != 1 {
 		t.Fatalf("extent %+v: %v, %v", e, err, failed)
 	}
-	last, seq, err := b.latestPage(ctx, id)
+	last, seq, err := b.lastPage(ctx, id)
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, err := b.openHome(ctx, b.q, last, seq)
+	next, err := b.openCoordinator(ctx, b.q, last, seq)
 	if err != nil {
 		t.Fatal(err)
 	}
 	old.mu.Lock()
 	old.removeThrough(2, line.Expired)
 	old.mu.Unlock()
-	if err := old.sweepCopies(ctx); !errors.Is(err, errReplaced) {
-		t.Errorf("error is %v, want %v", err, errReplaced)
+	if err := old.sweepCopies(ctx); !errors.Is(err, journal.ErrFenced) {
+		t.Errorf("error is %v, want %v", err, journal.ErrFenced)
 	}
 	if err := b.Purge(ctx, layout.StreamName(id), "", 3); err != nil {
 		t.Fatal(err)

@@ -7,32 +7,31 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/pull"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
 )
 
-// A group in use receives new messages from its durable consumer. Only the message that the line needs next is accepted, so a consumer
-// in any state can cause a direct read, but cannot lose or reorder messages.
+// An active group receives new messages from its durable consumer. Only the message that the line needs next is accepted, so
+// a consumer in any state can cause a direct read, but cannot lose or reorder messages.
 
 const (
 	// A message that is known to be stored is read directly if a waiting pull has not delivered it within lateAfter, or a new pull
-	// within pullPatience. Further reads do not wait until the consumer responds again.
-	lateAfter    = 20 * time.Millisecond
-	pullPatience = 250 * time.Millisecond
-	// A consumer is replaced when it is stalledAfter behind a direct read, or has skipped stored messages mostGaps times in one tick.
+	// within newPullTimeout. Further reads do not wait until the consumer responds again.
+	lateAfter      = 20 * time.Millisecond
+	newPullTimeout = 250 * time.Millisecond
+	// A consumer is replaced when it is stalledAfter behind a direct read, or has skipped stored messages maxGaps times in one tick.
 	stalledAfter = 5 * time.Second
-	mostGaps     = 3
+	maxGaps      = 3
 	feedTick     = 30 * time.Second
 	// startFor is how long read-ahead is left to a consumer that is still being created.
 	startFor = 2 * time.Second
-	// createsAtOnce limits the load that one node's consumers put on the cluster's metadata leader.
-	createsAtOnce = 16
 )
 
 // feed connects a group's live line to its consumer. Home.mu guards it.
 type feed struct {
-	durable
+	consumer pull.Consumer
 	v        *bufferedLine
 	ctx      context.Context // ends when the feed is closed
 	cancel   context.CancelFunc
@@ -40,14 +39,14 @@ type feed struct {
 	lastPoll time.Time
 	startBy  time.Time // zero after the first attempt to position the consumer
 
-	exists      bool      // as far as this feed knows
-	replace     bool      // the consumer has to be deleted and created
-	refused     bool      // a pull has failed, so the next attempt is delayed
-	positioning bool      // position runs
-	puller      *puller   // nil while the consumer's position is unknown
-	next        uint64    // the sequence that it delivers next
-	pulledAt    time.Time // zero while no pull is outstanding
-	tooLarge    bool      // the next message needs a pull of its own
+	exists      bool         // as far as this feed knows
+	replace     bool         // the consumer has to be deleted and created
+	pullFailed  bool         // a pull has failed, so the next attempt is delayed
+	positioning bool         // position is running
+	puller      *pull.Puller // nil while the consumer's position is unknown
+	next        uint64       // the sequence that it delivers next
+	pulledAt    time.Time    // zero while no pull is outstanding
+	tooLarge    bool         // the next message needs a pull of its own
 
 	waiter   chan struct{} // closed to wake await
 	late     bool          // reads do not wait for the consumer
@@ -59,14 +58,23 @@ type feed struct {
 	acks feedAcks
 }
 
-// useFeed notes a poll for live messages, and opens the feed if necessary. Beyond its project's budget for consumers, a group
-// reads directly.
+func (s *Homes) durableOf(ref dms.GroupRef) pull.Consumer {
+	return pull.Consumer{Conn: s.Conn, JS: s.JS, Stream: s.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: s.n.creating}
+}
+
+// DeleteDurable deletes the consumer of a deleted group in the background.
+func (s *Homes) DeleteDurable(ref dms.GroupRef) {
+	s.Spawn(func() { s.durableOf(ref).Delete(s.Base) })
+}
+
+// useFeed records a poll for live messages, and opens the feed if necessary. Beyond its project's budget for consumers, a
+// group reads directly. The caller holds h.mu.
 func (g *servedGroup) useFeed(now time.Time) {
 	if g.feed == nil {
 		if !g.h.s.Memory.TryAdd(tenancy.MemoryConsumers, consumerCost) {
 			return
 		}
-		f := &feed{durable: g.h.s.durableOf(g.ref), v: g.line(dms.Live), late: true, startBy: now.Add(startFor)}
+		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.line(dms.Live), late: true, startBy: now.Add(startFor)}
 		f.ctx, f.cancel = context.WithCancel(g.h.base)
 		f.ticker = time.AfterFunc(feedTick, f.tick)
 		g.feed = f
@@ -83,7 +91,7 @@ func (v *bufferedLine) feedIsStarting() bool {
 
 // directLimit is how many messages the next direct read requests: while the consumer starts, only what the waiting polls need.
 func (v *bufferedLine) directLimit() int {
-	if f := v.g.forwarder; f != nil && f.load.cramped() {
+	if f := v.g.forwarder; f != nil && f.load.lowOnMemory() {
 		return forwardBatch
 	}
 	if !v.feedIsStarting() {
@@ -91,7 +99,7 @@ func (v *bufferedLine) directLimit() int {
 	}
 	wanted := 0
 	for _, p := range v.g.polls[dms.Live] {
-		wanted += p.want.limit()
+		wanted += p.request.limit()
 	}
 	return min(max(wanted, dms.MaxBatch), readAhead)
 }
@@ -116,7 +124,7 @@ func (g *servedGroup) dropFeed() {
 	}
 }
 
-// tick closes the feed of an idle group. It keeps the consumer of any other, which may need no pull for a long time.
+// tick closes the feed of an idle group. Otherwise it keeps the consumer alive, which may need no pull for a long time.
 func (f *feed) tick() {
 	g := f.v.g
 	g.h.mu.Lock()
@@ -125,11 +133,11 @@ func (f *feed) tick() {
 	case g.feed != f:
 	case g.forwarder != nil && time.Since(f.lastPoll) > feedTick:
 		g.dropFeed()
-	case time.Since(f.lastPoll) > unusedAfter:
+	case time.Since(f.lastPoll) > idleTimeout:
 		g.closeFeed()
 	default:
 		if !f.pulling() {
-			f.keepAlive()
+			f.consumer.KeepAlive()
 		}
 		f.gaps = 0
 		f.ticker.Reset(feedTick)
@@ -141,7 +149,7 @@ func (f *feed) pulling() bool { return !f.pulledAt.IsZero() }
 // detach abandons the outstanding pull and the consumer's position.
 func (f *feed) detach() {
 	if f.puller != nil {
-		_ = f.puller.sub.Unsubscribe() // fails only on a closed connection
+		f.puller.Close()
 	}
 	f.puller, f.pulledAt, f.missed = nil, time.Time{}, 0
 }
@@ -156,7 +164,7 @@ func (f *feed) wake() bool {
 	return true
 }
 
-// notify has the group served, by the waiting read if there is one.
+// notify serves the group, through the waiting read if there is one.
 func (f *feed) notify() {
 	if !f.wake() {
 		f.v.g.recheck() // serving restarts the timer that would do so
@@ -173,18 +181,22 @@ func (f *feed) demand() {
 	if f.positioning || !f.usable() {
 		return
 	}
-	stalled := f.missed != 0 && time.Since(f.missedAt) > stalledAfter || f.pulling() && time.Since(f.pulledAt) > pullExpiry+stalledAfter
+	stalled := f.missed != 0 && time.Since(f.missedAt) > stalledAfter || f.pulling() && time.Since(f.pulledAt) > pull.Expiry+stalledAfter
 	switch {
-	case stalled || f.gaps >= mostGaps:
+	case stalled || f.gaps >= maxGaps:
 		f.replace, f.late, f.gaps = true, true, 0
 		f.startPositioning()
 	case f.pulling():
 	case f.puller == nil || f.next != f.v.ReadFrom():
 		f.startPositioning()
 	default:
-		f.ackThrough(f.next - min(f.next, ackWindow+1))
+		f.ackThrough(f.next - min(f.next, pull.AckWindow+1))
 		f.pulledAt = time.Now()
-		f.puller.pull(f.tooLarge || f.v.meanSize > dms.MaxMessageSize/2)
+		if f.tooLarge || f.v.meanSize > dms.MaxMessageSize/2 {
+			f.puller.PullOne()
+		} else {
+			f.puller.Pull(readAhead)
+		}
 	}
 }
 
@@ -198,43 +210,44 @@ func (g *servedGroup) pullForPolls() {
 func (f *feed) startPositioning() {
 	f.detach()
 	f.positioning = true
-	f.s.Spawn(func() {
-		for pause := time.Second; ; pause = min(2*pause, feedTick) {
+	s := f.v.g.h.s
+	s.Spawn(func() {
+		for backoff := streams.NewBackoff(time.Second, feedTick); ; {
 			err := f.position()
-			if err == nil || !streams.Sleep(f.ctx, pause) {
+			if err == nil || !backoff.Wait(f.ctx) {
 				return
 			}
-			f.s.LimitedLog.Warn(f.ctx, "the durable consumer of a group is unavailable; reading directly",
+			s.LimitedLog.Warn(f.ctx, "the durable consumer of a group is unavailable; reading directly",
 				slog.String("group", string(f.v.g.ref.Group)), project.ErrAttr(err))
 		}
 	})
 }
 
-// position creates the consumer if necessary, and resets it to the line's read position. While it runs, it owns exists, replace
-// and refused.
+// position creates the consumer if necessary, and resets it to the line's read position. While it runs, it owns exists,
+// replace and pullFailed. The caller does not hold h.mu.
 func (f *feed) position() error {
 	h := f.v.g.h
-	if f.refused && !streams.Sleep(f.ctx, time.Second) {
+	if f.pullFailed && !streams.Sleep(f.ctx, time.Second) {
 		return nil
 	}
-	f.refused = false
+	f.pullFailed = false
 	var notCreated error // the reset can still succeed, since it needs no metadata leader
 	if !f.exists || f.replace {
-		notCreated = f.create(f.ctx, f.replace)
+		notCreated = f.consumer.Create(f.ctx, f.replace)
 	}
 	h.mu.Lock()
 	from := f.v.ReadFrom()
 	h.mu.Unlock()
-	pending, err := f.reset(f.ctx, from)
+	pending, err := f.consumer.Reset(f.ctx, from)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if f.ctx.Err() != nil {
 		return nil
 	}
 	f.startBy = time.Time{}
-	var p *puller
+	var p *pull.Puller
 	if err == nil {
-		p, err = f.subscribe(f.receive)
+		p, err = f.consumer.Subscribe(f.receive)
 	}
 	if f.exists, f.replace, f.late = err == nil, err != nil, err != nil; err != nil {
 		return errors.Join(notCreated, err)
@@ -245,13 +258,13 @@ func (f *feed) position() error {
 	return nil
 }
 
-// receive passes deliveries to the line.
-func (f *feed) receive(p *puller, got pulled) {
-	evaluated, rejected, err := f.v.filterRead(got.messages)
-	left := uint64(len(got.messages) - evaluated) // the consumer is reset to deliver these again
-	got.messages, got.pending = got.messages[:evaluated], got.pending+left
+// receive passes deliveries to the line. It runs on the subscription's goroutine, without h.mu.
+func (f *feed) receive(p *pull.Puller, got pull.Result) {
+	evaluated, rejected, err := f.v.filterRead(got.Messages)
+	left := uint64(len(got.Messages) - evaluated) // the consumer is reset to deliver these again
+	got.Messages, got.Pending = got.Messages[:evaluated], got.Pending+left
 	if err != nil { // a direct read reports it
-		got = pulled{ended: true, failed: true}
+		got = pull.Result{Ended: true, Failed: true}
 	}
 	h := f.v.g.h
 	h.mu.Lock()
@@ -259,32 +272,32 @@ func (f *feed) receive(p *puller, got pulled) {
 	if f.puller != p {
 		return
 	}
-	if got.ended {
-		f.pulledAt, f.tooLarge = time.Time{}, got.tooLarge
+	if got.Ended {
+		f.pulledAt, f.tooLarge = time.Time{}, got.TooLarge
 	}
-	if len(got.messages) > 0 {
+	if len(got.Messages) > 0 {
 		f.accept(got, rejected)
 	}
-	if f.late = got.failed; got.failed {
-		f.exists, f.refused = false, true
+	if f.late = got.Failed; got.Failed {
+		f.exists, f.pullFailed = false, true
 	}
-	if got.failed || got.redelivered || left > 0 || f.gap != 0 {
+	if got.Failed || got.Redelivered || left > 0 || f.gap != 0 {
 		f.detach()
 	}
 	f.notify()
 }
 
 // accept reads the messages into the line, up to the first gap.
-func (f *feed) accept(got pulled, rejected map[uint64]bool) {
+func (f *feed) accept(got pull.Result, rejected map[uint64]bool) {
 	v, now := f.v, time.Now()
-	last := got.messages[len(got.messages)-1].Seq
-	f.next, f.acks.delivery = last+1, got.delivery
-	v.noteStoredUpTo(last + got.pending)
+	last := got.Messages[len(got.Messages)-1].Seq
+	f.next, f.acks.delivery = last+1, got.Delivery
+	v.noteStoredUpTo(last + got.Pending)
 	if last >= f.missed {
 		f.missed = 0
 	}
 	f.scheduleAck() // a direct read may have been so much faster that they are settled already
-	fresh, from := v.unread(got.messages), v.ReadFrom()
+	fresh, from := v.unread(got.Messages), v.ReadFrom()
 	for i, m := range fresh {
 		if want := from + uint64(i); m.Seq != want || !f.usable() {
 			fresh, f.gap = fresh[:i], want
@@ -295,23 +308,23 @@ func (f *feed) accept(got pulled, rejected map[uint64]bool) {
 		return
 	}
 	v.g.admit(v, fresh, rejected, now)
-	f.s.n.readByConsumer.Add(int64(len(fresh)))
+	v.g.h.s.n.readByConsumer.Add(int64(len(fresh)))
 	v.g.h.noteChange(v)
-	// An announcement without a sequence is only answered by a direct read.
-	v.readFailed, v.readLittle = false, v.ReadFrom() > v.lastStored && !v.lastDirect.Before(v.toldOfNew)
-	if got.ended || v.readLittle {
+	// Only a direct read satisfies an announcement without a sequence.
+	v.readFailed, v.shortRead = false, v.ReadFrom() > v.lastStored && !v.lastDirect.Before(v.announcedAt)
+	if got.Ended || v.shortRead {
 		v.lastRead = now
 	}
 }
 
-// await requests messages, and waits briefly if some are known to be stored. It reports whether the line has advanced.
-// The caller holds h.mu.
+// await requests messages, and waits briefly if some are known to be stored. It reports whether the line has advanced. The
+// caller holds h.mu, which is released during the wait.
 func (f *feed) await() bool {
-	v, h, from, patience := f.v, f.v.g.h, f.v.ReadFrom(), pullPatience
+	v, h, from, timeout := f.v, f.v.g.h, f.v.ReadFrom(), newPullTimeout
 	if f.pulling() && from+readAhead > v.lastStored {
-		patience = lateAfter
+		timeout = lateAfter
 	}
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	for expired := false; v.ReadFrom() == from; {
 		f.demand()
@@ -332,7 +345,7 @@ func (f *feed) await() bool {
 	return true
 }
 
-// noteDirect takes the messages that a sequential direct read got before the consumer.
+// noteDirect records the messages that a sequential direct read got before the consumer.
 func (f *feed) noteDirect(got []streams.Message) {
 	if hasSeq(got, f.gap) {
 		f.gaps++

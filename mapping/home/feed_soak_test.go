@@ -12,21 +12,22 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/mapping/internal/pull"
 	"dms/mapping/layout"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// spareMember is the one that neither test node is connected to.
-const spareMember = 2
+// spareServer is the NATS server that neither test node is connected to.
+const spareServer = 2
 
-func (s testNode) placeDurableOnSpareMember(t *testing.T) {
+func (s testNode) placeDurableOnSpareServer(t *testing.T) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
-		if err := s.durable().create(t.Context(), true); err != nil {
+		if err := s.durable().Create(t.Context(), true); err != nil {
 			return err.Error()
 		}
-		if on := s.awaitDurable(t, anyDurable).Cluster.Leader; on != engine.LocalName(spareMember) {
+		if on := s.awaitDurable(t, anyDurable).Cluster.Leader; on != engine.LocalName(spareServer) {
 			return "the consumer is on " + on
 		}
 		return ""
@@ -35,30 +36,30 @@ func (s testNode) placeDurableOnSpareMember(t *testing.T) {
 
 func TestTheConsumerLeavesAKilledNode(t *testing.T) {
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
-	a.placeDurableOnSpareMember(t)
+	a.placeDurableOnSpareServer(t)
 	a.passThroughDurable(t, "x")
-	cluster.Kill(spareMember)
-	defer cluster.Restart(t, spareMember)
+	cluster.Kill(spareServer)
+	defer cluster.Restart(t, spareServer)
 	a.passThroughDurable(t, "x")
 }
 
 func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	const body = "a body that is easy to find"
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
-	a.placeDurableOnSpareMember(t)
+	a.placeDurableOnSpareServer(t)
 	var last uint64
 	for range 10 {
 		last = a.store(t, body, readAhead)
 	}
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.NumPending == last })
-	member, err := cluster.Trio().Member(spareMember).Jsz(nil)
+	member, err := cluster.Trio().Member(spareServer).Jsz(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.Trio().StopMember(t.Context(), spareMember); err != nil {
+	if err := cluster.Trio().StopMember(t.Context(), spareServer); err != nil {
 		t.Fatal(err)
 	}
-	blocks, _ := filepath.Glob(filepath.Join(member.Config.StoreDir, "*", "streams", a.durable().stream, "msgs", "1.blk"))
+	blocks, _ := filepath.Glob(filepath.Join(member.Config.StoreDir, "*", "streams", a.durable().Stream, "msgs", "1.blk"))
 	if len(blocks) != 1 {
 		t.Fatalf("found the blocks %v", blocks)
 	}
@@ -70,7 +71,7 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	if err := os.WriteFile(blocks[0], data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cluster.Restart(t, spareMember)
+	cluster.Restart(t, spareServer)
 	a.expect(t, body, 1, 1)
 	a.awaitLine(t, func(v *bufferedLine) bool { return v.g.feed.puller != nil })
 	a.expect(t, body, 2, last)
@@ -85,8 +86,10 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 	cluster.Provision(t, p)
 	a.passThroughDurable(t, "x")
 	last := a.store(t, "held", 1)
-	held := a.await(t, 1)
-	a.withLine(func(v *bufferedLine) { v.Extend(batchNumber(held.batch), last, time.Now().Add(time.Hour).UnixMilli()) })
+	inFlight := a.await(t, 1)
+	a.withLine(func(v *bufferedLine) {
+		v.Extend(batchNumber(inFlight.batch), last, time.Now().Add(time.Hour).UnixMilli())
+	})
 	subject := layout.MessageSubject(a.q.Ref.Queue, nil)
 	for end := last + total; last < end; {
 		for range round - 1 {
@@ -110,7 +113,7 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 		if _, err := Ask(t.Context(), a.Homes, a.q, ToSettle, settle); err != nil {
 			t.Fatal(err)
 		}
-		if n := a.awaitDurable(t, anyDurable).NumAckPending; n >= 2*ackWindow {
+		if n := a.awaitDurable(t, anyDurable).NumAckPending; n >= 2*pull.AckWindow {
 			t.Fatalf("%d unacknowledged messages block the consumer", n)
 		}
 	}
@@ -122,13 +125,13 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 func TestKeepAlivePreservesAConsumerWithoutTakingMessages(t *testing.T) {
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.store(t, "x", 1)
-	if err := a.durable().create(t.Context(), false); err != nil {
+	if err := a.durable().Create(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
 	const by = 24
 	a.shortenDurable(t, by)
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool {
-		a.durable().keepAlive()
-		return c.Delivered.Consumer == 0 && time.Since(c.Created) > 2*inactiveAfter/by
+		a.durable().KeepAlive()
+		return c.Delivered.Consumer == 0 && time.Since(c.Created) > 2*a.durable().Config().InactiveThreshold/by
 	})
 }

@@ -10,12 +10,13 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/mapping/internal/pull"
 	"dms/mapping/project"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-func (s testNode) durable() durable {
+func (s testNode) durable() pull.Consumer {
 	return s.durableOf(dms.GroupRef{QueueRef: s.q.Ref, Group: s.group})
 }
 
@@ -24,7 +25,7 @@ func (s testNode) awaitDurable(t *testing.T, ok func(jetstream.ConsumerInfo) boo
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		var err error
-		if info, err = s.ConsumerInfo(t.Context(), s.durable().stream, s.durable().name); err != nil || !ok(info) {
+		if info, err = s.ConsumerInfo(t.Context(), s.durable().Stream, s.durable().Name); err != nil || !ok(info) {
 			return fmt.Sprintf("the consumer is %+v, %v", info, err)
 		}
 		return ""
@@ -53,14 +54,14 @@ func (s testNode) expect(t *testing.T, body string, from, to uint64) {
 	t.Helper()
 	for from <= to {
 		got := s.await(t, int(min(to-from+1, dms.MaxBatch)))
-		places := make([]int, len(got.Messages))
+		indexes := make([]int, len(got.Messages))
 		for i, m := range got.Messages {
 			if m.Seq != from || string(m.Found.Payload) != body {
 				t.Fatalf("got message %d with %d bytes, want %d with %d", m.Seq, len(m.Found.Payload), from, len(body))
 			}
-			places[i], from = i, from+1
+			indexes[i], from = i, from+1
 		}
-		s.settle(t, got, places...)
+		s.settle(t, got, indexes...)
 	}
 }
 
@@ -88,10 +89,10 @@ func TestTheAckFloorStopsAtAnUnsettledMessage(t *testing.T) {
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.AckFloor.Stream == last })
 	a.store(t, "x", 3)
 	a.expect(t, "x", last+1, last+1)
-	held := a.await(t, 1)
+	inFlight := a.await(t, 1)
 	a.expect(t, "x", last+3, last+3)
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.AckFloor.Stream == last+1 })
-	a.settle(t, held, 0)
+	a.settle(t, inFlight, 0)
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.AckFloor.Stream == last+3 })
 }
 
@@ -99,17 +100,13 @@ func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	last := a.store(t, "x", 2*readAhead)
-	for range createsAtOnce {
-		a.n.creating <- struct{}{}
-	}
+	a.n.creating.TryAcquire(pull.MaxCreating)
 	begun := time.Now()
 	a.expect(t, "x", 1, 2*dms.MaxBatch)
 	if _, direct := a.n.MessagesRead(); direct != 2*dms.MaxBatch && time.Since(begun) < startFor {
 		t.Errorf("two polls read %d messages directly, want %d", direct, 2*dms.MaxBatch)
 	}
-	for range createsAtOnce {
-		<-a.n.creating
-	}
+	a.n.creating.Release(pull.MaxCreating)
 	a.expect(t, "x", 2*dms.MaxBatch+1, last)
 	a.passThroughDurable(t, "x")
 }
@@ -158,7 +155,7 @@ func TestADeletedConsumerIsRecreated(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.passThroughDurable(t, "x")
-	a.durable().delete(t.Context())
+	a.durable().Delete(t.Context())
 	a.passThroughDurable(t, "x")
 }
 
@@ -167,7 +164,7 @@ func TestASilentConsumerIsBridgedAndReplaced(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.passThroughDurable(t, "x")
-	if _, err := a.JS.PauseConsumer(t.Context(), a.durable().stream, a.durable().name, time.Now().Add(time.Hour)); err != nil {
+	if _, err := a.JS.PauseConsumer(t.Context(), a.durable().Stream, a.durable().Name, time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.Paused })
@@ -181,9 +178,9 @@ func TestASilentConsumerIsBridgedAndReplaced(t *testing.T) {
 // shortenDurable scales down the timeouts of the group's consumer.
 func (s testNode) shortenDurable(t *testing.T, by time.Duration) {
 	t.Helper()
-	config := s.durable().config()
+	config := s.durable().Config()
 	config.AckWait, config.InactiveThreshold = config.AckWait/by, config.InactiveThreshold/by
-	if _, err := s.JS.UpdateConsumer(t.Context(), s.durable().stream, config); err != nil {
+	if _, err := s.JS.UpdateConsumer(t.Context(), s.durable().Stream, config); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -194,7 +191,7 @@ func TestAnUnusedConsumerExpiresDespiteUnacknowledgedMessages(t *testing.T) {
 		"crash": func(a testNode) { a.Conn.Close() },
 		"idle": func(a testNode) {
 			var f *feed
-			a.withLine(func(v *bufferedLine) { f, v.g.feed.lastPoll = v.g.feed, time.Now().Add(-2*unusedAfter) })
+			a.withLine(func(v *bufferedLine) { f, v.g.feed.lastPoll = v.g.feed, time.Now().Add(-2*idleTimeout) })
 			f.tick()
 		},
 	} {
@@ -208,7 +205,7 @@ func TestAnUnusedConsumerExpiresDespiteUnacknowledgedMessages(t *testing.T) {
 			abandon(a)
 			b.shortenDurable(t, 300)
 			enginetest.Wait(t, func() string {
-				if _, err := b.JS.Consumer(t.Context(), b.durable().stream, b.durable().name); !errors.Is(err, jetstream.ErrConsumerNotFound) {
+				if _, err := b.JS.Consumer(t.Context(), b.durable().Stream, b.durable().Name); !errors.Is(err, jetstream.ErrConsumerNotFound) {
 					return fmt.Sprint("the consumer remains: ", err)
 				}
 				return ""
@@ -222,7 +219,7 @@ func TestARedeliveryByTheConsumerDoesNotEndALease(t *testing.T) {
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.passThroughDurable(t, "x")
 	last := a.store(t, "held", 1)
-	held := a.await(t, 1)
+	inFlight := a.await(t, 1)
 	a.shortenDurable(t, 100)
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool {
 		if got := a.consume(t, 1, 100*time.Millisecond).bodies(); slices.Contains(got, "held") {
@@ -231,5 +228,5 @@ func TestARedeliveryByTheConsumerDoesNotEndALease(t *testing.T) {
 		return c.AckFloor.Stream == last
 	})
 	a.passThroughDurable(t, "x")
-	a.settle(t, held, 0)
+	a.settle(t, inFlight, 0)
 }

@@ -43,6 +43,6 @@ func (f *feed) ackThrough(seq uint64) {
 	last := f.next - 1
 	if seq = min(seq, last); f.puller != nil && seq > f.acks.sent && last-seq < f.acks.delivery {
 		f.acks.sent = seq
-		f.ack(seq, f.acks.delivery-(last-seq))
+		f.consumer.Ack(seq, f.acks.delivery-(last-seq))
 	}
 }

@@ -36,7 +36,7 @@ func (r *route) noteFailure(seq uint64, verdict dms.Verdict) {
 	}
 	v.CountFilterErrors(1)
 	if verdict.OverLimit {
-		h.s.n.routed.tooCostly.Add(1)
+		h.s.n.routed.TooCostly.Add(1)
 	}
 }
 

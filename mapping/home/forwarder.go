@@ -5,37 +5,30 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/forward"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // A group with a target has one consumer, inside the coordinator: it leases a batch, stores the copies, and then settles the batch.
 
 const (
-	// A batch has at most dms.MaxMessageSize bytes or one message, and holds a slot of its project and one of its node. Targets whose
-	// last attempt failed share retrySlots, so their timeouts leave slots to the others.
-	nodeSlots    = 64
-	projectSlots = 16
-	retrySlots   = 4
-
 	forwardBatch = dms.MaxBulkReceive
 	// forwardLease outlasts any attempt. Nothing waits for it: the forwarder ends its leases, or else the next coordinator does.
 	forwardLease = 10 * time.Minute
 
-	longestRetryPause = 5 * time.Second
-	// longestIdlePause is the polling interval while all remaining messages are delayed or being dead-lettered.
-	longestIdlePause = 500 * time.Millisecond
-	// longestReadWait keeps an unavailable source from holding the slots of other targets.
-	longestReadWait = time.Second
+	maxRetryPause = 5 * time.Second
+	// maxIdlePause is the polling interval while all remaining messages are delayed or being dead-lettered.
+	maxIdlePause = 500 * time.Millisecond
+	// maxReadWait keeps an unavailable source from holding the slots of other targets.
+	maxReadWait = time.Second
 )
 
-// forwarder delivers a group's messages to its target. Home.mu guards running, status and load.
+// forwarder delivers a group's messages to its target. Home.mu guards running, status and load. Unless a method says
+// otherwise, its caller does not hold that lock.
 type forwarder struct {
 	g       *servedGroup
 	ctx     context.Context // ends with the group or the coordinator
@@ -46,27 +39,17 @@ type forwarder struct {
 
 	arrived, reconfigured chan struct{} // end a pause
 
-	// The target queue as last found. Only run uses these.
-	resolved dms.Destination
-	queue    *project.Queue
+	target forward.QueueTarget // only run uses it
 }
-
-// routeCounts are a node's totals since it started.
-type routeCounts struct{ delivered, filtered, discarded, refused, failures, tooCostly atomic.Int64 }
 
 // RoutingTotals returns the totals of this node's coordinators.
-func (n *Node) RoutingTotals() dms.RoutingTotals {
-	c := &n.routed
-	return dms.RoutingTotals{
-		Delivered: c.delivered.Load(), Filtered: c.filtered.Load(), Discarded: c.discarded.Load(), DeadLettered: c.refused.Load(),
-		FailedAttempts: c.failures.Load(), TooCostly: c.tooCostly.Load(),
-	}
-}
+func (n *Node) RoutingTotals() dms.RoutingTotals { return n.routed.Snapshot() }
 
 // addForwarder begins the group at start unless it has begun, and ends the leases of earlier coordinators. The caller holds h.mu.
 func (g *servedGroup) addForwarder(start uint64) {
 	f := &forwarder{g: g, arrived: make(chan struct{}, 1), reconfigured: make(chan struct{}, 1)}
 	f.ctx, f.cancel = context.WithCancel(g.h.base)
+	f.target = forward.QueueTarget{Project: g.h.s.Project, Notifier: g.h.s, Source: g.h.Q, Group: g.ref.Group}
 	g.forwarder = f
 	g.line(dms.Live).begin(origin{Start: start})
 	for _, v := range f.lines() {
@@ -81,7 +64,7 @@ func (g *servedGroup) addForwarder(start uint64) {
 }
 
 func (f *forwarder) lines() []*bufferedLine {
-	return f.g.linesFor(&poll{want: ConsumeRequest{Kind: dms.Live}})
+	return f.g.linesFor(&poll{request: ConsumeRequest{Kind: dms.Live}})
 }
 
 // hasWork reports whether messages may be waiting. The caller holds h.mu.
@@ -98,7 +81,7 @@ func (v *bufferedLine) mayHaveUnsettled() bool {
 func (g *servedGroup) startForwarding() {
 	if f := g.forwarder; f != nil && !f.running && f.hasWork() {
 		f.running = true
-		g.h.s.Spawn(func() { g.h.s.forward(f) })
+		g.h.s.Spawn(f.run)
 	}
 }
 
@@ -110,30 +93,25 @@ func (g *servedGroup) waitingConsumers() int {
 	return len(g.polls[dms.Live])
 }
 
-func ring(bell chan struct{}) {
-	select {
-	case bell <- struct{}{}:
-	default:
-	}
-}
-
+// run delivers batches until no work is left.
 func (f *forwarder) run() {
+	failing, idle := streams.NewBackoff(2*streams.FirstPause, maxRetryPause), streams.NewBackoff(2*streams.FirstPause, maxIdlePause)
 	var err error
-	for pause := streams.FirstPause; f.continues(); {
+	for f.continues() {
 		var leased bool
 		switch leased, err = f.attempt(err != nil); {
 		case project.Has(err, dms.QuotaExceeded):
-			f.pause(fullPause, nil)
+			f.pause(quotaRetryPause, nil)
 		case err != nil:
-			pause = min(2*pause, longestRetryPause)
-			f.pause(pause, nil)
+			f.pause(failing.Next(), nil)
 		case leased:
-			pause = streams.FirstPause
+			failing.Reset()
+			idle.Reset()
 		case !f.continues():
 			return
 		default:
-			pause = min(2*pause, longestIdlePause)
-			f.pause(pause, f.arrived)
+			failing.Reset()
+			f.pause(idle.Next(), f.arrived)
 		}
 	}
 }
@@ -142,7 +120,7 @@ func (f *forwarder) continues() bool {
 	f.g.h.mu.Lock()
 	defer f.g.h.mu.Unlock()
 	if f.ctx.Err() != nil {
-		return false // running stays set, so the last journal page asks for a successor
+		return false // running stays set, so the last journal page has Pending set
 	}
 	if f.running = f.hasWork(); !f.running {
 		f.status.FailingSince = time.Time{}
@@ -161,29 +139,24 @@ func (f *forwarder) pause(d time.Duration, orUntil <-chan struct{}) {
 
 // attempt delivers one batch, and reports whether there was one.
 func (f *forwarder) attempt(retry bool) (leased bool, err error) {
-	h := f.g.h
-	slots := []*semaphore.Weighted{h.s.retrying, h.s.forwarding}
-	if !retry {
-		slots = slots[1:]
+	release, err := f.g.h.s.slots.AcquireProject(f.ctx, retry)
+	if err != nil {
+		return false, err
 	}
-	for _, s := range slots {
-		if err := s.Acquire(f.ctx, 1); err != nil {
-			return false, err
-		}
-		defer s.Release(1)
-	}
+	defer release()
 	b, err := f.forwardNext()
 	f.pace(b)
 	return b != nil, err
 }
 
 // forwardNext delivers a batch in a slot of the node. It returns nil if there was none.
-func (f *forwarder) forwardNext() (*forwardedBatch, error) {
+func (f *forwarder) forwardNext() (*forward.Batch, error) {
 	h := f.g.h
-	if err := h.s.n.forwarding.Acquire(f.ctx, 1); err != nil {
+	release, err := h.s.slots.AcquireNode(f.ctx)
+	if err != nil {
 		return nil, err
 	}
-	defer h.s.n.forwarding.Release(1)
+	defer release()
 	b, err := f.lease()
 	if b == nil && err == nil && f.awaitRead() {
 		b, err = f.lease()
@@ -191,13 +164,27 @@ func (f *forwarder) forwardNext() (*forwardedBatch, error) {
 	if b != nil {
 		err = f.deliver(b)
 		f.settle(b)
-		if err == nil && b.diverted {
+		if err == nil && b.TargetMissing {
 			// Otherwise a successor could deliver these to a recreated queue, behind later messages of their keys.
 			_, err = h.journaledExtent(f.ctx, false)
 		}
 	}
 	f.noteResult(err)
 	return b, err
+}
+
+// deliver sets the results of a batch. It loads the route after the lease, so no message meets a route that was replaced before the
+// message was sent.
+func (f *forwarder) deliver(b *forward.Batch) error {
+	r := f.g.route.Load()
+	s, err := r.Selector()
+	if err != nil || r.Target.Paused {
+		return err
+	}
+	if err := f.g.h.s.slots.FilterBatch(f.ctx, s, b); err != nil {
+		return err
+	}
+	return f.target.Deliver(f.ctx, b, s, r.Target)
 }
 
 // awaitRead waits for a read that has outlasted its poll, so that the read runs within the forwarder's slot. It reports whether
@@ -213,7 +200,7 @@ func (f *forwarder) awaitRead() bool {
 		h.mu.Unlock()
 		select {
 		case <-idle:
-		case <-time.After(longestReadWait):
+		case <-time.After(maxReadWait):
 		case <-f.ctx.Done():
 		}
 		h.mu.Lock()
@@ -221,13 +208,13 @@ func (f *forwarder) awaitRead() bool {
 	return len(v.bodies) > 0
 }
 
-// lease makes a short poll. It returns nil if no message is deliverable.
-func (f *forwarder) lease() (*forwardedBatch, error) {
+// lease performs a short poll. It returns nil if no message is deliverable.
+func (f *forwarder) lease() (*forward.Batch, error) {
 	g, id, now := f.g, RandomBatch(), time.Now()
-	answered := make(chan outcome[Granted], 1)
+	responses := make(chan response[Granted], 1)
 	p := &poll{
-		want: ConsumeRequest{Kind: dms.Live, Batch: id[:], Most: forwardBatch, AckWait: forwardLease}, came: now, until: now,
-		answer: func(got Granted, err error) { answered <- outcome[Granted]{got, err} },
+		request: ConsumeRequest{Kind: dms.Live, Batch: id[:], Most: forwardBatch, AckWait: forwardLease}, arrivedAt: now, until: now,
+		respond: func(got Granted, err error) { responses <- response[Granted]{got, err} },
 	}
 	g.h.mu.Lock()
 	if !f.hasWork() {
@@ -246,63 +233,48 @@ func (f *forwarder) lease() (*forwardedBatch, error) {
 	select {
 	case <-f.ctx.Done():
 		return nil, nil
-	case o := <-answered:
+	case o := <-responses:
 		if errors.Is(o.err, ErrMoved) {
 			return nil, nil
 		}
-		if o.err != nil || len(o.answer.Messages) == 0 {
+		if o.err != nil || len(o.value.Messages) == 0 {
 			return nil, o.err
 		}
-		return newForwardedBatch(p.want.id(), o.answer), nil
+		messages := make([]streams.Message, len(o.value.Messages))
+		for i, m := range o.value.Messages {
+			messages[i] = m.Found
+		}
+		return forward.NewBatch(p.request.id(), o.value.Kind, o.value.Gen, messages), nil
 	}
 }
 
-// settle ends the lease. Messages without a result go back to the group, and count no failure.
-func (f *forwarder) settle(b *forwardedBatch) {
+// settle ends the lease. Messages without a result return to the group, and count no failure.
+func (f *forwarder) settle(b *forward.Batch) {
 	g, now := f.g, time.Now()
 	g.h.mu.Lock()
 	defer g.h.mu.Unlock()
-	v, totals := g.line(b.kind), &g.h.s.n.routed
-	if f.ctx.Err() != nil || v.Gen() != b.gen {
+	v := g.line(b.Kind)
+	if f.ctx.Err() != nil || v.Gen() != b.Gen {
 		return
 	}
-	g.settling.destination = b.destination
+	g.settling.destination = b.Destination
 	defer func() { g.settling.destination = "" }()
-	report := dms.Settlement{Group: g.ref, Kind: dms.Live, Begin: now, Entries: len(b.messages), Forwarded: true}
-	for i, m := range b.messages {
-		switch b.results[i] {
-		case undelivered:
-			continue
-		case undeliverable:
-			v.Fail(b.id, m.Seq, now.UnixMilli(), b.reasons[i])
-			f.status.DeadLettered++
-			totals.refused.Add(1)
-		case redirected:
-			f.status.DeadLettered++
-			totals.refused.Add(1)
-		case delivered:
-			f.status.Delivered++
-			f.status.LastSuccess = now
-			totals.delivered.Add(1)
-		case filteredOut:
-			f.status.Filtered++
-			totals.filtered.Add(1)
-		case discarded:
-			f.status.Discarded++
-			totals.discarded.Add(1)
-		}
-		if b.results[i] != undeliverable {
-			v.SettleAs(b.id, m.Seq, forwardOutcomes[b.results[i]])
+	report := dms.Settlement{Group: g.ref, Kind: dms.Live, Begin: now, Entries: len(b.Messages), Forwarded: true}
+	for i, m := range b.Messages {
+		switch result := b.Results[i]; result {
+		case forward.Undelivered:
+		case forward.Undeliverable:
+			v.Fail(b.ID, m.Seq, now.UnixMilli(), b.Reasons[i])
+		default:
+			v.SettleAs(b.ID, m.Seq, result.Outcome())
 			report.Settled++
 		}
-		if b.reasons[i] != "" {
-			f.status.LastError, f.status.LastErrorAt = b.reasons[i], now
-		}
 	}
+	g.h.s.n.routed.Count(b, &f.status, now)
 	if report.Failed = report.Entries - report.Settled; g.h.s.n.Forwarded != nil {
 		g.h.s.n.Forwarded(report)
 	}
-	v.ReturnBatch(b.id)
+	v.ReturnBatch(b.ID)
 	g.h.lastUsed = now
 	g.h.noteChange(v)
 	g.serve()
@@ -318,7 +290,7 @@ func (f *forwarder) noteResult(err error) {
 		f.status.FailingSince = time.Time{}
 		return
 	}
-	h.s.n.routed.failures.Add(1)
+	h.s.n.routed.FailedAttempts.Add(1)
 	h.s.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), project.ErrAttr(err))
 	f.status.LastError, f.status.LastErrorAt = "the target queue is temporarily unavailable", now
 	if own, ok := errors.AsType[*dms.Error](err); ok && own.Message != "" {

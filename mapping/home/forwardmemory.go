@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/forward"
 	"dms/tenancy"
 )
 
@@ -11,17 +12,17 @@ import (
 
 // forwardLoad is how busy a forwarder is. Home.mu guards it.
 type forwardLoad struct {
-	since     time.Time
-	messages  int       // settled since then
-	crampedAt time.Time // when the read-ahead budget was last too small for a full read
+	since         time.Time
+	messages      int       // settled since then
+	lowOnMemoryAt time.Time // when the read-ahead budget was last too small for a full read
 }
 
-// cramped reports whether the forwarder reads no more than it leases.
-func (l *forwardLoad) cramped() bool { return time.Since(l.crampedAt) < feedTick }
+// lowOnMemory reports whether the forwarder reads no more than it leases.
+func (l *forwardLoad) lowOnMemory() bool { return time.Since(l.lowOnMemoryAt) < feedTick }
 
 // wantsFeed reports whether a durable consumer is worth its memory on all nodes. The caller holds h.mu.
 func (f *forwarder) wantsFeed(now time.Time) bool {
-	return f.g.feed != nil || !f.load.cramped() && f.load.messages >= readAhead && now.Sub(f.load.since) < 2*feedTick
+	return f.g.feed != nil || !f.load.lowOnMemory() && f.load.messages >= readAhead && now.Sub(f.load.since) < 2*feedTick
 }
 
 // afterBatch frees what the forwarder does not need for its next batch. The caller holds h.mu.
@@ -32,7 +33,7 @@ func (f *forwarder) afterBatch(v *bufferedLine, settled int, now time.Time) {
 	f.load.messages += settled
 	v.ForgetBatches()
 	if f.g.budget() < 2*min(readAhead*(v.meanSize+bodyOverhead), dms.MaxMessageSize) {
-		f.load.crampedAt = now
+		f.load.lowOnMemoryAt = now
 		f.g.dropFeed()
 	}
 	// Reading evicted messages in sequence is cheaper than reading each. A line that tracks more has searched behind a blocked key.
@@ -54,18 +55,13 @@ func (s *Homes) slowsTargets() bool {
 
 // pace slows a throttled project's forwarders down, because every copy keeps a deduplication ID in the memory of its replicas.
 // They never stop. The caller holds a slot of the project, so that the project's other forwarders wait too.
-func (f *forwarder) pace(b *forwardedBatch) {
+func (f *forwarder) pace(b *forward.Batch) {
 	s := f.g.h.s
 	if b == nil || !s.slowsTargets() {
 		return
 	}
-	var copies, bytes int
-	for i, result := range b.results {
-		if result == delivered || result == redirected {
-			copies, bytes = copies+1, bytes+len(b.messages[i].Payload)
-		}
-	}
+	copies, bytes := b.Copies()
 	wait := s.Memory.Pace(max(copies, bytes*forwardBatch/dms.MaxMessageSize))
-	b.messages = nil
+	b.Messages = nil
 	f.pause(wait, nil)
 }

@@ -11,6 +11,7 @@ import (
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 )
 
 // Deletion of the data outside a queue's journaled Extent.
@@ -22,9 +23,9 @@ const (
 	sweepAtOnce = 16
 )
 
-// purgeRemoved purges removed messages from the queue's stream. A restarted replica rebuilds its deduplication ids from the
-// stored messages, and users search them by ID. They therefore stay for the deduplication window, counted from their removal, unless
-// space is tight.
+// purgeRemoved purges removed messages from the queue's stream. A restarted replica rebuilds its deduplication IDs from the
+// stored messages, and users search them by ID. They therefore stay for the deduplication window, counted from their
+// removal, unless space is tight.
 func (h *Home) purgeRemoved(ctx context.Context) error {
 	h.mu.Lock()
 	due := h.space.purged < h.space.extent.Removed
@@ -127,7 +128,7 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 		}
 		unlisted = unlisted || seq > e.Removed
 	}
-	// One purge does for all, unless a successor has stored copies that a lagging or corrupt leader does not list.
+	// One purge covers them all, unless a successor has stored copies that a lagging or corrupt leader does not list.
 	if len(garbage) > sweepAtOnce && e.Count == 0 && !unlisted {
 		if _, err := h.journaledExtent(ctx, true); err != nil {
 			return err
@@ -136,8 +137,11 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 	}
 	began := time.Now()
 	for some := range slices.Chunk(garbage, sweepAtOnce) {
-		err := runEach(len(some), true, func(i int) error { return h.s.Purge(ctx, layout.AsideStream, some[i], stored.End+1) })
-		if err != nil || time.Since(began) > copyTime {
+		var purges errgroup.Group
+		for _, subject := range some {
+			purges.Go(func() error { return h.s.Purge(ctx, layout.AsideStream, subject, stored.End+1) })
+		}
+		if err := purges.Wait(); err != nil || time.Since(began) > copyTime {
 			return err
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/journal"
+	"dms/mapping/internal/peer"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
@@ -32,14 +34,14 @@ func (g *servedGroup) noteUnsavedLeases(v *bufferedLine, messages int) {
 	}
 }
 
-// letGo starts a handover if may returns true. The coordinator keeps serving until the journal has every lease, however slow
-// storage is. Its successor serves the polls that wait here.
-func (h *Home) letGo(may func(*Home) bool) {
+// handOverIf starts a handover if may, which runs under h.mu, returns true. The coordinator keeps serving until the journal
+// has every lease, however slow storage is. Its successor serves the polls that wait here.
+func (h *Home) handOverIf(may func(*Home) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.endedBy == nil && !h.leaving && may(h) {
 		h.leaving = true
-		h.whenStored(func(error) { h.stop(errElsewhere) }) // after an error, the coordinator has already ended
+		h.whenJournaled(func(error) { h.stop(peer.ErrElsewhere) }) // after an error, the coordinator has already ended
 	}
 }
 
@@ -48,12 +50,12 @@ func (h *Home) endGracefully(cause error) {
 	if !h.beginEnding(cause) {
 		return
 	}
-	lines, waiting, like, due := h.takeChanges(true)
+	lines, waiting, pageHeader, due := h.takeChanges(true)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(h.s.Base), h.gracePeriod())
 	defer cancel()
 	var err error
 	if due {
-		err = h.journal.write(ctx, h.Q.Ref.Queue, lines, like)
+		err = h.journal.Write(ctx, lines, pageHeader)
 	}
 	h.finishEnding(err)
 	for _, f := range waiting {
@@ -74,7 +76,7 @@ func (h *Home) beginEnding(cause error) bool {
 	h.s.mu.Lock()
 	h.s.ending[h.Q.Ref.Queue] = h
 	h.s.mu.Unlock()
-	h.refuseAll(cause)
+	h.rejectAll(cause)
 	return true
 }
 
@@ -93,7 +95,7 @@ func (h *Home) finishEnding(err error) {
 	h.s.mu.Unlock()
 }
 
-// gracePeriod is how long a write may take once the coordinator has been told to stop.
+// gracePeriod is how long a write may take once the coordinator is stopping.
 func (h *Home) gracePeriod() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -125,14 +127,14 @@ func (h *Home) reportLostLeases(cause error) {
 	}
 	h.s.n.lostLeases.Add(int64(lost))
 	h.s.Log.LogAttrs(context.Background(), slog.LevelWarn, "queue coordinator ended with unsaved leases; these messages may be redelivered early",
-		slog.String("queue", string(h.Q.Ref.Queue)), slog.Int("messages", lost), slog.Bool("fenced", errors.Is(cause, errReplaced)), project.ErrAttr(cause))
+		slog.String("queue", string(h.Q.Ref.Queue)), slog.Int("messages", lost), slog.Bool("fenced", errors.Is(cause, journal.ErrFenced)), project.ErrAttr(cause))
 }
 
 // LostLeases returns how many in-flight messages this node's coordinators had not journaled when they were replaced.
 func (n *Node) LostLeases() int64 { return n.lostLeases.Load() }
 
-// endingHome returns the queue's coordinator if it is writing its last page.
-func (s *Homes) endingHome(queue dms.QueueID) *Home {
+// endingCoordinator returns the queue's coordinator if it is writing its last page.
+func (s *Homes) endingCoordinator(queue dms.QueueID) *Home {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ending[queue]
@@ -141,12 +143,12 @@ func (s *Homes) endingHome(queue dms.QueueID) *Home {
 // isHandingOver reports whether a queue's coordinator on this node is writing its last page.
 func (n *Node) isHandingOver(project tenancy.ProjectID, queue dms.QueueID) bool {
 	s := n.homesOfProject(project)
-	return s != nil && s.endingHome(queue) != nil
+	return s != nil && s.endingCoordinator(queue) != nil
 }
 
 // awaitHandover waits until the queue's previous coordinator on this node has written its last page.
 func (s *Homes) awaitHandover(ctx context.Context, queue dms.QueueID) error {
-	h := s.endingHome(queue)
+	h := s.endingCoordinator(queue)
 	if h == nil {
 		return nil
 	}

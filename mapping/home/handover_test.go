@@ -12,7 +12,7 @@ import (
 
 // holdLease delivers one message ahead of the journal, and returns before the coordinator has begun to write the lease.
 // The writer stays blocked until release is called.
-func holdLease(t *testing.T, s testNode) (held taken, release func()) {
+func holdLease(t *testing.T, s testNode) (inFlight receivedBatch, release func()) {
 	t.Helper()
 	s.send(t, "settled", "held", "free")
 	s.settle(t, s.consume(t, 1, 5*time.Second), 0)
@@ -29,25 +29,27 @@ func holdLease(t *testing.T, s testNode) (held taken, release func()) {
 }
 
 func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
-	letGo := func(s testNode) { s.HomeOf(s.q.Ref.Queue).letGo(func(*Home) bool { return true }) }
+	t.Parallel()
+	handOverIf := func(s testNode) { s.HomeOf(s.q.Ref.Queue).handOverIf(func(*Home) bool { return true }) }
 	for name, c := range map[string]struct {
 		start    func(testNode)
 		sameNode bool
 	}{
-		"balancing to another node":  {start: letGo},
-		"balancing to the same node": {start: letGo, sameNode: true},
+		"balancing to another node":  {start: handOverIf},
+		"balancing to the same node": {start: handOverIf, sameNode: true},
 		"shutdown":                   {start: func(s testNode) { s.Stop(ErrStopping); go s.Close() }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			a, next := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 			if c.sameNode {
 				next = a
 			}
-			held, release := holdLease(t, a)
+			inFlight, release := holdLease(t, a)
 			h := a.HomeOf(a.q.Ref.Queue)
 			c.start(a)
 			// The poll arrives while the lease is unsaved. It must not cause a takeover.
-			polled := make(chan taken, 1)
+			polled := make(chan receivedBatch, 1)
 			go func() { polled <- next.consume(t, 10, 5*time.Second) }()
 			enginetest.Wait(t, func() string {
 				h.mu.Lock()
@@ -59,10 +61,10 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 			})
 			release()
 			if got := fmt.Sprint((<-polled).bodies()); got != "[free]" {
-				t.Errorf("received %s while a client held %v", got, held.bodies())
+				t.Errorf("received %s while a client held %v", got, inFlight.bodies())
 			}
 			<-h.writerDone
-			next.settle(t, held, 0)
+			next.settle(t, inFlight, 0)
 			if lost := a.n.LostLeases(); lost != 0 {
 				t.Errorf("lost %d leases", lost)
 			}
@@ -71,6 +73,7 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 }
 
 func TestRepeatedHandoversDeliverEachMessageOnce(t *testing.T) {
+	t.Parallel()
 	const messages = 120
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	for i := range messages {
@@ -87,7 +90,7 @@ func TestRepeatedHandoversDeliverEachMessageOnce(t *testing.T) {
 		}
 		if i%4 == 3 {
 			for _, h := range append(a.n.AllHomes(), b.n.AllHomes()...) {
-				h.letGo(func(*Home) bool { return true })
+				h.handOverIf(func(*Home) bool { return true })
 				<-h.base.Done()
 			}
 		}
@@ -98,6 +101,7 @@ func TestRepeatedHandoversDeliverEachMessageOnce(t *testing.T) {
 }
 
 func TestFencedCoordinatorCountsUnsavedLeases(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	_, release := holdLease(t, a)
 	h := a.HomeOf(a.q.Ref.Queue)
@@ -110,6 +114,7 @@ func TestFencedCoordinatorCountsUnsavedLeases(t *testing.T) {
 }
 
 func TestStoppingNodeDoesNotBecomeCoordinator(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.Stop(ErrStopping)
 	a.Finish()
@@ -117,7 +122,7 @@ func TestStoppingNodeDoesNotBecomeCoordinator(t *testing.T) {
 	if _, err := Ask(t.Context(), a.Homes, a.q, ToCancel, Batch{Group: a.group, Kind: dms.Live, Batch: batch[:]}); err != ErrStopping {
 		t.Errorf("got %v, want ErrStopping", err)
 	}
-	if _, seq, err := a.latestPage(t.Context(), a.q.Ref.Queue); err != nil || seq != 0 {
+	if _, seq, err := a.lastPage(t.Context(), a.q.Ref.Queue); err != nil || seq != 0 {
 		t.Errorf("the journal has page %d: %v", seq, err)
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/delay"
+	"dms/mapping/internal/journal"
+	"dms/mapping/internal/peer"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -14,73 +17,65 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Home serves all groups of one queue. Every node can be the home of any queue. There is one at a time: the node that
-// has written last into the queue's journal. A home changes the lines of its groups in memory first, and answers when
-// the journal has the change.
+// Home is the coordinator of one queue, and serves all its consumer groups. The coordinator is the node that wrote to the
+// queue's journal last. It changes the state of a group in memory first, and responds once the journal has the change.
 type Home struct {
-	s       *Homes
-	Q       *project.Queue
-	journal *journal // only write uses it, once that runs
+	// These fields do not change once the coordinator is open.
+	s             *Homes
+	Q             *project.Queue
+	mover         *delay.Mover    // has its own lock
+	base          context.Context // ends with the coordinator; nil in an Unserved
+	stop          context.CancelCauseFunc
+	releaseStream func()        // allows the queue to hibernate
+	writeSignal   chan struct{} // wakes runWriter
+	writerDone    chan struct{} // closed when runWriter has returned
 
+	// Only runWriter uses these once it has started, except for journal.ID.
+	journal          *journal.Writer
+	pendingJournaled bool // the last page has Pending set
+
+	// mu guards the fields below and everything reachable from them, unless a field says otherwise.
+	//
+	// Lock order: mapping.Broker.mu, Home.mu, the lock of peer.Server, Node.mu, Homes.mu. The locks of delay.Mover and
+	// deliveryConfirmer are taken under Home.mu, and none of those five is taken under them. No goroutine holds the locks of two coordinators.
+	//
+	// Do not wait for a reply or evaluate a filter under mu. A function that releases its caller's lock says so; any state may have
+	// changed when it returns.
 	mu          sync.Mutex
 	groups      map[dms.GroupID]*servedGroup
-	changed     map[string]*line.Line // lines with operations that the journal does not have
-	awaitStored []func(error)         // called when the journal has everything
-	lazyTimer   *time.Timer           // has changes stored that nobody waits for
-	endedBy     error                 // why the home has ended; nil is that it serves
-	lastUsed    time.Time             // when the last request came
-	lastWrite   time.Time             // when the latest successful write began: no other node was the home then
-	lastCheck   time.Time             // when it last read whether it was replaced
-	mustWrite   bool                  // those in awaitStored need a write, also without changes
+	changed     map[string]*line.Line // lines with operations that are not journaled yet, by journal.LineName
+	onJournaled []func(error)         // called after the next write
+	mustWrite   bool                  // the next write happens even without changes, to prove that this coordinator is not fenced
+	lazyTimer   *time.Timer           // starts the write of changes that no request waits for
+	endedBy     error                 // why the coordinator has ended; nil while it serves
+	lastUsed    time.Time             // when the last request arrived
+	lastWrite   time.Time             // when the latest successful write began; no other node was the coordinator then
+	lastCheck   time.Time             // see stopIfFenced
 	lastKey     lastKey
 	handover
-
-	space  space
-	recent recentOutcomes
-
+	space     space
+	recent    recentOutcomes
 	deletedAt map[dms.GroupID]time.Time // see noteDeleted
-
-	// Delayed messages, see movedelayed.go.
-	movesDelayed bool      // moveDelayed runs
-	dueFrom      time.Time // when the first is due of those that were announced since the last look
-	dueUntil     time.Time // they are looked for at least until then
-	dueBell      chan struct{}
-	purged       bool   // they were purged, and those in memory have to go, too
-	purgedTo     uint64 // up to which sequence
-	// scheduled is set when an earlier version has stored some, which JetStream moves when they are due.
-	scheduled bool
-
-	saidOut    bool          // the last page says that something is handed out; only write uses it
-	writeBell  chan struct{} // has write look for something to store
-	writerDone chan struct{} // closed when write has returned
-	base       context.Context
-	stop       context.CancelCauseFunc
-
-	releaseStream func() // from when on the stream may go, if nobody else uses it
 }
 
-// storeWithin is after which time changes are stored that nobody waits for.
-const storeWithin = 100 * time.Millisecond
+// lazyWriteDelay is when changes are journaled that no request waits for.
+const lazyWriteDelay = 100 * time.Millisecond
 
-// soleHomeFor is for how long after a write no other node serves the groups: whoever takes over waits for so long after it has seen
-// the last page.
-const soleHomeFor = 100 * time.Millisecond
+// isExclusive reports whether it is certain that no other node serves the queue now. The caller holds h.mu.
+func (h *Home) isExclusive(now time.Time) bool { return now.Sub(h.lastWrite) < journal.ExclusiveFor }
 
-// isSole reports whether no other node can serve the groups now.
-func (h *Home) isSole(now time.Time) bool { return now.Sub(h.lastWrite) < soleHomeFor }
-
-// ClocksApart is how much more time deliveries get when another node becomes the home, whose clock may be ahead.
+// ClocksApart is added to visibility timeouts after a takeover, because the new coordinator's clock may be ahead.
 const ClocksApart = 5 * time.Second
 
-// openHome makes this node the home of the queue. It fails if another node has written into the journal since the last
-// page that the caller has read.
-func (s *Homes) openHome(ctx context.Context, q *project.Queue, last page, seq uint64) (*Home, error) {
+// openCoordinator makes this node the queue's coordinator. It fails if another node has written to the journal since last,
+// which is stored at seq.
+func (s *Homes) openCoordinator(ctx context.Context, q *project.Queue, last journal.Page, seq uint64) (*Home, error) {
 	if seq == 0 {
 		if err := s.GroupsStore.Ensure(ctx); err != nil {
 			return nil, err
 		}
 		if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
-			return nil, err // for a deleted queue it would begin a new journal
+			return nil, err // a deleted queue must not get a new journal
 		}
 	}
 	done, err := s.Use(ctx, q.Ref.Queue)
@@ -96,27 +91,27 @@ func (s *Homes) openHome(ctx context.Context, q *project.Queue, last page, seq u
 	return h, nil
 }
 
-// open takes over the queue's groups, and begins to serve them.
-func (h *Home) open(ctx context.Context, last page, seq uint64) error {
-	// After the death of a node each of the three streams may lack a leader, so they are waited for together.
-	var pages []page
+// open claims and replays the journal, and starts serving.
+func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
+	// After a node failure each of the three streams may lack a leader, so the requests run concurrently.
+	var pages []journal.Page
 	var record *layout.Record
-	all, asking := errgroup.WithContext(ctx)
+	all, groupCtx := errgroup.WithContext(ctx)
 	if seq > 0 {
-		all.Go(func() error { return h.s.CheckExists(asking, h.Q.Ref.Queue) })
+		all.Go(func() error { return h.s.CheckExists(groupCtx, h.Q.Ref.Queue) })
 	}
 	all.Go(func() (err error) {
-		if err := h.journal.claim(asking, h.Q.Ref.Queue, last, seq); err != nil {
+		if err := h.journal.Claim(groupCtx, last, seq); err != nil {
 			return err
 		}
-		all.Go(func() (err error) { // not before: it must have each group that the journal has
-			record, err = h.s.FreshRecord(asking, h.Q)
+		all.Go(func() (err error) { // only after the claim, so that the record has every group of the journal
+			record, err = h.s.FreshRecord(groupCtx, h.Q)
 			if err == nil && (h.Q.IsTopic() || record.HasRouting()) { // an outdated filter would skip messages for good
-				record, err = h.s.LatestRecord(asking, h.Q)
+				record, err = h.s.LatestRecord(groupCtx, h.Q)
 			}
 			return err
 		})
-		pages, err = h.journal.takeOver(asking, seq > 0 && !last.Ended)
+		pages, err = h.journal.TakeOver(groupCtx, seq > 0 && !last.Ended)
 		return err
 	})
 	if err := all.Wait(); err != nil {
@@ -129,7 +124,7 @@ func (h *Home) open(ctx context.Context, last page, seq uint64) error {
 		return err
 	}
 	h.base, h.stop = context.WithCancelCause(h.s.Base)
-	h.s.Spawn(func() { h.write(h.base) })
+	h.s.Spawn(func() { h.runWriter(h.base) })
 	err := context.Cause(h.base) // a project that has stopped may not have started the writer
 	if err == nil {
 		err = h.readGroups(ctx, record)
@@ -139,9 +134,11 @@ func (h *Home) open(ctx context.Context, last page, seq uint64) error {
 		return err
 	}
 	h.wakeWriter() // which resumes the removal of settled messages
-	h.subscribeSent(h.base)
+	if h.s.n.peers != nil {
+		h.s.n.peers.OnStored(h.base, h.Q.Ref.Queue, h.announce)
+	}
 	h.ApplyRoutes(record)
-	h.s.Spawn(h.lookForDelayed)
+	h.s.Spawn(func() { h.mover.Resume(h.base) })
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, g := range h.groups {
@@ -156,18 +153,18 @@ func (h *Home) open(ctx context.Context, last page, seq uint64) error {
 func newHome(s *Homes, q *project.Queue) *Home {
 	id := RandomBatch()
 	return &Home{
-		s: s, Q: q, groups: make(map[dms.GroupID]*servedGroup), changed: make(map[string]*line.Line), writeBell: make(chan struct{}, 1), dueBell: make(chan struct{}, 1),
-		writerDone: make(chan struct{}),
-		journal:    &journal{s: s, subject: layout.JournalPrefix + layout.QueueToken(q.Ref.Queue), home: s.n.Name() + "." + hex.EncodeToString(id[:4])},
+		s: s, Q: q, mover: s.newMover(q), journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
+		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}),
+		groups: make(map[dms.GroupID]*servedGroup), changed: make(map[string]*line.Line),
 	}
 }
 
-// apply applies the operations in the pages of the journal.
-func (h *Home) apply(pages []page) error {
+// apply replays the pages of the journal.
+func (h *Home) apply(pages []journal.Page) error {
 	for _, p := range pages {
 		h.space.extent = h.space.extent.followedBy(p)
 		if p.LastKey != nil {
-			h.lastKey.keyRuns = *p.LastKey
+			h.lastKey.keyRuns = keyRuns(*p.LastKey)
 		}
 		for name, ops := range p.Lines {
 			v, err := h.lineNamed(name)
@@ -185,8 +182,8 @@ func (h *Home) apply(pages []page) error {
 	return nil
 }
 
-// readGroups reads from the queue's record which groups have redriven messages or serve SQS clients, takes over groups from earlier
-// versions, and drops those that were deleted while the queue had no home.
+// readGroups applies the queue's record: it marks the groups that have redriven messages or serve SQS clients, migrates
+// groups of version 0.1.0, and removes those that were deleted while the queue had no coordinator.
 func (h *Home) readGroups(ctx context.Context, r *layout.Record) error {
 	h.mu.Lock()
 	for _, g := range r.Groups {
@@ -206,16 +203,16 @@ func (h *Home) readGroups(ctx context.Context, r *layout.Record) error {
 	return h.ForgetDeleted(ctx, r)
 }
 
-// lineNamed returns the line with the name it has in the journal.
+// lineNamed returns the line with the given journal.LineName.
 func (h *Home) lineNamed(name string) (*bufferedLine, error) {
-	id, kind, err := parseJournalName(name)
+	id, kind, err := journal.ParseLineName(name)
 	if err != nil {
 		return nil, err
 	}
 	return h.group(id).line(kind), nil
 }
 
-// group returns the group with the id. The caller holds h.mu, or no one else uses the home yet.
+// group returns a group, and creates its state if necessary. The caller holds h.mu, or the coordinator is not shared yet.
 func (h *Home) group(id dms.GroupID) *servedGroup {
 	g := h.groups[id]
 	if g == nil {
@@ -225,24 +222,24 @@ func (h *Home) group(id dms.GroupID) *servedGroup {
 	return g
 }
 
-// end ends the home at once. Requests that wait here are passed on to the next home.
+// end stops the coordinator without a last write. Waiting requests are retried at its successor.
 func (h *Home) end(err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.endedBy != nil {
 		return
 	}
-	h.refuseAll(err)
+	h.rejectAll(err)
 	h.reportLostLeases(err)
 	h.releaseStream()
-	for _, f := range h.awaitStored {
+	for _, f := range h.onJournaled {
 		f(err)
 	}
-	h.awaitStored = nil
+	h.onJournaled = nil
 }
 
-// refuseAll refuses all requests from now on, and ends those that wait. The caller holds h.mu.
-func (h *Home) refuseAll(err error) {
+// rejectAll rejects all waiting polls and further requests. The caller holds h.mu.
+func (h *Home) rejectAll(err error) {
 	h.endedBy = err
 	h.stop(err)
 	h.recent.release(h.s.Memory)
@@ -254,4 +251,15 @@ func (h *Home) refuseAll(err error) {
 		delete(h.s.all, h.Q.Ref.Queue)
 	}
 	h.s.mu.Unlock()
+}
+
+// lockOpen locks h.mu for a request. If the coordinator has ended, it returns an error without the lock.
+func (h *Home) lockOpen() error {
+	h.mu.Lock()
+	if h.endedBy != nil {
+		h.mu.Unlock()
+		return peer.ErrNotApplied
+	}
+	h.lastUsed = time.Now()
+	return nil
 }

@@ -4,98 +4,107 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/nats-io/nats.go"
 )
 
-// A home that has been replaced cannot store anything any more, and its callers are served by
-// the other one.
-func TestAReplacedHomeStoresNothing(t *testing.T) {
+// The callers of the replaced coordinator are served by its successor.
+func TestReplacedCoordinatorCannotWrite(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 	a.send(t, "a", "b")
 	first := a.consume(t, 1, 5*time.Second)
 	b.takeOver(t)
 	a.settle(t, first, 0)
 	if a.HomeOf(a.q.Ref.Queue) != nil {
-		t.Error("the first node still takes itself for the home")
+		t.Error("the first node is still the coordinator")
 	}
 	if got := a.consume(t, 10, 10*time.Second).bodies(); !slices.Equal(got, []string{"b"}) {
-		t.Errorf("then came %v", got)
+		t.Errorf("then received %v", got)
 	}
 }
 
-// takeOver makes a node the home, as after a silence of the other one.
+// takeOver makes the node the coordinator, as if the other one had been silent.
 func (s testNode) takeOver(t *testing.T) {
 	t.Helper()
-	o := s.searchOf(s.q.Ref.Queue)
-	if err := o.turn.Take(t.Context()); err != nil {
+	l := s.lookupOf(s.q.Ref.Queue)
+	if err := l.turn.Take(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	defer o.turn.End()
-	o.opensHere.Store(true)
-	defer o.opensHere.Store(false)
+	defer l.turn.End()
+	l.takingOver.Store(true)
+	defer l.takingOver.Store(false)
 	if err := s.register(s.open(t)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// open opens a home that requests do not find yet.
+// open opens a coordinator without registering it.
 func (s testNode) open(t *testing.T) *Home {
 	t.Helper()
-	last, seq, err := s.latestPage(t.Context(), s.q.Ref.Queue)
+	last, seq, err := s.lastPage(t.Context(), s.q.Ref.Queue)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := s.openHome(t.Context(), s.q, last, seq)
+	h, err := s.openCoordinator(t.Context(), s.q, last, seq)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return h
 }
 
-func TestAHomeThatEndsWhileItOpensIsNotAsked(t *testing.T) {
+func TestCoordinatorThatEndsWhileOpeningIsNotRegistered(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.send(t, "a")
 	h := a.open(t)
-	h.end(errReplaced)
+	h.end(journal.ErrFenced)
 	if a.register(h) == nil || a.HomeOf(a.q.Ref.Queue) == h {
-		t.Fatal("requests find a home that has ended")
+		t.Fatal("an ended coordinator is registered")
 	}
 	if got := a.consume(t, 1, 5*time.Second).bodies(); !slices.Equal(got, []string{"a"}) {
-		t.Errorf("then came %v", got)
+		t.Errorf("then received %v", got)
 	}
 }
 
-// Others take over at once when nobody answers them under the name of the home. It may still reach the storage and its clients.
-func TestAHomeThatOthersDidNotFindHandsOutNothingThatIsSettled(t *testing.T) {
+// Other nodes take over at once if they cannot reach the coordinator. It may still reach storage and its clients.
+func TestUnreachableCoordinatorDoesNotRedeliverSettledMessages(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.send(t, "a", "b", "c")
-	a.settle(t, a.consume(t, 1, 5*time.Second), 0) // it has just stored something
+	a.settle(t, a.consume(t, 1, 5*time.Second), 0) // the coordinator has just written
 	b.takeOver(t)
 	b.settle(t, b.consume(t, 2, 5*time.Second), 0)
 	if got := a.consume(t, 2, time.Second).bodies(); len(got) > 0 {
-		t.Errorf("%v came after it was settled", got)
+		t.Errorf("%v was received after it was settled", got)
 	}
 }
 
-// The journal stays small, and a snapshot says as much as the pages it replaces.
+// The journal stays small, and a snapshot holds the same state as the pages that it replaces.
 func TestASnapshotReplacesPages(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.send(t, "a", "b", "c")
 	left := a.consume(t, 3, 5*time.Second)
 	a.settle(t, left, 0)
 	h := a.HomeOf(a.q.Ref.Queue)
-	h.mu.Lock()
-	h.journal.since = 2 * leastSince // as after much work
-	h.mu.Unlock()
+	grown := make(chan error, 1)
+	h.flush(func(error) { // runs on the writer's goroutine
+		large := map[string][]line.Op{journal.LineName(a.group, dms.Dead): {line.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
+		grown <- h.journal.Write(t.Context(), large, journal.Page{Pending: true})
+	})
+	if err := <-grown; err != nil {
+		t.Fatal(err)
+	}
 	a.settle(t, left, 1)
 	enginetest.Wait(t, func() string {
 		pages, err := a.Count(t.Context(), layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(a.q.Ref.Queue), 1)
@@ -108,15 +117,16 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	b.settle(t, left, 2)
 	l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: dms.Live})
 	if err != nil || l.Floor != 3 {
-		t.Errorf("the next home has settled %d of 3: %v", l.Floor, err)
+		t.Errorf("the successor has settled %d of 3: %v", l.Floor, err)
 	}
 }
 
-// What a home has in hand stays so when it lets go, and who waits there is served.
-func TestWhoWaitsAtAHomeThatLetsGoIsServed(t *testing.T) {
+// In-flight messages also stay in flight.
+func TestWaitingPollSurvivesHandover(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.send(t, "held")
-	held := a.consume(t, 1, 5*time.Second)
+	inFlight := a.consume(t, 1, 5*time.Second)
 	polled := make(chan []string, 1)
 	go func() { polled <- b.consume(t, 1, 30*time.Second).bodies() }()
 	h := a.HomeOf(a.q.Ref.Queue)
@@ -124,14 +134,14 @@ func TestWhoWaitsAtAHomeThatLetsGoIsServed(t *testing.T) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if !h.hasPolls() {
-			return "nobody waits"
+			return "no poll waits"
 		}
 		return ""
 	})
-	h.letGo((*Home).hasPolls)
+	h.handOverIf((*Home).hasPolls)
 	enginetest.Wait(t, func() string {
 		if a.HomeOf(a.q.Ref.Queue) == h {
-			return "it is still the home"
+			return "the coordinator has not ended"
 		}
 		return ""
 	})
@@ -139,11 +149,12 @@ func TestWhoWaitsAtAHomeThatLetsGoIsServed(t *testing.T) {
 	if d := cmp.Diff([]string{"new"}, <-polled); d != "" {
 		t.Errorf("the poll got (-want +got):\n%s", d)
 	}
-	b.settle(t, held, 0)
+	b.settle(t, inFlight, 0)
 }
 
-// A group that has as much in hand as it may is told so, and not that there is nothing.
-func TestAPollOfACrowdedGroupIsToldSo(t *testing.T) {
+// A group at its limit of in-flight messages returns an error, and not an empty response.
+func TestPollFailsAtInFlightLimit(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	if got := a.consume(t, 1, time.Second).bodies(); len(got) > 0 {
 		t.Fatalf("an empty queue gives %v", got)
@@ -166,8 +177,9 @@ func TestAPollOfACrowdedGroupIsToldSo(t *testing.T) {
 	}
 }
 
-// A message that is stored while the home finds that there is none does not wait for the next look.
-func TestNewsDuringAReadingAreNotMissed(t *testing.T) {
+// A message that is stored while a read finds none must not wait for the periodic check.
+func TestAnnouncementDuringReadIsNotMissed(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	if got := a.consume(t, 1, 100*time.Millisecond).bodies(); len(got) > 0 {
 		t.Fatalf("an empty queue gives %v", got)
@@ -176,7 +188,7 @@ func TestNewsDuringAReadingAreNotMissed(t *testing.T) {
 	h.mu.Lock()
 	v, begun := h.group(a.group).line(dms.Live), time.Now()
 	if v.endSeen.IsZero() {
-		t.Error("the home has not found out that the queue is empty")
+		t.Error("the coordinator has not found out that the queue is empty")
 	}
 	h.mu.Unlock()
 	a.send(t, "new")
@@ -184,12 +196,13 @@ func TestNewsDuringAReadingAreNotMissed(t *testing.T) {
 	v.noteEnd(begun)
 	h.mu.Unlock()
 	if got := a.consume(t, 1, recheck-time.Second).bodies(); !slices.Equal(got, []string{"new"}) {
-		t.Errorf("before the next look comes %v", got)
+		t.Errorf("before the periodic check, received %v", got)
 	}
 }
 
-// However often it is extended, a delivery ends twelve hours after it was handed out.
-func TestADeliveryIsNotHeldForEver(t *testing.T) {
+// However often it is extended, a delivery expires after twelve hours.
+func TestExtensionIsLimitedToTwelveHours(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.send(t, "held")
 	a.consume(t, 1, 5*time.Second)
@@ -203,250 +216,6 @@ func TestADeliveryIsNotHeldForEver(t *testing.T) {
 		}})
 		if err != nil || (out.Refused[0].Error() == nil) != want {
 			t.Errorf("%v more after eleven hours: %v, %v", wait, out.Refused, err)
-		}
-	}
-}
-
-// loseOf loses a question, or the answer, when one of the two is put into the channel.
-func loseOf(t *testing.T, a testNode) chan<- string {
-	t.Helper()
-	lose := make(chan string, 1)
-	if err := a.n.questionSub.Unsubscribe(); err != nil {
-		t.Fatal(err)
-	}
-	var err error
-	a.n.questionSub, err = a.n.otherNodes.Conn.Subscribe(nodePrefix+a.n.Name(), func(m *nats.Msg) {
-		what := ""
-		if m.Header.Get(askTopic) != "" {
-			select {
-			case what = <-lose:
-			default:
-			}
-		}
-		switch what {
-		case "question":
-			return
-		case "answer":
-			m.Reply = "node.nobody"
-		}
-		a.n.answer(m)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return lose
-}
-
-// A question that is lost on its way to the home, or whose answer is, is asked again soon and does no
-// more than the first time.
-func TestWhatNobodyHeardIsAskedAgain(t *testing.T) {
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
-	a.send(t, "1", "2", "3", "4", "5")
-	a.settle(t, a.consume(t, 1, 5*time.Second), 0) // it is the home from now on
-	lose := loseOf(t, a)
-	var got []string
-	for _, what := range []string{"question", "answer"} {
-		lose <- what
-		held := b.consume(t, 1, 20*time.Second)
-		got = append(got, held.bodies()...)
-		lose <- what
-		b.settle(t, held, 0)
-	}
-	if len(lose) > 0 {
-		t.Error("nothing was lost")
-	}
-	if d := cmp.Diff([]string{"2", "3"}, got); d != "" {
-		t.Errorf("messages (-want +got):\n%s", d)
-	}
-	if a.HomeOf(a.q.Ref.Queue) == nil {
-		t.Error("the home has changed")
-	}
-}
-
-// A node that ends while it is asked whether it is the home says nothing. Only who asks again hears that nobody listens.
-func TestAHomeIsAskedAgainWhetherItIsThere(t *testing.T) {
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
-	const node = "deaf-at-first"
-	conn, lost := a.n.otherNodes.Conn, false
-	sub, err := conn.Subscribe(nodePrefix+node, func(m *nats.Msg) {
-		if lost {
-			_ = m.Respond(nil) // or the test fails
-		}
-		lost = true
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	enginetest.Wait(t, func() string { // the other member has to hear of the subscription
-		if !b.answersAsHome(t.Context(), node, b.q.Ref.Queue) {
-			if n, _ := sub.Delivered(); n == 0 {
-				return "nobody listens"
-			}
-			t.Error("the question was not asked again")
-		}
-		return ""
-	})
-	if err := sub.Unsubscribe(); err != nil {
-		t.Error(err)
-	}
-}
-
-// A question whose answer is late or lost has the answer of the first time when it is asked again.
-func TestWhatIsAskedAgainIsDoneOnce(t *testing.T) {
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
-	a.send(t, "1", "2")
-	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
-	lose := loseOf(t, a)
-	lose <- "answer"
-	moved := make(chan error, 1)
-	go func() {
-		_, err := Ask(t.Context(), b.Homes, b.q, ToMove, MoveRequest{Group: b.group, Kind: dms.Live, Seq: 1})
-		moved <- err
-	}()
-	h := a.HomeOf(a.q.Ref.Queue)
-	enginetest.Wait(t, func() string {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if h.group(a.group).line(dms.Live).Gen() == 0 {
-			return "the group has not moved"
-		}
-		return ""
-	})
-	a.settle(t, a.consume(t, 1, 5*time.Second), 0)
-	if err := <-moved; err != nil {
-		t.Fatal(err)
-	}
-	got := a.consume(t, 1, 5*time.Second)
-	if !slices.Equal(got.bodies(), []string{"2"}) {
-		t.Errorf("after the move, and a message that was settled before its answer, comes %v", got.bodies())
-	}
-	lose <- "answer"
-	out, err := Ask(t.Context(), b.Homes, b.q, ToSettle, SettleRequest{Group: b.group, Kind: dms.Live, All: []Delivery{
-		{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: time.Now().Add(time.Minute).UnixMilli(), Release: true},
-	}})
-	if err != nil || out.Settled != 0 || out.Refused[0] != notRefused {
-		t.Errorf("a message that was given back: %+v, %v", out, err)
-	}
-	if len(lose) > 0 {
-		t.Error("nothing was lost")
-	}
-}
-
-// That a settlement is asked for again does not make a handle good that had ended when it was asked for first.
-func TestAnExpiredHandleStaysExpiredWhenItIsAskedForAgain(t *testing.T) {
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
-	a.send(t, "held")
-	got := a.consume(t, 1, 5*time.Second)
-	ended := time.Now().Add(-time.Second).UnixMilli()
-	for ago, good := range map[time.Duration]bool{0: false, 2 * time.Second: true} {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Again: true, Ago: ago, All: []Delivery{
-			{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: ended, Success: true},
-		}})
-		if err != nil || (out.Refused[0].Error() == nil) != good {
-			t.Errorf("asked for first %v ago: %+v, %v", ago, out, err)
-		}
-	}
-}
-
-// Nor does it fail what was settled.
-func TestWhatWasSettledCannotFailWhenThatIsAskedForAgain(t *testing.T) {
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
-		a, _ := twoNodes(t, dms.NewQueue{Mode: mode})
-		a.send(t, "settled")
-		got := a.consume(t, 1, 5*time.Second)
-		a.settle(t, got, 0)
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Again: true, All: []Delivery{
-			{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: time.Now().Add(time.Minute).UnixMilli()},
-		}})
-		if err != nil || out.Refused[0] != usedBefore {
-			t.Errorf("%s: %+v, %v", mode, out, err)
-		}
-	}
-}
-
-// A failure that is asked for again is confirmed only if it has counted. A home that was replaced before it could store
-// its delivery has not stored the failure either.
-func TestAFailureThatNoHomeHasStoredIsNotConfirmed(t *testing.T) {
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
-	a.send(t, "fails")
-	got := a.consume(t, 1, 5*time.Second)
-	fail := func(batch []byte, count uint32) refused {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Again: true, All: []Delivery{
-			{Batch: batch, Seq: got.Messages[0].Seq, Count: count, Gen: got.Gen, Until: got.Deadline},
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return out.Refused[0]
-	}
-	unstored := RandomBatch()
-	if fail(unstored[:], 1) == notRefused {
-		t.Error("it is confirmed while somebody else has the message")
-	}
-	for range 2 {
-		if why := fail(got.batch, 1); why != notRefused {
-			t.Errorf("the failure that counts is refused: %v", why.Error())
-		}
-	}
-	if fail(unstored[:], 2) == notRefused {
-		t.Error("it is confirmed while the message waits")
-	}
-}
-
-// A home that does not know a delivery takes its handle, unless the message has failed since.
-func TestAFailureCountsAlsoWhereItsDeliveryIsNotKnown(t *testing.T) {
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
-	a.send(t, "fails")
-	got := a.consume(t, 1, 5*time.Second)
-	settle := func(d Delivery) refused {
-		d.Seq, d.Gen, d.Until = got.Messages[0].Seq, got.Gen, got.Deadline
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Each: true, All: []Delivery{d}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return out.Refused[0]
-	}
-	if why := settle(Delivery{Batch: got.batch, Count: 1}); why != notRefused {
-		t.Fatalf("the failure is refused: %v", why.Error())
-	}
-	unknown := []byte{7: 7}
-	if settle(Delivery{Batch: unknown, Count: 1, Success: true}) == notRefused {
-		t.Error("the delivery that has failed is settled")
-	}
-	if why := settle(Delivery{Batch: unknown, Count: 2, Success: true}); why != notRefused {
-		t.Errorf("the one after it is refused: %v", why.Error())
-	}
-}
-
-// A request that a home was never asked is not taken for one that was carried out.
-func TestARequestThatNoHomeHasHeardIsNew(t *testing.T) {
-	for _, nodeStops := range []bool{false, true} {
-		a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
-		a.send(t, "given back")
-		first := a.consume(t, 1, 5*time.Second)
-		settle := func(got ...taken) (verdicts, error) {
-			w := SettleRequest{Group: b.group, Kind: dms.Live}
-			for i, g := range got {
-				w.All = append(w.All, Delivery{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Until: g.Deadline, Success: i > 0, Release: i == 0})
-			}
-			return Ask(t.Context(), b.Homes, b.q, ToSettle, w)
-		}
-		if out, err := settle(first); err != nil || out.Refused[0] != notRefused {
-			t.Fatalf("the message is not taken back: %+v, %v", out, err)
-		}
-		second := a.consume(t, 1, 5*time.Second)
-		a.end()
-		if nodeStops {
-			a.n.StopAnswering()
-			enginetest.Wait(t, func() string {
-				if _, err := b.n.otherNodes.Conn.Request(nodePrefix+a.n.Name(), nil, time.Second); !errors.Is(err, nats.ErrNoResponders) {
-					return fmt.Sprintf("the node seems to be there: %v", err)
-				}
-				return ""
-			})
-		}
-		if out, err := settle(first, second); err != nil || out.Refused[0] == notRefused {
-			t.Errorf("the handle that was used is taken again: %+v, %v", out, err)
 		}
 	}
 }

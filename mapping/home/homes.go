@@ -9,46 +9,46 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/forward"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 
 	"golang.org/x/sync/semaphore"
 )
 
-// Homes are the homes on this node of one project's queues.
+// Homes are the coordinators of one project's queues on this node.
 type Homes struct {
 	*project.Project
 	n *Node
 
-	reached  reachTracker
-	migrated atomic.Bool // nothing is left to take over from earlier versions
+	reached  deliveryConfirmer
+	migrated atomic.Bool // no group of version 0.1.0 remains
 
-	forwarding, retrying *semaphore.Weighted // see projectSlots
-	filtering            *semaphore.Weighted // see filterSlots
-	burying              *semaphore.Weighted // see buryBytes
-	// Request handlers lead to these, and they send requests. Calling the methods directly would be an initialization cycle.
-	summon  func(dms.QueueID, uint64)
-	forward func(*forwarder)
+	slots         *forward.Slots
+	deadLettering *semaphore.Weighted // see deadLetterBytes
+	// ensureCoordinator is startIfNeeded, which both calls a method and is reached from its handler. A direct call would be an initialization cycle.
+	ensureCoordinator func(dms.QueueID, uint64)
 
-	mu       sync.Mutex
-	all      map[dms.QueueID]*Home
-	searches map[dms.QueueID]*homeSearch
-	ending   map[dms.QueueID]*Home // coordinators that are writing their last page
+	// mu guards the three maps, but not their values. No other lock is taken under it; see Home.mu for the order.
+	mu      sync.Mutex
+	all     map[dms.QueueID]*Home
+	lookups map[dms.QueueID]*coordinatorLookup
+	ending  map[dms.QueueID]*Home // coordinators that are writing their last page
 }
 
+// New returns the coordinators of a project on a node, of which there are none yet.
 func New(n *Node, p *project.Project) *Homes {
-	s := &Homes{Project: p, n: n, all: make(map[dms.QueueID]*Home), searches: make(map[dms.QueueID]*homeSearch)}
+	s := &Homes{Project: p, n: n, all: make(map[dms.QueueID]*Home), lookups: make(map[dms.QueueID]*coordinatorLookup)}
 	s.ending = make(map[dms.QueueID]*Home)
 	s.Dropped = s.queueDropped
 	s.reached.s = s
-	s.summon, s.forward = s.summonCoordinator, (*forwarder).run
-	s.forwarding, s.retrying = semaphore.NewWeighted(projectSlots), semaphore.NewWeighted(retrySlots)
-	s.filtering = semaphore.NewWeighted(filterSlots())
-	s.burying = semaphore.NewWeighted(buryBytes)
+	s.ensureCoordinator = s.startIfNeeded
+	s.slots = forward.NewSlots(n.forwarding, p.Memory)
+	s.deadLettering = semaphore.NewWeighted(deadLetterBytes)
 	return s
 }
 
-// Open lets other nodes use the homes. The project must be connected.
+// Open accepts requests from other nodes. The project must be connected.
 func (s *Homes) Open() {
 	if previous := s.n.homesOfProject(s.ID); previous != nil && previous != s {
 		previous.awaitAllEnded(s.Base) // an evicted session may still be closing
@@ -58,8 +58,8 @@ func (s *Homes) Open() {
 	s.n.projects[s.ID] = s
 }
 
-// Close ends that, and tells other nodes which batches have reached their clients. The homes end with the project, and Close
-// waits for their last writes, so that no other node takes over before them.
+// Close stops accepting them, and sends the pending delivery confirmations. The coordinators end with the project, and Close
+// waits for their last writes, so that no other node takes over before those.
 func (s *Homes) Close() {
 	if s.Base.Err() != nil {
 		s.awaitAllEnded(context.Background())
@@ -71,24 +71,24 @@ func (s *Homes) Close() {
 	s.n.mu.Unlock()
 	soon, cancel := context.WithTimeout(context.WithoutCancel(s.Base), drainFor)
 	defer cancel()
-	s.reached.tellAll(soon)
+	s.reached.confirmAll(soon)
 }
 
-// drainFor is how long Close may take.
+// drainFor limits how long Close sends confirmations.
 const drainFor = 2 * time.Second
 
-// queueDropped ends the home of a queue that was deleted, if it is here.
+// queueDropped stops the coordinator of a deleted queue, if it is on this node.
 func (s *Homes) queueDropped(id dms.QueueID) {
 	s.mu.Lock()
 	h := s.all[id]
-	delete(s.searches, id)
+	delete(s.lookups, id)
 	s.mu.Unlock()
 	if h != nil {
-		s.Spawn(func() { h.end(errQueueGone) })
+		s.Spawn(func() { h.end(errQueueDeleted) })
 	}
 }
 
-// WakeHome has the home of a queue read new messages, if it is here. The key is the queue's token in subjects.
+// WakeHome makes a queue's coordinator read new messages, if it is on this node. key is the queue's token in subjects.
 func (s *Homes) WakeHome(key string) {
 	if len(key) != 32 {
 		return
@@ -98,8 +98,8 @@ func (s *Homes) WakeHome(key string) {
 	}
 }
 
-// WakeGroup has a group read its new dead letters, or those that were given back to it, if its home is here. It takes the tokens that
-// queue and group have in subjects.
+// WakeGroup makes a group read its new dead letters or redriven messages, if its coordinator is on this node. queue and
+// group are their tokens in subjects.
 func (s *Homes) WakeGroup(queue, group string, kind dms.Kind) {
 	if len(queue) != 32 || len(group) != 32 {
 		return
@@ -118,10 +118,10 @@ func (s *Homes) WakeGroup(queue, group string, kind dms.Kind) {
 // StreamName is the name of the queue's stream.
 func (h *Home) StreamName() string { return h.s.PresentStream(h.Q.Ref.Queue) }
 
-// Busy reports whether a home here has to go on without requests: messages are handed out or delayed.
+// Busy reports whether a coordinator has work even without requests, such as in-flight or delayed messages.
 func (s *Homes) Busy() bool {
 	s.mu.Lock()
 	homes := slices.Collect(maps.Values(s.all))
 	s.mu.Unlock()
-	return slices.ContainsFunc(homes, (*Home).hasOut)
+	return slices.ContainsFunc(homes, (*Home).hasPendingWork)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/tenancy/streams"
@@ -15,22 +16,19 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A poll of a FIFO queue that finds a group key taken has the home search the queue for another one. Most queues have no other, and
-// their backlog would be read twice, for each group and at each home. So a home notes the keys of what JetStream announces and of what
-// groups read, and leaves in the journal what it knows. It reads by itself only the few messages that it has missed.
+// When all known group keys of a FIFO queue are busy, a poll scans ahead for another key. Most queues have no other key, so
+// every group and every new coordinator would read the backlog twice. The coordinator therefore tracks the keys of the
+// messages that JetStream announces or that groups read, and journals them. It reads only the few messages that it has
+// missed.
 
-// mostKeyRuns bounds the gaps in what a home knows. The first messages are forgotten.
-const mostKeyRuns = 16
+// maxKeyRuns limits the number of ranges. The oldest are dropped.
+const maxKeyRuns = 16
 
-// keyRuns are the last messages of a FIFO queue, as far as they are known to have one group key, or none. That stays true, so it may
-// be stored late or not at all.
-type keyRuns struct {
-	Key   uint64    `json:"key,omitempty"`
-	Runs  line.Runs `json:"runs"`
-	After uint64    `json:"after,omitempty"` // up to this sequence groups have to search by themselves
-}
+// keyRuns are ranges at the end of a FIFO queue whose messages all have the same group key, or none. Such a fact never
+// becomes false, so it may be journaled late or not at all.
+type keyRuns journal.KeyRuns
 
-// last is the last sequence of which anything is known.
+// last returns the highest sequence about which anything is known.
 func (k *keyRuns) last() uint64 {
 	if len(k.Runs) == 0 {
 		return k.After
@@ -38,7 +36,7 @@ func (k *keyRuns) last() uint64 {
 	return k.Runs[len(k.Runs)-1][1]
 }
 
-// firstUnknown is the first sequence from the given one on that is not in the runs.
+// firstUnknown returns the first sequence at or after from that is not in the runs.
 func (k *keyRuns) firstUnknown(from uint64) uint64 {
 	for _, r := range k.Runs {
 		if r[0] <= from && from <= r[1] {
@@ -48,35 +46,35 @@ func (k *keyRuns) firstUnknown(from uint64) uint64 {
 	return from
 }
 
-// forget forgets all up to the sequence.
-func (k *keyRuns) forget(upTo uint64) {
+// discardThrough drops the knowledge of all sequences up to upTo.
+func (k *keyRuns) discardThrough(upTo uint64) {
 	k.After = max(k.After, upTo)
 	if k.Runs = slices.DeleteFunc(k.Runs, func(r line.Run) bool { return r[1] <= upTo }); len(k.Runs) > 0 {
 		k.Runs[0][0] = max(k.Runs[0][0], upTo+1)
 	}
 }
 
-// lastKey is what a home knows of them. Home.mu guards it.
+// lastKey is a coordinator's keyRuns, with the state of their upkeep. Home.mu guards it.
 type lastKey struct {
 	keyRuns
-	unstored int       // messages that were noted since the journal has got the runs
-	checked  time.Time // when no message was missing behind them, or the home began to ask; zero is never
+	unstored int       // messages recorded since the runs were last journaled
+	checked  time.Time // when the runs were last known to reach the end, or a check began; zero if never
 	reading  bool      // a gap is being read
 }
 
-// note takes the key of a message.
+// note records the key of a message.
 func (k *lastKey) note(seq, key uint64) {
 	if key != k.Key && seq > k.last() {
-		k.forget(k.last())
+		k.discardThrough(k.last())
 		k.Key, k.unstored = key, 0
 	}
 	switch {
 	case seq <= k.After || key == k.Key && k.Runs.Has(seq):
 	case key != k.Key:
-		k.forget(seq)
+		k.discardThrough(seq)
 	default:
 		k.Runs.Add(seq, seq)
-		k.Runs = slices.Delete(k.Runs, 0, max(len(k.Runs)-mostKeyRuns, 0))
+		k.Runs = slices.Delete(k.Runs, 0, max(len(k.Runs)-maxKeyRuns, 0))
 		k.unstored++
 	}
 }
@@ -87,17 +85,17 @@ func (k *lastKey) noteAll(read []streams.Message) {
 	}
 }
 
-// toStore returns the runs for the next page of the journal, or nil if they would not spare the next home a read.
-func (k *lastKey) toStore(snapshot bool) *keyRuns {
+// toStore returns the runs for the next journal page, or nil if they would not save a successor a read.
+func (k *lastKey) toStore(snapshot bool) *journal.KeyRuns {
 	if k.Runs.Count(0) < readAhead || k.unstored < readAhead && !snapshot {
 		return nil
 	}
 	k.unstored = 0
-	return &keyRuns{Key: k.Key, Runs: slices.Clone(k.Runs), After: k.After}
+	return &journal.KeyRuns{Key: k.Key, Runs: slices.Clone(k.Runs), After: k.After}
 }
 
-// HearMessage takes JetStream's announcement of a message, if the home of its queue is here. It takes the token that the queue has in
-// subjects.
+// HearMessage processes JetStream's announcement of a message, if the queue's coordinator is on this node. queue is the
+// queue's token in subjects.
 func (s *Homes) HearMessage(queue string, header nats.Header) {
 	seq, err := strconv.ParseUint(header.Get(jetstream.SequenceHeader), 10, 64)
 	if err != nil || len(queue) != 32 {
@@ -115,9 +113,9 @@ func (s *Homes) HearMessage(queue string, header nats.Header) {
 	}
 }
 
-// searchIsInVain reports whether a line that has nothing to hand out should not read on. What it would read has to wait, but for
-// fewer messages that the home reads for all groups. The caller holds h.mu.
-func (h *Home) searchIsInVain(v *bufferedLine, now time.Time) bool {
+// canSkipScan reports whether a line without deliverable messages should stop reading, because the unread messages are
+// mostly known to have a blocked key. The coordinator reads the unknown ones once for all groups. The caller holds h.mu.
+func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
 	k, from := &h.lastKey, v.ReadFrom()
 	if v.kind != dms.Live || len(k.Runs) == 0 || from <= k.After || !v.hasEnoughAhead() || !v.KeyWaits(k.Key) {
 		return false
@@ -140,7 +138,8 @@ func (h *Home) searchIsInVain(v *bufferedLine, now time.Time) bool {
 	return true
 }
 
-// readKeys reads messages whose announcements were lost, or came while the queue had no home. If it cannot, the groups search.
+// readKeys reads messages whose announcements were lost, or were sent while the queue had no coordinator. If that fails, the
+// groups scan.
 func (h *Home) readKeys(from uint64) {
 	ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
 	defer cancel()
@@ -148,14 +147,14 @@ func (h *Home) readKeys(from uint64) {
 	h.mu.Lock()
 	k := &h.lastKey
 	if k.noteAll(read); !k.Runs.Has(from) {
-		k.forget(from)
+		k.discardThrough(from)
 	}
 	k.reading = false
 	h.mu.Unlock()
 	h.newMessages()
 }
 
-// checkLastKey looks for messages behind the last known one: no later announcement has shown that theirs were lost.
+// checkLastKey looks for messages after the last known one. If their announcements were lost, no gap would show it.
 func (h *Home) checkLastKey(known uint64) {
 	ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
 	defer cancel()
@@ -172,7 +171,7 @@ func (h *Home) checkLastKey(known uint64) {
 	if k := &h.lastKey; err == nil {
 		k.note(last.Seq, layout.GroupKeyHash(last))
 	} else {
-		k.forget(known)
+		k.discardThrough(known)
 	}
 	h.mu.Unlock()
 	h.newMessages()

@@ -17,137 +17,143 @@ import (
 
 const announcedBacklog = 10 * readAhead
 
-// announced returns the home of a FIFO queue that has a batch outstanding, and has heard of a backlog of its key. It does not hear of
-// messages with the key "lost".
-func announced(t *testing.T, key string) (a, b testNode, held taken) {
+// announced returns a FIFO queue with a batch in flight, and an announced backlog of the same key. Announcements of messages
+// with the key "lost" are dropped.
+func withAnnouncedBacklog(t *testing.T, key string) (a, b testNode, inFlight receivedBatch) {
 	t.Helper()
 	a, b = twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 	a.sendKeyed(t, key, 1)
-	held = a.await(t, 1)
-	var heard atomic.Int64
+	inFlight = a.await(t, 1)
+	var announcements atomic.Int64
 	_, err := a.Conn.Subscribe(layout.WakeQueue+">", func(m *nats.Msg) {
 		if m.Header.Get(layout.HeaderKey) != layout.GroupKeyHeader("lost") {
 			queue, _, _ := strings.Cut(strings.TrimPrefix(m.Subject, layout.WakeQueue), ".")
 			a.HearMessage(queue, m.Header)
-			heard.Add(1)
+			announcements.Add(1)
 		}
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	enginetest.Wait(t, func() string { // until the stream's leader knows who listens
-		if a.sendKeyed(t, key, 1); heard.Load() == 0 {
+	enginetest.Wait(t, func() string { // until the subscription has reached the stream's leader
+		if a.sendKeyed(t, key, 1); announcements.Load() == 0 {
 			return "nothing is announced"
 		}
 		return ""
 	})
 	a.sendKeyed(t, key, announcedBacklog)
 	enginetest.Wait(t, func() string {
-		if heard.Load() <= announcedBacklog {
+		if announcements.Load() <= announcedBacklog {
 			return "announcements are on their way"
 		}
 		return ""
 	})
-	return a, b, held
+	return a, b, inFlight
 }
 
-// pollWithoutSearch polls while a batch is outstanding, which must bring nothing and have little read for the group.
-func (s testNode) pollWithoutSearch(t *testing.T, key string) {
+// pollWithoutScan polls while a batch is in flight. The polls must be empty, and must not read the backlog.
+func (s testNode) pollWithoutScan(t *testing.T, key string) {
 	t.Helper()
 	for range 3 {
 		if got := s.consume(t, 1, 300*time.Millisecond); len(got.Messages) > 0 {
-			t.Errorf("message %d came", got.Messages[0].Seq)
+			t.Errorf("message %d was received", got.Messages[0].Seq)
 		}
 	}
 	s.withLine(func(v *bufferedLine) {
 		if v.ReadFrom() > 3*readAhead {
-			t.Errorf("with the key %q the home has read %d messages", key, v.ReadFrom()-1)
+			t.Errorf("with the key %q the coordinator has read %d messages", key, v.ReadFrom()-1)
 		}
 	})
 }
 
-func TestAFIFOBacklogOfOneKeyIsNotSearchedForAnother(t *testing.T) {
+func TestSingleKeyFIFOBacklogIsNotScanned(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"", "noisy"} {
-		a, _, held := announced(t, key)
-		a.pollWithoutSearch(t, key)
-		for next := uint64(2); next <= 4*readAhead; { // and yet they all come
-			places := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
-			a.settle(t, held, places[:len(held.Messages)]...)
-			held = a.await(t, len(places))
-			if held.Messages[0].Seq != next {
-				t.Fatalf("message %d came, want %d", held.Messages[0].Seq, next)
+		a, _, inFlight := withAnnouncedBacklog(t, key)
+		a.pollWithoutScan(t, key)
+		for next := uint64(2); next <= 4*readAhead; { // all messages are still delivered
+			indexes := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
+			a.settle(t, inFlight, indexes[:len(inFlight.Messages)]...)
+			inFlight = a.await(t, len(indexes))
+			if inFlight.Messages[0].Seq != next {
+				t.Fatalf("message %d was received, want %d", inFlight.Messages[0].Seq, next)
 			}
-			next += uint64(len(held.Messages))
+			next += uint64(len(inFlight.Messages))
 		}
 	}
 }
 
 func TestAKeyIsFoundBehindAnAnnouncedBacklog(t *testing.T) {
+	t.Parallel()
 	for name, keys := range map[string][]string{"announced": {"quiet", ""}, "in a gap": {"lost", ""}, "at the end, unannounced": {"lost"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, _, _ := announced(t, "")
+			a, _, _ := withAnnouncedBacklog(t, "")
 			a.consume(t, 1, 300*time.Millisecond)
 			for _, key := range keys {
 				a.sendKeyed(t, key, 1)
 			}
 			if got := a.await(t, 10).bodies(); !slices.Equal(got, keys[:1]) {
-				t.Errorf("%q came, want %q", got, keys[:1])
+				t.Errorf("%q was received, want %q", got, keys[:1])
 			}
 		})
 	}
 }
 
-// The next home hears no announcements here, and the journal lacks the last messages.
-func TestTheNextHomeDoesNotSearchAnAnnouncedBacklog(t *testing.T) {
+// The successor gets no announcements here, and the journal lacks the last messages.
+func TestSuccessorDoesNotScanAnnouncedBacklog(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"", "noisy"} {
-		a, b, held := announced(t, key)
-		a.settle(t, held, 0)
+		a, b, inFlight := withAnnouncedBacklog(t, key)
+		a.settle(t, inFlight, 0)
 		a.await(t, 1)
 		a.sendKeyed(t, key, 3*readAhead)
 		b.takeOver(t)
-		b.pollWithoutSearch(t, key)
+		b.pollWithoutScan(t, key)
 	}
 }
 
-func TestTheNextHomeDoesNotRepeatASearch(t *testing.T) {
+func TestSuccessorDoesNotRepeatScan(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 	a.sendKeyed(t, "", announcedBacklog)
-	held := a.await(t, 1)
+	inFlight := a.await(t, 1)
 	enginetest.Wait(t, func() (problem string) {
 		a.consume(t, 1, 100*time.Millisecond)
 		a.withLine(func(v *bufferedLine) {
 			if v.ReadFrom() <= announcedBacklog {
-				problem = "the first home has not searched all"
+				problem = "the first coordinator has not searched all"
 			}
 		})
 		return problem
 	})
-	a.settle(t, held, 0)
+	a.settle(t, inFlight, 0)
 	a.await(t, 1)
 	b.takeOver(t)
-	b.pollWithoutSearch(t, "")
+	b.pollWithoutScan(t, "")
 }
 
-func TestTheNextHomeFindsAKeyThatTheJournalLacks(t *testing.T) {
+func TestSuccessorFindsKeyMissingFromJournal(t *testing.T) {
+	t.Parallel()
 	for name, behind := range map[string]int{"at the end": 0, "in a gap": readAhead, "in a gap larger than what is known": 2 * announcedBacklog} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, b, held := announced(t, "")
-			a.settle(t, held, 0)
+			a, b, inFlight := withAnnouncedBacklog(t, "")
+			a.settle(t, inFlight, 0)
 			a.await(t, 1)
 			a.sendKeyed(t, "", 2*readAhead)
 			a.sendKeyed(t, "quiet", 1)
 			a.sendKeyed(t, "", behind)
 			b.takeOver(t)
 			if got := b.await(t, 10).bodies(); !slices.Equal(got, []string{"quiet"}) {
-				t.Errorf("%q came", got)
+				t.Errorf("%q was received", got)
 			}
 		})
 	}
 }
 
-func TestWhatAHomeKnowsOfKeysIsTrueInWhateverOrderItLearnsIt(t *testing.T) {
+func TestKeyRunsAreCorrectInAnyOrder(t *testing.T) {
+	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
 		keys := make([]uint64, 201) // by sequence
@@ -168,7 +174,7 @@ func TestWhatAHomeKnowsOfKeysIsTrueInWhateverOrderItLearnsIt(t *testing.T) {
 					t.Fatalf("after message %d it knows %+v, but message %d has the key %d (noted: %t)", next, k.keyRuns, seq, key, noted[i])
 				}
 			}
-			if len(k.Runs) > mostKeyRuns {
+			if len(k.Runs) > maxKeyRuns {
 				t.Fatalf("it keeps %d runs", len(k.Runs))
 			}
 		}

@@ -19,9 +19,12 @@ import (
 
 var cluster *enginetest.Cluster
 
-func TestMain(m *testing.M) { enginetest.Main(m, &cluster) }
+func TestMain(m *testing.M) {
+	enginetest.RunBeside(6)
+	enginetest.Main(m, &cluster)
+}
 
-// tenants connects through one member of a cluster under test.
+// tenants connects through one NATS server of the test cluster.
 type tenants struct{ *accounts.Accounts }
 
 func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
@@ -36,7 +39,7 @@ type testNode struct {
 	control *nats.Conn // leads to the other nodes
 }
 
-// twoNodes makes a project with a queue, and two nodes.
+// twoNodes creates a project with a queue, and two nodes.
 func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
 	t.Helper()
 	p := cluster.TempProject(t)
@@ -79,7 +82,7 @@ func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
 	return both[0], both[1]
 }
 
-// end is what a node does that stops.
+// end shuts the project down on this node.
 func (s *Homes) end() {
 	s.Stop(ErrStopping)
 	s.Close()
@@ -98,40 +101,40 @@ func (s testNode) send(t *testing.T, bodies ...string) {
 	s.TellSent(s.q.Ref.Queue)
 }
 
-// consume waits for messages, at most so many.
-func (s testNode) consume(t *testing.T, most int, wait time.Duration) taken {
+// consume polls for up to maxCount messages.
+func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receivedBatch {
 	t.Helper()
 	batch := RandomBatch()
 	got, err := Ask(t.Context(), s.Homes, s.q, ToConsume, ConsumeRequest{
-		Group: s.group, Kind: dms.Live, Batch: batch[:], Most: most, Wait: wait, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+		Group: s.group, Kind: dms.Live, Batch: batch[:], Most: maxCount, Wait: wait, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
 	})
 	if err != nil {
 		t.Errorf("consume: %v", err)
 	}
-	return taken{got, batch[:]}
+	return receivedBatch{got, batch[:]}
 }
 
-// taken is a batch with the name it was asked for by.
-type taken struct {
+// taken is a batch with its ID.
+type receivedBatch struct {
 	Granted
 	batch []byte
 }
 
-func (g taken) bodies() (all []string) {
+func (g receivedBatch) bodies() (all []string) {
 	for _, m := range g.Messages {
 		all = append(all, string(m.Found.Payload))
 	}
 	return all
 }
 
-// settle acknowledges messages of a batch, by their places.
-func (s testNode) settle(t *testing.T, g taken, places ...int) {
+// settle acknowledges messages of a batch by index.
+func (s testNode) settle(t *testing.T, g receivedBatch, indexes ...int) {
 	t.Helper()
 	w := SettleRequest{Group: s.group, Kind: dms.Live}
-	for _, i := range places {
+	for _, i := range indexes {
 		w.All = append(w.All, Delivery{Batch: g.batch, Place: i, Seq: g.Messages[i].Seq, Gen: g.Gen, Until: g.Deadline, Success: true})
 	}
-	if out, err := Ask(t.Context(), s.Homes, s.q, ToSettle, w); err != nil || out.Settled != len(places) {
-		t.Errorf("settle %v of %v: %+v, %v", places, g.bodies(), out, err)
+	if out, err := Ask(t.Context(), s.Homes, s.q, ToSettle, w); err != nil || out.Settled != len(indexes) {
+		t.Errorf("settle %v of %v: %+v, %v", indexes, g.bodies(), out, err)
 	}
 }

@@ -11,27 +11,27 @@ import (
 	"dms/tenancy/streams"
 )
 
-// The state of coordinators and groups is charged to their project. Its budget decides how many messages each group tracks.
-// See "Memory bounds" in mapping/DESIGN.md.
+// The state of coordinators and groups is charged to their project. Its budget decides how many messages each group tracks,
+// which is called its room. See "Memory bounds" in DESIGN.md.
 
 const (
 	// Approximate heap sizes in bytes, without tracked messages.
-	homeCost      = 24 << 10
-	groupCost     = 1500
-	forwarderCost = 1 << 10
+	coordinatorCost = 24 << 10
+	groupCost       = 1500
+	forwarderCost   = 1 << 10
 	// consumerCost covers a durable consumer, its subscriptions and its assignment on every node.
 	consumerCost = 64 << 10
 
-	// leastRoom is how many messages a group may always track. It falls to readAhead if its project alone exceeds the pool.
-	leastRoom = 1000
-	// pressedShare divides a group's look-ahead while the node is short of memory.
-	pressedShare = 8
+	// minRoom is how many messages a group may always track. It falls to readAhead if its project alone exceeds the pool.
+	minRoom = 1000
+	// pressureDivisor divides a group's look-ahead while the node is short of memory.
+	pressureDivisor = 8
 
 	reclaimEvery = time.Second
-	// tidyEvery is how many of those passes go by before one looks at a project that is far from its limits.
-	tidyEvery = 15
-	// unusedWhenShort replaces unusedAfter for a project that is over its budget, and on a node under pressure.
-	unusedWhenShort = 15 * time.Second
+	// fullPassEvery is how many passes skip a project that is far from its limits.
+	fullPassEvery = 15
+	// idleTimeoutUnderPressure replaces idleTimeout for a project that is over its budget, and on a node under pressure.
+	idleTimeoutUnderPressure = 15 * time.Second
 )
 
 var errNoRoom = dms.Errorf(dms.TooManyRequests, "the project's in-flight, failed and blocked messages have reached its memory budget; acknowledge some or wait for ack_wait to expire")
@@ -47,7 +47,7 @@ func (g *servedGroup) chargeState() {
 	if g.memory.ended {
 		return
 	}
-	bytes := int64(groupCost + homeCost/max(len(g.h.groups), 1))
+	bytes := int64(groupCost + coordinatorCost/max(len(g.h.groups), 1))
 	if g.forwarder != nil {
 		bytes += forwarderCost
 	}
@@ -76,12 +76,12 @@ func (v *bufferedLine) allowedRoom() int {
 	account := v.g.h.s.Memory
 	bytes := (account.Free(tenancy.MemoryGroups)+v.g.memory.state)/2 - v.ReasonBytes()
 	room := int(min(bytes/line.EntryCost, line.MaxKnown))
-	least := leastRoom
+	least := minRoom
 	if account.Held(tenancy.MemoryGroups) > account.Pool(tenancy.MemoryGroups) {
 		least = readAhead
 	}
 	if account.UnderPressure() {
-		room = min(room, v.Pinned()+max(room/pressedShare, least))
+		room = min(room, v.Pinned()+max(room/pressureDivisor, least))
 	}
 	return max(room, least)
 }
@@ -103,7 +103,7 @@ func (v *bufferedLine) shed(keep int) bool {
 		return false
 	}
 	v.noteStoredUpTo(read)
-	v.endSeen, v.readLittle, v.upTo = time.Time{}, false, 0
+	v.endSeen, v.shortRead, v.upTo = time.Time{}, false, 0
 	v.next, v.withoutBody = nil, nil
 	if v.refillFrom >= v.ReadFrom() {
 		v.refillFrom = 0
@@ -120,12 +120,14 @@ func (v *bufferedLine) shed(keep int) bool {
 // Reclaim enforces the budgets of all projects, which shrink when others need memory. It runs until the broker is closed.
 func (n *Node) Reclaim() {
 	for pass := 1; streams.Sleep(n.base, reclaimEvery); pass++ {
-		n.repeats.expire()
+		if n.server != nil {
+			n.server.Expire()
+		}
 		n.mu.Lock()
 		projects := slices.Collect(maps.Values(n.projects))
 		n.mu.Unlock()
 		for _, s := range projects {
-			if pass%tidyEvery == 0 || s.nearLimit() {
+			if pass%fullPassEvery == 0 || s.nearLimit() {
 				s.reclaim()
 			}
 		}
@@ -155,7 +157,7 @@ func (s *Homes) reclaim() {
 		short := s.Memory.Free(tenancy.MemoryGroups) < 0
 		h.reclaim(short)
 		if short || s.Memory.UnderPressure() && s.Memory.Throttled() {
-			h.letGoUnused(unusedWhenShort)
+			h.stopIfIdle(idleTimeoutUnderPressure)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"dms/mapping/line"
 )
 
-// How a coordinator records and reports the outcome of a single message.
+// Recording and reporting the outcome of a single message.
 
 // MessageOutcome is what a coordinator knows about one sequence of its queue in one group.
 type MessageOutcome struct {
@@ -27,7 +27,7 @@ type outcomeContext struct {
 	sources map[uint64]uint64
 }
 
-// noteSources remembers where the redriven messages of a batch come from. The caller holds h.mu.
+// noteSources records the original sequences of the redriven messages in a batch. The caller holds h.mu.
 func (v *bufferedLine) noteSources(batch []grantedMessage) {
 	if v.kind != dms.Redriven {
 		return
@@ -69,7 +69,7 @@ func (v *bufferedLine) noteOutcome(run line.Run, o dms.Outcome) {
 	}
 }
 
-// messageOutcome needs h.mu.
+// messageOutcome returns what is known about one sequence. The caller holds h.mu.
 func (v *bufferedLine) messageOutcome(seq uint64) MessageOutcome {
 	if v.kind != dms.Live || seq == 0 {
 		return MessageOutcome{}

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/forward"
+	"dms/mapping/internal/peer"
+	"dms/mapping/internal/pull"
 	"dms/tenancy"
 	"dms/tenancy/streams"
 
@@ -16,23 +19,24 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Node is what all homes on one node have in common, and the connection to the other nodes.
+// Node holds the state that all coordinators on a node share, and the connection to the other nodes.
 type Node struct {
-	Key         [8]byte         // made anew each time the node starts
-	otherNodes  *streams.Client // nil is that there are none
-	questionSub *nats.Subscription
-	repeats     repeatedQuestions // that have come through questionSub
-	homesSub    *nats.Subscription
-	base        context.Context
+	Key  [8]byte // random for each start of the node
+	base context.Context
+
+	// These are nil if there are no other nodes.
+	peers               *peer.Client
+	server              *peer.Server
+	requestSub, loadSub *nats.Subscription
 
 	serve  sync.Once
-	served chan struct{} // closed when groups are served
+	served chan struct{} // closed by ServeGroups
 
 	writeThrough atomic.Int32 // calls of WriteThrough that have not ended
 	lostLeases   atomic.Int64 // see LostLeases
-	cached       atomic.Int64 // bytes of messages read ahead, see budget.go
+	cached       atomic.Int64 // bytes of messages read ahead; see cache.go
 
-	creating                     chan struct{} // one element for each consumer that is being created
+	creating                     *semaphore.Weighted // see pull.MaxCreating
 	readByConsumer, readDirectly atomic.Int64
 
 	// CompileSubscription must be set before the first coordinator starts. Without it, subscriptions deliver nothing.
@@ -42,35 +46,33 @@ type Node struct {
 	// MemoryPressure, if set at the same time, slows down delivery to all targets, because every copy adds a deduplication ID.
 	MemoryPressure func() bool
 
-	forwarding *semaphore.Weighted // see nodeSlots
-	routed     routeCounts
+	forwarding *semaphore.Weighted // see forward.Slots
+	routed     forward.Totals
 
+	// mu guards the two maps, but not the Homes in them. See Home.mu for the lock order.
 	mu       sync.Mutex
-	projects map[tenancy.ProjectID]*Homes // that are open
-	others   map[string]homeCount         // nodes, by their keys
-	lives    map[string]*life             // of nodes that this one deals with, by their names
+	projects map[tenancy.ProjectID]*Homes // those that are open
+	others   map[string]peerLoad          // by node name
 }
 
-// NewNode returns a node that answers questions about its homes. The connection leads to the other nodes; nil is that there
-// are none.
+// NewNode returns a node that accepts requests from other nodes on toNodes, which is nil if there are none.
 func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
-	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]homeCount)}
-	n.lives = make(map[string]*life)
-	n.creating = make(chan struct{}, createsAtOnce)
-	n.forwarding = semaphore.NewWeighted(nodeSlots)
+	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]peerLoad)}
+	n.creating, n.forwarding = semaphore.NewWeighted(pull.MaxCreating), forward.NewNodeSlots()
 	rand.Read(n.Key[:])
-	return n, n.startAnswering(toNodes)
+	return n, n.listen(toNodes)
 }
 
-var ErrStopping = dms.Errorf(dms.Unavailable, "the node is stopping; try again")
+// ErrStopping is the error of requests to a node that is shutting down.
+var ErrStopping = peer.ErrStopping
 
 // ServeGroups lets this node serve groups from now on.
 func (n *Node) ServeGroups() { n.serve.Do(func() { close(n.served) }) }
 
-// Served is closed when groups are served.
+// Served returns a channel that ServeGroups closes.
 func (n *Node) Served() <-chan struct{} { return n.served }
 
-// Serving reports whether groups are served.
+// Serving reports whether ServeGroups has been called. Until then, nodes of version 0.1.0 serve all groups.
 func (n *Node) Serving() bool {
 	select {
 	case <-n.served:
@@ -80,10 +82,10 @@ func (n *Node) Serving() bool {
 	}
 }
 
-var errServedElsewhere = dms.Errorf(dms.Unavailable, "only nodes of the earlier version serve consumer groups until all nodes are upgraded; retry the request")
+var errUpgradeInProgress = dms.Errorf(dms.Unavailable, "only nodes of the earlier version serve consumer groups until all nodes are upgraded; retry the request")
 
-// awaitGroups waits until this node may serve groups, as long as a request may wait.
-func (n *Node) awaitGroups(ctx context.Context) error {
+// awaitServing waits for ServeGroups, for at most streams.HoldFor.
+func (n *Node) awaitServing(ctx context.Context) error {
 	if n.Serving() {
 		return nil
 	}
@@ -93,7 +95,7 @@ func (n *Node) awaitGroups(ctx context.Context) error {
 	case <-n.served:
 		return nil
 	case <-timer.C:
-		return errServedElsewhere
+		return errUpgradeInProgress
 	case <-n.base.Done():
 		return ErrStopping
 	case <-ctx.Done():
@@ -106,8 +108,10 @@ func (n *Node) MessagesRead() (consumer, direct int64) {
 	return n.readByConsumer.Load(), n.readDirectly.Load()
 }
 
+// Name identifies this run of the node among its peers.
 func (n *Node) Name() string { return hex.EncodeToString(n.Key[:]) }
 
+// RandomBatch returns a new batch ID.
 func RandomBatch() (id [16]byte) {
 	rand.Read(id[:])
 	return id

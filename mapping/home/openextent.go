@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 )
@@ -13,7 +14,7 @@ import (
 //
 // They disagree only after a restore, because a backup reads the journal first. Messages that were copied later are
 // added to the extent, and those that were settled later are removed from it.
-func (h *Home) openExtent(ctx context.Context, r *layout.Record, last page) error {
+func (h *Home) openExtent(ctx context.Context, r *layout.Record, last journal.Page) error {
 	if !mayHaveExtent(h.Q.Queue, r) {
 		return nil
 	}
@@ -22,7 +23,7 @@ func (h *Home) openExtent(ctx context.Context, r *layout.Record, last page) erro
 		return err
 	}
 	e := h.space.extent
-	h.space.purged, h.space.sweepDue = max(info.State.FirstSeq, 1)-1, last.Out
+	h.space.purged, h.space.sweepDue = max(info.State.FirstSeq, 1)-1, last.Pending
 	if e.Count == 0 && h.space.purged <= e.Removed {
 		return nil
 	}

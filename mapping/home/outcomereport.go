@@ -3,7 +3,6 @@ package home
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -12,10 +11,10 @@ import (
 	"dms/tenancy/streams"
 )
 
-// How any node reads the outcome counts of a queue's groups, and tells their coordinator of a purge or seek.
+// Reading the outcome counts of a queue's groups, and announcing a purge or seek, on any node.
 
-// reportRequest asks for the status of targets, or for outcomes if it has Groups. It shares that topic because an earlier version
-// answers it without outcomes, whereas it would answer a new topic as if it were not the coordinator.
+// reportRequest requests the status of targets, or outcomes if it has Groups. Both share a method because an earlier version
+// responds to it without outcomes, whereas it would reject a new method as if it were not the coordinator.
 type reportRequest struct {
 	Groups   map[dms.GroupID]origin `json:"groups,omitempty"`
 	Retained Retained               `json:"retained,omitzero"`
@@ -44,35 +43,35 @@ func originsOf(groups []layout.Group) map[dms.GroupID]origin {
 	return all
 }
 
-// Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator answers: starting one would keep the
-// queue from hibernating.
+// Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator responds: starting one would
+// keep the queue from hibernating.
 func (s *Homes) Outcomes(ctx context.Context, q *project.Queue, r *layout.Record, at Retained) (map[dms.GroupID]dms.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
-	if report := s.askIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
+	if report := s.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
 		return report.Outcomes, nil
 	}
-	journal, err := s.ReadUnserved(ctx, q, nil)
+	unserved, err := s.ReadUnserved(ctx, q, nil)
 	if err != nil {
 		return nil, err
 	}
-	journal.OpenTallies(r)
-	return journal.outcomes(req), nil
+	unserved.OpenTallies(r)
+	return unserved.outcomes(req), nil
 }
 
-// askIfServed returns an empty report unless the queue has a coordinator.
-func (s *Homes) askIfServed(ctx context.Context, q *project.Queue, req reportRequest) (report RouteReport) {
+// reportIfServed returns an empty report unless the queue has a coordinator.
+func (s *Homes) reportIfServed(ctx context.Context, q *project.Queue, req reportRequest) (report RouteReport) {
 	if h := s.HomeOf(q.Ref.Queue); h != nil {
-		answered := make(chan RouteReport, 1)
-		h.report(req, func(r RouteReport, _ error) { answered <- r })
+		responses := make(chan RouteReport, 1)
+		h.report(req, func(r RouteReport, _ error) { responses <- r })
 		select {
-		case report = <-answered:
+		case report = <-responses:
 		case <-ctx.Done():
 		}
 		return report
 	}
-	last, _, err := s.latestPage(ctx, q.Ref.Queue)
-	if node, _, _ := strings.Cut(last.Home, "."); err == nil && s.n.otherNodes != nil && node != "" && !last.Ended {
-		report, _ = askNode(ctx, s, q, node, toReportTargets, req, "")
+	last, _, err := s.lastPage(ctx, q.Ref.Queue)
+	if node := last.Node(); err == nil && s.n.peers != nil && node != "" && !last.Ended {
+		report, _ = callNode(ctx, s, q, node, toReportTargets, req, "")
 	}
 	return report
 }
@@ -90,24 +89,24 @@ func (s *Homes) AnnounceRemoval(ctx context.Context, q *project.Queue, groups []
 }
 
 // report does not count as use of the coordinator, unless it announces a removal.
-func (h *Home) report(req reportRequest, answer func(RouteReport, error)) {
+func (h *Home) report(req reportRequest, respond func(RouteReport, error)) {
 	if req.Removal != nil {
-		h.noteRemoval(req, func(err error) { answer(RouteReport{}, err) })
+		h.noteRemoval(req, func(err error) { respond(RouteReport{}, err) })
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if req.Groups == nil {
-		answer(h.routeReport(0), nil)
+		respond(h.routeReport(0), nil)
 		return
 	}
-	h.letGoIfReplaced()
+	h.stopIfFenced()
 	h.openOrigins(req.Groups)
-	tell := func() { answer(RouteReport{Outcomes: h.outcomes(req)}, nil) }
+	reply := func() { respond(RouteReport{Outcomes: h.outcomes(req)}, nil) }
 	if h.needsExpiryCount(req.Retained.First) {
-		h.countExpired(tell)
+		h.countExpired(reply)
 	} else {
-		tell()
+		reply()
 	}
 }
 
@@ -127,7 +126,7 @@ func (h *Home) noteRemoval(req reportRequest, done func(error)) {
 			v.SaveTally() // the record may be about to lose the group's origin
 		}
 	}
-	h.whenStored(done)
+	h.whenJournaled(done)
 }
 
 // needsExpiryCount reports whether a message before first may still be acknowledged, which must not replace its expiry. Other expired
@@ -144,8 +143,8 @@ func (h *Home) needsExpiryCount(first uint64) bool {
 	return false
 }
 
-// countExpired asks the replicas for the queue's first sequence, because one alone may be corrupt, and counts the messages before it.
-// Then it calls done with h.mu held. The caller holds h.mu.
+// countExpired queries the replicas for the queue's first sequence in the background, because one alone may be corrupt, and
+// counts the messages before it. Then it calls done with h.mu held. The caller holds h.mu.
 func (h *Home) countExpired(done func()) {
 	h.s.Spawn(func() {
 		ctx, cancel := context.WithTimeout(h.base, streams.AttemptFor)
@@ -162,7 +161,7 @@ func (h *Home) countExpired(done func()) {
 	})
 }
 
-// outcomes needs h.mu, or an Unserved.
+// outcomes returns the counts of the requested groups. The caller holds h.mu, or is the only user of an Unserved.
 func (h *Home) outcomes(req reportRequest) map[dms.GroupID]dms.GroupOutcomes {
 	all := make(map[dms.GroupID]dms.GroupOutcomes, len(req.Groups))
 	for id := range req.Groups {
@@ -196,7 +195,7 @@ type Totals struct {
 	FilterErrors uint64      `json:"e,omitempty"`
 }
 
-// Figures converts them for the monitoring.
+// Figures converts the totals to their form in metrics.
 func (t Totals) Figures() dms.OutcomeTotals {
 	return dms.OutcomeTotals{Known: true, OutcomeCounts: countsOf(t.Outcomes), FilterErrors: int64(t.FilterErrors)}
 }

@@ -6,16 +6,14 @@ import (
 	"dms/mapping/line"
 )
 
-// How a coordinator counts the outcomes of a group's messages. The counts are part of the group's state; see line/outcomes.go.
+// Counting the outcomes of a group's messages. The counts, called a tally, are part of the group's state; see
+// line/outcomes.go.
 
 // outcomeNames translates the outcomes of package line.
 var outcomeNames = [len(line.Counts{})]dms.Outcome{
 	line.Unknown: dms.OutcomeUnknown, line.Acknowledged: dms.OutcomeAcknowledged, line.DeadLettered: dms.OutcomeDeadLettered,
 	line.Filtered: dms.OutcomeFiltered, line.Discarded: dms.OutcomeDiscarded, line.Skipped: dms.OutcomeSkipped, line.Expired: dms.OutcomeExpired,
 }
-
-// forwardOutcomes has the outcome of each result that settles a message.
-var forwardOutcomes = [...]line.Outcome{delivered: line.Acknowledged, filteredOut: line.Filtered, redirected: line.DeadLettered, discarded: line.Discarded}
 
 // origin is where a group's counts begin. The fields are those of layout.Group.
 type origin struct {
@@ -84,8 +82,8 @@ func (v *bufferedLine) countRemoved(last uint64, o line.Outcome) {
 	v.g.h.noteChange(v)
 }
 
-// seek moves a group. The messages that it passes are skipped, and the counts since the last seek restart unless m purges the backlog.
-// The caller holds h.mu.
+// seek resets a group's position. The messages that it passes are skipped, and the counts since the last seek restart unless
+// m purges the backlog. The caller holds h.mu.
 func (v *bufferedLine) seek(m MoveRequest) {
 	v.openTally(origin{Start: m.Seq})
 	if v.countRemoved(m.Seq-1, line.Skipped); m.Skip {

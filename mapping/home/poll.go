@@ -1,28 +1,31 @@
 package home
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 	"dms/tenancy/streams"
 )
 
-// poll is a request to consume that waits.
+// poll is a ConsumeRequest that waits for messages.
 type poll struct {
-	want   ConsumeRequest
-	came   time.Time
-	until  time.Time
-	answer func(Granted, error)
+	request   ConsumeRequest
+	arrivedAt time.Time
+	until     time.Time
+	respond   func(Granted, error)
 }
 
-// ConsumeRequest asks a home for messages.
+// ConsumeRequest polls a coordinator for messages.
 type ConsumeRequest struct {
 	Group    dms.GroupID   `json:"group"`
 	Kind     dms.Kind      `json:"kind"`
-	Batch    []byte        `json:"batch"` // a poll that is repeated with the same batch gets the same messages
+	Batch    []byte        `json:"batch"` // a retry with the same batch ID gets the same messages
 	Most     int           `json:"most"`
 	Wait     time.Duration `json:"wait"`
 	AckWait  time.Duration `json:"ack_wait"`
@@ -39,31 +42,28 @@ type ConsumeRequest struct {
 	// Bulk replaces Most if it is larger. Earlier versions, which cannot lease more than 16 messages, ignore it.
 	Bulk int `json:"bulk,omitempty"`
 
-	until time.Time       // on the node that asks: when the poll ends
-	asker context.Context // at the home: ends when the node that asks is gone; nil is this node
+	sender context.Context // at the coordinator: ends when the sending node is down; nil for this node
 }
 
-// asked notes when the poll began.
-func (c ConsumeRequest) asked(at time.Time) ConsumeRequest { c.until = at.Add(c.Wait); return c }
-
-// again returns the poll to repeat, which waits for the rest of its time.
-func (c ConsumeRequest) again(bool) ConsumeRequest { c.Wait = max(time.Until(c.until), 0); return c }
-
-func (c ConsumeRequest) waits() time.Duration { return c.Wait }
+// retry returns a poll that waits for the rest of its time.
+func (c ConsumeRequest) retry(elapsed time.Duration, _ bool) ConsumeRequest {
+	c.Wait = max(c.Wait-elapsed, 0)
+	return c
+}
 
 func (c ConsumeRequest) limit() int { return min(max(c.Most, c.Bulk), line.MaxLease) }
 
 func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
 
-// batchNumber is the id of a batch in a line.
+// batchNumber shortens a batch ID to the form that a line uses.
 func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
 
 // Granted is a batch that a coordinator delivers.
 type Granted struct {
 	Kind     dms.Kind
 	Gen      uint32
-	Deadline int64 // epoch milliseconds
-	// Late says that this had passed when the answer was ready, since it took long to store. The poll needs another batch.
+	Deadline int64 // Unix milliseconds
+	// Late means that the deadline passed before the lease was journaled. The poll must be retried with a new batch ID.
 	Late     bool
 	Messages []grantedMessage
 }
@@ -71,4 +71,104 @@ type Granted struct {
 type grantedMessage struct {
 	line.Delivery
 	Found streams.Message
+}
+
+// consume responds with messages as soon as there are some, or with none when the poll times out.
+func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
+	if err := h.lockOpen(); err != nil {
+		respond(Granted{}, err)
+		return
+	}
+	defer h.mu.Unlock()
+	g := h.group(request.Group)
+	g.hasRedriven = g.hasRedriven || request.Redriven
+	g.setRoute(request.Revision, dms.Routing{Filter: request.Filter})
+	if request.SQS && !g.forSQS {
+		g.serveSQS()
+	}
+	if i := slices.IndexFunc(g.polls[request.Kind], func(p *poll) bool { return bytes.Equal(p.request.Batch, request.Batch) }); i >= 0 {
+		p := g.polls[request.Kind][i]
+		p.respond, p.request.sender = respond, request.sender // the earlier attempt may have been abandoned
+		respond(Granted{}, peer.ErrStillWaiting)
+		return
+	}
+	now := time.Now()
+	p := &poll{request: request, arrivedAt: now, until: now.Add(request.Wait), respond: respond}
+	for _, v := range g.linesFor(p) {
+		v.begin(origin{Start: request.Start, Since: request.Since})
+		if all, until := v.Leased(request.id()); len(all) > 0 {
+			g.repeatBatch(v, p, all, until)
+			return
+		}
+		if v.Knows(request.id()) { // the batch has ended, and its receipt handles must not apply to a new one
+			respond(Granted{Late: true}, nil)
+			return
+		}
+	}
+	if request.Check {
+		respond(Granted{}, peer.ErrNotApplied)
+		return
+	}
+	if v := g.line(dms.Live); request.Kind == dms.Live {
+		switch have := v.Chosen().Chosen; {
+		case request.Labels.Chosen < have:
+			respond(Granted{}, ErrMoved)
+			return
+		case request.Labels.Chosen > have:
+			v.Choose(request.Labels)
+		}
+		g.useFeed(now)
+	}
+	g.polls[request.Kind] = append(g.polls[request.Kind], p)
+	g.recheck() // a short poll sets no timer that would do so
+}
+
+// repeatBatch responds to a retried poll with the batch that it has already leased. The caller holds h.mu.
+func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []line.Delivery, until int64) {
+	seqs := make([]uint64, len(all))
+	for i, d := range all {
+		seqs[i] = d.Seq
+	}
+	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: until}
+	g.h.s.Spawn(func() {
+		ctx, cancel := context.WithTimeout(g.h.s.Base, streams.HoldFor)
+		defer cancel()
+		got, err := g.readBySeq(ctx, v, seqs)
+		if err != nil {
+			p.respond(Granted{}, readError(err))
+			return
+		}
+		for _, d := range all {
+			for _, f := range got {
+				if f.Seq == d.Seq {
+					out.Messages = append(out.Messages, grantedMessage{d, f})
+				}
+			}
+		}
+		g.h.mu.Lock()
+		defer g.h.mu.Unlock()
+		if g.h.endedBy != nil {
+			p.respond(Granted{}, peer.ErrElsewhere)
+			return
+		}
+		g.h.whenJournaled(func(err error) { p.respond(out, err) }) // the first response may have preceded the write
+	})
+}
+
+// Batch identifies the batch of a poll.
+type Batch struct {
+	Group dms.GroupID `json:"group"`
+	Kind  dms.Kind    `json:"kind"`
+	Batch []byte      `json:"batch"`
+}
+
+// cancel ends a poll. If the poll has leased a batch, that is requeued, because it has reached no client.
+func (h *Home) cancel(b Batch, respond func(struct{}, error)) {
+	if err := h.lockOpen(); err != nil {
+		respond(struct{}{}, err)
+		return
+	}
+	defer h.mu.Unlock()
+	h.group(b.Group).cancel(b.Kind, b.Batch)
+	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }

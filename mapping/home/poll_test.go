@@ -9,10 +9,11 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 )
 
-// polls is how many wait at the node's home.
+// polls returns the number of polls that wait at the node's coordinator.
 func (s testNode) polls() int {
 	h := s.HomeOf(s.q.Ref.Queue)
 	if h == nil {
@@ -33,16 +34,17 @@ func (s testNode) awaitPoll(t *testing.T) {
 	})
 }
 
-// The poll of another node ends just when that asks whether it still waits, as one with the default time_wait does.
+// The poll of another node ends just when that node checks its status, as with the default time_wait.
 func TestAPollThatHasEndedTakesNoMessages(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
-	a.consume(t, 1, 0) // it is the home from now on
+	a.consume(t, 1, 0) // a becomes the coordinator
 	var polls sync.WaitGroup
 	for i := range 100 {
-		polls.Go(func() { b.consume(t, 1, aliveWithin-time.Duration(i)*20*time.Microsecond) })
+		polls.Go(func() { b.consume(t, 1, peer.SilenceLimit-time.Duration(i)*20*time.Microsecond) })
 	}
 	polls.Wait()
-	b.consume(t, 1, 0) // the home has heard all before it
+	b.consume(t, 1, 0) // the coordinator has processed all earlier requests
 	if n := a.polls(); n > 0 {
 		t.Errorf("%d polls wait for nobody", n)
 	}
@@ -52,7 +54,8 @@ func TestAPollThatHasEndedTakesNoMessages(t *testing.T) {
 	}
 }
 
-func TestAPollWaitsOnlyTheRestOfItsTimeAtTheNextHome(t *testing.T) {
+func TestPollKeepsItsDeadlineAfterFailover(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.consume(t, 1, 0)
 	var poll sync.WaitGroup
@@ -63,7 +66,7 @@ func TestAPollWaitsOnlyTheRestOfItsTimeAtTheNextHome(t *testing.T) {
 	b.awaitPoll(t)
 	h := b.HomeOf(b.q.Ref.Queue)
 	h.mu.Lock()
-	left := h.group(b.group).polls[dms.Live][0].want.Wait
+	left := h.group(b.group).polls[dms.Live][0].request.Wait
 	h.mu.Unlock()
 	if left >= time.Minute {
 		t.Errorf("the poll waits for another %v", left)
@@ -71,15 +74,15 @@ func TestAPollWaitsOnlyTheRestOfItsTimeAtTheNextHome(t *testing.T) {
 	b.send(t, "1")
 }
 
-// park has a poll of b wait at a, and returns how that question ends.
+// park makes a poll of b wait at a, and returns a channel for its error.
 func park(t *testing.T, a, b testNode) <-chan error {
 	t.Helper()
 	a.consume(t, 1, 0)
-	b.consume(t, 1, 0) // the nodes hear each other
+	b.consume(t, 1, 0) // the nodes can now reach each other
 	ended := make(chan error, 1)
 	go func() { // ends with the test
 		batch := RandomBatch()
-		_, err := askNode(t.Context(), b.Homes, b.q, a.n.Name(), ToConsume, ConsumeRequest{
+		_, err := callNode(t.Context(), b.Homes, b.q, a.n.Name(), ToConsume, ConsumeRequest{
 			Group: b.group, Kind: dms.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
 		}, "")
 		ended <- err
@@ -88,22 +91,24 @@ func park(t *testing.T, a, b testNode) <-chan error {
 	return ended
 }
 
-func TestNobodyWaitsForANodeThatIsGone(t *testing.T) {
+func TestRequestEndsWhenNodeIsDown(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	ended := park(t, a, b)
-	a.n.otherNodes.Conn.Close()
-	if err := <-ended; !errors.Is(err, errNodeGone) {
-		t.Errorf("the question ends with %v", err)
+	a.control.Close()
+	if err := <-ended; !errors.Is(err, peer.ErrNodeDown) {
+		t.Errorf("the request ends with %v", err)
 	}
 }
 
-func TestThePollsOfANodeThatIsGoneTakeNoMessages(t *testing.T) {
+func TestPollsOfFailedNodeTakeNoMessages(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 	park(t, a, b)
-	life, cancel := context.WithTimeout(a.n.lifeOf(b.n.Name()), probeFor/2)
+	alive, cancel := context.WithTimeout(a.n.peers.WhileAlive(b.n.Name()), 3*peer.SilenceLimit/2)
 	defer cancel()
-	b.n.otherNodes.Conn.Close()
-	<-life.Done()
+	b.control.Close()
+	<-alive.Done()
 	a.send(t, "1")
 	if got := a.consume(t, 1, 10*time.Second).bodies(); len(got) != 1 {
 		t.Errorf("the next poll gets %v", got)

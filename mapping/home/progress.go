@@ -15,12 +15,94 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// How far groups are, as their homes tell.
+// ProgressRequest requests a group's progress with one kind of message.
+type ProgressRequest struct {
+	Group  dms.GroupID `json:"group"`
+	Kind   dms.Kind    `json:"kind"`
+	First  uint64      `json:"first,omitempty"`  // the first sequence of the stream
+	Seq    uint64      `json:"place,omitempty"`  // for Behind, Reason and Message
+	Exact  bool        `json:"exact,omitempty"`  // read until the line knows every unsettled message up to Read
+	Detail bool        `json:"detail,omitempty"` // include Views and Runs
+}
 
-// Settled reports whether the group is done with the message.
+// Progress is a group's progress with one kind of message.
+type Progress struct {
+	Begun   bool        `json:"begun,omitempty"` // false if the group has never polled
+	Gen     uint32      `json:"gen,omitempty"`
+	Floor   uint64      `json:"floor,omitempty"`
+	Done    uint64      `json:"done,omitempty"`   // number of settled sequences above the floor
+	Known   int         `json:"known,omitempty"`  // unsettled messages up to Read
+	Behind  int         `json:"behind,omitempty"` // those of them at or after the requested sequence
+	Reason  string      `json:"reason,omitempty"` // of the last failure of the requested sequence
+	Read    uint64      `json:"read,omitempty"`
+	Out     int         `json:"out,omitempty"`
+	Waiting int         `json:"waiting,omitempty"` // polls
+	Views   []line.View `json:"views,omitempty"`
+	Runs    line.Runs   `json:"runs,omitempty"`
+	Told    uint64      `json:"told,omitempty"` // Views and Runs are complete up to this sequence; 0 if they are not truncated
+
+	Message MessageOutcome `json:"message,omitzero"` // of the requested sequence
+}
+
+// MostViews limits the views and the runs in a Progress.
+const MostViews = 10_000
+
+// detail adds views and runs, up to MostViews of each.
+func (l *Progress) detail(views []line.View, runs line.Runs) {
+	if len(views) > MostViews {
+		views = views[:MostViews]
+		l.Told = views[MostViews-1].Seq
+	}
+	if len(runs) > MostViews {
+		runs = runs[:MostViews]
+		if last := runs[MostViews-1][1]; l.Told == 0 || last < l.Told {
+			l.Told = last
+		}
+	}
+	l.Views, l.Runs = views, runs
+}
+
+func (h *Home) progress(l ProgressRequest, respond func(Progress, error)) {
+	if err := h.lockOpen(); err != nil {
+		respond(Progress{}, err)
+		return
+	}
+	defer h.mu.Unlock()
+	h.stopIfFenced()
+	g := h.group(l.Group)
+	v := g.line(l.Kind)
+	reply := func() {
+		out := Progress{
+			Begun: v.Begun(), Gen: v.Gen(), Floor: v.Floor(), Done: v.DoneFrom(l.First), Read: v.ReadFrom() - 1, Waiting: g.waitingConsumers(),
+		}
+		out.Known, out.Out = v.KnownFrom(l.First)
+		if g.forSQS { // SQS reports hidden messages as in flight
+			g.applySettings(v)
+			out.Out += v.Hidden(time.Now().UnixMilli())
+		}
+		out.Behind, _ = v.KnownFrom(max(l.First, l.Seq))
+		if l.Exact {
+			out.Read, out.Known, out.Behind = v.Scanned(), out.Known+v.ShedFrom(l.First), out.Behind+v.ShedFrom(max(l.First, l.Seq))
+		}
+		out.Reason, out.Message = v.ReasonOf(l.Seq), v.messageOutcome(l.Seq)
+		if l.Detail {
+			out.detail(v.Views())
+		}
+		respond(out, nil)
+	}
+	if !l.Exact || !v.Begun() || v.Scanned() >= v.LastKnown() {
+		reply()
+		return
+	}
+	v.upTo = v.LastKnown()
+	v.whenIdle = append(v.whenIdle, reply)
+	g.startReading(v)
+}
+
+// Settled reports whether the group has settled the message.
 func (c Progress) Settled(seq uint64) bool { return seq <= c.Floor || c.Runs.Has(seq) }
 
-// View tells of a message that is handed out or has failed; it is empty for others.
+// View describes a message that is in flight or has failed. It is empty for other messages.
 func (c Progress) View(seq uint64) line.View {
 	i, ok := slices.BinarySearchFunc(c.Views, seq, func(v line.View, seq uint64) int { return cmp.Compare(v.Seq, seq) })
 	if !ok {
@@ -29,7 +111,7 @@ func (c Progress) View(seq uint64) line.View {
 	return c.Views[i]
 }
 
-// ProgressOf asks the home of the queue how far a group is with one kind of messages, and for details.
+// ProgressOf returns a group's detailed progress with one kind of message.
 func (s *Homes) ProgressOf(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind) (Progress, error) {
 	return s.ProgressAt(ctx, q, ref, kind, 0)
 }
@@ -50,7 +132,7 @@ func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref dms.GroupR
 	return l, nil
 }
 
-// Backlog is how many messages the group has not settled, and how many of them are handed out.
+// Backlog returns how many messages the group has not settled, and how many of them are in flight.
 func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
 	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: g.ID, Kind: dms.Live, First: state.FirstSeq, Exact: len(g.Labels) > 0})
 	if err != nil {
@@ -99,8 +181,8 @@ func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last 
 	return last - min(last, max(read, first.Seq-1)), nil
 }
 
-// Left is how many of the group's dead letters, or of its redriven ones, are not settled, and how many of them are
-// handed out.
+// Left returns how many of the group's dead letters or redriven messages are not settled, and how many of them are in
+// flight.
 func (s *Homes) Left(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind) (left, outstanding int64, err error) {
 	filter := layout.DeadFilter(ref)
 	if kind == dms.Redriven {
@@ -119,11 +201,11 @@ func (s *Homes) Left(ctx context.Context, q *project.Queue, ref dms.GroupRef, ki
 
 // leftInJournal is Left for a hibernating queue, which starting a coordinator would resume.
 func (s *Homes) leftInJournal(ctx context.Context, q *project.Queue, group dms.GroupID, kind dms.Kind) (left, inFlight int64, err error) {
-	journal, err := s.ReadUnserved(ctx, q, nil)
+	unserved, err := s.ReadUnserved(ctx, q, nil)
 	if err != nil {
 		return 0, 0, err
 	}
-	v := journal.group(group).line(kind)
+	v := unserved.group(group).line(kind)
 	p := Progress{Floor: v.Floor()}
 	_, p.Runs = v.Views()
 	from := p.Floor + 1

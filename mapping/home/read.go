@@ -2,44 +2,43 @@ package home
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// How a home reads messages before a consumer asks for them.
+// Reading messages ahead of the polls that need them.
 
 const (
-	// readAhead is how many messages are read at once, and so about how many are in memory for each group that
-	// is consumed from.
+	// readAhead is how many messages are read at once, and so about how many are cached for each active group.
 	readAhead = 200
-	// keyedAhead is how many messages of a FIFO queue with group keys are in memory, so that each key has some.
+	// keyedAhead is how many messages are cached for a FIFO queue with group keys, so that each key has some.
 	keyedAhead = 2000
-	// searchReads is how many reads in a row look for other keys behind a backlog. The next poll has the search go on.
-	searchReads = 100
-	// nearby is how far apart the sequences of messages may be that are read with one request.
-	nearby = 100
+	// maxScanReads limits the consecutive reads that scan for other keys behind a backlog. The next poll continues the scan.
+	maxScanReads = 100
+	// maxReadSpan is the widest range of sequences that one request reads.
+	maxReadSpan = 100
 	// bodiesAtOnce limits a read by sequence, because the messages may be much larger than the previous ones.
 	bodiesAtOnce = dms.MaxBatch + 1
 )
 
-// startReading reads in the background what the line wants. The caller holds h.mu.
+// startReading starts readLoop unless it is running. The caller holds h.mu.
 func (g *servedGroup) startReading(v *bufferedLine) {
 	if !v.reading {
 		v.reading = true
-		g.h.s.Spawn(func() { g.readWanted(v) })
+		g.h.s.Spawn(func() { g.readLoop(v) })
 	}
 }
 
-// readWanted reads until the line wants nothing more.
-func (g *servedGroup) readWanted(v *bufferedLine) {
+// readLoop reads until the line needs nothing more. It holds h.mu except during each read.
+func (g *servedGroup) readLoop(v *bufferedLine) {
 	h := g.h
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -75,20 +74,21 @@ func (g *servedGroup) readWanted(v *bufferedLine) {
 		}
 		if v.readFailed = err != nil; v.readFailed {
 			h.s.LimitedLog.Warn(h.s.Base, "failed to read messages for a consumer group", slog.String("group", string(g.ref.Group)), project.ErrAttr(err))
-			g.failPolls(v, cannotRead(err))
+			g.failPolls(v, readError(err))
 			return
 		}
 		h.noteChange(v)
 		v.withoutBody, v.wantsMore = nil, false
 		g.serve()
-		if v.takesTurns() && reads < searchReads && v.canReadMore() && len(v.whenIdle) == 0 {
+		if v.isRoundRobin() && reads < maxScanReads && v.canReadMore() && len(v.whenIdle) == 0 {
 			v.wantsMore = true
 		}
 	}
 }
 
-// unlocked runs a read without h.mu, which the caller holds.
-func (h *Home) unlocked(read func(context.Context) error) error {
+// withoutLock releases h.mu, which the caller holds, runs read, and locks it again. The group may have been reset or deleted
+// meanwhile, so callers must recheck the state that they rely on.
+func (h *Home) withoutLock(read func(context.Context) error) error {
 	h.mu.Unlock()
 	defer h.mu.Lock()
 	ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
@@ -96,7 +96,7 @@ func (h *Home) unlocked(read func(context.Context) error) error {
 	return read(ctx)
 }
 
-// readNext reads the next messages of the stream into the line. The caller holds h.mu.
+// readNext reads the next messages of the stream into the line. The caller holds h.mu, which is released during the read.
 func (g *servedGroup) readNext(v *bufferedLine) error {
 	if v.kind == dms.Live && (!v.mayHaveUnread() || g.feed != nil && g.feed.await()) {
 		return nil
@@ -104,24 +104,25 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 	return g.readDirectly(v)
 }
 
-// readDirectly is readNext without the consumer, which may deliver the same messages meanwhile.
+// readDirectly is readNext without the durable consumer, which may deliver the same messages meanwhile. It also releases
+// h.mu.
 func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
 	var got []streams.Message
 	var evaluated int
 	var rejected map[uint64]bool
 	revision := g.revision()
-	err := h.unlocked(func(ctx context.Context) (err error) {
-		if got, err = h.readOn(ctx, v, from, limit); err == nil {
+	err := h.withoutLock(func(ctx context.Context) (err error) {
+		if got, err = h.readSequential(ctx, v, from, limit); err == nil {
 			evaluated, rejected, err = v.filterRead(got)
 		}
 		return err
 	})
-	if err != nil || g.revision() != revision || v.ReadFrom() < from { // a group that has moved back would treat all earlier messages as expired
+	if err != nil || g.revision() != revision || v.ReadFrom() < from { // after a backward seek, the group would treat all earlier messages as expired
 		return err
 	}
 	got = got[:evaluated]
-	v.lastRead, v.readLittle = begun, len(got) < limit && sizeOf(got) < dms.MaxMessageSize/2
+	v.lastRead, v.shortRead = begun, len(got) < limit && sizeOf(got) < dms.MaxMessageSize/2
 	v.lastDirect = begun
 	if len(got) == 0 {
 		v.noteEnd(begun)
@@ -169,7 +170,8 @@ func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, rejected map
 	}
 }
 
-// readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu.
+// readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu, which
+// is released during the read.
 func (g *servedGroup) readBodies(v *bufferedLine) error {
 	h, gen, begun := g.h, v.Gen(), time.Now()
 	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), bodiesAtOnce, 1+2*dms.MaxMessageSize/(v.meanSize+1))])
@@ -178,7 +180,7 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 	}
 	var got []streams.Message
 	var first uint64
-	err := h.unlocked(func(ctx context.Context) (err error) {
+	err := h.withoutLock(func(ctx context.Context) (err error) {
 		if got, err = g.readBySeq(ctx, v, wanted); err == nil && v.kind == dms.Live && !hasSeq(got, slices.Min(wanted)) {
 			first, err = h.firstSeq(ctx)
 		}
@@ -187,7 +189,7 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 	if err != nil || v.Gen() != gen {
 		return err
 	}
-	v.lastRead, v.readLittle = begun, false
+	v.lastRead, v.shortRead = begun, false
 	v.countDirect(min(len(got), len(wanted)))
 	v.cache(got)
 	v.dropMissing(wanted, got, begun)
@@ -212,7 +214,7 @@ func (v *bufferedLine) cache(got []streams.Message) {
 	}
 }
 
-// dueOf is until when the queue delays a message, in epoch milliseconds; 0 if that has passed.
+// dueOf returns when the queue's delay of a message ends, in Unix milliseconds, or 0 if it has ended.
 func (v *bufferedLine) dueOf(f streams.Message, now time.Time) int64 {
 	delay := time.Duration(v.q.Delay.Load())
 	if due := f.Stored.Add(delay); delay > 0 && v.kind == dms.Live && due.After(now) {
@@ -248,26 +250,26 @@ func wantsLabels(v *bufferedLine, f streams.Message) bool {
 	return len(l.Labels) == 0 || layout.MatchesLabels(l.Labels, match, layout.SubjectLabels(f.Subject))
 }
 
-// failPolls answers the polls that wait for a stream that cannot be read.
+// failPolls responds with an error to the polls that wait for an unreadable stream.
 func (g *servedGroup) failPolls(v *bufferedLine, err error) {
 	v.withoutBody, v.wantsMore = nil, false
 	kind := v.pollKind()
 	for _, p := range g.polls[kind] {
-		p.answer(Granted{}, err)
+		p.respond(Granted{}, err)
 	}
 	delete(g.polls, kind)
 }
 
-// cannotRead is the error for callers when messages cannot be read. It asks them to try again, since another replica
-// has the messages.
-func cannotRead(err error) error {
+// readError converts a read error for the client. An internal error becomes retryable, because another replica has the
+// messages.
+func readError(err error) error {
 	if err = project.ToError(err); project.Has(err, dms.Internal) {
 		return dms.Wrap(dms.Unavailable, err)
 	}
 	return err
 }
 
-// readBySeq reads messages of a line by their sequences, from whichever replica has them.
+// readBySeq reads messages of a line by sequence, from any replica that has them. The caller does not hold h.mu.
 func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uint64) ([]streams.Message, error) {
 	if v.kind == dms.Live {
 		return g.h.readLive(ctx, seqs)
@@ -275,15 +277,15 @@ func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uin
 	return g.h.s.readMessages(ctx, v.stream, v.filter, seqs)
 }
 
-// readMessages reads messages of a stream by their sequences. It leaves out those that are not there any more.
-func (s *Homes) readMessages(ctx context.Context, log, filter string, seqs []uint64) (got []streams.Message, err error) {
+// readMessages reads messages of a stream by sequence. It omits those that were deleted, and may add neighbours.
+func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []uint64) (got []streams.Message, err error) {
 	first, last := seqs[0], seqs[0]
 	for _, seq := range seqs {
 		first, last = min(first, seq), max(last, seq)
 	}
 	has := make(map[uint64]bool)
-	if last-first < nearby {
-		got, err = s.Scan(ctx, log, filter, first, int(last-first)+1, dms.MaxMessageSize)
+	if last-first < maxReadSpan {
+		got, err = s.Scan(ctx, stream, filter, first, int(last-first)+1, dms.MaxMessageSize)
 		if err != nil && !streams.NoStream(err) {
 			return nil, err
 		}
@@ -293,12 +295,16 @@ func (s *Homes) readMessages(ctx context.Context, log, filter string, seqs []uin
 	}
 	left := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return has[seq] })
 	single := make([]streams.Message, len(left))
-	err = runEach(len(left), true, func(i int) (err error) {
-		if single[i], err = s.readOne(ctx, log, left[i]); streams.Absent(err) {
-			return nil
-		}
-		return err
-	})
+	var reads errgroup.Group
+	for i, seq := range left {
+		reads.Go(func() (err error) {
+			if single[i], err = s.readOne(ctx, stream, seq); streams.Absent(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	err = reads.Wait()
 	for _, f := range single {
 		if f.Seq > 0 {
 			got = append(got, f)
@@ -307,8 +313,8 @@ func (s *Homes) readMessages(ctx context.Context, log, filter string, seqs []uin
 	return got, err
 }
 
-// readOne reads a message from the nearest replica. The leader is asked only if that lacks it: it answers in JSON, with workers that all
-// projects share.
+// readOne reads a message from the nearest replica, and from the leader only if that lacks it. The leader responds in JSON,
+// with workers that all projects share.
 func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (streams.Message, error) {
 	got, err := s.Scan(ctx, stream, ">", seq, 1, 1)
 	switch {
@@ -316,13 +322,13 @@ func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (streams
 		return streams.Message{}, err
 	case len(got) == 1 && got[0].Seq == seq:
 		return got[0], nil
-	case len(got) == 0 && (stream == layout.DeadStream || stream == layout.DelayStream): // for queues AddMissing makes sure
+	case len(got) == 0 && (stream == layout.DeadStream || stream == layout.DelayStream): // for a queue's stream, AddMissing confirms absence
 		return s.GetStored(ctx, stream, seq)
 	}
 	return s.Get(ctx, stream, seq)
 }
 
-// readFrom reads the next messages of a line. Only the leader can say that there are none.
+// readFrom reads the next messages of a line. Only the leader can confirm that there are none.
 func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLine, from uint64, limit int) ([]streams.Message, error) {
 	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, dms.MaxMessageSize)
 	if v.kind != dms.Live && streams.NoStream(err) {
@@ -336,14 +342,14 @@ func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLin
 			return nil, err
 		}
 	}
-	if len(got) == 0 { // the replica is behind
+	if len(got) == 0 { // the replica lags
 		f, err := s.Next(ctx, v.stream, v.filter, from)
 		switch {
 		case err != nil:
 			return nil, err
 		case f != nil:
 			got = []streams.Message{*f}
-		case v.kind == dms.Live: // it cannot read what it has
+		case v.kind == dms.Live: // the leader cannot read messages that it lists
 			return s.ReadFromOthers(ctx, queue, from, from)
 		default:
 			return nil, nil
@@ -353,19 +359,4 @@ func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLin
 		return s.FillGap(ctx, queue, from, got)
 	}
 	return got, nil
-}
-
-// runEach calls f for each number below n: all at the same time, or one after the other until one fails.
-func runEach(n int, parallel bool, f func(int) error) error {
-	failed := make([]error, n)
-	var wg sync.WaitGroup
-	for i := range n {
-		if parallel {
-			wg.Go(func() { failed[i] = f(i) })
-		} else if failed[i] = f(i); failed[i] != nil {
-			break
-		}
-	}
-	wg.Wait()
-	return errors.Join(failed...)
 }

@@ -33,6 +33,7 @@ func (s testNode) sendKeyed(t *testing.T, key string, n int) {
 }
 
 func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	a.sendKeyed(t, "noisy", 10*readAhead)
 	a.sendKeyed(t, "quiet", 1)
@@ -42,7 +43,7 @@ func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if h.groups[a.group].line(dms.Live).reading {
-			return "the home reads"
+			return "the coordinator reads"
 		}
 		return ""
 	})
@@ -51,7 +52,7 @@ func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 	}
 }
 
-// withLine calls f with the group's line at this node, which is its home.
+// withLine calls f with the group's live line under the coordinator's lock. The coordinator must be on this node.
 func (s testNode) withLine(f func(*bufferedLine)) {
 	h := s.HomeOf(s.q.Ref.Queue)
 	h.mu.Lock()
@@ -59,60 +60,62 @@ func (s testNode) withLine(f func(*bufferedLine)) {
 	f(h.group(s.group).line(dms.Live))
 }
 
-// room is how many more messages a line may know after crowd.
+// room is how many more messages a line may track after crowd.
 const room = 1000
 
-// crowd has a line know nearly as many messages as it may. They lie far ahead, so that they need not be stored.
+// crowd makes a line track nearly its maximum of messages. They lie far ahead, so they need not be stored.
 func crowd(v *bufferedLine) {
 	for i := range uint64(line.MaxKnown - room) {
 		v.Apply(line.Failures(1<<40+i, 0, 0, ""))
 	}
 }
 
-// blocked returns the nodes of a FIFO queue that has a batch outstanding, and behind it more messages of its key than there is room for.
-func blocked(t *testing.T, key string) (a, b testNode, held taken) {
+// blocked returns a FIFO queue with a batch in flight, followed by more messages of its key than a line can track.
+func blocked(t *testing.T, key string) (a, b testNode, inFlight receivedBatch) {
 	t.Helper()
 	a, b = twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 	a.sendKeyed(t, key, 1)
-	held = a.await(t, 1)
+	inFlight = a.await(t, 1)
 	a.withLine(crowd)
 	a.sendKeyed(t, key, 2*room)
-	return a, b, held
+	return a, b, inFlight
 }
 
-// await polls until messages come.
-func (s testNode) await(t *testing.T, most int) (got taken) {
+// await polls until it receives messages.
+func (s testNode) await(t *testing.T, maxCount int) (got receivedBatch) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); len(got.Messages) == 0; {
-		if got = s.consume(t, most, time.Second); t.Failed() || time.Now().After(end) {
+		if got = s.consume(t, maxCount, time.Second); t.Failed() || time.Now().After(end) {
 			t.Fatal("no message comes")
 		}
 	}
 	return got
 }
 
-func TestAKeyIsFoundBehindMoreMessagesThanALineKnows(t *testing.T) {
+func TestKeyIsFoundBeyondTrackingLimit(t *testing.T) {
+	t.Parallel()
 	a, b, _ := blocked(t, "noisy")
-	finds := func(home testNode) {
-		home.sendKeyed(t, "quiet", 1)
-		got := home.await(t, 10)
+	expectQuietKey := func(node testNode) {
+		node.sendKeyed(t, "quiet", 1)
+		got := node.await(t, 10)
 		if !slices.Equal(got.bodies(), []string{"quiet"}) {
-			t.Fatalf("%v came", got.bodies())
+			t.Fatalf("%v was received", got.bodies())
 		}
-		home.settle(t, got, 0)
+		node.settle(t, got, 0)
 	}
-	finds(a)
+	expectQuietKey(a)
 	b.takeOver(t)
 	b.withLine(crowd)
-	finds(b)
+	expectQuietKey(b)
 }
 
-func TestABacklogThatHasExpiredIsPassedAtOnce(t *testing.T) {
-	a, _, held := blocked(t, "noisy")
+func TestExpiredBacklogIsSkippedAtOnce(t *testing.T) {
+	t.Parallel()
+	a, _, inFlight := blocked(t, "noisy")
 	a.sendKeyed(t, "quiet", 1)
 	a.await(t, 1)
 	const first = 2 * room
-	if err := a.Purge(t.Context(), layout.StreamName(a.q.Ref.Queue), "", first); err != nil { // the home is not told
+	if err := a.Purge(t.Context(), layout.StreamName(a.q.Ref.Queue), "", first); err != nil { // the coordinator is not notified
 		t.Fatal(err)
 	}
 	enginetest.Wait(t, func() string {
@@ -127,35 +130,37 @@ func TestABacklogThatHasExpiredIsPassedAtOnce(t *testing.T) {
 		}
 		return ""
 	})
-	a.withLine((*bufferedLine).forgetRead)
-	a.settle(t, held, 0)
+	a.withLine((*bufferedLine).dropCache)
+	a.settle(t, inFlight, 0)
 	sent := a.Conn.Stats().OutMsgs
 	if got := a.await(t, 1); got.Messages[0].Seq != first {
-		t.Errorf("message %d came, want %d", got.Messages[0].Seq, first)
+		t.Errorf("message %d was received, want %d", got.Messages[0].Seq, first)
 	}
 	if n := a.Conn.Stats().OutMsgs - sent; n > room {
 		t.Errorf("that took %d requests", n)
 	}
 }
 
-// Nothing could come before the batch is settled, so it is no fault that the line has read as far as it may.
-func TestASecondConsumerOfALongFIFOQueueJustWaits(t *testing.T) {
+// Nothing is deliverable until the batch is settled, so a full line is not an error.
+func TestSecondConsumerOfLongFIFOQueueWaitsWithoutError(t *testing.T) {
+	t.Parallel()
 	a, _, _ := blocked(t, "")
-	enginetest.Wait(t, func() (why string) {
+	enginetest.Wait(t, func() (cause string) {
 		a.withLine(func(v *bufferedLine) {
 			if !v.Full() {
-				why = "the line has room"
+				cause = "the line has room"
 			}
 		})
 		if got := a.consume(t, 1, 100*time.Millisecond); len(got.Messages) > 0 {
-			t.Errorf("message %d came", got.Messages[0].Seq)
+			t.Errorf("message %d was received", got.Messages[0].Seq)
 		}
-		return why
+		return cause
 	})
 }
 
-// The nearest replica and a leader that has hung lack the message, and are the first to answer.
-func TestADeadLetterOrDelayedMessageIsNotGoneForWhatAFormerLeaderLacks(t *testing.T) {
+// The nearest replica and a stale leader lack the message, and respond first.
+func TestStaleLeaderDoesNotHideDeadLetterOrDelayedMessage(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{})
 	former := layout.DeadConfig()
 	former.Name, former.Subjects, former.RePublish = "former", []string{"q.former"}, nil
@@ -163,16 +168,16 @@ func TestADeadLetterOrDelayedMessageIsNotGoneForWhatAFormerLeaderLacks(t *testin
 	if err := a.Create(t.Context(), former); err != nil {
 		t.Fatal(err)
 	}
-	var answers atomic.Int64 // that they are still to give
+	var staleResponses atomic.Int64 // stale responses that remain
 	present := a.Present
 	a.Present = func(stream string) string {
-		if (stream == layout.DeadStream || stream == layout.DelayStream) && answers.Add(-1) >= 0 {
+		if (stream == layout.DeadStream || stream == layout.DelayStream) && staleResponses.Add(-1) >= 0 {
 			return former.Name
 		}
 		return present(stream)
 	}
 	for subject, store := range stores {
-		answers.Store(0)
+		staleResponses.Store(0)
 		if err := a.Create(t.Context(), store); err != nil {
 			t.Fatal(err)
 		}
@@ -180,7 +185,7 @@ func TestADeadLetterOrDelayedMessageIsNotGoneForWhatAFormerLeaderLacks(t *testin
 		if err != nil {
 			t.Fatal(err)
 		}
-		answers.Store(2)
+		staleResponses.Store(2)
 		if m, err := a.readOne(t.Context(), store.Name, stored.Sequence); err != nil || m.Subject != subject {
 			t.Errorf("%s has %q, %v; want %q", store.Name, m.Subject, err, subject)
 		}

@@ -19,7 +19,7 @@ import (
 const (
 	// copiesPerRead limits one sequential read, which costs a request for each copy.
 	copiesPerRead = 50
-	// A missing copy is looked for at this many more leaders, each of which gets electionTime to take over.
+	// A missing copy is looked for on this many more leaders, each of which gets electionTime to take over.
 	otherLeaders = 4
 	electionTime = time.Second
 )
@@ -28,7 +28,7 @@ const (
 type copyReader func(ctx context.Context, seq uint64) (streams.Message, bool, error)
 
 // scan reads the first of the copies. It returns none only if all are gone.
-func (read copyReader) scan(ctx context.Context, copies line.Runs, most int) (got []streams.Message, err error) {
+func (read copyReader) scan(ctx context.Context, copies line.Runs, maxCount int) (got []streams.Message, err error) {
 	for seq := range copies.All() {
 		m, found, err := read(ctx, seq)
 		if err != nil {
@@ -37,7 +37,7 @@ func (read copyReader) scan(ctx context.Context, copies line.Runs, most int) (go
 		if found {
 			got = append(got, m)
 		}
-		if len(got) >= min(most, copiesPerRead) || sizeOf(got) >= dms.MaxMessageSize {
+		if len(got) >= min(maxCount, copiesPerRead) || sizeOf(got) >= dms.MaxMessageSize {
 			break
 		}
 	}
@@ -85,8 +85,8 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (streams.Message, bool,
 	}
 }
 
-// readOn reads the next messages of a line, starting at a sequence.
-func (h *Home) readOn(ctx context.Context, v *bufferedLine, from uint64, limit int) ([]streams.Message, error) {
+// readSequential reads the next messages of a line, starting at from. The caller does not hold h.mu.
+func (h *Home) readSequential(ctx context.Context, v *bufferedLine, from uint64, limit int) ([]streams.Message, error) {
 	if v.kind != dms.Live {
 		return h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
 	}

@@ -8,8 +8,8 @@ import (
 	"dms/tenancy"
 )
 
-// A coordinator remembers the outcomes of its latest settlements in memory, at about one byte for each message and group. They are not
-// journaled, and end with the coordinator.
+// A coordinator caches the outcomes of its latest settlements, at about one byte for each message and group. They are not
+// journaled, and are lost with the coordinator.
 
 const (
 	blockSequences = 512
@@ -19,8 +19,8 @@ const (
 	blockBytes = 1280
 	// maxBlocks is 2 MiB for each queue.
 	maxBlocks = 2 << 20 / blockBytes
-	// longestRun keeps a purge or a seek from displacing all other outcomes. Only its last messages are recorded.
-	longestRun = 32 * blockSequences
+	// maxOutcomeRun keeps a purge or a seek from displacing all other outcomes. Only its last messages are recorded.
+	maxOutcomeRun = 32 * blockSequences
 )
 
 // Result is the recorded outcome of a message in one group. The zero value means that there is no record.
@@ -62,8 +62,8 @@ func (o *recentOutcomes) record(account *tenancy.MemoryAccount, group dms.GroupI
 	for seq := run[0]; seq <= run[1]; {
 		key := blockKey{group, kind, seq / blockSequences}
 		b, end := o.blocks[key], min(run[1]+1, (key.number+1)*blockSequences)
-		if b == nil && run[1]-seq >= longestRun { // pass over the middle of a long run, up to the next block that has records
-			seq = o.nextRecorded(key, run[1]-longestRun+1)
+		if b == nil && run[1]-seq >= maxOutcomeRun { // pass over the middle of a long run, up to the next block that has records
+			seq = o.nextRecorded(key, run[1]-maxOutcomeRun+1)
 			continue
 		}
 		if b == nil {

@@ -10,13 +10,14 @@ import (
 	"dms/tenancy"
 )
 
-func TestRecentOutcomesAreTrueOrMissing(t *testing.T) {
+func TestRecentOutcomesAreCorrectOrMissing(t *testing.T) {
+	t.Parallel()
 	random, account := rand.New(rand.NewPCG(1, 2)), tenancy.NewMemoryLedger(8<<20).Account("p")
 	var buffer recentOutcomes
 	want := make([]Result, 200_000)
 	for range 500 {
 		first := random.Uint64N(150_000)
-		last := first + random.Uint64N([]uint64{1, 1000, 3 * longestRun}[random.IntN(3)])
+		last := first + random.Uint64N([]uint64{1, 1000, 3 * maxOutcomeRun}[random.IntN(3)])
 		r := Result{Outcome: dms.OutcomeSkipped, Gen: random.Uint32N(blockResults + 2)}
 		buffer.record(account, "g", dms.Live, line.Run{first, last}, r)
 		for seq := first; seq <= last; seq++ {
@@ -32,6 +33,7 @@ func TestRecentOutcomesAreTrueOrMissing(t *testing.T) {
 }
 
 func TestRecentOutcomesShareTheProjectsMemory(t *testing.T) {
+	t.Parallel()
 	for _, budget := range []int64{8 << 20, 1 << 40} {
 		ledger := tenancy.NewMemoryLedger(budget)
 		account, r := ledger.Account("p"), Result{Outcome: dms.OutcomeFiltered}
@@ -53,13 +55,14 @@ func TestRecentOutcomesShareTheProjectsMemory(t *testing.T) {
 		for i := range queues {
 			queues[i].record(account, "new", dms.Live, line.Run{1, 1}, r)
 		}
-		if held := account.Held(tenancy.MemoryCaches); held != 0 {
-			t.Errorf("budget %d: %d bytes are held under pressure", budget, held)
+		if inFlight := account.Held(tenancy.MemoryCaches); inFlight != 0 {
+			t.Errorf("budget %d: %d bytes are held under pressure", budget, inFlight)
 		}
 	}
 }
 
 func TestRemovedMessagesStayForTheWindow(t *testing.T) {
+	t.Parallel()
 	var r removals
 	for _, step := range []struct{ second, removed, want uint64 }{{0, 5, 0}, {60, 9, 0}, {119, 9, 0}, {120, 9, 5}, {179, 12, 5}, {180, 12, 9}, {999, 13, 12}} {
 		if got := r.olderThan(2*time.Minute, step.removed, time.Unix(int64(step.second), 0)); got != step.want {

@@ -7,11 +7,11 @@ import (
 	"dms/tenancy/streams"
 )
 
-// On a NORMAL queue the search for other group keys runs far ahead of the cache. A second position follows the consumers and reads the
-// same messages again in bulk, which costs much less than reading each by its sequence.
+// On a standard queue the scan for other group keys runs far ahead of the cache. A second position follows the consumers and
+// reads the same messages again in bulk, which costs much less than reading each by its sequence.
 
 func (v *bufferedLine) noteEvicted(seq uint64) {
-	if v.takesTurns() && (v.refillFrom == 0 || seq < v.refillFrom) {
+	if v.isRoundRobin() && (v.refillFrom == 0 || seq < v.refillFrom) {
 		v.refillFrom = seq
 	}
 }
@@ -24,11 +24,12 @@ func (g *servedGroup) startRefill(v *bufferedLine) {
 	}
 }
 
-// refill caches the next evicted messages. Any that the replica lacks are read by sequence when they are due. The caller holds h.mu.
+// refill caches the next evicted messages. Any that the replica lacks are read by sequence when they are due. The caller
+// holds h.mu, which is released during the read.
 func (g *servedGroup) refill(v *bufferedLine) error {
 	position, from := v.refillFrom, max(v.refillFrom, v.Floor()+1)
 	var got []streams.Message
-	err := g.h.unlocked(func(ctx context.Context) (err error) {
+	err := g.h.withoutLock(func(ctx context.Context) (err error) {
 		got, err = g.h.s.Scan(ctx, v.stream, v.filter, from, readAhead, dms.MaxMessageSize)
 		return err
 	})

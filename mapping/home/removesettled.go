@@ -19,7 +19,7 @@ import (
 // removeEvery is the pause between two rounds.
 const removeEvery = time.Second
 
-// space is a coordinator's state for removing messages. Home.mu guards it.
+// space is a coordinator's state for removing messages. Home.mu guards it, except for remover.
 type space struct {
 	extent        Extent
 	purged        uint64 // the stream has no messages up to this sequence
@@ -31,7 +31,7 @@ type space struct {
 	written       bool   // the journal writer has run since the last round began
 	remover       remover
 
-	purgedRedriven map[dms.GroupID]uint64 // up to which sequence
+	purgedRedriven map[dms.GroupID]uint64 // the last purged sequence
 }
 
 // pending reports whether the coordinator has work to do even without requests.
@@ -51,13 +51,13 @@ type remover struct {
 	oldestAt    time.Time // and when its original was stored
 }
 
-// StartRemoving makes sure that a queue has a coordinator after a change of its record that may allow settled messages to be removed.
-// A new coordinator begins with a round, and a running one starts a round when it hears of the change.
+// StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
+// removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
 func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *layout.Record) {
 	if q.Settings(r).Keep != dms.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 || !s.n.Serving() {
 		return
 	}
-	if _, err := Ask(ctx, s, q, toTellExtent, extentRequest{}); err != nil {
+	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{}); err != nil {
 		s.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", project.ErrAttr(err))
 	}
 }

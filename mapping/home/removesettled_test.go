@@ -22,8 +22,8 @@ func (s testNode) addGroup(t *testing.T) testNode {
 	return s
 }
 
-// Messages that go when all groups have settled them stay for a group that begins just then.
-func TestWhatAGroupNeedsStaysWhenItHasJustBegun(t *testing.T) {
+func TestRemovalKeepsMessagesForGroupThatJustBegan(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
 	b := a.addGroup(t)
 	a.send(t, "1", "2")
@@ -46,8 +46,9 @@ func TestWhatAGroupNeedsStaysWhenItHasJustBegun(t *testing.T) {
 	}
 }
 
-// The journal still has a group that was deleted while the queue had no home.
+// The journal still has a group that was deleted while the queue had no coordinator.
 func TestADeletedGroupKeepsNoMessages(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
 	deleted := a.addGroup(t)
 	a.send(t, "1")

@@ -2,35 +2,21 @@ package home
 
 import (
 	"context"
-	"errors"
-	"strconv"
-	"sync"
 
 	"dms/mapping/dms"
 	"dms/mapping/filter"
-	"dms/mapping/layout"
-	"dms/tenancy"
+	"dms/mapping/internal/forward"
 	"dms/tenancy/streams"
 )
 
 // route is one revision of a group's filter and target. It is compiled and evaluated without Home.mu.
 type route struct {
-	dms.Routing
+	*forward.Route
 	revision uint32
 	g        *servedGroup
 	ctx      context.Context // ends with the revision, the group or the coordinator
-	end      context.CancelFunc
+	cancel   context.CancelFunc
 	failures filterFailures
-
-	mu       sync.Mutex
-	compiled *selector // nil until it is used, and while the project has no memory for it
-}
-
-// selector is a compiled route.
-type selector struct {
-	filter       *filter.Filter   // nil without one
-	subscription dms.Subscription // likewise
-	route        *route
 }
 
 // revision is 0 for a group that has never had a filter or a target.
@@ -46,85 +32,60 @@ func (g *servedGroup) setRoute(revision uint32, routing dms.Routing) bool {
 	if revision <= g.revision() {
 		return false
 	}
-	r := &route{Routing: routing, revision: revision, g: g}
-	r.ctx, r.end = context.WithCancel(g.h.base)
+	r := &route{revision: revision, g: g}
+	r.ctx, r.cancel = context.WithCancel(g.h.base)
+	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.noteFailure})
 	g.route.Swap(r).stop()
 	return true
+}
+
+func (g *servedGroup) compile(r dms.Routing) (forward.Selector, error) {
+	return forward.Compile(g.ref, g.h.Q.Mode, r, g.h.s.n.CompileSubscription)
 }
 
 // stop cancels the evaluations of a route, which can be nil, and releases its memory.
 func (r *route) stop() {
 	if r != nil {
-		r.end()
+		r.cancel()
 	}
 }
 
-// selector compiles the route. It keeps the result if that fits into the project's memory budget.
-func (r *route) selector() (selector, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.compiled != nil {
-		return *r.compiled, nil
+// filterRead applies the filter of a group that clients poll to the first n messages, and returns the sequences that do not match.
+// The other messages must be read again. A forwarder filters after the lease instead, so that a change covers its whole backlog.
+// The caller does not hold h.mu.
+func (v *bufferedLine) filterRead(got []streams.Message) (n int, rejected map[uint64]bool, err error) {
+	r := v.g.route.Load()
+	if r == nil || r.Filter == "" || r.Target != nil || v.kind != dms.Live {
+		return len(got), nil, nil
 	}
-	h := r.g.h
-	s, err := h.s.n.compile(r.g.ref, h.Q.Mode, r.Routing, filter.Load)
-	s.route = r
-	if bytes := r.compiledSize(); err == nil && h.s.Memory.TryAdd(tenancy.MemoryFilters, bytes) {
-		r.compiled = &s
-		context.AfterFunc(r.ctx, func() { h.s.Memory.Add(tenancy.MemoryFilters, -bytes) })
+	s, err := r.Selector()
+	if err == nil {
+		n, rejected, err = v.g.h.s.slots.FilterPrefix(r.ctx, s, got)
 	}
-	return s, err
-}
-
-// compiledSize estimates the bytes of a selector.
-func (r *route) compiledSize() int64 {
-	size := 512 + 150*len(r.Filter)
-	if r.Target != nil {
-		size += 40 * len(r.Target.SNS["FilterPolicy"])
+	if err != nil && v.g.route.Load() != r { // the change has cancelled the evaluation
+		return v.filterRead(got)
 	}
-	return int64(size)
+	return n, rejected, err
 }
 
 // CheckRouting validates a new filter or subscription.
 func (n *Node) CheckRouting(group dms.GroupRef, source dms.Mode, r dms.Routing) error {
-	_, err := n.compile(group, source, r, filter.Compile)
-	return err
+	return forward.Validate(group, source, r, n.CompileSubscription)
 }
 
-func (n *Node) compile(group dms.GroupRef, source dms.Mode, r dms.Routing, prepare func(dms.Search) (*filter.Filter, error)) (s selector, err error) {
-	if r.Filter != "" {
-		s.filter, err = prepare(dms.Search{Filter: r.Filter})
+// TestRouting evaluates a group's filter or subscription on one message, and explains the result.
+func (n *Node) TestRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, r dms.Routing, m filter.Message) (dms.Verdict, error) {
+	s, err := forward.Compile(group, source, r, n.CompileSubscription)
+	if err != nil {
+		return dms.Verdict{}, err
 	}
-	if err != nil || !r.Target.IsSubscription() {
-		return s, err
-	}
-	if n.CompileSubscription == nil {
-		return s, errors.New("this node does not support subscriptions")
-	}
-	s.subscription, err = n.CompileSubscription(group, source, r.Target.SNS)
-	return s, err
+	return s.Evaluate(ctx, m, true)
 }
 
-// render returns the copy of a message for a queue of the given mode.
-func (s selector) render(m streams.Message, kind dms.Kind, target dms.Mode) (dms.Message, error) {
-	out := dms.Message{Payload: m.Payload, Trace: layout.TraceOf(m)}
-	switch {
-	case s.subscription != nil:
-		original := dms.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
-		if kind == dms.Redriven {
-			original.Sequence, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
-		}
-		rendered, err := s.subscription.Render(original, target)
-		if err != nil {
-			return out, err
-		}
-		out.Payload, out.GroupKey = rendered.Payload, rendered.GroupKey
-	case kind == dms.Redriven:
-		out.Labels, out.GroupKey = layout.LabelsOf(m.Payload), layout.GroupKeyOf(m.Payload)
-	default:
-		if out.Labels = layout.SubjectLabels(m.Subject); layout.GroupKeyHash(m) != 0 {
-			out.GroupKey = layout.GroupKeyOf(m.Payload)
-		}
-	}
-	return out, nil
+// Filterable returns a message of a queue as a group's filter sees it.
+func Filterable(m streams.Message) filter.Message { return forward.Filterable(m) }
+
+// CopyID returns the ID under which a group forwards a message to a queue.
+func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m streams.Message, to dms.QueueID) dms.MessageID {
+	return forward.CopyID(group, gen, kind, m, to)
 }

@@ -98,7 +98,7 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 			t.Parallel()
 			a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 			a.sendKeyed(t, "key", 1)
-			held := a.await(t, 1)
+			inFlight := a.await(t, 1)
 			a.expireAll(t)
 			if !takeover {
 				a.consume(t, 1, 0)
@@ -116,7 +116,7 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 			if got := a.await(t, 1); got.Messages[0].Seq != 2 {
 				t.Errorf("received message %d", got.Messages[0].Seq)
 			}
-			a.settle(t, held, 0) // its visibility timeout has not ended
+			a.settle(t, inFlight, 0) // its visibility timeout has not ended
 		})
 	}
 }
@@ -127,7 +127,7 @@ func TestRaisingTheRetentionDoesNotReviveExpiredMessages(t *testing.T) {
 		a, _ := twoNodes(t, dms.NewQueue{Mode: mode})
 		a.setRetention(t, 3600)
 		a.sendKeyed(t, "key", 2)
-		held := a.await(t, 1)
+		inFlight := a.await(t, 1)
 		a.expireAll(t)
 		a.setRetention(t, 3600)
 		a.HomeOf(a.q.Ref.Queue).SettingsChanged()
@@ -135,7 +135,7 @@ func TestRaisingTheRetentionDoesNotReviveExpiredMessages(t *testing.T) {
 		if got := a.await(t, 1); got.Messages[0].Seq != 3 {
 			t.Errorf("%s: received message %d", mode, got.Messages[0].Seq)
 		}
-		a.settle(t, held, 0)
+		a.settle(t, inFlight, 0)
 	}
 }
 
@@ -164,7 +164,7 @@ func TestAShortPollSearchesBehindABlockedKey(t *testing.T) {
 		if slices.Equal(got, []string{"other"}) {
 			return
 		}
-		if t.Failed() || time.Since(start) < searchFor {
+		if t.Failed() || time.Since(start) < maxScanWait {
 			t.Fatalf("the poll returned %v without finishing its search", got)
 		}
 	}
@@ -176,8 +176,8 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
 	pair := []dms.Message{{Payload: []byte(strings.Repeat("a", 50_000)), GroupKey: "a"}, {Payload: []byte("b"), GroupKey: "b"}}
 	a.storeSilently(t, slices.Repeat(pair, n)...)
-	held := a.await(t, 1)
-	a.withLine(func(v *bufferedLine) { v.Extend(batchNumber(held.batch), 1, time.Now().Add(time.Hour).UnixMilli()) })
+	inFlight := a.await(t, 1)
+	a.withLine(func(v *bufferedLine) { v.Extend(batchNumber(inFlight.batch), 1, time.Now().Add(time.Hour).UnixMilli()) })
 	for left := n; left > 0; {
 		got := a.await(t, min(left, 10))
 		a.settle(t, got, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}[:len(got.Messages)]...)
@@ -196,16 +196,16 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 
 func TestAnEarlierSQSHandleChangesTheCurrentDelivery(t *testing.T) {
 	t.Parallel()
-	for mode, want := range map[dms.Mode]refused{dms.Normal: notRefused, dms.FIFO: expiredBefore} {
+	for mode, want := range map[dms.Mode]rejection{dms.Normal: accepted, dms.FIFO: handleExpired} {
 		a, _ := twoNodes(t, dms.NewQueue{Mode: mode})
 		a.send(t, "m")
 		first := a.await(t, 1)
-		for _, want := range []refused{notRefused, want} {
+		for _, want := range []rejection{accepted, want} {
 			out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: dms.Live, All: []Use{{Batch: first.batch, Seq: 1}}})
 			if err != nil || out.Refused[0] != want {
 				t.Fatalf("%s: visibility change: %+v, %v; want %d", mode, out, err, want)
 			}
-			if got := a.consume(t, 1, 0).bodies(); (len(got) == 1) != (want == notRefused) {
+			if got := a.consume(t, 1, 0).bodies(); (len(got) == 1) != (want == accepted) {
 				t.Fatalf("%s: then received %v", mode, got)
 			}
 		}

@@ -1,141 +1,28 @@
 package home
 
 import (
-	"fmt"
 	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"dms/mapping/dms"
-	"dms/mapping/layout"
+	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 )
 
-// recheck is how often the home looks for new messages while a poll waits, in case it was not told of one.
+// recheck is how often a coordinator checks for new messages while a poll waits, in case an announcement was lost.
 const recheck = 5 * time.Second
 
-// searchFor is how long after its arrival a short poll may wait for the search for a deliverable message.
-const searchFor = 3 * time.Second
+// maxScanWait is how long after its arrival a short poll may wait for the scan for a deliverable message.
+const maxScanWait = 3 * time.Second
 
-// Reasons of failures for which nobody gave one.
+// Default reasons for failed attempts.
 const (
 	reasonExpired = "it was not acknowledged in time"
 	reasonFailed  = "the consumer failed it"
 )
 
-// servedGroup is a group at its home: its lines, and the polls that wait. Home.mu guards all of it.
-type servedGroup struct {
-	h           *Home
-	ref         dms.GroupRef
-	lines       map[dms.Kind]*bufferedLine
-	polls       map[dms.Kind][]*poll // dms.Live or dms.Dead
-	hasRedriven bool                 // a redrive has given dead letters back to the group
-	forSQS      bool                 // SQS clients receive from it
-	feed        *feed                // nil while the group is not in use
-	timer       *time.Timer
-	cached      int         // bytes, see budget.go
-	sweeper     *time.Timer // nil while no sweep is scheduled
-	memory      groupMemory
-
-	route     atomic.Pointer[route] // nil without a filter or target; also read without Home.mu
-	forwarder *forwarder            // nil without a target
-
-	settling outcomeContext
-}
-
-func journalName(id dms.GroupID, kind dms.Kind) string {
-	return fmt.Sprintf("%s.%d", layout.GroupToken(id), kind)
-}
-
-func parseJournalName(name string) (dms.GroupID, dms.Kind, error) {
-	key, kind, _ := strings.Cut(name, ".")
-	if len(key) == 32 && len(kind) == 1 {
-		id, err := dms.ParseGroupID("g-" + layout.Hyphenate(key))
-		return id, dms.Kind(kind[0] - '0'), err
-	}
-	return "", 0, fmt.Errorf("invalid consumer-group name %q in the journal", name)
-}
-
-// line returns the group's line for a kind of messages.
-func (g *servedGroup) line(kind dms.Kind) *bufferedLine {
-	v := g.lines[kind]
-	if v != nil {
-		return v
-	}
-	q := g.h.Q
-	v = &bufferedLine{
-		Line: line.New(kind == dms.Dead || q.Mode == dms.FIFO), g: g, q: q, name: journalName(g.ref.Group, kind), kind: kind,
-		stream: layout.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), whenBuried: make(map[uint64][]func()),
-	}
-	switch kind {
-	case dms.Dead:
-		v.stream, v.filter = layout.DeadStream, layout.DeadFilter(g.ref)
-	case dms.Redriven:
-		v.stream, v.filter = layout.DeadStream, layout.RedrivenFilter(g.ref)
-	}
-	if g.forSQS && kind != dms.Dead {
-		v.CountEach()
-	}
-	g.lines[kind] = v
-	return v
-}
-
-// serveSQS has each message count by itself.
-func (g *servedGroup) serveSQS() {
-	g.forSQS = true
-	for kind, v := range g.lines {
-		if kind != dms.Dead {
-			v.CountEach()
-		}
-	}
-}
-
-// linesFor returns the lines from which a poll gets messages, in that order.
-func (g *servedGroup) linesFor(p *poll) []*bufferedLine {
-	switch {
-	case p.want.Kind == dms.Dead:
-		return []*bufferedLine{g.line(dms.Dead)}
-	case g.hasRedriven:
-		redriven, live := g.line(dms.Redriven), g.line(dms.Live)
-		line.Link(live.Line, redriven.Line)
-		return []*bufferedLine{redriven, live}
-	}
-	return []*bufferedLine{g.line(dms.Live)}
-}
-
-// applySettings passes the queue's current settings to a line.
-func (g *servedGroup) applySettings(v *bufferedLine) {
-	if kept := v.keptFor(); kept != v.retention {
-		v.retention = kept
-		v.doubtRetention()
-	}
-	switch {
-	case v.kind == dms.Dead:
-	case g.forwarder != nil: // which fails a message only if it can never be delivered
-		v.SetLimit(1)
-	default:
-		v.SetLimit(g.h.Q.MaxConsume())
-	}
-	if v.kind == dms.Live {
-		v.SetDelay(time.Duration(g.h.Q.Delay.Load()).Milliseconds())
-	}
-}
-
-// SettingsChanged applies the queue's current settings to all groups, including idle ones and those with waiting polls.
-func (h *Home) SettingsChanged() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, g := range h.groups {
-		for _, v := range g.lines {
-			v.doubtRetention() // two quick changes may look like none
-			h.noteChange(v)
-		}
-		g.serve()
-	}
-}
-
-// serve ends deliveries whose time is over, and hands out messages to the polls that wait.
+// serve expires visibility timeouts, and delivers messages to the waiting polls. It follows every change that can make a
+// message deliverable. The caller holds h.mu.
 func (g *servedGroup) serve() {
 	if g.h.endedBy != nil {
 		return
@@ -148,19 +35,19 @@ func (g *servedGroup) serve() {
 		if v.Out() != before {
 			g.h.noteChange(v)
 		}
-		g.startBurying(v)
+		g.startDeadLettering(v)
 	}
 	for kind, polls := range g.polls {
 		var left []*poll
 		for _, p := range polls {
 			switch {
-			case p.want.asker != nil && p.want.asker.Err() != nil:
-				p.answer(Granted{}, errNotHome) // should the node be there after all, it asks again
-			case len(left) == 0 && g.giveMessages(p, now): // in the order they came
+			case p.request.sender != nil && p.request.sender.Err() != nil:
+				p.respond(Granted{}, peer.ErrNotApplied) // if the node is alive after all, it retries
+			case len(left) == 0 && g.deliverTo(p, now): // in order of arrival
 			case now.Before(p.until) || g.awaitsRead(p):
 				left = append(left, p)
 			default:
-				p.answer(Granted{}, g.whyNothing(p))
+				p.respond(Granted{}, g.emptyPollError(p))
 			}
 		}
 		g.polls[kind] = left
@@ -172,14 +59,14 @@ func (g *servedGroup) serve() {
 	g.setTimer(now)
 }
 
-// giveMessages answers a poll with messages. If there are none in memory, it returns false and has them read.
-func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
+// deliverTo leases a batch to a poll, and responds. If no messages are cached, it starts a read and returns false.
+func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 	for _, v := range g.linesFor(p) {
-		seqs, wait := v.nextToHandOut(p, now)
+		seqs, wait := v.nextBatch(p, now)
 		if v.kind != dms.Dead {
 			g.prefetchFresh(now)
 		}
-		if wait && len(seqs) == 0 && g.h.searchIsInVain(v, now) {
+		if wait && len(seqs) == 0 && g.h.canSkipScan(v, now) {
 			v.wantsMore, wait = false, len(v.withoutBody) > 0
 		}
 		if wait {
@@ -187,10 +74,10 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 			if now.Before(p.until) || g.awaitsRead(p) {
 				return false
 			}
-			if v.kind == dms.Redriven && v.Ordered() && v.searches(p) {
+			if v.kind == dms.Redriven && v.Ordered() && v.isScanning(p) {
 				return false // a live message could overtake an unread redriven one
 			}
-			seqs = v.inMemory(seqs) // its time is over, so it gets what there is
+			seqs = v.inMemory(seqs) // the poll has timed out, so it gets a partial batch
 		}
 		if len(seqs) == 0 && v.BlocksPeer() && v.mayHaveUnread() {
 			return false // a live message could overtake a redriven one that there is no room for
@@ -198,17 +85,17 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 		if len(seqs) == 0 {
 			continue
 		}
-		deadline := now.Add(p.want.AckWait).UnixMilli()
-		v.Lease(p.want.id(), now.UnixMilli(), deadline, seqs)
-		out := g.grantBatch(v, p.want.id(), deadline)
-		if v.kind == dms.Live && (g.h.Q.Mode == dms.Normal || g.forwarder != nil) && g.h.isSole(now) && !g.h.writesThrough() {
+		deadline := now.Add(p.request.AckWait).UnixMilli()
+		v.Lease(p.request.id(), now.UnixMilli(), deadline, seqs)
+		out := g.grantBatch(v, p.request.id(), deadline)
+		if v.kind == dms.Live && (g.h.Q.Mode == dms.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
 			g.noteUnsavedLeases(v, len(seqs))
-			p.answer(out, nil)
+			p.respond(out, nil)
 		} else {
 			g.h.changed[v.name] = v.Line
-			g.h.whenStored(func(err error) {
-				out.Late = p.want.AckWait > 0 && time.Now().UnixMilli() >= deadline
-				p.answer(out, err)
+			g.h.whenJournaled(func(err error) {
+				out.Late = p.request.AckWait > 0 && time.Now().UnixMilli() >= deadline
+				p.respond(out, err)
 			})
 		}
 		g.startRefill(v)
@@ -221,23 +108,24 @@ func (g *servedGroup) giveMessages(p *poll, now time.Time) bool {
 	return false
 }
 
-// prefetchFresh reads on when only retries are deliverable. They may fill every batch, and then no poll would ask for more messages.
+// prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a
+// read.
 func (g *servedGroup) prefetchFresh(now time.Time) {
-	if v := g.line(dms.Live); v.NeedsFresh() && v.canReadMore() && !g.h.searchIsInVain(v, now) {
+	if v := g.line(dms.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
 		v.prefetch = true
 		g.startReading(v)
 	}
 }
 
-// awaitsRead reports whether a read is on its way, and none has succeeded since the poll came, or messages are read that it
-// could get. The poll must wait for it: while the stream cannot be read, nobody knows that there are no messages.
+// awaitsRead reports whether a poll must outlast its timeout for a read in progress: no read has succeeded since it arrived,
+// or the read may return messages for it. An empty response would be wrong while the stream is unreadable.
 func (g *servedGroup) awaitsRead(p *poll) bool {
 	return slices.ContainsFunc(g.linesFor(p), func(v *bufferedLine) bool {
-		return v.reading && (v.lastRead.Before(p.came) || len(v.withoutBody) > 0 || v.searches(p) && time.Since(p.came) < searchFor)
+		return v.reading && (v.lastRead.Before(p.arrivedAt) || len(v.withoutBody) > 0 || v.isScanning(p) && time.Since(p.arrivedAt) < maxScanWait)
 	})
 }
 
-// hasOverduePoll reports whether a poll has waited for longer than it asked to.
+// hasOverduePoll reports whether a poll has outlasted its timeout.
 func (g *servedGroup) hasOverduePoll() bool {
 	now := time.Now()
 	for _, polls := range g.polls {
@@ -248,13 +136,13 @@ func (g *servedGroup) hasOverduePoll() bool {
 	return false
 }
 
-// whyNothing returns the error for a poll that gets no messages although there may be some.
-func (g *servedGroup) whyNothing(p *poll) error {
+// emptyPollError returns the error for a poll that gets no messages although there may be some.
+func (g *servedGroup) emptyPollError(p *poll) error {
 	for _, v := range g.linesFor(p) {
 		switch {
 		case v.readFailed:
 			return dms.Errorf(dms.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
-		case v.Ordered() && !v.Keyed(): // nothing could come before the outstanding batch is settled, however many wait
+		case v.Ordered() && !v.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
 		case v.Full() && !v.AtLimit():
 			return errNoRoom
 		case v.Full():
@@ -264,7 +152,7 @@ func (g *servedGroup) whyNothing(p *poll) error {
 	return nil
 }
 
-// grantBatch returns the answer for a batch that was handed out, and drops its messages from memory.
+// grantBatch returns the response for a leased batch, and removes its messages from the cache.
 func (g *servedGroup) grantBatch(v *bufferedLine, id uint64, deadline int64) Granted {
 	v.delivered = true
 	all, _ := v.Leased(id)
@@ -277,7 +165,7 @@ func (g *servedGroup) grantBatch(v *bufferedLine, id uint64, deadline int64) Gra
 	return out
 }
 
-// setTimer has the group served again when the next delivery or poll ends.
+// setTimer schedules serve for the next expiry of a visibility timeout or a poll.
 func (g *servedGroup) setTimer(now time.Time) {
 	next := time.Duration(0)
 	sooner := func(d time.Duration) {
@@ -295,7 +183,7 @@ func (g *servedGroup) setTimer(now time.Time) {
 	}
 	for _, polls := range g.polls {
 		for _, p := range polls {
-			if now.Before(p.until) { // otherwise it is answered when what is read has come
+			if now.Before(p.until) { // otherwise the end of the read triggers its response
 				sooner(p.until.Sub(now))
 			}
 			sooner(recheck)
@@ -316,7 +204,7 @@ func (g *servedGroup) setTimer(now time.Time) {
 	}
 }
 
-// recheck serves the group, and has it look for new messages if the last look was a while ago.
+// recheck serves the group, and checks for new messages unless it has done so recently.
 func (g *servedGroup) recheck() {
 	for _, v := range g.lines {
 		if time.Since(v.endSeen) >= recheck {
@@ -326,19 +214,20 @@ func (g *servedGroup) recheck() {
 	g.serve()
 }
 
-// newMessages notes that there are new messages of some kinds. It keeps the timer from running out, so it rechecks the others.
+// newMessages records that there are new messages of some kinds. Frequent calls keep the timer from firing, so it rechecks
+// the other kinds too.
 func (g *servedGroup) newMessages(kinds ...dms.Kind) {
 	now := time.Now()
 	for kind, v := range g.lines {
 		if slices.Contains(kinds, kind) {
-			v.endSeen, v.toldOfNew = time.Time{}, now
-			v.readLittle = v.readLittle && kind != dms.Live // the consumer may have delivered only some of them
+			v.endSeen, v.announcedAt = time.Time{}, now
+			v.shortRead = v.shortRead && kind != dms.Live // the consumer may have delivered only some of them
 		} else if now.Sub(v.endSeen) >= recheck {
 			v.endSeen = time.Time{}
 		}
 	}
 	if g.forwarder != nil {
-		ring(g.forwarder.arrived)
+		signal(g.forwarder.arrived)
 		g.startForwarding()
 	}
 	if g.hasPolls() {
@@ -346,10 +235,10 @@ func (g *servedGroup) newMessages(kinds ...dms.Kind) {
 	}
 }
 
-// hasPolls reports whether polls of clients wait.
+// hasPolls reports whether clients are waiting for messages.
 func (g *servedGroup) hasPolls() bool { return g.waitingConsumers()+len(g.polls[dms.Dead]) > 0 }
 
-// endPolls answers all polls with an error, closes the feed and frees the cache.
+// endPolls responds to all polls with an error, closes the feed and frees the cache.
 func (g *servedGroup) endPolls(err error) {
 	if g.forwarder != nil {
 		g.forwarder.cancel()
@@ -367,18 +256,18 @@ func (g *servedGroup) endPolls(err error) {
 	}
 	for kind, polls := range g.polls {
 		for _, p := range polls {
-			p.answer(Granted{}, err)
+			p.respond(Granted{}, err)
 		}
 		delete(g.polls, kind)
 	}
 }
 
-// cancel ends a poll that waits, or takes back the batch that it has got.
+// cancel ends a waiting poll, or requeues the batch that it has leased.
 func (g *servedGroup) cancel(kind dms.Kind, batch []byte) {
 	for i, p := range g.polls[kind] {
-		if string(p.want.Batch) == string(batch) {
+		if string(p.request.Batch) == string(batch) {
 			g.polls[kind] = slices.Delete(g.polls[kind], i, i+1)
-			p.answer(Granted{}, nil)
+			p.respond(Granted{}, nil)
 			return
 		}
 	}

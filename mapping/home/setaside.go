@@ -7,6 +7,8 @@ import (
 
 	"dms/mapping/layout"
 	"dms/mapping/line"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // JetStream can purge only a prefix of a stream cheaply, so one unsettled message pins all later ones. The coordinator copies
@@ -52,7 +54,7 @@ func (e Extent) longestPrefix(settled line.Runs, last, ratio uint64) (end, freed
 	return end, freed
 }
 
-// setAside copies unsettled messages if that frees enough space. It reports whether any pin settled messages.
+// setAside copies unsettled messages if that frees enough space. It reports whether unsettled messages pin settled ones.
 func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
 	state, settled, e := &h.space.remover, h.settledByAll(), h.currentExtent()
 	if len(settled) == 0 {
@@ -135,13 +137,17 @@ func (h *Home) copyMessages(ctx context.Context, wanted line.Runs, into *copied)
 			}
 		}
 		stored := make([]bool, len(got))
-		err = runEach(len(got), true, func(i int) (err error) {
-			if slices.Contains(seqs, got[i].Seq) { // a read also returns neighbours
-				err = h.s.StoreCopy(ctx, h.Q.Ref.Queue, got[i])
-				stored[i] = err == nil
+		var stores errgroup.Group
+		for i, m := range got {
+			if slices.Contains(seqs, m.Seq) { // a read also returns neighbours
+				stores.Go(func() error {
+					err := h.s.StoreCopy(ctx, h.Q.Ref.Queue, m)
+					stored[i] = err == nil
+					return err
+				})
 			}
-			return err
-		})
+		}
+		err = stores.Wait()
 		for i, m := range got {
 			if stored[i] {
 				into.seqs.Add(m.Seq, m.Seq)

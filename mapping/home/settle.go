@@ -9,74 +9,70 @@ import (
 	"dms/mapping/line"
 )
 
-// SettleRequest settles deliveries, or fails or releases them.
+// SettleRequest acknowledges, fails or releases deliveries.
 type SettleRequest struct {
 	Group   dms.GroupID `json:"group"`
 	Kind    dms.Kind    `json:"kind"`
-	Each    bool        `json:"each,omitempty"`    // each counts by itself
-	Stopped bool        `json:"stopped,omitempty"` // a delivery before them has failed, so all of them go back
+	Each    bool        `json:"each,omitempty"`    // the deliveries succeed or fail independently
+	Stopped bool        `json:"stopped,omitempty"` // an earlier delivery has failed, so all of these are requeued
 	All     []Delivery  `json:"all"`
-	// Again says that the request is repeated, and may have been carried out. Ago is when it was made first.
+	// Again marks a retry of a request that may have been applied. Ago is the time since its first attempt.
 	Again bool          `json:"again,omitempty"`
 	Ago   time.Duration `json:"ago,omitempty"`
-
-	first time.Time
 }
 
-// asked notes when the request was made first.
-func (w SettleRequest) asked(at time.Time) SettleRequest { w.first = at; return w }
-
-// again returns the request to repeat. It may have been carried out if done is set.
-func (w SettleRequest) again(done bool) SettleRequest {
-	w.Again, w.Ago = w.Again || done, time.Since(w.first)
+func (w SettleRequest) retry(elapsed time.Duration, mayBeApplied bool) SettleRequest {
+	w.Again, w.Ago = w.Again || mayBeApplied, elapsed
 	return w
 }
 
+// Delivery identifies one delivery of a message, and says what the client did with it.
 type Delivery struct {
 	Batch   []byte        `json:"batch"`
 	Place   int           `json:"place"`
 	Seq     uint64        `json:"seq"`
-	Count   uint32        `json:"count,omitempty"` // which delivery of the message it is, from 1; 0 is unknown
+	Count   uint32        `json:"count,omitempty"` // the message's delivery count, from 1; 0 if unknown
 	Gen     uint32        `json:"gen,omitempty"`
-	Until   int64         `json:"until,omitempty"` // when its handle ends, epoch milliseconds
+	Until   int64         `json:"until,omitempty"` // when its receipt handle expires, Unix milliseconds
 	Success bool          `json:"success,omitempty"`
 	Release bool          `json:"release,omitempty"`
 	Delay   time.Duration `json:"delay,omitempty"`
 	Reason  string        `json:"reason,omitempty"`
 }
 
-// verdicts say what has become of each delivery of a request.
-type verdicts struct {
-	Settled int       `json:"settled"`
-	Refused []refused `json:"refused,omitempty"` // why each has no effect
+// settleResults are the results for the deliveries of a request.
+type settleResults struct {
+	Settled int         `json:"settled"`
+	Refused []rejection `json:"refused,omitempty"` // one for each delivery
 }
 
-// refused is why a delivery cannot be settled, extended or failed.
-type refused int
+// rejection is why a delivery cannot be settled, extended or failed. Other nodes receive the numbers.
+type rejection int
 
 const (
-	notRefused refused = iota
-	usedBefore
-	failedBefore
-	endedBefore
-	movedSince
-	expiredBefore
-	heldTooLong
+	accepted rejection = iota
+	handleUsed
+	alreadyFailed
+	deliveryEnded
+	positionReset
+	handleExpired
+	inFlightTooLong
 )
 
-func (r refused) Error() error {
+// Error returns the error for the client, or nil if the delivery was accepted.
+func (r rejection) Error() error {
 	switch r {
-	case usedBefore:
+	case handleUsed:
 		return errHandleUsed
-	case failedBefore:
-		return errFailedBefore
-	case endedBefore:
+	case alreadyFailed:
+		return errAlreadyFailed
+	case deliveryEnded:
 		return errHandleEnded
-	case movedSince:
-		return errHandleMoved
-	case expiredBefore:
+	case positionReset:
+		return errHandleReset
+	case handleExpired:
 		return ErrHandleExpired
-	case heldTooLong:
+	case inFlightTooLong:
 		return dms.Errorf(dms.BadAckWait, "a message can stay in flight for at most %d hours per delivery", int(dms.MaxHold.Hours()))
 	}
 	return nil
@@ -85,44 +81,43 @@ func (r refused) Error() error {
 var (
 	ErrHandleExpired = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) has expired")
 	errHandleUsed    = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) was already used")
-	// errFailedBefore is about a delivery that its consumer has failed.
-	errFailedBefore = dms.Errorf(dms.HandleInvalid, "the handler has already been used to fail or release the message")
-	errHandleEnded  = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) was already used, or the message is no longer in flight")
+	errAlreadyFailed = dms.Errorf(dms.HandleInvalid, "the handler has already been used to fail or release the message")
+	errHandleEnded   = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) was already used, or the message is no longer in flight")
 )
 
-// errHandleMoved refuses what was handed out before the group's position was moved.
-var errHandleMoved = dms.Errorf(dms.HandleInvalid, "the consumer group's position was reset after the message was delivered")
+// errHandleReset rejects a receipt handle from before a seek.
+var errHandleReset = dms.Errorf(dms.HandleInvalid, "the consumer group's position was reset after the message was delivered")
 
-// checkDelivery reports whether a delivery is still handed out, and why it cannot be acknowledged. One that its own handle
-// has settled is neither held nor refused: the request is repeated, since its answer was lost.
-func (v *bufferedLine) checkDelivery(o Delivery, asked time.Time) (held bool, why refused) {
-	if o.Until <= asked.UnixMilli() {
-		return false, expiredBefore
+// checkDelivery reports whether a delivery is still in flight, and why it must be rejected. A delivery that its own receipt
+// handle has settled is neither in flight nor rejected, so a retried acknowledgement succeeds.
+func (v *bufferedLine) checkDelivery(o Delivery, requested time.Time) (inFlight bool, cause rejection) {
+	if o.Until <= requested.UnixMilli() {
+		return false, handleExpired
 	}
-	if o.Gen != v.Gen() && !(o.Gen == 0 && v.Knows(batchNumber(o.Batch))) { // handles of earlier versions do not have it
-		return false, movedSince
+	if o.Gen != v.Gen() && !(o.Gen == 0 && v.Knows(batchNumber(o.Batch))) { // receipt handles of earlier versions have no generation
+		return false, positionReset
 	}
 	if o.Success && v.CanSettleUnknown(batchNumber(o.Batch), o.Seq) && (o.Count == 0 || v.FailuresOf(o.Seq) < int(o.Count)) {
-		return true, notRefused
+		return true, accepted
 	}
 	switch v.Fate(batchNumber(o.Batch), o.Seq) {
 	case line.Held:
-		return true, notRefused
+		return true, accepted
 	case line.Failed:
-		return false, failedBefore
+		return false, alreadyFailed
 	case line.Ended:
-		return false, endedBefore
+		return false, deliveryEnded
 	}
 	if !o.Success && !v.Withdrawn(batchNumber(o.Batch), o.Seq) { // a rejection would strand the rest of the batch
-		return false, usedBefore
+		return false, handleUsed
 	}
-	return false, notRefused
+	return false, accepted
 }
 
-// settle carries out a request, and answers when the journal has it.
-func (h *Home) settle(w SettleRequest, answer func(verdicts, error)) {
+// settle applies a request, and responds once the journal has it.
+func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 	if err := h.lockOpen(); err != nil {
-		answer(verdicts{}, err)
+		respond(settleResults{}, err)
 		return
 	}
 	defer h.mu.Unlock()
@@ -130,15 +125,15 @@ func (h *Home) settle(w SettleRequest, answer func(verdicts, error)) {
 	v := g.line(w.Kind)
 	g.applySettings(v)
 	v.Tick(time.Now().UnixMilli(), reasonExpired)
-	out := verdicts{Refused: make([]refused, len(w.All))}
-	held := make([]bool, len(w.All))
-	good := true
+	out := settleResults{Refused: make([]rejection, len(w.All))}
+	inFlight := make([]bool, len(w.All))
+	valid := true
 	for i, o := range w.All {
-		held[i], out.Refused[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
-		good = good && (out.Refused[i] == notRefused || w.Again && failed(w.All[:i+1]) && v.endedByFailure(o, out.Refused[i]))
+		inFlight[i], out.Refused[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
+		valid = valid && (out.Refused[i] == accepted || w.Again && anyFailed(w.All[:i+1]) && v.endedByFailure(o, out.Refused[i]))
 	}
-	h.proveIfRefused(out)
-	if w.Again && good && !w.Each {
+	h.writeBeforeRejecting(out)
+	if w.Again && valid && !w.Each {
 		clear(out.Refused)
 	}
 	switch {
@@ -146,36 +141,36 @@ func (h *Home) settle(w SettleRequest, answer func(verdicts, error)) {
 		var failures []Delivery
 		for i, o := range w.All {
 			switch {
-			case held[i] && o.Success:
+			case inFlight[i] && o.Success:
 				v.Settle(batchNumber(o.Batch), o.Seq)
-			case held[i]:
+			case inFlight[i]:
 				failures = append(failures, o)
-			case !o.Success && out.Refused[i] == failedBefore:
-				out.Refused[i] = notRefused // the answer was lost, and the failure has counted
+			case !o.Success && out.Refused[i] == alreadyFailed:
+				out.Refused[i] = accepted // a retry; the failure has been counted
 			}
 		}
 		v.fail(failures)
-	case !good:
+	case !valid:
 	case v.kind == dms.Live && h.Q.Mode == dms.Normal:
-		out.Settled = v.settleUpToFailure(w, held)
+		out.Settled = v.settleUpToFailure(w, inFlight)
 	default:
-		out.Settled = v.settleInOrder(w, held)
+		out.Settled = v.settleInOrder(w, inFlight)
 	}
 	h.changed[v.name] = v.Line
-	g.startBurying(v)
-	h.answerBuried(v, w, func(err error) { answer(out, err) })
+	g.startDeadLettering(v)
+	h.respondAfterDeadLetters(v, w, func(err error) { respond(out, err) })
 	g.serve()
 }
 
-// endedByFailure reports whether a delivery may be refused because the client has failed it, or one before it. The line
-// remembers a batch of which something has failed. One that it does not know was never stored, and so no failure of it was.
-func (v *bufferedLine) endedByFailure(o Delivery, why refused) bool {
-	return why == failedBefore || why == movedSince || why == endedBefore && v.Knows(batchNumber(o.Batch))
+// endedByFailure reports whether a rejection may be due to the client's own failure of this or an earlier delivery. A line
+// keeps every batch with a failure, so an unknown batch was never journaled, and neither was its failure.
+func (v *bufferedLine) endedByFailure(o Delivery, cause rejection) bool {
+	return cause == alreadyFailed || cause == positionReset || cause == deliveryEnded && v.Knows(batchNumber(o.Batch))
 }
 
-// failed reports whether the client has failed one of the deliveries. When the request is repeated, that one and all
-// behind it may have gone back already.
-func failed(all []Delivery) bool {
+// anyFailed reports whether the client has failed one of the deliveries. In a retry, that one and all later ones may already
+// have been requeued.
+func anyFailed(all []Delivery) bool {
 	return slices.ContainsFunc(all, func(o Delivery) bool { return !o.Success })
 }
 
@@ -193,9 +188,10 @@ func (v *bufferedLine) fail(all []Delivery) {
 	}
 }
 
-// settleUpToFailure settles deliveries of an unordered line up to the first one that the client has failed, or that does not
-// follow the one before in its batch. All others go back. Only those that the client has failed count as failed.
-func (v *bufferedLine) settleUpToFailure(w SettleRequest, held []bool) (n int) {
+// settleUpToFailure acknowledges deliveries of an unordered line, up to the first one that the client has failed or that
+// does not follow the previous one in its batch. The rest are requeued. Only those that the client has failed count as
+// failed attempts.
+func (v *bufferedLine) settleUpToFailure(w SettleRequest, inFlight []bool) (n int) {
 	next := make(map[uint64]int, 1)
 	for ; n < len(w.All) && !w.Stopped && w.All[n].Success; n++ {
 		o := w.All[n]
@@ -209,7 +205,7 @@ func (v *bufferedLine) settleUpToFailure(w SettleRequest, held []bool) (n int) {
 	var failures []Delivery
 	for i, o := range w.All[n:] {
 		switch {
-		case !held[n+i]:
+		case !inFlight[n+i]:
 		case o.Success:
 			v.Return(batchNumber(o.Batch), o.Seq)
 		default:
@@ -220,17 +216,17 @@ func (v *bufferedLine) settleUpToFailure(w SettleRequest, held []bool) (n int) {
 	return n
 }
 
-// settleInOrder settles deliveries of an ordered line from the beginning of their batch, up to one that the client has failed,
-// or whose turn it is not. Then the batch ends, and the messages that are not settled come again, in order. A failure does not
-// count if a message before it was left out.
-func (v *bufferedLine) settleInOrder(w SettleRequest, held []bool) (n int) {
+// settleInOrder acknowledges deliveries of an ordered line from the start of their batch, up to the first one that the
+// client has failed or that is out of order. The batch then ends, and its unsettled messages are redelivered in order. A
+// failure does not count if an earlier message was left out.
+func (v *bufferedLine) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
 	for ; n < len(w.All) && !w.Stopped; n++ {
 		o := w.All[n]
 		if !o.Success {
 			break
 		}
-		if !held[n] {
-			continue // settled before
+		if !inFlight[n] {
+			continue // already settled
 		}
 		if !v.First(batchNumber(o.Batch), o.Seq) {
 			break
@@ -238,62 +234,62 @@ func (v *bufferedLine) settleInOrder(w SettleRequest, held []bool) (n int) {
 		v.Settle(batchNumber(o.Batch), o.Seq)
 	}
 	rest := w.All[n:]
-	turn := len(rest) > 0 && held[n] && v.First(batchNumber(rest[0].Batch), rest[0].Seq)
-	if len(rest) > 0 && !turn && !w.Stopped {
+	isNext := len(rest) > 0 && inFlight[n] && v.First(batchNumber(rest[0].Batch), rest[0].Seq)
+	if len(rest) > 0 && !isNext && !w.Stopped {
 		v.OutOfTurn(batchNumber(rest[0].Batch), rest[0].Seq)
 	}
 	var failures []Delivery
 	for i, o := range rest {
-		if turn && held[n+i] && !o.Success {
+		if isNext && inFlight[n+i] && !o.Success {
 			failures = append(failures, o)
 		}
 	}
 	v.fail(failures)
 	for i, o := range rest {
-		if held[n+i] || v.Withdrawn(batchNumber(o.Batch), o.Seq) {
+		if inFlight[n+i] || v.Withdrawn(batchNumber(o.Batch), o.Seq) {
 			v.ReturnAll(batchNumber(o.Batch), o.Seq)
 		}
 	}
 	return n
 }
 
-// answerBuried answers when the journal has the request, and messages that have failed for the last time are dead letters. It
-// does not wait for them longer than burialFor. The caller holds h.mu.
-func (h *Home) answerBuried(v *bufferedLine, w SettleRequest, answer func(error)) {
+// respondAfterDeadLetters responds once the journal has the request, and its exhausted messages have been dead-lettered. It
+// waits at most deadLetterWait for the latter. The caller holds h.mu.
+func (h *Home) respondAfterDeadLetters(v *bufferedLine, w SettleRequest, respond func(error)) {
 	left := 0
 	done := make(chan struct{}, len(w.All))
 	for _, o := range w.All {
 		if !o.Success && v.IsDying(o.Seq) {
 			left++
-			v.whenBuried[o.Seq] = append(v.whenBuried[o.Seq], func() { done <- struct{}{} })
+			v.onDeadLettered[o.Seq] = append(v.onDeadLettered[o.Seq], func() { done <- struct{}{} })
 		}
 	}
-	h.whenStored(func(err error) {
+	h.whenJournaled(func(err error) {
 		if err != nil || left == 0 {
-			answer(err)
+			respond(err)
 			return
 		}
 		h.s.Spawn(func() {
-			timer := time.NewTimer(burialFor)
+			timer := time.NewTimer(deadLetterWait)
 			defer timer.Stop()
 			for range left {
 				select {
 				case <-done:
 				case <-timer.C:
-					answer(nil)
+					respond(nil)
 					return
 				case <-h.s.Base.Done():
-					answer(nil)
+					respond(nil)
 					return
 				}
 			}
-			answer(nil)
+			respond(nil)
 		})
 	})
 }
 
-// burialFor is how long an answer waits for dead letters.
-const burialFor = 3 * time.Second
+// deadLetterWait is how long a response waits for dead letters to be stored.
+const deadLetterWait = 3 * time.Second
 
 func reasonOr(given string) string {
 	if given == "" {

@@ -7,16 +7,16 @@ import (
 	"dms/mapping/line"
 )
 
-// What SQS clients do with messages that they have received. Their handles stay good after the time of the delivery.
+// Acknowledgements and visibility changes of SQS clients, whose receipt handles stay valid after the visibility timeout.
 
-// UseRequest deletes messages of a group, or changes when they are offered again. Each counts by itself.
+// UseRequest deletes messages of a group, or changes their visibility. Each entry succeeds or fails independently.
 type UseRequest struct {
 	Group dms.GroupID `json:"group"`
 	Kind  dms.Kind    `json:"kind"`
 	All   []Use       `json:"all"`
 }
 
-// Use is what becomes of one message.
+// Use deletes one message, or hides it for a time.
 type Use struct {
 	Batch  []byte        `json:"batch"`
 	Seq    uint64        `json:"seq"`
@@ -25,9 +25,9 @@ type Use struct {
 	Hide   time.Duration `json:"hide,omitempty"`
 }
 
-func (h *Home) use(w UseRequest, answer func(verdicts, error)) {
+func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 	if err := h.lockOpen(); err != nil {
-		answer(verdicts{}, err)
+		respond(settleResults{}, err)
 		return
 	}
 	defer h.mu.Unlock()
@@ -35,50 +35,50 @@ func (h *Home) use(w UseRequest, answer func(verdicts, error)) {
 	v := g.line(w.Kind)
 	now := time.Now()
 	v.Tick(now.UnixMilli(), reasonExpired)
-	out := verdicts{Refused: make([]refused, len(w.All))}
+	out := settleResults{Refused: make([]rejection, len(w.All))}
 	for i, u := range w.All {
 		out.Refused[i] = v.use(u, now)
 	}
 	h.changed[v.name] = v.Line
-	g.startBurying(v)
-	h.proveIfRefused(out)
-	h.whenStored(func(err error) { answer(out, err) })
+	g.startDeadLettering(v)
+	h.writeBeforeRejecting(out)
+	h.whenJournaled(func(err error) { respond(out, err) })
 	g.serve()
 }
 
-// use deletes or hides one message. In an ordered line only who holds a message may do so. In another one a handle deletes its
-// message whenever it comes: the client has done its work, also if others have got the message meanwhile. Likewise an earlier
-// handle changes the visibility of the current delivery.
-func (v *bufferedLine) use(u Use, now time.Time) refused {
+// use deletes or hides one message. An ordered line requires the handle of the in-flight delivery. In other lines any handle
+// deletes its message, because the client has done its work even if the message was redelivered meanwhile. Likewise, an
+// earlier handle changes the visibility of the current delivery.
+func (v *bufferedLine) use(u Use, now time.Time) rejection {
 	id, until := batchNumber(u.Batch), now.Add(u.Hide).UnixMilli()
-	held := v.Fate(id, u.Seq) == line.Held
-	if !held && !u.Delete && !v.Ordered() {
-		id, held = v.BatchOf(u.Seq)
+	inFlight := v.Fate(id, u.Seq) == line.Held
+	if !inFlight && !u.Delete && !v.Ordered() {
+		id, inFlight = v.BatchOf(u.Seq)
 	}
 	switch {
 	case u.Gen != v.Gen():
-		return movedSince
-	case u.Delete && held:
+		return positionReset
+	case u.Delete && inFlight:
 		v.Settle(id, u.Seq)
 	case u.Delete && v.Done(u.Seq):
 	case u.Delete && v.Ordered():
-		return expiredBefore
+		return handleExpired
 	case u.Delete:
 		v.Finish(line.Runs{{u.Seq, u.Seq}})
 	case v.Done(u.Seq):
-		return usedBefore
-	case held && until > v.Given(id, u.Seq)+dms.MaxHold.Milliseconds():
-		return heldTooLong
-	case held && u.Hide == 0:
+		return handleUsed
+	case inFlight && until > v.Given(id, u.Seq)+dms.MaxHold.Milliseconds():
+		return inFlightTooLong
+	case inFlight && u.Hide == 0:
 		v.Fail(id, u.Seq, until, reasonReturned)
-	case held:
+	case inFlight:
 		v.Extend(id, u.Seq, until)
 	case v.Ordered() || !v.Waits(u.Seq):
-		return expiredBefore
+		return handleExpired
 	default:
 		v.Hide(u.Seq, until)
 	}
-	return notRefused
+	return accepted
 }
 
 const reasonReturned = "the consumer has given it back"

@@ -11,12 +11,7 @@ import (
 	"dms/tenancy/streams"
 )
 
-// How a coordinator learns filters and targets. Record announcements can be lost, so every change is also sent as a request.
-
-var (
-	toSyncRoutes    = topic[syncRequest, RouteReport]{"routes", (*Home).syncRoutes, false}
-	toReportTargets = topic[reportRequest, RouteReport]{"targets", (*Home).report, false}
-)
+// Applying changes of filters and targets. Record announcements can be lost, so every change is also sent as a request.
 
 type syncRequest struct {
 	Revisions map[dms.GroupID]uint32 `json:"revisions"` // in the sender's record
@@ -51,17 +46,17 @@ func (s *Homes) SyncRoutes(ctx context.Context, q *project.Queue, r *layout.Reco
 	return Ask(ctx, s, q, toSyncRoutes, req)
 }
 
-func (h *Home) syncRoutes(req syncRequest, answer func(RouteReport, error)) {
+func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 	finish := func() {
 		h.announce(req.Last)
 		if err := h.lockOpen(); err != nil {
-			answer(RouteReport{}, err)
+			respond(RouteReport{}, err)
 			return
 		}
 		defer h.mu.Unlock()
 		report := h.routeReport(req.Last)
-		h.mustWrite = h.mustWrite || !h.isSole(time.Now()) // a replaced coordinator must not confirm
-		h.whenStored(func(err error) { answer(report, err) })
+		h.mustWrite = h.mustWrite || !h.isExclusive(time.Now()) // a replaced coordinator must not confirm
+		h.whenJournaled(func(err error) { respond(report, err) })
 	}
 	if maps.Equal(h.revisions(), req.Revisions) {
 		finish()
@@ -76,7 +71,7 @@ func (h *Home) syncRoutes(req syncRequest, answer func(RouteReport, error)) {
 			err = h.ForgetDeleted(ctx, r)
 		}
 		if err != nil {
-			answer(RouteReport{}, err)
+			respond(RouteReport{}, err)
 			return
 		}
 		finish()
@@ -112,24 +107,24 @@ func (h *Home) ApplyRoutes(r *layout.Record) {
 		if g.forwarder == nil {
 			g.addForwarder(stored.Start)
 		}
-		ring(g.forwarder.reconfigured)
+		signal(g.forwarder.reconfigured)
 		g.newMessages(dms.Live, dms.Redriven)
 	}
 }
 
-// rememberDeletedFor is much longer than a record can be outdated.
-const rememberDeletedFor = 10 * time.Minute
+// deletedGroupTTL is much longer than a cached record can be outdated.
+const deletedGroupTTL = 10 * time.Minute
 
 // noteDeleted keeps an outdated record from reviving a group, which would deliver its messages again. The caller holds h.mu.
 func (h *Home) noteDeleted(id dms.GroupID) {
 	if h.deletedAt == nil {
 		h.deletedAt = make(map[dms.GroupID]time.Time)
 	}
-	maps.DeleteFunc(h.deletedAt, func(_ dms.GroupID, at time.Time) bool { return time.Since(at) > rememberDeletedFor })
+	maps.DeleteFunc(h.deletedAt, func(_ dms.GroupID, at time.Time) bool { return time.Since(at) > deletedGroupTTL })
 	h.deletedAt[id] = time.Now()
 }
 
-// routeReport needs h.mu.
+// routeReport reports on the targets' progress up to sequence last. The caller holds h.mu.
 func (h *Home) routeReport(last uint64) RouteReport {
 	report := RouteReport{Targets: make(map[dms.GroupID]TargetReport), Removed: h.space.extent.Removed, FilterFailures: h.lastFilterFailures()}
 	for id, g := range h.groups {
@@ -143,5 +138,5 @@ func (h *Home) routeReport(last uint64) RouteReport {
 
 // ReportTargets returns an empty report unless the queue has a coordinator. Starting one would keep the queue from hibernating.
 func (s *Homes) ReportTargets(ctx context.Context, q *project.Queue) RouteReport {
-	return s.askIfServed(ctx, q, reportRequest{})
+	return s.reportIfServed(ctx, q, reportRequest{})
 }

@@ -47,24 +47,24 @@ func (s testNode) fakePeer(t *testing.T, name string) <-chan *nats.Msg {
 // A roundTrip decodes a request, sends it to a node, and encodes the decoded response again.
 type roundTrip func(t *testing.T, s testNode, node, request string) string
 
-func roundTripOf[Q, A any](m topic[Q, A]) roundTrip {
+func roundTripOf[Q, A any](m method[Q, A]) roundTrip {
 	return func(t *testing.T, s testNode, node, request string) string {
 		var q Q
 		if err := json.Unmarshal([]byte(request), &q); err != nil {
 			t.Error(err)
 		}
-		a, err := askNode(testkit.Context(t), s.Homes, s.q, node, m, q, "ID")
+		a, err := callNode(testkit.Context(t), s.Homes, s.q, node, m, q, "ID")
 		if err != nil {
 			t.Error(err)
 		}
-		return string(encode(a))
+		return string(m.encode(a))
 	}
 }
 
 var releasedMethods = map[string]roundTrip{
 	"consume": roundTripOf(ToConsume), "settle": roundTripOf(ToSettle), "extend": roundTripOf(ToExtend), "cancel": roundTripOf(ToCancel),
 	"reach": roundTripOf(toConfirmReached), "move": roundTripOf(ToMove), "look": roundTripOf(ToTellProgress), "hold": roundTripOf(ToHold),
-	"delay": roundTripOf(ToDelay), "use": roundTripOf(ToUse), "end": roundTripOf(toEnd), "extent": roundTripOf(toTellExtent),
+	"delay": roundTripOf(ToDelay), "use": roundTripOf(ToUse), "end": roundTripOf(toEnd), "extent": roundTripOf(toGetExtent),
 	"withdraw": roundTripOf(ToWithdraw), "blocked": roundTripOf(ToListBlocked), "routes": roundTripOf(toSyncRoutes),
 	"targets": roundTripOf(toReportTargets),
 }
@@ -87,7 +87,7 @@ func TestPeerMethodsKeepTheirReleasedFormat(t *testing.T) {
 		name, wantRequest := lines[0], lines[1]
 		request, _ := strconv.Unquote(wantRequest[strings.IndexByte(wantRequest, '`'):])
 		response, _ := strconv.Unquote(lines[2])
-		if answerers[name] == nil {
+		if remoteMethods[name] == nil {
 			t.Errorf("other nodes cannot call %s", name)
 		}
 		decoded := make(chan string, 1)
@@ -138,10 +138,10 @@ func statusMessages(t *testing.T) string {
 
 	call("probe without a coordinator", "", "")
 	call("request without a coordinator", "look", "{}")
-	a.searchOf(a.q.Ref.Queue).opensHere.Store(true)
+	a.lookupOf(a.q.Ref.Queue).takingOver.Store(true)
 	call("probe during a takeover", "", "")
 	call("request during a takeover", "look", "{}")
-	a.searchOf(a.q.Ref.Queue).opensHere.Store(false)
+	a.lookupOf(a.q.Ref.Queue).takingOver.Store(false)
 	a.consume(t, 1, 0)
 	call("probe", "", "")
 	call("unknown method", "unknown", "{}")

@@ -4,11 +4,9 @@ import (
 	"cmp"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 )
-
-// ToWithdraw settles one message without a receipt handle. Repeating it has no further effect.
-var ToWithdraw = topic[WithdrawRequest, struct{}]{"withdraw", (*Home).withdraw, true}
 
 // WithdrawRequest skips or dead-letters a message. The sender must have read the message: settling an unused sequence would
 // drop a future one.
@@ -25,11 +23,11 @@ type WithdrawRequest struct {
 
 const reasonWithdrawn = "dead-lettered manually"
 
-var errWithdrawMoved = dms.Errorf(dms.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
+var errWithdrawReset = dms.Errorf(dms.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
 
 // withdraw stores the dead letter before it settles the message, so a failure in between leaves a duplicate and loses nothing.
-func (h *Home) withdraw(r WithdrawRequest, answer func(struct{}, error)) {
-	done := func(err error) { answer(struct{}{}, err) }
+func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
+	done := func(err error) { respond(struct{}{}, err) }
 	if err := h.lockOpen(); err != nil {
 		done(err)
 		return
@@ -44,16 +42,16 @@ func (h *Home) withdraw(r WithdrawRequest, answer func(struct{}, error)) {
 	}
 	failures, reason := v.FailuresOf(r.Seq), cmp.Or(r.Reason, v.ReasonOf(r.Seq), reasonWithdrawn)
 	h.s.Spawn(func() {
-		outcome, err := g.buryOne(h.s.Base, v, r.Gen, r.Seq, failures, reason)
+		outcome, err := g.deadLetterOne(h.s.Base, v, r.Gen, r.Seq, failures, reason)
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		switch {
 		case h.endedBy != nil:
-			done(errElsewhere)
+			done(peer.ErrElsewhere)
 		case h.groups[r.Group] != g:
 			done(&dms.Error{Code: dms.GroupNotFound})
 		case err != nil:
-			done(cannotRead(err))
+			done(readError(err))
 		default:
 			g.settleWithdrawn(v, r, outcome, done)
 			g.newMessages(dms.Dead)
@@ -64,12 +62,12 @@ func (h *Home) withdraw(r WithdrawRequest, answer func(struct{}, error)) {
 // settleWithdrawn calls done once the journal has the settlement. The caller holds h.mu.
 func (g *servedGroup) settleWithdrawn(v *bufferedLine, r WithdrawRequest, o line.Outcome, done func(error)) {
 	if v.Gen() != r.Gen {
-		done(errWithdrawMoved)
+		done(errWithdrawReset)
 		return
 	}
 	v.WithdrawAs(r.Seq, o)
 	v.dropBody(r.Seq)
 	g.h.changed[v.name] = v.Line
-	g.h.whenStored(done)
+	g.h.whenJournaled(done)
 	g.serve()
 }

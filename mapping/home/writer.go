@@ -4,22 +4,24 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/internal/journal"
 	"dms/mapping/line"
 )
 
-// whenStored calls f when the journal has all changes made so far. The caller holds h.mu.
-func (h *Home) whenStored(f func(error)) {
-	h.awaitStored = append(h.awaitStored, f)
+// whenJournaled calls f once the journal has all changes made so far, or with an error if the coordinator ends first. f must
+// not block or take h.mu, because end calls it under that lock. The caller holds h.mu.
+func (h *Home) whenJournaled(f func(error)) {
+	h.onJournaled = append(h.onJournaled, f)
 	h.wakeWriter()
 }
 
-func (h *Home) wakeWriter() { ring(h.writeBell) }
+func (h *Home) wakeWriter() { signal(h.writeSignal) }
 
-// noteChange has the operations of a line stored within storeWithin. The caller holds h.mu.
+// noteChange schedules a write of the line's operations within lazyWriteDelay. The caller holds h.mu.
 func (h *Home) noteChange(v *bufferedLine) {
 	h.changed[v.name] = v.Line
 	if h.lazyTimer == nil {
-		h.lazyTimer = time.AfterFunc(storeWithin, func() {
+		h.lazyTimer = time.AfterFunc(lazyWriteDelay, func() {
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			h.lazyTimer = nil
@@ -28,31 +30,31 @@ func (h *Home) noteChange(v *bufferedLine) {
 	}
 }
 
-// write stores the operations of the lines, one write at a time. Those that come meanwhile go into the next write. It runs
-// until the home ends.
-func (h *Home) write(ctx context.Context) {
+// runWriter journals the operations of the lines, one write at a time, until the coordinator ends. Operations that arise
+// during a write are batched into the next.
+func (h *Home) runWriter(ctx context.Context) {
 	defer close(h.writerDone)
 	for {
 		select {
-		case <-h.writeBell:
+		case <-h.writeSignal:
 		case <-ctx.Done():
 			h.endGracefully(context.Cause(ctx))
 			return
 		}
-		lines, waiting, like, due := h.takeChanges(false)
+		lines, waiting, pageHeader, due := h.takeChanges(false)
 		begun := time.Now()
 		var err error
-		writes := due || like.Out && !h.saidOut
+		writes := due || pageHeader.Pending && !h.pendingJournaled
 		if writes {
-			// A node that stops finishes this write, and then stores what has come since.
+			// A stopping node finishes this write, and then journals the later changes.
 			more, cancel := extendContext(ctx, h.gracePeriod)
-			err = h.journal.write(more, h.Q.Ref.Queue, lines, like)
+			err = h.journal.Write(more, lines, pageHeader)
 			cancel()
 		}
 		if err != nil {
 			h.end(err)
 		} else if writes {
-			h.saidOut = like.Out
+			h.pendingJournaled = pageHeader.Pending
 			h.mu.Lock()
 			h.lastWrite, h.leasesInWrite = begun, 0
 			h.ackJournaled()
@@ -68,9 +70,9 @@ func (h *Home) write(ctx context.Context) {
 	}
 }
 
-// takeChanges returns the operations to store, the functions to call then, what else the pages say, and whether a write is due. When the
-// home ends, it returns a snapshot instead, if anything was stored since the last one.
-func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []func(error), like page, due bool) {
+// takeChanges returns the operations to write, the callbacks that wait for them, the other fields of the pages, and whether
+// a write is due. For the coordinator's last write it returns a snapshot, if the journal has grown since the previous one.
+func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []func(error), pageHeader journal.Page, due bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	lines = make(map[string][]line.Op, len(h.changed))
@@ -81,9 +83,9 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	}
 	clear(h.changed)
 	h.leasesInWrite, h.leasesUnwritten = h.leasesInWrite+h.leasesUnwritten, 0
-	waiting, h.awaitStored = h.awaitStored, nil
+	waiting, h.onJournaled = h.onJournaled, nil
 	due, h.mustWrite = h.mustWrite, false
-	snapshot := (due || len(lines) > 0) && h.journal.wantsSnapshot() || last && h.journal.since > 0
+	snapshot := (due || len(lines) > 0) && h.journal.SnapshotDue() || last && h.journal.HasGrown()
 	for _, g := range h.groups {
 		if g.feed != nil {
 			g.feed.acks.writing = g.feed.v.Floor()
@@ -94,16 +96,16 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 			}
 		}
 	}
-	like = page{Out: h.anyOut(), Snapshot: snapshot, Ended: last, Extent: h.extentToStore(snapshot)}
+	pageHeader = journal.Page{Pending: h.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, Extent: journal.Extent(h.extentToStore(snapshot))}
 	if due = due || len(lines) > 0; due {
-		like.LastKey = h.lastKey.toStore(snapshot)
+		pageHeader.LastKey = h.lastKey.toStore(snapshot)
 	}
-	return lines, waiting, like, due
+	return lines, waiting, pageHeader, due
 }
 
-// anyOut reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
-func (h *Home) anyOut() bool {
-	if h.movesDelayed || h.space.pending() {
+// hasPendingWorkLocked reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
+func (h *Home) hasPendingWorkLocked() bool {
+	if h.mover.Active() || h.space.pending() {
 		return true
 	}
 	for _, g := range h.groups {
@@ -119,8 +121,16 @@ func (h *Home) anyOut() bool {
 	return false
 }
 
-func (h *Home) hasOut() bool {
+func (h *Home) hasPendingWork() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.anyOut()
+	return h.hasPendingWorkLocked()
+}
+
+// signal wakes the goroutine that waits on a channel with a buffer of one, without blocking.
+func signal(ch chan struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
 }

@@ -2,11 +2,11 @@ package home
 
 import "context"
 
-// A home answers some requests a moment before the journal has them. It cannot store these once the member of its node has stopped,
-// and other nodes take over meanwhile: they would hand out again what clients hold.
+// A coordinator delivers some messages just before their leases are journaled. It cannot journal them once its node's
+// embedded NATS server has stopped, and a successor would then redeliver messages that are in flight.
 
-// WriteThrough has all homes of this node store before they answer, until end is called. It returns when the journals have all that
-// was answered so far, or when the context ends. It is for a node whose member is about to stop, and to run again.
+// WriteThrough makes all coordinators on this node journal before they respond, until end is called. It returns once all
+// earlier responses are journaled, or ctx ends. A node calls it before it restarts its embedded NATS server.
 func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 	n.writeThrough.Add(1)
 	all := n.AllHomes()
@@ -16,14 +16,14 @@ func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 	}
 	for range all {
 		select {
-		case <-stored: // with an error the home has ended, and nothing more can be done
+		case <-stored: // after an error, the coordinator has ended
 		case <-ctx.Done():
 		}
 	}
 	return func() { n.writeThrough.Add(-1) }
 }
 
-// flush calls f when the journal has all changes made so far, or the home has ended.
+// flush is whenJournaled for a caller that does not hold h.mu.
 func (h *Home) flush(f func(error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -31,7 +31,7 @@ func (h *Home) flush(f func(error)) {
 		f(h.endedBy)
 		return
 	}
-	h.whenStored(f)
+	h.whenJournaled(f)
 }
 
 // writesThrough reports whether every response must wait for the journal. The caller holds h.mu.

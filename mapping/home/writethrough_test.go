@@ -6,26 +6,29 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/journal"
 )
 
-func TestWhatIsHandedOutWhileAMemberStopsIsNotHandedOutAgain(t *testing.T) {
+func TestWriteThroughPreventsRedelivery(t *testing.T) {
+	t.Parallel()
 	for _, when := range []string{"before", "after"} {
-		t.Run(when+" the node is told", func(t *testing.T) {
+		t.Run(when+" the node is notified", func(t *testing.T) {
+			t.Parallel()
 			a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 			a.send(t, "settled", "held", "free")
-			a.settle(t, a.consume(t, 1, 5*time.Second), 0) // after a write a home answers first
+			a.settle(t, a.consume(t, 1, 5*time.Second), 0) // just after a write, the coordinator responds ahead of the journal
 			if when == "after" {
 				defer a.n.WriteThrough(t.Context())()
 			}
-			held := a.consume(t, 1, 5*time.Second)
+			inFlight := a.consume(t, 1, 5*time.Second)
 			if when == "before" {
 				defer a.n.WriteThrough(t.Context())()
 			}
-			a.HomeOf(a.q.Ref.Queue).end(errReplaced) // it stores nothing more
+			a.HomeOf(a.q.Ref.Queue).end(journal.ErrFenced) // it stores nothing more
 			if got := b.consume(t, 10, 5*time.Second).bodies(); !slices.Equal(got, []string{"free"}) {
-				t.Errorf("%v came while a client held %v", got, held.bodies())
+				t.Errorf("%v was received while a client held %v", got, inFlight.bodies())
 			}
-			b.settle(t, held, 0)
+			b.settle(t, inFlight, 0)
 		})
 	}
 }

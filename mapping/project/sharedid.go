@@ -14,7 +14,7 @@ import (
 )
 
 // Every replica keeps each deduplication ID in memory. Messages that are only ever published as one atomic batch need just
-// one ID, because JetStream rejects a whole batch that contains a duplicate. See "Deduplication IDs" in mapping/DESIGN.md.
+// one ID, because JetStream rejects a whole batch that contains a duplicate. See "Deduplication IDs" in DESIGN.md.
 
 // maxSharedPayload fits into the streams of every version. A batch cannot report which of its messages is too large.
 const maxSharedPayload = layout.FormerMaxStored - 4<<10

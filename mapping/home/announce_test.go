@@ -1,0 +1,45 @@
+package home
+
+import (
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+)
+
+// Confirming that there are no new messages takes a request to the leader, which every NATS server must process.
+func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.takeOver(t)
+	h := a.HomeOf(a.q.Ref.Queue)
+	queue, group := layout.QueueToken(a.q.Ref.Queue), layout.GroupToken(a.group)
+	kinds := [...]dms.Kind{dms.Live, dms.Dead, dms.Redriven}
+	sent := func() { a.TellSent(a.q.Ref.Queue) }
+	for name, row := range map[string]struct {
+		readAgo time.Duration
+		notify  func()
+		want    [len(kinds)]bool
+	}{
+		"a message":                      {0, sent, [...]bool{true, false, false}},
+		"a dead letter":                  {0, func() { a.WakeGroup(queue, group, dms.Dead) }, [...]bool{false, true, false}},
+		"one that is redriven":           {0, func() { a.WakeGroup(queue, group, dms.Redriven) }, [...]bool{false, false, true}},
+		"one of another group":           {0, func() { a.WakeGroup(queue, queue, dms.Dead) }, [...]bool{false, false, false}},
+		"a message long after the reads": {recheck, sent, [...]bool{true, true, true}},
+	} {
+		h.mu.Lock()
+		for _, kind := range kinds {
+			h.group(a.group).line(kind).endSeen = time.Now().Add(-row.readAgo)
+		}
+		h.mu.Unlock()
+		row.notify()
+		h.mu.Lock()
+		for i, kind := range kinds {
+			if got := h.group(a.group).line(kind).endSeen.IsZero(); got != row.want[i] {
+				t.Errorf("%s: line %v is read again: %t", name, kind, got)
+			}
+		}
+		h.mu.Unlock()
+	}
+}

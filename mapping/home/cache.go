@@ -1,0 +1,126 @@
+package home
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// Messages that were read ahead are a cache with a byte budget per group, project and node. An evicted message is read again when it is
+// delivered. Only the batch that a poll is waiting for may exceed the budget.
+
+const (
+	groupBudget = 4 << 20
+	nodeBudget  = 256 << 20
+	// freeShare limits a group to this fraction of the node's unused budget, so groups converge on equal shares.
+	freeShare = 16
+	// projectShare does the same within the budget of its project.
+	projectShare = 4
+	// bodyOverhead estimates the bytes of a cached message's headers and bookkeeping.
+	bodyOverhead = 512
+	// sweepEvery is the minimum time for which a group keeps its cache without delivering anything.
+	sweepEvery = 30 * time.Second
+)
+
+// body is a cached message.
+type body struct {
+	streams.Message
+	read time.Time // when the read that returned it ended
+}
+
+func (b body) size() int { return len(b.Payload) + bodyOverhead }
+
+// budget is how many bytes the group may cache now.
+func (g *servedGroup) budget() int {
+	free := nodeBudget - int(g.h.s.n.cached.Load()) + g.cached
+	ofProject := g.h.s.Memory.Free(tenancy.MemoryReadAhead) + int64(g.cached)
+	return max(min(int(min(groupBudget, ofProject/projectShare)), free/freeShare), 0)
+}
+
+// hasRoom reports whether the result of another read is likely to stay cached.
+func (g *servedGroup) hasRoom() bool { return g.cached < g.budget()/4*3 }
+
+func (g *servedGroup) addCached(bytes int) {
+	g.cached += bytes
+	g.h.s.n.cached.Add(int64(bytes))
+	g.h.s.Memory.Add(tenancy.MemoryReadAhead, int64(bytes))
+}
+
+// keepBody caches a message until it is delivered or evicted.
+func (v *bufferedLine) keepBody(b body) {
+	if v.g.memory.ended {
+		return
+	}
+	v.dropBody(b.Seq)
+	v.bodies[b.Seq] = b
+	v.g.addCached(b.size())
+	if v.g.sweeper == nil {
+		v.g.sweeper = time.AfterFunc(sweepEvery, v.g.sweep)
+	}
+}
+
+func (v *bufferedLine) dropBody(seq uint64) {
+	if b, ok := v.bodies[seq]; ok {
+		v.g.addCached(-b.size())
+		delete(v.bodies, seq)
+	}
+}
+
+func (v *bufferedLine) dropBodies() {
+	for seq := range v.bodies {
+		v.dropBody(seq)
+	}
+	v.refillFrom = 0
+	v.bodies = make(map[uint64]body) // an emptied map keeps its memory
+}
+
+// dropSettledBodies drops messages that were settled, purged or expired while they were cached.
+func (v *bufferedLine) dropSettledBodies() {
+	for seq := range v.bodies {
+		if !v.Waits(seq) {
+			v.dropBody(seq)
+		}
+	}
+}
+
+// evict enforces the budget, newest messages first. It frees a little more than necessary so that it need not run after every read.
+func (g *servedGroup) evict() {
+	budget := g.budget()
+	if g.cached <= budget {
+		return
+	}
+	largestFirst := slices.SortedFunc(maps.Values(g.lines), func(a, b *bufferedLine) int { return len(b.bodies) - len(a.bodies) })
+	for _, v := range largestFirst {
+		v.dropSettledBodies()
+		awaited := len(g.polls[v.pollKind()]) > 0
+		for _, seq := range slices.Backward(slices.Sorted(maps.Keys(v.bodies))) {
+			if g.cached <= budget/8*7 {
+				return
+			}
+			if !awaited || !slices.Contains(v.next, seq) {
+				v.noteEvicted(seq)
+				v.dropBody(seq)
+			}
+		}
+	}
+}
+
+// sweep returns the memory of idle lines to the node. It runs periodically while anything is cached.
+func (g *servedGroup) sweep() {
+	g.h.mu.Lock()
+	defer g.h.mu.Unlock()
+	for _, v := range g.lines {
+		if v.delivered || v.reading {
+			v.dropSettledBodies()
+		} else {
+			v.dropBodies()
+		}
+		v.delivered = false
+	}
+	if g.sweeper = nil; g.cached > 0 {
+		g.sweeper = time.AfterFunc(sweepEvery, g.sweep)
+	}
+}

@@ -1,0 +1,47 @@
+package home
+
+import (
+	"time"
+
+	"dms/mapping/dms"
+)
+
+// ExtendRequest changes the visibility timeouts of deliveries.
+type ExtendRequest struct {
+	Group dms.GroupID `json:"group"`
+	Kind  dms.Kind    `json:"kind"`
+	All   []Delivery  `json:"all"`
+	Until []int64     `json:"until"` // Unix milliseconds
+}
+
+// extend applies the request to all its deliveries, or to none.
+func (h *Home) extend(x ExtendRequest, respond func(settleResults, error)) {
+	if err := h.lockOpen(); err != nil {
+		respond(settleResults{}, err)
+		return
+	}
+	defer h.mu.Unlock()
+	g := h.group(x.Group)
+	v := g.line(x.Kind)
+	out, valid := settleResults{Refused: make([]rejection, len(x.All))}, true
+	for i, o := range x.All {
+		inFlight, cause := v.checkDelivery(o, time.Now())
+		switch {
+		case !inFlight && cause == accepted && !v.Withdrawn(batchNumber(o.Batch), o.Seq): // a rejection would let the rest time out
+			cause = deliveryEnded
+		case inFlight && x.Until[i] > v.Given(batchNumber(o.Batch), o.Seq)+dms.MaxHold.Milliseconds():
+			cause = inFlightTooLong
+		}
+		out.Refused[i], valid = cause, valid && cause == accepted
+	}
+	if valid {
+		for i, o := range x.All {
+			v.Extend(batchNumber(o.Batch), o.Seq, x.Until[i])
+		}
+		h.changed[v.name] = v.Line
+		g.startDeadLettering(v)
+	}
+	h.writeBeforeRejecting(out)
+	h.whenJournaled(func(err error) { respond(out, err) })
+	g.setTimer(time.Now())
+}

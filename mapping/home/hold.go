@@ -1,0 +1,40 @@
+package home
+
+import (
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/line"
+)
+
+// HoldRequest pauses the delivery of a group's dead letters while a redrive moves some of them.
+type HoldRequest struct {
+	Group    dms.GroupID   `json:"group"`
+	Job      dms.JobID     `json:"job"`
+	For      time.Duration `json:"for"`            // 0 resumes delivery
+	Redriven bool          `json:"lane,omitempty"` // the redrive returns them to the group, and may have begun
+	Moved    line.Runs     `json:"moved,omitempty"`
+	Stored   line.Runs     `json:"stored,omitempty"` // the sequences of messages that were redriven to the group
+}
+
+func (h *Home) hold(w HoldRequest, respond func(bool, error)) {
+	if err := h.lockOpen(); err != nil {
+		respond(false, err)
+		return
+	}
+	defer h.mu.Unlock()
+	g := h.group(w.Group)
+	v := g.line(dms.Dead)
+	if !v.Begun() {
+		v.Begin(0, 1)
+	}
+	now := time.Now().UnixMilli()
+	v.dropCache() // a redriven dead letter must not be delivered from the cache, or from a lagging replica
+	v.Finish(w.Moved)
+	g.expectRedriven(w.Stored)
+	paused := v.Hold(now, line.Pause{For: string(w.Job), Until: now + w.For.Milliseconds()})
+	h.changed[v.name] = v.Line
+	h.whenJournaled(func(err error) { respond(paused, err) })
+	g.hasRedriven = g.hasRedriven || w.Redriven
+	g.newMessages(dms.Live, dms.Dead, dms.Redriven)
+}

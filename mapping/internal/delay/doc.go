@@ -1,0 +1,9 @@
+// Package delay moves delayed messages into their queues when they become due.
+//
+// A delayed message waits in the project's delay stream, under a subject that names its 10-second slot. The queue's
+// coordinator runs a Mover, which reads only the slots that are due soon, and reads each once. In case a Mover was not
+// notified of a message, every node also runs an OverdueScanner every 20 s, which finds messages that are a minute late.
+//
+// JetStream's own schedules are not used: they have one-second resolution, can be 10 s late, and stall when the account is
+// full. Messages from version 0.1.0 still carry one; the Mover moves them if JetStream has not within 15 s.
+package delay

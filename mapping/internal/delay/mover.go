@@ -1,0 +1,201 @@
+package delay
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// quotaRetryPause is when a move is retried that failed because the project is full.
+const quotaRetryPause = 5 * time.Second
+
+// Config is what a Mover needs. The Mover holds no lock while it calls ReadBySeq or OnStored.
+type Config struct {
+	Queue   *project.Queue
+	Storage Storage
+	Memory  *tenancy.MemoryAccount
+	Log     *slog.Logger
+	Warn    Logger
+	// Spawn starts a goroutine. It must not block.
+	Spawn func(func())
+	// ReadBySeq reads messages by sequence, and omits those that were deleted.
+	ReadBySeq func(ctx context.Context, stream, filter string, seqs []uint64) ([]streams.Message, error)
+	// OnStored is called after each attempt to store messages in the queue.
+	OnStored func(dms.QueueID, []*project.Outgoing)
+}
+
+// Notice reports a change to a queue's delayed messages. The zero value means that some are about to be stored.
+type Notice struct {
+	Due       int64  // when the first stored message is due, Unix milliseconds
+	Purged    bool   // all delayed messages were purged
+	PurgedTo  uint64 // the last purged sequence; a lagging replica still returns those messages
+	Scheduled bool   // some messages carry a JetStream schedule of version 0.1.0
+}
+
+// A Mover publishes one queue's delayed messages when they become due. It publishes before it deletes, under the message's
+// own ID, so a retry within the deduplication window stores nothing twice. Its goroutine runs only while it is Active.
+type Mover struct {
+	config Config
+	wake   chan struct{}
+
+	// mu guards the fields below. Callers of Notify and Active may hold their own locks: only Config.Spawn runs under mu.
+	mu          sync.Mutex
+	active      bool
+	nextDue     time.Time // the earliest due time that was announced since the last scan
+	activeUntil time.Time // announced messages may arrive until then
+	purged      bool      // the timetable must be discarded
+	purgedTo    uint64
+	scheduled   bool
+}
+
+// NewMover returns an inactive mover.
+func NewMover(c Config) *Mover { return &Mover{config: c, wake: make(chan struct{}, 1)} }
+
+// Active reports whether the queue may have delayed messages.
+func (m *Mover) Active() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.active
+}
+
+// Notify applies a notice. When it returns, the mover is Active for at least a minute, so the caller can journal that the
+// queue has pending work. The mover stops when ctx ends; all calls must pass the same context.
+func (m *Mover) Notify(ctx context.Context, n Notice) {
+	from := time.Now()
+	if n.Due > 0 {
+		from = time.UnixMilli(n.Due)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.purged = m.purged || n.Purged
+	m.purgedTo = max(m.purgedTo, n.PurgedTo)
+	m.scheduled = m.scheduled || n.Scheduled
+	m.activeUntil = time.Now().Add(arrivalWindow)
+	if n != (Notice{}) || !m.active { // a scan costs several requests to all NATS servers
+		m.scanFrom(ctx, from)
+	}
+}
+
+// Resume activates the mover if the queue already has delayed messages. It blocks until it knows, or ctx ends.
+func (m *Mover) Resume(ctx context.Context) {
+	c := &m.config
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+		first, err := c.Storage.Next(ctx, layout.DelayStream, layout.DelayFilter(c.Queue.Ref.Queue), 1)
+		if err == nil {
+			err = moveScheduled(ctx, c)
+		}
+		if err == nil {
+			if first != nil {
+				m.mu.Lock()
+				m.scheduled = m.scheduled || len(first.Header[layout.ScheduleAt]) > 0
+				m.scanFrom(ctx, earliestDue(first.Stored))
+				m.mu.Unlock()
+			}
+			return
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		c.Warn.Warn(ctx, "failed to scan for delayed messages; retrying", project.ErrAttr(err))
+		if !backoff.Wait(ctx) {
+			return
+		}
+	}
+}
+
+// scanFrom makes the mover look for messages that are due at from or later. The caller holds m.mu.
+func (m *Mover) scanFrom(ctx context.Context, from time.Time) {
+	if !m.active || from.Before(m.nextDue) {
+		m.nextDue = from
+	}
+	if !m.active {
+		m.active = true
+		m.config.Spawn(func() { m.run(ctx) })
+	}
+	select {
+	case m.wake <- struct{}{}:
+	default: // a wakeup is already pending
+	}
+}
+
+// run moves messages until ctx ends or none are left. In the first case the mover stays Active, so the coordinator's last
+// journal page asks for a successor.
+func (m *Mover) run(ctx context.Context) {
+	t := newTimetable(&m.config, time.Time{})
+	defer t.release()
+	for ctx.Err() == nil {
+		m.applyNotices(&t)
+		next, err := t.move(ctx)
+		t.charge()
+		if err != nil {
+			if ctx.Err() != nil {
+				return
+			}
+			m.config.Warn.Warn(ctx, "failed to move due messages into their queue; retrying", project.ErrAttr(err))
+			next = time.Now().Add(time.Second)
+			if project.Has(project.ToError(err), dms.QuotaExceeded) {
+				next = time.Now().Add(quotaRetryPause)
+			}
+		}
+		if next.IsZero() {
+			if next = m.deactivate(); next.IsZero() {
+				return
+			}
+		}
+		m.awaitDue(ctx, next, t.scheduled)
+	}
+}
+
+// applyNotices passes the notices since the last scan to the timetable.
+func (m *Mover) applyNotices(t *timetable) {
+	m.mu.Lock()
+	if from := m.nextDue.Truncate(layout.SlotLength); t.from.IsZero() || from.Before(t.from) {
+		t.from = from
+	}
+	m.nextDue = time.Now().Add(layout.SlotHour) // until a notice lowers it
+	purged, purgedTo, scheduled := m.purged, m.purgedTo, m.scheduled
+	m.purged = false
+	m.mu.Unlock()
+	if purged {
+		t.release()
+		*t = newTimetable(t.config, t.from)
+	}
+	t.scheduled, t.purged = scheduled, purgedTo
+}
+
+// awaitDue waits until next, or until a notice needs an earlier scan. A message that is due after next does not, because
+// a scan costs time in proportion to all delayed messages.
+func (m *Mover) awaitDue(ctx context.Context, next time.Time, scheduled bool) {
+	timer := time.NewTimer(time.Until(next))
+	defer timer.Stop()
+	for urgent := false; !urgent; {
+		select {
+		case <-timer.C:
+			return
+		case <-ctx.Done():
+			return
+		case <-m.wake:
+		}
+		m.mu.Lock()
+		urgent = m.purged || m.scheduled != scheduled || m.nextDue.Before(next)
+		m.mu.Unlock()
+	}
+}
+
+// deactivate returns the zero time if it succeeds. While announced messages may still arrive, it returns when to scan again.
+func (m *Mover) deactivate() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Now().Before(m.activeUntil) {
+		return m.activeUntil
+	}
+	m.active = false
+	return time.Time{}
+}

@@ -1,0 +1,191 @@
+package delay
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// memoryStorage is a delay stream and a queue in memory, for tests with a fake clock.
+type memoryStorage struct {
+	Storage // Info is not needed
+	queue   *project.Queue
+
+	mu         sync.Mutex
+	lastSeq    uint64
+	delayed    []streams.Message
+	moved      map[string]time.Time // by message ID
+	failStores int
+}
+
+func (s *memoryStorage) add(id string, delay time.Duration) Notice {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := project.NewOutgoing(s.queue, dms.Message{Payload: []byte(id), Delay: delay}, dms.MessageID(id)).Message
+	s.lastSeq++
+	s.delayed = append(s.delayed, streams.Message{Seq: s.lastSeq, Subject: m.Subject, Header: m.Header, Payload: m.Data, Stored: time.Now()})
+	return Notice{Due: time.Now().Add(delay).UnixMilli()}
+}
+
+func (s *memoryStorage) ScanToEnd(_ context.Context, _, filter string, from uint64, _, _ int) (got []streams.Message, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pattern := regexp.MustCompile("^" + strings.NewReplacer(".", `\.`, "*", `[^.]+`, ">", ".+").Replace(filter) + "$")
+	for _, m := range s.delayed {
+		if m.Seq >= from && pattern.MatchString(m.Subject) {
+			got = append(got, m)
+		}
+	}
+	return got, nil
+}
+
+func (s *memoryStorage) Count(ctx context.Context, stream, filter string, from uint64) (uint64, error) {
+	got, err := s.ScanToEnd(ctx, stream, filter, from, 0, 0)
+	return uint64(len(got)), err
+}
+
+func (s *memoryStorage) Next(ctx context.Context, stream, filter string, from uint64) (*streams.Message, error) {
+	if got, _ := s.ScanToEnd(ctx, stream, filter, from, 0, 0); len(got) > 0 {
+		return &got[0], nil
+	}
+	return nil, nil
+}
+
+func (s *memoryStorage) Store(_ context.Context, _ *project.Queue, out, _ []*project.Outgoing) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failStores--; s.failStores >= 0 {
+		return errors.New("no leader")
+	}
+	for _, o := range out {
+		o.Stored = true
+		if id := o.Message.Header.Get(jetstream.MsgIDHeader); s.moved[id].IsZero() {
+			s.moved[id] = time.Now()
+		}
+	}
+	return nil
+}
+
+func (s *memoryStorage) Remove(_ context.Context, _ string, seqs []uint64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.delayed = slices.DeleteFunc(s.delayed, func(m streams.Message) bool { return slices.Contains(seqs, m.Seq) })
+	return nil
+}
+
+type discardWarnings struct{}
+
+func (discardWarnings) Warn(context.Context, string, ...slog.Attr) {}
+
+func newTestMover() (*Mover, *memoryStorage) {
+	q := &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Queue: dms.NewQueueID()}}}
+	s := &memoryStorage{queue: q, moved: make(map[string]time.Time)}
+	var m *Mover
+	m = NewMover(Config{
+		Queue: q, Storage: s, Memory: tenancy.NewMemoryLedger(1 << 30).Account("p"), Warn: discardWarnings{}, Spawn: func(f func()) { go f() },
+		OnStored: func(dms.QueueID, []*project.Outgoing) { m.Active() }, // deadlocks if the mover holds its lock
+	})
+	return m, s
+}
+
+func TestMoverPublishesMessagesWhenDue(t *testing.T) {
+	for name, c := range map[string]struct {
+		start func(context.Context, *Mover, *memoryStorage)
+		want  map[string]time.Duration
+	}{
+		"in any order of arrival": {func(ctx context.Context, m *Mover, s *memoryStorage) {
+			m.Notify(ctx, s.add("late", 3*time.Hour))
+			synctest.Wait()
+			m.Notify(ctx, s.add("soon", 25*time.Second))
+		}, map[string]time.Duration{"soon": 25 * time.Second, "late": 3 * time.Hour}},
+		"after a takeover": {func(ctx context.Context, m *Mover, s *memoryStorage) {
+			s.add("a", time.Minute)
+			m.Resume(ctx)
+		}, map[string]time.Duration{"a": time.Minute}},
+		"stored after the only notice": {func(ctx context.Context, m *Mover, s *memoryStorage) {
+			m.Notify(ctx, Notice{})
+			synctest.Wait()
+			s.add("a", 5*time.Minute)
+		}, map[string]time.Duration{"a": 5 * time.Minute}},
+		"after failed attempts": {func(ctx context.Context, m *Mover, s *memoryStorage) {
+			s.failStores = 2
+			m.Notify(ctx, s.add("a", time.Second))
+		}, map[string]time.Duration{"a": 3 * time.Second}},
+		"unless they were purged": {func(ctx context.Context, m *Mover, s *memoryStorage) {
+			m.Notify(ctx, s.add("a", time.Second))
+			synctest.Wait()
+			m.Notify(ctx, Notice{Purged: true, PurgedTo: 1})
+			synctest.Wait()
+			_ = s.Remove(ctx, "", []uint64{1}) // a lagging replica applies the purge
+		}, map[string]time.Duration{}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m, s := newTestMover()
+			begin := time.Now()
+			if c.start(t.Context(), m, s); !m.Active() {
+				t.Errorf("%s: the mover is not active", name)
+			}
+			time.Sleep(5 * time.Hour)
+			synctest.Wait()
+			got := make(map[string]time.Duration)
+			for id, at := range s.moved {
+				got[id] = at.Sub(begin)
+			}
+			if !maps.Equal(got, c.want) {
+				t.Errorf("%s: moved %v, want %v", name, got, c.want)
+			}
+			if held := m.config.Memory.Held(tenancy.MemoryGroups); m.Active() || len(s.delayed) > 0 || held > 0 {
+				t.Errorf("%s: active: %t, with %d stored messages and %d bytes", name, m.Active(), len(s.delayed), held)
+			}
+		})
+	}
+}
+
+func TestStoppedMoverStillReportsPendingWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, s := newTestMover()
+		ctx, stop := context.WithCancel(t.Context())
+		m.Notify(ctx, s.add("a", time.Hour))
+		time.Sleep(2 * arrivalWindow)
+		stop()
+		if synctest.Wait(); !m.Active() {
+			t.Error("the coordinator's last page would not ask for a successor")
+		}
+	})
+}
+
+func TestOnlyUrgentNoticesTriggerScan(t *testing.T) {
+	for name, c := range map[string]struct {
+		due, wantWait time.Duration
+		purged        bool
+	}{
+		"due after the next scan":  {due: 24 * time.Hour, wantWait: time.Minute},
+		"due before the next scan": {due: time.Second},
+		"purge":                    {due: 24 * time.Hour, purged: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			begin, m := time.Now(), NewMover(Config{})
+			m.active, m.nextDue = true, begin.Add(time.Hour)
+			m.Notify(t.Context(), Notice{Due: begin.Add(c.due).UnixMilli(), Purged: c.purged})
+			m.awaitDue(t.Context(), begin.Add(time.Minute), false)
+			if got := time.Since(begin); got != c.wantWait {
+				t.Errorf("%s: the scan starts after %v, want %v", name, got, c.wantWait)
+			}
+		})
+	}
+}

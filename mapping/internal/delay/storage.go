@@ -1,0 +1,73 @@
+package delay
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	// batchSize is how many messages are read or moved at once, and readBytes limits such a read.
+	batchSize = 100
+	readBytes = 2 << 20
+	// maxBulkRead is the most messages for which one read replaces a read of each slot.
+	maxBulkRead = 500
+	// clockSkew is how much the clocks of two nodes may differ.
+	clockSkew = time.Hour
+	// arrivalWindow is how long a message may still be in transit to the delay stream after its Notice.
+	arrivalWindow = time.Minute
+)
+
+// Storage is the part of *project.Project that this package uses.
+type Storage interface {
+	Info(ctx context.Context, stream string, request []byte) (jetstream.StreamInfo, error)
+	Count(ctx context.Context, stream, filter string, from uint64) (uint64, error)
+	Next(ctx context.Context, stream, filter string, from uint64) (*streams.Message, error)
+	ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]streams.Message, error)
+	Store(ctx context.Context, q *project.Queue, now, later []*project.Outgoing) error
+	Remove(ctx context.Context, stream string, seqs []uint64) error
+}
+
+// Logger logs warnings that a tenant can cause at any rate.
+type Logger interface {
+	Warn(ctx context.Context, text string, attrs ...slog.Attr)
+}
+
+// scan calls found for each delayed message that matches the filter, starting at from, and returns the last sequence. The
+// leader confirms the end: a slot is read once, so a message that a replica lacks would be left behind.
+func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64, found func(*layout.DueMessage)) (last uint64, err error) {
+	for last = from - 1; ; {
+		got, err := s.ScanToEnd(ctx, layout.DelayStream, filter, last+1, batchSize, readBytes)
+		if streams.NoStream(err) {
+			return last, nil
+		}
+		if err != nil || len(got) == 0 {
+			return last, err
+		}
+		for _, m := range got {
+			last = m.Seq
+			d, err := layout.NewDueMessage(m)
+			if err != nil {
+				log.Warn(ctx, "failed to read a delayed message", project.ErrAttr(err))
+				continue
+			}
+			found(d)
+		}
+	}
+}
+
+// earliestDue returns the hour before which no message can be due, given when the oldest one was stored.
+func earliestDue(stored time.Time) time.Time { return stored.Add(-clockSkew).Truncate(layout.SlotHour) }
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,227 @@
+package delay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+)
+
+const (
+	// scheduleGrace is how late JetStream may be with a scheduled message of version 0.1.0 before the mover takes it.
+	scheduleGrace = 15 * time.Second
+	// scheduleScanEvery is how often the mover looks for messages that JetStream has made due.
+	scheduleScanEvery = time.Second
+)
+
+// timetable holds a queue's delayed messages that are due soon, and tracks which slots were read. One goroutine owns it.
+type timetable struct {
+	config   *Config
+	from     time.Time // all earlier slots are empty
+	waiting  []*layout.DueMessage
+	size     int                  // bytes of the headers and payloads in waiting
+	purged   uint64               // all slots are empty up to this sequence
+	slots    map[time.Time]uint64 // the last sequence read from each slot that has not ended, by its start
+	hours    map[time.Time]uint64 // the same for hours that were read at once
+	knownDue time.Time            // when some stored message is due; until then the queue has delayed messages
+
+	scheduled      bool      // see Notice.Scheduled
+	scheduledUntil time.Time // until when JetStream may make such messages due
+
+	budget budget
+}
+
+func newTimetable(c *Config, from time.Time) timetable {
+	return timetable{config: c, from: from, slots: make(map[time.Time]uint64), hours: make(map[time.Time]uint64)}
+}
+
+func (t *timetable) queue() dms.QueueID { return t.config.Queue.Ref.Queue }
+
+// move moves the messages that are due. It returns when to call it again, or the zero time if no messages are left.
+func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
+	now := time.Now()
+	ahead := now.Truncate(layout.SlotLength).Add(2 * layout.SlotLength)
+	if err := t.load(ctx, now, ahead); err != nil {
+		return next, err
+	}
+	for len(t.waiting) > 0 && !t.waiting[0].Due.After(now) {
+		n := 1
+		for n < len(t.waiting) && n < batchSize && !t.waiting[n].Due.After(now) {
+			n++
+		}
+		if err := t.store(ctx, t.waiting[:n]); err != nil {
+			t.waiting = slices.DeleteFunc(t.waiting, func(d *layout.DueMessage) bool { return d.Moved })
+			return next, err
+		}
+		clear(t.waiting[:n])
+		t.waiting = t.waiting[n:]
+	}
+	if t.budget.overflow == nil {
+		t.from = now.Truncate(layout.SlotLength)
+	} else if len(t.waiting) == 0 {
+		t.rewind()
+		return now, nil
+	}
+	next = ahead.Add(-layout.SlotLength) // when the slot after the next is read
+	if now.Before(t.scheduledUntil) {
+		next = now.Add(scheduleScanEvery)
+	}
+	if len(t.waiting) > 0 {
+		if t.waiting[0].Due.Before(next) {
+			next = t.waiting[0].Due
+		}
+		return next, nil
+	}
+	// Check for further messages in this hour, and then for any.
+	s := t.config.Storage
+	if m, err := s.Next(ctx, layout.DelayStream, layout.DelayHour(t.queue(), now), 1); err != nil || m != nil || now.Before(t.scheduledUntil) {
+		return next, err
+	}
+	if t.knownDue.Before(ahead) {
+		m, err := s.Next(ctx, layout.DelayStream, layout.DelayFilter(t.queue()), 1)
+		if err != nil || m == nil {
+			return time.Time{}, err
+		}
+		if d, err := layout.NewDueMessage(*m); err == nil {
+			t.knownDue = d.Due
+		}
+	}
+	return later(next, now.Truncate(layout.SlotHour).Add(layout.SlotHour-layout.SlotLength)), nil
+}
+
+// load reads the messages that are due before until. An hour that has ended, or has few messages, is read at once.
+func (t *timetable) load(ctx context.Context, now, until time.Time) error {
+	queue := t.queue()
+	t.updateBudget()
+	defer t.sort()
+	maps.DeleteFunc(t.hours, func(hour time.Time, _ uint64) bool { return hour.Add(2 * layout.SlotHour).Before(now) })
+	for at := t.from; at.Before(until); {
+		hour := at.Truncate(layout.SlotHour)
+		length, filter, read := layout.SlotLength, layout.DelaySlot(queue, at), t.slots
+		if at.Equal(hour) {
+			whole, err := t.readsWholeHour(ctx, hour, now)
+			if err != nil {
+				return err
+			}
+			if whole {
+				length, filter, read = layout.SlotHour, layout.DelayHour(queue, at), t.hours
+			}
+		}
+		seq, err := t.readAll(ctx, filter, max(read[at], t.hours[hour], t.purged)+1)
+		if err != nil {
+			return err
+		}
+		if end := at.Add(length); end.After(now) {
+			read[at] = seq
+		} else {
+			delete(read, at) // it will be empty if it is read again
+		}
+		at = at.Add(length)
+	}
+	// This comes after the slots, so that a message is found even if JetStream moves it meanwhile.
+	if t.scheduled || now.Before(t.scheduledUntil) {
+		if _, err := t.readAll(ctx, layout.DueFilter(queue), 1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *timetable) readsWholeHour(ctx context.Context, hour, now time.Time) (bool, error) {
+	if !hour.Add(layout.SlotHour).After(now) {
+		return true, nil
+	}
+	n, err := t.config.Storage.Count(ctx, layout.DelayStream, layout.DelayHour(t.queue(), hour), 1)
+	return n <= maxBulkRead, err
+}
+
+// readAll adds the messages that match the filter, starting at from, and returns the last sequence.
+func (t *timetable) readAll(ctx context.Context, filter string, from uint64) (last uint64, err error) {
+	return scan(ctx, t.config.Storage, t.config.Warn, filter, from, func(d *layout.DueMessage) {
+		if len(d.Header[layout.ScheduleAt]) > 0 && strings.HasPrefix(d.Subject, "dly.") { // JetStream gets the first chance
+			d.Due = d.Due.Add(scheduleGrace)
+			t.scheduledUntil = later(t.scheduledUntil, d.Due.Add(scheduleGrace))
+		}
+		t.add(d)
+	})
+}
+
+// store publishes messages to the queue, and then deletes them from the delay stream. They keep their IDs, so a crash in
+// between does not duplicate them.
+func (t *timetable) store(ctx context.Context, batch []*layout.DueMessage) error {
+	c := t.config
+	if err := t.fetch(ctx, batch); err != nil {
+		return err
+	}
+	out := make([]*project.Outgoing, 0, len(batch))
+	for _, d := range batch {
+		if d.Payload != nil {
+			out = append(out, &project.Outgoing{Message: d.InQueue()})
+		}
+	}
+	err := c.Storage.Store(ctx, c.Queue, out, nil)
+	var done []uint64
+	i := 0
+	for _, d := range batch {
+		if d.Payload != nil {
+			if d.Moved = out[i].Stored; !d.Moved {
+				err = cmp.Or(err, out[i].Err, out[i].Last)
+			}
+			i++
+		}
+		if d.Moved || d.Payload == nil { // a message without a payload was purged
+			d.Moved = true
+			done = append(done, d.Seq)
+		}
+	}
+	c.OnStored(t.queue(), out)
+	return errors.Join(err, c.Storage.Remove(ctx, layout.DelayStream, done)) // a message that remains is read again and deduplicated
+}
+
+// fetch reads the payloads that were not kept in memory.
+func (t *timetable) fetch(ctx context.Context, batch []*layout.DueMessage) error {
+	var missing []uint64
+	for _, d := range batch {
+		if d.Payload == nil {
+			missing = append(missing, d.Seq)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	got, err := t.config.ReadBySeq(ctx, layout.DelayStream, layout.DelayFilter(t.queue()), missing)
+	if err != nil {
+		return err
+	}
+	for _, d := range batch {
+		if i := slices.IndexFunc(got, func(m streams.Message) bool { return m.Seq == d.Seq }); d.Payload == nil && i >= 0 {
+			d.Header, d.Subject = got[i].Header, got[i].Subject
+			d.Payload = append([]byte{}, got[i].Payload...) // never nil, which means purged
+		}
+	}
+	return nil
+}
+
+// moveScheduled moves the messages of version 0.1.0 that JetStream has already made due.
+func moveScheduled(ctx context.Context, c *Config) error {
+	t := timetable{config: c, budget: budget{bytes: maxCachedBytes}}
+	if _, err := t.readAll(ctx, layout.DueFilter(t.queue()), 1); err != nil || len(t.waiting) == 0 {
+		return err
+	}
+	c.Log.LogAttrs(ctx, slog.LevelDebug, "moving delayed messages stored by an earlier version", slog.Int("messages", len(t.waiting)))
+	for chunk := range slices.Chunk(t.waiting, batchSize) {
+		if err := t.store(ctx, chunk); err != nil {
+			return err
+		}
+	}
+	return nil
+}

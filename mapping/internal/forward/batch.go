@@ -1,0 +1,113 @@
+package forward
+
+import (
+	"sync/atomic"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/line"
+	"dms/tenancy/streams"
+)
+
+// Result is the result of an attempt to deliver one message.
+type Result uint8
+
+const (
+	Undelivered   Result = iota // it returns to the group, and counts no failure
+	Delivered                   // the target has it
+	Filtered                    // it does not match the filter
+	Undeliverable               // it becomes a dead letter of the group
+	Redirected                  // the subscription's dead-letter queue has it
+	Discarded                   // the subscription has neither its queue nor a dead-letter queue
+)
+
+// Outcome returns the outcome with which a message is settled. It does not apply to Undelivered and Undeliverable.
+func (r Result) Outcome() line.Outcome {
+	return [...]line.Outcome{Delivered: line.Acknowledged, Filtered: line.Filtered, Redirected: line.DeadLettered, Discarded: line.Discarded}[r]
+}
+
+// A Batch is the messages of one lease, with a result for each.
+type Batch struct {
+	ID       uint64 // of the lease
+	Kind     dms.Kind
+	Gen      uint32 // of the group
+	Messages []streams.Message
+
+	Results       []Result
+	Reasons       []string    // why a message did not reach the target; never contains message content
+	TargetMissing bool        // the target queue does not exist
+	Destination   dms.QueueID // the queue in which copies were stored
+}
+
+// NewBatch returns a batch whose messages are all Undelivered.
+func NewBatch(id uint64, kind dms.Kind, gen uint32, messages []streams.Message) *Batch {
+	return &Batch{ID: id, Kind: kind, Gen: gen, Messages: messages, Results: make([]Result, len(messages)), Reasons: make([]string, len(messages))}
+}
+
+// remaining yields the Undelivered messages.
+func (b *Batch) remaining(yield func(int, streams.Message) bool) {
+	for i, m := range b.Messages {
+		if b.Results[i] == Undelivered && !yield(i, m) {
+			return
+		}
+	}
+}
+
+func (b *Batch) reject(i int, reason string) { b.Results[i], b.Reasons[i] = Undeliverable, reason }
+
+func (b *Batch) payloadBytes() (n int64) {
+	for _, m := range b.Messages {
+		n += int64(len(m.Payload))
+	}
+	return n
+}
+
+// Copies returns the number of messages that were stored in a queue, and the size of their payloads.
+func (b *Batch) Copies() (n, bytes int) {
+	for i, r := range b.Results {
+		if r == Delivered || r == Redirected {
+			n, bytes = n+1, bytes+len(b.Messages[i].Payload)
+		}
+	}
+	return n, bytes
+}
+
+// Totals are the routing counters of a node since it started. They are safe for concurrent use.
+type Totals struct {
+	FailedAttempts, TooCostly                    atomic.Int64
+	delivered, filtered, discarded, deadLettered atomic.Int64
+}
+
+// Count adds the results of a settled batch to the totals and to the status of its target.
+func (t *Totals) Count(b *Batch, status *dms.TargetStatus, now time.Time) {
+	for i, r := range b.Results {
+		switch r {
+		case Undelivered:
+			continue
+		case Undeliverable, Redirected:
+			status.DeadLettered++
+			t.deadLettered.Add(1)
+		case Delivered:
+			status.Delivered++
+			status.LastSuccess = now
+			t.delivered.Add(1)
+		case Filtered:
+			status.Filtered++
+			t.filtered.Add(1)
+		case Discarded:
+			status.Discarded++
+			t.discarded.Add(1)
+		}
+		if b.Reasons[i] != "" {
+			status.LastError, status.LastErrorAt = b.Reasons[i], now
+		}
+	}
+}
+
+// Snapshot returns the current values.
+func (t *Totals) Snapshot() dms.RoutingTotals {
+	return dms.RoutingTotals{
+		Delivered: t.delivered.Load(), Filtered: t.filtered.Load(), Discarded: t.discarded.Load(), DeadLettered: t.deadLettered.Load(),
+		FailedAttempts: t.FailedAttempts.Load(), TooCostly: t.TooCostly.Load(),
+	}
+}

@@ -1,0 +1,92 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+	"dms/tenancy/testkit"
+
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/semaphore"
+)
+
+// endlessPolicy reports the start of an evaluation, which lasts until it is cancelled.
+type endlessPolicy struct {
+	dms.Subscription
+	started chan struct{}
+}
+
+func (p endlessPolicy) Evaluate(ctx context.Context, _ []byte, _ bool) (dms.Verdict, error) {
+	close(p.started)
+	<-ctx.Done()
+	return dms.Verdict{}, ctx.Err()
+}
+
+func TestSlowFilterLeavesNodeSlotToOtherProjects(t *testing.T) {
+	slot, policy := semaphore.NewWeighted(1), endlessPolicy{started: make(chan struct{})}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	slot.TryAcquire(1)
+	done := make(chan error, 1)
+	go func() {
+		done <- NewSlots(slot, nil).FilterBatch(ctx, Selector{subscription: policy}, NewBatch(1, dms.Live, 0, make([]streams.Message, 1)))
+	}()
+	<-policy.started
+	if err := slot.Acquire(testkit.Context(t), 1); err != nil {
+		t.Fatal("the slot is held during the evaluation")
+	}
+	slot.Release(1)
+	cancel()
+	if err := <-done; !errors.Is(err, context.Canceled) || slot.TryAcquire(1) {
+		t.Errorf("got %v, want a cancelled evaluation whose caller holds the slot again", err)
+	}
+}
+
+func TestFailingTargetsLeaveSlotsToOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSlots(NewNodeSlots(), nil)
+		available := func(retry bool) (n int) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			for ; ; n++ {
+				if _, err := s.AcquireProject(ctx, retry); err != nil {
+					return n
+				}
+			}
+		}
+		if failing, healthy := available(true), available(false); failing != 4 || healthy != 12 {
+			t.Errorf("failing targets got %d slots, and the others %d", failing, healthy)
+		}
+	})
+}
+
+// payloadPolicy matches the payload "yes".
+type payloadPolicy struct{ dms.Subscription }
+
+func (payloadPolicy) Matches(payload []byte) bool { return string(payload) == "yes" }
+
+func TestForwardedCopiesAreFilteredButGetNoSecondHop(t *testing.T) {
+	forwarded := nats.Header{layout.HeaderForwarded: {"1"}}
+	messages := []streams.Message{{Seq: 1, Payload: []byte("no"), Header: forwarded}, {Seq: 2, Payload: []byte("yes"), Header: forwarded}}
+	for kind, want := range map[dms.Kind]dms.RoutingTotals{dms.Live: {Filtered: 1, DeadLettered: 1}, dms.Redriven: {DeadLettered: 2}} {
+		b, by, slots := NewBatch(1, kind, 0, messages), Selector{subscription: payloadPolicy{}}, NewSlots(NewNodeSlots(), nil)
+		release, err := slots.AcquireNode(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = errors.Join(slots.FilterBatch(t.Context(), by, b), new(QueueTarget).Deliver(t.Context(), b, by, &dms.GroupTarget{}))
+		release()
+		var totals Totals
+		var status dms.TargetStatus
+		totals.Count(b, &status, time.Now())
+		if got := totals.Snapshot(); err != nil || got != want || b.Results[1] != Undeliverable || status.LastError != reasonSecondHop {
+			t.Errorf("kind %d: results %v, totals %+v, status %+v, %v", kind, b.Results, got, status, err)
+		}
+	}
+}

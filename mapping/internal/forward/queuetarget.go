@@ -1,0 +1,185 @@
+package forward
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+)
+
+// attemptTimeout limits one attempt to find the target queue and store a batch.
+const attemptTimeout = 15 * time.Second
+
+// Reasons for which a message cannot be delivered.
+const (
+	reasonNoTarget  = "the target queue does not exist or cannot receive messages from this queue"
+	reasonSecondHop = "the message was already forwarded from another queue"
+	reasonFormat    = "the message cannot be converted to the subscription's format"
+	reasonTooLarge  = "the copy exceeds the maximum message size"
+	reasonTagSets   = "the target queue has reached its limit of distinct tag sets"
+)
+
+// Notifier informs the coordinator of a target queue about new messages.
+type Notifier interface {
+	// PrepareDelay must succeed before delayed messages are stored.
+	PrepareDelay(context.Context, *project.Queue) error
+	TellDelayed(*project.Queue, []*project.Outgoing)
+	TellStored(dms.QueueID, []*project.Outgoing)
+}
+
+// A QueueTarget stores copies of one group's messages in another queue. It is not safe for concurrent use.
+type QueueTarget struct {
+	Project  *project.Project
+	Notifier Notifier
+	Source   *project.Queue
+	Group    dms.GroupID
+
+	// The result of the last lookup.
+	resolved dms.Destination
+	queue    *project.Queue
+}
+
+// Deliver sets the results of the batch's Undelivered messages. After an error, some may remain Undelivered.
+func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target *dms.GroupTarget) error {
+	for i, m := range b.remaining {
+		if m.Header.Get(layout.HeaderForwarded) != "" {
+			b.reject(i, reasonSecondHop)
+		}
+	}
+	if !slices.Contains(b.Results, Undelivered) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	if t.queue != nil && t.resolved == target.Queue {
+		if err := t.store(ctx, b, s, t.queue, Delivered); !project.Has(err, dms.QueueNotFound) {
+			return err
+		}
+	}
+	t.resolved = target.Queue
+	var err error
+	if t.queue, err = t.resolve(ctx, target, target.Queue); err != nil {
+		return err
+	}
+	if t.queue == nil {
+		return t.divert(ctx, b, s, target)
+	}
+	return t.store(ctx, b, s, t.queue, Delivered)
+}
+
+// resolve looks a destination up without a cache. It returns nil if there is no suitable queue.
+func (t *QueueTarget) resolve(ctx context.Context, target *dms.GroupTarget, d dms.Destination) (*project.Queue, error) {
+	q, err := t.Project.FindDestination(ctx, d)
+	if err != nil || q == nil || target.CheckQueue(t.Source.Queue, q.Queue) != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+// divert handles the messages for a missing queue. An abandoned subscription must not fill the project with dead letters.
+func (t *QueueTarget) divert(ctx context.Context, b *Batch, s Selector, target *dms.GroupTarget) error {
+	b.TargetMissing = true
+	fallback, err := t.resolve(ctx, target, target.DeadLetter)
+	if err != nil {
+		return err
+	}
+	for i := range b.remaining {
+		switch b.Reasons[i] = reasonNoTarget; {
+		case !target.IsSubscription():
+			b.Results[i] = Undeliverable
+		case fallback == nil:
+			b.Results[i] = Discarded
+		}
+	}
+	if fallback == nil {
+		return nil
+	}
+	return t.store(ctx, b, s, fallback, Redirected)
+}
+
+// store copies the remaining messages to a queue, and gives the result to those that a quorum has stored.
+func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *project.Queue, result Result) error {
+	record, err := t.Project.RecordOf(ctx, to)
+	if err != nil {
+		return err
+	}
+	var delay time.Duration
+	if seconds, err := strconv.Atoi(to.Settings(record).SQS[dms.SQSDelay]); err == nil && to.Mode != dms.FIFO { // FIFO queues delay on read
+		delay = time.Duration(seconds) * time.Second
+	}
+	var out []*project.Outgoing
+	var indexes []int
+	check := t.Project.CheckBatch(to)
+	for i, m := range b.remaining {
+		rendered, err := s.render(m, b.Kind, to.Mode)
+		if err != nil {
+			b.reject(i, reasonFormat)
+			continue
+		}
+		rendered.Delay = delay
+		switch err := check.Message(ctx, rendered); {
+		case project.Has(err, dms.MessageTooBig):
+			b.reject(i, reasonTooLarge)
+		case project.Has(err, dms.BadLabel):
+			b.reject(i, reasonTagSets)
+		case err != nil:
+			return err
+		default:
+			o := project.NewOutgoing(to, rendered, CopyID(t.Group, b.Gen, b.Kind, m, to.Ref.Queue))
+			o.Message.Header.Set(layout.HeaderForwarded, "1")
+			layout.LineageOf(m).Renamed(layout.IDOf(m)).Put(o.Message.Header)
+			out, indexes = append(out, o), append(indexes, i)
+		}
+	}
+	if len(out) == 0 {
+		return nil
+	}
+	if err := check.RecordDelayed(ctx); err != nil {
+		return err
+	}
+	err = t.publish(ctx, to, out)
+	if err != nil && delay > 0 {
+		return err // the delay stream also accepts messages for a deleted queue
+	}
+	for i, o := range out {
+		if err = cmp.Or(err, o.Err); o.Stored {
+			b.Results[indexes[i]], b.Destination = result, to.Ref.Queue
+		}
+	}
+	return err
+}
+
+// publish stores copies, of which all or none are delayed.
+func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*project.Outgoing) error {
+	p := t.Project
+	settle, err := p.Quota.ReserveForwarded(ctx, out)
+	if err != nil {
+		return err
+	}
+	defer settle()
+	if out[0].Delayed {
+		if err := t.Notifier.PrepareDelay(ctx, to); err != nil {
+			return project.ToError(err)
+		}
+		defer t.Notifier.TellDelayed(to, out)
+		return p.Store(ctx, to, nil, append(slices.Clip(out), project.NewQuestion(to)))
+	}
+	defer t.Notifier.TellStored(to.Ref.Queue, out)
+	if t.Source.Mode == dms.FIFO || to.Mode == dms.FIFO {
+		return p.StorePrefix(ctx, to, out)
+	}
+	return p.Store(ctx, to, out, nil)
+}
+
+// CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator. It includes the time
+// because a restore reuses sequences, and the destination because all queues share the deduplication window of the delay stream.
+func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m streams.Message, to dms.QueueID) dms.MessageID {
+	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, m.Stored.UnixNano(), to))
+}

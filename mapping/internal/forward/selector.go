@@ -1,0 +1,102 @@
+package forward
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+
+	"dms/mapping/dms"
+	"dms/mapping/filter"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+)
+
+// A Selector decides which messages a group gets, and in which format. The zero value passes all messages unchanged.
+type Selector struct {
+	filter       *filter.Filter   // nil without one
+	subscription dms.Subscription // nil without one
+	onFailure    func(seq uint64, v dms.Verdict)
+}
+
+// Compile compiles the stored routing of a group whose queue has the mode source.
+func Compile(group dms.GroupRef, source dms.Mode, r dms.Routing, subscriptions dms.SubscriptionCompiler) (Selector, error) {
+	return compile(group, source, r, subscriptions, filter.Load)
+}
+
+// Validate checks a new routing. Unlike Compile, it also type-checks the filter and limits its form.
+func Validate(group dms.GroupRef, source dms.Mode, r dms.Routing, subscriptions dms.SubscriptionCompiler) error {
+	_, err := compile(group, source, r, subscriptions, filter.Compile)
+	return err
+}
+
+func compile(group dms.GroupRef, source dms.Mode, r dms.Routing, subscriptions dms.SubscriptionCompiler, parse func(dms.Search) (*filter.Filter, error)) (s Selector, err error) {
+	if r.Filter != "" {
+		s.filter, err = parse(dms.Search{Filter: r.Filter})
+	}
+	if err != nil || !r.Target.IsSubscription() {
+		return s, err
+	}
+	if subscriptions == nil {
+		return s, errors.New("this node does not support subscriptions")
+	}
+	s.subscription, err = subscriptions(group, source, r.Target.SNS)
+	return s, err
+}
+
+func (s Selector) passesAll() bool { return s.filter == nil && s.subscription == nil }
+
+// Evaluate applies the subscription's policy and the filter. It returns an error only if ctx ends.
+func (s Selector) Evaluate(ctx context.Context, m filter.Message, explain bool) (v dms.Verdict, err error) {
+	v.Matches = true
+	if policy, ok := s.subscription.(dms.PolicyEvaluator); ok {
+		v, err = policy.Evaluate(ctx, m.Payload, explain)
+	} else if s.subscription != nil {
+		v.Matches = s.subscription.Matches(m.Payload)
+	}
+	if v.Matches && s.filter != nil {
+		return s.filter.Evaluate(ctx, m, explain)
+	}
+	return v, err
+}
+
+// Filterable returns a message of a queue as a group's filter sees it.
+func Filterable(m streams.Message) filter.Message {
+	return filter.Message{Sequence: m.Seq, ID: string(layout.IDOf(m)), Sent: layout.OriginOf(m), Labels: layout.SubjectLabels(m.Subject), Payload: m.Payload}
+}
+
+// matches reports whether the group gets a message. It gets those that its filter cannot evaluate, so that they are not lost.
+func (s Selector) matches(ctx context.Context, m streams.Message) (bool, error) {
+	v, err := s.Evaluate(ctx, Filterable(m), false)
+	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+		return false, err
+	}
+	if v.Failed {
+		s.onFailure(m.Seq, v)
+	}
+	return v.Delivers(), nil
+}
+
+// render returns the copy of a message for a queue of the given mode.
+func (s Selector) render(m streams.Message, kind dms.Kind, target dms.Mode) (dms.Message, error) {
+	out := dms.Message{Payload: m.Payload, Trace: layout.TraceOf(m)}
+	switch {
+	case s.subscription != nil:
+		original := dms.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
+		if kind == dms.Redriven {
+			original.Sequence, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
+		}
+		rendered, err := s.subscription.Render(original, target)
+		if err != nil {
+			return out, err
+		}
+		out.Payload, out.GroupKey = rendered.Payload, rendered.GroupKey
+	case kind == dms.Redriven:
+		out.Labels, out.GroupKey = layout.LabelsOf(m.Payload), layout.GroupKeyOf(m.Payload)
+	default:
+		if out.Labels = layout.SubjectLabels(m.Subject); layout.GroupKeyHash(m) != 0 {
+			out.GroupKey = layout.GroupKeyOf(m.Payload)
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,73 @@
+package journal
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"dms/mapping/dms"
+	"dms/mapping/line"
+	"dms/mapping/project"
+)
+
+// An Importer rewrites the journal of a backed-up queue for new queue and group IDs.
+//
+// Dead letters and redriven messages get new sequences in the live project. Their state is therefore not written; it only
+// selects the ones to restore. The counts of outcomes are kept.
+type Importer struct {
+	writer  *Writer
+	groups  map[dms.GroupID]dms.GroupID // new IDs by old ones
+	letters map[string]*line.Line       // by LineName, with the old group ID
+}
+
+// NewImporter starts the journal of a queue that has none. groups maps old group IDs to new ones.
+func NewImporter(p *project.Project, queue dms.QueueID, node string, groups map[dms.GroupID]dms.GroupID) *Importer {
+	return &Importer{writer: NewWriter(p, queue, node, "restore"), groups: groups, letters: make(map[string]*line.Line)}
+}
+
+// Add stores the next page of the old journal.
+func (im *Importer) Add(ctx context.Context, data []byte) error {
+	var p Page
+	if err := json.Unmarshal(data, &p); err != nil {
+		return fmt.Errorf("decode journal page: %w", err)
+	}
+	p.Snapshot, p.Part, p.From, p.Ended = p.Snapshot && p.Part == 0, 0, 0, true
+	if p.Snapshot {
+		clear(im.letters)
+	}
+	live := make(map[string][]line.Op)
+	for name, ops := range p.Lines {
+		group, kind, err := ParseLineName(name)
+		switch {
+		case err != nil:
+			return err
+		case im.groups[group] == "": // deleted
+		case kind == dms.Live:
+			live[LineName(im.groups[group], kind)] = ops
+		default:
+			if im.letters[name] == nil {
+				im.letters[name] = line.New(false)
+			}
+			for _, o := range ops {
+				im.letters[name].Apply(o)
+			}
+			if kind == dms.Redriven {
+				live[LineName(im.groups[group], kind)] = im.letters[name].TallySnapshot()
+			}
+		}
+	}
+	p.Lines = live
+	if p.Extent.Count > 0 {
+		if _, err := im.writer.project.PrepareCopies(ctx); err != nil {
+			return err
+		}
+		p.Extent.Epoch = "imported" // matches no stream, so the coordinator reconciles the list with the copies
+	}
+	return im.writer.put(ctx, []Page{p}, p.Snapshot)
+}
+
+// Settled reports whether the group with the old ID had settled a dead letter or a redriven message.
+func (im *Importer) Settled(group dms.GroupID, kind dms.Kind, seq uint64) bool {
+	l := im.letters[LineName(group, kind)]
+	return l != nil && l.Done(seq)
+}

@@ -1,0 +1,52 @@
+package journal
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// listConcurrency is how many last pages are read at once. Concurrent reads share system calls and wakeups.
+const listConcurrency = 16
+
+// Queues returns the project's queues that have a journal, and the last sequence of the journals' stream.
+func Queues(ctx context.Context, p *project.Project) (ids []dms.QueueID, end uint64, err error) {
+	info, err := p.Info(ctx, layout.GroupsStream, streams.JSON(map[string]any{"subjects_filter": layout.JournalPrefix + "*"}))
+	if streams.NoStream(err) {
+		return nil, 0, nil
+	}
+	for subject := range info.State.Subjects {
+		if id, err := dms.ParseQueueID(layout.Hyphenate(strings.TrimPrefix(subject, layout.JournalPrefix))); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids, info.State.LastSeq, err
+}
+
+// WithPendingWork returns the queues whose last page has Pending set. With an error, it returns those found so far.
+func WithPendingWork(ctx context.Context, p *project.Project, ids []dms.QueueID) ([]dms.QueueID, error) {
+	pending := make([]dms.QueueID, len(ids))
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(listConcurrency)
+	for i, id := range ids {
+		readers.Go(func() error {
+			last, _, err := LastPage(ctx, p, id)
+			if err == nil && last.Pending {
+				pending[i] = id
+			}
+			if project.Unreadable(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	err := readers.Wait()
+	return slices.DeleteFunc(pending, func(id dms.QueueID) bool { return id == "" }), err
+}

@@ -1,0 +1,56 @@
+package journal
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/line"
+	"dms/tenancy/streams"
+)
+
+func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
+	const maxPages = 1000 // of an atomic batch
+	ops := []line.Op{{Do: "finish"}}
+	reason := strings.Repeat("x", dms.MaxReason)
+	for i := range uint64(line.MaxKnown) {
+		seq := 1e10 + 2*i
+		ops[0].Runs = append(ops[0].Runs, line.Run{seq, seq})
+		ops = append(ops, line.Op{Do: "past", Seqs: []uint64{seq + 1}, Count: 1, Reason: reason})
+	}
+	pages := splitPages(map[string][]line.Op{"a": ops}, Page{})
+	var runs []line.Run
+	for _, p := range pages {
+		if size := len(streams.JSON(p)); size > layout.FormerMaxStored {
+			t.Errorf("page %d has %d bytes", p.Part, size)
+		}
+		for _, o := range p.Lines["a"] {
+			runs = append(runs, o.Runs...)
+		}
+	}
+	if len(pages) > maxPages || !slices.Equal(runs, ops[0].Runs) {
+		t.Errorf("%d pages have %d runs of %d", len(pages), len(runs), len(ops[0].Runs))
+	}
+}
+
+func failures(n int) []line.Op {
+	ops := make([]line.Op, n)
+	for i := range ops {
+		ops[i] = line.Failures(uint64(i+1), 1, 1, strings.Repeat("<", dms.MaxReason))
+	}
+	return ops
+}
+
+func TestGroupsShareTheBudgetForReasons(t *testing.T) {
+	lines := map[string][]line.Op{"many": failures(100), "one": failures(1), "none": {line.Failures(1, 1, 1, "")}}
+	dropReasons(lines, 10*reasonSize(lines["one"][0]))
+	for name, want := range map[string]int{"many": 5, "one": 1, "none": 0} {
+		for i, o := range lines[name] {
+			if (o.Reason != "") != (i < want) || o.Count != 1 || len(o.Seqs) != 1 {
+				t.Errorf("%s: operation %d is %.60v", name, i, o)
+			}
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package legacy
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/line"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	fetchBatch = 500
+	fetchWait  = 300 * time.Millisecond
+)
+
+// failureRecord lists the failed deliveries of one message to a group.
+type failureRecord struct {
+	Failed []uint32 `json:"charged"`
+	Reason string   `json:"reason"` // of the last failure
+	First  int64    `json:"first"`  // time of the first delivery, Unix milliseconds; 0 if unknown
+}
+
+// readConsumer reads a group's state from its consumer and its failure records.
+func readConsumer(ctx context.Context, p *project.Project, q *project.Queue, at layout.GroupGeneration) (s line.EarlierState, found bool, err error) {
+	info, found, err := findConsumer(ctx, at.Consumer(),
+		func() (jetstream.ConsumerInfo, error) {
+			return p.ConsumerInfo(ctx, layout.StreamName(at.Queue), at.Consumer())
+		},
+		func() ([]string, error) { return consumerNames(ctx, p, at.Queue) })
+	if err != nil || !found {
+		return s, false, err
+	}
+	s = line.EarlierState{Gen: at.Gen, Floor: info.AckFloor.Stream}
+	inFlight, err := findInFlight(ctx, p, at, info)
+	if err != nil {
+		return s, false, err
+	}
+	next := s.Floor + 1
+	// JetStream does not report when these deliveries expire. A later acknowledgement still succeeds unless the message has
+	// been redelivered. A delivery that had reached its client was recorded as a failure when its node stopped.
+	batch := line.Handed{Until: time.Now().Add(layout.ConsumerAckWait).UnixMilli(), Seqs: inFlight}
+	for _, seq := range inFlight {
+		s.Done.Add(next, seq-1)
+		next = seq + 1
+		if !q.DeadLetters() {
+			continue
+		}
+		var r failureRecord
+		value, revision, err := p.Records.Get(ctx, layout.TallyKey(at, seq))
+		if err == nil && revision > 0 {
+			err = p.Read("record "+layout.TallyKey(at, seq), value, &r)
+		}
+		if err != nil {
+			return s, false, err
+		}
+		if n := len(r.Failed); n > 0 {
+			s.Failed = append(s.Failed, line.Failures(seq, n, r.First, r.Reason))
+		}
+	}
+	s.Done.Add(next, info.Delivered.Stream)
+	s.Out = []line.Handed{batch}
+	return s, true, nil
+}
+
+// findConsumer returns the state of the named consumer, if it exists. A NATS server that has just started reports "not
+// found" until it has loaded the consumer, so only the list of consumers proves absence.
+func findConsumer(ctx context.Context, name string, get func() (jetstream.ConsumerInfo, error), list func() ([]string, error)) (info jetstream.ConsumerInfo, found bool, err error) {
+	for {
+		info, err = get()
+		if streams.Code(err) != streams.CodeNoConsumer {
+			return info, err == nil, err
+		}
+		names, err := list()
+		if err != nil || !slices.Contains(names, name) {
+			return info, false, err
+		}
+		if !streams.Sleep(ctx, streams.FirstPause) {
+			return info, false, context.Cause(ctx)
+		}
+	}
+}
+
+// consumerNames lists all consumers of a queue's stream.
+func consumerNames(ctx context.Context, p *project.Project, queue dms.QueueID) (all []string, err error) {
+	stream, err := p.JS.Stream(ctx, layout.StreamName(queue))
+	if err != nil {
+		return nil, err
+	}
+	names := stream.ConsumerNames(ctx)
+	for name := range names.Name() {
+		all = append(all, name)
+	}
+	return all, names.Err()
+}
+
+// findInFlight returns the messages that a consumer has delivered and that are not settled, in order. JetStream reports
+// only their number, so it negatively acknowledges every candidate. JetStream ignores that for settled messages, and
+// redelivers the others, usually before any new ones.
+func findInFlight(ctx context.Context, p *project.Project, at layout.GroupGeneration, info jetstream.ConsumerInfo) ([]uint64, error) {
+	if info.NumAckPending == 0 {
+		return nil, nil
+	}
+	stream, last := layout.StreamName(at.Queue), info.Delivered.Stream
+	c, err := p.JS.Consumer(ctx, stream, at.Consumer())
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[uint64]bool, info.NumAckPending)
+	for {
+		for seq := info.AckFloor.Stream + 1; seq <= info.Delivered.Stream; seq++ {
+			if found[seq] {
+				continue
+			}
+			nak := &nats.Msg{Subject: layout.AckSubject(stream, at.Consumer(), 1, seq, info.Delivered.Consumer), Data: []byte("-NAK")}
+			if err := p.Conn.PublishMsg(nak); err != nil {
+				return nil, err
+			}
+		}
+		for progressed := true; progressed && len(found) < info.NumAckPending; {
+			batch, err := c.Fetch(min(info.NumAckPending, fetchBatch), jetstream.FetchMaxWait(fetchWait))
+			if err != nil {
+				return nil, err
+			}
+			progressed = false
+			for m := range batch.Messages() {
+				if d, err := m.Metadata(); err == nil && !found[d.Sequence.Stream] {
+					found[d.Sequence.Stream], progressed = true, true
+				}
+			}
+		}
+		// The number falls if messages have expired meanwhile.
+		if info, err = p.ConsumerInfo(ctx, stream, at.Consumer()); err != nil {
+			return nil, err
+		}
+		if len(found) >= info.NumAckPending {
+			maps.DeleteFunc(found, func(seq uint64, _ bool) bool { return seq > last }) // first delivered by the fetch above
+			return slices.Sorted(maps.Keys(found)), ctx.Err()
+		}
+		p.LimitedLog.Warn(ctx, "migration is still identifying a consumer group's in-flight messages",
+			slog.String("group", string(at.Group)), slog.Int("found", len(found)), slog.Int("in_hand", info.NumAckPending))
+	}
+}

@@ -1,0 +1,85 @@
+package legacy
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/internal/pull"
+	"dms/mapping/layout"
+	"dms/mapping/line"
+	"dms/mapping/project"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// migratedKey is the record that marks a project whose groups have all been migrated.
+const migratedKey = "taken"
+
+// IsMigrated reports whether MarkMigrated has succeeded for the project.
+func IsMigrated(ctx context.Context, p *project.Project) (bool, error) {
+	_, revision, err := p.Records.Get(ctx, migratedKey)
+	return revision > 0, err
+}
+
+// MarkMigrated records that all groups of the project have been migrated.
+func MarkMigrated(ctx context.Context, p *project.Project) error {
+	_, err := p.Records.Put(ctx, migratedKey, []byte("{}"), 0, 0)
+	if errors.Is(err, project.ErrConflict) {
+		return nil // another node was first
+	}
+	return err
+}
+
+// ReadState reads a group's state for one kind of message. found is false if version 0.1.0 stored none.
+func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g layout.Group, kind dms.Kind) (s line.EarlierState, found bool, err error) {
+	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
+	if kind == dms.Live && q.Mode == dms.Normal {
+		s, found, err = readConsumer(ctx, p, q, layout.GroupGeneration{GroupRef: ref, Gen: g.Gen})
+	} else {
+		var c cursor
+		var value []byte
+		var revision uint64
+		value, revision, err = p.Records.Get(ctx, layout.CursorKey(ref, kind))
+		if found = revision > 0; err == nil && found {
+			err = p.Read("cursor "+layout.CursorKey(ref, kind), value, &c)
+		}
+		s = c.state(time.Now())
+	}
+	if kind == dms.Live {
+		s.Labels = line.Labels{Chosen: 2 * g.Freed, Labels: g.Labels, All: g.Match == dms.AllLabels}
+		if g.Used {
+			s.Labels.Chosen++
+		}
+	}
+	return s, found, err
+}
+
+// DeleteState deletes the consumers and records of a queue's groups. The journal must already have their state.
+func DeleteState(ctx context.Context, p *project.Project, queue dms.QueueID) error {
+	all, err := consumerNames(ctx, p, queue)
+	if err != nil {
+		return err
+	}
+	for _, name := range all {
+		if strings.HasPrefix(name, pull.NamePrefix) {
+			continue
+		}
+		err := p.JS.DeleteConsumer(ctx, layout.StreamName(queue), name)
+		if err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
+			return err
+		}
+	}
+	return p.Records.Purge(ctx, layout.EarlierKeys(queue)...)
+}
+
+// DeleteDelayConsumer deletes the consumer through which version 0.1.0 moved delayed messages.
+func DeleteDelayConsumer(ctx context.Context, p *project.Project) error {
+	err := p.JS.DeleteConsumer(ctx, layout.DelayStream, layout.MoverName)
+	if errors.Is(err, jetstream.ErrConsumerNotFound) || errors.Is(err, jetstream.ErrStreamNotFound) {
+		return nil
+	}
+	return err
+}

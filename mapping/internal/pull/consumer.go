@@ -1,0 +1,102 @@
+package pull
+
+import (
+	"context"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/semaphore"
+)
+
+const (
+	// NamePrefix starts the name of every such consumer.
+	NamePrefix = "r_"
+
+	// JetStream deletes a consumer that had no pull for inactiveAfter, counted at the earliest from the end of its last
+	// ackWait. That cleans up after idle groups, crashes and rollbacks alike.
+	inactiveAfter = 2 * time.Minute
+	ackWait       = 5 * time.Minute
+	// AckWindow is how many deliveries may stay unacknowledged behind an unsettled message.
+	AckWindow = 10_000
+	// MaxCreating limits the load that one node's consumers put on the cluster's metadata leader.
+	MaxCreating = 16
+)
+
+// Consumer addresses the durable consumer of one group. It has no state of its own.
+type Consumer struct {
+	Conn         *nats.Conn
+	JS           jetstream.JetStream
+	Stream, Name string
+	// Creating is shared by all consumers of a node, and has MaxCreating slots.
+	Creating *semaphore.Weighted
+}
+
+// Name returns the name of a group's consumer.
+func Name(group dms.GroupID) string { return NamePrefix + layout.GroupToken(group) }
+
+// Config returns the consumer's configuration.
+func (c Consumer) Config() jetstream.ConsumerConfig {
+	return jetstream.ConsumerConfig{
+		Durable: c.Name, Replicas: 1, MemoryStorage: true, InactiveThreshold: inactiveAfter,
+		AckPolicy: jetstream.AckAllPolicy, AckWait: ackWait, MaxAckPending: 2 * AckWindow,
+	}
+}
+
+func (c Consumer) api(verb string) string {
+	return "$JS.API.CONSUMER." + verb + "." + c.Stream + "." + c.Name
+}
+
+// Create succeeds if the consumer already exists. With replace it deletes the consumer first, so that JetStream chooses a
+// node for it again.
+func (c Consumer) Create(ctx context.Context, replace bool) error {
+	if c.Creating.Acquire(ctx, 1) != nil {
+		return context.Cause(ctx)
+	}
+	defer c.Creating.Release(1)
+	if replace {
+		c.Delete(ctx)
+	}
+	_, err := c.JS.CreateConsumer(ctx, c.Stream, c.Config())
+	return err
+}
+
+// Delete ignores errors: it takes effect without a reply if the consumer's node is down, and an unused consumer expires
+// anyway.
+func (c Consumer) Delete(ctx context.Context) { _ = c.JS.DeleteConsumer(ctx, c.Stream, c.Name) }
+
+// Reset makes the consumer continue at seq, and returns how many messages it has from there on. It retries quickly,
+// because a new consumer may miss the first request.
+func (c Consumer) Reset(ctx context.Context, seq uint64) (pending uint64, err error) {
+	for timeout := 100 * time.Millisecond; timeout < streams.AttemptFor && ctx.Err() == nil; timeout *= 2 {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		var reply *nats.Msg
+		if reply, err = c.Conn.RequestWithContext(attempt, c.api("RESET"), streams.JSON(map[string]uint64{"seq": seq})); err != nil {
+			<-attempt.Done()
+		}
+		cancel()
+		if err == nil {
+			var info jetstream.ConsumerInfo
+			err = streams.Reply(reply, &info)
+			return info.NumPending, err
+		}
+	}
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	return 0, err
+}
+
+// Ack acknowledges all deliveries up to the given one. The next acknowledgement makes up for a lost one.
+func (c Consumer) Ack(seq, delivery uint64) {
+	_ = c.Conn.Publish(layout.AckSubject(c.Stream, c.Name, 1, seq, delivery), nil)
+}
+
+// KeepAlive postpones the consumer's expiry with a pull that no message fits into.
+func (c Consumer) KeepAlive() {
+	_ = c.Conn.PublishRequest(c.api("MSG.NEXT"), c.Conn.NewInbox(), []byte(`{"batch":1,"max_bytes":1,"no_wait":true}`))
+}
