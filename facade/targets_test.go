@@ -93,7 +93,8 @@ func TestTargetRequests(t *testing.T) {
 		status             int
 		want               string
 	}{
-		{"POST", queuePath + "/groups", `{"groups":[{"name":"g","target":{"url":"https://example.test"}}]}`, 400, "HTTP targets are not supported"},
+		{"POST", queuePath + "/groups", `{"groups":[{"name":"g","target":{"url":"https://example.test"}}]}`, 400, "target.secret is required"},
+		{"PATCH", groupPath, `{"target":{"timeout":5}}`, 400, "SetSubscriptionAttributes"},
 		{"POST", queuePath + "/groups", `{"groups":[{"name":"g","target":{}}]}`, 400, "queue_id is required"},
 		{"PATCH", groupPath, `{"target":{}}`, 400, "the update is empty"},
 		{"PATCH", groupPath, `{"filter":"true"}`, 400, "SetSubscriptionAttributes"},

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -22,6 +23,8 @@ type pubSub struct {
 	t *testing.T
 	b *Broker
 	p tenancy.Project
+	// pushing configures the HTTP targets of the next broker.
+	pushing push.Config
 	// beforeRender, if set, runs while a subscription holds a lease.
 	beforeRender atomic.Pointer[func()]
 	// beforeMatch, if set, runs while a subscription evaluates its filter.
@@ -63,6 +66,7 @@ func pubSubOf(t *testing.T, p tenancy.Project, nodes int) *pubSub {
 
 func (ps *pubSub) start(member, nodes int) *Broker {
 	b := newBroker(ps.t, ps.p, member, nodes)
+	b.pushing = ps.pushing
 	b.CompileSubscription = func(_ dms.GroupRef, _ dms.Mode, attributes map[string]string) (dms.Subscription, error) {
 		return substringSubscription{ps, attributes["contains"]}, nil
 	}

@@ -78,6 +78,7 @@ cluster: {listen: %q}
 disk: {limit: 2GiB, reserve: 1MiB, keep_free: 64MiB}
 stop: {drain: 0s}
 monitoring: {sample_every: 500ms, webhook_allow: ["http://127.0.0.1"]}
+targets: {allow: ["http://127.0.0.1"]}
 access_keys: [{id: FIRST, secret_file: secret, project: %s, project_name: first, roles: [manager, operator]}]
 `, address, porttest.Address(t), testProject))
 	secret, err := os.ReadFile(dir + "/secret")
@@ -117,7 +118,7 @@ func TestClientCommands(t *testing.T) {
 		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics, "targets": testTargets,
 		"webhooks": testDefinitionWebhooks, "transfer": testMessageImportAndExport, "resume": testMessageImportResumes,
 		"show": testShowByID, "tail": testTailReportsMissedMessages,
-		"lost": testLostMessages, "policy": testDeliveryPolicy,
+		"lost": testLostMessages, "policy": testDeliveryPolicy, "push": testHTTPTargets,
 		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -88,7 +88,7 @@ func stallRequests(n *tenant) {
 	await := func(what string, count *atomic.Int64, want int64) {
 		testkit.Eventually(n.T, func() (string, bool) { return fmt.Sprint(count.Load(), " requests ", what), count.Load() >= want })
 	}
-	await("are stalled", &stalled, projectRequests)
+	await("are stalled", &stalled, projectRequests/2) // the memory budget allows not quite all
 
 	var other struct{ ID string }
 	queues := "/v2/" + n.c.Projects[quietProject].ID + "/queues"

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"dms/monitor/webhook"
+)
+
+func testHTTPTargets(t *testing.T, q string) {
+	const secret = "a secret of the endpoint"
+	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.Header.Get("Webhook-Signature") != webhook.Sign([]byte(secret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body) {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	defer endpoint.Close()
+	create, update := "group create "+q+" hook --target-url "+endpoint.URL, "group update "+q+" hook"
+	fails(t, "target.secret is required", create)
+	expect(t, "", exitUsage, "cannot be combined", create+" --target", q)
+	expect(t, "\n", exitUsage, "the secret is empty", create+" --secret-file -")
+	expect(t, "", exitUsage, "whole seconds", update+" --target-timeout 1500ms")
+	expect(t, "", exitUsage, "at least 1", update+" --concurrency 0")
+	expect(t, "a wrong secret of some length", 0, "", create+" --secret-file - --max-attempts 1 --concurrency 2 --target-timeout 1m")
+	succeeds(t, "1 sent", "message send", q, "first")
+	eventually(t, "the endpoint returned HTTP 401", "group targets "+q)
+	succeeds(t, "", update+" --secret-file", writeTemp(t, secret+"\n"))
+	succeeds(t, "1 sent", "message send", q, "second")
+	eventually(t, endpoint.URL+"  false   1 ", "group targets "+q)
+	succeeds(t, `"timeout": 60`, "group targets -o json", q)
+}
