@@ -12,7 +12,6 @@ import (
 	"dms/mapping/consumers"
 	"dms/mapping/dms"
 	"dms/mapping/home"
-	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -100,7 +99,6 @@ type Broker struct {
 	*project.Host
 	*home.Node
 	sealer      layout.Sealer
-	pushing     push.Config
 	log         *slog.Logger
 	maxSessions int
 	idleClose   time.Duration
@@ -138,6 +136,10 @@ func New(o Options) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
+	pushing, err := newPushConfig(o)
+	if err != nil {
+		return nil, err
+	}
 	b := &Broker{
 		Host: project.NewHost(project.Host{
 			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), Damaged: o.Damaged, Unreadable: o.Unreadable,
@@ -163,16 +165,13 @@ func New(o Options) (*Broker, error) {
 	if b.idleClose <= 0 {
 		b.idleClose = 10 * time.Minute
 	}
-	if b.pushing, err = newPushConfig(o); err != nil {
-		return nil, err
-	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
 	if b.Node, err = home.NewNode(b.base, o.Between); err != nil {
 		return nil, err
 	}
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
 	b.allowTargets, b.CompileSubscription, b.drainFor = o.AllowTargets, o.CompileSubscription, defaultDrain
-	b.Forwarded, b.MemoryPressure = b.reportForwarded, o.MemoryPressure
+	b.Forwarded, b.MemoryPressure, b.Pushing = b.reportForwarded, o.MemoryPressure, pushing
 	if !o.Later {
 		b.ServeGroups()
 	}

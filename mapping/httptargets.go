@@ -25,20 +25,20 @@ func newPushConfig(o Options) (c push.Config, err error) {
 // a target that the operator has stopped allowing can still be paused.
 func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
 	switch t := next.HTTP; {
-	case b.pushing.Pusher == nil, next.IsSubscription() && b.pushing.Compile == nil:
+	case b.Pushing.Pusher == nil, next.IsSubscription() && b.Pushing.Compile == nil:
 		return push.ErrDisabled
 	case next.Queue != dms.Destination{}:
 		return dms.Errorf(dms.BadManageBody, "a target has either a queue or a URL")
 	case old.IsHTTP() && old.HTTP.URL == t.URL:
 		return t.Validate()
 	default:
-		return cmp.Or(t.Validate(), b.pushing.Pusher.CheckURL(t.URL))
+		return cmp.Or(t.Validate(), b.Pushing.Pusher.CheckURL(t.URL))
 	}
 }
 
 // HasTargetSecret reports whether a stored target of the project is signed with the secret.
 func (b *Broker) HasTargetSecret(id tenancy.ProjectID, t *dms.HTTPTarget, secret dms.TargetSecret) bool {
-	return secret != "" && subtle.ConstantTimeCompare(b.pushing.Secrets.Open(id, t.Sealed), []byte(secret)) == 1
+	return secret != "" && subtle.ConstantTimeCompare(b.Pushing.Secrets.Open(id, t.Sealed), []byte(secret)) == 1
 }
 
 // sealTarget validates a target that replaces old; both can be nil. For an HTTP target it returns a copy with the secret sealed.
@@ -57,7 +57,7 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 		endpoint.Sealed = old.HTTP.Sealed
 	}
 	if endpoint.Secret != "" && !s.b.HasTargetSecret(s.ID, &endpoint, endpoint.Secret) {
-		endpoint.Sealed = s.b.pushing.Secrets.Seal(s.ID, []byte(endpoint.Secret))
+		endpoint.Sealed = s.b.Pushing.Secrets.Seal(s.ID, []byte(endpoint.Secret))
 	}
 	endpoint.Secret, target.HTTP = "", &endpoint
 	return &target, nil
@@ -65,7 +65,7 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 
 // needsSecret reports whether a target's secret is missing, or was sealed in another project or cluster.
 func (s *session) needsSecret(t *dms.GroupTarget) bool {
-	return t.IsHTTP() && !t.IsSubscription() && s.b.pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
+	return t.IsHTTP() && !t.IsSubscription() && s.b.Pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
 }
 
 // ResealTargets seals the secrets of a project's targets with the newest key. It skips those that no key opens, and resumes no queue.
@@ -107,7 +107,7 @@ func (s *session) reseal(g *layout.Group) (changed bool) {
 	if !r.Target.IsHTTP() {
 		return false
 	}
-	if r.Target.HTTP.Sealed, changed = s.b.pushing.Secrets.Reseal(s.ID, r.Target.HTTP.Sealed); changed {
+	if r.Target.HTTP.Sealed, changed = s.b.Pushing.Secrets.Reseal(s.ID, r.Target.HTTP.Sealed); changed {
 		g.SetRouting(r)
 	}
 	return changed

@@ -66,7 +66,7 @@ func pubSubOf(t *testing.T, p tenancy.Project, nodes int) *pubSub {
 
 func (ps *pubSub) start(member, nodes int) *Broker {
 	b := newBroker(ps.t, ps.p, member, nodes)
-	b.pushing = ps.pushing
+	b.Pushing = ps.pushing
 	b.CompileSubscription = func(_ dms.GroupRef, _ dms.Mode, attributes map[string]string) (dms.Subscription, error) {
 		return substringSubscription{ps, attributes["contains"]}, nil
 	}

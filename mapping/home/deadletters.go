@@ -119,6 +119,9 @@ func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen ui
 	if err != nil || len(got) == 0 {
 		return line.Expired, err
 	}
+	if stored, err := g.redirect(ctx, v.kind, gen, got[0]); stored || err != nil {
+		return line.DeadLettered, err
+	}
 	return line.DeadLettered, g.storeDeadLetter(ctx, v, gen, got[0], failures, reason)
 }
 

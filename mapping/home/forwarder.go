@@ -39,11 +39,16 @@ type forwarder struct {
 
 	arrived, reconfigured chan struct{} // end a pause
 
-	target forward.QueueTarget // only run uses it
+	target forward.QueueTarget // only run delivers to it
+	http   *pusher             // nil unless the target is an HTTP endpoint, in which case it replaces run
 }
 
 // RoutingTotals returns the totals of this node's coordinators.
-func (n *Node) RoutingTotals() dms.RoutingTotals { return n.routed.Snapshot() }
+func (n *Node) RoutingTotals() dms.RoutingTotals {
+	t := n.routed.Snapshot()
+	t.PushRequests, t.PushFailures, t.PushInFlight = n.pushed.Load(), n.pushFailures.Load(), n.pushSlots.InFlight()
+	return t
+}
 
 // addForwarder begins the group at start unless it has begun, and ends the leases of earlier coordinators. The caller holds h.mu.
 func (g *servedGroup) addForwarder(start uint64) {
@@ -52,10 +57,16 @@ func (g *servedGroup) addForwarder(start uint64) {
 	f.target = forward.QueueTarget{Project: g.h.s.Project, Notifier: g.h.s, Source: g.h.Q, Group: g.ref.Group}
 	g.forwarder = f
 	g.line(dms.Live).begin(origin{Start: start})
+	r := g.route.Load()
+	if r.Target.IsHTTP() {
+		f.http = &pusher{forwarder: f}
+	}
+	// The requests of an earlier coordinator may still be running. Where that matters, their leases expire by themselves.
+	keepsLeases := f.http != nil && (g.h.Q.Mode == dms.FIFO || r.Delivery.MaxInFlight > 0)
 	for _, v := range f.lines() {
 		views, _ := v.Views()
 		for _, m := range views {
-			if id, inFlight := v.BatchOf(m.Seq); inFlight {
+			if id, inFlight := v.BatchOf(m.Seq); inFlight && !keepsLeases {
 				v.ReturnBatch(id)
 			}
 		}
@@ -69,7 +80,7 @@ func (f *forwarder) lines() []*bufferedLine {
 
 // hasWork reports whether messages may be waiting. The caller holds h.mu.
 func (f *forwarder) hasWork() bool {
-	return f.ctx.Err() == nil && !f.g.route.Load().Target.Paused && slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
+	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.g.route.Load().Target.Paused && slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
 }
 
 func (v *bufferedLine) mayHaveUnsettled() bool {
@@ -81,7 +92,11 @@ func (v *bufferedLine) mayHaveUnsettled() bool {
 func (g *servedGroup) startForwarding() {
 	if f := g.forwarder; f != nil && !f.running && f.hasWork() {
 		f.running = true
-		g.h.s.Spawn(f.run)
+		if f.http != nil {
+			g.h.s.Spawn(f.http.run)
+		} else {
+			g.h.s.Spawn(f.run)
+		}
 	}
 }
 
@@ -208,18 +223,13 @@ func (f *forwarder) awaitRead() bool {
 	return len(v.bodies) > 0
 }
 
-// lease performs a short poll. It returns nil if no message is deliverable.
-func (f *forwarder) lease() (*forward.Batch, error) {
+// startPoll starts a short poll for at most maxCount messages. The caller holds h.mu.
+func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan response[Granted]) {
 	g, id, now := f.g, RandomBatch(), time.Now()
 	responses := make(chan response[Granted], 1)
 	p := &poll{
-		request: ConsumeRequest{Kind: dms.Live, Batch: id[:], Most: forwardBatch, AckWait: forwardLease}, arrivedAt: now, until: now,
+		request: ConsumeRequest{Kind: dms.Live, Batch: id[:], Most: maxCount, AckWait: lease}, arrivedAt: now, until: now,
 		respond: func(got Granted, err error) { responses <- response[Granted]{got, err} },
-	}
-	g.h.mu.Lock()
-	if !f.hasWork() {
-		g.h.mu.Unlock()
-		return nil, nil
 	}
 	if g.hasRedriven {
 		g.line(dms.Redriven).begin(origin{})
@@ -229,6 +239,18 @@ func (f *forwarder) lease() (*forward.Batch, error) {
 	}
 	g.polls[dms.Live] = append(g.polls[dms.Live], p)
 	g.recheck()
+	return p, responses
+}
+
+// lease performs a short poll. It returns nil if no message is deliverable.
+func (f *forwarder) lease() (*forward.Batch, error) {
+	g := f.g
+	g.h.mu.Lock()
+	if !f.hasWork() {
+		g.h.mu.Unlock()
+		return nil, nil
+	}
+	p, responses := f.startPoll(forwardBatch, forwardLease)
 	g.h.mu.Unlock()
 	select {
 	case <-f.ctx.Done():

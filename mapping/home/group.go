@@ -86,6 +86,8 @@ func (g *servedGroup) applySettings(v *bufferedLine) {
 	}
 	switch {
 	case v.kind == dms.Dead:
+	case g.pusher() != nil: // which counts the attempts itself
+		v.SetLimit(line.GiveUpOnly)
 	case g.forwarder != nil: // which fails a message only if it can never be delivered
 		v.SetLimit(1)
 	default:

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/cores"
 	"dms/mapping/internal/forward"
+	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 
@@ -26,6 +28,8 @@ type Homes struct {
 
 	slots         *forward.Slots
 	deadLettering *semaphore.Weighted // see deadLetterBytes
+	pushShare     push.Share          // of Node.pushSlots
+	rendering     *semaphore.Weighted // see renderRequest
 	// ensureCoordinator is startIfNeeded, which both calls a method and is reached from its handler. A direct call would be an initialization cycle.
 	ensureCoordinator func(dms.QueueID, uint64)
 
@@ -45,6 +49,7 @@ func New(n *Node, p *project.Project) *Homes {
 	s.ensureCoordinator = s.startIfNeeded
 	s.slots = forward.NewSlots(n.forwarding, p.Memory)
 	s.deadLettering = semaphore.NewWeighted(deadLetterBytes)
+	s.rendering = semaphore.NewWeighted(cores.Share(2))
 	return s
 }
 

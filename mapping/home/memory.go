@@ -52,6 +52,9 @@ func (g *servedGroup) chargeState() {
 		bytes += forwarderCost
 	}
 	if r := g.route.Load(); r != nil && r.Target != nil {
+		if r.Target.IsHTTP() {
+			bytes += forwarderCost + int64(len(r.Target.HTTP.URL)+2*len(r.Target.HTTP.Sealed))
+		}
 		for name, value := range r.Target.SNS {
 			bytes += int64(len(name) + len(value))
 		}

@@ -52,6 +52,10 @@ func (v *bufferedLine) noteOutcome(run line.Run, o dms.Outcome) {
 		return
 	case o == dms.OutcomeUnknown:
 		r = Result{}
+	case g.pusher() != nil:
+		if g.pusher().countOutcome(run, o); o == dms.OutcomeDeadLettered {
+			r.Destination = g.pusher().deadLetterQueue
+		}
 	case o == dms.OutcomeDeadLettered && g.forSQS:
 		r.Destination = g.h.Q.DeadQueue()
 	case o == dms.OutcomeDeadLettered, o == dms.OutcomeAcknowledged:

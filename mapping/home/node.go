@@ -12,6 +12,7 @@ import (
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/peer"
 	"dms/mapping/internal/pull"
+	"dms/mapping/internal/push"
 	"dms/tenancy"
 	"dms/tenancy/streams"
 
@@ -45,9 +46,14 @@ type Node struct {
 	Forwarded func(dms.Settlement)
 	// MemoryPressure, if set at the same time, slows down delivery to all targets, because every copy adds a deduplication ID.
 	MemoryPressure func() bool
+	// Pushing, if set at the same time, enables HTTP targets.
+	Pushing push.Config
 
 	forwarding *semaphore.Weighted // see forward.Slots
 	routed     forward.Totals
+
+	pushSlots            *push.Slots
+	pushed, pushFailures atomic.Int64 // requests
 
 	// mu guards the two maps, but not the Homes in them. See Home.mu for the lock order.
 	mu       sync.Mutex
@@ -59,6 +65,7 @@ type Node struct {
 func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]peerLoad)}
 	n.creating, n.forwarding = semaphore.NewWeighted(pull.MaxCreating), forward.NewNodeSlots()
+	n.pushSlots = push.NewSlots(push.NodeLimits)
 	rand.Read(n.Key[:])
 	return n, n.listen(toNodes)
 }

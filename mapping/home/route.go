@@ -50,12 +50,12 @@ func (r *route) stop() {
 	}
 }
 
-// filterRead applies the filter of a group that clients poll to the first n messages, and returns the sequences that do not match.
-// The other messages must be read again. A forwarder filters after the lease instead, so that a change covers its whole backlog.
+// filterRead applies the filter of a group to the first n messages, and returns the sequences that do not match. The other messages
+// must be read again. A group with a target queue filters after the lease instead, so that a change covers its whole backlog.
 // The caller does not hold h.mu.
 func (v *bufferedLine) filterRead(got []streams.Message) (n int, rejected map[uint64]bool, err error) {
 	r := v.g.route.Load()
-	if r == nil || r.Filter == "" || r.Target != nil || v.kind != dms.Live {
+	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != dms.Live {
 		return len(got), nil, nil
 	}
 	s, err := r.Selector()

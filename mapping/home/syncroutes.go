@@ -107,6 +107,9 @@ func (h *Home) ApplyRoutes(r *layout.Record) {
 		if g.forwarder == nil {
 			g.addForwarder(stored.Start)
 		}
+		if p := g.pusher(); p != nil {
+			p.configure(h.Q.Settings(r).SQS)
+		}
 		signal(g.forwarder.reconfigured)
 		g.newMessages(dms.Live, dms.Redriven)
 	}
@@ -130,7 +133,7 @@ func (h *Home) routeReport(last uint64) RouteReport {
 	for id, g := range h.groups {
 		if f := g.forwarder; f != nil {
 			behind := g.line(dms.Live).Floor() < last || g.hasRedriven && g.line(dms.Redriven).mayHaveUnsettled()
-			report.Targets[id] = TargetReport{f.status, behind && !g.route.Load().Target.Paused}
+			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !g.route.Load().Target.Paused}
 		}
 	}
 	return report

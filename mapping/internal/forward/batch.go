@@ -81,26 +81,30 @@ type Totals struct {
 // Count adds the results of a settled batch to the totals and to the status of its target.
 func (t *Totals) Count(b *Batch, status *dms.TargetStatus, now time.Time) {
 	for i, r := range b.Results {
-		switch r {
-		case Undelivered:
-			continue
-		case Undeliverable, Redirected:
-			status.DeadLettered++
-			t.deadLettered.Add(1)
-		case Delivered:
-			status.Delivered++
+		if t.Add(r, 1, status); r == Delivered {
 			status.LastSuccess = now
-			t.delivered.Add(1)
-		case Filtered:
-			status.Filtered++
-			t.filtered.Add(1)
-		case Discarded:
-			status.Discarded++
-			t.discarded.Add(1)
 		}
-		if b.Reasons[i] != "" {
+		if r != Undelivered && b.Reasons[i] != "" {
 			status.LastError, status.LastErrorAt = b.Reasons[i], now
 		}
+	}
+}
+
+// Add counts n messages with one result.
+func (t *Totals) Add(r Result, n int64, status *dms.TargetStatus) {
+	switch r {
+	case Undeliverable, Redirected:
+		status.DeadLettered += n
+		t.deadLettered.Add(n)
+	case Delivered:
+		status.Delivered += n
+		t.delivered.Add(n)
+	case Filtered:
+		status.Filtered += n
+		t.filtered.Add(n)
+	case Discarded:
+		status.Discarded += n
+		t.discarded.Add(n)
 	}
 }
 

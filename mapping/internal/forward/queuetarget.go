@@ -21,7 +21,7 @@ const attemptTimeout = 15 * time.Second
 const (
 	reasonNoTarget  = "the target queue does not exist or cannot receive messages from this queue"
 	reasonSecondHop = "the message was already forwarded from another queue"
-	reasonFormat    = "the message cannot be converted to the subscription's format"
+	ReasonFormat    = "the message cannot be converted to the subscription's format"
 	reasonTooLarge  = "the copy exceeds the maximum message size"
 	reasonTagSets   = "the target queue has reached its limit of distinct tag sets"
 )
@@ -120,7 +120,7 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 	for i, m := range b.remaining {
 		rendered, err := s.render(m, b.Kind, to.Mode)
 		if err != nil {
-			b.reject(i, reasonFormat)
+			b.reject(i, ReasonFormat)
 			continue
 		}
 		rendered.Delay = delay

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strconv"
 
 	"dms/mapping/dms"
 	"dms/mapping/filter"
@@ -82,11 +81,7 @@ func (s Selector) render(m streams.Message, kind dms.Kind, target dms.Mode) (dms
 	out := dms.Message{Payload: m.Payload, Trace: layout.TraceOf(m)}
 	switch {
 	case s.subscription != nil:
-		original := dms.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
-		if kind == dms.Redriven {
-			original.Sequence, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
-		}
-		rendered, err := s.subscription.Render(original, target)
+		rendered, err := s.subscription.Render(Published(m, kind), target)
 		if err != nil {
 			return out, err
 		}

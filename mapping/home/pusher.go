@@ -1,0 +1,183 @@
+package home
+
+import (
+	"bytes"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/internal/push"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// A group with an HTTP target has a dispatcher, which leases one message at a time, and a goroutine for each request.
+
+const (
+	// pushLeaseMargin is how much longer than its request's timeout a lease lasts. It covers the journal write and rendering.
+	pushLeaseMargin = 5 * time.Second
+	// The dispatcher is woken by events. These bound its pauses, so that it neither spins nor depends on any one event.
+	minPushPause, maxPushPause = 5 * time.Millisecond, 5 * time.Second
+	// requestCost estimates the bytes of a request's goroutines, connection and TLS buffers.
+	requestCost = 64 << 10
+)
+
+// pusher is the forwarder of a group with an HTTP target. Home.mu guards its fields, except share.
+type pusher struct {
+	*forwarder
+	current  *pushTarget
+	breaker  *push.Breaker // replaced when the URL or the secret changes
+	requests int           // goroutines that have a lease
+	settled  int           // since the last afterBatch
+	share    push.Share
+	// deadLetterQueue has the latest dead letter of a subscription. It is empty if the group has kept that.
+	deadLetterQueue dms.QueueID
+}
+
+// pushTarget is one revision of an HTTP target. It is immutable.
+type pushTarget struct {
+	dms.HTTPTarget // with its defaults
+	routing        dms.Routing
+	secret         []byte
+	endpoint       func() (dms.Endpoint, error) // compiles at the first call, which must not hold Home.mu
+}
+
+// pusher returns nil unless the group has an HTTP target. The caller holds h.mu.
+func (g *servedGroup) pusher() *pusher {
+	if g.forwarder == nil {
+		return nil
+	}
+	return g.forwarder.http
+}
+
+// configure applies the group's current route. topic is the Queue.SQS of its queue. The caller holds h.mu.
+func (p *pusher) configure(topic map[string]string) {
+	config, r := p.g.h.s.n.Pushing, p.g.route.Load().Routing
+	t := &pushTarget{HTTPTarget: r.EffectiveHTTP(), routing: r, secret: config.Secrets.Open(p.g.ref.Project, r.Target.HTTP.Sealed)}
+	t.endpoint = sync.OnceValues(func() (dms.Endpoint, error) { return config.Endpoint(p.g.ref, r, topic) })
+	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) {
+		p.breaker, p.status.Probing = new(push.Breaker), false
+	}
+	p.current, p.status.NeedsSecret = t, t.secret == nil && !r.Target.IsSubscription()
+}
+
+// run starts requests until no work is left.
+func (p *pusher) run() {
+	idle := streams.NewBackoff(2*streams.FirstPause, maxPushPause)
+	for p.continues() {
+		started, wake := p.dispatch()
+		if started {
+			idle.Reset()
+			continue
+		}
+		if !p.continues() {
+			return
+		}
+		pause := idle.Next()
+		if !wake.IsZero() {
+			pause = min(pause, time.Until(wake))
+		}
+		p.pause(max(pause, minPushPause), p.arrived)
+	}
+}
+
+// dispatch starts a request if it can. Otherwise wake is when time alone may change that, or zero.
+func (p *pusher) dispatch() (started bool, wake time.Time) {
+	h := p.g.h
+	h.mu.Lock()
+	t := p.current
+	h.mu.Unlock()
+	endpoint, err := t.endpoint()
+	if err != nil {
+		p.noteOwnFailure(err)
+		return false, wake
+	}
+
+	h.mu.Lock()
+	admitted, wake := p.admits(endpoint)
+	size, probe := int64(p.g.line(dms.Live).meanSize), p.breaker.Open()
+	h.mu.Unlock()
+	if !admitted {
+		return false, wake
+	}
+	r := &pushRequest{pusher: p, slot: h.s.n.pushSlots.Acquire(p.ctx, &h.s.pushShare, &p.share, size, probe)}
+	if r.slot == nil {
+		return false, wake
+	}
+	started = r.lease(endpoint)
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !started {
+		r.slot.Release()
+		return false, p.nextChange()
+	}
+	p.requests++
+	go r.run() // Spawn would drop it, and so the slot, in a project that is closing; it ends with p.ctx
+	return true, wake
+}
+
+// admits reports whether the concurrency, the breaker, the project's memory and the delivery policy allow another request. The caller
+// holds h.mu.
+func (p *pusher) admits(endpoint dms.Endpoint) (ok bool, wake time.Time) {
+	now := time.Now()
+	if ok, wake = p.breaker.Admit(now, p.requests, p.current.Concurrency); !ok {
+		return false, wake
+	}
+	if p.requests > 0 && int64(p.requests)*requestCost >= p.g.h.s.Memory.Free(tenancy.MemoryGroups) {
+		return false, wake
+	}
+	return p.hasWork(), wake
+}
+
+// nextChange returns when the next delay or lease ends, or zero. It also has a running read wake the dispatcher. The caller holds h.mu.
+func (p *pusher) nextChange() (next time.Time) {
+	for _, v := range p.lines() {
+		if v.reading && len(v.whenIdle) == 0 {
+			v.whenIdle = append(v.whenIdle, func() { signal(p.arrived) })
+		}
+		if at := time.UnixMilli(v.Wakes()); v.Wakes() > 0 && (next.IsZero() || at.Before(next)) {
+			next = at
+		}
+	}
+	return next
+}
+
+// lease reports whether a short poll has got a message. It does not wait for the journal if it can avoid that, so that the leases of
+// concurrent requests share one write.
+func (r *pushRequest) lease(endpoint dms.Endpoint) bool {
+	g := r.g
+	g.h.mu.Lock()
+	if admitted, _ := r.admits(endpoint); !admitted { // which may have changed during the wait for the slot
+		g.h.mu.Unlock()
+		return false
+	}
+	r.probe = r.breaker.Open()
+	for _, v := range r.lines() {
+		v.PreferFresh(r.probe)
+	}
+	poll, responses := r.startPoll(1, r.current.Timeout+pushLeaseMargin)
+	r.batch, r.granted = poll.request.id(), responses
+	r.journaled = len(responses) == 0 && !slices.Contains(g.polls[dms.Live], poll)
+	g.h.mu.Unlock()
+	return r.journaled || r.awaitGrant()
+}
+
+// noteOwnFailure records a failure that is not the endpoint's, and so counts no attempt.
+func (p *pusher) noteOwnFailure(err error) {
+	h := p.g.h
+	h.s.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), project.ErrAttr(err))
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	p.noteFailure("the request cannot be prepared at the moment", time.Now())
+}
+
+// noteFailure needs h.mu.
+func (p *pusher) noteFailure(reason string, now time.Time) {
+	if p.status.LastError, p.status.LastErrorAt = reason, now; p.status.FailingSince.IsZero() {
+		p.status.FailingSince = now
+	}
+}

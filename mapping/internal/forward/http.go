@@ -1,0 +1,42 @@
+package forward
+
+import (
+	"context"
+	"strconv"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+)
+
+// What delivery to HTTP targets shares with delivery to queues.
+
+// Published returns a live or redriven message as it was first stored.
+func Published(m streams.Message, kind dms.Kind) dms.Published {
+	original := dms.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
+	if kind == dms.Redriven {
+		original.Sequence, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
+	}
+	return original
+}
+
+// Redirect stores the one message of a batch in the target's dead-letter queue, with the given payload, and returns that queue. It
+// returns "" if the queue is missing or can never take the copy. Unlike Deliver, it is safe for concurrent use.
+func (t *QueueTarget) Redirect(ctx context.Context, b *Batch, target *dms.GroupTarget, payload []byte) (dms.QueueID, error) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	to, err := t.resolve(ctx, target, target.DeadLetter)
+	if to != nil {
+		err = t.store(ctx, b, Selector{subscription: fixedCopy(payload)}, to, Redirected)
+	}
+	return b.Destination, err
+}
+
+// fixedCopy is a dms.Subscription whose copy is already known.
+type fixedCopy []byte
+
+func (fixedCopy) Matches([]byte) bool { return true }
+
+func (r fixedCopy) Render(dms.Published, dms.Mode) (dms.Message, error) {
+	return dms.Message{Payload: r}, nil
+}
