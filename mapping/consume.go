@@ -91,7 +91,7 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 			}
 			want.Labels = line.Labels{Chosen: 2*g.Freed + 1, Labels: g.Labels, All: g.Match == dms.AllLabels}
 			want.Redriven, want.Start, want.Since, want.SQS = g.Redriven, g.Start, g.Since, g.SQS
-			want.Filter, want.Revision = g.Filter, g.Revision
+			want.Filter, want.Delivery, want.Revision, want.IgnorePolicy = g.Filter, g.Delivery.Policy(), g.Revision, req.IgnorePolicy
 		}
 		want.Wait = max(time.Until(end), 0)
 		got, err := s.await(ctx, q, want, req)

@@ -159,6 +159,9 @@ func (f *figures) addActivity(ctx context.Context, q *project.Queue, log *LogFig
 	out.Delayed = min(int64(a.Delayed)+int64(unreadDelayed), out.Ready())
 	out.Retrying, out.LastFailure = int64(a.Retrying), timeOrZero(a.LastFailure)
 	out.BlockedKeys, out.BlockedSince = int64(a.BlockedKeys), timeOrZero(a.BlockedSince)
+	if out.Ready() > 0 {
+		out.Throttled = a.Throttled
+	}
 	out.KeysBusy = a.ClosedKeys > 0 && a.OpenKeys == 0 && (a.NoNewKeys || out.Available <= int64(a.Known)+int64(unreadDelayed))
 	return nil
 }

@@ -131,6 +131,9 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 		if groups[i].Counters, err = s.counters(ctx, q, g, state, view); err != nil {
 			return dms.Queue{}, nil, err
 		}
+		if groups[i].Available > groups[i].OutstandingNow {
+			groups[i].Throttled = report.Throttled[g.ID]
+		}
 	}
 	if view.Outcomes {
 		err = s.addOutcomes(ctx, q, r, state, groups)

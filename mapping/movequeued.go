@@ -177,7 +177,7 @@ func (r *redrive) finishMove() {
 // moveSome moves one batch. It reports whether there was one.
 func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error) {
 	b := r.s.b
-	batch, err := b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, Wait: movePoll, AckWait: moveFor, Meta: true})
+	batch, err := b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, Wait: movePoll, AckWait: moveFor, Meta: true, IgnorePolicy: true})
 	if err != nil || len(batch.Deliveries) == 0 {
 		return false, err
 	}

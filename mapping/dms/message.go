@@ -100,6 +100,8 @@ type Receive struct {
 	Labels  []string      // at most 3; empty means no filter
 	Match   Match
 	Meta    bool // return a Meta with each delivery
+	// IgnorePolicy exempts a job that moves messages from the group's pause, rate and limit on messages in flight.
+	IgnorePolicy bool
 	// Until ends the wait early when it is closed. If the queue or group does not exist, that is
 	// still an error.
 	Until <-chan struct{}

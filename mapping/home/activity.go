@@ -16,11 +16,14 @@ type Activity struct {
 	Read  uint64 `json:"n,omitempty"` // the last sequence read from the queue
 	// NoNewKeys means that the unread messages are not expected to have further group keys.
 	NoNewKeys bool `json:"u,omitempty"`
+	// Throttled applies only if messages are ready.
+	Throttled dms.Throttle `json:"h,omitempty"`
 }
 
 // activity ignores live messages before sequence first. The caller holds h.mu.
 func (g *servedGroup) activity(first uint64) (a Activity) {
 	now := time.Now().UnixMilli()
+	a.Throttled = g.throttle()
 	if v := g.lines[dms.Redriven]; v != nil {
 		v.AddActivity(&a.Activity, now, 0)
 		a.Known, _ = v.KnownFrom(0)

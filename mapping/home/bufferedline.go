@@ -107,7 +107,8 @@ func (v *bufferedLine) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bo
 	if v.Held(now.UnixMilli()) {
 		return nil, false
 	}
-	seqs = v.Next(now.UnixMilli(), p.request.limit())
+	limit := v.g.batchLimit(p, now)
+	seqs = v.Next(now.UnixMilli(), limit)
 	v.next = seqs
 	if oldest, at := v.nextExpiryCheck(); oldest != 0 && !now.Before(at) {
 		if !slices.Contains(seqs, oldest) {
@@ -129,7 +130,7 @@ func (v *bufferedLine) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bo
 			return seqs[:i], len(v.withoutBody) > 0
 		}
 	}
-	v.wantsMore = len(seqs) < p.request.limit() && v.canReadMore()
+	v.wantsMore = len(seqs) < limit && v.canReadMore()
 	// A poll accepts a partial batch at the end of the queue, and does not wait for the end of a backlog either.
 	return seqs, len(v.withoutBody) > 0 || v.wantsMore && !((v.shortRead || v.HasBacklog()) && len(seqs) > 0)
 }

@@ -80,7 +80,7 @@ func (f *forwarder) lines() []*bufferedLine {
 
 // hasWork reports whether messages may be waiting. The caller holds h.mu.
 func (f *forwarder) hasWork() bool {
-	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.g.route.Load().Target.Paused && slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
+	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.g.paused() && slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
 }
 
 func (v *bufferedLine) mayHaveUnsettled() bool {
@@ -112,13 +112,21 @@ func (g *servedGroup) waitingConsumers() int {
 func (f *forwarder) run() {
 	failing, idle := streams.NewBackoff(2*streams.FirstPause, maxRetryPause), streams.NewBackoff(2*streams.FirstPause, maxIdlePause)
 	var err error
-	for f.continues() {
+	for failures := 0; f.continues(); {
+		if wait := f.tokenWait(); wait > 0 {
+			f.pause(wait, nil)
+			continue
+		}
+		if err == nil {
+			failures = 0
+		}
 		var leased bool
 		switch leased, err = f.attempt(err != nil); {
 		case project.Has(err, dms.QuotaExceeded):
 			f.pause(quotaRetryPause, nil)
 		case err != nil:
-			f.pause(failing.Next(), nil)
+			failures++
+			f.pause(f.retryPause(failures, failing.Next()), nil)
 		case leased:
 			failing.Reset()
 			idle.Reset()
@@ -193,7 +201,7 @@ func (f *forwarder) forwardNext() (*forward.Batch, error) {
 func (f *forwarder) deliver(b *forward.Batch) error {
 	r := f.g.route.Load()
 	s, err := r.Selector()
-	if err != nil || r.Target.Paused {
+	if err != nil || r.paused() {
 		return err
 	}
 	if err := f.g.h.s.slots.FilterBatch(f.ctx, s, b); err != nil {
@@ -297,6 +305,8 @@ func (f *forwarder) settle(b *forward.Batch) {
 		g.h.s.n.Forwarded(report)
 	}
 	v.ReturnBatch(b.ID)
+	copies, _ := b.Copies()
+	g.gate.refund(len(b.Messages) - copies)
 	g.h.lastUsed = now
 	g.h.noteChange(v)
 	g.serve()

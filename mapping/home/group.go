@@ -24,8 +24,9 @@ type servedGroup struct {
 	cached      int         // bytes; see cache.go
 	sweeper     *time.Timer // nil while no sweep is scheduled
 	memory      groupMemory
+	gate        gate
 
-	route     atomic.Pointer[route] // nil without a filter or target; also read without Home.mu
+	route     atomic.Pointer[route] // nil without a filter, target or policy; also read without Home.mu
 	forwarder *forwarder            // nil without a target
 
 	settling outcomeContext
@@ -51,6 +52,7 @@ func (g *servedGroup) line(kind dms.Kind) *bufferedLine {
 	if g.forSQS && kind != dms.Dead {
 		v.CountEach()
 	}
+	g.applyBackoff(v)
 	g.lines[kind] = v
 	return v
 }

@@ -106,7 +106,7 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 		}
 		all.Go(func() (err error) { // only after the claim, so that the record has every group of the journal
 			record, err = h.s.FreshRecord(groupCtx, h.Q)
-			if err == nil && (h.Q.IsTopic() || record.HasRouting()) { // an outdated filter would skip messages for good
+			if err == nil && (h.Q.IsTopic() || record.EverRouted()) { // an outdated filter would skip messages for good, and a policy release them
 				record, err = h.s.LatestRecord(groupCtx, h.Q)
 			}
 			return err

@@ -36,9 +36,11 @@ type ConsumeRequest struct {
 	Since    uint64        `json:"since,omitempty"` // see layout.Group
 	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
 	Check bool `json:"check,omitempty"`
-	// Filter and Revision are from the sender's record, which the coordinator may not have seen yet.
-	Filter   string `json:"filter,omitempty"`
-	Revision uint32 `json:"revision,omitempty"`
+	// Filter, Delivery and Revision are from the sender's record, which the coordinator may not have seen yet.
+	Filter       string             `json:"filter,omitempty"`
+	Delivery     dms.DeliveryPolicy `json:"delivery,omitzero"`
+	Revision     uint32             `json:"revision,omitempty"`
+	IgnorePolicy bool               `json:"ignore_policy,omitempty"` // see dms.Receive
 	// Bulk replaces Most if it is larger. Earlier versions, which cannot lease more than 16 messages, ignore it.
 	Bulk int `json:"bulk,omitempty"`
 
@@ -82,7 +84,9 @@ func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
 	defer h.mu.Unlock()
 	g := h.group(request.Group)
 	g.hasRedriven = g.hasRedriven || request.Redriven
-	g.setRoute(request.Revision, dms.Routing{Filter: request.Filter})
+	if g.setRoute(request.Revision, dms.Routing{Filter: request.Filter, Delivery: request.Delivery}) {
+		defer g.serve() // the new policy may allow waiting polls
+	}
 	if request.SQS && !g.forSQS {
 		g.serveSQS()
 	}
@@ -117,7 +121,9 @@ func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
 		case request.Labels.Chosen > have:
 			v.Choose(request.Labels)
 		}
-		g.useFeed(now)
+		if !g.paused() {
+			g.useFeed(now)
+		}
 	}
 	g.polls[request.Kind] = append(g.polls[request.Kind], p)
 	g.recheck() // a short poll sets no timer that would do so

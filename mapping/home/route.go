@@ -36,6 +36,7 @@ func (g *servedGroup) setRoute(revision uint32, routing dms.Routing) bool {
 	r.ctx, r.cancel = context.WithCancel(g.h.base)
 	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.noteFailure})
 	g.route.Swap(r).stop()
+	g.applyPolicy(routing.Delivery)
 	return true
 }
 

@@ -39,13 +39,18 @@ func (g *servedGroup) serve() {
 	}
 	for kind, polls := range g.polls {
 		var left []*poll
+		queued := false // an earlier poll waits for messages
 		for _, p := range polls {
-			switch {
+			switch held := g.batchLimit(p, now) == 0; {
 			case p.request.sender != nil && p.request.sender.Err() != nil:
 				p.respond(Granted{}, peer.ErrNotApplied) // if the node is alive after all, it retries
-			case len(left) == 0 && g.deliverTo(p, now): // in order of arrival
-			case now.Before(p.until) || g.awaitsRead(p):
+			case held && now.Before(p.until):
 				left = append(left, p)
+			case held:
+				p.respond(Granted{}, nil)
+			case !queued && g.deliverTo(p, now): // in order of arrival
+			case now.Before(p.until) || g.awaitsRead(p):
+				left, queued = append(left, p), true
 			default:
 				p.respond(Granted{}, g.emptyPollError(p))
 			}
@@ -88,7 +93,8 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		deadline := now.Add(p.request.AckWait).UnixMilli()
 		v.Lease(p.request.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p.request.id(), deadline)
-		if v.kind == dms.Live && (g.h.Q.Mode == dms.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
+		needsJournal := g.chargeLease(v, p, len(seqs), now)
+		if !needsJournal && v.kind == dms.Live && (g.h.Q.Mode == dms.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
 			g.noteUnsavedLeases(v, len(seqs))
 			p.respond(out, nil)
 		} else {
@@ -143,6 +149,7 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 		case v.readFailed:
 			return dms.Errorf(dms.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
 		case v.Ordered() && !v.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
+		case v.backsOff() && v.HasDelayed(): // the policy holds back the messages that fill the line
 		case v.Full() && !v.AtLimit():
 			return errNoRoom
 		case v.Full():
@@ -165,7 +172,7 @@ func (g *servedGroup) grantBatch(v *bufferedLine, id uint64, deadline int64) Gra
 	return out
 }
 
-// setTimer schedules serve for the next expiry of a visibility timeout or a poll.
+// setTimer schedules serve for the next expiry of a visibility timeout or a poll, or for the next token of the rate.
 func (g *servedGroup) setTimer(now time.Time) {
 	next := time.Duration(0)
 	sooner := func(d time.Duration) {
@@ -188,6 +195,9 @@ func (g *servedGroup) setTimer(now time.Time) {
 			}
 			sooner(recheck)
 		}
+	}
+	if _, wake := g.allowance(now); !wake.IsZero() && len(g.polls[dms.Live]) > 0 {
+		sooner(wake.Sub(now))
 	}
 	switch {
 	case next == 0 && g.timer != nil:

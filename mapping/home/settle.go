@@ -2,6 +2,7 @@ package home
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -177,13 +178,12 @@ func anyFailed(all []Delivery) bool {
 // fail fails or releases deliveries in the order of the queue, so that they become dead letters in that order.
 func (v *bufferedLine) fail(all []Delivery) {
 	slices.SortFunc(all, func(a, b Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
-	now := time.Now() // the same for all, so that a snapshot can merge their states
+	now, random := time.Now(), rand.Float64() // the same for all, so that a snapshot can merge their states
 	for _, o := range all {
-		from := now.Add(o.Delay).UnixMilli()
 		if o.Release {
-			v.Release(batchNumber(o.Batch), o.Seq, from)
+			v.Release(batchNumber(o.Batch), o.Seq, now.Add(o.Delay).UnixMilli())
 		} else {
-			v.Fail(batchNumber(o.Batch), o.Seq, from, reasonOr(o.Reason))
+			v.Fail(batchNumber(o.Batch), o.Seq, v.retryAt(o.Seq, now, o.Delay, random), reasonOr(o.Reason))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"dms/mapping/dms"
@@ -70,11 +71,12 @@ func (v *bufferedLine) use(u Use, now time.Time) rejection {
 	case inFlight && until > v.Given(id, u.Seq)+dms.MaxHold.Milliseconds():
 		return inFlightTooLong
 	case inFlight && u.Hide == 0:
-		v.Fail(id, u.Seq, until, reasonReturned)
+		v.Fail(id, u.Seq, v.retryAt(u.Seq, now, 0, rand.Float64()), reasonReturned)
 	case inFlight:
 		v.Extend(id, u.Seq, until)
 	case v.Ordered() || !v.Waits(u.Seq):
 		return handleExpired
+	case u.Hide == 0 && v.backsOff(): // a repeated or late request must not end the backoff
 	default:
 		v.Hide(u.Seq, until)
 	}

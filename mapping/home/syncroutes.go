@@ -24,6 +24,7 @@ type RouteReport struct {
 	Removed uint64                       `json:"removed"` // see Extent
 
 	FilterFailures map[dms.GroupID]dms.FilterFailure `json:"filter_failures,omitempty"`
+	Throttled      map[dms.GroupID]dms.Throttle      `json:"throttled,omitempty"`
 
 	Outcomes map[dms.GroupID]dms.GroupOutcomes `json:"outcomes,omitempty"` // instead of the others; see reportRequest
 }
@@ -101,7 +102,13 @@ func (h *Home) ApplyRoutes(r *layout.Record) {
 		}
 		g := h.group(stored.ID)
 		g.hasRedriven = g.hasRedriven || stored.Redriven
-		if !g.setRoute(stored.Revision, stored.Routing()) || stored.Target == nil {
+		if !g.setRoute(stored.Revision, stored.Routing()) {
+			continue
+		}
+		if stored.Target == nil {
+			if g.hasPolls() {
+				g.recheck() // the new policy may allow them
+			}
 			continue
 		}
 		if g.forwarder == nil {
@@ -130,10 +137,11 @@ func (h *Home) noteDeleted(id dms.GroupID) {
 // routeReport reports on the targets' progress up to sequence last. The caller holds h.mu.
 func (h *Home) routeReport(last uint64) RouteReport {
 	report := RouteReport{Targets: make(map[dms.GroupID]TargetReport), Removed: h.space.extent.Removed, FilterFailures: h.lastFilterFailures()}
+	report.Throttled = h.throttledGroups()
 	for id, g := range h.groups {
 		if f := g.forwarder; f != nil {
 			behind := g.line(dms.Live).Floor() < last || g.hasRedriven && g.line(dms.Redriven).mayHaveUnsettled()
-			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !g.route.Load().Target.Paused}
+			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !g.paused()}
 		}
 	}
 	return report

@@ -74,3 +74,8 @@ func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
 func (r *Record) UsesDelivery() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Delivery != nil || g.Target != nil && g.Target.HTTP != nil })
 }
+
+// EverRouted reports whether any group has or once had a filter, a target or a delivery policy.
+func (r *Record) EverRouted() bool {
+	return r.HasRouting() || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Revision > 0 })
+}
