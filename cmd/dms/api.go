@@ -57,7 +57,7 @@ func newToken() *cobra.Command {
 			return err
 		}
 		if token == "" {
-			return errors.New("no credential: set DMS_ACCESS_KEY and DMS_SECRET_KEY")
+			return errors.New("no credential: set DMS_ACCESS_KEY and DMS_SECRET_KEY, or DMS_TOKEN_FILE")
 		}
 		return s.show(object{"token": token}, [][]string{{token}})
 	}, "dms token --profile production")

@@ -1,17 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"dms/facade/client"
@@ -46,11 +46,28 @@ func (p profile) httpClient() (*http.Client, error) {
 	return c, nil
 }
 
-// tokenSource signs in on demand. The result is not safe for concurrent use.
+// tokenSource returns a function that provides the token for a request, and renews it on demand.
 func (p profile) tokenSource(c *http.Client) func(context.Context) (string, error) {
-	if p.AccessKey == "" {
+	var source func(context.Context) (string, error)
+	switch {
+	case p.AccessKey != "":
+		source = p.accessKeySource(c)
+	case p.OIDC != nil:
+		source = p.refreshingSource(c)
+	case p.token == "" && p.TokenFile != "":
+		source = tokenFileSource(p.TokenFile)
+	default:
 		return client.Fixed(p.token)
 	}
+	var mu sync.Mutex
+	return func(ctx context.Context) (string, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		return source(ctx)
+	}
+}
+
+func (p profile) accessKeySource(c *http.Client) func(context.Context) (string, error) {
 	var current issuedToken
 	var issued time.Time
 	return func(ctx context.Context) (_ string, err error) {
@@ -70,52 +87,19 @@ type issuedToken struct {
 
 // signIn exchanges the access key for a token.
 func (p profile) signIn(ctx context.Context, c *http.Client) (issuedToken, error) {
-	body, err := toJSON(object{"auth": object{"identity": object{
+	var result struct{ Token issuedToken }
+	header, err := p.callService(ctx, c, "/v3/auth/tokens", object{"auth": object{"identity": object{
 		"methods": []string{"application_credential"}, "application_credential": object{"id": p.AccessKey, "secret": p.Secret},
-	}}})
-	if err != nil {
-		return issuedToken{}, err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(p.Endpoint, "/")+"/v3/auth/tokens", strings.NewReader(body))
-	if err != nil {
-		return issuedToken{}, err
-	}
-	r.Header.Set("Content-Type", "application/json")
-	response, err := c.Do(r)
-	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		err = fmt.Errorf("%w; use --ca to trust a private CA", err)
-	}
-	if err != nil {
-		return issuedToken{}, err
-	}
-	defer response.Body.Close() //nolint:errcheck // read only
-	var result struct {
-		Token issuedToken
-		Error struct{ Message string }
-	}
-	result.Error.Message = http.StatusText(response.StatusCode) // a proxy may not respond with JSON
-	err = json.NewDecoder(io.LimitReader(response.Body, maxInput)).Decode(&result)
-	if response.StatusCode != http.StatusCreated {
-		err = fmt.Errorf("%d: %s", response.StatusCode, result.Error.Message)
-	}
+	}}}, &result)
 	if err != nil {
 		return issuedToken{}, fmt.Errorf("sign-in with access key %q failed: %w", p.AccessKey, err)
 	}
-	result.Token.value = response.Header.Get("X-Subject-Token")
+	result.Token.value = header.Get("X-Subject-Token")
 	return result.Token, nil
 }
 
-// verify signs in, and resolves the profile's project to the ID of the key's project.
-func (p *profile) verify(cmd *cobra.Command) (err error) {
-	if p.CA = caFile(cmd, os.Getenv("DMS_CA_FILE")); p.CA != "" {
-		if p.CA, err = filepath.Abs(p.CA); err != nil {
-			return err
-		}
-	}
-	c, err := p.httpClient()
-	if err != nil {
-		return err
-	}
+// loginWithAccessKey signs in, and resolves the profile's project to the ID of the key's project.
+func (p *profile) loginWithAccessKey(cmd *cobra.Command, c *http.Client) (err error) {
 	if p.Secret, err = readSecret(cmd); err != nil {
 		return fmt.Errorf("read the secret: %w", err)
 	}
@@ -131,38 +115,91 @@ func (p *profile) verify(cmd *cobra.Command) (err error) {
 	return nil
 }
 
+// selectProject resolves the profile's project to one of a token's projects. Without one, it selects the first.
+func (p *profile) selectProject(cmd *cobra.Command, all []namedProject) error {
+	found := slices.DeleteFunc(slices.Clone(all), func(one namedProject) bool { return p.Project != "" && p.Project != one.Name })
+	if i := slices.IndexFunc(all, func(one namedProject) bool { return one.ID == p.Project }); i >= 0 {
+		found = all[i : i+1]
+	}
+	switch {
+	case len(found) == 0:
+		return fmt.Errorf("the token does not grant project %q; it grants %v", p.Project, all)
+	case len(found) > 1 && p.Project != "":
+		return fmt.Errorf("several projects are named %q; set --project to one of the IDs %v", p.Project, found)
+	case len(found) > 1:
+		cmd.PrintErrln(plain(fmt.Sprintf("selected project %v; use --project to select one of %v", found[0], found[1:])))
+	}
+	p.Project = found[0].ID
+	return nil
+}
+
+// login verifies the credential that the flags select, and completes the profile.
+func (p *profile) login(cmd *cobra.Command, provider string) (err error) {
+	if p.CA = caFile(cmd, cmp.Or(p.CA, os.Getenv("DMS_CA_FILE"))); p.CA != "" {
+		if p.CA, err = filepath.Abs(p.CA); err != nil {
+			return err
+		}
+	}
+	c, err := p.httpClient()
+	switch {
+	case err != nil:
+		return err
+	case p.AccessKey != "":
+		return p.loginWithAccessKey(cmd, c)
+	case p.TokenFile != "":
+		return p.loginWithTokenFile(cmd, c)
+	}
+	return p.loginWithDeviceFlow(cmd, c, provider)
+}
+
 func newLogin() *cobra.Command {
 	var p profile
-	cmd := command("login [PROFILE]", "Save an endpoint and access key as a connection profile", func(cmd *cobra.Command, args []string) error {
-		if p.Endpoint == "" || p.AccessKey == "" {
-			return usage("--endpoint and --access-key are required")
-		}
-		if !strings.Contains(p.Endpoint, "://") {
-			return usage("--endpoint must start with https:// or http://")
-		}
-		if err := p.verify(cmd); err != nil {
-			return err
+	var provider string
+	cmd := command("login [PROFILE]", "Sign in and save a connection profile", func(cmd *cobra.Command, args []string) error {
+		name := "default"
+		if len(args) > 0 {
+			name = args[0]
 		}
 		all, err := readProfiles()
 		if err != nil {
 			return err
 		}
-		if all.All == nil {
-			all.All = make(map[string]profile)
+		if saved := all.All[name]; saved.OIDC != nil && p.Endpoint == "" && p.AccessKey == "" && p.TokenFile == "" {
+			p.Endpoint, p.CA, p.Project = saved.Endpoint, saved.CA, cmp.Or(p.Project, saved.Project)
+			provider = cmp.Or(provider, saved.OIDC.Provider)
 		}
-		name := "default"
-		if len(args) > 0 {
-			name = args[0]
+		switch {
+		case p.Endpoint == "":
+			return usage("--endpoint is required")
+		case !strings.Contains(p.Endpoint, "://"):
+			return usage("--endpoint must start with https:// or http://")
+		case p.AccessKey != "" && p.TokenFile != "", provider != "" && p.AccessKey+p.TokenFile != "":
+			return usage("use only one of --provider, --token-file and --access-key")
 		}
-		all.All[name] = p
-		return all.use(cmd, name)
-	}, "dms login --endpoint http://127.0.0.1:8080 --access-key FIRSTKEY < firstkey",
+		if err := p.login(cmd, provider); err != nil {
+			return err
+		}
+		return useProfile(cmd, name, func(all *profiles) error {
+			all.All[name] = p
+			return nil
+		})
+	}, "dms login --endpoint https://dms.example.com",
+		"dms login --endpoint https://dms.example.com --token-file /var/run/secrets/dms/token",
+		"dms login --endpoint http://127.0.0.1:8080 --access-key FIRSTKEY < firstkey",
 		"dms login production --endpoint https://dms.example.com --access-key FIRSTKEY --ca ca.pem")
-	cmd.Long = `Verify an access key and save it, with the endpoint and the path of --ca, as the
-current profile. The secret is read from standard input and is not echoed. Profiles
-are stored in ~/.config/dms/profiles.yaml, which only you can read.`
+	cmd.Long = `Verify a credential and save it, with the endpoint and the path of --ca, as the current
+profile. Profiles are stored in ~/.config/dms/profiles.yaml, which only you can read.
+
+By default, you sign in at the service's identity provider: open the page that is shown,
+in a browser on any device. Later commands refresh the token. To sign in again with an
+existing profile, omit --endpoint.
+
+With --token-file, only the path is saved, and the file is read for every request.
+With --access-key, the secret is read from standard input and is not echoed.`
 	cmd.Flags().StringVar(&p.Endpoint, "endpoint", "", "base URL of the service")
-	cmd.Flags().StringVar(&p.Project, "project", "", "project ID or name; defaults to the key's project")
+	cmd.Flags().StringVar(&p.Project, "project", "", "project ID or name; defaults to the credential's first project")
+	cmd.Flags().StringVar(&provider, "provider", "", "ID of the identity provider, if the service has several")
+	cmd.Flags().StringVar(&p.TokenFile, "token-file", "", "`file` with an access token, such as a Kubernetes service account token")
 	cmd.Flags().StringVar(&p.AccessKey, "access-key", "", "access key ID")
 	return cmd
 }

@@ -60,8 +60,8 @@ func newRoot(stdout, stderr io.Writer) *cobra.Command {
 Client commands connect with the first of these:
 
   1. The profile named by --profile.
-  2. The environment, if DMS_ENDPOINT is set: DMS_PROJECT_ID,
-     DMS_ACCESS_KEY and DMS_SECRET_KEY (or DMS_TOKEN), DMS_CA_FILE.
+  2. The environment, if DMS_ENDPOINT is set: DMS_PROJECT_ID, DMS_CA_FILE, and
+     DMS_ACCESS_KEY with DMS_SECRET_KEY, or else DMS_TOKEN, or else DMS_TOKEN_FILE.
   3. The current profile, saved by "dms login".
 
 Queues, groups, alarms and projects can be given by name or ID. Destructive client
@@ -79,7 +79,7 @@ for an invalid command line.`,
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err.Error()) })
-	addGroup(root, "Server commands:", newDev(), newServe(), newCheck(), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
+	addGroup(root, "Server commands:", newDev(), newServe(), withTokenCheck(newCheck()), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
 	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newTopic(), newMessage(), newJob(),
 		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newProject(), newCluster(), newNode(), newToken(), newAPI())
 	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
+	"time"
 
 	"dms/deploy/files"
 	"dms/facade/strictjson"
@@ -17,14 +20,17 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// profile is a project of a service, and the access key for it.
+// profile is a project of a service, and one credential for it.
 type profile struct {
-	Endpoint  string `yaml:"endpoint"`
-	Project   string `yaml:"project"`
-	AccessKey string `yaml:"access_key"`
-	Secret    string `yaml:"secret"`
-	CA        string `yaml:"ca_file,omitempty"`
-	token     string // of the environment
+	Endpoint  string     `yaml:"endpoint"`
+	Project   string     `yaml:"project"`
+	AccessKey string     `yaml:"access_key"`
+	Secret    string     `yaml:"secret"`
+	CA        string     `yaml:"ca_file,omitempty"`
+	TokenFile string     `yaml:"token_file,omitempty"`
+	OIDC      *oidcLogin `yaml:"oidc,omitempty"`
+	token     string     // of the environment
+	name      string     // under which it is saved
 }
 
 type profiles struct {
@@ -64,6 +70,7 @@ func fromEnvironment() profile {
 	return profile{
 		Endpoint: os.Getenv("DMS_ENDPOINT"), Project: os.Getenv("DMS_PROJECT_ID"), CA: os.Getenv("DMS_CA_FILE"),
 		AccessKey: os.Getenv("DMS_ACCESS_KEY"), Secret: os.Getenv("DMS_SECRET_KEY"), token: os.Getenv("DMS_TOKEN"),
+		TokenFile: os.Getenv("DMS_TOKEN_FILE"),
 	}
 }
 
@@ -80,6 +87,7 @@ func choose(name string) (profile, error) {
 	p, ok := all.All[name]
 	switch {
 	case ok:
+		p.name = name
 		return p, nil
 	case name != "":
 		return p, unknownProfile(name)
@@ -95,25 +103,61 @@ func caFile(cmd *cobra.Command, fallback string) string {
 	return cmp.Or(cmd.Flag("ca").Value.String(), fallback)
 }
 
-func (p profiles) save() error {
+// updateProfiles reads, changes and saves the profiles under a lock that excludes other processes.
+func updateProfiles(ctx context.Context, change func(*profiles) error) error {
 	path, err := profilesFile()
-	if err != nil {
-		return err
-	}
-	text, err := yaml.Marshal(p)
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
+	lock, err := lockFile(ctx, path+".lock")
+	if err != nil {
+		return err
+	}
+	defer lock.Close() //nolint:errcheck // nothing is written to it
+	all, err := readProfiles()
+	if err != nil {
+		return err
+	}
+	if all.All == nil {
+		all.All = make(map[string]profile)
+	}
+	if err := change(&all); err != nil {
+		return err
+	}
+	text, err := yaml.Marshal(all)
+	if err != nil {
+		return err
+	}
 	return files.Replace(path, text)
 }
 
-// use saves the profiles with a new current one, and reports whether commands will use it.
-func (p profiles) use(cmd *cobra.Command, name string) error {
-	p.Current = name
-	if err := p.save(); err != nil {
+// lockFile waits for an exclusive lock, which lasts until the file is closed.
+func lockFile(ctx context.Context, path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		if err == nil {
+			return f, nil
+		}
+		if !errors.Is(err, syscall.EWOULDBLOCK) || ctx.Err() != nil {
+			return nil, errors.Join(fmt.Errorf("lock %s: %w", path, cmp.Or(context.Cause(ctx), err)), f.Close())
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// useProfile changes the profiles, makes one the current profile, and reports whether commands will use it.
+func useProfile(cmd *cobra.Command, name string, change func(*profiles) error) error {
+	if err := updateProfiles(cmd.Context(), func(all *profiles) error {
+		all.Current = name
+		return change(all)
+	}); err != nil {
 		return err
 	}
 	if fromEnvironment().Endpoint != "" {
@@ -124,28 +168,41 @@ func (p profiles) use(cmd *cobra.Command, name string) error {
 	return err
 }
 
-func newProfile() *cobra.Command {
-	existing := func(run func(p profiles, cmd *cobra.Command, name string) error) func(*cobra.Command, []string) error {
-		return func(cmd *cobra.Command, args []string) error {
-			all, err := readProfiles()
-			if err != nil {
-				return err
-			}
-			if _, ok := all.All[args[0]]; !ok {
-				return unknownProfile(args[0])
-			}
-			return run(all, cmd, args[0])
-		}
+func (p profiles) check(name string) error {
+	if _, ok := p.All[name]; !ok {
+		return unknownProfile(name)
 	}
-	list := command("list", "List profiles, without their secrets", listProfiles, "dms profile list")
-	use := command("use PROFILE", "Set the current profile", existing(profiles.use), "dms profile use production")
-	remove := command("delete PROFILE", "Delete a profile; its access key stays valid", existing(func(p profiles, _ *cobra.Command, name string) error {
-		delete(p.All, name)
-		if p.Current == name {
-			p.Current = ""
+	return nil
+}
+
+func deleteProfile(cmd *cobra.Command, args []string) error {
+	name := args[0]
+	var deleted profile
+	if err := updateProfiles(cmd.Context(), func(all *profiles) error {
+		if err := all.check(name); err != nil {
+			return err
 		}
-		return p.save()
-	}), "dms profile delete production")
+		deleted = all.All[name]
+		delete(all.All, name)
+		if all.Current == name {
+			all.Current = ""
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	if err := deleted.revoke(cmd.Context()); err != nil {
+		cmd.PrintErrln(plain(fmt.Sprintf("warning: the profile is deleted, but its refresh token was not revoked: %v", err)))
+	}
+	return nil
+}
+
+func newProfile() *cobra.Command {
+	list := command("list", "List profiles, without their secrets", listProfiles, "dms profile list")
+	use := command("use PROFILE", "Set the current profile", func(cmd *cobra.Command, args []string) error {
+		return useProfile(cmd, args[0], func(all *profiles) error { return all.check(args[0]) })
+	}, "dms profile use production")
+	remove := command("delete PROFILE", "Delete a profile and revoke its refresh token; an access key stays valid", deleteProfile, "dms profile delete production")
 	return family("profile", "Manage connection profiles", list, use, remove)
 }
 
@@ -158,10 +215,14 @@ func listProfiles(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	list, table := []object{}, [][]string{{"NAME", "ACTIVE", "ENDPOINT", "PROJECT", "ACCESS KEY"}}
+	list, table := []object{}, [][]string{{"NAME", "ACTIVE", "ENDPOINT", "PROJECT", "ACCESS KEY", "PROVIDER", "TOKEN FILE"}}
 	add := func(name string, p profile, active bool) {
-		list = append(list, object{"name": name, "active": active, "endpoint": p.Endpoint, "project": p.Project, "access_key": p.AccessKey})
-		table = append(table, []string{name, fmt.Sprint(active), p.Endpoint, p.Project, p.AccessKey})
+		provider := cmp.Or(p.OIDC, &oidcLogin{}).Provider
+		list = append(list, object{
+			"name": name, "active": active, "endpoint": p.Endpoint, "project": p.Project, "access_key": p.AccessKey,
+			"provider": provider, "token_file": p.TokenFile,
+		})
+		table = append(table, []string{name, fmt.Sprint(active), p.Endpoint, p.Project, p.AccessKey, provider, p.TokenFile})
 	}
 	env := fromEnvironment()
 	if env.Endpoint != "" {

@@ -62,7 +62,7 @@ func call(use, short string, run func(s *session, args []string) error, examples
 	return cmd
 }
 
-// open selects the service. It does not connect.
+// open selects the service. It connects only to find the project of a token.
 func open(cmd *cobra.Command) (_ *session, err error) {
 	s := &session{cmd: cmd}
 	if s.printer, err = newPrinter(cmd); err != nil {
@@ -77,6 +77,11 @@ func open(cmd *cobra.Command) (_ *session, err error) {
 		return nil, err
 	}
 	s.token = s.profile.tokenSource(c)
+	if p := s.profile; p.Project == "" && p.AccessKey == "" && p.token+p.TokenFile != "" {
+		if s.profile.Project, err = s.onlyProject(c); err != nil {
+			return nil, err
+		}
+	}
 	s.Client, err = client.New(client.Options{Endpoint: s.profile.Endpoint, Project: s.profile.Project, Token: s.token, HTTP: c})
 	return s, err
 }

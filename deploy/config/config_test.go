@@ -34,7 +34,7 @@ func TestExampleConfigurationLoads(t *testing.T) {
 		ID: "example", Issuer: "https://login.example.com/realms/main", Audience: []string{"dms"},
 		Claims: ClaimExpressions{
 			Subject: claims.Default().Subject, Projects: claims.Default().Projects, Roles: `["viewer"]`,
-			Rules: []ClaimRule{{`claims.?email_verified.orValue(true) == true`, "the address is not verified"}},
+			Rules: []ClaimRule{{`!has(claims.email) || claims.?email_verified.orValue(true) == true`, "the address is not verified"}},
 		},
 		Console: &ConsoleClient{Name: "Example", ClientID: "dms-console"},
 		CLI:     &CLIClient{ClientID: "dms-cli"},

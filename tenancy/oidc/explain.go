@@ -65,8 +65,8 @@ func (s *Set) Explain(ctx context.Context, raw string) Explanation {
 	expires, _, _ := o.date("exp") // checkTimes reports the error
 	_, err = v.checkTimes(o, v.o.Now())
 	e.add("lifetime", "exp is "+expires.Format(time.RFC3339), err)
+	certificate, err := readConfirmation(o["cnf"])
 	if o["cnf"] != nil {
-		_, err := readConfirmation(o["cnf"])
 		e.add("binding", "the caller must present the client certificate named in cnf", err)
 	}
 	rules, id, err := v.mapping.Explain(payload)
@@ -74,6 +74,7 @@ func (s *Set) Explain(ctx context.Context, raw string) Explanation {
 		e.add(r.Name, strings.Join(strings.Fields(r.Expression), " "), r.Err)
 	}
 	e.add("claims", "subject, name and projects", err)
+	id.Certificate = certificate
 	e.Identity = id
 	return e
 }

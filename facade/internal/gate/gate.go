@@ -45,6 +45,7 @@ type Gate struct {
 	o           Options
 	pools       pools
 	limiters    limiters
+	rejections  rejectionLog
 	crossOrigin *http.CrossOriginProtection // for requests that authenticate with a cookie
 	publicHost  string
 }

@@ -42,6 +42,7 @@ func (g *Gate) finish(r *http.Request, info *Info, rec *recorder, took time.Dura
 	if _, byNode := errors.AsType[*dms.Error](context.Cause(r.Context())); info.clientGone && !byNode {
 		status = statusClientGone
 	}
+	g.logRejection(r.Context(), info, counted)
 	g.logRequest(r, info, status, took, rec.sent)
 	if g.o.Observe != nil {
 		g.o.Observe(r.Context(), Observation{

@@ -11,7 +11,7 @@ import { start as startProvider } from './idp.mjs';
 import { binary, run } from './world.mjs';
 
 /** freePorts reserves ports until the process ends, as deploy/porttest does: it holds the UDP ports of the same numbers. */
-async function freePorts(n) {
+export async function freePorts(n) {
   const ports = [];
   for (let port = 10_100; ports.length < n; port++) {
     if (port === 12_000) throw new Error('no port is free');

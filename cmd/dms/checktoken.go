@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"dms/deploy"
+	"dms/deploy/config"
+	"dms/tenancy"
+	"dms/tenancy/oidc"
+
+	"github.com/spf13/cobra"
+)
+
+// withTokenCheck adds --token to "dms check".
+func withTokenCheck(cmd *cobra.Command) *cobra.Command {
+	checkNode := cmd.RunE
+	file := cmd.Flags().String("token", "", "explain why the identity provider's token in this `file` (- for standard input) is accepted or rejected")
+	cmd.Example += "\n" + example("dms check --config /etc/dms/dms.yaml --token token.jwt")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		path := cmd.Flag("config").Value.String()
+		if !cmd.Flags().Changed("token") || path == "" {
+			return checkNode(cmd, args)
+		}
+		return checkToken(cmd, path, *file)
+	}
+	return cmd
+}
+
+// checkToken needs only the configuration and the provider's keys, so it also works on a machine that is not a node.
+func checkToken(cmd *cobra.Command, path, file string) error {
+	out, err := newPrinter(cmd)
+	if err != nil {
+		return err
+	}
+	c, err := deploy.Load(path)
+	if err != nil {
+		return err
+	}
+	token, err := readTokenArgument(cmd, file)
+	if err != nil {
+		return fmt.Errorf("--token: %w", err)
+	}
+	e, err := deploy.ExplainToken(cmd.Context(), c, token)
+	if err != nil {
+		return err
+	}
+	if err := out.show(describeToken(c, e)); err != nil {
+		return err
+	}
+	switch {
+	case e.Bearer == nil:
+		return nil
+	case errors.Is(e.Bearer, tenancy.ErrUnavailable):
+		return errors.New("the token cannot be verified, because the provider's signing keys are unavailable")
+	case e.Exchange == nil:
+		return errors.New("the token is rejected as a bearer token, but can be exchanged for a DMS token")
+	}
+	return errors.New("the token is rejected")
+}
+
+func readTokenArgument(cmd *cobra.Command, file string) (string, error) {
+	if file != "-" {
+		return config.ReadToken(file)
+	}
+	text, err := interruptible(cmd.Context(), func() (string, error) { return readText(cmd.InOrStdin()) })
+	if err != nil {
+		return "", err
+	}
+	return config.ParseToken([]byte(text))
+}
+
+func describeToken(c deploy.Config, e oidc.Explanation) (object, [][]string) {
+	table := [][]string{{"Issuer:", cmp.Or(e.Issuer, "-")}, {"Provider:", cmp.Or(e.Provider, "-")}, {"Claims:", cmp.Or(strings.Join(e.Claims, ", "), "-")}}
+	for _, check := range e.Checks {
+		result := "FAILED  "
+		if check.Passed {
+			result = "ok      "
+		}
+		table = append(table, []string{"  " + check.Name, result + check.Detail})
+	}
+	id := e.Identity
+	if id.Subject != "" {
+		table = append(table, []string{"Subject:", id.Subject}, []string{"Name:", cmp.Or(id.Name, "-")})
+	}
+	projects := []object{}
+	for _, project := range slices.Sorted(maps.Keys(id.Grants)) {
+		grant, roles := id.Grants[project], []string{}
+		for _, role := range grant.Roles {
+			roles = append(roles, string(role))
+		}
+		projects = append(projects, object{"id": project, "name": grant.Name, "roles": roles})
+		table = append(table, []string{"Project:", projectLabel(string(project), grant.Name) + ": " + cmp.Or(strings.Join(roles, ", "), "no roles")})
+	}
+	notes := tokenNotes(c, id)
+	for _, note := range notes {
+		table = append(table, []string{"Note:", note})
+	}
+	if e.Bearer == nil {
+		table = append(table, []string{"Result:", "accepted"})
+	}
+	return object{
+		"issuer": e.Issuer, "provider": e.Provider, "claims": append([]string{}, e.Claims...), "checks": e.Checks, "subject": id.Subject,
+		"name": id.Name, "projects": projects, "notes": notes, "accepted": e.Bearer == nil, "exchangeable": e.Exchange == nil,
+	}, table
+}
+
+// tokenNotes lists why a node could reject requests with a valid token.
+func tokenNotes(c deploy.Config, id tenancy.Identity) []string {
+	notes := []string{}
+	switch {
+	case id.Subject == "":
+	case len(id.Grants) == 0:
+		notes = append(notes, "the token grants no project; check claims.projects and the scopes that the client requests")
+	case !c.Tenants.AutoProvision:
+		notes = append(notes, `tenants.auto_provision is off, so each project must already exist; see "dms project create"`)
+	}
+	for _, project := range slices.Sorted(maps.Keys(id.Grants)) {
+		if c.Tenants.BoundOnly[project] && !id.Bound() {
+			notes = append(notes, fmt.Sprintf("project %s is in tenants.bound_only, and the token is not bound to a certificate", project))
+		}
+	}
+	return notes
+}
