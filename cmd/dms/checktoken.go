@@ -56,7 +56,11 @@ func checkToken(cmd *cobra.Command, path, file string) error {
 	case e.Bearer == nil:
 		return nil
 	case errors.Is(e.Bearer, tenancy.ErrUnavailable):
-		return errors.New("the token cannot be verified, because the provider's signing keys are unavailable")
+		i := slices.IndexFunc(e.Checks, func(c oidc.Check) bool { return !c.Passed })
+		if i < 0 { // the keys became available between the checks
+			return fmt.Errorf("the token cannot be verified: %w", e.Bearer)
+		}
+		return errors.New("the provider's signing keys are unavailable: " + e.Checks[i].Detail)
 	case e.Exchange == nil:
 		return errors.New("the token is rejected as a bearer token, but can be exchanged for a DMS token")
 	}

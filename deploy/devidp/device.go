@@ -2,11 +2,13 @@ package devidp
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/zitadel/oidc/v3/pkg/oidc"
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
@@ -55,6 +57,27 @@ func (s *store) approveDevice(userCode, name, password string) error {
 	return errors.New(`the code is wrong or has expired: run "dms login" again`)
 }
 
+// answerPendingPolls responds to polls for a device that is not approved yet. op would write each of them to the default logger.
+func (s *store) answerPendingPolls(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != op.DefaultEndpoints.Token.Relative() || r.ParseForm() != nil {
+			next.ServeHTTP(w, r)
+			return
+		}
+		deviceCode := r.PostForm.Get("device_code")
+		s.mu.Lock()
+		device, ok := s.live(s.devices, deviceCode)
+		s.mu.Unlock()
+		if !ok || device.Done() {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusBadRequest)
+		_ = json.NewEncoder(w).Encode(oidc.ErrAuthorizationPending()) // fails only if the client has left
+	})
+}
+
 func normalCode(userCode string) string {
 	return strings.ToUpper(strings.NewReplacer("-", "", " ", "").Replace(userCode))
 }
@@ -65,7 +88,8 @@ func sessionOf(r op.TokenRequest) session {
 	case *session:
 		return *r
 	case *op.DeviceAuthorizationState:
-		return session{client: r.ClientID, scopes: r.Scopes, user: r.Subject, signedIn: r.AuthTime}
+		// op rotates the refresh token of a session only if its response type is code.
+		return session{client: r.ClientID, kind: oidc.ResponseTypeCode, scopes: r.Scopes, user: r.Subject, signedIn: r.AuthTime}
 	}
 	return session{}
 }

@@ -127,7 +127,7 @@ func New(o Options) (*Provider, error) {
 	p.mux.HandleFunc("POST "+u.Path+"/device", l.checkDevice)
 	// The interceptor puts the issuer into the context, because op reads it there.
 	p.mux.Handle("POST "+u.Path+"/login", op.NewIssuerInterceptor(provider.IssuerFromRequest).HandlerFunc(l.check))
-	p.mux.Handle(u.Path+"/", http.StripPrefix(u.Path, provider))
+	p.mux.Handle(u.Path+"/", http.StripPrefix(u.Path, p.store.answerPendingPolls(provider)))
 	return p, nil
 }
 

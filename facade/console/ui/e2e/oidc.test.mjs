@@ -124,7 +124,7 @@ test('the console signs in, refreshes its tokens and signs out', async () => {
   });
   assert.ok(refreshes['dms-console'] <= (Date.now() - begun) / (lifetime * 400), `${refreshes['dms-console']} refreshes`);
 
-  await page.getByRole('button', { name: /alice@example\.com/ }).first().click();
+  await page.getByRole('button', { name: /Signed in as/ }).click();
   await page.getByRole('menuitem', { name: 'Sign out' }).click();
   await page.getByRole('button', { name: 'Yes, sign me out' }).click();
   await page.waitForURL(`${endpoint}/console/`);
