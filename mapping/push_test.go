@@ -324,6 +324,28 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 	}
 }
 
+func TestPushFollowsTheDeliveryPolicy(t *testing.T) {
+	ps := newPushing(t)
+	release := make(chan struct{})
+	h, source := newHook(t, stallUntil(release, http.StatusOK)), ps.queue("source", dms.Normal)
+	r := h.target(dms.HTTPTarget{Concurrency: 8, Timeout: time.Minute})
+	r.Delivery.MaxInFlight = 2
+	g := ps.group(source, "g", r)
+	send(t, ps.b, source, series("m", 32)...)
+	h.await(2)
+	ps.await(g, func(g dms.Group) bool { return g.Throttled == dms.ThrottledInFlight })
+	ps.update(g, func(r *dms.Routing) { r.Delivery = dms.DeliveryPolicy{Paused: true} })
+	close(release)
+	if got := ps.await(g, func(g dms.Group) bool { return g.Available <= 30 }); got.Available != 30 || len(h.await(0)) != 2 {
+		t.Fatalf("the paused group has a backlog of %d after %d requests", got.Available, len(h.await(0)))
+	}
+	resumed := time.Now()
+	ps.update(g, func(r *dms.Routing) { r.Delivery = dms.DeliveryPolicy{Rate: 20} })
+	if took := h.await(32)[31].at.Sub(resumed); took < 29*time.Second/20 {
+		t.Errorf("30 requests took %v", took)
+	}
+}
+
 func TestPushHandlesChangesDuringARequest(t *testing.T) {
 	ps := newPushing(t)
 	ps.b.drainFor = time.Millisecond

@@ -130,7 +130,9 @@ func (p *pusher) admits(endpoint dms.Endpoint) (ok bool, wake time.Time) {
 	if p.requests > 0 && int64(p.requests)*requestCost >= p.g.h.s.Memory.Free(tenancy.MemoryGroups) {
 		return false, wake
 	}
-	return p.hasWork(), wake
+	p.g.gate.setDefaultRate(endpoint.Rate(), now)
+	n, wake := p.g.allowance(now)
+	return n > 0 && p.hasWork(), wake
 }
 
 // nextChange returns when the next delay or lease ends, or zero. It also has a running read wake the dispatcher. The caller holds h.mu.

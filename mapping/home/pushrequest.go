@@ -70,6 +70,7 @@ func (r *pushRequest) run() {
 		return
 	case settle == nil:
 		v.ReturnBatch(r.batch)
+		g.gate.refund(1)
 	default:
 		settle(v, now)
 	}
@@ -113,6 +114,7 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 		return func(v *bufferedLine, now time.Time) {
 			v.GiveUp(r.batch, m.Seq, forward.ReasonFormat)
 			r.status.LastError, r.status.LastErrorAt = forward.ReasonFormat, now
+			r.g.gate.refund(1)
 		}
 	case err != nil && r.ctx.Err() == nil:
 		r.noteOwnFailure(err)
