@@ -33,6 +33,8 @@ const (
 	syncStores = time.Minute
 	// routeHandshake is the time for a route's TLS handshake. A starved member needs seconds for each step, and a retry starts over.
 	routeHandshake = 15 * time.Second
+	// diskOperations limits the concurrent file operations, each of which blocks a thread. The server's default is 4,096.
+	diskOperations = 256
 	// storeSlack puts the server's storage limit out of reach; the node enforces the budget on sends instead. At its own limit the
 	// server would also reject acknowledgements, and it charges each stream's MaxBytes against the limit even if the stream is empty.
 	// Source: nats-server v2.15.3, server/jetstream.go, wouldExceedLimits and checkBytesLimits.
@@ -161,7 +163,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 		JetStream: true, StoreDir: o.storeDir(),
 		JetStreamMaxMemory: 64 << 20, // explicit, for 0 means three quarters of the machine
 		JetStreamMaxStore:  budget + storeSlack,
-		SyncAlways:         true, SyncInterval: syncStores,
+		SyncAlways:         true, SyncInterval: syncStores, JetStreamConcurrentIOs: diskOperations,
 		JetStreamKey: storeKey, JetStreamCipher: server.AES, // no key, no encryption
 		JetStreamLimits: server.JSLimitOpts{
 			MaxHAAssets: o.mostAssets(), MaxAckPending: maxAckPending, MaxRequestBatch: 1000, Duplicates: 10 * time.Minute,

@@ -13,6 +13,8 @@ import (
 
 // Every replica of a leaderless group campaigns each 4 to 9 s, with or without a route, and each attempt replaces a synced file twice.
 // A few thousand groups saturate the CPU that way. Votes and route handshakes then time out, so the elections never end.
+// The timer also restarts before those writes, which hold the node's lock. Once they take longer than the timeout, each node campaigns
+// again as soon as it has written, and its lock is never free.
 // Source: nats-server v2.15.3, server/raft.go, switchToCandidate, requestVote and writeTermVote.
 
 const (
@@ -44,6 +46,7 @@ type pacedNode interface {
 	look() (raftView, bool)
 	campaign(seen raftView) bool
 	postpone(seen raftView, by time.Duration) bool
+	postponeBusy(by time.Duration)
 }
 
 // pacer postpones the election timers of leaderless groups while there are many, and starts a few of their elections at a time.
@@ -156,14 +159,19 @@ func (p *pacer) survey(now time.Time, routes []route, slack time.Duration) {
 			delete(p.paced, name)
 			continue
 		}
-		if ok && (view.term != g.term || !slices.Contains(p.running, g)) { // a campaign that has not begun keeps its timer
+		timeout := electionWait + rand.N(electionSpread) + 2*slack
+		switch running := slices.Contains(p.running, g); {
+		case running && (!ok || view.term == g.term): // a campaign that has not begun keeps its timer
+		case !ok:
+			g.node.postponeBusy(timeout)
+		default:
 			g.update(now, view, connected, slack)
-			g.node.postpone(view, electionWait+rand.N(electionSpread)+2*slack)
+			g.node.postpone(view, timeout)
 			if len(routes) > 0 && !now.Before(g.due) {
 				p.enqueue(g)
 			}
 		}
-		if g.quorum {
+		if g.quorum || !g.seen {
 			p.backlog++
 		}
 	}

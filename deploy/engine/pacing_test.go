@@ -16,6 +16,7 @@ type electorate struct {
 	nodes     map[string]*simulatedNode
 	routes    []route
 	delay     time.Duration
+	writeTime time.Duration // of a campaign's term and vote
 	campaigns int
 	peak      int // most elections at once
 }
@@ -24,7 +25,8 @@ type simulatedNode struct {
 	raftView
 	of         *electorate
 	timer, won time.Time
-	hopeless   bool // its elections fail
+	written    time.Time // it holds its lock until then
+	hopeless   bool      // its elections fail
 }
 
 const electionTakes = 100 * time.Millisecond
@@ -50,7 +52,7 @@ func newElectorate(groups int, routes ...route) *electorate {
 	return e
 }
 
-func (n *simulatedNode) look() (raftView, bool)      { return n.raftView, true }
+func (n *simulatedNode) look() (raftView, bool)      { return n.raftView, !n.of.now.Before(n.written) }
 func (n *simulatedNode) campaign(seen raftView) bool { return n.postpone(seen, votesAfter) }
 
 func (n *simulatedNode) postpone(_ raftView, by time.Duration) bool {
@@ -58,18 +60,21 @@ func (n *simulatedNode) postpone(_ raftView, by time.Duration) bool {
 	return true
 }
 
+func (n *simulatedNode) postponeBusy(by time.Duration) { n.timer = n.of.now.Add(by) }
+
 func (e *electorate) run(t *testing.T, d time.Duration) {
 	for end := e.now.Add(d); e.now.Before(end); e.now = e.now.Add(routesEvery) {
 		running := 0
 		for _, n := range e.nodes {
 			switch {
-			case n.role == server.Leader, n.leader != "" && len(e.routes) > 0:
+			case e.now.Before(n.written), n.role == server.Leader, n.leader != "" && len(e.routes) > 0:
 			case !n.won.IsZero() && e.now.Before(n.won):
 				running++
 			case !n.won.IsZero():
 				n.role, n.leader = server.Leader, e.self
 			case !e.now.Before(n.timer):
 				e.campaigns++
+				n.written = e.now.Add(e.writeTime)
 				n.role, n.term, n.leader, n.vote, n.timer = server.Candidate, n.term+1, "", e.self, e.now.Add(electionWait)
 				if !n.hopeless && len(e.routes) > 0 {
 					n.won = e.now.Add(electionTakes)
@@ -108,6 +113,18 @@ func TestManyElectionsRunAFewAtATime(t *testing.T) {
 	}
 	if !e.recovering(e.now) || e.recovering(e.now.Add(recoveryTime)) {
 		t.Errorf("the overload does not end %v after the elections", recoveryTime)
+	}
+}
+
+func TestWritesSlowerThanTheTimeoutDoNotRepeatCampaigns(t *testing.T) {
+	const groups = 1000
+	e := newElectorate(groups)
+	e.writeTime = 30 * time.Second
+	for _, n := range e.nodes {
+		n.timer = e.now
+	}
+	if e.run(t, 3*e.writeTime); e.campaigns != groups {
+		t.Errorf("%d campaigns in %d groups, want one each", e.campaigns, groups)
 	}
 }
 

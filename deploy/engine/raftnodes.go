@@ -108,6 +108,9 @@ func (n *raftNode) postpone(seen raftView, by time.Duration) bool {
 	return n.private.Campaign(natspriv.Election{Term: seen.term, Leader: seen.leader, Vote: seen.vote}, by)
 }
 
+// postponeBusy is postpone for a node whose state cannot be read.
+func (n *raftNode) postponeBusy(by time.Duration) { n.private.DelayElection(by) }
+
 func (n *raftNode) giveUpCatchup(askedBefore time.Time) bool {
 	return n.private.GiveUpCatchup(askedBefore)
 }

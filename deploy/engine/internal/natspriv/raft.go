@@ -139,6 +139,12 @@ func (n *Raft) Campaign(seen Election, after time.Duration) bool {
 	return true
 }
 
+// DelayElection restarts the election timer, also while the node is busy. The server creates the timer before it
+// registers the node and never replaces it, so this needs no lock.
+//
+// Writes raft.elect.
+func (n *Raft) DelayElection(by time.Duration) { (*n.elect).Reset(by) }
+
 // GiveUpCatchup marks a catch-up as stalled if it has been idle since askedBefore, so that the node
 // retries. It reports whether that changed anything.
 //
