@@ -58,7 +58,10 @@ func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte
 	}
 	for {
 		asked := s.PresentStream(id)
-		if info, err = s.Info(ctx, asked, request); !streams.NoStream(err) {
+		if info, err = s.Info(ctx, asked, request); err == nil && s.forceExpiry(ctx, id, &info) {
+			info, err = s.Info(ctx, asked, request)
+		}
+		if !streams.NoStream(err) {
 			return info, nil, err
 		}
 		r, exists, failed := s.missing(ctx, id, asked)

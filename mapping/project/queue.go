@@ -28,6 +28,8 @@ type Queue struct {
 	combiner  sendCombiner
 	bulk      bulkSlots
 
+	expiryForced atomic.Pointer[time.Time] // see forceExpiry
+
 	mu         sync.Mutex
 	record     *layout.Record // nil: not known
 	recordCost int            // see caches.go
