@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -67,7 +68,13 @@ func beatAll(ctx context.Context, led []server.RaftNode, rollCall func(context.C
 			due = append(due, n)
 		}
 	}
-	due = append(due, rollCall(ctx, resting)...)
+	var called sync.WaitGroup
+	called.Go(func() { sendHeartbeats(ctx, rollCall(ctx, resting)) })
+	sendHeartbeats(ctx, due)
+	called.Wait()
+}
+
+func sendHeartbeats(ctx context.Context, due []server.RaftNode) {
 	pause := beatEvery / 2 / time.Duration(len(due)/mostBeats+1)
 	for i, n := range due {
 		if i > 0 && i%mostBeats == 0 {

@@ -172,7 +172,7 @@ func (m *Member) run(so *server.Options) error {
 	m.watcher.Go(func() { m.succeed(ctx) })
 	m.watcher.Go(func() { m.rewind(ctx, diverged) })
 	m.watcher.Go(func() { m.beat(ctx) })
-	m.watcher.Go(func() { m.spareBusyRoutes(ctx) })
+	m.watcher.Go(func() { m.closeSilentRoutes(ctx) })
 	return nil
 }
 

@@ -11,7 +11,7 @@ import (
 
 func TestOneOptionDisablesAllRaftOptimizations(t *testing.T) {
 	optional := map[string]bool{
-		"succeed": true, "rewind": true, "beat": true, "spareBusyRoutes": true,
+		"succeed": true, "rewind": true, "beat": true, "closeSilentRoutes": true,
 		"watch": false, "reunite": false, "awaitLearners": false,
 	}
 	for _, disabled := range []bool{false, true} {

@@ -176,7 +176,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 			PoolSize: 3, Compression: server.CompressionOpts{Mode: server.CompressionOff},
 			NoAdvertise: true,
 			TLSConfig:   tlsConfig, TLSTimeout: routeHandshake.Seconds(), TLSPinnedCerts: server.PinnedCertSet{pin: {}},
-			PingInterval: pingRoutes, MaxPingsOut: o.maxPingsOut(),
+			PingInterval: pingRoutes, MaxPingsOut: maxPingsOut,
 		},
 		Routes:              routes,
 		LameDuckGracePeriod: 300 * time.Millisecond, LameDuckDuration: 2 * time.Second,
@@ -187,12 +187,3 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 }
 
 func (o Options) mostAssets() int { return cmp.Or(o.MaxAssets, defaultAssets) }
-
-// maxPingsOut is how many unanswered pings close a route. Without spareBusyRoutes every route gets the
-// allowance of a busy one.
-func (o Options) maxPingsOut() int {
-	if o.DisableRaftOptimizations {
-		return mostPings + mostSpared
-	}
-	return mostPings
-}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"time"
 
 	"dms/deploy/engine/internal/natspriv"
 
@@ -19,6 +20,9 @@ const (
 	// rollCallWithin is how long answers may take. With it, and with the time that beatAll takes, a heartbeat
 	// still comes within the 3 s for which the server takes a replica for current.
 	rollCallWithin = beatLate
+	// A call for many groups waits longer. Their real heartbeats would saturate the CPU, and make every later answer late, too.
+	rollCallPerGroup = 3 * time.Millisecond
+	longestRollCall  = 1500 * time.Millisecond
 
 	markSame   = 's' // it follows the caller, has the same standing, and has taken the call for a heartbeat
 	markOther  = 'o' // it needs a real one
@@ -101,7 +105,7 @@ func (r *rollCalls) call(ctx context.Context, resting []server.RaftNode) (left [
 // ask returns the marks of all members that are connected, by their Raft IDs, or none. One that is silent may be waiting for a
 // heartbeat of a group which it is to join, and whose leader does not know that.
 func (r *rollCalls) ask(ctx context.Context, roll []byte, groups int) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, rollCallWithin)
+	ctx, cancel := context.WithTimeout(ctx, min(max(rollCallWithin, time.Duration(groups)*rollCallPerGroup), longestRollCall))
 	defer cancel()
 	r.calls++
 	reply := r.inbox + "." + strconv.Itoa(r.calls)

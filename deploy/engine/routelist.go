@@ -29,9 +29,10 @@ func (l *routeList) look(now time.Time) []*server.RouteInfo {
 }
 
 // members lists the other members that are connected, each once. Routes to an earlier life may still be there.
+// The system account's own route does not count, because closeSilentRoutes cannot close it.
 func (l *routeList) members(now time.Time) (all []route) {
 	for _, r := range l.look(now) {
-		if r.RemoteName != "" && !slices.ContainsFunc(all, func(other route) bool { return other.name == r.RemoteName }) {
+		if r.RemoteName != "" && r.Account == "" && !slices.ContainsFunc(all, func(other route) bool { return other.name == r.RemoteName }) {
 			all = append(all, route{r.RemoteName, r.RemoteID})
 		}
 	}

@@ -38,6 +38,7 @@ func startActive(t testing.TB) (*cluster.Cluster, []*queue) {
 	c, err := cluster.Start(t.Context(), cluster.Options{
 		Folder: folder, Binary: *binary, Network: "127.78.0", Projects: (*queueCount + perProject - 1) / perProject, Queues: perProject,
 		SleepAfter: 24 * time.Hour, MemoryBudget: 16 << 30, // a limit of 4,096 streams on any machine
+		Profiles: true,
 	})
 	check(t, err)
 	t.Cleanup(func() { check(t, c.Close()) })

@@ -78,15 +78,14 @@ func (r Route) Unanswered() int {
 	return *r.unanswered
 }
 
-// ForgivePing discounts one unanswered ping if there are at least limit, and reports whether it did.
+// Expire raises the count of unanswered pings to the server's limit if it is at least from. The server then closes the route when
+// the next ping is due, unless a response arrives first.
 //
 // Writes client.ping.out under client.mu.
-func (r Route) ForgivePing(limit int) bool {
+func (r Route) Expire(from, limit int) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
-	if *r.unanswered < limit {
-		return false
+	if *r.unanswered >= from {
+		*r.unanswered = limit
 	}
-	*r.unanswered--
-	return true
 }

@@ -66,36 +66,34 @@ func (r *fakeRoute) ID() uint64      { return r.id }
 func (r *fakeRoute) Received() int64 { return r.received }
 func (r *fakeRoute) Unanswered() int { return r.unanswered }
 
-func (r *fakeRoute) ForgivePing(limit int) bool {
-	if r.unanswered < limit {
-		return false
+func (r *fakeRoute) Expire(from, limit int) {
+	if r.unanswered >= from {
+		r.unanswered = limit
 	}
-	r.unanswered--
-	return true
 }
 
-func TestOnlyRoutesToAMemberThatIsThereAreSpared(t *testing.T) {
+func TestOnlyRoutesToASilentPeerExpireEarly(t *testing.T) {
 	for name, row := range map[string]struct {
+		checks     int
 		unanswered int   // pings on the other route
 		receives   int64 // bytes on it
 		want       int
 	}{
-		"silent":                  {1, 0, 0},
-		"answers on another one":  {0, 0, mostSpared},
-		"is heard on another one": {1, 100, mostSpared},
+		"silent":                  {1 + silentChecks, 1, 0, maxPingsOut},
+		"silent for a moment":     {silentChecks, 1, 0, mostPings},
+		"answers on another one":  {50, 0, 0, mostPings},
+		"is heard on another one": {50, 1, 100, mostPings},
 	} {
-		slow, other := &fakeRoute{1, 5, 0}, &fakeRoute{2, 5, row.unanswered}
+		slow, other := &fakeRoute{1, 5, mostPings}, &fakeRoute{2, 5, row.unanswered}
 		var before map[uint64]routeHistory
-		spared := 0
-		for range 3 * mostSpared {
-			slow.unanswered = mostPings
+		for range row.checks {
 			other.received += row.receives
 			now := make(map[uint64]routeHistory)
-			spare([]routeConn{slow, other}, before, now)
-			before, spared = now, spared+mostPings-slow.unanswered
+			expireIfSilent([]routeConn{slow, other}, before, now)
+			before = now
 		}
-		if spared != row.want {
-			t.Errorf("%s: %d pings are spared, want %d", name, spared, row.want)
+		if slow.unanswered != row.want || other.unanswered != row.unanswered {
+			t.Errorf("%s: the routes count %d and %d pings, want %d and %d", name, slow.unanswered, other.unanswered, row.want, row.unanswered)
 		}
 	}
 }
