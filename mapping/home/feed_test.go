@@ -100,13 +100,19 @@ func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	last := a.store(t, "x", 2*readAhead)
-	a.n.creating.TryAcquire(pull.MaxCreating)
+	for range pull.MaxCreating {
+		if err := a.n.creating.Acquire(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
 	begun := time.Now()
 	a.expect(t, "x", 1, 2*dms.MaxBatch)
 	if _, direct := a.n.MessagesRead(); direct != 2*dms.MaxBatch && time.Since(begun) < startFor {
 		t.Errorf("two polls read %d messages directly, want %d", direct, 2*dms.MaxBatch)
 	}
-	a.n.creating.Release(pull.MaxCreating)
+	for range pull.MaxCreating {
+		a.n.creating.Release()
+	}
 	a.expect(t, "x", 2*dms.MaxBatch+1, last)
 	a.passThroughDurable(t, "x")
 }

@@ -37,7 +37,7 @@ type Node struct {
 	lostLeases   atomic.Int64 // see LostLeases
 	cached       atomic.Int64 // bytes of messages read ahead; see cache.go
 
-	creating                     *semaphore.Weighted // see pull.MaxCreating
+	creating                     *pull.Throttle
 	readByConsumer, readDirectly atomic.Int64
 
 	// CompileSubscription must be set before the first coordinator starts. Without it, subscriptions deliver nothing.
@@ -64,7 +64,7 @@ type Node struct {
 // NewNode returns a node that accepts requests from other nodes on toNodes, which is nil if there are none.
 func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]peerLoad)}
-	n.creating, n.forwarding = semaphore.NewWeighted(pull.MaxCreating), forward.NewNodeSlots()
+	n.creating, n.forwarding = pull.NewThrottle(), forward.NewNodeSlots()
 	n.pushSlots = push.NewSlots(push.NodeLimits)
 	rand.Read(n.Key[:])
 	return n, n.listen(toNodes)

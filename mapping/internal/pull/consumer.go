@@ -10,7 +10,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"golang.org/x/sync/semaphore"
 )
 
 const (
@@ -23,8 +22,6 @@ const (
 	ackWait       = 5 * time.Minute
 	// AckWindow is how many deliveries may stay unacknowledged behind an unsettled message.
 	AckWindow = 10_000
-	// MaxCreating limits the load that one node's consumers put on the cluster's metadata leader.
-	MaxCreating = 16
 )
 
 // Consumer addresses the durable consumer of one group. It has no state of its own.
@@ -32,8 +29,7 @@ type Consumer struct {
 	Conn         *nats.Conn
 	JS           jetstream.JetStream
 	Stream, Name string
-	// Creating is shared by all consumers of a node, and has MaxCreating slots.
-	Creating *semaphore.Weighted
+	Creating     *Throttle // shared by all consumers of a node
 }
 
 // Name returns the name of a group's consumer.
@@ -54,10 +50,10 @@ func (c Consumer) api(verb string) string {
 // Create succeeds if the consumer already exists. With replace it deletes the consumer first, so that JetStream chooses a
 // node for it again.
 func (c Consumer) Create(ctx context.Context, replace bool) error {
-	if c.Creating.Acquire(ctx, 1) != nil {
-		return context.Cause(ctx)
+	if err := c.Creating.Acquire(ctx); err != nil {
+		return err
 	}
-	defer c.Creating.Release(1)
+	defer c.Creating.Release()
 	if replace {
 		c.Delete(ctx)
 	}
