@@ -129,7 +129,7 @@ func checkLongReleaseNames(t *testing.T, binary string) {
 	for release, node := range map[string]string{
 		longest[:29] + "n": longest[:29] + "n-2", // fits, and keeps its name
 		longest[:32] + "x": longest[:27] + "-2",
-		longest[:46]:       longest[:27] + "-2",
+		longest[:45] + "x": longest[:27] + "-2",
 		longest:            longest[:27] + "-2",
 	} {
 		m := renderRelease(t, release, "backup.to=s3://b")
