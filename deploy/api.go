@@ -21,6 +21,7 @@ func (n *Node) makeAPI(context.Context) (stop, error) {
 		return nil, err
 	}
 	projects, creds := n.tenants.registry, n.credentials
+	temporary := &webIdentity{credentials: creds, projects: projects, maxLife: n.config.Tenants.MaxTemporaryLife()}
 	each, err := n.requestLog()
 	if err != nil {
 		return nil, err
@@ -31,8 +32,8 @@ func (n *Node) makeAPI(context.Context) (stop, error) {
 		Samples: n.history, SampleEvery: n.config.Monitoring.SampleEvery, Triage: n.broker, Locator: n.broker,
 		Alarms: n.alarms, Metrics: n.history, Console: n.console, Targets: n.broker, FilterTests: n.broker,
 		Figures:  &liveFigures{store: n.control, broker: n.broker, nodes: n.apiNodes},
-		Projects: projects, Tokens: creds, Exchange: creds, Signatures: creds.keys, Current: n.keystore.Current,
-		Sessions: creds, AccessKeys: n.keystore, ProjectName: n.tenants.name,
+		Projects: projects, Tokens: creds, Exchange: creds, Signatures: temporary, Current: n.keystore.Current,
+		Sessions: creds, AccessKeys: n.keystore, WebIdentity: temporary, ProjectName: n.tenants.name,
 		Audit: n.trail, Trail: n.trail, Tenants: projects, ProjectLimits: n.projectLimits(),
 		Cluster: n.cluster, Room: n.cluster.Room, AdmitSend: n.admitSend, Memory: n.ledger, StoredBytes: n.projectBytes,
 		Limits: n.requestLimits(), Proxies: n.config.API.TrustedProxies,

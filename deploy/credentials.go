@@ -77,6 +77,11 @@ func (c *credentials) VerifySecret(keyID, secret, source string) (tenancy.Identi
 	return c.keys.VerifySecret(keyID, secret, source)
 }
 
+// VerifyBasic implements facade.BasicAuth.
+func (c *credentials) VerifyBasic(keyID, secret, source string) (tenancy.Identity, error) {
+	return c.keys.VerifyBasic(keyID, secret, source)
+}
+
 // VerifyIDToken implements facade.Exchange.
 func (c *credentials) VerifyIDToken(ctx context.Context, provider, raw string) (tenancy.Identity, time.Time, error) {
 	id, expires, err := c.providers.VerifyIDToken(ctx, provider, raw)
@@ -121,7 +126,7 @@ func (n *Node) openCredentials(context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	verifier, err := accesskey.NewVerifier(accesskey.Options{Keys: n.keystore, Used: n.keystore.Used, Fresh: n.keystore.Fresh})
+	verifier, err := accesskey.NewVerifier(accesskey.Options{Keys: n.keystore, Used: n.keystore.Used, Fresh: n.keystore.Fresh, OpenSession: sealer.OpenSession})
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ api:
   # Idle connection timeout, 75s to 1h. It must exceed the load balancer's idle timeout, or the
   # balancer may send requests on a connection that is closing.
   keep_idle: 2m
-  # Networks of proxies whose X-Forwarded-For and X-Forwarded-Host headers are trusted.
+  # Networks of proxies whose X-Forwarded-For, X-Forwarded-Host and X-Forwarded-Proto headers are trusted.
   # trusted_proxies: [10.0.0.0/8]
 
 # The /metrics, /livez and /readyz endpoints.
@@ -124,6 +124,8 @@ tenants:
   #   8f14e45fceea167a5a36dedd4bea2543: true
   # Maximum lifetime of access keys created through the API, at least 1h. 0s means unlimited.
   access_key_life: 0s
+  # Maximum lifetime of credentials from AssumeRoleWithWebIdentity, 5s to 12h. 0s means 1h.
+  temporary_credentials_life: 0s
 
 # Queue hibernation.
 queues:
@@ -252,6 +254,8 @@ access_keys:
     project_name: shop
     # Any of viewer, producer, consumer, manager and operator.
     roles: [manager]
+    # Allow HTTP Basic authentication for sending messages. Requires the producer role alone.
+    basic_auth: false
 
 # HTTP targets and SNS subscriptions over HTTP.
 targets:

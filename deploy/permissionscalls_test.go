@@ -105,6 +105,7 @@ var gateCalls = []gateCall{
 	// Sending, and changing settings.
 	{"sendMessages", 201, "", `{"messages":[{"body":"x"}]}`},
 	{"bulkSendMessages", 201, "", `{"messages":[{"body":"x"}]}`},
+	{"sendLines", 201, "", "x"},
 	{"importMessages", 201, "", `{"messages":[{"body":"x"}]}`},
 	{"sqs:SendMessage", 200, "", `{"QueueUrl":"secret","MessageBody":"x"}`},
 	{"sqs:SendMessageBatch", 200, "", `{"QueueUrl":"secret","Entries":[{"Id":"a","MessageBody":"x"}]}`},
@@ -145,6 +146,7 @@ var gateCalls = []gateCall{
 	{"federateByPost", 401, "", ""},
 	{"exchangeToken", 400, "", `{}`},
 	{"sts:GetCallerIdentity", 200, "", ""},
+	{"sts:AssumeRoleWithWebIdentity", 400, "RoleArn=arn:aws:iam::000000000000:role/manager&RoleSessionName=key&WebIdentityToken=$keySecret", ""},
 
 	// What "manage" allows with messages that it cannot read.
 	{"redriveDeadLetters", 200, "", `{"group_id":"$workers","target":"group","dry_run":true}`},

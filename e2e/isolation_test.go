@@ -104,6 +104,7 @@ func reaches() map[string]reach {
 		"ackMessages":        {body: func(v victim) string { return `{"message":[` + entry(v.handler, "success") + `]}` }},
 		"ackDeadLetters":     {body: func(v victim) string { return `{"message":[` + entry(v.dead, "success") + `]}` }},
 
+		"sendLines":              {body: fixed("intruder")},
 		"importMessages":         {body: fixed(`{"messages":[{"body":"intruder"}]}`)},
 		"bulkSendMessages":       {body: fixed(`{"messages":[{"body":"intruder"}]}`)},
 		"bulkConsumeMessages":    {query: "?time_wait=1"},

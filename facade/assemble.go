@@ -21,7 +21,7 @@ func assemble(o Options) (a *API, err error) {
 	draining, a.drain = context.WithCancel(context.Background())
 	ops := &queueops.Ops{Gate: a.gate, Queues: o.Queues, Messages: o.Messages, Workbench: o.Workbench, SQS: o.SQS, Draining: draining}
 	a.aws = aws.New(a.gate, ops, aws.Options{
-		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Workbench: o.Workbench, Targets: o.Targets, SQS: o.SQS,
+		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Workbench: o.Workbench, Targets: o.Targets, SQS: o.SQS, WebIdentity: o.WebIdentity,
 		AnyCaller: o.AnyCaller, KeyIdentity: o.KeyIdentity, PublicURL: o.PublicURL, Region: o.Region, Encrypted: o.Encrypted,
 		Log: o.Log, Now: o.Now,
 	})
@@ -34,7 +34,7 @@ func assemble(o Options) (a *API, err error) {
 		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Targets: o.Targets, SQS: o.SQS,
 		Messages: o.Messages, Workbench: o.Workbench, Triage: o.Triage, FilterTests: o.FilterTests, Locator: o.Locator,
 		Metrics: o.Metrics, Alarms: o.Alarms, Figures: o.Figures, Samples: o.Samples, SampleEvery: o.SampleEvery, Heartbeat: o.Heartbeat,
-		Tenants: o.Tenants, Cluster: o.Cluster, AccessKeys: o.AccessKeys, Audit: o.Audit, Trail: o.Trail,
+		Tenants: o.Tenants, Cluster: o.Cluster, AccessKeys: o.AccessKeys, TemporaryKeys: o.WebIdentity, Audit: o.Audit, Trail: o.Trail,
 		ProjectLimits: o.ProjectLimits, StoredBytes: o.StoredBytes,
 		Definitions: definitionsTemplate(o), Encrypted: o.Encrypted, Draining: draining, Log: o.Log, Now: o.Now,
 	})

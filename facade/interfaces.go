@@ -267,3 +267,20 @@ type Signatures interface {
 	// signed.
 	VerifyRequest(r *http.Request, hosts []string, body func() ([]byte, error)) (tenancy.Identity, error)
 }
+
+// WebIdentity exchanges tokens of identity providers for temporary AWS credentials, which Signatures then accepts.
+type WebIdentity interface {
+	// VerifyWebIdentity verifies an ID token or access token of any provider. The API checks its certificate binding itself.
+	VerifyWebIdentity(ctx context.Context, token string) (tenancy.Identity, time.Time, error)
+	// IssueTemporary issues credentials for an identity with one project. They expire by notAfter, and are bound to the same
+	// certificate as the identity.
+	IssueTemporary(id tenancy.Identity, sessionName string, notAfter time.Time) (tenancy.TemporaryCredentials, error)
+	RevokeTemporary(ctx context.Context, keyID string, by tenancy.Identity) error
+}
+
+// BasicAuth verifies access keys that are sent with HTTP Basic authentication.
+type BasicAuth interface {
+	// VerifyBasic checks the secret, and that the key allows this. Otherwise the error wraps tenancy.ErrUnauthenticated. source
+	// is the caller's address.
+	VerifyBasic(keyID, secret, source string) (tenancy.Identity, error)
+}

@@ -344,6 +344,7 @@ paths:
     post:
       operationId: sendMessages
       tags: [messages]
+      security: [{token: []}, {bearer: []}, {signature: []}, {session: []}, {basic: []}]
       summary: Send 1 to 10 messages
       description: |
         A message with state 0 is fsynced on a quorum of replicas. Bodies and attributes are preserved
@@ -1080,7 +1081,8 @@ paths:
       tags: [access keys]
       summary: Delete an access key
       description: |
-        Within seconds, all nodes reject the key and the tokens issued for it.
+        Within seconds, all nodes reject the key and the tokens issued for it. With the access key ID of temporary
+        credentials from `AssumeRoleWithWebIdentity`, the call revokes those.
       responses:
         "204":
           $ref: '#/components/responses/Done'
@@ -3329,6 +3331,7 @@ paths:
     post:
       operationId: bulkSendMessages
       tags: [messages]
+      security: [{token: []}, {bearer: []}, {signature: []}, {session: []}, {basic: []}]
       summary: Send up to 1,000 messages
       description: |
         Like `sendMessages`, with a request body of up to 2 MiB and up to 524288 bytes per message.
@@ -3378,6 +3381,7 @@ paths:
     post:
       operationId: importMessages
       tags: [messages]
+      security: [{token: []}, {bearer: []}, {signature: []}, {session: []}, {basic: []}]
       summary: Send exported messages
       description: |
         Like `bulkSendMessages`, but accepts every message that a queue can store, including the SQS and SNS messages
@@ -3400,6 +3404,67 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/BulkSendResult'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/KeyReused'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/bulk/lines:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    post:
+      operationId: sendLines
+      tags: [messages]
+      security: [{token: []}, {bearer: []}, {signature: []}, {session: []}, {basic: []}]
+      summary: Send each line as a message
+      description: |
+        Takes up to 1,000 lines in up to 2 MiB, before and after decompression. A message can have 524288 bytes
+        as JSON, and all together 4 MiB. With a JSON content type, each line is one JSON value. With any other,
+        each line becomes a string. Empty lines are skipped. A request above a limit stores nothing.
+      parameters:
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - name: Content-Encoding
+          in: header
+          schema: {type: string, enum: [gzip, x-gzip, identity]}
+      requestBody:
+        content:
+          text/plain:
+            schema: {type: string}
+          application/x-ndjson:
+            schema: {type: string}
+      responses:
+        "201":
+          description: All lines are fsynced on a quorum of replicas.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [stored, invalid_utf8]
+                properties:
+                  stored: {type: integer}
+                  invalid_utf8:
+                    type: integer
+                    description: Lines in which invalid UTF-8 was replaced. Their attribute `original_base64` has the original.
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -3787,6 +3852,10 @@ components:
       in: header
       name: Authorization
       description: A signature made with an access key, SDK-HMAC-SHA256 or V11-HMAC-SHA256.
+    basic:
+      type: http
+      scheme: basic
+      description: The ID and secret of an access key with `basic_auth`. Only over TLS or loopback, and not from browsers.
     session:
       type: apiKey
       in: cookie
@@ -5256,6 +5325,9 @@ components:
           items:
             $ref: '#/components/schemas/QueuePermissions'
         expires_at: {type: [string, 'null'], format: date-time, description: Null means that the key never expires.}
+        basic_auth:
+          type: [boolean, 'null']
+          description: Allows HTTP Basic authentication for sending messages. The key must not be able to do more than send and observe.
     NewAccessKey:
       description: Either roles or queues must be given.
       allOf:
@@ -5287,6 +5359,7 @@ components:
         rotated_at: {type: [string, 'null'], format: date-time}
         overlap_ends_at: {type: [string, 'null'], format: date-time, description: When the previous secret expires.}
         deletable: {type: boolean, description: False for keys in the configuration of the service.}
+        basic_auth: {type: boolean, description: Present if the key allows HTTP Basic authentication.}
     AccessKeyWithSecret:
       type: object
       additionalProperties: false
@@ -5309,6 +5382,7 @@ components:
         rotated_at: {type: [string, 'null'], format: date-time}
         overlap_ends_at: {type: [string, 'null'], format: date-time, description: When the previous secret expires.}
         deletable: {type: boolean, description: False for keys in the configuration of the service.}
+        basic_auth: {type: boolean, description: Present if the key allows HTTP Basic authentication.}
         secret: {type: string, pattern: '^[A-Za-z0-9]{40}$'}
     AccessKeyList:
       type: object

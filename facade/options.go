@@ -55,7 +55,8 @@ type Options struct {
 	// Console is served below /console/, and its sessions are accepted as credentials; nil disables it.
 	Console Console
 
-	// Signatures verifies signed requests; nil rejects them all.
+	// Signatures verifies signed requests; nil rejects them all. If it implements BasicAuth, the routes that send messages also
+	// accept HTTP Basic authentication.
 	Signatures Signatures
 	// Current, if set, returns the current identity of an access key. If the key has expired or was deleted, the error wraps
 	// tenancy.ErrUnauthenticated. Event streams need it, because their signature cannot be verified again.
@@ -66,6 +67,8 @@ type Options struct {
 	Sessions Sessions
 	// AccessKeys serves access keys; nil disables these routes.
 	AccessKeys AccessKeys
+	// WebIdentity serves AssumeRoleWithWebIdentity; nil disables it.
+	WebIdentity WebIdentity
 
 	// ProjectName, if set, returns the name of a project in use, or "". It does no I/O.
 	ProjectName func(tenancy.ProjectID) string

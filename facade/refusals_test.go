@@ -347,6 +347,7 @@ func (l listed) body() string {
 		"/groups":                    `{"groups":[{"name":"g"}]}`,
 		"/messages":                  `{"messages":[{"body":1}]}`,
 		"/bulk/import":               `{"messages":[{"body":1}]}`,
+		"/bulk/lines":                "a line",
 		"/filter-test":               `{"filter":"true","message":{"body":1}}`,
 		"/ack":                       `{"message":[{"handler":"h"}]}`,
 		"/tags":                      `{"tag":{"key":"k"}}`,

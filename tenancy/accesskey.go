@@ -1,6 +1,7 @@
 package tenancy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -27,6 +28,7 @@ type AccessKey struct {
 	Rotated    time.Time // when it got its present secret; zero if it still has the first one
 	OverlapEnd time.Time // until then the secret before is accepted, too
 	Configured bool      // in the configuration of the nodes; users cannot change or delete it
+	BasicAuth  bool      // the key may be sent with HTTP Basic authentication
 }
 
 // KeyScope is what a key permits: roles in the whole project, or permissions on single queues.
@@ -90,6 +92,24 @@ func (s KeyScope) Within(id Identity, project ProjectID) bool {
 	return true
 }
 
+// SendOnly reports whether the scope permits sending, and nothing else but observing.
+func (s KeyScope) SendOnly() bool {
+	producer := Identity{Grants: map[ProjectID]Grant{"": {Roles: []Role{Producer}}}}
+	sends := slices.Contains(s.Roles, Producer)
+	for _, permissions := range s.Queues {
+		sends = sends || slices.Contains(permissions, Produce)
+	}
+	return sends && s.Within(producer, "")
+}
+
+// CheckBasicAuth returns an error if Basic authentication is enabled for a scope that does not allow it.
+func (s KeyScope) CheckBasicAuth(enabled bool) error {
+	if enabled && !s.SendOnly() {
+		return fmt.Errorf("basic_auth requires a key that can only send: the producer role, or produce on its queues")
+	}
+	return nil
+}
+
 // Grant returns the scope as a grant in a project with the name.
 func (s KeyScope) Grant(name string) Grant {
 	return Grant{Name: name, Roles: s.Roles, Queues: s.Queues}
@@ -132,7 +152,8 @@ func ParsePermissions(names map[string][]string) (map[string][]Permission, error
 type NewAccessKey struct {
 	Description string
 	KeyScope
-	Expires time.Time // zero means never
+	Expires   time.Time // zero means never
+	BasicAuth bool
 }
 
 // Validate returns the first mistake in the request.
@@ -143,7 +164,7 @@ func (k NewAccessKey) Validate(now time.Time) error {
 	if !k.Expires.IsZero() && !k.Expires.After(now) {
 		return fmt.Errorf("the key's expiry time is in the past")
 	}
-	return k.KeyScope.Validate()
+	return cmp.Or(k.KeyScope.Validate(), k.CheckBasicAuth(k.BasicAuth))
 }
 
 func ValidateKeyDescription(s string) error {
@@ -158,4 +179,5 @@ type KeyChange struct {
 	Description *string
 	Scope       *KeyScope
 	Expires     *time.Time // the zero time means never
+	BasicAuth   *bool
 }

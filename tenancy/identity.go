@@ -110,6 +110,8 @@ type Identity struct {
 	// Offers are the projects for which a token without a project can be exchanged. They permit
 	// nothing else. For other tokens Offers is nil.
 	Offers map[ProjectID]Grant
+	// Session is set for temporary credentials. TokenID is then their access key ID, and KeyID is empty.
+	Session *RoleSession
 }
 
 // Bound reports whether the credential is bound to a certificate, so that a thief cannot use it.

@@ -22,7 +22,8 @@ func newKey() *cobra.Command {
 			return err
 		}
 		return s.issueSecret("/access-keys", body)
-	}, "dms key create --role producer --description shop --expires-in 2160h", "dms key create --queue orders --permission observe,consume")
+	}, "dms key create --role producer --description shop --expires-in 2160h", "dms key create --queue orders --permission observe,consume",
+		"dms key create --queue orders --permission produce --basic-auth")
 	o.flags(create, "producer", "consumer")
 	var change keyOptions
 	update := call("update KEY", "Update an access key", func(s *session, args []string) error {
@@ -41,7 +42,7 @@ func newKey() *cobra.Command {
 		return s.issueSecret(keyPath(args[0])+"/rotate", object{"overlap_seconds": overlap.Seconds()})
 	}, `dms key rotate "$KEY" --overlap 1h`)
 	rotate.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the previous secret stays valid")
-	remove := call("delete KEY", "Delete an access key and revoke its tokens", func(s *session, args []string) error {
+	remove := call("delete KEY", "Delete an access key and revoke its tokens, or revoke temporary credentials", func(s *session, args []string) error {
 		if err := s.confirm("Delete access key %q", args[0]); err != nil {
 			return err
 		}
@@ -68,6 +69,7 @@ type keyOptions struct {
 	description                string
 	roles, queues, permissions []string
 	lifetime                   time.Duration
+	basicAuth                  bool
 }
 
 func (o *keyOptions) flags(cmd *cobra.Command, defaultRoles ...string) {
@@ -77,6 +79,7 @@ func (o *keyOptions) flags(cmd *cobra.Command, defaultRoles ...string) {
 	f.StringSliceVar(&o.queues, "queue", nil, "restrict the key to this queue instead of granting roles; repeatable")
 	f.StringSliceVar(&o.permissions, "permission", nil, "with --queue: observe, produce, consume, inspect or manage; repeatable")
 	f.DurationVar(&o.lifetime, "expires-in", 0, "time until the key expires; 0 is never, if the service allows that")
+	f.BoolVar(&o.basicAuth, "basic-auth", false, "allow HTTP Basic authentication, for a key that can only send")
 }
 
 func (o *keyOptions) request(s *session) (object, error) {
@@ -97,11 +100,16 @@ func (o *keyOptions) request(s *session) (object, error) {
 			grants = append(grants, object{"queue_id": q.ID, "permissions": o.permissions})
 		}
 		body["queues"] = grants
+	case o.basicAuth && len(o.roles) > 0 && !s.changed("role"): // the default roles can also receive
+		body["roles"] = []string{"producer"}
 	case len(o.roles) > 0:
 		body["roles"] = o.roles
 	}
 	if s.changed("description") {
 		body["description"] = o.description
+	}
+	if s.changed("basic-auth") {
+		body["basic_auth"] = o.basicAuth
 	}
 	if o.lifetime != 0 {
 		body["expires_at"] = time.Now().Add(o.lifetime).UTC().Format(time.RFC3339)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"io"
 	"net/netip"
 	"time"
@@ -151,6 +152,13 @@ type TenantOptions struct {
 	// AccessKeyLife is the longest life of an access key that is made over the API. 0 means that
 	// such keys need not end.
 	AccessKeyLife time.Duration `yaml:"access_key_life"`
+	// TemporaryCredentialsLife is the longest lifetime of credentials from AssumeRoleWithWebIdentity, 5s to 12h. 0 means 1h.
+	TemporaryCredentialsLife time.Duration `yaml:"temporary_credentials_life"`
+}
+
+// MaxTemporaryLife returns TemporaryCredentialsLife or its default.
+func (o TenantOptions) MaxTemporaryLife() time.Duration {
+	return cmp.Or(o.TemporaryCredentialsLife, time.Hour)
 }
 
 // TenantLimits are the limits of a new project. tenancy.Limits has their ranges.
@@ -232,6 +240,7 @@ type AccessKey struct {
 	Project     tenancy.ProjectID `yaml:"project"`
 	ProjectName string            `yaml:"project_name"`
 	Roles       []tenancy.Role    `yaml:"roles"`
+	BasicAuth   bool              `yaml:"basic_auth"` // allows HTTP Basic authentication; the key must only be able to send
 }
 
 // ShutdownOptions limit how long a stop takes.

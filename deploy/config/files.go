@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dms/deploy/files"
+	"dms/tenancy"
 	"dms/tenancy/accesskey"
 )
 
@@ -24,7 +25,10 @@ func (c Config) ReadAccessKeys() ([]accesskey.Key, error) {
 		}
 		key := accesskey.Key{
 			ID: k.ID, Secret: accesskey.Secret(secret),
-			Project: k.Project, ProjectName: k.ProjectName, Roles: k.Roles,
+			Project: k.Project, ProjectName: k.ProjectName, Roles: k.Roles, BasicAuth: k.BasicAuth,
+		}
+		if err := (tenancy.KeyScope{Roles: k.Roles}).CheckBasicAuth(k.BasicAuth); err != nil {
+			errs = append(errs, fmt.Errorf("access_keys[%d]: %w", i, err))
 		}
 		if err := key.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", at, err))

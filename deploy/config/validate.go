@@ -190,6 +190,9 @@ func (c Config) validateTenants() error {
 	if life := c.Tenants.AccessKeyLife; life < 0 || life > 0 && life < time.Hour {
 		errs = append(errs, fmt.Errorf("tenants.access_key_life: %s, expected at least 1h, or 0 for no limit", life))
 	}
+	if life := c.Tenants.MaxTemporaryLife(); life < 5*time.Second || life > tenancy.MaxRoleSession {
+		errs = append(errs, fmt.Errorf("tenants.temporary_credentials_life: %s, expected 5s to 12h", life))
+	}
 	return errors.Join(errs...)
 }
 

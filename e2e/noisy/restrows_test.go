@@ -1,11 +1,17 @@
 package noisy
 
 import (
+	"compress/gzip"
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"path"
 	"strings"
+
+	"dms/e2e"
 )
 
 // limitRow is the row for one entry of limits.md.
@@ -38,6 +44,26 @@ func messageRows() []row {
 			n.limit(2107, func(kib int) request {
 				return n.rest("POST", n.queue+"/bulk/import", object{"messages": []object{{"body": letters(kib << 10)}}})
 			})
+		}),
+		limitRow("lines", section+"A request with [lines](../guide/log-shippers.md)", func(n *tenant) {
+			compressed := func(text string) request {
+				var body strings.Builder
+				w := gzip.NewWriter(&body)
+				_, err := io.WriteString(w, text)
+				check(n.T, errors.Join(err, w.Close()))
+				return n.rest("POST", n.queue+"/bulk/lines", body.String(), "Content-Type", "text/plain", "Content-Encoding", "gzip")
+			}
+			n.limit(1000, func(k int) request { return compressed(strings.Repeat("a\n", k)) })
+			n.limit(7, func(k int) request { return compressed(strings.Repeat(letters(256<<10)+"\n", k)) })
+			n.rejected(compressed(letters(256 << 20)))
+		}),
+		limitRow("size of a token exchange", "SQS: `AssumeRoleWithWebIdentity` request", func(n *tenant) {
+			for _, kib := range []int{17, 65} {
+				n.rejected(func(ctx context.Context) (e2e.Answer, error) {
+					return n.client.Do(ctx, "POST", "/", "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=noisy"+
+						"&RoleArn=arn:aws:iam::000000000000:role/manager&WebIdentityToken="+letters(kib<<10))
+				})
+			}
 		}),
 		limitRow("search by ID", section+"One [search by ID](../guide/find-a-message.md)", func(n *tenant) {
 			queue := n.createQueue(object{"name": "long"})

@@ -35,6 +35,7 @@ type Key struct {
 	ProjectName string // may be empty
 	Roles       []tenancy.Role
 	Queues      map[string][]tenancy.Permission // instead of roles
+	BasicAuth   bool                            // the key may be sent with HTTP Basic authentication
 
 	Expires     time.Time // zero means never
 	Former      Secret    // the secret before the last rotation
@@ -53,11 +54,13 @@ func (k Key) Validate() error {
 	if _, err := tenancy.ParseProjectID(string(k.Project)); err != nil {
 		return fmt.Errorf("access key %s: %w", k.ID, err)
 	}
-	if err := (tenancy.KeyScope{Roles: k.Roles, Queues: k.Queues}).Validate(); err != nil {
+	if err := k.scope().Validate(); err != nil {
 		return fmt.Errorf("access key %s: %w", k.ID, err)
 	}
 	return nil
 }
+
+func (k Key) scope() tenancy.KeyScope { return tenancy.KeyScope{Roles: k.Roles, Queues: k.Queues} }
 
 // Grant returns what the key permits in its project.
 func (k Key) Grant() tenancy.Grant {

@@ -33,7 +33,9 @@ type Options struct {
 	// refused because of an unknown key or a wrong secret, since another node may just have changed
 	// the key.
 	Fresh func()
-	Now   func() time.Time // nil means time.Now
+	// OpenSession returns the identity and the secret in the session token of temporary credentials; nil rejects them.
+	OpenSession func(token string) (id tenancy.Identity, secret string, err error)
+	Now         func() time.Time // nil means time.Now
 }
 
 // Verifier verifies signed requests and secrets. It is safe for concurrent use. After five wrong secrets
@@ -133,6 +135,7 @@ type signedRequest struct {
 	date      string
 	presigned bool // the signature is in the URL
 	draft     draft
+	temporary *temporaryKey // nil for a stored or configured key
 }
 
 func (v *Verifier) read(r *http.Request, hosts []string) (c signedRequest, err error) {
@@ -177,6 +180,10 @@ func (v *Verifier) read(r *http.Request, hosts []string) (c signedRequest, err e
 	if c.presigned {
 		c.draft.query.Del(presignedSignature)
 	}
+	if v.isTemporary(c) {
+		c.temporary, err = v.openTemporary(r, c, at)
+		return c, err
+	}
 	if _, known := v.o.Keys.AccessKey(c.keyID); !known {
 		v.o.Fresh()
 	}
@@ -195,12 +202,16 @@ func (v *Verifier) verify(c signedRequest, body []byte) (tenancy.Identity, error
 	if slices.Contains(c.headers, hostHeader) {
 		host = c.draft.r.Host
 	}
-	id, _, err := v.judge(c.keyID, c.draft.r.RemoteAddr, host, func(s Secret) bool {
+	fits := func(s Secret) bool {
 		return slices.ContainsFunc(all, func(canonical string) bool {
 			want := c.form.sign(c.keyID, s, c.scope, c.date, canonical)
 			return subtle.ConstantTimeCompare([]byte(want), []byte(c.signature)) == 1
 		})
-	})
+	}
+	if c.temporary != nil {
+		return c.temporary.verify(fits)
+	}
+	id, _, err := v.judge(c.keyID, c.draft.r.RemoteAddr, host, fits)
 	return id, err
 }
 

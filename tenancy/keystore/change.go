@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,7 +41,7 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 	}
 	id, secret := random(idLetters, idLength), accesskey.Secret(random(secretLetters, secretLength))
 	rec := record{
-		Project: p.ID, ProjectName: p.Name, Description: n.Description,
+		Project: p.ID, ProjectName: p.Name, Description: n.Description, BasicAuth: n.BasicAuth,
 		Created: now, CreatedBy: by.Subject, Expires: expires, Secret: s.boxes.Append(nil, []byte(secret), bound(p.ID, id, 0)),
 	}
 	rec.Roles, rec.Queues = n.Roles, tenancy.PermissionNames(n.Queues)
@@ -87,6 +88,8 @@ func (s *Store) keysOf(ctx context.Context, project tenancy.ProjectID) (ids []st
 func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, c tenancy.KeyChange) (tenancy.AccessKey, error) {
 	now := s.now()
 	e, err := s.change(ctx, project, id, by, func(rec *record, was tenancy.KeyScope) error {
+		// A node of an older version may have added permissions, which turns Basic authentication off.
+		rec.BasicAuth = *cmp.Or(c.BasicAuth, new(rec.BasicAuth && was.SendOnly()))
 		if c.Description != nil {
 			if err := tenancy.ValidateKeyDescription(*c.Description); err != nil {
 				return dms.Errorf(dms.BadManageBody, "%s", err)
@@ -101,6 +104,9 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 				return err
 			}
 			rec.Roles, rec.Queues = c.Scope.Roles, tenancy.PermissionNames(c.Scope.Queues)
+		}
+		if err := cmp.Or(c.Scope, &was).CheckBasicAuth(rec.BasicAuth); err != nil {
+			return dms.Errorf(dms.BadManageBody, "%s", err)
 		}
 		if c.Expires != nil {
 			if !c.Expires.IsZero() && !c.Expires.After(now) {

@@ -8,11 +8,14 @@ import (
 	"dms/tenancy"
 )
 
-// No access key yields a secret or a permission that outlives it. A token counts as the key or user that it was issued for.
+// No access key, stored or temporary, yields a secret or a permission that outlives it. A token counts as the key or user that it was issued for.
 // In this file, the zero time means never.
 
 // callerEnd returns when the secret behind the caller's credential expires. Users of an identity provider do not expire.
 func (s *Store) callerEnd(by tenancy.Identity, now time.Time) (time.Time, error) {
+	if by.Session != nil {
+		return by.Session.Expires, nil
+	}
 	if by.KeyID == "" {
 		return time.Time{}, nil
 	}

@@ -36,6 +36,8 @@ func TestAnExpiringSecretCannotTakeOverALongerLivedKey(t *testing.T) {
 	}
 	wider, narrower := roles(tenancy.Manager).KeyScope, roles(tenancy.Viewer).KeyScope
 	producer := func(expires time.Time) string { return key(tenancy.Producer, expires).KeyID }
+	temporary := manager(p.ID)
+	temporary.Session = &tenancy.RoleSession{Expires: soon}
 	for _, c := range []struct {
 		name    string
 		by      tenancy.Identity
@@ -48,6 +50,7 @@ func TestAnExpiringSecretCannotTakeOverALongerLivedKey(t *testing.T) {
 		{"rotate a key with the same expiry", expiring, rotate, producer(soon), true},
 		{"rotate the own key with its old secret", replaced, rotate, replaced.KeyID, false},
 		{"rotate with a permanent key", permanent, rotate, producer(time.Time{}), true},
+		{"rotate with temporary credentials", temporary, rotate, producer(time.Time{}), false},
 		{"rotate as a user", manager(p.ID), rotate, producer(time.Time{}), true},
 		{"widen a permanent key", expiring, change(tenancy.KeyChange{Scope: &wider}), producer(time.Time{}), false},
 		{"widen with an old secret", replaced, change(tenancy.KeyChange{Scope: &wider}), producer(time.Time{}), false},

@@ -29,6 +29,7 @@ type record struct {
 	Rotated     time.Time           `json:"rotated,omitzero"`
 	Former      []byte              `json:"former,omitempty"` // the secret before the last rotation, sealed
 	FormerUntil time.Time           `json:"former_until,omitzero"`
+	BasicAuth   bool                `json:"basic_auth,omitempty"`
 
 	stored.Members `json:"-"`
 }
@@ -97,7 +98,7 @@ func entryOf(boxes *seal.Sealer, id string, i records.Item) entry {
 	}
 	e.key = accesskey.Key{
 		ID: id, Project: rec.Project, ProjectName: rec.ProjectName, Roles: e.scope.Roles, Queues: e.scope.Queues,
-		Expires: rec.Expires, Generation: rec.Generation,
+		Expires: rec.Expires, Generation: rec.Generation, BasicAuth: rec.BasicAuth,
 	}
 	if e.key.Secret, e.unusable = openSecret(boxes, rec.Secret, bound(rec.Project, id, rec.Generation)); e.unusable != nil {
 		return e
@@ -117,6 +118,7 @@ func (e entry) describe(id string, used time.Time) tenancy.AccessKey {
 	k := tenancy.AccessKey{
 		ID: id, Project: e.rec.Project, Description: e.rec.Description, KeyScope: e.scope,
 		Created: e.rec.Created, CreatedBy: e.rec.CreatedBy, Expires: e.rec.Expires, LastUsed: used, Rotated: e.rec.Rotated,
+		BasicAuth: e.rec.BasicAuth && e.scope.SendOnly(),
 	}
 	if e.rec.Former != nil {
 		k.OverlapEnd = e.rec.FormerUntil

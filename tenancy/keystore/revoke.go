@@ -126,6 +126,9 @@ func (s *Store) Current(id tenancy.Identity) (tenancy.Identity, error) {
 	if s.Revoked(append(id.Origins[:len(id.Origins):len(id.Origins)], id.TokenID)...) {
 		return tenancy.Identity{}, fmt.Errorf("%w: the token was revoked", tenancy.ErrUnauthenticated)
 	}
+	if id.Session != nil && !s.opts.Now().Before(id.Session.Expires) {
+		return tenancy.Identity{}, fmt.Errorf("%w: %w", tenancy.ErrUnauthenticated, &tenancy.SessionExpiredError{InFlight: true})
+	}
 	if id.KeyID == "" {
 		return id, nil
 	}

@@ -321,7 +321,7 @@ func (s *Store) List(ctx context.Context, project tenancy.ProjectID) ([]tenancy.
 		if k.Project == project {
 			all = append(all, tenancy.AccessKey{
 				ID: id, Project: project, KeyScope: tenancy.KeyScope{Roles: k.Roles, Queues: k.Queues},
-				Expires: k.Expires, LastUsed: s.lastUsed(id), Configured: true,
+				Expires: k.Expires, LastUsed: s.lastUsed(id), Configured: true, BasicAuth: k.BasicAuth,
 			})
 		}
 	}

@@ -118,7 +118,7 @@ func (r *Registry) edit(ctx context.Context, id tenancy.ProjectID, f func(contex
 
 // put writes the project over the record of the entry, and settles it.
 func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
-	rec := record{Created: time.Now().UTC().Truncate(time.Second), BoundOnly: r.opts.BoundOnly[p.ID]}
+	rec := record{Created: time.Now().UTC(), BoundOnly: r.opts.BoundOnly[p.ID]}
 	if e.rec != nil {
 		if e.rec.Deleting {
 			return fmt.Errorf("%w: it is being deleted", tenancy.ErrNoProject)

@@ -146,7 +146,7 @@ func (r *Registry) Admit(ctx context.Context, id tenancy.ProjectID, name string)
 	err := r.edit(ctx, id, func(ctx context.Context, now entry) (err error) {
 		if e = now; e.rec == nil && r.opts.AutoProvision {
 			e, err = r.write(ctx, id, e.revision, record{
-				Name: name, Limits: limits{}.as(r.opts.Defaults), Created: time.Now().UTC().Truncate(time.Second),
+				Name: name, Limits: limits{}.as(r.opts.Defaults), Created: time.Now().UTC(),
 				BoundOnly: r.opts.BoundOnly[id],
 			})
 			if err != nil {

@@ -70,7 +70,7 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 		if p.Limits.Footprint() > target.Room {
 			return fmt.Errorf("%w: the project needs %d bytes and %d are available", ErrFull, p.Limits.Footprint(), target.Room)
 		}
-		rec := record{Created: time.Now().UTC().Truncate(time.Second)}
+		rec := record{Created: time.Now().UTC()}
 		if e.rec != nil {
 			rec = *e.rec
 		}

@@ -2,6 +2,7 @@ package token
 
 import (
 	"crypto/sha256"
+	"strings"
 	"sync/atomic"
 )
 
@@ -14,14 +15,14 @@ type cached struct {
 	opened Opened
 }
 
-// read returns the claims of an authentic token, even if it has expired.
-func (s *Sealer) read(token string) (Opened, error) {
+// read returns the claims of an authentic token with the prefix, even if it has expired.
+func (s *Sealer) read(token, prefix string, decode func([]byte) (Opened, error)) (Opened, error) {
 	hash := sha256.Sum256([]byte(token))
 	slot := &s.cache[hash[0]]
-	if c := slot.Load(); c != nil && c.hash == hash {
+	if c := slot.Load(); c != nil && c.hash == hash && strings.HasPrefix(token, prefix) {
 		return c.opened, nil
 	}
-	plain, err := s.unseal(token)
+	plain, err := s.unseal(token, prefix)
 	if err != nil {
 		return Opened{}, err
 	}

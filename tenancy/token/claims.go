@@ -42,19 +42,27 @@ type offer struct {
 }
 
 func encode(id tenancy.Identity, issued, expires time.Time) ([]byte, error) {
+	c, err := newClaims(id, issued, expires)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(c)
+}
+
+func newClaims(id tenancy.Identity, issued, expires time.Time) (claims, error) {
 	if id.Subject == "" || id.Issuer == "" {
-		return nil, errors.New("the identity has no issuer or no subject")
+		return claims{}, errors.New("the identity has no issuer or no subject")
 	}
 	unscoped := len(id.Grants) == 0 && id.Offers != nil
 	if len(id.Origins) > maxOrigins {
-		return nil, ErrTooOften
+		return claims{}, ErrTooOften
 	}
 	if len(id.Grants) != 1 && !unscoped {
-		return nil, fmt.Errorf("the identity holds %d projects, expected 1", len(id.Grants))
+		return claims{}, fmt.Errorf("the identity holds %d projects, expected 1", len(id.Grants))
 	}
 	random, err := uuid.NewRandom()
 	if err != nil {
-		return nil, fmt.Errorf("token id: %w", err)
+		return claims{}, fmt.Errorf("token id: %w", err)
 	}
 	c := claims{
 		ID: random.String(), Origins: id.Origins, Issuer: id.Issuer, Subject: id.Subject, Name: id.Name,
@@ -70,20 +78,26 @@ func encode(id tenancy.Identity, issued, expires time.Time) ([]byte, error) {
 		}
 		slices.SortFunc(c.Offers, func(a, b offer) int { return bytes.Compare([]byte(a.Project), []byte(b.Project)) })
 	}
-	if _, err := c.read(); err != nil {
-		return nil, err
-	}
-	return json.Marshal(c)
+	_, err = c.read()
+	return c, err
 }
 
 func decode(plain []byte) (Opened, error) {
 	var c claims
-	d := json.NewDecoder(bytes.NewReader(plain))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&c); err != nil {
-		return Opened{}, fmt.Errorf("claims: %w", err)
+	if err := decodeStrictly(plain, &c); err != nil {
+		return Opened{}, err
 	}
 	return c.read()
+}
+
+// decodeStrictly rejects unknown claims, which may be restrictions of a later version.
+func decodeStrictly(plain []byte, into any) error {
+	d := json.NewDecoder(bytes.NewReader(plain))
+	d.DisallowUnknownFields()
+	if err := d.Decode(into); err != nil {
+		return fmt.Errorf("claims: %w", err)
+	}
+	return nil
 }
 
 // read checks the claims, before sealing and after opening. A token of a later version may have

@@ -11,4 +11,7 @@
 //	key id (1 byte) | nonce (24) | XChaCha20-Poly1305 of the claims as JSON
 //
 // The prefix and the key id are the associated data.
+//
+// The session token of temporary AWS credentials has the same form with the prefix "dmss1.". It also
+// contains their secret, and is not a bearer token.
 package token

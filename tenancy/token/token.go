@@ -46,6 +46,8 @@ type Opened struct {
 	Identity tenancy.Identity // with one grant, or with offers only
 	Issued   time.Time
 	Expires  time.Time
+
+	secret string // of temporary credentials
 }
 
 // maxOrigins is how often a token can be exchanged for another one.
@@ -85,7 +87,7 @@ func (s *Sealer) Seal(id tenancy.Identity, notAfter time.Time) (token string, ex
 // Open opens a token. The error wraps tenancy.ErrExpired if the token has ended, otherwise
 // tenancy.ErrUnauthenticated. The identity's maps and slices are shared and must not be modified.
 func (s *Sealer) Open(token string) (Opened, error) {
-	o, err := s.read(token)
+	o, err := s.read(token, prefix, decode)
 	if err != nil {
 		return Opened{}, fmt.Errorf("%w: %w", tenancy.ErrUnauthenticated, err)
 	}
@@ -95,7 +97,7 @@ func (s *Sealer) Open(token string) (Opened, error) {
 	return o, nil
 }
 
-func (s *Sealer) unseal(token string) ([]byte, error) {
+func (s *Sealer) unseal(token, prefix string) ([]byte, error) {
 	text, ok := strings.CutPrefix(token, prefix)
 	if !ok {
 		return nil, errors.New("not a sealed token")

@@ -10,6 +10,7 @@ import (
 type action struct {
 	needs  tenancy.Permission
 	anyKey bool // needs no permission
+	login  bool // needs no signature: the handler verifies a credential itself
 	class  gate.Class
 	stores bool // needs free disk space
 	handle actionHandler

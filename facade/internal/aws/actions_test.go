@@ -23,6 +23,9 @@ func TestAWSActionTable(t *testing.T) {
 			if action.anyKey {
 				needs = "caller"
 			}
+			if action.login {
+				needs = "public"
+			}
 			lines = append(lines, fmt.Sprintf("%-34s %s\n", service+":"+name, needs))
 		}
 	}

@@ -11,12 +11,13 @@ import (
 
 // Options are the dependencies and settings of an Adapter. facade.Options documents them.
 type Options struct {
-	Queues    Queues
-	Groups    Groups
-	Tags      Tags
-	Workbench Workbench
-	Targets   Targets
-	SQS       SQS
+	Queues      Queues
+	Groups      Groups
+	Tags        Tags
+	Workbench   Workbench
+	Targets     Targets
+	SQS         SQS
+	WebIdentity WebIdentity
 
 	AnyCaller   *tenancy.Identity
 	KeyIdentity func(keyID string) tenancy.Identity

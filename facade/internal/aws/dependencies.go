@@ -2,6 +2,7 @@ package aws
 
 import (
 	"context"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/tenancy"
@@ -49,4 +50,10 @@ type Workbench interface {
 	Purge(context.Context, dms.QueueRef, dms.Purge) (int64, error)
 	Jobs(context.Context, dms.QueueRef) ([]dms.Job, error)
 	CancelJob(context.Context, dms.QueueRef, dms.JobID) (dms.Job, error)
+}
+
+// WebIdentity is the part of facade.WebIdentity that this package uses.
+type WebIdentity interface {
+	VerifyWebIdentity(ctx context.Context, token string) (tenancy.Identity, time.Time, error)
+	IssueTemporary(id tenancy.Identity, sessionName string, notAfter time.Time) (tenancy.TemporaryCredentials, error)
 }

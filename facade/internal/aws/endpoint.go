@@ -46,7 +46,7 @@ func (a *Adapter) Middleware(next http.Handler) http.Handler {
 			rt.Action = claimed
 		}
 		defer a.noteService(gate.InfoOf(r.Context()), protocol)
-		a.gate.Serve(w, r, rt, func(c *gate.Call) error { return a.run(c, protocol) })
+		a.gate.Serve(w, r, rt, func(c *gate.Call) error { return retryIfExpiredInFlight(a.run(c, protocol)) })
 	})
 }
 
@@ -57,6 +57,9 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 	}
 	if c.Request.Method == http.MethodGet && !c.Request.URL.Query().Has("Action") {
 		return sqs.ErrUnknownOperation // a queue's URL in a browser
+	}
+	if a.o.AnyCaller == nil && c.Request.Header.Get("Authorization") == "" && !c.Request.URL.Query().Has("X-Amz-Signature") {
+		return a.runUnsigned(c, protocol)
 	}
 	caller, err := a.authenticate(c)
 	if err != nil {
@@ -72,6 +75,9 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 	act, ok := a.actions.find(request)
 	if !ok || !request.JSON && request.Path != "" && (name == "CreateQueue" || name == "ListQueues") {
 		return request.Unknown()
+	}
+	if act.login {
+		return a.runLogin(c, act, request)
 	}
 	if project, _ := gate.OnlyProject(caller); act.looksUp && !caller.Can(act.needs, project) {
 		act.needs = tenancy.Observe
@@ -89,17 +95,14 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 
 // authenticate identifies the caller and reads the body.
 func (a *Adapter) authenticate(c *gate.Call) (tenancy.Identity, error) {
-	switch {
-	case a.o.AnyCaller != nil:
-		caller, err := a.anyCaller(c.Request)
-		if err != nil {
-			return caller, err
-		}
-		return caller, a.gate.SkipSignature(c)
-	case c.Request.Header.Get("Authorization") == "" && !c.Request.URL.Query().Has("X-Amz-Signature"):
-		return tenancy.Identity{}, &dms.Error{Code: dms.TokenMissing}
+	if a.o.AnyCaller == nil {
+		return a.gate.VerifySignature(c)
 	}
-	return a.gate.VerifySignature(c)
+	caller, err := a.anyCaller(c.Request)
+	if err != nil {
+		return caller, err
+	}
+	return caller, a.gate.SkipSignature(c)
 }
 
 // respond runs an action and writes its result.

@@ -9,6 +9,8 @@ import (
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/accesskey"
 )
 
 // Protocol writes errors in the format of the AWS service that a request is for. The zero value writes those of SQS.
@@ -21,6 +23,9 @@ func (p *Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error)
 	translated, info := toSQSError(err), gate.InfoOf(r.Context())
 	if p.version == sqs.SNSVersion {
 		translated = toSNSError(err)
+	}
+	if info.Action == assumeRole && apierror.Is(err, dms.TokenInvalid) {
+		translated.Kind = invalidIdentityToken
 	}
 	info.Code = translated.Code
 	if translated.Status == http.StatusServiceUnavailable {
@@ -37,8 +42,13 @@ func toSQSError(err error) *sqs.Error {
 	}
 	row, message := apierror.Lookup(err)
 	kind := sqsKind(row.Code, err)
-	if kind == sqs.QueueDoesNotExist {
+	switch kind {
+	case sqs.QueueDoesNotExist:
 		return sqs.ErrNoQueue
+	case expiredCredentials:
+		message = "The security token included in the request is expired"
+	case sqs.InvalidClientTokenId:
+		message = "The security token included in the request is invalid."
 	}
 	return &sqs.Error{Kind: kind, Message: message}
 }
@@ -62,7 +72,15 @@ func sqsKind(code dms.Code, err error) sqs.Kind {
 		return sqs.InternalError
 	case dms.TokenMissing:
 		return sqs.MissingAuthenticationToken
+	case dms.TokenExpired:
+		return expiredIdentityToken
 	case dms.SignatureBad:
+		if _, expired := errors.AsType[*tenancy.SessionExpiredError](err); expired {
+			return expiredCredentials
+		}
+		if errors.Is(err, accesskey.ErrSessionToken) {
+			return sqs.InvalidClientTokenId
+		}
 		return sqs.SignatureKind(err)
 	case dms.AccessDenied, dms.ProjectMismatch, dms.TokenInvalid:
 		return sqs.AccessDenied

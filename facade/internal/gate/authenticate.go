@@ -14,8 +14,8 @@ import (
 	"dms/tenancy/audit"
 )
 
-// authenticate verifies the first credential that it finds, in this order: X-Auth-Token, a signature or bearer token in
-// Authorization, the console's cookie.
+// authenticate verifies the first credential that it finds, in this order: X-Auth-Token, a signature, bearer token or
+// Basic credentials in Authorization, the console's cookie.
 func (g *Gate) authenticate(ctx context.Context, c *Call) (tenancy.Identity, error) {
 	h := c.Request.Header
 	if len(h.Values("X-Auth-Token")) > 1 || len(h.Values("Authorization")) > 1 {
@@ -26,12 +26,15 @@ func (g *Gate) authenticate(ctx context.Context, c *Call) (tenancy.Identity, err
 		return id, err
 	}
 	scheme, rest, _ := strings.Cut(h.Get("Authorization"), " ")
+	basic, _ := g.o.Signatures.(BasicAuth)
 	switch {
 	case scheme == "SDK-HMAC-SHA256" || scheme == "V11-HMAC-SHA256":
 		return g.VerifySignature(c)
 	case strings.EqualFold(scheme, "Bearer") && strings.TrimSpace(rest) != "":
 		id, _, err := g.VerifyToken(ctx, c.Request, strings.TrimSpace(rest))
 		return id, err
+	case basic != nil && usesBasic(c.Request):
+		return c.verifyBasic(basic)
 	case h.Get("Authorization") == "" && g.o.Console != nil:
 		if id, found, err := g.verifySession(ctx, c); found {
 			return id, err
@@ -103,6 +106,9 @@ func (g *Gate) VerifySignature(c *Call) (tenancy.Identity, error) {
 		}
 		return c.Body, c.checkBodySigned()
 	})
+	if err == nil {
+		err = g.CheckCertificate(c.Request, id) // temporary credentials inherit the binding of their token
+	}
 	if off, ok := errors.AsType[*accesskey.DateError](err); ok {
 		return tenancy.Identity{}, &dms.Error{Code: dms.SignatureBad, Message: off.Error(), Err: err}
 	}

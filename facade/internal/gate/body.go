@@ -62,6 +62,9 @@ func (g *Gate) readBodyFirst(c *Call) error {
 	return c.readBody()
 }
 
+// ReadPublicBody reads the body of an unauthenticated request, for a protocol that finds its operation there.
+func (g *Gate) ReadPublicBody(c *Call) error { return g.readBodyFirst(c) }
+
 // shortenReadTimeout reduces the time that the client has to send the rest of its body.
 func (c *Call) shortenReadTimeout() {
 	if !c.bodyRead && c.Request.ContentLength != 0 {

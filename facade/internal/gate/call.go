@@ -37,6 +37,7 @@ type Call struct {
 	VisibleNames map[string]bool
 
 	bodyRead   bool
+	gzipped    bool
 	unverified bool // the caller was assumed, not authenticated
 }
 

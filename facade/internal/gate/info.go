@@ -30,6 +30,7 @@ type Info struct {
 	address       netip.Addr   // of the client
 	source        netip.Prefix // the address or network by which limits count
 	forwardedHost string       // as a trusted proxy reports it
+	confidential  bool         // the request uses Basic authentication, over TLS or loopback
 
 	caller        tenancy.Identity
 	authenticated bool

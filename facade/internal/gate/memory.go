@@ -34,6 +34,9 @@ func (g *Gate) admitMemory(c *Call) (release func(), err error) {
 	case rt.Needs == tenancy.Inspect:
 		return g.ReserveMemory(c, tenancy.MemoryResponses, ScanMemory)
 	case rt.Class == Sends:
+		if c.gzipped {
+			size += rt.MaxBody
+		}
 		if release, err = g.ReserveMemory(c, tenancy.MemoryRequests, size); err != nil {
 			return nil, err
 		}

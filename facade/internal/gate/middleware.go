@@ -22,6 +22,7 @@ func (g *Gate) Wrap(next http.Handler) http.Handler {
 		info := &Info{
 			RequestID: requestID(r.Header.Get("X-Request-Id")), protocol: g.o.DefaultProtocol,
 			address: g.o.Proxies.Client(r), forwardedHost: g.o.Proxies.Host(r),
+			confidential: usesBasic(r) && g.o.Proxies.Confidential(r),
 		}
 		info.source = limit.Source(info.address)
 		r = r.WithContext(context.WithValue(r.Context(), infoKey{}, info))

@@ -29,6 +29,7 @@ type Route struct {
 	Stores   bool  // needs free disk space
 	Messages bool  // an operation on messages, whose body errors have their own codes
 	Bulk     bool  // has the limits of bulk operations
+	Gzip     bool  // accepts a gzipped body; MaxBody also limits its content
 
 	// Disabled means that the service runs without this feature. An authorized caller gets 404.
 	Disabled bool

@@ -2,7 +2,6 @@ package gate
 
 import (
 	"net/http"
-	"strings"
 
 	"dms/mapping/dms"
 	"dms/tenancy"
@@ -36,8 +35,8 @@ func (g *Gate) Serve(w http.ResponseWriter, r *http.Request, rt Route, run func(
 
 func (g *Gate) run(c *Call) error {
 	rt := c.Route
-	if enc := c.Request.Header.Get("Content-Encoding"); enc != "" && !strings.EqualFold(enc, "identity") {
-		return &dms.Error{Code: dms.BadEncoding}
+	if err := c.checkEncoding(); err != nil {
+		return err
 	}
 	if !rt.Public || rt.Login {
 		if err := g.CheckAuthFailures(c); err != nil {
@@ -105,6 +104,11 @@ func (g *Gate) Execute(c *Call) error {
 	if err := c.readBody(); err != nil {
 		return err
 	}
+	releaseContent, err := g.decompress(c)
+	if err != nil {
+		return err
+	}
+	defer releaseContent()
 	if rt.Class == Polls || rt.Class == Acks {
 		c.addCallerToContext()
 	}

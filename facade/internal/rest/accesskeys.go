@@ -36,6 +36,7 @@ type accessKeyItem struct {
 	Rotated     *time.Time        `json:"rotated_at"`
 	OverlapEnds *time.Time        `json:"overlap_ends_at"`
 	Deletable   bool              `json:"deletable"`
+	BasicAuth   bool              `json:"basic_auth,omitempty"`
 }
 
 type queuePermission struct {
@@ -47,7 +48,7 @@ func newAccessKeyItem(k tenancy.AccessKey, secret accesskey.Secret) accessKeyIte
 	item := accessKeyItem{
 		ID: k.ID, Secret: string(secret), Description: k.Description, Roles: k.Roles, Queues: []queuePermission{},
 		Created: timeOrNil(k.Created), CreatedBy: k.CreatedBy, Expires: timeOrNil(k.Expires), LastUsed: timeOrNil(k.LastUsed),
-		Rotated: timeOrNil(k.Rotated), OverlapEnds: timeOrNil(k.OverlapEnd), Deletable: !k.Configured,
+		Rotated: timeOrNil(k.Rotated), OverlapEnds: timeOrNil(k.OverlapEnd), Deletable: !k.Configured, BasicAuth: k.BasicAuth,
 	}
 	if item.Roles == nil {
 		item.Roles = []tenancy.Role{}
@@ -93,7 +94,7 @@ func (a *projectAPI) createAccessKey(c *gate.Call) error {
 	if err != nil {
 		return decode.ManageError(err)
 	}
-	var n tenancy.NewAccessKey
+	n := tenancy.NewAccessKey{BasicAuth: change.BasicAuth != nil && *change.BasicAuth}
 	if change.Description != nil {
 		n.Description = *change.Description
 	}
@@ -135,8 +136,13 @@ func (a *projectAPI) rotateAccessKey(c *gate.Call) error {
 	return c.JSON(http.StatusOK, newAccessKeyItem(k, secret))
 }
 
+// deleteAccessKey also revokes temporary credentials, by their access key ID.
 func (a *projectAPI) deleteAccessKey(c *gate.Call) error {
-	if err := a.accessKeys.Delete(c.Context(), c.Project.ID, c.Item); err != nil {
+	err := a.accessKeys.Delete(c.Context(), c.Project.ID, c.Item)
+	if apierror.Is(err, dms.AccessKeyNotFound) && a.temporaryKeys != nil && c.Project.ID.OwnsTemporaryKey(c.Item) {
+		err = a.temporaryKeys.RevokeTemporary(c.Context(), c.Item, c.Caller())
+	}
+	if err != nil {
 		return apierror.Unavailable(err)
 	}
 	return c.NoContent()
@@ -151,6 +157,7 @@ func parseKeyChange(c *gate.Call) (tenancy.KeyChange, error) {
 		{"roles", decode.Into(&scope.Roles, parseRoles)},
 		{"queues", decode.Into(&scope.Queues, withCall(c, parseQueuePermissions))},
 		{"expires_at", decode.Into(&k.Expires, parseKeyExpiry)},
+		{"basic_auth", decode.IntoNew(&k.BasicAuth, (*strictjson.Reader).Bool)},
 	}, "expires_at")
 	if scope.Roles != nil || scope.Queues != nil {
 		k.Scope = &scope

@@ -41,6 +41,7 @@ type Options struct {
 	Tenants       Tenants
 	Cluster       Cluster
 	AccessKeys    AccessKeys
+	TemporaryKeys TemporaryKeys
 	Audit         Audit
 	Trail         Trail
 	ProjectLimits tenancy.Limits
@@ -81,7 +82,7 @@ func New(o Options) (a *Adapter, err error) {
 			sampleEvery: o.SampleEvery, heartbeat: o.Heartbeat, draining: o.Draining, log: o.Log, now: o.Now,
 		},
 		projects: &projectAPI{
-			gate: o.Gate, queues: o.Queues, tenants: o.Tenants, cluster: o.Cluster, accessKeys: o.AccessKeys, audit: o.Audit,
+			gate: o.Gate, queues: o.Queues, tenants: o.Tenants, cluster: o.Cluster, accessKeys: o.AccessKeys, temporaryKeys: o.TemporaryKeys, audit: o.Audit,
 			trail: o.Trail, projectLimits: o.ProjectLimits, storedBytes: o.StoredBytes, log: o.Log,
 		},
 		definitions: &definitionsAPI{
@@ -146,6 +147,7 @@ type projectAPI struct {
 	tenants       Tenants
 	cluster       Cluster
 	accessKeys    AccessKeys
+	temporaryKeys TemporaryKeys
 	audit         Audit
 	trail         Trail
 	projectLimits tenancy.Limits

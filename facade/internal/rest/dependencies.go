@@ -151,3 +151,8 @@ type AccessKeys interface {
 	Rotate(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error)
 	Delete(ctx context.Context, p tenancy.ProjectID, id string) error
 }
+
+// TemporaryKeys is the part of facade.WebIdentity that this package uses.
+type TemporaryKeys interface {
+	RevokeTemporary(ctx context.Context, keyID string, by tenancy.Identity) error
+}

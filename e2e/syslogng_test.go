@@ -1,0 +1,94 @@
+//go:build compat
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dms/deploy"
+	"dms/deploy/deploytest"
+	"dms/deploy/porttest"
+	"dms/tenancy/testkit"
+)
+
+// syslog-ng, configured as in the manual, follows a file while the node crashes and restarts.
+func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
+	t.Parallel()
+	const lines = 10_000
+	address := porttest.Address(t)
+	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) { c.API.Listen = address })
+	manager := c.Manager(t, 0)
+	queue, group := manager.MakeQueue()
+	var key struct{ ID, Secret string }
+	manager.Must(201, "POST", "/access-keys", `{"basic_auth":true,"queues":[{"queue_id":"`+filepath.Base(queue)+`","permissions":["produce"]}]}`, &key)
+
+	s := newSandbox(t)
+	file, err := os.Create(filepath.Join(s.home, "app.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	line := func(i int) string { return fmt.Sprintf("line %d: \"café\" <a\\b>\t{", i) }
+	write := func(from, to int) {
+		for i := from; i < to; i++ {
+			if _, err := fmt.Fprintln(file, line(i)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	destination := strings.NewReplacer("https://dms.example.com/v2/PROJECT_ID/queues/QUEUE_ID", manager.Base+queue, "KEY", key.ID, "SECRET", key.Secret).
+		Replace(manualBlock(t, "log-shippers.md", "destination d_dms"))
+	configuration := s.write("syslog-ng.conf", "@version: 3.38\n"+destination+fmt.Sprintf(
+		`log { source { file(%q flags(no-parse) log-iw-size(1000)); }; destination(d_dms); flags(flow-control); };`, file.Name()))
+	log := &testkit.Buffer{}
+	shipper := exec.CommandContext(t.Context(), "/usr/sbin/syslog-ng", "--foreground", "--stderr", "--no-caps", "--cfgfile", configuration,
+		"--persist-file", s.home+"/persist", "--pidfile", s.home+"/pid", "--control", s.home+"/control")
+	shipper.Env, shipper.Stderr, shipper.WaitDelay = s.env, log, 10*time.Second
+	shipper.Cancel = func() error { return shipper.Process.Signal(syscall.SIGTERM) }
+	if err := shipper.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = shipper.Wait() }) // the error is that of the canceled context
+
+	received := make(map[string]bool)
+	receive := func(count int) {
+		deploytest.WaitWithin(t, 5*time.Minute, fmt.Sprint(count, " lines"), func() (string, bool) {
+			for len(received) < count {
+				var batch []struct{ Message struct{ Body string } }
+				if manager.Do("GET", group+"/bulk/messages?time_wait=1&ack_wait=3600", "", &batch); len(batch) == 0 {
+					break
+				}
+				for _, m := range batch {
+					received[m.Message.Body] = true
+				}
+			}
+			return fmt.Sprintf("%d lines; syslog-ng says:\n%s", len(received), log), len(received) >= count
+		})
+	}
+	write(0, lines/2)
+	receive(1)
+	c.Crash(t, 0)
+	write(lines/2, lines)
+	deploytest.WaitWithin(t, time.Minute, "a failed request", func() (string, bool) {
+		return log.String(), strings.Contains(log.String(), "error sending HTTP request")
+	})
+	c.Restart(t, 0)
+
+	var groups struct{ Groups []deploytest.Created } // a new group also gets the lines that are in flight in the first one
+	manager.Must(201, "POST", queue+"/groups", `{"groups":[{"name":"all"}]}`, &groups)
+	group = queue + "/groups/" + groups.Groups[0].ID
+	clear(received)
+	receive(lines)
+	for i := range lines {
+		if !received[line(i)] {
+			t.Fatalf("%q is missing", line(i))
+		}
+	}
+}
