@@ -29,7 +29,7 @@ func described(t *testing.T) map[string]*openapi3.Schema {
 			servers = item.Servers
 		}
 		for method, op := range item.Operations() {
-			if op.RequestBody == nil {
+			if op.RequestBody == nil || op.RequestBody.Value.Content.Get("application/json") == nil {
 				continue
 			}
 			for _, s := range servers {

@@ -12,11 +12,11 @@ type cache [256]atomic.Pointer[cached]
 
 type cached struct {
 	hash   [sha256.Size]byte
-	opened Opened
+	opened contents
 }
 
 // read returns the claims of an authentic token with the prefix, even if it has expired.
-func (s *Sealer) read(token, prefix string, decode func([]byte) (Opened, error)) (Opened, error) {
+func (s *Sealer) read(token, prefix string, decode func([]byte) (contents, error)) (contents, error) {
 	hash := sha256.Sum256([]byte(token))
 	slot := &s.cache[hash[0]]
 	if c := slot.Load(); c != nil && c.hash == hash && strings.HasPrefix(token, prefix) {
@@ -24,7 +24,7 @@ func (s *Sealer) read(token, prefix string, decode func([]byte) (Opened, error))
 	}
 	plain, err := s.unseal(token, prefix)
 	if err != nil {
-		return Opened{}, err
+		return contents{}, err
 	}
 	o, err := decode(plain)
 	if err == nil {

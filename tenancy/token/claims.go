@@ -82,12 +82,13 @@ func newClaims(id tenancy.Identity, issued, expires time.Time) (claims, error) {
 	return c, err
 }
 
-func decode(plain []byte) (Opened, error) {
+func decode(plain []byte) (contents, error) {
 	var c claims
 	if err := decodeStrictly(plain, &c); err != nil {
-		return Opened{}, err
+		return contents{}, err
 	}
-	return c.read()
+	o, err := c.read()
+	return contents{Opened: o}, err
 }
 
 // decodeStrictly rejects unknown claims, which may be restrictions of a later version.

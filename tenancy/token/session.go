@@ -57,16 +57,16 @@ func (s *Sealer) OpenSession(token string) (id tenancy.Identity, secret string, 
 	return o.Identity, o.secret, err
 }
 
-func decodeSession(plain []byte) (Opened, error) {
+func decodeSession(plain []byte) (contents, error) {
 	var c sessionClaims
 	if err := decodeStrictly(plain, &c); err != nil {
-		return Opened{}, err
+		return contents{}, err
 	}
 	o, err := c.read()
 	if err != nil {
-		return Opened{}, err
+		return contents{}, err
 	}
-	o.Identity.TokenID, o.Identity.Client, o.secret = c.ID, c.Client, c.Secret
+	o.Identity.TokenID, o.Identity.Client = c.ID, c.Client
 	o.Identity.Session = &tenancy.RoleSession{Name: c.SessionName, Expires: o.Expires, ProjectCreated: c.ProjectCreated}
-	return o, nil
+	return contents{o, c.Secret}, nil
 }

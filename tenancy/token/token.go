@@ -46,7 +46,11 @@ type Opened struct {
 	Identity tenancy.Identity // with one grant, or with offers only
 	Issued   time.Time
 	Expires  time.Time
+}
 
+// contents are the decoded claims of a token of either kind.
+type contents struct {
+	Opened
 	secret string // of temporary credentials
 }
 
@@ -94,7 +98,7 @@ func (s *Sealer) Open(token string) (Opened, error) {
 	if !s.now().Before(o.Expires) {
 		return Opened{}, fmt.Errorf("token: %w at %s", tenancy.ErrExpired, o.Expires.Format(time.RFC3339))
 	}
-	return o, nil
+	return o.Opened, nil
 }
 
 func (s *Sealer) unseal(token, prefix string) ([]byte, error) {
