@@ -50,6 +50,9 @@ func TestRequestsRejectResponseOnlyFields(t *testing.T) {
 		if text == "" || rt.needs == "public" || rt.pattern[:4] == "/v1/" || rt.pattern[:5] == "/v1.0" { // the same handlers
 			continue
 		}
+		if !json.Valid([]byte(text)) { // lines have no fields
+			continue
+		}
 		schema := bodySchema(t, doc, rt)
 		var body any
 		if err := json.Unmarshal([]byte(text), &body); err != nil {
