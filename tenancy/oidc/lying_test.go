@@ -119,17 +119,19 @@ func TestLyingProviders(t *testing.T) {
 	}
 	wellKnown := elsewhere.URL + "/.well-known/openid-configuration"
 	behaviours := map[string]func(*idp){
-		"discovery: another issuer":            document(func(_ *idp, d m) { d["issuer"] = elsewhere.URL }),
-		"discovery: no issuer":                 document(func(_ *idp, d m) { delete(d, "issuer") }),
-		"discovery: the issuer with a slash":   document(func(p *idp, d m) { d["issuer"] = p.URL + "/" }),
-		"discovery: the issuer in capitals":    document(func(p *idp, d m) { d["issuer"] = strings.ToUpper(p.URL) }),
-		"discovery: issuer is a list":          document(func(p *idp, d m) { d["issuer"] = []string{p.URL} }),
-		"discovery: issuer is null":            document(func(_ *idp, d m) { d["issuer"] = nil }),
-		"discovery: no address of keys":        document(func(_ *idp, d m) { delete(d, "jwks_uri") }),
-		"discovery: empty address of keys":     document(func(_ *idp, d m) { d["jwks_uri"] = "" }),
-		"discovery: keys in a file":            document(func(_ *idp, d m) { d["jwks_uri"] = "file:///etc/passwd" }),
-		"discovery: keys at plain http":        document(func(_ *idp, d m) { d["jwks_uri"] = "http://198.51.100.1/keys" }),
-		"discovery: keys at the metadata host": document(func(_ *idp, d m) { d["jwks_uri"] = "http://169.254.169.254/keys" }),
+		"discovery: another issuer":          document(func(_ *idp, d m) { d["issuer"] = elsewhere.URL }),
+		"discovery: no issuer":               document(func(_ *idp, d m) { delete(d, "issuer") }),
+		"discovery: the issuer with a slash": document(func(p *idp, d m) { d["issuer"] = p.URL + "/" }),
+		"discovery: the issuer in capitals":  document(func(p *idp, d m) { d["issuer"] = strings.ToUpper(p.URL) }),
+		"discovery: issuer is a list":        document(func(p *idp, d m) { d["issuer"] = []string{p.URL} }),
+		"discovery: issuer is null":          document(func(_ *idp, d m) { d["issuer"] = nil }),
+		"discovery: no address of keys":      document(func(_ *idp, d m) { delete(d, "jwks_uri") }),
+		"discovery: empty address of keys":   document(func(_ *idp, d m) { d["jwks_uri"] = "" }),
+		"discovery: keys in a file":          document(func(_ *idp, d m) { d["jwks_uri"] = "file:///etc/passwd" }),
+		// 0.0.0.0 is not a loopback address, but a request to it would reach the test's own server.
+		"discovery: keys at plain http": document(func(_ *idp, d m) {
+			d["jwks_uri"] = strings.Replace(elsewhere.URL, "127.0.0.1", "0.0.0.0", 1) + "/keys"
+		}),
 		"discovery: keys with a password": document(func(_ *idp, d m) {
 			d["jwks_uri"] = strings.Replace(elsewhere.URL, "http://", "http://a:b@", 1) + "/keys"
 		}),

