@@ -23,7 +23,7 @@ func TestTheLastReleaseRefusesDeliveryPolicies(t *testing.T) {
 	}{
 		{released[lastRelease], p.Env.Endpoint, folder, "newer version of dms", []string{"backup", "--to", t.TempDir()}},
 		{released[lastRelease], old.Env.Endpoint, oldFolder, "has format 5", []string{"restore", "--from", backup}},
-		{present, old.Env.Endpoint, oldFolder, "all nodes are upgraded", []string{"restore", "--from", backup, "--project", p.Env.Projects[0].ID}},
+		{present, old.Env.Endpoint, oldFolder, "all nodes are upgraded", []string{"restore", "--from", backup}},
 	} {
 		args := append(c.args, "--url", c.url, "--keys", filepath.Join(c.folder, "keys"))
 		if out, err := exec.CommandContext(t.Context(), c.program, args...).CombinedOutput(); err == nil || !strings.Contains(string(out), c.want) {

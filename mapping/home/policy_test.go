@@ -1,0 +1,48 @@
+package home
+
+import (
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/internal/forward"
+	"dms/mapping/line"
+)
+
+// groupWithRouting returns a group without a coordinator.
+func groupWithRouting(r dms.Routing) *servedGroup {
+	g := &servedGroup{}
+	g.lines = map[dms.Kind]*bufferedLine{dms.Live: {Line: line.New(false), g: g, kind: dms.Live}}
+	g.route.Store(&route{Route: &forward.Route{Routing: r}})
+	g.applyPolicy(r.Delivery)
+	return g
+}
+
+func TestPollEndsEmptyWhenBackoffFillsTheGroup(t *testing.T) {
+	for retry, want := range map[dms.Backoff]error{{}: errNoRoom, {Min: time.Hour, Max: time.Hour}: nil} {
+		g, now := groupWithRouting(dms.Routing{Delivery: dms.DeliveryPolicy{Retry: retry}}), time.Now()
+		v := g.lines[dms.Live]
+		v.SetRoom(1)
+		v.Read(1, 0, true)
+		v.Lease(1, now.UnixMilli(), now.UnixMilli(), v.Next(now.UnixMilli(), 1))
+		v.Fail(1, 1, v.retryAt(1, now, time.Minute, 0), "")
+		if err := g.emptyPollError(&poll{request: ConsumeRequest{Kind: dms.Live}}); err != want {
+			t.Errorf("with the backoff %v: got %v, want %v", retry, err, want)
+		}
+	}
+}
+
+func TestBackoffReplacesTheRetryPauseOfATarget(t *testing.T) {
+	r := dms.Routing{Target: &dms.GroupTarget{}}
+	if got := (&forwarder{g: groupWithRouting(r)}).retryPause(3, time.Second); got != time.Second {
+		t.Errorf("without a policy: %v", got)
+	}
+	r.Delivery.Retry = dms.Backoff{Min: time.Minute, Max: time.Hour}
+	f := &forwarder{g: groupWithRouting(r)}
+	if got := f.retryPause(3, time.Second); got < 4*time.Minute || got > 5*time.Minute {
+		t.Errorf("after three failures: %v", got)
+	}
+	if f.g.lines[dms.Live].backsOff() {
+		t.Error("an expired lease of a forwarder would be delayed")
+	}
+}
