@@ -78,7 +78,7 @@ func (a twoAPIs) testPolicyUpdates() {
 		a.equal("policy after "+step.patch, string(got.Delivery), step.want)
 	}
 	for _, bad := range []string{
-		`true`, `{"rate":-1}`, `{"rate":0.0001}`, `{"rate":"5"}`, `{"max_in_flight":1.5}`, `{"max_in_flight":120001}`, `{"burst":1}`,
+		`true`, `{"rate":-1}`, `{"rate":0.0001}`, `{"rate":"fast"}`, `{"max_in_flight":1.5}`, `{"max_in_flight":120001}`, `{"burst":1}`,
 		`{"retry":{"min_seconds":0,"max_seconds":0}}`, `{"retry":{"min_seconds":9,"max_seconds":8}}`, `{"retry":{"max_seconds":43201}}`,
 	} {
 		a.rest.Must(400, "PATCH", group, `{"delivery":`+bad+`}`, nil)
@@ -127,13 +127,13 @@ func (a twoAPIs) testPolicyIsVisible() {
 		awaitText("/health?queue_id="+path.Base(queue), `"delivery_state":"`+c.state+`"`)
 		a.rest.Must(201, "POST", "/alarms", fmt.Sprintf(`{"name":%q,"metric":%[1]q,"comparison":">","threshold":0,"for_seconds":0,"queue_id":%q}`, c.state, path.Base(queue)), nil)
 	}
-	awaitText("/alarms", `"firing"`)
+	awaitText("/alarms", `"status":"firing"`)
 	awaitText("/audit", `"attributes":["delivery=paused:true rate:0 max_in_flight:1 retry:off"]`)
 }
 
 func (a twoAPIs) testMoveIgnoresPolicy() {
 	dlq := a.create("parked")
-	a.create("unparked")
+	a.create("unparked", "RedrivePolicy", a.policy("parked", 1))
 	a.send("parked", "moved")
 	a.rest.Must(200, "PATCH", a.firstGroup(dlq), `{"delivery":{"paused":true}}`, nil)
 	a.do("StartMessageMoveTask", "SourceArn", a.attribute("parked", "QueueArn"), "DestinationArn", a.attribute("unparked", "QueueArn"))
