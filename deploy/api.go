@@ -26,11 +26,15 @@ func (n *Node) makeAPI(context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
+	subscriptions, err := n.httpSubscriptions()
+	if err != nil {
+		return nil, err
+	}
 	n.facade, err = facade.New(facade.Options{
 		Queues: n.broker, Groups: n.broker, Messages: messages, Tags: n.broker, Workbench: n.broker, SQS: n.broker, AnyCaller: n.anyCaller,
 		KeyIdentity: n.keyIdentity, Encrypted: n.config.Disk.Encrypted,
 		Samples: n.history, SampleEvery: n.config.Monitoring.SampleEvery, Triage: n.broker, Locator: n.broker,
-		Alarms: n.alarms, Metrics: n.history, Console: n.console, Targets: n.broker, FilterTests: n.broker,
+		Alarms: n.alarms, Metrics: n.history, Console: n.console, Targets: n.broker, FilterTests: n.broker, HTTPSubscriptions: subscriptions,
 		Figures:  &liveFigures{store: n.control, broker: n.broker, nodes: n.apiNodes},
 		Projects: projects, Tokens: creds, Exchange: creds, Signatures: temporary, Current: n.keystore.Current,
 		Sessions: creds, AccessKeys: n.keystore, WebIdentity: temporary, ProjectName: n.tenants.name,

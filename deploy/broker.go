@@ -42,8 +42,8 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 		Fronts: firstMessages(n.control, n.apiNodes), Held: n.quotaUsage(), Fullest: mostUsed(n.control, n.apiNodes),
 		HasSpace:   n.hasSpace,
 		Attendance: consumersElsewhere(n.control, n.apiNodes), Later: !n.homes, Between: n.between, Full: n.full, Log: n.log,
-		CompileSubscription: facade.CompileSubscription,
-		Node:                n.config.Node, Rest: n.askRest, Crowded: n.crowded, Overloaded: n.overloaded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
+		CompileSubscription: facade.CompileSubscription, CompileEndpoint: facade.NewEndpointCompiler(n.snsKeys, n.config.API.PublicURL),
+		Node: n.config.Node, Rest: n.askRest, Crowded: n.crowded, Overloaded: n.overloaded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
 		AllowTargets: n.allowTargetsIn, AllowDelivery: n.allowDeliveryIn, MemoryPressure: n.slowsAllTargets, Memory: n.ledger,
 	})
 	if err != nil {

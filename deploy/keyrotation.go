@@ -50,7 +50,6 @@ func (n *Node) followKeyRotation(context.Context) (stop, error) {
 		return nil, err
 	}
 	newest := hex.EncodeToString(derived[0].Secret[:8])
-	n.rotation.needed = sealedFor(n.config)
 	end, err := answerNodes(n, sealingTopic, func(context.Context, struct{}) (sealingReport, error) {
 		return sealingReport{n.config.Node, newest}, nil
 	})
@@ -63,7 +62,8 @@ func (n *Node) followKeyRotation(context.Context) (stop, error) {
 		defer cancel()
 		all, err := noderpc.Ask[sealingReport](within, n.control, n.apiNodes, sealingTopic, struct{}{})
 		if err == nil && n.rotation.agree(all, newest, n.apiNodes, time.Now()) {
-			err = errors.Join(n.keystore.Reseal(within), n.alarms.Reseal(within), n.resealTargets(within))
+			err = errors.Join(n.keystore.Reseal(within), n.alarms.Reseal(within), n.resealTargets(within), n.snsKeys.Rotate(within))
+			n.rotation.needed = max(sealedFor(n.config), confirmationsSealedFor(n.tenants.registry.All()))
 			if err == nil && !sealed {
 				sealed = true
 				n.log.Info("key rotation: all nodes and stored secrets use the newest sealing key", "older", fmt.Sprint(older))

@@ -3,6 +3,8 @@ package deploy
 import (
 	"testing"
 	"time"
+
+	"dms/tenancy"
 )
 
 func TestOlderSealingKeysAreFreeWhenNothingCanNeedThem(t *testing.T) {
@@ -61,5 +63,12 @@ func TestOlderSealingKeysAreNeededAsLongAsWhatTheySealedIsGood(t *testing.T) {
 		if s.freed(true, begin.Add(want-1)) || !s.freed(true, begin.Add(want)) {
 			t.Errorf("with sessions of %s the older keys are needed for %s, want %s", life, s.needed, want)
 		}
+	}
+}
+
+func TestOlderSealingKeysOutlastConfirmationTokens(t *testing.T) {
+	without, with := confirmationsSealedFor([]tenancy.Project{{}}), confirmationsSealedFor([]tenancy.Project{{}, {Delivery: true}})
+	if without != 0 || with != 49*time.Hour {
+		t.Errorf("got %v without HTTP delivery, and %v with it", without, with)
 	}
 }

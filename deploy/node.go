@@ -14,6 +14,7 @@ import (
 	"dms/deploy/internal/membership"
 	"dms/deploy/internal/memory"
 	"dms/deploy/internal/repair"
+	"dms/deploy/internal/snskey"
 	"dms/deploy/keys"
 	"dms/facade"
 	"dms/facade/console"
@@ -95,6 +96,7 @@ type Node struct {
 	migration              *migration
 	broker                 *mapping.Broker
 	pusher                 *webhook.Pusher
+	snsKeys                *snskey.Store
 	credentials            *credentials
 	history                *history.History
 	alarms                 *watch.Rules

@@ -56,6 +56,7 @@ func (n *Node) parts() (first, others []part) {
 
 		// Queues and groups.
 		{"group migration", n.beginMigration},
+		{"SNS signing key", n.openSigningKeys},
 		{"broker", n.startBroker},
 		{"identity providers", n.openCredentials},
 

@@ -87,6 +87,7 @@ func (a twoAPIs) testSubscriptions() {
 		"standard topic":   subscription(topic, "q.fifo"),
 		"not the ARN":      subscription(topic, "topic:shared"),
 		`protocol "https"`: append(subscription(topic, "shared"), "Protocol", "https"),
+		`protocol "email"`: append(subscription(topic, "shared"), "Protocol", "email"),
 	} {
 		got := a.snsFails("InvalidParameter", "Subscribe", parameters...).Message
 		a.equal(got+" contains "+reason, strings.Contains(got, reason), true)

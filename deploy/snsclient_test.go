@@ -20,6 +20,7 @@ type snsResult struct {
 	MessageID                            string                                   `xml:"MessageId"`
 	Topics                               []string                                 `xml:"Topics>member>TopicArn"`
 	Subscriptions                        []string                                 `xml:"Subscriptions>member>SubscriptionArn"`
+	Endpoints                            []string                                 `xml:"Subscriptions>member>Endpoint"`
 	Successful                           []string                                 `xml:"Successful>member>Id"`
 	Failed                               []struct{ Id, Code, SenderFault string } `xml:"Failed>member"`
 	Tags                                 []string                                 `xml:"Tags>member>Key"`

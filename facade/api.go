@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dms/facade/internal/aws"
+	"dms/facade/internal/confirm"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"
@@ -21,12 +22,13 @@ import (
 
 // API serves the REST, admin, AWS and Keystone APIs and the console on one handler.
 type API struct {
-	gate     *gate.Gate
-	rest     *rest.Adapter
-	aws      *aws.Adapter
-	keystone *keystone.Adapter
-	handler  http.Handler
-	drain    context.CancelFunc
+	gate          *gate.Gate
+	rest          *rest.Adapter
+	aws           *aws.Adapter
+	keystone      *keystone.Adapter
+	confirmations *confirm.Service // nil if subscriptions over HTTP are disabled
+	handler       http.Handler
+	drain         context.CancelFunc
 }
 
 // New validates the options and builds the API. It starts nothing.
@@ -90,6 +92,7 @@ func (a *API) Drain() { a.drain() }
 func (a *API) Close() {
 	a.Drain()
 	a.rest.Close()
+	a.confirmations.Close()
 }
 
 // CompileSubscription is the dms.SubscriptionCompiler for the subscriptions that this API creates.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"dms/facade/internal/aws"
+	"dms/facade/internal/confirm"
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/keystone"
@@ -17,13 +18,16 @@ func assemble(o Options) (a *API, err error) {
 	if a.gate, err = gate.New(gateOptions(o)); err != nil {
 		return nil, err
 	}
+	if a.confirmations, err = newConfirmations(o); err != nil {
+		return nil, err
+	}
 	var draining context.Context
 	draining, a.drain = context.WithCancel(context.Background())
 	ops := &queueops.Ops{Gate: a.gate, Queues: o.Queues, Messages: o.Messages, Workbench: o.Workbench, SQS: o.SQS, Draining: draining}
 	a.aws = aws.New(a.gate, ops, aws.Options{
 		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Workbench: o.Workbench, Targets: o.Targets, SQS: o.SQS, WebIdentity: o.WebIdentity,
 		AnyCaller: o.AnyCaller, KeyIdentity: o.KeyIdentity, PublicURL: o.PublicURL, Region: o.Region, Encrypted: o.Encrypted,
-		Log: o.Log, Now: o.Now,
+		Confirmations: a.confirmations, Log: o.Log, Now: o.Now,
 	})
 	a.keystone = keystone.New(a.gate, keystone.Options{
 		Exchange: o.Exchange, Sessions: o.Sessions, ProjectName: o.ProjectName, Region: o.Region, Domain: o.Domain,
@@ -36,7 +40,7 @@ func assemble(o Options) (a *API, err error) {
 		Metrics: o.Metrics, Alarms: o.Alarms, Figures: o.Figures, Samples: o.Samples, SampleEvery: o.SampleEvery, Heartbeat: o.Heartbeat,
 		Tenants: o.Tenants, Cluster: o.Cluster, AccessKeys: o.AccessKeys, TemporaryKeys: o.WebIdentity, Audit: o.Audit, Trail: o.Trail,
 		ProjectLimits: o.ProjectLimits, StoredBytes: o.StoredBytes,
-		Definitions: definitionsTemplate(o), Encrypted: o.Encrypted, Draining: draining, Log: o.Log, Now: o.Now,
+		Definitions: definitionsTemplate(o, a.confirmations), Encrypted: o.Encrypted, Draining: draining, Log: o.Log, Now: o.Now,
 	})
 	if err != nil {
 		return nil, err
@@ -64,8 +68,11 @@ func gateOptions(o Options) gate.Options {
 }
 
 // definitionsTemplate leaves Broker or Alarms nil if the options lack the operations that definitions need.
-func definitionsTemplate(o Options) definitions.Project {
-	template := definitions.Project{Region: o.Region, PublicURL: o.PublicURL, Encrypted: o.Encrypted}
+func definitionsTemplate(o Options, confirmations *confirm.Service) definitions.Project {
+	template := definitions.Project{Region: o.Region, PublicURL: o.PublicURL, Encrypted: o.Encrypted, Confirmations: confirmations}
+	if o.HTTPSubscriptions != nil {
+		template.BaseURL = o.HTTPSubscriptions.LocalURL
+	}
 	template.Broker, _ = o.Queues.(definitions.Broker)
 	template.Alarms, _ = o.Alarms.(definitions.Alarms)
 	return template

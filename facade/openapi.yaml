@@ -4801,11 +4801,13 @@ components:
         queue_name: {type: string}
         host: {type: string, description: 'Scheme, host and port of the URL.'}
         url: {type: string, description: Only for callers with `manage` on the queue.}
+        protocol: {type: string, enum: [http, https], description: Only for an SNS subscription over HTTP.}
+        pending_until: {type: string, format: date-time, description: Present until the endpoint confirms the subscription. After this time it cannot.}
         concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
         timeout: {$ref: '#/components/schemas/TargetTimeout'}
         max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
         paused: {type: boolean}
-        subscription: {type: object, additionalProperties: {type: string}, description: The attributes of an SNS subscription.}
+        subscription: {type: object, additionalProperties: {type: string}, description: 'The attributes of an SNS subscription. Without `manage` on the topic, a URL in `Endpoint` is reduced to `host`.'}
         dead_letter_queue_name: {type: string, description: From the redrive policy of a subscription.}
         status:
           type: object
@@ -5957,9 +5959,10 @@ components:
           items:
             type: object
             additionalProperties: false
-            required: [queue]
+            description: Has either `queue` or `url`.
             properties:
               queue: {type: string}
+              url: {type: string}
               dead_letter_queue: {type: string}
               delivery: {$ref: '#/components/schemas/DeliveryDefinition'}
               attributes: {type: object, additionalProperties: {type: string}}

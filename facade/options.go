@@ -24,6 +24,8 @@ type Options struct {
 
 	// Targets serves filters, targets and SNS; nil disables them.
 	Targets Targets
+	// HTTPSubscriptions serves the SNS protocols http and https; nil rejects them.
+	HTTPSubscriptions *HTTPSubscriptions
 
 	// Tenants serves the admin API; nil disables it.
 	Tenants Tenants

@@ -112,3 +112,15 @@ func (s *session) reseal(g *layout.Group) (changed bool) {
 	}
 	return changed
 }
+
+// reviseHTTPSubscriptions gives the subscriptions over HTTP a new revision, and reports whether there are any. Their requests depend
+// on the topic's attributes, which the coordinator reads only with a new revision.
+func reviseHTTPSubscriptions(r *layout.Record) (revised bool) {
+	for i := range r.Groups {
+		if routing := r.Groups[i].Routing(); routing.Target.IsHTTP() && routing.Target.IsSubscription() {
+			r.Groups[i].SetRouting(routing)
+			revised = true
+		}
+	}
+	return revised
+}

@@ -113,6 +113,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[str
 	if err != nil {
 		return err
 	}
+	var revised bool
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		old := q.Settings(r).SQS
 		change, err := f(old)
@@ -121,6 +122,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[str
 		}
 		if err == nil {
 			r.Attributes.ChangeSQS(change)
+			revised = reviseHTTPSubscriptions(r)
 		}
 		return err
 	})
@@ -128,6 +130,11 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[str
 		return err
 	}
 	q.Learn(r)
+	if revised {
+		if err := s.announceRoutes(ctx, q, r, false); err != nil {
+			return err
+		}
+	}
 	return project.ToError(s.ApplyRetention(ctx, q))
 }
 

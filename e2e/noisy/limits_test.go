@@ -51,6 +51,6 @@ func durations() []string {
 		"Messages (REST): `delay_time`", "Messages (REST): `Idempotency-Key` window", "Messages (REST): `time_wait`", "Messages (REST): `ack_wait`",
 		"Queues and groups: `retention_hours`", "Queues and groups: Dead-letter retention",
 		"SQS: `MessageRetentionPeriod`", "SQS: `VisibilityTimeout`", "SQS: `DelaySeconds`", "SQS: `WaitTimeSeconds`",
-		"SQS: FIFO deduplication window", "SQS: Presigned URL lifetime", "SQS: [Temporary credentials](../guide/workload-identity.md#lifetime)",
+		"SQS: FIFO deduplication window", "SQS: Presigned URL lifetime", "SNS: Time to confirm a subscription", "SQS: [Temporary credentials](../guide/workload-identity.md#lifetime)",
 	}
 }

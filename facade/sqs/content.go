@@ -21,6 +21,8 @@ type Content struct {
 	GroupID         string
 	DeduplicationID string
 	Subject         string // of a message in an SNS topic
+	// Bodies are the texts of such a message for subscribers other than queues, by protocol.
+	Bodies map[string]string
 }
 
 const (
@@ -30,6 +32,9 @@ const (
 	storedDuplication = ownAttributes + "MessageDeduplicationId"
 	storedSubject     = ownAttributes + "Subject"
 )
+
+// StoredBodies is the attribute that stores Content.Bodies.
+const StoredBodies = ownAttributes + "Bodies"
 
 // Payload is the message as it is stored.
 func (c Content) Payload() ([]byte, error) { return c.payload(appendText) }
@@ -52,6 +57,9 @@ func (c Content) payload(appendBody func([]byte, string) ([]byte, error)) ([]byt
 	}
 	if len(types) > 0 {
 		attributes[storedTypes] = types
+	}
+	if len(c.Bodies) > 0 {
+		attributes[StoredBodies] = c.Bodies
 	}
 	for name, text := range map[string]string{storedTrace: c.Trace, storedDuplication: c.DeduplicationID, storedSubject: c.Subject} {
 		if text != "" {
@@ -108,11 +116,23 @@ func ReadContent(payload []byte) (c Content, err error) {
 		Trace: textOf(stored.attributes[storedTrace]), DeduplicationID: textOf(stored.attributes[storedDuplication]),
 		Subject: textOf(stored.attributes[storedSubject]),
 	}
+	if raw, ok := stored.attributes[StoredBodies]; ok {
+		c.Bodies = readBodies(raw)
+	}
 	maps.DeleteFunc(stored.attributes, func(name string, _ json.RawMessage) bool { return strings.HasPrefix(name, ownAttributes) })
 	for name, raw := range stored.attributes {
 		c.Attributes[name] = readAttribute(types[name], raw)
 	}
 	return c, nil
+}
+
+// readBodies ignores everything but the texts of known protocols, because a REST client may have written anything there.
+func readBodies(raw json.RawMessage) map[string]string {
+	var texts struct{ Default, HTTP, HTTPS string }
+	_ = json.Unmarshal(raw, &texts)
+	bodies := map[string]string{"default": texts.Default, "http": texts.HTTP, "https": texts.HTTPS}
+	maps.DeleteFunc(bodies, func(_, text string) bool { return text == "" })
+	return bodies
 }
 
 func readAttribute(kind string, raw json.RawMessage) MessageAttribute {

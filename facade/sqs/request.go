@@ -118,7 +118,7 @@ func Read(r *http.Request, body []byte) (Request, error) {
 		return out, ErrUnknownOperation
 	case out.Action == "":
 		return out, Errorf(MissingAction, "The request must contain the parameter Action.")
-	case out.Action == "Unsubscribe" && out.Version == "": // the UnsubscribeURL of an envelope has no version
+	case out.Version == "" && (out.Action == "Unsubscribe" || out.Action == "ConfirmSubscription"): // the URLs in SNS messages have no version
 		out.Version = SNSVersion
 	}
 	out.form = form

@@ -18,6 +18,9 @@ const (
 	minTargetSecret, maxTargetSecret = 16, 256 // bytes
 )
 
+// ConfirmationLife is how long the endpoint of an SNS subscription has to confirm it.
+const ConfirmationLife = 48 * time.Hour
+
 // Defaults of HTTP targets.
 const (
 	defaultTargetConcurrency       = 4

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"dms/facade/internal/confirm"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/queueops"
 	"dms/tenancy"
@@ -18,6 +19,8 @@ type Options struct {
 	Targets     Targets
 	SQS         SQS
 	WebIdentity WebIdentity
+	// Confirmations is nil if subscriptions over HTTP are disabled.
+	Confirmations *confirm.Service
 
 	AnyCaller   *tenancy.Identity
 	KeyIdentity func(keyID string) tenancy.Identity

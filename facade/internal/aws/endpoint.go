@@ -30,6 +30,9 @@ func Matches(r *http.Request) bool {
 // Middleware serves the requests for the AWS endpoint, and passes all others to next.
 func (a *Adapter) Middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if a.serveCertificate(w, r) {
+			return
+		}
 		if a.o.SQS == nil || !Matches(r) && !a.isEmulatorURL(r) {
 			next.ServeHTTP(w, r)
 			return
@@ -58,7 +61,8 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 	if c.Request.Method == http.MethodGet && !c.Request.URL.Query().Has("Action") {
 		return sqs.ErrUnknownOperation // a queue's URL in a browser
 	}
-	if a.o.AnyCaller == nil && c.Request.Header.Get("Authorization") == "" && !c.Request.URL.Query().Has("X-Amz-Signature") {
+	unsigned := c.Request.Header.Get("Authorization") == "" && !c.Request.URL.Query().Has("X-Amz-Signature")
+	if unsigned && (a.o.AnyCaller == nil || sqs.ClaimedAction(c.Request) == confirmAction) {
 		return a.runUnsigned(c, protocol)
 	}
 	caller, err := a.authenticate(c)

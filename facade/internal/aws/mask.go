@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
+	"dms/tenancy"
 )
 
 // A queue-scoped key cannot see other queues, even where the settings or messages of its own queues refer to them.
@@ -36,23 +37,38 @@ func (a *Adapter) maskARNs(c *gate.Call, text string) string {
 	})
 }
 
-// MaskAttributes applies maskARNs to the policies and the endpoint among SQS or SNS attributes. It does not modify its argument.
+// MaskAttributes applies maskARNs to the policies among SQS or SNS attributes. It does not modify its argument.
 func (a *Adapter) MaskAttributes(c *gate.Call, attributes map[string]string) map[string]string {
 	if !c.QueueScoped {
 		return attributes
 	}
 	masked := maps.Clone(attributes)
 	for name, value := range masked {
-		if name == sns.Endpoint || strings.HasSuffix(name, "Policy") && name != sns.FilterPolicy {
+		if strings.HasSuffix(name, "Policy") && name != sns.FilterPolicy {
 			masked[name] = a.maskARNs(c, value)
 		}
 	}
 	return masked
 }
 
-// maskSubscription also hides which other access key has created the subscription.
-func (a *Adapter) maskSubscription(c *gate.Call, s sns.Subscription) sns.Subscription {
-	masked := a.MaskAttributes(c, s)
+// maskEndpoint shows the path and query of a URL, which may contain a token, only to callers who manage the topic.
+func (a *Adapter) maskEndpoint(c *gate.Call, topic dms.QueueID, s sns.Subscription) string {
+	switch {
+	case !s.IsHTTP():
+		return a.maskARNs(c, s[sns.Endpoint])
+	case c.May(tenancy.Manage, topic):
+		return s[sns.Endpoint]
+	}
+	return s.PublicEndpoint()
+}
+
+// maskSubscription masks the attributes and the endpoint, and hides which other access key has created the subscription.
+func (a *Adapter) maskSubscription(c *gate.Call, topic dms.QueueID, s sns.Subscription) sns.Subscription {
+	if len(s) == 0 {
+		return s
+	}
+	masked := maps.Clone(a.MaskAttributes(c, s))
+	masked[sns.Endpoint] = a.maskEndpoint(c, topic, s)
 	if creator := s[sns.Principal]; c.QueueScoped && creator != "" && creator != callerARN(c) {
 		masked[sns.Principal] = creator[:strings.IndexByte(creator, '/')+1] + hiddenName
 	}
@@ -61,16 +77,16 @@ func (a *Adapter) maskSubscription(c *gate.Call, s sns.Subscription) sns.Subscri
 
 // MaskGroup hides the destinations of a group's target that the caller may not see.
 func (a *Adapter) MaskGroup(c *gate.Call, g dms.Group) dms.Group {
-	if !c.QueueScoped || g.Routing.Target == nil {
+	if g.Routing.Target == nil || !c.QueueScoped && !g.Routing.Target.IsHTTP() {
 		return g
 	}
 	t := *g.Routing.Target
 	for _, d := range []*dms.Destination{&t.Queue, &t.DeadLetter} {
-		if d.ByName && !a.ops.MayObserveName(c, d.Name) || !d.ByName && d.ID != "" && !c.MayObserve(d.ID) {
+		if c.QueueScoped && d.ByName && !a.ops.MayObserveName(c, d.Name) || !d.ByName && d.ID != "" && !c.MayObserve(d.ID) {
 			*d = dms.Destination{Name: hiddenName}
 		}
 	}
-	t.SNS = a.maskSubscription(c, t.SNS)
+	t.SNS = a.maskSubscription(c, g.Ref.Queue, t.SNS)
 	g.Routing.Target = &t
 	return g
 }

@@ -32,7 +32,7 @@ func snsActions() map[string]action {
 		"ListTagsForResource": {needs: tenancy.Observe, handle: withResource((*Adapter).listTopicTags)},
 
 		"Subscribe":                 {needs: tenancy.Manage, stores: true, handle: withTopic((*Adapter).subscribe)},
-		"ConfirmSubscription":       {needs: tenancy.Manage, handle: confirmSubscription},
+		confirmAction:               {needs: tenancy.Manage, handle: confirmSubscription},
 		"Unsubscribe":               {needs: tenancy.Manage, handle: idempotent(withSubscription((*Adapter).unsubscribe))},
 		"GetSubscriptionAttributes": {needs: tenancy.Observe, handle: withSubscription((*Adapter).getSubscriptionAttributes)},
 		"SetSubscriptionAttributes": {needs: tenancy.Manage, handle: withSubscription((*Adapter).setSubscriptionAttributes)},

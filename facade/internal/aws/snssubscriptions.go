@@ -13,74 +13,6 @@ import (
 	"dms/mapping/dms"
 )
 
-func (a *Adapter) subscribe(c *gate.Call, in snsRequest) (any, error) {
-	endpoint, badEndpoint := in.Endpoint()
-	attributes, badAttributes := in.Attributes()
-	if err := cmp.Or(badEndpoint, badAttributes); err != nil {
-		return nil, err
-	}
-	topic, err := a.currentTopic(c)
-	if err != nil {
-		return nil, err
-	}
-	created := in.topic
-	created.Region = topic.Region
-	target := &dms.GroupTarget{SNS: sns.NewSubscription(created, endpoint, callerARN(c), a.baseURL(c.Request))}
-	if target.Queue, err = a.bindQueue(c, sns.Endpoint, endpoint); err != nil {
-		return nil, err
-	}
-	if err := a.configureSubscription(c, target, attributes); err != nil {
-		return nil, err
-	}
-	a.noteSNSAttributes(c, map[string]string{sns.Endpoint: endpoint})
-	a.noteSNSAttributes(c, attributes)
-	group, err := a.ensureSubscription(c, target, attributes)
-	if err != nil {
-		return nil, quotaAs(sns.FilterPolicyLimitExceeded, err)
-	}
-	c.NoteObject(c.Queue.Queue, group.Ref.Group)
-	return sns.SubscribeResult{SubscriptionArn: sns.SubscriptionARN(in.topic.String(), group.Ref.Group)}, nil
-}
-
-// ensureSubscription creates a subscription, or returns the existing one if it has the given attributes.
-func (a *Adapter) ensureSubscription(c *gate.Call, target *dms.GroupTarget, attributes map[string]string) (dms.Group, error) {
-	wanted := dms.NewGroup{Name: sns.GroupName(target.Queue.Name), Routing: dms.Routing{Target: target}}
-	for attempt := 1; ; attempt++ {
-		groups, err := a.o.Targets.Routes(c.Context(), c.Queue)
-		if err != nil {
-			return dms.Group{}, err
-		}
-		if i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Name == wanted.Name }); i >= 0 {
-			return a.o.Targets.UpdateGroup(c.Context(), groups[i].Ref, func(r *dms.Routing) error { return resubscribe(c, r, target, attributes) })
-		}
-		if groups, err = a.o.Targets.CreateGroupsAt(c.Context(), c.Queue, []dms.NewGroup{wanted}); err == nil {
-			return groups[0], nil
-		}
-		if attempt > 1 || !apierror.Is(err, dms.GroupExists) {
-			return dms.Group{}, err
-		}
-	}
-}
-
-// resubscribe compares the attributes of a repeated Subscribe, and renews bindings by ID, whose queues may have been recreated.
-func resubscribe(c *gate.Call, r *dms.Routing, wanted *dms.GroupTarget, attributes map[string]string) error {
-	have := sns.SubscriptionOf(*r).InAccount(sqs.Account(string(c.Project.ID)))
-	if have == nil {
-		return sns.Invalid(sns.Endpoint, "the consumer group %s is not a subscription; delete it first", sns.GroupName(wanted.Queue.Name))
-	}
-	next, err := have.With(attributes)
-	if err != nil || len(have.Differences(next)) > 0 {
-		return sns.Invalid("Attributes", "Subscription already exists with different attributes")
-	}
-	if !r.Target.Queue.ByName {
-		r.Target.Queue = wanted.Queue
-	}
-	if !r.Target.DeadLetter.ByName && attributes[sns.RedrivePolicy] != "" {
-		r.Target.DeadLetter = wanted.DeadLetter
-	}
-	return nil
-}
-
 // configureSubscription changes attributes, and checks that the caller may route the topic c.Queue to the resulting queues.
 func (a *Adapter) configureSubscription(c *gate.Call, target *dms.GroupTarget, changes map[string]string) error {
 	next, err := sns.Subscription(target.SNS).InAccount(sqs.Account(string(c.Project.ID))).With(changes)
@@ -118,24 +50,17 @@ func (a *Adapter) bindQueue(c *gate.Call, parameter, arn string) (dms.Destinatio
 	return dms.Destination{ID: ref.Queue, Name: name}, err
 }
 
-// confirmSubscription always fails. As in SNS, a missing topic is an invalid parameter.
-func confirmSubscription(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
-	_, err := withTopic(func(*Adapter, *gate.Call, snsRequest) (any, error) { return nil, nil })(a, c, request)
-	switch {
-	case apierror.Is(err, dms.QueueNotFound):
-		return nil, sns.Invalid("TopicArn", "Topic does not exist")
-	case err != nil:
-		return nil, err
-	}
-	return nil, sns.Invalid("Token", "no subscription is pending: queue subscriptions need no confirmation")
-}
-
-// subscriptions returns the groups of a topic that are subscriptions, sorted by name.
+// subscriptions returns the groups of a topic that are subscriptions and have not expired, sorted by name.
 func (a *Adapter) subscriptions(c *gate.Call, topic dms.QueueRef) ([]dms.Group, error) {
 	groups, err := a.o.Targets.Routes(c.Context(), topic)
-	groups = slices.DeleteFunc(groups, func(g dms.Group) bool { return sns.SubscriptionOf(g.Routing) == nil })
+	groups = slices.DeleteFunc(groups, func(g dms.Group) bool { return !a.isSubscription(g.Routing) })
 	slices.SortFunc(groups, func(x, y dms.Group) int { return cmp.Compare(x.Name, y.Name) })
 	return groups, err
+}
+
+func (a *Adapter) isSubscription(r dms.Routing) bool {
+	s := sns.SubscriptionOf(r)
+	return s != nil && !s.Expired(a.o.Now())
 }
 
 // currentSubscription reads the subscription c.Group.
@@ -157,19 +82,23 @@ func (a *Adapter) unsubscribe(c *gate.Call, _ snsRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.noteSNSAttributes(c, map[string]string{sns.Endpoint: s[sns.Endpoint]})
+	a.noteEndpoint(c, s)
 	return nil, a.o.Groups.DeleteGroup(c.Context(), c.Group)
 }
 
 func (a *Adapter) getSubscriptionAttributes(c *gate.Call, in snsRequest) (any, error) {
 	s, err := a.currentSubscription(c)
-	return a.maskSubscription(c, s.InAccount(in.topic.Account)).Describe(in.topic, c.Group.Group), err
+	var topic sns.Topic
+	if s.IsHTTP() {
+		topic, err = a.currentTopic(c)
+	}
+	return a.maskSubscription(c, c.Queue.Queue, s.InAccount(in.topic.Account)).Describe(in.topic, topic, c.Group.Group), err
 }
 
 func (a *Adapter) setSubscriptionAttributes(c *gate.Call, in snsRequest) (any, error) {
 	var set map[string]string
 	_, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *dms.Routing) error {
-		if sns.SubscriptionOf(*r) == nil {
+		if !a.isSubscription(*r) {
 			return &dms.Error{Code: dms.GroupNotFound}
 		}
 		err := a.configureSubscription(c, r.Target, in.Attribute())
@@ -216,12 +145,21 @@ func (a *Adapter) subscriptionPage(c *gate.Call, in snsRequest, topics map[strin
 				return list, nil
 			}
 			if name > firstTopic || g.Name >= firstGroup {
-				list.Subscriptions.Add(sns.ListedSubscription{
-					SubscriptionArn: sns.SubscriptionARN(arn.String(), g.Ref.Group), TopicArn: arn.String(), Owner: arn.Account,
-					Protocol: sns.Protocol, Endpoint: a.maskARNs(c, sns.SubscriptionOf(g.Routing).InAccount(arn.Account)[sns.Endpoint]),
-				})
+				list.Subscriptions.Add(a.listedSubscription(c, arn, g))
 			}
 		}
 	}
 	return list, nil
+}
+
+func (a *Adapter) listedSubscription(c *gate.Call, topic sns.ARN, g dms.Group) sns.ListedSubscription {
+	s := sns.SubscriptionOf(g.Routing).InAccount(topic.Account)
+	listed := sns.ListedSubscription{
+		SubscriptionArn: sns.SubscriptionARN(topic.String(), g.Ref.Group), TopicArn: topic.String(), Owner: topic.Account,
+		Protocol: s.Protocol(), Endpoint: a.maskEndpoint(c, g.Ref.Queue, s),
+	}
+	if s.Pending() {
+		listed.SubscriptionArn = "PendingConfirmation"
+	}
+	return listed
 }

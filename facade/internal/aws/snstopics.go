@@ -150,7 +150,13 @@ func (a *Adapter) getTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
 	}
 	groups, err := a.subscriptions(c, c.Queue)
 	topic.Attributes = a.MaskAttributes(c, topic.Attributes)
-	return topic.Describe(in.topic, len(groups)), err
+	pending := 0
+	for _, g := range groups {
+		if sns.SubscriptionOf(g.Routing).Pending() {
+			pending++
+		}
+	}
+	return topic.Describe(in.topic, len(groups)-pending, pending), err
 }
 
 func (a *Adapter) setTopicAttributes(c *gate.Call, in snsRequest) (any, error) {

@@ -52,10 +52,10 @@ type exchangeResult struct {
 	Provider string
 }
 
-// runUnsigned serves a request without a signature. Only the token exchange needs none.
+// runUnsigned serves a request without a signature. Only the token exchange and the confirmation of a subscription need none.
 func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
 	missing := &dms.Error{Code: dms.TokenMissing}
-	if a.o.WebIdentity == nil || sqs.IsJSON(c.Request) || c.Request.URL.Path != "/" || c.Request.ContentLength > maxExchangeBody {
+	if a.o.WebIdentity == nil && a.o.Confirmations == nil || sqs.IsJSON(c.Request) || c.Request.URL.Path != "/" || c.Request.ContentLength > maxExchangeBody {
 		return missing
 	}
 	c.Route.Public, c.Route.MaxBody = true, maxExchangeBody
@@ -66,8 +66,12 @@ func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
 	if err != nil {
 		return missing
 	}
+	if request.Action == confirmAction && request.Version == sqs.SNSVersion {
+		protocol.version = request.Version
+		return a.runConfirmation(c, request)
+	}
 	act, _ := a.actions.find(request)
-	if !act.login {
+	if !act.login || a.o.WebIdentity == nil {
 		return missing
 	}
 	protocol.version = request.Version

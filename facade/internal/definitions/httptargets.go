@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 )
 
@@ -23,7 +24,10 @@ func describeHTTP(t *dms.HTTPTarget) *Target {
 func (f *File) omitHTTPTargets(q *queueState, manager bool) {
 	q.groups = slices.DeleteFunc(q.groups, func(g *dms.Group) bool {
 		switch t := g.Routing.Target; {
-		case !t.IsHTTP() || t.IsSubscription():
+		case sns.SubscriptionOf(g.Routing).Expired(time.Now()):
+			f.omit("%s: the subscription of %s, which was not confirmed in time", q.Name, t.HTTP.Origin())
+			return true
+		case !t.IsHTTP() || t.IsSubscription() && manager:
 			return false
 		case manager:
 			f.omit("queue %q: group %s: the secret of its target", q.Name, g.Name)

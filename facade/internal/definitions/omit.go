@@ -78,7 +78,7 @@ func (f *File) omitsTarget(s state, q *queueState, g *dms.Group) bool {
 		}
 		return true
 	}
-	if omits(t.Queue) {
+	if !t.IsHTTP() && omits(t.Queue) {
 		return true
 	}
 	if t.DeadLetter.Name != "" && omits(t.DeadLetter) {

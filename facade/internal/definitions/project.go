@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"dms/facade/internal/confirm"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
@@ -58,7 +59,10 @@ type Project struct {
 	Turns     *Turns
 	Region    string // of new ARNs
 	PublicURL string // of the API, if it is configured
-	Encrypted bool   // the disks are
+	BaseURL   string // at which the caller has reached the API
+	// Confirmations is nil if subscriptions over HTTP are disabled.
+	Confirmations *confirm.Service
+	Encrypted     bool // the disks are
 }
 
 // queueState is a stored or planned queue. Planned queues and groups have no IDs until their steps have run.

@@ -12,10 +12,11 @@ import (
 	"dms/mapping/dms"
 )
 
-// Subscription describes the subscription of a queue to a topic.
+// Subscription describes the subscription of a queue or a URL to a topic.
 type Subscription struct {
 	position
-	Name            string         `json:"queue"`
+	Name            string         `json:"queue,omitempty"`
+	URL             string         `json:"url,omitempty"`
 	DeadLetterQueue string         `json:"dead_letter_queue,omitempty"`
 	Attributes      sqs.Attributes `json:"attributes,omitempty"`
 	Delivery        *Delivery      `json:"delivery,omitempty"`
@@ -28,16 +29,19 @@ func (f *File) subscriptionsOf(topic *queueState) (all []Subscription) {
 			continue
 		}
 		d := Subscription{Name: target.Queue.Name, DeadLetterQueue: target.DeadLetter.Name, Attributes: sqs.Attributes{}, Delivery: describeDelivery(g.Routing.Delivery)}
+		if target.IsHTTP() {
+			d.URL = target.HTTP.URL
+		}
 		for _, name := range stored.Differences(nil) {
 			d.Attributes[name] = stored[name]
 		}
 		delete(d.Attributes, sns.RedrivePolicy)
 		if target.Paused {
-			f.omit("%s: the paused state of the subscription of queue %q", topic.Name, d.Name)
+			f.omit("%s: the paused state of the subscription of %s", topic.Name, d.subscriber())
 		}
 		all = append(all, d)
 	}
-	slices.SortFunc(all, func(a, b Subscription) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b Subscription) int { return cmp.Or(cmp.Compare(a.URL, b.URL), cmp.Compare(a.Name, b.Name)) })
 	return all
 }
 
@@ -49,30 +53,32 @@ func (it *item) putSubscriptions(all []Subscription) {
 	limit := max(q.targets(), it.plan.Limits.SubscriptionLimit())
 	for _, d := range all[:min(len(all), limit+1)] {
 		it.line = cmp.Or(d.line, topicLine)
-		name := sns.GroupName(d.Name)
+		name := d.groupName()
 		d = it.normalizeSubscription(d)
 		switch g := q.group(name); {
-		case seen[d.Name]:
-			it.reject("subscription %.80q is given twice", d.Name)
-		case !it.checkSubscriber(d.Name), d.DeadLetterQueue != "" && !it.checkSubscriber(d.DeadLetterQueue):
+		case d.URL != "" && d.Name != "":
+			it.reject("subscription %.80q: set either queue or url", d.Name)
+		case seen[name]:
+			it.reject("subscription %.80q is given twice", d.label())
+		case d.URL == "" && !it.checkSubscriber(d.Name), d.DeadLetterQueue != "" && !it.checkSubscriber(d.DeadLetterQueue):
+		case g == nil && d.URL != "":
+			it.addHTTPSubscription(d)
 		case g == nil:
-			routing := it.newSubscription(d)
-			it.routes[name] = routing
-			q.groups = append(q.groups, &dms.Group{Name: name, Routing: routing})
-			added = append(added, dms.NewGroup{Name: name, Routing: routing})
+			added = append(added, dms.NewGroup{Name: name, Routing: it.addSubscription(d, it.queueSubscriber(d.Name)).Routing})
 		case sns.SubscriptionOf(g.Routing) == nil:
-			it.reject("subscription %s: another consumer group has its name %s", d.Name, name)
+			it.reject("subscription %s: another consumer group has its name %s", d.label(), name)
 		default:
 			it.updateSubscription(g, d)
+			it.followConfirmation(g, d)
 		}
-		seen[d.Name] = true
+		seen[name] = true
 	}
 	it.line = topicLine
-	if len(added) == 0 {
-		return
-	}
 	if q.targets() > limit {
 		it.reject("too many subscriptions: the limit is %d; ask the operator to raise it", it.plan.Limits.SubscriptionLimit())
+	}
+	if len(added) == 0 {
+		return
 	}
 	it.do(addRoutes, func(ctx context.Context) error {
 		created, err := it.plan.Broker.CreateGroupsAt(ctx, q.Ref, added)
@@ -88,9 +94,9 @@ func (it *item) normalizeSubscription(d Subscription) Subscription {
 	switch arn := sns.Subscription(d.Attributes).DeadLetterARN(); {
 	case d.Attributes[sns.RedrivePolicy] == "":
 	case d.DeadLetterQueue != "":
-		it.reject("subscription %.80q: set either RedrivePolicy or dead_letter_queue", d.Name)
+		it.reject("subscription %.80q: set either RedrivePolicy or dead_letter_queue", d.label())
 	case nameInARN(arn) == "":
-		it.reject("subscription %.80q: RedrivePolicy: deadLetterTargetArn must be the ARN of a queue", d.Name)
+		it.reject("subscription %.80q: RedrivePolicy: deadLetterTargetArn must be the ARN of a queue", d.label())
 	default:
 		d.DeadLetterQueue = nameInARN(arn)
 	}
@@ -118,40 +124,48 @@ func (it *item) topicARN() sns.ARN {
 	return sns.ARN{Region: sns.TopicOf(it.queue.NewQueue).Region, Account: sqs.Account(string(it.plan.ID)), Topic: it.Name}
 }
 
-func (it *item) newSubscription(d Subscription) dms.Routing {
+// rootPrincipal is the creator of the subscriptions of a file.
+func rootPrincipal(topic sns.ARN) string { return "arn:aws:iam::" + topic.Account + ":root" }
+
+func (it *item) queueSubscriber(name string) *dms.GroupTarget {
 	arn := it.topicARN()
-	target := &dms.GroupTarget{
-		Queue: dms.Destination{Name: d.Name, ByName: true},
-		SNS:   sns.NewSubscription(arn, sqs.ARN(arn.Region, arn.Account, d.Name), "arn:aws:iam::"+arn.Account+":root", it.plan.PublicURL),
+	return &dms.GroupTarget{
+		Queue: dms.Destination{Name: name, ByName: true},
+		SNS:   sns.NewSubscription(arn, sqs.ARN(arn.Region, arn.Account, name), rootPrincipal(arn), it.plan.PublicURL),
 	}
-	it.check("subscription "+d.Name, d.applyTo(target, arn))
+}
+
+// addSubscription applies a definition to a new target, and adds its group to the planned topic.
+func (it *item) addSubscription(d Subscription, target *dms.GroupTarget) *dms.Group {
+	field, g := "subscription "+d.label(), &dms.Group{Name: d.groupName(), Routing: dms.Routing{Target: target}}
+	it.check(field, d.applyTo(target, it.topicARN()))
 	it.checkSubscriptionHop(d, d.Name, d.DeadLetterQueue)
-	it.note("subscribe %s", d.Name)
-	routing := dms.Routing{Target: target}
-	it.checkDelivery("subscription "+d.Name, d.Delivery, routing.Delivery)
-	d.Delivery.applyTo(&routing)
-	return routing
+	it.note("subscribe %s", d.label())
+	it.checkDelivery(field, d.Delivery, g.Routing.Delivery)
+	d.Delivery.applyTo(&g.Routing)
+	it.routes[g.Name], it.queue.groups = g.Routing, append(it.queue.groups, g)
+	return g
 }
 
 // checkSubscriptionHop checks the queues to which a subscription starts to deliver.
 func (it *item) checkSubscriptionHop(d Subscription, queues ...string) {
 	for _, name := range queues {
 		if it.plan.queues[name] != nil {
-			it.checkHop("subscription "+d.Name, func(h dms.Hops) error { return h.CheckDestination(name) })
+			it.checkHop("subscription "+d.label(), func(h dms.Hops) error { return h.CheckDestination(name) })
 		}
 	}
 }
 
 func (it *item) updateSubscription(g *dms.Group, d Subscription) {
 	arn, old, next := it.topicARN(), sns.SubscriptionOf(g.Routing), *g.Routing.Target
-	if !it.check("subscription "+d.Name, d.applyTo(&next, arn)) {
+	if !it.check("subscription "+d.label(), d.applyTo(&next, arn)) {
 		return
 	}
 	changed := old.Differences(next.SNS)
 	for _, name := range changed {
-		changes(it, "subscription "+d.Name+": "+name, old[name], next.SNS[name])
+		changes(it, "subscription "+d.label()+": "+name, old[name], next.SNS[name])
 	}
-	newPolicy := it.checkDelivery("subscription "+d.Name, d.Delivery, g.Routing.Delivery)
+	newPolicy := it.checkDelivery("subscription "+d.label(), d.Delivery, g.Routing.Delivery)
 	q := it.plan.queues[d.Name]
 	rebind := !next.Queue.ByName && q != nil && q.Ref.Queue != next.Queue.ID
 	if rebind {

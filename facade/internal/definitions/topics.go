@@ -23,6 +23,9 @@ type Topic struct {
 
 func (f *File) addTopic(q *queueState) {
 	t := sns.TopicOf(q.NewQueue)
+	if t.DropInvalidDeliveryPolicy() {
+		f.omit("topic %q: its DeliveryPolicy, which is invalid and has no effect", t.Name)
+	}
 	f.Topics = append(f.Topics, Topic{
 		Name: t.Name, Region: t.Region, Attributes: t.Attributes, Tags: q.tags,
 		Subscriptions: f.subscriptionsOf(q), Groups: groupsOf(q),

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +63,7 @@ func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
 		c.Route.Action, c.Info.DryRun = "previewDefinitions", true
 	}
 	o.Reserve = func(bytes int64) (func(), error) { return a.gate.ReserveMemory(c, tenancy.MemoryParsing, bytes) }
-	result, err := a.apply(c.Context(), c.Project, c.Body, o)
+	result, err := a.apply(c.Context(), c.Project, a.gate.BaseURL(c.Request), c.Body, o)
 	object := &c.Info.Object
 	for _, id := range result.Queues[:min(len(result.Queues), maxAuditedQueues)] {
 		object.Queues = append(object.Queues, string(id))
@@ -80,17 +81,18 @@ func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
 	return c.JSON(http.StatusOK, result)
 }
 
-func (a *definitionsAPI) apply(ctx context.Context, project tenancy.Project, file []byte, o definitions.Options) (definitions.Result, error) {
+func (a *definitionsAPI) apply(ctx context.Context, project tenancy.Project, baseURL string, file []byte, o definitions.Options) (definitions.Result, error) {
 	p, err := a.definitionsOf(project)
 	if err != nil {
 		return definitions.Result{}, err
 	}
+	p.BaseURL = cmp.Or(baseURL, p.BaseURL)
 	return p.Apply(ctx, file, o)
 }
 
 // Preload applies a definitions file without authentication or an audit record. It logs the settings that were not applied.
 func (a *Adapter) Preload(ctx context.Context, project tenancy.Project, file []byte) error {
-	result, err := a.definitions.apply(ctx, project, file, definitions.Options{})
+	result, err := a.definitions.apply(ctx, project, "", file, definitions.Options{})
 	for _, c := range result.Changes {
 		if c.Action == definitions.Differs {
 			result.Warnings = append(result.Warnings, fmt.Sprintf("%s %q: %s", c.Kind, c.Name, strings.Join(c.Details, "; ")))

@@ -6,6 +6,7 @@ import (
 
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
+	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
 )
@@ -17,6 +18,10 @@ type httpTargetItem struct {
 	Concurrency int    `json:"concurrency,omitempty"`
 	Timeout     int    `json:"timeout,omitempty"`
 	MaxAttempts int    `json:"max_attempts,omitempty"`
+
+	// For SNS subscriptions:
+	Protocol     string     `json:"protocol,omitempty"`
+	PendingUntil *timestamp `json:"pending_until,omitempty"`
 }
 
 // newHTTPTargetItem shows the URL, which may contain a token, only to callers who manage the queue.
@@ -26,6 +31,9 @@ func newHTTPTargetItem(c *gate.Call, r dms.Routing) (item httpTargetItem) {
 	}
 	t := r.EffectiveHTTP()
 	item = httpTargetItem{Host: t.Origin(), Concurrency: t.Concurrency, Timeout: int(t.Timeout / time.Second), MaxAttempts: t.MaxAttempts}
+	if s := sns.SubscriptionOf(r); s != nil {
+		item.Protocol, item.PendingUntil = s.Protocol(), timestampOrNil(s.PendingUntil())
+	}
 	if c.May(tenancy.Manage, c.Queue.Queue) {
 		item.URL = t.URL
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"strings"
+	"time"
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
@@ -14,7 +15,8 @@ import (
 // delivery filters and formats the messages of one subscription.
 type delivery struct {
 	filter                   *filter // nil matches everything
-	raw, fifo                bool
+	raw, fifo, pending       bool
+	bodyProtocol             string // set if a body policy must see the text for HTTP subscribers
 	topicARN, unsubscribeURL string
 }
 
@@ -24,10 +26,18 @@ func (s Subscription) Compile(group dms.GroupID, topic dms.Mode) (dms.Subscripti
 	if err != nil {
 		return nil, err
 	}
-	return &delivery{
+	d := &delivery{
 		filter: f, raw: s[RawMessageDelivery] == "true", fifo: topic == dms.FIFO, topicARN: s[topicARN],
-		unsubscribeURL: s[baseURL] + "/?Action=Unsubscribe&SubscriptionArn=" + SubscriptionARN(s[topicARN], group),
-	}, nil
+		unsubscribeURL: unsubscribeURL(s[baseURL], s.ARN(group)), pending: s.Pending(),
+	}
+	if s.IsHTTP() && s[FilterPolicyScope] == scopeBody {
+		d.bodyProtocol = s.Protocol()
+	}
+	return d, nil
+}
+
+func unsubscribeURL(base, subscriptionARN string) string {
+	return base + "/?Action=Unsubscribe&SubscriptionArn=" + subscriptionARN
 }
 
 // Matches implements dms.Subscription.
@@ -38,8 +48,13 @@ func (d *delivery) Matches(payload []byte) bool {
 
 // Evaluate implements dms.PolicyEvaluator.
 func (d *delivery) Evaluate(ctx context.Context, payload []byte, explain bool) (dms.Verdict, error) {
-	if d.filter == nil {
+	switch {
+	case d.pending: // so it neither retains messages in the topic, nor gets them later
+		return dms.Verdict{Reason: "the subscription is pending confirmation"}, nil
+	case d.filter == nil:
 		return dms.Verdict{Matches: true}, nil
+	case d.bodyProtocol != "":
+		payload = payloadFor(d.bodyProtocol, payload)
 	}
 	return d.filter.evaluate(ctx, payload, explain)
 }
@@ -59,14 +74,24 @@ func (d *delivery) Render(m dms.Published, target dms.Mode) (dms.Message, error)
 	}
 	if d.raw {
 		out.Body, out.Attributes = in.Body, in.Attributes
-	} else if out.Body, err = d.envelope(m, in); err != nil {
-		return dms.Message{}, err
+	} else {
+		n := newNotification(m, in, d.topicARN, d.unsubscribeURL)
+		if d.fifo {
+			n.SequenceNumber = SequenceNumber(m.Sequence)
+		}
+		out.Body = jsonText(n)
 	}
-	payload, err := out.Payload()
-	if !d.raw && len(payload) > maxEscapedEnvelope {
-		payload, err = out.ObjectPayload()
-	}
+	payload, err := storedCopy(out, d.raw)
 	return dms.Message{Payload: payload, GroupKey: out.GroupID}, err
+}
+
+// storedCopy returns the payload of a copy for a queue. Unless it is raw, its body is an envelope.
+func storedCopy(c sqs.Content, raw bool) ([]byte, error) {
+	payload, err := c.Payload()
+	if !raw && len(payload) > maxEscapedEnvelope {
+		return c.ObjectPayload()
+	}
+	return payload, err
 }
 
 // maxEscapedEnvelope is about the largest message that a queue stores. As a string, an envelope escapes its message twice, so a quote
@@ -76,29 +101,29 @@ const maxEscapedEnvelope = 2 << 20
 // escapeForXML escapes the characters that JSON permits and XML does not, so that an envelope is intact in both SQS protocols.
 var escapeForXML = strings.NewReplacer("\ufffe", `\ufffe`, "\uffff", `\uffff`)
 
-// notification is the envelope. It is unsigned: client libraries accept only certificates that Amazon hosts.
+// notification is the envelope. For queues it is unsigned, because some client libraries accept only certificates that Amazon hosts.
 type notification struct {
-	Type              string
-	MessageID         string `json:"MessageId"`
-	SequenceNumber    string `json:",omitempty"`
-	TopicArn          string
-	Subject           string `json:",omitempty"`
-	Message           string
-	Timestamp         string
+	Type           string
+	MessageID      string `json:"MessageId"`
+	SequenceNumber string `json:",omitempty"`
+	TopicArn       string
+	Subject        string `json:",omitempty"`
+	Message        string
+	Timestamp      string
+	signature
 	UnsubscribeURL    string
 	MessageAttributes map[string]typedValue `json:",omitempty"`
 }
 
 type typedValue struct{ Type, Value string }
 
-func (d *delivery) envelope(m dms.Published, c sqs.Content) (string, error) {
+func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+func newNotification(m dms.Published, c sqs.Content, topicARN, unsubscribeURL string) notification {
 	n := notification{
-		Type: "Notification", MessageID: string(m.ID), TopicArn: d.topicARN, Subject: c.Subject, Message: c.Body,
-		Timestamp: m.Sent.UTC().Format("2006-01-02T15:04:05.000Z"), UnsubscribeURL: d.unsubscribeURL,
+		Type: "Notification", MessageID: string(m.ID), TopicArn: topicARN, Subject: c.Subject, Message: c.Body,
+		Timestamp: timestamp(m.Sent), UnsubscribeURL: unsubscribeURL,
 		MessageAttributes: make(map[string]typedValue, len(c.Attributes)),
-	}
-	if d.fifo {
-		n.SequenceNumber = SequenceNumber(m.Sequence)
 	}
 	for name, a := range c.Attributes {
 		if a.StringValue != nil {
@@ -107,9 +132,14 @@ func (d *delivery) envelope(m dms.Published, c sqs.Content) (string, error) {
 			n.MessageAttributes[name] = typedValue{a.DataType, base64.StdEncoding.EncodeToString(a.BinaryValue)}
 		}
 	}
+	return n
+}
+
+// jsonText encodes a value of this package, which cannot fail.
+func jsonText(v any) string {
 	var text strings.Builder
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
-	err := e.Encode(n)
-	return escapeForXML.Replace(strings.TrimSuffix(text.String(), "\n")), err
+	_ = e.Encode(v)
+	return escapeForXML.Replace(strings.TrimSuffix(text.String(), "\n"))
 }

@@ -12,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"dms/facade/sqs"
-	"dms/facade/strictjson"
 )
 
 const (
@@ -85,7 +84,7 @@ func (t Topic) parseEntry(f Form, attributes sqs.MessageAttributes) (e Entry, er
 		return Entry{}, err
 	}
 	if f.Get("MessageStructure") == "json" { // SNS ignores other values, and clients send "string"
-		c.Body, err = selectBody(c.Body)
+		c.Body, c.Bodies, err = splitBodies(c.Body)
 	}
 	e.Content = c
 	return e, err
@@ -133,28 +132,6 @@ func (t Topic) DeduplicationKey(c sqs.Content) string {
 		return c.DeduplicationID + " " + c.GroupID
 	}
 	return c.DeduplicationID
-}
-
-// selectBody returns the body for queues from a message with one body per protocol. It ignores values that are not strings.
-func selectBody(message string) (string, error) {
-	var bodies [2]string
-	r := strictjson.NewReader([]byte(message))
-	r.Lenient = true
-	err := r.Object("Message", []string{"default", Protocol}, func(i int) (err error) {
-		if r.Kind() == strictjson.String {
-			bodies[i], err = r.Text("Message")
-		} else {
-			_, _, err = r.Raw(strictjson.MaxDepth)
-		}
-		return err
-	})
-	if err != nil || r.End() != nil || bodies[0] == "" {
-		return "", Invalid("Message", `MessageStructure "json" requires a JSON object with a non-empty string "default"`)
-	}
-	if bodies[1] != "" {
-		return bodies[1], nil
-	}
-	return bodies[0], nil
 }
 
 func (f Form) messageAttributes() (sqs.MessageAttributes, error) {

@@ -23,11 +23,10 @@ const (
 	Endpoint  = "Endpoint"
 	topicARN  = "TopicArn" // as envelopes have it
 	Principal = "SubscriptionPrincipal"
-	baseURL   = "BaseURL" // of UnsubscribeURL; not an SNS attribute
+	baseURL   = "BaseURL" // of the URLs in messages; not an SNS attribute
 )
 
-// Protocol is the only supported subscription protocol.
-const Protocol = "sqs"
+const queueProtocol = "sqs"
 
 var subscriptionRules = rules{
 	RawMessageDelivery:    boolean,
@@ -35,6 +34,7 @@ var subscriptionRules = rules{
 	FilterPolicyScope:     {choices: []string{scopeAttributes, scopeBody}},
 	RedrivePolicy:         {object: true},
 	deliveryPolicy:        {object: true},
+	signMessages:          {choices: []string{"true", "false"}},
 	"ReplayPolicy":        {object: true, unsupported: true},
 	"SubscriptionRoleArn": {unsupported: true},
 }
@@ -63,7 +63,7 @@ func (s Subscription) InAccount(account string) Subscription {
 	}
 	moved := maps.Clone(s)
 	for _, name := range []string{topicARN, Endpoint, RedrivePolicy} {
-		if value, ok := s[name]; ok {
+		if value, ok := s[name]; ok && (name != Endpoint || !s.IsHTTP()) {
 			moved[name] = strings.ReplaceAll(value, ":"+parts[4]+":", ":"+account+":")
 		}
 	}
@@ -72,8 +72,11 @@ func (s Subscription) InAccount(account string) Subscription {
 
 // Endpoint validates the protocol of Subscribe and returns the endpoint.
 func (f Form) Endpoint() (string, error) {
-	if protocol := f.Get("Protocol"); protocol != Protocol {
-		return "", Invalid("Protocol", "DMS does not support the protocol %q; subscribe a queue with the protocol %q", protocol, Protocol)
+	switch name := f.Get(protocol); {
+	case name != queueProtocol && !IsHTTPProtocol(name):
+		return "", Invalid(protocol, "DMS does not support the protocol %q; use sqs, http or https", name)
+	case name != queueProtocol && !strings.HasPrefix(f.Get(Endpoint), name+"://"):
+		return "", Invalid(Endpoint, "must match the protocol %q: start it with %s://", name, name)
 	}
 	return rule{}.normalize(Endpoint, f.Get(Endpoint))
 }
@@ -86,13 +89,21 @@ func (s Subscription) With(changes map[string]string) (next Subscription, err er
 	if next, err = subscriptionRules.apply(s, changes); err != nil {
 		return nil, err
 	}
+	toFIFO := !next.IsHTTP() && isFIFO(next[Endpoint])
 	switch dead := next.DeadLetterARN(); {
 	case next[RedrivePolicy] != "" && dead == "":
 		return nil, Invalid(RedrivePolicy, "deadLetterTargetArn must be the ARN of a queue")
-	case isFIFO(next[Endpoint]) && !isFIFO(next[topicARN]):
+	case toFIFO && !isFIFO(next[topicARN]):
 		return nil, Invalid(Endpoint, "a FIFO queue cannot subscribe to a standard topic")
-	case dead != "" && isFIFO(dead) != isFIFO(next[Endpoint]):
+	case dead != "" && isFIFO(dead) != toFIFO:
 		return nil, Invalid(RedrivePolicy, "the dead-letter queue must be a FIFO queue if and only if the subscribed queue is one")
+	case next[signMessages] != "" && !next.IsHTTP():
+		return nil, Invalid(signMessages, "valid only for the protocols http and https")
+	}
+	if next.IsHTTP() {
+		if _, err := parseHTTPPolicy(next[deliveryPolicy]); err != nil {
+			return nil, err
+		}
 	}
 	if next[FilterPolicy] != s[FilterPolicy] || next[FilterPolicyScope] != s[FilterPolicyScope] {
 		err = checkNewFilter(next[FilterPolicy], next[FilterPolicyScope])
@@ -114,14 +125,18 @@ func (s Subscription) Differences(other Subscription) []string {
 	return subscriptionRules.differences(s, other)
 }
 
-// Describe returns the result of GetSubscriptionAttributes.
-func (s Subscription) Describe(topic ARN, group dms.GroupID) AttributesResult {
+// Describe returns the result of GetSubscriptionAttributes. Only a subscription over HTTP needs the settings of its topic.
+func (s Subscription) Describe(topic ARN, settings Topic, group dms.GroupID) AttributesResult {
 	all := map[string]string{
-		"SubscriptionArn": SubscriptionARN(topic.String(), group), "Owner": topic.Account, "Protocol": Protocol,
-		"PendingConfirmation": "false", "ConfirmationWasAuthenticated": "true", RawMessageDelivery: "false",
+		"SubscriptionArn": SubscriptionARN(topic.String(), group), "Owner": topic.Account, protocol: queueProtocol,
+		pending: "false", authenticated: "true", RawMessageDelivery: "false",
 	}
 	maps.Copy(all, s.InAccount(topic.Account))
 	delete(all, baseURL)
+	delete(all, pendingUntil)
+	if s.IsHTTP() {
+		all["EffectiveDeliveryPolicy"] = jsonText(s.effectivePolicy(settings))
+	}
 	all[topicARN], all[FilterPolicyScope] = topic.String(), cmp.Or(s[FilterPolicyScope], scopeAttributes)
 	if s[FilterPolicy] == "" {
 		delete(all, FilterPolicyScope)

@@ -13,10 +13,11 @@ import (
 
 // Topic attributes.
 const (
-	FifoTopic       = "FifoTopic"
-	contentDedupe   = "ContentBasedDeduplication"
-	throughputScope = "FifoThroughputScope"
-	deliveryPolicy  = "DeliveryPolicy"
+	FifoTopic        = "FifoTopic"
+	contentDedupe    = "ContentBasedDeduplication"
+	throughputScope  = "FifoThroughputScope"
+	deliveryPolicy   = "DeliveryPolicy"
+	signatureVersion = "SignatureVersion"
 )
 
 // A topic's attributes are stored with a prefix among the SQS attributes of its queue. The region keeps that map non-empty.
@@ -38,7 +39,7 @@ var topicRules = func() rules {
 		sqs.MaximumMessageSize: {numbers: messageSizes},
 		"DisplayName":          {},
 		"KmsMasterKeyId":       {},
-		"SignatureVersion":     {choices: []string{"1", "2"}},
+		signatureVersion:       {choices: []string{"1", "2"}},
 		"TracingConfig":        {choices: []string{"PassThrough", "Active"}},
 		"ArchivePolicy":        {object: true, unsupported: true},
 		"DataProtectionPolicy": {object: true, unsupported: true},
@@ -116,6 +117,11 @@ func (t Topic) With(changes map[string]string) (Topic, error) {
 	case !t.FIFO() && (next[contentDedupe] == "true" || next[throughputScope] != ""):
 		return Topic{}, Invalid("Attributes", "%s and %s are valid only for FIFO topics", contentDedupe, throughputScope)
 	}
+	if next[deliveryPolicy] != t.Attributes[deliveryPolicy] {
+		if _, err := parseTopicPolicy(next[deliveryPolicy]); err != nil {
+			return Topic{}, err
+		}
+	}
 	delete(next, FifoTopic)
 	t.Attributes = next
 	return t, nil
@@ -140,10 +146,10 @@ func (t Topic) Policy(arn ARN) string {
 }
 
 // Describe returns the result of GetTopicAttributes.
-func (t Topic) Describe(arn ARN, subscriptions int) AttributesResult {
+func (t Topic) Describe(arn ARN, confirmed, pending int) AttributesResult {
 	all := map[string]string{
 		"TopicArn": arn.String(), "Owner": arn.Account, "DisplayName": "", sqs.Policy: t.Policy(arn),
-		"SubscriptionsConfirmed": strconv.Itoa(subscriptions), "SubscriptionsPending": "0", "SubscriptionsDeleted": "0",
+		"SubscriptionsConfirmed": strconv.Itoa(confirmed), "SubscriptionsPending": strconv.Itoa(pending), "SubscriptionsDeleted": "0",
 		"EffectiveDeliveryPolicy": t.effectiveDeliveryPolicy(),
 	}
 	if t.FIFO() {

@@ -23,6 +23,10 @@ func TestMaximumMessageSize(t *testing.T) {
 	}
 }
 
+const defaultDeliveryPolicy = `{"http":{"defaultHealthyRetryPolicy":{"minDelayTarget":20,"maxDelayTarget":20,"numRetries":3,` +
+	`"numMaxDelayRetries":0,"numNoDelayRetries":0,"numMinDelayRetries":0,"backoffFunction":"linear"},"disableSubscriptionOverrides":false,` +
+	`"defaultRequestPolicy":{"headerContentType":"text/plain; charset=UTF-8"}}}`
+
 func TestEffectiveDeliveryPolicy(t *testing.T) {
 	decode := func(text string) (v any) {
 		if err := json.Unmarshal([]byte(text), &v); err != nil {
@@ -32,6 +36,7 @@ func TestEffectiveDeliveryPolicy(t *testing.T) {
 	}
 	for policy, changed := range map[string][]string{
 		``: {`"defaultRequestPolicy":{"headerContentType":"text/plain; charset=UTF-8"}`, `"defaultRequestPolicy":{"headerContentType":"text/plain; charset=UTF-8"}`},
+		`{"http":{"defaultHealthyRetryPolicy":{"numRetries":-1}}}`:                      nil, // stored by an earlier version
 		`{"http":{"defaultHealthyRetryPolicy":null}}`:                                   nil,
 		`{"http":{"defaultHealthyRetryPolicy":{"numRetries":1,"minDelayTarget":null}}}`: {`"numRetries":3`, `"numRetries":1`},
 		`{"http":{"defaultRequestPolicy":{"headerContentType":"application/json"}}}`:    {`text/plain; charset=UTF-8`, `application/json`},

@@ -1,0 +1,48 @@
+package facade
+
+import (
+	"context"
+	"crypto"
+
+	"dms/facade/internal/confirm"
+	"dms/facade/internal/sns"
+	"dms/mapping/dms"
+	"dms/tenancy/seal"
+)
+
+// HTTPSubscriptions are the dependencies of SNS subscriptions over HTTP.
+type HTTPSubscriptions struct {
+	Pusher    dms.Pusher // sends the confirmation requests
+	Keys      SigningKeys
+	TokenKeys []seal.Key // seal the confirmation tokens
+	// LocalURL is the scheme and host of the API for the subscriptions that Preload creates without Options.PublicURL.
+	LocalURL string
+}
+
+// SigningKeys has the RSA keys that sign the messages of SNS subscriptions over HTTP.
+type SigningKeys interface {
+	// SigningKey returns the current key, and the ID of its certificate: 32 hexadecimal digits.
+	SigningKey(context.Context) (key crypto.Signer, certificateID string, err error)
+	// Certificate returns a current or earlier certificate, or nil if there is none with this ID.
+	Certificate(ctx context.Context, id string) (pem []byte, err error)
+}
+
+// NewEndpointCompiler returns the dms.EndpointCompiler for the subscriptions that this API creates. publicURL is Options.PublicURL.
+func NewEndpointCompiler(keys SigningKeys, publicURL string) dms.EndpointCompiler {
+	service := sns.Service{Keys: keys, PublicURL: publicURL}
+	return func(group dms.GroupRef, attributes, topic map[string]string) (dms.Endpoint, error) {
+		return service.Endpoint(group, attributes, sns.TopicOf(dms.NewQueue{SQS: topic})), nil
+	}
+}
+
+// newConfirmations returns nil if subscriptions over HTTP are disabled.
+func newConfirmations(o Options) (*confirm.Service, error) {
+	h := o.HTTPSubscriptions
+	if h == nil || o.Targets == nil {
+		return nil, nil
+	}
+	return confirm.New(confirm.Options{
+		Queue: o.Queues.Queue, Routes: o.Targets.Routes, Pusher: h.Pusher, TokenKeys: h.TokenKeys,
+		Messages: sns.Service{Keys: h.Keys, PublicURL: o.PublicURL}, Log: o.Log, Now: o.Now,
+	})
+}

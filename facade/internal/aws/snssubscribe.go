@@ -1,0 +1,137 @@
+package aws
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"dms/facade/internal/apierror"
+	"dms/facade/internal/gate"
+	"dms/facade/internal/sns"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+func (a *Adapter) subscribe(c *gate.Call, in snsRequest) (any, error) {
+	endpoint, badEndpoint := in.Endpoint()
+	attributes, badAttributes := in.Attributes()
+	if err := cmp.Or(badEndpoint, badAttributes); err != nil {
+		return nil, err
+	}
+	topic, err := a.currentTopic(c)
+	if err != nil {
+		return nil, err
+	}
+	created := in.topic
+	created.Region = topic.Region
+	subscribe := a.subscribeQueue
+	if sns.IsHTTPProtocol(in.Get("Protocol")) {
+		subscribe = a.subscribeURL
+	}
+	group, err := subscribe(c, created, endpoint, attributes)
+	if err != nil {
+		return nil, quotaAs(sns.FilterPolicyLimitExceeded, err)
+	}
+	c.NoteObject(c.Queue.Queue, group.Ref.Group)
+	if sns.SubscriptionOf(group.Routing).Pending() && !strings.EqualFold(in.Get("ReturnSubscriptionArn"), "true") {
+		return sns.SubscribeResult{SubscriptionArn: "pending confirmation"}, nil
+	}
+	return sns.SubscribeResult{SubscriptionArn: sns.SubscriptionARN(in.topic.String(), group.Ref.Group)}, nil
+}
+
+func (a *Adapter) subscribeQueue(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g dms.Group, err error) {
+	target := &dms.GroupTarget{SNS: sns.NewSubscription(topic, endpoint, callerARN(c), a.baseURL(c.Request))}
+	if target.Queue, err = a.bindQueue(c, sns.Endpoint, endpoint); err != nil {
+		return g, err
+	}
+	if err := a.configureSubscription(c, target, attributes); err != nil {
+		return g, err
+	}
+	return a.ensureSubscription(c, sns.GroupName(target.Queue.Name), target, attributes)
+}
+
+// subscribeURL also sends a confirmation request, unless the endpoint has confirmed the subscription before.
+func (a *Adapter) subscribeURL(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g dms.Group, err error) {
+	if a.o.Confirmations == nil {
+		return g, sns.Invalid("Protocol", "subscriptions over HTTP are not enabled on this service")
+	}
+	target, err := sns.NewHTTPTarget(topic, endpoint, callerARN(c), a.baseURL(c.Request), a.o.Now())
+	if err != nil {
+		return g, err
+	}
+	if err := a.configureSubscription(c, target, attributes); err != nil {
+		return g, err
+	}
+	if err := a.o.Confirmations.CheckURL(endpoint); err != nil {
+		_, reason := apierror.Lookup(err)
+		return g, sqs.Errorf(sns.AuthorizationError, "Not authorized to subscribe this endpoint: %s", reason)
+	}
+	return a.o.Confirmations.Subscribe(c.Project.ID, func() (dms.Group, error) {
+		return a.ensureSubscription(c, sns.HTTPGroupName(endpoint), target, attributes)
+	})
+}
+
+// ensureSubscription creates a subscription, or returns the existing one if it has the given attributes.
+func (a *Adapter) ensureSubscription(c *gate.Call, name string, target *dms.GroupTarget, attributes map[string]string) (dms.Group, error) {
+	a.noteEndpoint(c, target.SNS)
+	a.noteSNSAttributes(c, attributes)
+	for attempt := 1; ; attempt++ {
+		groups, err := a.deleteExpired(c)
+		if err != nil {
+			return dms.Group{}, err
+		}
+		if i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Name == name }); i >= 0 {
+			return a.o.Targets.UpdateGroup(c.Context(), groups[i].Ref, func(r *dms.Routing) error { return a.resubscribe(c, name, r, target, attributes) })
+		}
+		if groups, err = a.o.Targets.CreateGroupsAt(c.Context(), c.Queue, []dms.NewGroup{{Name: name, Routing: dms.Routing{Target: target}}}); err == nil {
+			return groups[0], nil
+		}
+		if attempt > 1 || !apierror.Is(err, dms.GroupExists) {
+			return dms.Group{}, err
+		}
+	}
+}
+
+// deleteExpired deletes the subscriptions of c.Queue that were not confirmed in time, and returns the remaining groups.
+func (a *Adapter) deleteExpired(c *gate.Call) (remaining []dms.Group, err error) {
+	groups, err := a.o.Targets.Routes(c.Context(), c.Queue)
+	for _, g := range groups {
+		if !sns.SubscriptionOf(g.Routing).Expired(a.o.Now()) {
+			remaining = append(remaining, g)
+		} else if err := a.o.Groups.DeleteGroup(c.Context(), g.Ref); err != nil && !apierror.Is(err, dms.GroupNotFound) {
+			return nil, err
+		}
+	}
+	return remaining, err
+}
+
+// resubscribe compares the attributes of a repeated Subscribe. It renews a pending subscription, and bindings by ID, whose queues may
+// have been recreated.
+func (a *Adapter) resubscribe(c *gate.Call, name string, r *dms.Routing, wanted *dms.GroupTarget, attributes map[string]string) error {
+	have := sns.SubscriptionOf(*r).InAccount(sqs.Account(string(c.Project.ID)))
+	if have == nil {
+		return sns.Invalid(sns.Endpoint, "the consumer group %s is not a subscription; delete it first", name)
+	}
+	next, err := have.With(attributes)
+	if err != nil || len(have.Differences(next)) > 0 {
+		return sns.Invalid("Attributes", "Subscription already exists with different attributes")
+	}
+	if have.Pending() {
+		r.Target.SNS = have.Renewed(a.baseURL(c.Request), a.o.Now())
+	}
+	if !r.Target.Queue.ByName {
+		r.Target.Queue = wanted.Queue
+	}
+	if !r.Target.DeadLetter.ByName && attributes[sns.RedrivePolicy] != "" {
+		r.Target.DeadLetter = wanted.DeadLetter
+	}
+	return nil
+}
+
+// noteEndpoint adds a subscription's endpoint to the audit record, without the path and query of a URL.
+func (a *Adapter) noteEndpoint(c *gate.Call, s sns.Subscription) {
+	a.noteSNSAttributes(c, map[string]string{sns.Endpoint: s.PublicEndpoint()})
+	if object := &c.Info.Object; s.IsHTTP() {
+		object.Endpoints = append(object.Endpoints, s.PublicEndpoint())
+	}
+}

@@ -1,0 +1,160 @@
+package confirm
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dms/facade/internal/sns"
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/seal"
+)
+
+// fixture has one subscription in each project, and records requests instead of sending them.
+type fixture struct {
+	*Service
+	dms.Pusher
+	began time.Time
+
+	mu      sync.Mutex
+	target  *dms.GroupTarget
+	status  int
+	latency time.Duration
+	at      []time.Duration
+	bodies  []string
+}
+
+func newFixture(t *testing.T, status int, latency time.Duration) *fixture {
+	f := &fixture{began: time.Now(), status: status, latency: latency}
+	var err error
+	if f.target, err = sns.NewHTTPTarget(sns.ARN{Topic: "t"}, "https://hook.test", "", "https://dms.test", f.began); err != nil {
+		t.Fatal(err)
+	}
+	f.target.SNS["SignMessages"] = "false"
+	f.Service, err = New(Options{
+		Queue: func(context.Context, dms.QueueRef) (dms.Queue, error) { return dms.Queue{}, nil },
+		Routes: func(_ context.Context, q dms.QueueRef) ([]dms.Group, error) {
+			return []dms.Group{f.group(q.Project)}, nil
+		},
+		Pusher: f, TokenKeys: []seal.Key{{Secret: [32]byte{1}}}, Log: slog.New(slog.DiscardHandler), Now: time.Now,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(f.Close)
+	return f
+}
+
+func (f *fixture) CheckURL(string) error { return nil }
+
+func (f *fixture) Push(_ context.Context, r dms.PushRequest) dms.PushResult {
+	f.mu.Lock()
+	f.at, f.bodies = append(f.at, time.Since(f.began)), append(f.bodies, string(r.Body))
+	f.mu.Unlock()
+	f.sleep(f.latency)
+	return dms.PushResult{Status: f.status}
+}
+
+func (f *fixture) group(p tenancy.ProjectID) dms.Group {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return dms.Group{Ref: dms.GroupRef{QueueRef: dms.QueueRef{Project: p, Queue: "q"}, Group: "g"}, Routing: dms.Routing{Target: new(*f.target)}}
+}
+
+func (f *fixture) subscribe(p tenancy.ProjectID) error {
+	_, err := f.Subscribe(p, func() (dms.Group, error) { return f.group(p), nil })
+	return err
+}
+
+// sentAfter advances the fake clock, and returns the times of all requests so far.
+func (f *fixture) sentAfter(d time.Duration) []time.Duration {
+	time.Sleep(d)
+	synctest.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.at
+}
+
+func TestRetries(t *testing.T) {
+	for status, want := range map[int]string{200: "[0s]", 404: "[0s]", 302: "[0s]", 500: "[0s 21s 42s 1m3s]", 0: "[0s 21s 42s 1m3s]"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, status, time.Second)
+			err := f.subscribe("p")
+			if got := fmt.Sprint(f.sentAfter(time.Hour)); err != nil || got != want || f.bodies[0] != f.bodies[len(f.bodies)-1] || len(f.projects) > 0 {
+				t.Errorf("status %d: error %v, requests at %s, want %s; bodies %q", status, err, got, want, f.bodies)
+			}
+		})
+	}
+}
+
+func TestConfirmationEndsRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, 500, 0)
+		err := f.subscribe("p")
+		f.sentAfter(time.Second)
+		f.mu.Lock()
+		f.target.SNS = sns.Subscription(f.target.SNS).Confirmed(false)
+		f.mu.Unlock()
+		if err = errors.Join(err, f.subscribe("p")); err != nil || len(f.sentAfter(time.Hour)) != 1 {
+			t.Errorf("error %v, requests at %v", err, f.at)
+		}
+	})
+}
+
+func TestLimitsOfAProject(t *testing.T) {
+	for latency, want := range map[time.Duration]int{0: 56, 10 * time.Second: maxConcurrent} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, 200, latency)
+			for range maxOutstanding {
+				if err := f.subscribe("noisy"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			_, err := f.Subscribe("noisy", func() (dms.Group, error) { panic("stored above the limit") })
+			if !errors.Is(err, &dms.Error{Code: dms.TooManyRequests}) {
+				t.Errorf("above the limit: got %v", err)
+			}
+			if got := len(f.sentAfter(5 * time.Second)); got != want {
+				t.Errorf("latency %v: %d requests in five seconds, want %d", latency, got, want)
+			}
+			if err := f.subscribe("quiet"); err != nil || len(f.sentAfter(0)) != want+1 {
+				t.Errorf("another project has to wait: %v", err)
+			}
+			if got := len(f.sentAfter(time.Hour)); got != maxOutstanding+1 || f.subscribe("noisy") != nil {
+				t.Errorf("%d requests in the end", got)
+			}
+		})
+	}
+}
+
+func TestTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, 200, 0)
+		err := f.subscribe("p")
+		f.sentAfter(48*time.Hour - time.Second)
+		var m struct{ Token string }
+		if err = errors.Join(err, json.Unmarshal([]byte(f.bodies[0]), &m)); err != nil {
+			t.Fatal(err)
+		}
+		if group, valid := f.OpenToken(m.Token); !valid || group != f.group("p").Ref {
+			t.Errorf("got %v, %t", group, valid)
+		}
+		for _, invalid := range []string{"", "x", m.Token[:len(m.Token)-2], m.Token + "00", strings.Repeat("0", len(m.Token))} {
+			if _, valid := f.OpenToken(invalid); valid {
+				t.Errorf("%q is valid", invalid)
+			}
+		}
+		time.Sleep(time.Second)
+		if _, valid := f.OpenToken(m.Token); valid {
+			t.Error("the token is valid after 48 hours")
+		}
+	})
+}

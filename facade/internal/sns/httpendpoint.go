@@ -1,0 +1,112 @@
+package sns
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+)
+
+// Service is what the messages of all HTTP subscriptions have in common.
+type Service struct {
+	Keys      SigningKeys
+	PublicURL string // "" means the URL at which each subscription was created
+}
+
+// HTTPEndpoint is the dms.Endpoint of a subscription. It formats a message the same way for each attempt.
+type HTTPEndpoint struct {
+	policy                                    httpPolicy
+	signer                                    *signer // nil if messages are unsigned
+	raw                                       bool
+	protocol, topicARN, subscriptionARN, base string
+}
+
+// Endpoint prepares an HTTP subscription of a topic for delivery.
+func (v Service) Endpoint(group dms.GroupRef, s Subscription, t Topic) *HTTPEndpoint {
+	s = s.InAccount(sqs.Account(string(group.Project)))
+	e := &HTTPEndpoint{
+		policy: s.effectivePolicy(t), raw: s[RawMessageDelivery] == "true", protocol: s.Protocol(),
+		topicARN: s[topicARN], subscriptionARN: s.ARN(group.Group), base: cmp.Or(v.PublicURL, s[baseURL]),
+	}
+	if s[signMessages] != "false" {
+		e.signer = &signer{keys: v.Keys, version: cmp.Or(t.Attributes[signatureVersion], "1"), base: e.base}
+	}
+	return e
+}
+
+func (e *HTTPEndpoint) header(messageType, id string) map[string]string {
+	return map[string]string{
+		"Content-Type": e.policy.Request.ContentType, "User-Agent": "Amazon Simple Notification Service Agent",
+		"X-Amz-Sns-Message-Type": messageType, "X-Amz-Sns-Message-Id": id, "X-Amz-Sns-Topic-Arn": e.topicARN,
+	}
+}
+
+// Request implements dms.Endpoint.
+func (e *HTTPEndpoint) Request(ctx context.Context, m dms.Published) (dms.PushRequest, error) {
+	c, err := sqs.ReadContent(m.Payload)
+	if err != nil {
+		return dms.PushRequest{}, err
+	}
+	c.Body = bodyFor(e.protocol, c)
+	n := newNotification(m, c, e.topicARN, unsubscribeURL(e.base, e.subscriptionARN))
+	header := e.header(n.Type, n.MessageID)
+	header["X-Amz-Sns-Subscription-Arn"] = e.subscriptionARN
+	if e.raw {
+		header["X-Amz-Sns-Rawdelivery"] = "true"
+		return dms.PushRequest{Header: header, Body: []byte(c.Body)}, nil
+	}
+	fields := []string{"Message", n.Message, "MessageId", n.MessageID}
+	if n.Subject != "" {
+		fields = append(fields, "Subject", n.Subject)
+	}
+	n.signature, err = e.signer.sign(ctx, append(fields, "Timestamp", n.Timestamp, "TopicArn", n.TopicArn, "Type", n.Type)...)
+	return dms.PushRequest{Header: header, Body: []byte(jsonText(n))}, err
+}
+
+// Confirmation returns the SubscriptionConfirmation request with a token. It is JSON also for a raw subscription.
+func (e *HTTPEndpoint) Confirmation(ctx context.Context, id, token string, now time.Time) (r dms.PushRequest, err error) {
+	m := struct {
+		Type                                              string
+		MessageID                                         string `json:"MessageId"`
+		Token, TopicArn, Message, SubscribeURL, Timestamp string
+		signature
+	}{
+		Type: "SubscriptionConfirmation", MessageID: id, Token: token, TopicArn: e.topicARN, Timestamp: timestamp(now),
+		Message:      "This endpoint was subscribed to the topic " + e.topicARN + ".\nOpen the SubscribeURL of this message to confirm the subscription.",
+		SubscribeURL: e.base + "/?Action=ConfirmSubscription&TopicArn=" + e.topicARN + "&Token=" + token,
+	}
+	m.signature, err = e.signer.sign(ctx, "Message", m.Message, "MessageId", id, "SubscribeURL", m.SubscribeURL, "Timestamp", m.Timestamp,
+		"Token", token, "TopicArn", m.TopicArn, "Type", m.Type)
+	return dms.PushRequest{Header: e.header(m.Type, id), Body: []byte(jsonText(m))}, err
+}
+
+// Classify implements dms.Endpoint. As in SNS, only server errors, 429 and requests without a response are retried.
+func (*HTTPEndpoint) Classify(r dms.PushResult) dms.PushClass {
+	class := dms.ClassifyPush(r)
+	if class == dms.PushFailed && r.Status < 500 {
+		return dms.PushRejected
+	}
+	return class
+}
+
+// MaxAttempts implements dms.Endpoint.
+func (e *HTTPEndpoint) MaxAttempts() int { return 1 + *e.policy.Retry.Retries }
+
+// RetryDelay implements dms.Endpoint.
+func (e *HTTPEndpoint) RetryDelay(failures int) time.Duration { return e.policy.Retry.delay(failures) }
+
+// Rate implements dms.Endpoint.
+func (e *HTTPEndpoint) Rate() float64 {
+	if t := e.policy.Throttle; t != nil && t.Rate != nil {
+		return float64(*t.Rate)
+	}
+	return 0
+}
+
+// DeadLetter implements dms.Endpoint. As in SNS, the copy is the request's body, without attributes.
+func (e *HTTPEndpoint) DeadLetter(r dms.PushRequest) (dms.Message, error) {
+	payload, err := storedCopy(sqs.Content{Body: string(r.Body)}, e.raw)
+	return dms.Message{Payload: payload}, err
+}

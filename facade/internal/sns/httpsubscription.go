@@ -1,0 +1,103 @@
+package sns
+
+import (
+	"maps"
+	"net/url"
+	"regexp"
+	"strconv"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+// Attributes that only subscriptions over HTTP store.
+const (
+	protocol      = "Protocol"
+	authenticated = "ConfirmationWasAuthenticated"
+	pending       = "PendingConfirmation"
+	pendingUntil  = "PendingUntil" // Unix seconds, until the confirmation; not an SNS attribute
+	signMessages  = "SignMessages" // settable; not an SNS attribute
+)
+
+// IsHTTPProtocol reports whether the endpoints of a protocol are URLs.
+func IsHTTPProtocol(name string) bool { return name == "http" || name == "https" }
+
+// safeRegion matches the regions that need no escapes in a header or a URL.
+var safeRegion = regexp.MustCompile(`^[\w.-]*$`)
+
+// NewHTTPTarget returns the target of a pending subscription. Its errors never quote the URL, which may contain a token.
+func NewHTTPTarget(topic ARN, endpoint, principalARN, base string, now time.Time) (*dms.GroupTarget, error) {
+	u, err := url.Parse(endpoint)
+	switch {
+	case err != nil || u.Hostname() == "" || !IsHTTPProtocol(u.Scheme) || len(endpoint) > dms.MaxTargetURL:
+		return nil, Invalid(Endpoint, "must be an http or https URL of at most %d bytes", dms.MaxTargetURL)
+	case u.User != nil:
+		return nil, Invalid(Endpoint, "must not contain a user name or password; put a token in the query instead")
+	case isFIFO(topic.Topic):
+		return nil, Invalid(protocol, "only queues can subscribe to a FIFO topic")
+	case !safeRegion.MatchString(topic.Region):
+		return nil, Invalid(topicARN, "the topic's region %q cannot be sent in an HTTP header", topic.Region)
+	}
+	s := NewSubscription(topic, endpoint, principalARN, base)
+	s[protocol], s[authenticated] = u.Scheme, "false"
+	return &dms.GroupTarget{HTTP: &dms.HTTPTarget{URL: endpoint}, SNS: s.Renewed(base, now)}, nil
+}
+
+// HTTPGroupName is GroupName for a URL. No queue name contains a space.
+func HTTPGroupName(endpoint string) string { return GroupName("url " + endpoint) }
+
+// Protocol returns "sqs", "http" or "https".
+func (s Subscription) Protocol() string {
+	if s.IsHTTP() {
+		return s[protocol]
+	}
+	return queueProtocol
+}
+
+// IsHTTP reports whether the endpoint is a URL.
+func (s Subscription) IsHTTP() bool { return s[protocol] != "" }
+
+// Pending reports whether the endpoint has not confirmed the subscription.
+func (s Subscription) Pending() bool { return s[pendingUntil] != "" }
+
+// PendingUntil returns when a pending subscription expires, and the zero time for any other.
+func (s Subscription) PendingUntil() time.Time {
+	seconds, err := strconv.ParseInt(s[pendingUntil], 10, 64)
+	if err != nil {
+		return time.Time{}
+	}
+	return time.Unix(seconds, 0)
+}
+
+// Expired reports whether the subscription was not confirmed in time.
+func (s Subscription) Expired(now time.Time) bool {
+	return s.Pending() && !now.Before(s.PendingUntil())
+}
+
+// Renewed returns a copy that is pending for the full time. base is the scheme and host of the service.
+func (s Subscription) Renewed(base string, now time.Time) Subscription {
+	next := maps.Clone(s)
+	next[pending], next[pendingUntil], next[baseURL] = "true", strconv.FormatInt(now.Add(dms.ConfirmationLife).Unix(), 10), base
+	return next
+}
+
+// Confirmed returns a copy that is not pending. An earlier confirmation is kept.
+func (s Subscription) Confirmed(withAuthentication bool) Subscription {
+	next := maps.Clone(s)
+	if s.Pending() {
+		delete(next, pendingUntil)
+		next[pending], next[authenticated] = "false", strconv.FormatBool(withAuthentication)
+	}
+	return next
+}
+
+// ARN returns the subscription's ARN as its messages have it.
+func (s Subscription) ARN(group dms.GroupID) string { return SubscriptionARN(s[topicARN], group) }
+
+// PublicEndpoint returns the endpoint without the path and query of a URL.
+func (s Subscription) PublicEndpoint() string {
+	if s.IsHTTP() {
+		return (&dms.HTTPTarget{URL: s[Endpoint]}).Origin()
+	}
+	return s[Endpoint]
+}

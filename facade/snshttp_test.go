@@ -1,0 +1,61 @@
+package facade_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/facade"
+	"dms/facade/internal/sns"
+	"dms/facade/sqs"
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/testkit"
+)
+
+// oneTopic is a topic with one subscription.
+type oneTopic struct {
+	facade.SQS
+	fakeTargets
+}
+
+func (oneTopic) QueueNamed(_ context.Context, p tenancy.ProjectID, _ string, _ bool) (dms.QueueRef, error) {
+	return dms.QueueRef{Project: p, Queue: queueID}, nil
+}
+
+func (oneTopic) CreateGroupsAt(context.Context, dms.QueueRef, []dms.NewGroup) ([]dms.Group, error) {
+	return []dms.Group{{}}, nil
+}
+
+func TestPendingSubscriptionsExpire(t *testing.T) {
+	clock := testkit.NewClock(time.Unix(1_000_000, 0))
+	topic := sns.ARN{Region: "r", Account: sqs.Account(project), Topic: "t"}
+	target, err := sns.NewHTTPTarget(topic, "https://hook.test", "", "", clock.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	deleted := make(chan dms.GroupID, 2)
+	f := &fake{}
+	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
+	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) { return dms.Queue{}, nil }
+	f.deleteGroup = func(_ context.Context, g dms.GroupRef) error { deleted <- g.Group; return nil }
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) {
+		one := oneTopic{fakeTargets: fakeTargets{target: target}}
+		o.SQS, o.Targets, o.Now = one, one, clock.Now
+	})
+	call := func(action string) string {
+		return s.with(s.plain, "POST", "/", "Version=2010-03-31&TopicArn="+topic.String()+"&Action="+action, "X-Auth-Token", "",
+			"Authorization", "AWS4-HMAC-SHA256 Credential=KEY/20260101/us-east-1/sns/aws4_request").body
+	}
+	for expired := range 2 {
+		if got := call("ListSubscriptionsByTopic"); strings.Count(got, ">PendingConfirmation<") != 1-expired {
+			t.Errorf("after %d hours: %s", 48*expired, got)
+		}
+		if got := call("Subscribe&Protocol=sqs&Endpoint=" + sqs.ARN("r", topic.Account, "q")); len(deleted) != expired || strings.Contains(got, "Error") {
+			t.Errorf("after %d hours, Subscribe deleted %d groups: %s", 48*expired, len(deleted), got)
+		}
+		clock.Advance(48 * time.Hour)
+	}
+}
