@@ -353,7 +353,7 @@ func TestManagersReadTheTrail(t *testing.T) {
 		t.Errorf("verify as operator: %d %s", got.status, got.body)
 	}
 	for _, query := range []string{
-		"limit=0", "limit=201", "limit=x", "order=up", "from=yesterday", "to=2026-01-01", "cursor=x", "cursor=bjA", "cursor=bzE", "cursor=bjE&cursor=bjE",
+		"limit=0", "limit=201", "limit=x", "kind=changes", "queue=orders", "order=up", "from=yesterday", "to=2026-01-01", "cursor=x", "cursor=bjA", "cursor=bzE", "cursor=bjE&cursor=bjE",
 		"cursor=bjAx", "actor=a&actor=b", "from=2026-01-01T00:00:00Z&from=2026-01-01T00:00:00Z",
 	} {
 		if got := s.do("GET", base+"/audit?"+query, ""); got.status != 400 || got.code() != "DMS.10540014" {

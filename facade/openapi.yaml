@@ -868,6 +868,8 @@ paths:
         - $ref: '#/components/parameters/To'
         - $ref: '#/components/parameters/Action'
         - $ref: '#/components/parameters/Actor'
+        - $ref: '#/components/parameters/RecordKind'
+        - $ref: '#/components/parameters/RecordQueue'
         - $ref: '#/components/parameters/Order'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
@@ -1974,6 +1976,8 @@ paths:
         - $ref: '#/components/parameters/To'
         - $ref: '#/components/parameters/Action'
         - $ref: '#/components/parameters/Actor'
+        - $ref: '#/components/parameters/RecordKind'
+        - $ref: '#/components/parameters/RecordQueue'
         - $ref: '#/components/parameters/Order'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
@@ -3954,6 +3958,16 @@ components:
       in: query
       description: Only records of this subject, access key or client.
       schema: {type: string}
+    RecordKind:
+      name: kind
+      in: query
+      description: Only records of this kind.
+      schema: {type: string, enum: [change, refusal, use]}
+    RecordQueue:
+      name: queue
+      in: query
+      description: Only records that name this queue as changed, browsed, or the destination of messages. It may have been deleted.
+      schema: {$ref: '#/components/schemas/QueueID'}
     Order:
       name: order
       in: query

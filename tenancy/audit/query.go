@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"slices"
 	"time"
 
 	"dms/tenancy"
@@ -12,9 +13,24 @@ const MaxPage = 200 // records
 type Query struct {
 	From, To      time.Time // time in the record; From is included, To is not; zero is no limit
 	Action, Actor string    // empty is any
+	Kind          Kind      // empty is any
+	Queue         string    // ID of a queue that the record names; empty is any
 	OldestFirst   bool
 	Limit         int    // 1 to MaxPage
 	After         uint64 // Page.Next of the page before; 0 for the first page
+}
+
+// Selects reports whether a record passes all filters of the query.
+func (q Query) Selects(r Record) bool {
+	return (q.From.IsZero() || !r.Time.Before(q.From)) && (q.To.IsZero() || r.Time.Before(q.To)) &&
+		(q.Kind == "" || r.Kind == q.Kind) && (q.Queue == "" || r.namesQueue(q.Queue)) && r.Matches(q.Action, q.Actor)
+}
+
+// namesQueue reports whether the queue was changed, browsed, or made the destination of messages.
+func (r Record) namesQueue(id string) bool {
+	o := r.Object
+	return o.Queue == id || o.Destination == id || slices.Contains(o.Queues, id) || slices.Contains(o.Targets, id) ||
+		slices.ContainsFunc(r.Counts, func(c Count) bool { return c.Queue == id })
 }
 
 // Entry is a stored record.

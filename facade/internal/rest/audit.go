@@ -82,6 +82,18 @@ func parseAuditQuery(c *gate.Call) (audit.Query, error) {
 		Limit:       p.Int("limit", defaultPage, 1, audit.MaxPage, dms.BadParameters),
 		OldestFirst: p.Choice("order", "newest", "oldest") == "oldest",
 	}
+	switch q.Kind = audit.Kind(p.Single("kind")); q.Kind {
+	case "", audit.Change, audit.Refusal, audit.Use:
+	default:
+		p.Reject(dms.Errorf(dms.BadParameters, "kind must be %q, %q or %q", audit.Change, audit.Refusal, audit.Use))
+	}
+	if queue := p.Single("queue"); queue != "" {
+		id, err := dms.ParseQueueID(queue)
+		if err != nil {
+			p.Reject(dms.Errorf(dms.BadParameters, "queue must be the ID of a queue"))
+		}
+		q.Queue = string(id)
+	}
 	if cursor := p.Single("cursor"); cursor != "" {
 		oldest, after, ok := parseAuditCursor(cursor)
 		if !ok || oldest != q.OldestFirst {

@@ -179,11 +179,7 @@ func (l *projectTrail) page(ctx context.Context, account *streams.Account, q aud
 // out here; Verify reports it.
 func (l *projectTrail) openSelected(m streams.Message, q audit.Query) (audit.Entry, bool) {
 	e, _, err := l.chain.Open(m.Seq, m.Payload)
-	switch {
-	case err != nil,
-		!q.From.IsZero() && e.Record.Time.Before(q.From),
-		!q.To.IsZero() && !e.Record.Time.Before(q.To),
-		!e.Record.Matches(q.Action, q.Actor):
+	if err != nil || !q.Selects(e.Record) {
 		return audit.Entry{}, false
 	}
 	return e, true
