@@ -58,6 +58,9 @@ func parseDeliveryPatch(r *strictjson.Reader, name string) (p deliveryPatch, _ e
 	if null, err := r.Null(); null || err != nil {
 		return deliveryPatch{new(false), new(0.0), new(0), new(dms.Backoff{})}, err
 	}
+	if r.EmptyArray() {
+		return p, nil
+	}
 	raw, _, err := r.Raw(strictjson.MaxDepth)
 	if err != nil {
 		return p, err
