@@ -29,8 +29,9 @@ func expectCode(t *testing.T, err error, want string) {
 }
 
 func TestTokenFile(t *testing.T) {
-	if os.Getenv("AWS_ENDPOINT_URL") == "" {
-		t.Fatal("AWS_ENDPOINT_URL is not set; run make test-compat")
+	// The SDK creates its STS client before it reads AWS_ENDPOINT_URL.
+	if os.Getenv("AWS_ENDPOINT_URL") == "" || os.Getenv("AWS_ENDPOINT_URL_STS") == "" {
+		t.Fatal("AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_STS must be set; run make test-compat")
 	}
 	ctx := t.Context()
 	cfg, err := config.LoadDefaultConfig(ctx)
