@@ -136,7 +136,8 @@ func (m *Member) run(so *server.Options) error {
 	m.server, m.repeats.log = s, m.log
 	diverged := make(chan string, mostDiverged)
 	said := bridge{
-		log: m.log, fatal: m.fail, stall: func() { m.waited.Store(time.Now().UnixNano()) }, unreadable: m.opts.onUnreadable,
+		started: time.Now(),
+		log:     m.log, fatal: m.fail, stall: func() { m.waited.Store(time.Now().UnixNano()) }, unreadable: m.opts.onUnreadable,
 		raftLogs: newRaftLogGuard(s.JetStreamNumAccounts), refused: &m.refused, unopened: m.opts.unopened, diverged: diverged,
 		repeats: &m.repeats,
 	}

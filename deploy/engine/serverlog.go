@@ -26,6 +26,7 @@ type bridge struct {
 	raftLogs   *raftLogGuard   // nil is nobody
 	refused    *refusedRoutes  // nil is nobody
 	repeats    *repeats        // nil logs every line
+	started    time.Time       // of the member
 }
 
 // waitsInVain is in the line that the server logs every 5 s for a stalled replica.
@@ -122,6 +123,9 @@ func (b bridge) write(level slog.Level, format string, v []any) {
 		return
 	}
 	text := strings.TrimSpace(fmt.Sprintf(format, v...))
+	if time.Since(b.started) < startupPeriod {
+		level = startupLevel(level, text)
+	}
 	if b.repeats != nil && level >= slog.LevelWarn && !b.log.Enabled(ctx, slog.LevelDebug) && !b.repeats.admit(time.Now(), level, text) {
 		return
 	}
