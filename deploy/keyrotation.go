@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -26,33 +25,28 @@ func sealedFor(c Config) time.Duration {
 	return max(token.MaxLife, dms.MaxHold, c.Console.SessionLife) + time.Hour
 }
 
-// sealingReport is what a node tells of its sealing keys.
-type sealingReport struct {
-	Node string `json:"node"`
-	// Key tells the newest keys of two nodes apart, even if both have the same id because they were
-	// made in two copies of the folder.
-	Key string `json:"key"`
-}
-
 // keyRotation knows whether older sealing keys are still needed.
 type keyRotation struct {
 	needed time.Duration // how long an older key is needed once nobody seals with it
 	agreed time.Time     // since when all nodes are known to seal with the same key; zero if they do not
 	free   atomic.Bool
+	differ atomic.Pointer[[]string] // see keysDiffer
 }
 
 // followKeyRotation tells other nodes which key this one seals with. While there are older keys, it
 // seals stored secrets again with the newest one.
 func (n *Node) followKeyRotation(context.Context) (stop, error) {
 	_, older := n.keys.SealingIDs()
-	derived, err := n.keys.Sealing("comparison of nodes")
+	own, err := newSealingReport(n.config.Node, n.keys)
 	if err != nil {
 		return nil, err
 	}
-	newest := hex.EncodeToString(derived[0].Secret[:8])
 	end, err := answerNodes(n, sealingTopic, func(context.Context, struct{}) (sealingReport, error) {
-		return sealingReport{n.config.Node, newest}, nil
+		return own, nil
 	})
+	if err == nil && n.apiNodes > 1 {
+		n.compareKeys(own)
+	}
 	if err != nil || len(older) == 0 {
 		return end, err
 	}
@@ -61,7 +55,7 @@ func (n *Node) followKeyRotation(context.Context) (stop, error) {
 		within, cancel := context.WithTimeout(ctx, sealingEvery)
 		defer cancel()
 		all, err := noderpc.Ask[sealingReport](within, n.control, n.apiNodes, sealingTopic, struct{}{})
-		if err == nil && n.rotation.agree(all, newest, n.apiNodes, time.Now()) {
+		if err == nil && n.rotation.agree(all, own.Key, n.apiNodes, time.Now()) {
 			err = errors.Join(n.keystore.Reseal(within), n.alarms.Reseal(within), n.resealTargets(within), n.snsKeys.Rotate(within))
 			n.rotation.needed = max(sealedFor(n.config), confirmationsSealedFor(n.tenants.registry.All()))
 			if err == nil && !sealed {

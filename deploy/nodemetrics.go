@@ -31,7 +31,7 @@ func (n *Node) exportNode(context.Context) (stop, error) {
 		}
 		last.Ready = n.notReady() == ""
 		last.Scrubbed = n.scrubbed()
-		last.OlderKeys = n.olderKeys()
+		last.OlderKeys, last.KeyConflicts = n.olderKeys(), int64(len(n.keysDiffer()))
 		last.Unreadable = n.unreadable.Records()
 		last.TokensRecalled, last.TokensVerified = n.credentials.providers.Verified()
 		last.PurgedEarly = int64(n.broker.PurgedEarly())

@@ -22,7 +22,7 @@ func (n *Node) describe(brief bool) cluster.Node {
 	if brief {
 		return out
 	}
-	out.Findings = n.repair.Findings()
+	out.Findings, out.KeysDiffer = n.repair.Findings(), n.keysDiffer()
 	for _, p := range n.storage.States() {
 		m := cluster.Member{Name: p.name, Restarts: p.restarts, Zone: n.memberZones()[p.name]}
 		if err := p.describe(&m); err != nil {

@@ -4345,6 +4345,10 @@ components:
         uptime_seconds: {type: integer, minimum: 0, description: Seconds since the process started.}
         ready: {type: boolean, description: The result of /readyz.}
         reason: {type: string, description: Why the node is not ready. Absent if it is ready.}
+        keys_differ_from:
+          type: array
+          description: Nodes whose sealing or store keys conflict with this node's. Absent if there are none.
+          items: {type: string}
         disk:
           type: object
           additionalProperties: false

@@ -41,6 +41,7 @@ type Node struct {
 	// Tokens of identity providers that were remembered, and those that were verified.
 	TokensRecalled, TokensVerified int64
 	OlderKeys                      map[string]bool // by the id of a replaced sealing key: whether it is still needed
+	KeyConflicts                   int64           // nodes whose keys conflict with this node's
 }
 
 // Scrubbed are totals of the search for damaged replicas, since the start of the node.
@@ -89,6 +90,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	reads := i.total("dms.group.read.messages", "", "Queue messages read for all groups coordinated by this node, by path: consumer (the group's durable consumer) or direct (redeliveries, rereads and fallback). Exported by every node.")
 	tokens := i.total("dms.node.tokens", "", "Identity provider tokens checked, by whether they were cached or verified.")
 	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 it can be removed.")
+	keyConflicts := i.gauge("dms.node.key.conflicts", "", "Nodes whose sealing or store keys conflict with this node's.")
 	findings := i.total("dms.node.scrub.findings", "", "Replicas on this node that differed from their peers, by outcome.")
 	unreadable := i.gauge("dms.node.record.unreadable", "", "1 for each unreadable metadata record, whose resource is unavailable. A single 0 if there are none.")
 	passes := i.total("dms.node.scrub.passes", "", "Scrub comparisons of this node's replicas with their peers, by kind.")
@@ -155,6 +157,7 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(lostLeases, n.LostLeases)
 		o.ObserveInt64(tokens, n.TokensRecalled, with("from", "memory"))
 		o.ObserveInt64(tokens, n.TokensVerified, with("from", "signature"))
+		o.ObserveInt64(keyConflicts, n.KeyConflicts)
 		for id, needed := range n.OlderKeys {
 			o.ObserveInt64(older, flag(needed), with("key", id))
 		}

@@ -8,20 +8,6 @@ import (
 	"syscall"
 )
 
-// Replace replaces a file as a whole: a reader sees the old text or the new one, also after a crash.
-// One process may do so at a time. A crash can leave the file path.new.
-func Replace(path string, data []byte) error {
-	err := Write(path+".new", data)
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	if err != nil {
-		_ = os.Remove(path + ".new")
-		return err
-	}
-	return Sync(filepath.Dir(path))
-}
-
 // Write writes a file in place. It keeps the blocks that the file has, so that it also works on a disk
 // that is full.
 func Write(path string, data []byte) error {

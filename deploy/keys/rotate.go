@@ -113,13 +113,13 @@ func (s *Set) SealingIDs() (newest byte, older []byte) {
 	return s.sealing[0].ID, older
 }
 
-// replace writes a file of keys anew.
+// replace rewrites a file of keys. A new file gets the owner and mode of the sealing keys, so that the node can read it.
 func replace(path string, all []seal.Key) error {
 	var text strings.Builder
 	for _, k := range all {
 		fmt.Fprintf(&text, "%d %s\n", k.ID, hex.EncodeToString(k.Secret[:]))
 	}
-	if err := files.Replace(path, []byte(text.String())); err != nil {
+	if err := files.ReplaceLike(path, []byte(text.String()), filepath.Join(filepath.Dir(path), fileSealing)); err != nil {
 		return fmt.Errorf("write key material: %w", err)
 	}
 	return nil

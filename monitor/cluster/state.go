@@ -78,6 +78,8 @@ type Node struct {
 	Members  []Member  `json:"members"`
 	Scrub    *Scrub    `json:"scrub,omitempty"` // nil for a single node
 	Findings []Finding `json:"findings"`
+	// KeysDiffer names the nodes whose sealing or store keys conflict with this node's.
+	KeysDiffer []string `json:"keys_differ_from,omitempty"`
 }
 
 // State sums up what the nodes report.

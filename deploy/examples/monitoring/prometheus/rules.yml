@@ -213,6 +213,13 @@ groups:
         annotations:
           summary: "The clock of node {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsclockwrong"
+      - alert: DMSKeysDiffer
+        expr: dms_node_key_conflicts > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The keys of node {{ $labels.instance }} differ from those of other nodes"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmskeysdiffer"
       - alert: DMSQuotasOvercommitted
         expr: dms_node_store_used_bytes / dms_node_store_limit_bytes > 0.7 and dms_node_store_committed_bytes > dms_node_store_limit_bytes
         for: 10m

@@ -377,6 +377,18 @@ tests:
           - exp_labels: {severity: warning, job: dms, instance: b}
             exp_annotations: {summary: The clock of node b is 3s off, runbook_url: /runbook#dmsclockwrong}
 
+  - name: nodes have different keys
+    interval: 1m
+    input_series:
+      - {series: 'dms_node_key_conflicts{job="dms",instance="a"}', values: '2x20'}
+      - {series: 'dms_node_key_conflicts{job="dms",instance="b"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: DMSKeysDiffer
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dms, instance: a}
+            exp_annotations: {summary: The keys of node a differ from those of other nodes, runbook_url: /runbook#dmskeysdiffer}
+
   - name: overcommitted quotas matter only on a node that is filling up
     interval: 1m
     input_series:
