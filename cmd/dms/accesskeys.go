@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"time"
 
+	"dms/deploy/keys"
+
 	"github.com/spf13/cobra"
 )
 
@@ -22,7 +24,7 @@ func newKey() *cobra.Command {
 			return err
 		}
 		return s.issueSecret("/access-keys", body)
-	}, "dms key create --role producer --description shop --expires-in 2160h", "dms key create --queue orders --permission observe,consume",
+	}, "dms key create --role producer --description shop --expires-in 90d", "dms key create --queue orders --permission observe,consume",
 		"dms key create --queue orders --permission produce --basic-auth")
 	o.flags(create, "producer", "consumer")
 	var change keyOptions
@@ -39,6 +41,9 @@ func newKey() *cobra.Command {
 	change.flags(update)
 	var overlap time.Duration
 	rotate := call("rotate KEY", "Rotate an access key's secret", func(s *session, args []string) error {
+		if args[0] == string(keys.Sealing) || args[0] == string(keys.Store) {
+			return usage(`"dms key" manages access keys; rotate a key of the cluster with "dms keys rotate"`)
+		}
 		return s.issueSecret(keyPath(args[0])+"/rotate", object{"overlap_seconds": overlap.Seconds()})
 	}, `dms key rotate "$KEY" --overlap 1h`)
 	rotate.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the previous secret stays valid")
@@ -49,7 +54,10 @@ func newKey() *cobra.Command {
 		return s.showResponse(http.MethodDelete, keyPath(args[0]), nil)
 	}, `dms key delete "$KEY"`)
 	destructive(remove)
-	return family("key", "Manage access keys", list, show, create, update, rotate, remove)
+	cmd := family("key", "Manage the access keys of clients", list, show, create, update, rotate, remove)
+	cmd.Aliases = []string{"access-key"}
+	cmd.Long = `Manage the access keys of clients. For the cluster's encryption keys, see "dms keys".`
+	return cmd
 }
 
 func keyPath(id string) string { return "/access-keys/" + url.PathEscape(id) }

@@ -7,8 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"dms/tenancy/audit"
+
+	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 )
+
+var auditKinds = []string{string(audit.Change), string(audit.Refusal), string(audit.Use), "all"}
 
 func newAudit() *cobra.Command {
 	var service bool
@@ -19,7 +24,8 @@ func newAudit() *cobra.Command {
 		return "/audit"
 	}
 	var limit int
-	var since time.Duration
+	var since, until time.Duration
+	var kind, queue string
 	list := call("list", "List audit records, newest first", func(s *session, _ []string) error {
 		if limit < 1 {
 			return usage("--limit must be at least 1")
@@ -33,12 +39,49 @@ func newAudit() *cobra.Command {
 		if since != 0 {
 			query.Set("from", time.Now().Add(-since).UTC().Format(time.RFC3339))
 		}
+		if until != 0 {
+			query.Set("to", time.Now().Add(-until).UTC().Format(time.RFC3339))
+		}
+		switch {
+		case kind == "" && s.format == "table" && !s.changed("action"):
+			query.Set("kind", string(audit.Change))
+		case kind == "" || kind == "all":
+		case slices.Contains(auditKinds, kind):
+			query.Set("kind", kind)
+		default:
+			return usage(`--kind must be "change", "refusal", "use" or "all"`)
+		}
+		if s.changed("queue") {
+			if uuid.Validate(queue) != nil { // only the ID finds a deleted queue
+				q, err := s.queue(queue)
+				if err != nil {
+					return err
+				}
+				queue = q.ID
+			}
+			query.Set("queue", queue)
+		}
 		all, err := s.records(path(), query, "records", limit)
 		if err != nil {
 			return err
 		}
-		return s.show(all, auditTable(all))
-	}, "dms audit list --action deleteQueue --since 24h")
+		if s.format != "table" {
+			return s.show(all, nil)
+		}
+		var records []audit.Record
+		if err := decodeRecords(all, &records); err != nil {
+			return err
+		}
+		return s.show(nil, auditTable(records, s.auditNames()))
+	}, "dms audit list --queue orders --since 7d", "dms audit list --action deleteQueue", "dms audit list --kind refusal")
+	list.Long = `List audit records, newest first. Each change has a record. Rejected calls (refusal) and
+calls that move messages (use) are counted in one record a minute.
+
+The table shows only changes, unless --kind or --action is set. JSON and YAML output has
+all kinds by default.`
+	list.Flags().StringVar(&kind, "kind", "", "only records of this `kind`: change, refusal, use or all")
+	list.Flags().StringVar(&queue, "queue", "", "only records about this `queue`; give the ID of a deleted one")
+	list.Flags().DurationVar(&until, "until", 0, "only records older than this")
 	list.Flags().IntVar(&limit, "limit", 50, "maximum number of records")
 	list.Flags().DurationVar(&since, "since", 0, "only records newer than this")
 	list.Flags().String("action", "", "only this operation, such as deleteQueue")
@@ -57,16 +100,4 @@ func newAudit() *cobra.Command {
 		cmd.Flags().BoolVar(&service, "service", false, "use the service's trail instead of the project's (operator role)")
 	}
 	return family("audit", "Read and verify the audit trail", list, verify)
-}
-
-// auditTable lists audit records, and marks dry runs beside their action.
-func auditTable(records []record) [][]string {
-	columns := []string{"sequence", "time", "kind", "actor.subject", "action", "status", "object"}
-	table := tableOf(records, columns...)
-	for i, r := range records {
-		if cell(r, "dry_run") == "true" {
-			table[i+1][slices.Index(columns, "action")] += " (dry run)"
-		}
-	}
-	return table
 }

@@ -77,6 +77,7 @@ admin: {listen: "127.0.0.1:0"}
 cluster: {listen: %q}
 disk: {limit: 2GiB, reserve: 1MiB, keep_free: 64MiB}
 stop: {drain: 0s}
+tenants: {limits: {queues: 100}}
 monitoring: {sample_every: 500ms, webhook_allow: ["http://127.0.0.1"]}
 targets: {allow: ["http://127.0.0.1"]}
 access_keys: [{id: FIRST, secret_file: secret, project: %s, project_name: first, roles: [manager, operator]}]
@@ -105,6 +106,9 @@ access_keys: [{id: FIRST, secret_file: secret, project: %s, project_name: first,
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
+	if text := log.String(); strings.Contains(text, `"level":"ERROR"`) || strings.Count(text, "\n") > 40 {
+		t.Errorf("a clean start logs an error or too much:\n%s", text)
+	}
 	expect(t, string(secret), exitFailure, "use --ca", "login --access-key FIRST"+endpoint)
 	return connection
 }
@@ -119,6 +123,7 @@ func TestClientCommands(t *testing.T) {
 		"webhooks": testDefinitionWebhooks, "transfer": testMessageImportAndExport, "resume": testMessageImportResumes,
 		"show": testShowByID, "tail": testTailReportsMissedMessages,
 		"lost": testLostMessages, "policy": testDeliveryPolicy, "push": testHTTPTargets,
+		"topic": testTopicCommands, "views": testViews, "tailfilter": testTailFilter, "bench": testBench,
 		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -130,8 +135,8 @@ func TestClientCommands(t *testing.T) {
 }
 
 func testQueueManagement(t *testing.T, q string) {
-	succeeds(t, "reservation: 120", "queue update --retention 2h", q)
-	succeeds(t, "max_consume_count: 1", "queue show", q)
+	succeeds(t, "reservation: 120", "queue update --retention 2h -o yaml", q)
+	succeeds(t, "max_consume_count: 1", "queue show -o yaml", q)
 	expect(t, "", exitUsage, "nothing to update", "queue update", q)
 	succeeds(t, "", "queue tag set", q, "a=1", "b=2")
 	succeeds(t, "", "queue tag delete", q, "a")
@@ -155,11 +160,11 @@ func testQueueManagement(t *testing.T, q string) {
 
 func testOperations(t *testing.T, _ string) {
 	eventually(t, "dms-1  yes", "cluster")
-	succeeds(t, "stored_bytes: 16777216", "project create second --stored 16MiB")
-	eventually(t, "16777216", "project list")
-	eventually(t, "usage:", "project show second")
-	succeeds(t, "secret: ", "project create third --first-key")
-	succeeds(t, "queues: 7", "project update second --queues 7")
+	succeeds(t, "stored_bytes: 16777216", "project create second --stored 16MiB -o yaml")
+	eventually(t, " of 16 MiB (", "project list")
+	eventually(t, "usage:", "project show second -o yaml")
+	succeeds(t, "Secret: ", "project create third --first-key")
+	succeeds(t, "at most 7\n", "project update second --queues 7")
 	succeeds(t, "", "project delete second")
 	fails(t, "not found", "project delete", "")
 	fails(t, "no node with this name", "node remove absent")

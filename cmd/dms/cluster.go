@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,10 +27,13 @@ func newCluster() *cobra.Command {
 				ready = "no"
 			}
 			free := number(n.Disk.Free>>30) + " GiB"
-			table = append(table, []string{n.Name, ready, n.Version, (time.Duration(n.Uptime) * time.Second).String(), free, remarks(n)})
+			table = append(table, []string{n.Name, ready, n.Version, durationText(time.Duration(n.Uptime) * time.Second), free, remarks(n)})
 		}
 		for _, name := range state.Silent {
 			table = append(table, []string{name, "no", "-", "-", "-", "not responding"})
+		}
+		if slices.ContainsFunc(state.Nodes, func(n cluster.Node) bool { return len(n.KeysDiffer) > 0 }) {
+			table = append(table, []string{"warning: the nodes have different keys, and may reject each other's tokens and receipt handles; see DMSKeysDiffer in the runbook"})
 		}
 		if state.Advice != "" {
 			table = append(table, []string{state.Advice})
@@ -49,6 +53,9 @@ func remarks(n cluster.Node) string {
 	var all []string
 	if n.Why != "" {
 		all = append(all, n.Why)
+	}
+	if len(n.KeysDiffer) > 0 {
+		all = append(all, "keys differ from "+strings.Join(n.KeysDiffer, ", "))
 	}
 	for _, m := range n.Members {
 		if m.Zone != "" {

@@ -9,6 +9,7 @@ import (
 func TestTheLineOfANodeTellsItsZoneAndHowFarItHasLeft(t *testing.T) {
 	for want, n := range map[string]cluster.Node{
 		"":                                      {Members: []cluster.Member{{Groups: 13}}},
+		"keys differ from b, c":                 {KeysDiffer: []string{"b", "c"}},
 		"draining":                              {Why: "draining"},
 		"zone a; retiring: 12 replicas to move": {Members: []cluster.Member{{Groups: 13, Zone: "a", Leaving: true}}},
 	} {

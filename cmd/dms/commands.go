@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -102,10 +101,12 @@ func newServe() *cobra.Command {
 
 func newKeys() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "keys",
-		Short: "Create and rotate cluster keys",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:     "keys",
+		Aliases: []string{"cluster-keys"},
+		Short:   "Create and rotate the cluster's encryption keys",
+		Long:    `Create and rotate the cluster's encryption keys. For the access keys of clients, see "dms key".`,
+		Args:    noArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var dir, secret string
 	var unlessThere bool
@@ -145,8 +146,9 @@ func newRotate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate --dir keys sealing|store",
 		Short: "Rotate the sealing key or the disk encryption key",
-		Long: `Rotate the sealing key or the disk encryption key ("store"). After each run, copy the
-key directory to every node and restart the nodes one at a time.
+		Long: `Rotate the sealing key or the disk encryption key ("store"). Run this on one node
+only. After each run, copy the key directory to every node and restart the nodes one at
+a time. The files keep their owner and mode.
 
 The sealing key protects receipt handles, tokens and stored secrets. Rotating it takes
 two runs: the first adds the new key, and the second activates it.
@@ -154,8 +156,8 @@ two runs: the first adds the new key, and the second activates it.
 A new store key applies only to data directories created afterwards.`,
 		Example: example("dms keys rotate --dir keys sealing"),
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return usage("specify the key to rotate: sealing or store")
+			if len(args) != 1 || args[0] != string(keys.Sealing) && args[0] != string(keys.Store) {
+				return usage(`specify the key to rotate: sealing or store; for an access key, use "dms key rotate"`)
 			}
 			return nil
 		},
@@ -164,9 +166,6 @@ A new store key applies only to data directories created afterwards.`,
 				return usage("--dir is required")
 			}
 			id, err := keys.Rotate(dir, keys.Rotated(args[0]))
-			if errors.Is(err, keys.ErrNotRotated) {
-				return usage(err.Error())
-			}
 			if err != nil {
 				return err
 			}
@@ -191,7 +190,7 @@ func explainSealing(w io.Writer, dir string, id byte) error {
 	if newest != id {
 		_, err = fmt.Fprintf(w, `key %d was created but is not active yet.
 1. Copy the directory to every node, and restart the nodes one at a time.
-2. When all nodes are ready, run this command again.
+2. When all nodes are ready, run this command again, on one node only.
 `, id)
 		return err
 	}
@@ -199,7 +198,7 @@ func explainSealing(w io.Writer, dir string, id byte) error {
 1. Copy the directory to every node, and restart the nodes one at a time.
 2. Keep the older keys (%s) in sealing.keys until dms_node_sealing_key_needed is 0.
    By then stored secrets are resealed and older tokens and sessions have expired,
-   which takes 25 hours, or console.session_life plus an hour if that is longer.
+   which takes 25 or 49 hours, or console.session_life plus an hour if that is longer.
 3. Remove the older keys from every copy of the directory.
 `, id, strings.Trim(fmt.Sprint(older), "[]"))
 	return err

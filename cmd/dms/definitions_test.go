@@ -97,7 +97,7 @@ func TestDefinitions(t *testing.T) {
 
 func testPreloadedDefinitions(t *testing.T) {
 	succeeds(t, `"quota": 1000`, "api GET /quotas")
-	succeeds(t, "reservation: 1440", "queue show orders")
+	succeeds(t, "reservation: 1440", "queue show -o yaml orders")
 	sqsQuery(t, "Action=GetQueueAttributes&QueueUrl=jobs&AttributeName.1=All", "VisibilityTimeout</Name><Value>60<", "Period</Name><Value>300<", ":200}")
 	sqsQuery(t, "Action=ListDeadLetterSourceQueues&QueueUrl=jobs-dlq", "/jobs<")
 	sqsQuery(t, "Action=SendMessage&QueueUrl=events.fifo&MessageGroupId=a&MessageBody=hello", "<MessageId>")
@@ -172,11 +172,11 @@ func testDefinitionUpdates(t *testing.T) {
 	applies(t, "queues: [{name: orders, retention_hours: 48, groups: [audit], tags: {tier: gold}}]", "add group audit")
 	succeeds(t, "billing", "group list orders")
 	succeeds(t, "shop", "queue tag list orders")
-	before := succeeds(t, "max_consume_count: 3", "queue show orders")
+	before := succeeds(t, "max_consume_count: 3", "queue show -o yaml orders")
 	for _, setting := range []string{"retention_hours: 1", "keep: until_consumed", "queue_mode: FIFO"} {
 		expect(t, "queues: [{name: orders, "+setting+"}]", exitFailure, "of 1 object cannot", "apply -")
 	}
-	succeeds(t, before, "queue show orders")
+	succeeds(t, before, "queue show -o yaml orders")
 
 	applies(t, "queues: [{name: jobs, max_consume_count: 2, sqs_attributes: {VisibilityTimeout: 90, MessageRetentionPeriod: 600}}]", "update")
 	sqsQuery(t, "Action=GetQueueAttributes&QueueUrl=jobs&AttributeName.1=All", ">90<", ">600<", ":2}")
@@ -204,7 +204,7 @@ func testFormat1(t *testing.T) {
 		{"name":"whole","queue_mode":"FIFO","redrive_policy":"enable","max_consume_count":7,"keep":"until_consumed","retention_hours":72,"groups":[],"tags":[]}],
 		"alarms":[{"name":"old","description":"","metric":"queued_messages","comparison":">","threshold":5,"for_seconds":0,"severity":"minor","enabled":true,"queue":"whole"}]}`,
 		"add group g; set tag k")
-	succeeds(t, "max_consume_count: 7", "queue show whole")
+	succeeds(t, "max_consume_count: 7", "queue show -o yaml whole")
 }
 
 func testDefinitionResponses(t *testing.T) {

@@ -12,13 +12,27 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// matchFlags describe a filter and a message.
-type matchFlags struct {
-	test                client.FilterTest
+// messageFlags describe a message, apart from its body.
+type messageFlags struct {
 	message             client.Message
-	group               string
 	attributes, numbers []string
 	isJSON              bool
+}
+
+func (m *messageFlags) addTo(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringArrayVarP(&m.attributes, "attribute", "a", nil, "text attribute as `name=value`; repeatable")
+	f.StringArrayVar(&m.numbers, "number", nil, "Number attribute as `name=value`; repeatable")
+	f.StringSliceVar(&m.message.Labels, "tag", nil, "message tag; repeatable")
+	f.StringVar(&m.message.GroupKey, "group-key", "", "group key")
+	f.BoolVar(&m.isJSON, "json", false, "treat the body as JSON instead of text")
+}
+
+// matchFlags describe a filter and a message.
+type matchFlags struct {
+	messageFlags
+	test  client.FilterTest
+	group string
 }
 
 func newMatch() *cobra.Command {
@@ -36,11 +50,7 @@ stored message with --sequence, which needs the inspect or consume permission.`
 	f.StringVar(&flags.test.PolicyScope, "policy-scope", "", "`scope` of the policy: MessageAttributes (default) or MessageBody")
 	f.StringVar(&flags.group, "group", "", "test the filter or subscription of this `group`")
 	f.Uint64Var(&flags.test.Sequence, "sequence", 0, "test the stored message with this sequence `number`")
-	f.StringArrayVarP(&flags.attributes, "attribute", "a", nil, "text attribute as `name=value`; repeatable")
-	f.StringArrayVar(&flags.numbers, "number", nil, "Number attribute as `name=value`; repeatable")
-	f.StringSliceVar(&flags.message.Labels, "tag", nil, "message tag; repeatable")
-	f.StringVar(&flags.message.GroupKey, "group-key", "", "group key")
-	f.BoolVar(&flags.isJSON, "json", false, "treat the body as JSON instead of text")
+	flags.addTo(cmd)
 	return cmd
 }
 
@@ -51,7 +61,7 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 	case (len(args) > 1) == (f.test.Sequence != 0):
 		return usage("give either BODY or --sequence")
 	case len(args) > 1:
-		f.test.Message, err = &f.message, f.parseMessage(args[1])
+		f.test.Message, err = f.parse(args[1])
 	case len(f.attributes)+len(f.numbers)+len(f.message.Labels)+len(f.message.GroupKey) > 0:
 		return usage("--sequence cannot be combined with flags that describe a message")
 	}
@@ -67,7 +77,11 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	result, err := s.TestFilter(s.cmd.Context(), q.ID, f.test)
+	return s.showFilterTest(q.ID, f.test)
+}
+
+func (s *session) showFilterTest(queue string, test client.FilterTest) error {
+	result, err := s.TestFilter(s.cmd.Context(), queue, test)
 	if err != nil {
 		return err
 	}
@@ -78,26 +92,29 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 	return s.show(result, [][]string{{strings.TrimSuffix(line+": "+result.Reason, ": ")}})
 }
 
-func (f *matchFlags) parseMessage(body string) (err error) {
-	if f.message.Body = body; f.isJSON {
-		if !json.Valid([]byte(body)) {
-			return usage("BODY is not valid JSON")
-		}
-		f.message.Body = json.RawMessage(body)
+func (m *messageFlags) parse(body string) (_ *client.Message, err error) {
+	if err := checkText(body+m.message.GroupKey, false); err != nil {
+		return nil, usage("BODY or --group-key: " + err.Error())
 	}
-	if f.message.Attributes, err = parseAttributes(f.attributes); err != nil {
-		return err
+	if m.message.Body = body; m.isJSON {
+		if !json.Valid([]byte(body)) {
+			return nil, usage("BODY is not valid JSON")
+		}
+		m.message.Body = json.RawMessage(body)
+	}
+	if m.message.Attributes, err = parseAttributes(m.attributes); err != nil {
+		return nil, err
 	}
 	dataTypes := make(map[string]string)
-	for _, pair := range f.numbers {
+	for _, pair := range m.numbers {
 		name, value, _ := strings.Cut(pair, "=")
 		if value == "" || json.Unmarshal([]byte(value), new(json.Number)) != nil {
-			return usage(fmt.Sprintf("--number %q must have the form name=number", pair))
+			return nil, usage(fmt.Sprintf("--number %q must have the form name=number", pair))
 		}
-		f.message.Attributes[name], dataTypes[name] = value, "Number"
-		f.message.Attributes["AWS.Types"] = dataTypes
+		m.message.Attributes[name], dataTypes[name] = value, "Number"
+		m.message.Attributes["AWS.Types"] = dataTypes
 	}
-	return nil
+	return &m.message, nil
 }
 
 // search yields the messages of all pages. It then warns of those on which the filter failed.

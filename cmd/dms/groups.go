@@ -30,7 +30,7 @@ func newGroup() *cobra.Command {
 		for _, g := range groups {
 			h := health(g.ID)
 			all = append(all, listed{g, h})
-			counts := []string{g.Name, number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}
+			counts := []string{groupLabel(g), number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}
 			table = append(table, slices.Concat(counts, h.cells(), []string{deliveryCell(g)}))
 		}
 		return s.show(all, table)
@@ -142,7 +142,7 @@ func parsePosition(text string) (client.Position, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
 		return client.Position{To: "time", Time: t}, nil
 	}
-	if d, err := time.ParseDuration(text); err == nil && d > 0 {
+	if d, err := parseDuration(text); err == nil && d > 0 {
 		return client.Position{To: "time", Time: time.Now().Add(-d)}, nil
 	}
 	return client.Position{}, usage(fmt.Sprintf(

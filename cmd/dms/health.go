@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -47,8 +48,16 @@ func (h groupHealth) cells() (cells []string) {
 	if h.Since != nil {
 		reasons, since = append(reasons, h.Reason), moment(*h.Since)
 	}
-	return append(cells, cmp.Or(h.Health, h.State), cmp.Or(strings.Join(reasons, ", "), "-"), since, rateCell(h.In), rateCell(h.Out))
+	return append(cells, h.state(), cmp.Or(strings.Join(reasons, ", "), "-"), since, rateCell(h.In), rateCell(h.Out))
 }
+
+func (h groupHealth) state() string { return cmp.Or(h.Health, h.State) }
+
+// worstFirst orders the states of groups.
+var worstFirst = []string{"discarding", "expiring", "stuck", "blocked", "falling_behind", "dead_letters", "unknown", "-", "healthy"}
+
+// rank is lower for a worse state. A state that only a later server knows comes first.
+func (h groupHealth) rank() int { return slices.Index(worstFirst, h.state()) }
 
 func rateCell(perSecond *float64) string {
 	if perSecond == nil {

@@ -54,8 +54,8 @@ func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
 func newRoot(stdout, stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dms",
-		Short: "Self-hosted, multi-tenant message queue with REST and Amazon SQS APIs",
-		Long: `DMS is a self-hosted, multi-tenant message queue with REST and Amazon SQS APIs.
+		Short: "Self-hosted, multi-tenant message queue with REST, Amazon SQS and SNS APIs",
+		Long: `DMS is a self-hosted, multi-tenant message queue with REST, Amazon SQS and SNS APIs.
 
 Client commands connect with the first of these:
 
@@ -64,8 +64,9 @@ Client commands connect with the first of these:
      DMS_ACCESS_KEY with DMS_SECRET_KEY, or else DMS_TOKEN, or else DMS_TOKEN_FILE.
   3. The current profile, saved by "dms login".
 
-Queues, groups, alarms and projects can be given by name or ID. Destructive client
-commands ask for confirmation only on a terminal.
+Queues, topics, groups, alarms and projects can be given by name or ID. Durations look
+like 30s, 5m, 12h or 7d. Destructive client commands ask for confirmation only on a
+terminal. Tables are for people; scripts should use --output json or yaml.
 
 The exit status is 0 on success, 1 on failure (including partial failure), and 2
 for an invalid command line.`,
@@ -81,10 +82,12 @@ for an invalid command line.`,
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err.Error()) })
 	addGroup(root, "Server commands:", newDev(), newServe(), withTokenCheck(newCheck()), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
 	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newTopic(), newMessage(), newJob(),
-		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newProject(), newCluster(), newNode(), newToken(), newAPI())
+		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newQuota(), newBench(), newProject(), newCluster(), newNode(), newToken(), newAPI())
 	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)
 	root.PersistentFlags().String("ca", "", "PEM `file` with additional CAs for client commands to trust")
 	root.PersistentFlags().StringP("output", "o", "table", "output format of client commands: table, json or yaml")
+	acceptDays(root)
+	completeFlags(root)
 	return root
 }
 

@@ -45,7 +45,7 @@ func testMessageImportResumes(t *testing.T, q string) {
 		expect(t, good+good+bad+"\n"+good, exitFailure, "after 2 messages: line 3", "message import", q, "-")
 	}
 	expect(t, "oops\n\n"+good, exitOK, "1 sent", "message import --from-line 3", q, "-")
-	eventually(t, "produced_messages: 11\n", "queue show "+q)
+	eventually(t, "produced_messages: 11\n", "queue show -o yaml "+q)
 }
 
 func TestRetryTransientKeepsAnUnknownOutcome(t *testing.T) {

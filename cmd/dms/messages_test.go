@@ -31,7 +31,7 @@ func testSendCountsAfterErrors(t *testing.T, q string) {
 	fails(t, "body 1: invalid UTF-8", "message send", q, "Ren\xe9")
 	expect(t, strings.Repeat(strings.Repeat("<", 60_000)+"\n", 10), exitOK, "10 sent", "message send", q)
 	expect(t, "a\n"+strings.Repeat("x", 600_000)+"\nb\n", exitFailure, "after 1 message: nothing was stored from line 2", "message send", q)
-	eventually(t, "produced_messages: 25\n", "queue show "+q)
+	eventually(t, "produced_messages: 25\n", "queue show -o yaml "+q)
 }
 
 func testSendFlushesWhenInputPauses(t *testing.T, q string) {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"math"
 	"net/http"
 	"net/url"
@@ -18,9 +20,10 @@ func newProject() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		table := tableOf(all, "id", "name", "limits.queues", "limits.groups_per_queue", "limits.stored_bytes", "usage.queues", "usage.stored_bytes",
-			"limits.topics", "usage.topics", "limits.subscriptions_per_topic")
-		table[0] = []string{"ID", "NAME", "MAX QUEUES", "MAX GROUPS", "MAX BYTES", "USED QUEUES", "USED BYTES", "MAX TOPICS", "USED TOPICS", "MAX SUBSCRIPTIONS"}
+		table, err := projectTable(all)
+		if err != nil {
+			return err
+		}
 		return s.show(all, table)
 	}, "dms project list")
 	show := call("show PROJECT", "Show a project's quotas and usage", func(s *session, args []string) error {
@@ -28,7 +31,7 @@ func newProject() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.showResponse(http.MethodGet, path+"?include_usage=true", nil)
+		return showView(s, http.MethodGet, path+"?include_usage=true", nil, projectDetails.describe)
 	}, "dms project show shop")
 	var o projectOptions
 	create := call("create NAME", "Create a project", func(s *session, args []string) error {
@@ -37,11 +40,19 @@ func newProject() *cobra.Command {
 			return err
 		}
 		body["name"] = args[0]
-		return s.showResponse(http.MethodPost, projectsPath, body)
+		if err := s.checkProjectName(args[0], o.id); err != nil {
+			if !errors.Is(err, errProjectName) || o.id == "" {
+				return err
+			}
+			s.cmd.PrintErrf("warning: %v; commands will need the ID\n", err)
+		}
+		return showView(s, http.MethodPost, projectsPath, body, projectDetails.describe)
 	}, "dms project create shop --first-key --stored 2GiB")
 	create.Long = `Create a project. Quotas default to tenants.limits in the configuration. Operators cannot
 create keys in an existing project: use --first-key, or grant access through your identity
-provider or access_keys in the configuration.`
+provider or access_keys in the configuration.
+
+A name that another project has is rejected, unless --id is set.`
 	create.Flags().BoolVar(&o.firstKey, "first-key", false, "also create a manager access key; the secret is shown once")
 	create.Flags().StringVar(&o.id, "id", "", "project ID, 32 hexadecimal digits; random by default")
 	update := call("update PROJECT", "Update a project's name or quotas", func(s *session, args []string) error {
@@ -52,11 +63,14 @@ provider or access_keys in the configuration.`
 		if len(body) == 0 {
 			return errNoChange
 		}
-		path, _, err := s.find(projectsPath, "project", args[0])
+		path, p, err := s.find(projectsPath, "project", args[0])
+		if err == nil && s.changed("name") && o.name != cell(p, "name") {
+			err = s.checkProjectName(o.name, cell(p, "id"))
+		}
 		if err != nil {
 			return err
 		}
-		return s.showResponse(http.MethodPatch, path, body)
+		return showView(s, http.MethodPatch, path, body, projectDetails.describe)
 	}, "dms project update shop --queues 100")
 	update.Flags().StringVar(&o.name, "name", "", "new name")
 	for _, cmd := range []*cobra.Command{create, update} {
@@ -78,6 +92,20 @@ provider or access_keys in the configuration.`
 	}, "dms project delete shop")
 	destructive(remove)
 	return family("project", "Manage projects (operator role)", list, show, create, update, remove)
+}
+
+var errProjectName = errors.New("the name is taken")
+
+// checkProjectName fails if a project other than the one with this ID has the name. The API allows equal names, because identity
+// providers assign them too.
+func (s *session) checkProjectName(name, id string) error {
+	all, err := s.records(projectsPath, url.Values{}, "projects", math.MaxInt)
+	for _, p := range all {
+		if name != "" && cell(p, "name") == name && cell(p, "id") != id {
+			return fmt.Errorf("%w: project %s is named %q", errProjectName, cell(p, "id"), name)
+		}
+	}
+	return err
 }
 
 type projectOptions struct {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 	"time"
 
 	"dms/facade/client"
@@ -18,24 +17,10 @@ func newQueue() *cobra.Command {
 		}
 		table := [][]string{{"NAME", "MODE", "MESSAGES", "GROUPS", "RETENTION", "CREATED"}}
 		for _, q := range queues {
-			table = append(table, []string{q.Name, q.Mode, number(q.Messages), number(q.Groups), q.Retention().String(), moment(time.UnixMilli(q.CreatedMillis))})
+			table = append(table, []string{q.Name, q.Mode, number(q.Messages), number(q.Groups), durationText(q.Retention()), moment(time.UnixMilli(q.CreatedMillis))})
 		}
 		return s.show(queues, table)
 	}, "dms queue list")
-	var made client.NewQueue
-	create := call("create NAME", "Create a queue", func(s *session, args []string) error {
-		if made.MaxConsumeCount < 0 {
-			return errNegativeCount
-		}
-		made.Name = args[0]
-		id, err := s.CreateQueue(s.cmd.Context(), made)
-		if err != nil {
-			return err
-		}
-		return s.show(map[string]string{"id": id, "name": args[0]}, [][]string{{id}})
-	}, "dms queue create orders --max-consume-count 5", "dms queue create payments --fifo")
-	create.Flags().BoolVar(&made.FIFO, "fifo", false, "preserve message order within each group key")
-	queueFlags(create, &made)
 	remove := call("delete QUEUE", "Delete a queue with its messages and groups", func(s *session, args []string) error {
 		q, err := s.queue(args[0])
 		if err != nil {
@@ -52,9 +37,9 @@ func newQueue() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.showResponse(http.MethodGet, "/queues/"+q.ID+"?include_deadletter=true", nil)
+		return s.showQueue(q.ID)
 	}, "dms queue show orders")
-	return family("queue", "Manage queues", list, show, create, newUpdateQueue(), newQueueTag(), newPurge(), newRedriveQueue(), remove)
+	return family("queue", "Manage queues", list, show, newCreateQueue(), newUpdateQueue(), newQueueTag(), newPurge(), newRedriveQueue(), remove)
 }
 
 func queueFlags(cmd *cobra.Command, q *client.NewQueue) {
@@ -94,17 +79,20 @@ func newUpdateQueue() *cobra.Command {
 			return err
 		}
 		if change.Retention != nil && retention < q.Retention() {
-			if err := s.confirm("Delete the messages of queue %q that are older than %s", q.Name, retention); err != nil {
+			if err := s.confirm("Delete the messages of queue %q that are older than %s", q.Name, durationText(retention)); err != nil {
 				return err
 			}
 		}
 		if q, err = s.UpdateQueue(s.cmd.Context(), q.ID, change); err != nil {
 			return err
 		}
-		return s.showDetails(q)
-	}, "dms queue update orders --retention 168h --until-consumed=false")
+		if s.format == "table" {
+			return s.showQueue(q.ID)
+		}
+		return s.show(q, nil)
+	}, "dms queue update orders --retention 7d --until-consumed=false")
 	queueFlags(cmd, &o)
-	cmd.Flags().DurationVar(&retention, "retention", 0, "retention period in whole hours, 1h to 336h")
+	cmd.Flags().DurationVar(&retention, "retention", 0, "retention period in whole hours, 1h to 14d")
 	destructive(cmd)
 	return cmd
 }

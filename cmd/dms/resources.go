@@ -104,3 +104,15 @@ func (s *session) find(path, kind, name string) (string, record, error) {
 	}
 	return "", nil, fmt.Errorf("%d %ss are named %q; use the ID", len(matches), kind, name)
 }
+
+// decodeRecords fills a slice of structs from records.
+func decodeRecords(all []record, into any) error {
+	text, err := json.Marshal(all)
+	if err == nil {
+		err = json.Unmarshal(text, into)
+	}
+	if err != nil {
+		return fmt.Errorf("decode the response: %w", err)
+	}
+	return nil
+}

@@ -39,6 +39,7 @@ quota does not, the quota is lowered.
 
 With --queue, one queue is added to a project that stays in use, with its consumer groups,
 dead letters and delayed messages. The queue and its groups keep their names and get new IDs.
+--project is needed only if several projects in the backup have a queue with that name.
 
 See "dms backup --help" for S3 settings.`,
 		Example: `  # Verify a backup; this needs no running service
@@ -48,17 +49,17 @@ See "dms backup --help" for S3 settings.`,
   dms restore --config /etc/dms/dms.yaml --from s3://backups/dms/monday
 
   # Restore a deleted queue
-  dms restore --config /etc/dms/dms.yaml --from /backups/monday --project 8f14e45fceea167a5a36dedd4bea2543 --queue orders`,
+  dms restore --config /etc/dms/dms.yaml --from /backups/monday --project shop --queue orders`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
 	o.to.flags(cmd)
 	cmd.Flags().StringVar(&o.from, "from", "", "location of the backup: a directory or s3://bucket/prefix")
-	cmd.Flags().StringSliceVar(&o.projects, "project", nil, "ID of a project in the backup; repeatable (default: all projects)")
+	cmd.Flags().StringSliceVar(&o.projects, "project", nil, "name or ID of a project in the backup; repeatable (default: all projects)")
 	cmd.Flags().StringVar(&o.as, "as", "", "restore one project under this ID, without its access keys, alarms and audit trail")
 	cmd.Flags().StringVar(&o.queue, "queue", "", "restore only the queue with this name, into a live project")
 	cmd.Flags().StringVar(&o.rename, "rename", "", "new name for the queue selected with --queue")
-	cmd.Flags().BoolVar(&o.list, "list", false, "list the projects in the backup; restore nothing")
+	cmd.Flags().BoolVar(&o.list, "list", false, "list the projects and queues in the backup; restore nothing")
 	cmd.Flags().BoolVar(&o.verify, "verify", false, "verify the checksums of the backup; restore nothing")
 	return cmd
 }
@@ -76,11 +77,11 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 		return err
 	}
 	if o.list {
-		if err := listBackup(cmd, index); err != nil || !o.verify {
+		if err := o.listBackup(cmd, store, index); err != nil || !o.verify {
 			return err
 		}
 	}
-	projects, err := o.selectProjects(index)
+	projects, err := o.selectProjects(cmd.Context(), store, index)
 	if err != nil {
 		return err
 	}
@@ -109,29 +110,6 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 
 func (o *restoreOptions) target(p *backup.Project) tenancy.ProjectID {
 	return cmp.Or(tenancy.ProjectID(strings.TrimSpace(o.as)), p.ID)
-}
-
-func (o *restoreOptions) selectProjects(index *backup.Index) ([]*backup.Project, error) {
-	wanted, err := parseProjects(o.projects)
-	if err == nil {
-		_, err = parseProjects(strings.Fields(o.as))
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, id := range wanted {
-		if i := slices.IndexFunc(index.Missing, func(m backup.MissingProject) bool { return m.ID == id }); i >= 0 {
-			return nil, fmt.Errorf("the backup is incomplete and lacks %s", index.Missing[i])
-		}
-		if index.Project(id) == nil {
-			return nil, fmt.Errorf("the backup has no project %s; use --list to see its projects", id)
-		}
-	}
-	selected := slices.DeleteFunc(slices.Clone(index.Projects), func(p *backup.Project) bool { return len(wanted) > 0 && !slices.Contains(wanted, p.ID) })
-	if (o.as != "" || o.queue != "") && (len(selected) != 1 || len(wanted) == 0 && len(index.Missing) > 0) {
-		return nil, usage("--as and --queue require exactly one --project")
-	}
-	return selected, nil
 }
 
 func (o *restoreOptions) verifyAll(cmd *cobra.Command, store backup.Store, projects []*backup.Project) ([]*backup.Verified, error) {
@@ -169,26 +147,4 @@ func (o *restoreOptions) restoreQueue(cmd *cobra.Command, client *backup.Client,
 	}
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), text+"Update the clients, access keys and targets that refer to the old IDs.")
 	return err
-}
-
-func listBackup(cmd *cobra.Command, index *backup.Index) error {
-	out := cmd.OutOrStdout()
-	if _, err := fmt.Fprintf(out, "taken by dms %s, as of %s\n", index.Version, index.AsOf().Format(time.RFC3339)); err != nil {
-		return err
-	}
-	for _, p := range index.Projects {
-		var messages, bytes uint64
-		for _, s := range p.Streams {
-			messages += s.Messages
-			bytes += s.Bytes
-		}
-		if _, err := fmt.Fprintf(out, "%s  %8.1f MB  %9d records  %s  %s\n", p.ID, float64(bytes)/1e6, messages, p.Ended.Format(time.RFC3339), p.Name); err != nil {
-			return err
-		}
-	}
-	if incomplete := index.CheckComplete(); incomplete != nil {
-		_, err := fmt.Fprintln(out, incomplete)
-		return err
-	}
-	return nil
 }

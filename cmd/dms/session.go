@@ -91,29 +91,6 @@ func (s *session) changed(flag string) bool { return s.cmd.Flags().Changed(flag)
 
 var errNoChange = usage("nothing to update: set at least one flag")
 
-// complete offers the names of queues and groups to a shell.
-func complete(cmd *cobra.Command, names, args []string) (found []string) {
-	s, err := open(cmd)
-	if err != nil || len(args) >= len(names) {
-		return nil
-	}
-	switch names[len(args)] {
-	case "QUEUE":
-		queues, _ := s.Queues(cmd.Context()) // the shell has no place for an error
-		for _, q := range queues {
-			found = append(found, q.Name)
-		}
-	case "GROUP":
-		if q, err := s.queue(args[len(args)-1]); err == nil {
-			groups, _ := s.Groups(cmd.Context(), q.ID)
-			for _, g := range groups {
-				found = append(found, g.Name)
-			}
-		}
-	}
-	return found
-}
-
 // queue finds a queue by its name or id.
 func (s *session) queue(name string) (client.Queue, error) {
 	queues, err := s.Queues(s.cmd.Context())
@@ -138,12 +115,11 @@ func (s *session) group(queue, name string) (string, client.Group, error) {
 	if err != nil {
 		return "", client.Group{}, err
 	}
-	for _, g := range groups {
-		if g.Name == name || g.ID == name {
-			return q.ID, g, nil
-		}
+	g, found, err := findGroup(groups, name)
+	if err == nil && !found {
+		err = fmt.Errorf("consumer group %q not found in queue %q", name, queue)
 	}
-	return "", client.Group{}, fmt.Errorf("consumer group %q not found in queue %q", name, queue)
+	return q.ID, g, err
 }
 
 // family puts commands about one kind of thing below a common one.

@@ -1,46 +1,75 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spf13/cobra"
 )
 
+// storageWarning is the percentage of the storage quota from which "dms status" warns.
+const storageWarning = 80
+
+// statusLine is a group that has a backlog or dead letters, or that loses messages; or a queue with messages and no group.
+type statusLine struct {
+	Queue   string `json:"queue"`
+	Group   string `json:"group"`
+	Waiting int64  `json:"waiting"`
+	Dead    int64  `json:"dead_letters"`
+	*groupHealth
+	DeliveryState string `json:"delivery_state,omitempty"`
+
+	label, delivery string
+}
+
+func (l statusLine) health() groupHealth { return *cmp.Or(l.groupHealth, &groupHealth{State: "-"}) }
+
+func compareStatus(a, b statusLine) int {
+	return cmp.Or(cmp.Compare(a.health().rank(), b.health().rank()), cmp.Compare(b.Waiting, a.Waiting), cmp.Compare(b.Dead, a.Dead),
+		cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.label, b.label))
+}
+
 func newStatus() *cobra.Command {
-	return call("status", "Show backlogs, dead letters, lost messages and group states", func(s *session, _ []string) error {
-		type line struct {
-			Queue   string `json:"queue"`
-			Group   string `json:"group"`
-			Waiting int64  `json:"waiting"`
-			Dead    int64  `json:"dead_letters"`
-			*groupHealth
-			DeliveryState string `json:"delivery_state,omitempty"`
-		}
-		queues, err := s.Queues(s.cmd.Context())
+	return call("status", "Show backlogs, dead letters and lost messages, worst first", func(s *session, _ []string) error {
+		all, err := s.statusLines()
 		if err != nil {
 			return err
 		}
-		health := s.health("")
-		all, table := []line{}, [][]string{slices.Concat([]string{"QUEUE", "GROUP", "WAITING", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
-		for _, q := range queues {
-			groups, err := s.Groups(s.cmd.Context(), q.ID)
-			if err != nil {
-				return err
-			}
-			if len(groups) == 0 && q.Messages > 0 {
-				all = append(all, line{Queue: q.Name, Waiting: q.Messages})
-				table = append(table, slices.Concat([]string{q.Name, "(none)", number(q.Messages), "0"}, groupHealth{State: "-"}.cells(), []string{"-"}))
-			}
-			for _, g := range groups {
-				if h := health(g.ID); h.loses() || g.Available > 0 || g.DeadAvailable > 0 || h.Delayed != nil && *h.Delayed > 0 {
-					all = append(all, line{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState})
-					table = append(table, slices.Concat([]string{q.Name, g.Name, number(g.Available), number(h.deadLetters(g))}, h.cells(), []string{deliveryCell(g)}))
-				}
-			}
+		slices.SortFunc(all, compareStatus)
+		table := [][]string{slices.Concat([]string{"QUEUE", "GROUP", "WAITING", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
+		for _, l := range all {
+			table = append(table, slices.Concat([]string{l.Queue, l.label, number(l.Waiting), number(l.Dead)}, l.health().cells(), []string{l.delivery}))
 		}
 		if len(all) == 0 {
 			table = [][]string{{"no backlog and no dead letters"}}
 		}
+		// A key that is restricted to some queues cannot read the quota.
+		if q, err := s.storageQuota(s.cmd.Context()); err == nil && q.percent() >= storageWarning {
+			s.cmd.PrintErrf("warning: the project stores %s; sends fail when the quota is used up\n", q.storage())
+		}
 		return s.show(all, table)
 	}, "dms status")
+}
+
+func (s *session) statusLines() ([]statusLine, error) {
+	queues, err := s.Queues(s.cmd.Context())
+	if err != nil {
+		return nil, err
+	}
+	health, all := s.health(""), []statusLine{}
+	for _, q := range queues {
+		groups, err := s.Groups(s.cmd.Context(), q.ID)
+		if err != nil {
+			return nil, err
+		}
+		if len(groups) == 0 && q.Messages > 0 {
+			all = append(all, statusLine{Queue: q.Name, Waiting: q.Messages, label: "(none)", delivery: "-"})
+		}
+		for _, g := range groups {
+			if h := health(g.ID); h.loses() || g.Available > 0 || g.DeadAvailable > 0 || h.Delayed != nil && *h.Delayed > 0 {
+				all = append(all, statusLine{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState, groupLabel(g), deliveryCell(g)})
+			}
+		}
+	}
+	return all, nil
 }

@@ -91,26 +91,35 @@ func newGroupTargets() *cobra.Command {
 }
 
 func routingRow(g client.Group) []string {
-	t, success, failure := g.Target, "", ""
-	var a client.Account
-	if g.Outcomes != nil {
-		a = g.Outcomes.Account
-	} else if t != nil { // an earlier server counts only since the coordinator started
-		a = client.Account{Acknowledged: &t.Status.Delivered, Filtered: &t.Status.Filtered, DeadLettered: &t.Status.DeadLettered, Discarded: &t.Status.Discarded}
-	}
+	t, a, success := g.Target, accountOf(g), ""
 	if t == nil {
 		return []string{g.Name, g.Filter, "", "", "", outcomeCell(a, a.Filtered), "", "", "", ""}
 	}
 	if !t.Status.LastSuccess.IsZero() {
 		success = moment(t.Status.LastSuccess)
 	}
-	if t.Status.NeedsSecret {
-		failure = "the target needs a secret; set it with --secret-file"
-	} else if t.Status.LastError != "" {
-		failure = moment(t.Status.LastErrorAt) + " " + t.Status.LastError
-	}
 	return []string{
-		g.Name, cmp.Or(g.Filter, t.Subscription["FilterPolicy"]), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(t.Paused),
-		outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered), outcomeCell(a, a.Discarded), success, failure,
+		g.Name, filterOf(g), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(t.Paused),
+		outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered), outcomeCell(a, a.Discarded), success, lastFailure(t),
 	}
+}
+
+func accountOf(g client.Group) (a client.Account) {
+	if g.Outcomes != nil {
+		return g.Outcomes.Account
+	}
+	if t := g.Target; t != nil { // an earlier server counts only since the coordinator started
+		a = client.Account{Acknowledged: &t.Status.Delivered, Filtered: &t.Status.Filtered, DeadLettered: &t.Status.DeadLettered, Discarded: &t.Status.Discarded}
+	}
+	return a
+}
+
+func lastFailure(t *client.GroupTarget) string {
+	switch {
+	case t.Status.NeedsSecret:
+		return "the target needs a secret; set it with --secret-file"
+	case t.Status.LastError != "":
+		return moment(t.Status.LastErrorAt) + " " + t.Status.LastError
+	}
+	return ""
 }

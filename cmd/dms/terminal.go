@@ -96,9 +96,13 @@ func newProgress(cmd *cobra.Command) *progress {
 
 func (p *progress) update(format string, args ...any) {
 	if time.Since(p.last) >= time.Second && isTerminal(p.out) {
-		p.last, p.shown = time.Now(), true
-		fmt.Fprint(p.out, eraseLine, fmt.Sprintf(format, args...), " ")
+		p.show(fmt.Sprintf(format, args...))
 	}
+}
+
+func (p *progress) show(line string) {
+	p.last, p.shown = time.Now(), true
+	fmt.Fprint(p.out, eraseLine, line, " ")
 }
 
 func (p *progress) clear() {

@@ -1,15 +1,14 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
-	"math"
-	"net/http"
-	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	"dms/facade/client"
+	"dms/facade/sqs"
 	"dms/mapping/dms"
 
 	"github.com/spf13/cobra"
@@ -27,21 +26,62 @@ func newTopic() *cobra.Command {
 		}
 		return s.show(topics, table)
 	}, "dms topic list")
-	show := call("show TOPIC", "Show a topic's settings", onTopic(func(s *session, t client.Queue) error {
-		return s.showResponse(http.MethodGet, "/queues/"+t.ID, nil)
+	show := call("show TOPIC", "Show a topic's settings", onTopic(func(s *session, t client.Queue, _ []string) error {
+		return s.showQueue(t.ID)
 	}), "dms topic show events")
-	subscriptions := call("subscriptions TOPIC", "List a topic's subscriptions", onTopic(listSubscriptions), "dms topic subscriptions events")
-	remove := call("delete TOPIC", "Delete a topic with its subscriptions", onTopic(func(s *session, t client.Queue) error {
+	remove := call("delete TOPIC", "Delete a topic with its subscriptions", onTopic(func(s *session, t client.Queue, _ []string) error {
 		if err := s.confirm("Delete topic %q with its subscriptions and undelivered messages", t.Name); err != nil {
 			return err
 		}
 		return s.DeleteQueue(s.cmd.Context(), t.ID)
 	}), "dms topic delete events")
 	destructive(remove)
-	cmd := family("topic", "Inspect and delete SNS topics", list, show, subscriptions, remove)
-	cmd.Long = `Inspect and delete SNS topics. Create them with an SNS client or "dms apply".
-The queue, group and message commands accept a topic as topic:NAME.`
+	cmd := family("topic", "Manage topics and subscriptions, and publish messages", list, show, newCreateTopic(), newSubscribe(),
+		newSubscriptions(), newTopicFilter(), newTopicTest(), newPublish(), newUnsubscribe(), remove)
+	cmd.Long = `Manage topics and subscriptions, and publish messages. SNS clients see the same topics.
+The queue, group and message commands accept a topic as topic:NAME, and a subscription's
+endpoint as the name of a group.`
 	return cmd
+}
+
+func newCreateTopic() *cobra.Command {
+	var fifo bool
+	cmd := call("create NAME", "Create a topic", func(s *session, args []string) error {
+		name := args[0]
+		if fifo && !strings.HasSuffix(name, sqs.FIFO) {
+			return usage(fmt.Sprintf("the name of a FIFO topic must end in %q", sqs.FIFO))
+		}
+		result, err := s.applyTopic(object{"name": name})
+		if err != nil {
+			return err
+		}
+		if len(result.Changes) != 1 || result.Changes[0].Action != "create" {
+			return fmt.Errorf("topic %q already exists", name)
+		}
+		t, err := s.topic(name)
+		if err != nil {
+			return err
+		}
+		return s.show(map[string]string{"id": t.ID, "name": name}, [][]string{{t.ID}})
+	}, "dms topic create events", "dms topic create payments.fifo --fifo")
+	cmd.Flags().BoolVar(&fifo, "fifo", false, `preserve message order within each group key; implied by a name that ends in ".fifo"`)
+	return cmd
+}
+
+// applyTopic applies the definition of one topic, which leaves its other settings and subscriptions unchanged.
+func (s *session) applyTopic(topic object) (client.Applied, error) {
+	file, err := json.Marshal(object{"topics": []object{topic}})
+	if err != nil {
+		return client.Applied{}, err
+	}
+	result, err := s.ApplyDefinitions(s.cmd.Context(), file, false)
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		e.Message = strings.ReplaceAll(e.Message, "line 1: ", "") // the user has written no file
+	}
+	for _, warning := range result.Warnings {
+		s.cmd.PrintErrln("warning:", plain(strings.TrimPrefix(warning, "line 1: ")))
+	}
+	return result, err
 }
 
 // topics returns the queues that are topics, under their SNS names.
@@ -57,30 +97,27 @@ func (s *session) topics() ([]client.Queue, error) {
 	return topics, err
 }
 
-// onTopic runs a command whose argument is the name or ID of a topic.
-func onTopic(run func(*session, client.Queue) error) func(*session, []string) error {
+// topic finds a topic by its name or ID.
+func (s *session) topic(name string) (client.Queue, error) {
+	topics, err := s.topics()
+	if err != nil {
+		return client.Queue{}, err
+	}
+	for _, t := range topics {
+		if t.Name == strings.TrimPrefix(name, dms.TopicPrefix) || t.ID == name {
+			return t, nil
+		}
+	}
+	return client.Queue{}, fmt.Errorf("topic %q not found", name)
+}
+
+// onTopic runs a command whose first argument is a topic. run gets the other arguments.
+func onTopic(run func(s *session, topic client.Queue, args []string) error) func(*session, []string) error {
 	return func(s *session, args []string) error {
-		topics, err := s.topics()
+		t, err := s.topic(args[0])
 		if err != nil {
 			return err
 		}
-		for _, t := range topics {
-			if t.Name == strings.TrimPrefix(args[0], dms.TopicPrefix) || t.ID == args[0] {
-				return run(s, t)
-			}
-		}
-		return fmt.Errorf("topic %q not found", args[0])
+		return run(s, t, args[1:])
 	}
-}
-
-func listSubscriptions(s *session, topic client.Queue) error {
-	groups, err := s.records("/queues/"+topic.ID+"/groups", url.Values{}, "groups", math.MaxInt)
-	if err != nil {
-		return err
-	}
-	groups = slices.DeleteFunc(groups, func(g record) bool { return cell(g, "target.subscription.Endpoint") == "" })
-	table := tableOf(groups, "target.queue_name", "name", "available_messages", "target.paused",
-		"target.subscription.RawMessageDelivery", "target.subscription.FilterPolicy", "target.status.last_error")
-	table[0] = []string{"QUEUE", "GROUP", "WAITING", "PAUSED", "RAW", "FILTER POLICY", "LAST ERROR"}
-	return s.show(groups, table)
 }

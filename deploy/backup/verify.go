@@ -101,20 +101,31 @@ func (v *Verified) findQueues(ctx context.Context) error {
 	return err
 }
 
-// selectQueue narrows the streams to that of one queue, followed by the shared ones in the order in which a node needs them.
-func (v *Verified) selectQueue(name string) error {
-	var names []string
+// Queues returns the sorted names of a project's queues in a backup, without reading their messages.
+func Queues(ctx context.Context, from Store, p *Project) ([]string, error) {
+	v := &Verified{from: from, project: p, streams: p.Streams, queues: make(map[dms.QueueID]*savedQueue)}
+	if err := v.findQueues(ctx); err != nil {
+		return nil, fmt.Errorf("project %s: %w", p.ID, err)
+	}
+	return slices.Sorted(maps.Keys(v.queuesByName())), nil
+}
+
+func (v *Verified) queuesByName() map[string]*savedQueue {
+	all := make(map[string]*savedQueue)
 	for _, q := range v.queues {
 		if _, number, _ := layout.ParseNumberedStream(q.stream.Config.Name); number > q.record.Stream.Number && !q.record.Stream.Asleep() {
 			continue // left by an unfinished restore
 		}
-		if names = append(names, q.name); q.name == name {
-			v.only = q
-		}
+		all[q.name] = q
 	}
-	if v.only == nil {
-		slices.Sort(names)
-		return fmt.Errorf("the backup has no queue %q; it has %q", name, names)
+	return all
+}
+
+// selectQueue narrows the streams to that of one queue, followed by the shared ones in the order in which a node needs them.
+func (v *Verified) selectQueue(name string) error {
+	queues := v.queuesByName()
+	if v.only = queues[name]; v.only == nil {
+		return fmt.Errorf("the backup has no queue %q; it has %q", name, slices.Sorted(maps.Keys(queues)))
 	}
 	v.streams = []*Stream{v.only.stream, v.stream(layout.GroupsStream), v.stream(layout.DeadStream), v.stream(layout.AsideStream), v.stream(layout.DelayStream)}
 	return nil

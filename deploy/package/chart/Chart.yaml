@@ -1,6 +1,6 @@
 apiVersion: v2
 name: dms
-description: Replicated, multi-tenant message queue with REST and Amazon SQS APIs
+description: Replicated, multi-tenant message queue with REST, Amazon SQS and SNS APIs
 type: application
 version: 0.5.0
 appVersion: 0.5.0

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/deploy/backup"
+	"dms/tenancy"
+
+	"github.com/spf13/cobra"
+)
+
+// selectProjects returns the projects that --project names, or else the one that has the queue of --queue, or else all.
+func (o *restoreOptions) selectProjects(ctx context.Context, store backup.Store, index *backup.Index) ([]*backup.Project, error) {
+	if _, err := parseProjects(strings.Fields(o.as)); err != nil {
+		return nil, err
+	}
+	selected, err := namedProjects(index, o.projects)
+	if err != nil {
+		return nil, err
+	}
+	if o.as == "" && o.queue == "" {
+		return selected, nil
+	}
+	// A missing project could be the one that is meant.
+	if len(o.projects) == 0 && len(index.Missing) > 0 {
+		return nil, usage("the backup is incomplete, so --as and --queue require --project")
+	}
+	if len(o.projects) == 0 && len(selected) > 1 && o.queue != "" {
+		return projectOfQueue(ctx, store, selected, o.queue)
+	}
+	if len(selected) != 1 {
+		return nil, usage("--as and --queue require exactly one --project")
+	}
+	return selected, nil
+}
+
+// namedProjects returns the projects with these names or IDs, or all if there are no names.
+func namedProjects(index *backup.Index, names []string) ([]*backup.Project, error) {
+	var wanted []tenancy.ProjectID
+	for _, name := range names {
+		id, err := projectInBackup(index, name)
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(index.Missing, func(m backup.MissingProject) bool { return m.ID == id }); i >= 0 {
+			return nil, fmt.Errorf("the backup is incomplete and lacks %s", index.Missing[i])
+		}
+		wanted = append(wanted, id)
+	}
+	return slices.DeleteFunc(slices.Clone(index.Projects), func(p *backup.Project) bool { return len(wanted) > 0 && !slices.Contains(wanted, p.ID) }), nil
+}
+
+// projectInBackup finds a project, also a missing one, by its ID or else its name.
+func projectInBackup(index *backup.Index, name string) (tenancy.ProjectID, error) {
+	all := slices.Clone(index.Missing)
+	for _, p := range index.Projects {
+		all = append(all, backup.MissingProject{ID: p.ID, Name: p.Name})
+	}
+	var named []tenancy.ProjectID
+	for _, p := range all {
+		if string(p.ID) == name {
+			return p.ID, nil
+		}
+		if name != "" && p.Name == name {
+			named = append(named, p.ID)
+		}
+	}
+	switch len(named) {
+	case 0:
+		return "", fmt.Errorf("the backup has no project %q; use --list to see its projects", name)
+	case 1:
+		return named[0], nil
+	}
+	return "", fmt.Errorf("%d projects in the backup are named %q; use one of the IDs %s", len(named), name, named)
+}
+
+func projectOfQueue(ctx context.Context, store backup.Store, all []*backup.Project, queue string) (found []*backup.Project, _ error) {
+	var labels []string
+	for _, p := range all {
+		queues, err := backup.Queues(ctx, store, p)
+		if err != nil {
+			return nil, fmt.Errorf("%w; select a project with --project", err)
+		}
+		if slices.Contains(queues, queue) {
+			found, labels = append(found, p), append(labels, fmt.Sprintf("%s (%q)", p.ID, p.Name))
+		}
+	}
+	switch len(found) {
+	case 0:
+		return nil, fmt.Errorf("the backup has no queue %q; use --list to see its queues", queue)
+	case 1:
+		return found, nil
+	}
+	return nil, usage(fmt.Sprintf("%d projects have a queue %q; select one with --project: %s", len(found), queue, strings.Join(labels, ", ")))
+}
+
+// listBackup prints the selected projects with their queues. A project whose queues cannot be read does not hide the others.
+func (o *restoreOptions) listBackup(cmd *cobra.Command, store backup.Store, index *backup.Index) error {
+	projects, err := namedProjects(index, o.projects)
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	var failed []error
+	fmt.Fprintf(&text, "taken by dms %s, as of %s\n", plain(index.Version), index.AsOf().Format(time.RFC3339))
+	for _, p := range projects {
+		var messages, bytes uint64
+		for _, s := range p.Streams {
+			messages += s.Messages
+			bytes += s.Bytes
+		}
+		fmt.Fprintf(&text, "%s  %8.1f MB  %9d records  %s  %s\n", p.ID, float64(bytes)/1e6, messages, p.Ended.Format(time.RFC3339), plain(p.Name))
+		queues, err := backup.Queues(cmd.Context(), store, p)
+		failed = append(failed, err)
+		for _, name := range queues {
+			fmt.Fprintf(&text, "  queue %s\n", plain(name))
+		}
+	}
+	if incomplete := index.CheckComplete(); incomplete != nil {
+		fmt.Fprintln(&text, incomplete)
+	}
+	_, err = fmt.Fprint(cmd.OutOrStdout(), text.String())
+	return errors.Join(append(failed, err)...)
+}
