@@ -7,6 +7,9 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,6 +19,7 @@ import (
 	"dms/deploy/backup"
 	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/keys"
 	"dms/tenancy"
 )
 
@@ -38,9 +42,7 @@ type snsRequest struct {
 func TestSNSOverHTTP(t *testing.T) {
 	t.Parallel()
 	log := new(deploytest.Log)
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), func(o *deploy.Config) {
-		o.Targets.Allow = []string{"http://127.0.0.1"}
-	})
+	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), allowLoopbackTargets)
 	for name, test := range map[string]func(subscriberTest){
 		"confirmation": subscriberTest.testConfirmation, "tokens": subscriberTest.testTokens, "invalid subscriptions": subscriberTest.testInvalid,
 		"topic attributes": subscriberTest.testTopicChanges, "failures": subscriberTest.testFailures, "secrecy": subscriberTest.testURLSecrecy,
@@ -48,14 +50,55 @@ func TestSNSOverHTTP(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := subscriberTest{pushTest: pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, log: log}.inNewProject(), requests: make(chan snsRequest, 100), status: new(atomic.Int64)}
-			s.status.Store(http.StatusOK)
-			server := httptest.NewServer(http.HandlerFunc(s.receive))
-			defer server.Close()
-			s.endpoint, s.url, s.arn = server.URL, server.URL+"/in?token=SECRET", s.topic("events")
-			test(s)
+			test(newSubscriberTest(t, c, log))
 		})
 	}
+}
+
+func allowLoopbackTargets(o *deploy.Config) { o.Targets.Allow = []string{"http://127.0.0.1"} }
+
+func newSubscriberTest(t *testing.T, c *deploytest.Cluster, log *deploytest.Log) subscriberTest {
+	s := subscriberTest{pushTest: pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, log: log}.inNewProject(), requests: make(chan snsRequest, 100), status: new(atomic.Int64)}
+	s.status.Store(http.StatusOK)
+	server := httptest.NewServer(http.HandlerFunc(s.receive))
+	t.Cleanup(server.Close)
+	s.endpoint, s.url, s.arn = server.URL, server.URL+"/in?token=SECRET", s.topic("events")
+	return s
+}
+
+func TestSNSOverHTTPAcrossKeyRotation(t *testing.T) {
+	t.Parallel()
+	c := deploytest.StartNodes(t, 1, allowLoopbackTargets)
+	s := newSubscriberTest(t, c, nil)
+	arn := s.sns("Subscribe", append(s.parameters(), "ReturnSubscriptionArn", "true")...).SubscriptionArn
+	before := s.next()
+
+	c.StopAll(t)
+	folder := c.Config(0).KeysFolder
+	for range 2 { // the second step is refused within a minute of the first
+		s.check(os.Chtimes(filepath.Join(folder, "sealing.keys"), time.Time{}, time.Now().Add(-time.Hour)))
+		_, err := keys.Rotate(folder, keys.Sealing)
+		s.check(err)
+	}
+	c.StartAll(t)
+
+	s.equal("ARN for the earlier token", s.open(c.URL(t, 0)+"/?Action=ConfirmSubscription&Token="+before.Token).SubscriptionArn, arn)
+	var after snsRequest
+	s.await("whether messages name a new certificate", func() any {
+		s.publish("m")
+		after = s.next()
+		return path.Base(after.SigningCertURL) != path.Base(before.SigningCertURL)
+	}, true)
+	for _, r := range []snsRequest{before, after} {
+		s.equal("status of "+r.SigningCertURL, s.certificateStatus(0, r.SigningCertURL), http.StatusOK)
+	}
+}
+
+func (s subscriberTest) certificateStatus(node int, url string) int {
+	response, err := s.rest.Client.Get(s.cluster.URL(s.T, node) + "/" + path.Base(url))
+	s.check(err)
+	s.check(response.Body.Close())
+	return response.StatusCode
 }
 
 func groupOfARN(subscription string) string {
@@ -138,10 +181,7 @@ func (s subscriberTest) testConfirmation() {
 	s.equal("audited confirmations", strings.Count(s.body("/audit"), `"subscription-endpoint"`), 1)
 
 	for url, want := range map[string]int{got.SigningCertURL: 200, "/SimpleNotificationService-" + strings.Repeat("0", 32) + ".pem": 404} {
-		response, err := s.rest.Client.Get(s.cluster.URL(s.T, 2) + url[strings.LastIndexByte(url, '/'):])
-		s.check(err)
-		s.check(response.Body.Close())
-		s.equal("status of "+url, response.StatusCode, want)
+		s.equal("status of "+url, s.certificateStatus(2, url), want)
 	}
 	s.equal("unsigned Unsubscribe", s.open(s.cluster.URL(s.T, 0)+"/?Action=Unsubscribe&SubscriptionArn="+arn).Code, "MissingAuthenticationToken")
 	s.sns("Unsubscribe", "SubscriptionArn", arn)
