@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"dms/tenancy/streams"
 
@@ -36,6 +37,8 @@ type Store struct {
 	conn *nats.Conn
 	js   jetstream.JetStream
 	kv   jetstream.Stream
+
+	opened time.Time
 }
 
 // Open opens the records, and makes their stream if needed. It tries until ctx ends. The caller
@@ -55,6 +58,7 @@ func Open(ctx context.Context, conn *nats.Conn) (*Store, error) {
 	if s.kv, err = s.ensure(ctx, config); err != nil {
 		return nil, fmt.Errorf("open control records: %w", err)
 	}
+	s.opened = time.Now()
 	return s, nil
 }
 
@@ -85,7 +89,7 @@ func (s *Store) ensure(ctx context.Context, config jetstream.StreamConfig) (jets
 // Get reads a record from the leader. Revision 0 means that there is none.
 func (s *Store) Get(ctx context.Context, key string) (r Record, err error) {
 	r.Key = key
-	err = streams.Retry(ctx, func(ctx context.Context) error {
+	err = streams.RetryNew(ctx, s.opened, func(ctx context.Context) error {
 		m, err := s.kv.GetLastMsgForSubject(ctx, prefix+key)
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			return nil
@@ -110,7 +114,7 @@ func (s *Store) Put(ctx context.Context, key string, value []byte, revision uint
 	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(revision, 10))
 	m.Header.Set(jetstream.MsgIDHeader, nats.NewInbox())
 	var next uint64
-	err := streams.Retry(ctx, func(ctx context.Context) error {
+	err := streams.RetryNew(ctx, s.opened, func(ctx context.Context) error {
 		ack, err := s.js.PublishMsg(ctx, m)
 		if err == nil {
 			next = ack.Sequence
@@ -128,7 +132,7 @@ func (s *Store) Put(ctx context.Context, key string, value []byte, revision uint
 
 // Delete removes a record whatever its revision.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	err := streams.Retry(ctx, func(ctx context.Context) error {
+	err := streams.RetryNew(ctx, s.opened, func(ctx context.Context) error {
 		return s.kv.Purge(ctx, jetstream.WithPurgeSubject(prefix+key))
 	})
 	if err != nil {
@@ -143,7 +147,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 func (s *Store) List(ctx context.Context, pattern string, from uint64) (all []Record, err error) {
 	for from = max(from, 1); ; {
 		var next *jetstream.RawStreamMsg
-		err := streams.Retry(ctx, func(ctx context.Context) (err error) {
+		err := streams.RetryNew(ctx, s.opened, func(ctx context.Context) (err error) {
 			next, err = s.kv.GetMsg(ctx, from, jetstream.WithGetMsgSubject(prefix+pattern))
 			if errors.Is(err, jetstream.ErrMsgNotFound) {
 				next, err = nil, nil

@@ -52,6 +52,7 @@ type Bucket struct {
 	js       jetstream.JetStream
 	stream   jetstream.Stream
 	subjects string // prefix
+	opened   time.Time
 }
 
 // Open opens the bucket, or creates it. It tries again until ctx ends, because a cluster that has
@@ -88,7 +89,7 @@ func Made(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
 }
 
 func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, error) {
-	b := &Bucket{js: js, subjects: "$KV." + c.Name + "."}
+	b := &Bucket{js: js, subjects: "$KV." + c.Name + ".", opened: time.Now()}
 	// The key-value API of NATS would allow direct gets, which followers answer with old data.
 	config := jetstream.StreamConfig{
 		Name:              "KV_" + c.Name,
@@ -160,7 +161,7 @@ func (b *Bucket) Next(ctx context.Context, from uint64) (i Item, ok bool, err er
 
 func (b *Bucket) ask(ctx context.Context, f func(context.Context) (*jetstream.RawStreamMsg, error)) (i Item, ok bool, err error) {
 	var m *jetstream.RawStreamMsg
-	err = streams.Retry(ctx, func(ctx context.Context) (err error) {
+	err = streams.RetryNew(ctx, b.opened, func(ctx context.Context) (err error) {
 		m, err = f(ctx)
 		return err
 	})

@@ -16,6 +16,20 @@ func Retry(ctx context.Context, f func(context.Context) error) error {
 	return RetryEach(ctx, answerWithin, f)
 }
 
+// newFor is how long a node that lags behind may deny that a new stream exists.
+const newFor = 30 * time.Second
+
+// RetryNew is Retry for a stream that is never deleted, and may have been created as late as opened.
+func RetryNew(ctx context.Context, opened time.Time, f func(context.Context) error) error {
+	return Retry(ctx, func(ctx context.Context) error {
+		err := f(ctx)
+		if NoStream(err) && time.Since(opened) < newFor {
+			return MayPass(err)
+		}
+		return err
+	})
+}
+
 // RetryEach is Retry with another time limit for each attempt.
 func RetryEach(ctx context.Context, within time.Duration, f func(context.Context) error) error {
 	for backoff := NewBackoff(FirstPause, LongestPause); ; {
