@@ -80,7 +80,7 @@ func (c *corpus) confirmations() {
 	good := tenancy.ThumbprintOf([]byte("a certificate")).String()
 	for _, v := range append(wrongKinds(), `1`, `""`, `"`+good+`"`, `{"x5t#S256":""}`, `{"x5t#S256":null}`, `{"x5t#S256":1}`, `{"x5t#S256":"x"}`, `{"x5t#S256":["`+good+`"]}`,
 		`{"x5t#S256":"`+good+`="}`, `{"x5t#S256":"`+good[1:]+`"}`, `{"x5t#S256":"`+strings.Repeat("A", 43)+`"}`, `{"x5t#S256":"`+strings.Repeat("ab", 32)+`"}`, `{"x5t#s256":"`+good+`"}`,
-		`{"x5t":"`+good+`"}`, `{"jkt":"`+good+`"}`, `{"x5t#S256":"`+good+`","jkt":"`+good+`"}`, `{"jwk":{"kty":"oct"}}`, `{"kid":"rsa"}`, `{"jku":"https://attacker.example"}`) {
+		`{"x5t":"`+good+`"}`, `{"jkt":"`+good+`"}`, `{"x5t#S256":"`+good+`","jkt":"`+good+`"}`, `{"jwk":{"kty":"oct"}}`, `{"kid":"rsa"}`, `{"jku":"`+c.p.URL+`/attacker/keys"}`) {
 		c.claims("cnf: "+strings.ReplaceAll(v, good, "HASH")+" in JSON", M{"cnf": Raw(v)})
 	}
 }

