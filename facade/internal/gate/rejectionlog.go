@@ -20,7 +20,7 @@ const (
 )
 
 // rejectionLog decides which rejected credentials are logged. It drops repeats and limits each address, so that one noisy client
-// does not hide the others. The zero value is ready for use.
+// does not hide the others. As in the other limits, an IPv6 network counts as one address. The zero value is ready for use.
 type rejectionLog struct {
 	mu         sync.Mutex
 	since      time.Time
@@ -57,7 +57,7 @@ func (g *Gate) logRejection(ctx context.Context, info *Info, status int) {
 	if status != http.StatusUnauthorized && !errors.Is(info.cause, tenancy.ErrUnauthenticated) && !errors.Is(info.cause, tenancy.ErrExpired) {
 		return
 	}
-	r := rejection{info.address.String(), fmt.Sprintf("%.500s", info.cause)}
+	r := rejection{sourceText(info), fmt.Sprintf("%.500s", info.cause)}
 	if errors.Is(info.cause, tenancy.ErrNoProject) {
 		r.reason += "; create the project, or set tenants.auto_provision"
 	}
@@ -67,5 +67,5 @@ func (g *Gate) logRejection(ctx context.Context, info *Info, status int) {
 	}
 	g.o.Log.LogAttrs(ctx, slog.LevelInfo, "credential rejected",
 		slog.String("reason", r.reason), slog.String("request_id", info.RequestID), slog.String("route", info.route),
-		slog.String("project", string(info.project)), slog.String("address", r.address), slog.Int("suppressed", suppressed))
+		slog.String("project", string(info.project)), slog.String("address", info.address.String()), slog.Int("suppressed", suppressed))
 }

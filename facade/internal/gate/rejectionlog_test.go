@@ -2,8 +2,14 @@ package gate
 
 import (
 	"fmt"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
 	"testing"
 	"time"
+
+	"dms/facade/limit"
 )
 
 func TestRejectionsAreLoggedAtABoundedRate(t *testing.T) {
@@ -30,5 +36,25 @@ func TestRejectionsAreLoggedAtABoundedRate(t *testing.T) {
 	}
 	if suppressed, ok := l.admit(rejection{"a", "expired"}, now.Add(rejectionWindow)); !ok || suppressed != 1000-lines {
 		t.Errorf("in the next window: logged %v with %d suppressed, want %d", ok, suppressed, 1000-lines)
+	}
+}
+
+func TestOneIPv6NetworkCannotFillTheRejectionLog(t *testing.T) {
+	var log strings.Builder
+	now := time.Now()
+	g := &Gate{o: Options{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: func() time.Time { return now }}}
+	reject := func(address netip.Addr, reason int) {
+		info := &Info{address: address, source: limit.Source(address), cause: fmt.Errorf("reason %d", reason)}
+		g.logRejection(t.Context(), info, http.StatusUnauthorized)
+	}
+	address := netip.MustParseAddr("2001:db8::")
+	for i := range 2 * rejectionsPerNode {
+		address = address.Next()
+		reject(address, i)
+	}
+	reject(netip.MustParseAddr("192.0.2.1"), 0)
+	text := log.String()
+	if strings.Count(text, "\n") != rejectionsPerAddress+1 || !strings.Contains(text, "address=2001:db8::1 ") || !strings.Contains(text, "address=192.0.2.1 ") {
+		t.Errorf("want %d lines for the network and one for the other client, got:\n%s", rejectionsPerAddress, text)
 	}
 }
