@@ -237,6 +237,7 @@ func (d *Dev) WriteEnv() error {
 		{"DMS_TOKEN2", tokens[1]},
 		// What clients of Amazon SQS read.
 		{"AWS_ENDPOINT_URL", d.URL()},
+		{"AWS_ENDPOINT_URL_STS", d.URL()}, // without it, the SDK for Go sends a web identity token to Amazon
 		{"AWS_ACCESS_KEY_ID", d.accessKeys[0].ID},
 		{"AWS_SECRET_ACCESS_KEY", string(d.accessKeys[0].Secret)},
 		{"AWS_REGION", sqsRegion},

@@ -100,9 +100,13 @@ func TestDevTellsAShellHowToCallIt(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "it's a folder")
 	d, _ := startDev(t, folder)
 	env := readEnv(t, folder)
+	if got := env["AWS_ENDPOINT_URL_STS"]; got != d.URL() {
+		t.Errorf("AWS_ENDPOINT_URL_STS is %q, want %q", got, d.URL())
+	}
 	for _, name := range []string{"DMS_ENDPOINT", "DMS_ADMIN", "DMS_IDP_ID", "DMS_ISSUER", "DMS_PROJECT_ID", "DMS_PROJECT_NAME",
 		"DMS_ACCESS_KEY", "DMS_SECRET_KEY", "DMS_TOKEN", "DMS_TOKEN_FILE", "DMS_ID_TOKEN_FILE", "DMS_USERNAME", "DMS_PASSWORD",
-		"DMS_PROJECT2_ID", "DMS_PROJECT2_NAME", "DMS_ACCESS_KEY2", "DMS_SECRET_KEY2", "DMS_TOKEN2", "AWS_ENDPOINT_URL", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION", "AWS_DEFAULT_REGION"} {
+		"DMS_PROJECT2_ID", "DMS_PROJECT2_NAME", "DMS_ACCESS_KEY2", "DMS_SECRET_KEY2", "DMS_TOKEN2", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS",
+		"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION", "AWS_DEFAULT_REGION"} {
 		if env[name] == "" {
 			t.Errorf("%s is not set", name)
 		}

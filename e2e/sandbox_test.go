@@ -36,7 +36,7 @@ func newSandbox(t *testing.T) *sandbox {
 
 // withEndpoint points AWS clients at the service.
 func (s *sandbox) withEndpoint() *sandbox {
-	s.env = append(s.env, "AWS_ENDPOINT_URL="+service.Env.Endpoint)
+	s.env = append(s.env, "AWS_ENDPOINT_URL="+service.Env.Endpoint, "AWS_ENDPOINT_URL_STS="+service.Env.Endpoint)
 	return s
 }
 

@@ -2,6 +2,7 @@ package webidentity
 
 import (
 	"errors"
+	"net/url"
 	"os"
 	"testing"
 	"time"
@@ -30,9 +31,12 @@ func expectCode(t *testing.T, err error, want string) {
 
 func TestTokenFile(t *testing.T) {
 	// The SDK creates its STS client before it reads AWS_ENDPOINT_URL.
-	if os.Getenv("AWS_ENDPOINT_URL") == "" || os.Getenv("AWS_ENDPOINT_URL_STS") == "" {
-		t.Fatal("AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_STS must be set; run make test-compat")
+	for _, name := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS"} {
+		if u, err := url.Parse(os.Getenv(name)); err != nil || u.Hostname() != "127.0.0.1" {
+			t.Fatalf("%s must be a URL on 127.0.0.1; run make test-compat", name)
+		}
 	}
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	ctx := t.Context()
 	cfg, err := config.LoadDefaultConfig(ctx)
 	check(t, err)
