@@ -140,7 +140,13 @@ func TestEveryQueueInARequestIsAuthorized(t *testing.T) {
 			path, body := n.request(t, queue)
 			before := f.called()
 			got := s.do(n.method, path, body, "X-Auth-Token", "keeper")
-			if have := fmt.Sprint(got.status, " ", got.code()); have != want || f.called() != before {
+			have := fmt.Sprint(got.status, " ", got.code())
+			if strings.HasPrefix(n.pattern, "/admin/") { // the operator API responds with problem details
+				var problem struct{ Code string }
+				_ = json.Unmarshal([]byte(got.body), &problem) // an empty code fails below
+				have, want = fmt.Sprint(got.status, " ", problem.Code), "403 access_denied"
+			}
+			if have != want || f.called() != before {
 				t.Errorf("%s names %s: got %d %s, want %s; it reached %q", n, queue, got.status, got.body, want, strings.TrimPrefix(f.called(), before))
 			}
 		}

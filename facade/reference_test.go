@@ -107,7 +107,7 @@ var snsErrorReference = []struct {
 	kind    sqs.Kind
 	meaning string
 }{
-	{sns.AuthorizationError, "The key lacks permission for the action, topic or queue"},
+	{sns.AuthorizationError, "The key lacks permission for the action, topic or queue, or the endpoint is not an allowed address"},
 	{sns.FilterPolicyLimitExceeded, "The subscriptions of the topic exceed their total size limit"},
 	{sns.InvalidParameter, "A parameter is missing, invalid or unsupported"},
 	{sns.NotFound, "The topic or subscription does not exist"},
@@ -115,7 +115,7 @@ var snsErrorReference = []struct {
 	{sns.ResourceNotFound, "The topic of a tag action does not exist"},
 	{sns.SubscriptionLimitExceeded, "The topic has too many subscriptions"},
 	{sns.TagLimitExceeded, "The topic has too many tags"},
-	{sns.Throttled, "A rate limit or the storage quota is exceeded; retry with backoff"},
+	{sns.Throttled, "A rate limit, the limit on confirmation requests or the storage quota is exceeded; retry with backoff"},
 	{sns.TopicLimitExceeded, "The project or the cluster has no room for another topic"},
 	{sns.ValidationError, "A message attribute has no `DataType`"},
 }
