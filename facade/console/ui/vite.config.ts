@@ -29,7 +29,7 @@ export default defineConfig({
           groups: [
             { name: 'base', tags: ['$initial'], test: /node_modules(?!.*\.css)/, priority: 6 },
             { name: 'start', tags: ['$initial'], priority: 5 },
-            { name: 'chart', test: /uplot|src\/parts\/charts?\.tsx|src\/pages\/Top/, priority: 4 },
+            { name: 'chart', test: /uplot|src\/parts\/chart(s|lines)?\.tsx?|src\/pages\/Top/, priority: 4 },
             { name: 'guide', test: /src\/pages\/Guide|src\/parts\/code\.tsx/, priority: 3 },
             { name: 'yaml', test: /js-yaml/, priority: 3 },
             { name: 'widgets', test: /node_modules(?!.*all\.(en|fr)\.json)/, priority: 2 },

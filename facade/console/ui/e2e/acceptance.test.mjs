@@ -678,7 +678,7 @@ test('25: the start is never blank: a frame at once, and words when it takes lon
       await route.continue();
     });
     await page.goto(`${w.gate.url}/console/`, { waitUntil: 'commit' });
-    await page.locator('.bar').getByText('Open DMS').waitFor();
+    await page.locator('.bar').getByText('DMS').waitFor();
     for (const text of words) await page.getByText(text).waitFor();
     answer();
     await page.locator('h1').waitFor();

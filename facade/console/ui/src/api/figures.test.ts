@@ -8,10 +8,9 @@ const series = (metric: string, group: string | undefined, values: (number | nul
 
 test('samples are gathered by queue, and missing ones stay unknown', () => {
   const q = gather([
-    series('consumed_messages', 'a', [0, 20]), series('consumed_messages', 'b', [5, 15]),
     series('time_to_drain', 'a', [9, null]), series('stored_bytes', undefined, [100]),
   ]).get('q');
-  expect(q).toEqual({ settled: 3, stored: 100, sent: null, drain: new Map([['a', 9]]) });
+  expect(q).toEqual({ stored: 100, sent: null, drain: new Map([['a', 9]]) });
 });
 
 test('rates are per second, and not known beside what is not known', () => {

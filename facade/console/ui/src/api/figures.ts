@@ -7,8 +7,6 @@ export interface Sampled {
   stored: number | null;
   /** Messages sent per second. */
   sent: number | null;
-  /** Messages settled per second, by all groups together. */
-  settled: number | null;
   /** Seconds to drain, by group ID. */
   drain: Map<string, number | null>;
 }
@@ -42,17 +40,14 @@ function rate(s: Series): number | null {
   return known.length < 2 ? null : (rates([known[0]!, known[known.length - 1]!])[1] ?? null);
 }
 
-const sum = (a: number | null, b: number | null) => (a === null ? b : b === null ? a : a + b);
-
 /** gather puts series together by queue. */
 export function gather(series: Series[]): Latest {
   const queues: Latest = new Map();
   for (const s of series) {
     let q = queues.get(s.queue_id);
-    if (!q) queues.set(s.queue_id, (q = { stored: null, sent: null, settled: null, drain: new Map() }));
+    if (!q) queues.set(s.queue_id, (q = { stored: null, sent: null, drain: new Map() }));
     if (s.metric === 'stored_bytes') q.stored = last(s);
     if (s.metric === 'produced_messages') q.sent = rate(s);
-    if (s.metric === 'consumed_messages') q.settled = sum(q.settled, rate(s));
     if (s.metric === 'time_to_drain' && s.group_id) q.drain.set(s.group_id, last(s));
   }
   return queues;
@@ -61,7 +56,7 @@ export function gather(series: Series[]): Latest {
 /** latest asks for the size and rates of every queue, or for the drain times of one. */
 export async function latest(project: string, queue?: string, o?: Options): Promise<Latest> {
   const to = Date.now();
-  const wanted = queue ? ['time_to_drain'] : ['stored_bytes', 'produced_messages', 'consumed_messages'];
+  const wanted = queue ? ['time_to_drain'] : ['stored_bytes', 'produced_messages'];
   const m = await json<Metrics>(project, { method: 'GET', path: '/metrics', query: { metric: wanted.join(','), from: to - 60_000, to, step: 10, queue } }, o);
   return gather(m.series);
 }

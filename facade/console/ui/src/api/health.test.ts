@@ -29,6 +29,18 @@ test('a queue without groups still counts its delayed messages', () => {
 });
 
 test('a backlog near the end of its retention is flagged', () => {
-  expect(summary([{ oldest_message_at: new Date(0.1 * hour).toISOString() }]).health).toBe('expiring');
+  expect(summary([{ oldest_message_at: new Date(0.1 * hour).toISOString() }]).health).toBe('expires_soon');
   expect(summary([{ oldest_message_at: new Date(0.5 * hour).toISOString() }]).health).toBe('healthy');
+});
+
+test('lost messages and delivery states replace a healthy state', () => {
+  const cases: [Partial<GroupStatus>, string][] = [
+    [{ health: 'discarding' }, 'discarding'],
+    [{ health: 'expiring', oldest_message_at: new Date(0).toISOString() }, 'expiring'],
+    [{ health: 'healthy', delivery_state: 'paused' }, 'paused'],
+    [{ health: 'healthy', delivery_state: 'throttled' }, 'throttled'],
+    [{ health: 'dead_letters', delivery_state: 'paused' }, 'dead_letters'],
+    [{ health: 'healthy', delivery_state: 'paused', oldest_message_at: new Date(0).toISOString() }, 'expires_soon'],
+  ];
+  for (const [group, health] of cases) expect(summary([{}, group]).health).toBe(health);
 });

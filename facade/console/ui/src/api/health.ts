@@ -1,10 +1,12 @@
-import type { GroupStatus, HealthReport, Queue } from './types';
+import type { ConsumerList, GroupStatus, HealthReport, Queue } from './types';
 
-/** The service's group states, plus a retention warning and the state of a queue without groups. */
-export type Health = GroupStatus['state'] | 'expiring' | 'idle';
+/** The service's health values, plus a retention warning, the delivery states of a healthy group, and a queue without groups. */
+export type Health = GroupStatus['health'] | NonNullable<GroupStatus['delivery_state']> | 'expires_soon' | 'idle';
+
+const worstToBest: Health[] = ['discarding', 'expiring', 'stuck', 'blocked', 'expires_soon', 'falling_behind', 'dead_letters', 'unknown', 'paused', 'throttled', 'idle', 'healthy'];
 
 /** Lower is worse. */
-export const severity: Record<Health, number> = { stuck: 0, blocked: 1, expiring: 2, falling_behind: 3, dead_letters: 4, unknown: 5, idle: 6, healthy: 7 };
+export const severity = Object.fromEntries(worstToBest.map((health, rank) => [health, rank])) as Record<Health, number>;
 
 export const needsAttention = (health: Health) => severity[health] < severity.unknown;
 
@@ -37,8 +39,9 @@ export function summarize(report: HealthReport | undefined, fresh: boolean, now:
 
   const describe = (queue: Queue, g: GroupStatus): GroupHealth => {
     const oldest = g.oldest_message_at === null ? null : Math.max(0, (now - new Date(g.oldest_message_at).getTime()) / 1000);
-    const expiring = severity[g.state] > severity.expiring && !g.dead_letter_queue && (oldest ?? 0) > queue.reservation * 60 * expiryWarning;
-    return { ...g, oldest, health: expiring ? 'expiring' : g.state === 'healthy' && !fresh ? 'unknown' : g.state };
+    const reported = g.health ?? g.state; // nodes before 0.5.0 send only the state
+    if (severity[reported] > severity.expires_soon && !g.dead_letter_queue && (oldest ?? 0) > queue.reservation * 60 * expiryWarning) return { ...g, oldest, health: 'expires_soon' };
+    return { ...g, oldest, health: reported === 'healthy' ? (g.delivery_state ?? (fresh ? 'healthy' : 'unknown')) : reported };
   };
   return (queue) => {
     const groups = (byQueue.get(queue.id) ?? []).map((g) => describe(queue, g)).sort(worstFirst);
@@ -56,3 +59,7 @@ export function summarize(report: HealthReport | undefined, fresh: boolean, now:
 
 /** ownDeadLetters excludes the depth of a dead-letter queue, which is also counted as its messages. */
 export const ownDeadLetters = (g: Omit<GroupStatus, 'health'>) => Math.max(0, g.dead_letters - (g.dead_letter_queue ? g.available_messages : 0));
+
+/** activeConsumers counts the consumers that wait, hold messages, or have polled during the last minute. */
+export const activeConsumers = ({ consumers }: ConsumerList, now: number) =>
+  consumers.filter((c) => c.waiting_polls > 0 || c.in_flight_messages > 0 || now - Date.parse(c.last_poll ?? '') < 60_000).length;

@@ -1,7 +1,7 @@
 import type { Request } from '../lib/code';
 import { member, members } from '../lib/rawjson';
 import { ApiError, json, send, type Options } from './http';
-import type { AckResult, Delivery, Message, MessageHistory } from './types';
+import type { AckResult, Delivery, Message, MessageHistory, MessageLocation } from './types';
 
 // Bodies and attributes are cut out of the answers as they stand there.
 
@@ -62,6 +62,17 @@ export async function history(project: string, queue: string, sequence: number, 
   return { message: message(member(text, 'message') ?? '{}'), groups: JSON.parse(member(text, 'groups') ?? '[]') as MessageHistory['groups'] };
 }
 
+export type Location = Omit<MessageLocation, 'message'> & { message?: Message };
+
+export const locateRequest = (queue: string, id: string, cursor?: string): Request => ({ method: 'GET', path: `/queues/${encodeURIComponent(queue)}/messages/by-id/${id}`, query: { cursor } });
+
+/** locate finds a message in one queue by its ID. */
+export async function locate(project: string, queue: string, id: string, cursor: string | undefined, o?: Options): Promise<Location> {
+  const text = await send(project, locateRequest(queue, id, cursor), o);
+  const found = member(text, 'message');
+  return { ...(JSON.parse(text) as MessageLocation), message: found ? message(found) : undefined };
+}
+
 export interface Outgoing {
   body: string;
   attributes?: string;
@@ -71,7 +82,7 @@ export interface Outgoing {
 }
 
 /** outgoing writes the request for messages whose bodies are JSON texts. */
-export function outgoing(queue: string, messages: Outgoing[]): Request {
+export function outgoing(queue: string, messages: Outgoing[], returnIds = false): Request {
   const one = (m: Outgoing) =>
     `{"body": ${m.body.trim()}` +
     (m.attributes ? `, "attributes": ${m.attributes.trim()}` : '') +
@@ -79,11 +90,11 @@ export function outgoing(queue: string, messages: Outgoing[]): Request {
     (m.groupKey ? `, "group_key": ${JSON.stringify(m.groupKey)}` : '') +
     (m.delay ? `, "delay_time": ${Math.round(m.delay * 1000)}` : '') +
     '}';
-  return { method: 'POST', path: `/queues/${queue}/messages`, body: `{"messages": [${messages.map(one).join(', ')}]}` };
+  return { method: 'POST', path: `/queues/${queue}/messages`, body: `{"messages": [${messages.map(one).join(', ')}]${returnIds ? ', "return_id": true' : ''}}` };
 }
 
 interface SendResult {
-  messages: { state: number; error: string | null }[];
+  messages: { state: number; error: string | null; id?: string }[];
 }
 
 /** store sends messages; key makes a repetition harmless. */

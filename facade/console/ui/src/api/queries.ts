@@ -1,4 +1,5 @@
 import { queryOptions } from '@tanstack/react-query';
+import { groupLabel } from '../lib/subscription';
 import { latest, over, type Range } from './figures';
 import { overlay } from '../live/patch';
 import { json } from './http';
@@ -25,10 +26,25 @@ export const showQueue = (project: string, queue: string) =>
     queryFn: ({ signal }) => json<Queue>(project, { method: 'GET', path: `/queues/${encodeURIComponent(queue)}`, query: queueDetails }, { signal }),
   });
 
+/** fetchGroups names each subscription after its endpoint. Requests address groups by ID, so the stored name is not needed. */
+async function fetchGroups(project: string, queue: string, query: Record<string, string>, signal: AbortSignal): Promise<GroupList> {
+  const list = await json<GroupList>(project, { method: 'GET', path: `/queues/${encodeURIComponent(queue)}/groups`, query }, { signal });
+  return { ...list, groups: list.groups.map((g) => ({ ...g, name: groupLabel(g) })) };
+}
+
 export const listGroups = (project: string, queue: string) =>
   queryOptions({
     queryKey: ['groups', project, queue],
-    queryFn: ({ signal }) => json<GroupList>(project, { method: 'GET', path: `/queues/${encodeURIComponent(queue)}/groups`, query: { include_deadletter: 'true' } }, { signal }),
+    queryFn: ({ signal }) => fetchGroups(project, queue, { include_deadletter: 'true', include_outcomes: 'true' }, signal),
+  });
+
+/** subscriptionNames is fetched once for a set of subscriptions, because their endpoints cannot change. */
+export const subscriptionNames = (project: string, queue: string, groups: string[]) =>
+  queryOptions({
+    queryKey: ['names', project, queue, groups.toSorted()],
+    queryFn: ({ signal }) => fetchGroups(project, queue, { include_messages_num: 'false' }, signal),
+    enabled: groups.length > 0,
+    staleTime: Infinity,
   });
 
 export const listConsumers = (project: string, queue: string, group: string) =>
@@ -100,6 +116,8 @@ export interface AuditFilter {
   to?: string;
   action?: string;
   actor?: string;
+  kind?: string;
+  queue?: string;
 }
 
 export const auditRoot = (service: boolean) => (service ? '/admin/v1/audit' : '/audit');
@@ -120,6 +138,12 @@ export const showProjectUsage = (id: string) =>
   queryOptions({
     queryKey: ['dry', id, 'usage'],
     queryFn: ({ signal }) => json<Project>('', { method: 'GET', path: `/admin/v1/projects/${id}`, query: { include_usage: 'true' } }, { signal }),
+  });
+
+export const showUsage = (project: string) =>
+  queryOptions({
+    queryKey: ['quota', project, 'all'],
+    queryFn: ({ signal }) => json<QuotaList>(project, { method: 'GET', path: '/quotas', query: { include_storage: 'true', include_topics: 'true' } }, { signal }),
   });
 
 export const listProjects = () =>

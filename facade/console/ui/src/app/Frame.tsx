@@ -12,7 +12,7 @@ import { Palette } from './Palette';
 import { PanelPlace } from './panel';
 import { useMedia } from './preferences';
 import { useWho } from './session';
-import { SessionEnd } from './SessionEnd';
+import { SessionEnd, useSessionWarning } from './SessionEnd';
 import { useShortcuts } from './shortcuts';
 import { Crumbs, Side } from './Side';
 import { TopBar } from './TopBar';
@@ -72,8 +72,9 @@ function Layout() {
   }, [at.pathname]);
 
   const troubled = useClusterTrouble(() => void go('/admin/cluster'));
+  const ending = useSessionWarning();
   const lost = mode === 'stale' || (mode === 'reconnecting' && since !== null);
-  const lasting: Notice[] = [...(lost ? [{ id: 'link', type: 'warning', content: t('live.lost', { at: clock(since ?? Date.now()) }) } as const] : []), ...troubled];
+  const lasting: Notice[] = [...(lost ? [{ id: 'link', type: 'warning', content: t('live.lost', { at: clock(since ?? Date.now()) }) } as const] : []), ...troubled, ...ending];
 
   return (
     <>
@@ -83,7 +84,7 @@ function Layout() {
         <div className={busy ? 'busy on' : 'busy'} aria-hidden="true" />
       </div>
       <div className="frame">
-        {open && <Side path={at.pathname} />}
+        {open && <Side path={trail.length > 1 ? trail[0]!.path : at.pathname} />}
         {open && !wide && <div className="shade" onClick={() => setOpen(false)} />}
         <main>
           <FlashList lasting={lasting} />

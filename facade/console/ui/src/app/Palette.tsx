@@ -3,9 +3,11 @@ import { useEffect, useId, useMemo, useRef, useState } from 'react';
 import { useNavigate } from 'react-router';
 import { listQueues } from '../api/queries';
 import { useT } from '../i18n';
+import { messageId } from '../lib/names';
+import { displayName } from '../lib/queuekind';
 import { useLive } from '../live/live';
 import { useFinds } from '../parts/finds';
-import { places } from './nav';
+import { listOf, places } from './nav';
 import { usePreferences } from './preferences';
 import { useWho } from './session';
 
@@ -18,7 +20,7 @@ interface Entry {
 
 const most = 12;
 
-/** Palette finds queues, pages and actions by a few letters. */
+/** Palette finds queues, topics, pages and actions by a few letters, and a message by its ID. */
 export function Palette({ onClose, onHelp }: { onClose: () => void; onHelp: () => void }) {
   const t = useT();
   const go = useNavigate();
@@ -48,12 +50,13 @@ export function Palette({ onClose, onHelp }: { onClose: () => void; onHelp: () =
     return [
       ...places.filter((p) => !p.operator || who.operator).map((p) => ({ id: p.path, section: page, text: t(p.key), run: () => void go(p.path) })),
       { id: 'create', section: action, text: t('queues.create'), run: () => void go('/queues/create') },
+      { id: 'create topic', section: action, text: t('topics.create'), run: () => void go('/topics?create=1') },
       { id: 'pause', section: action, text: t('keys.pause'), run: () => pause(!paused) },
       { id: 'theme', section: action, text: `${t('top.theme')}: ${t(dark ? 'top.light' : 'top.dark')}`, run: () => change({ theme: dark ? 'light' : 'dark' }) },
       { id: 'english', section: action, text: 'English', run: () => change({ locale: 'en' }) },
       { id: 'french', section: action, text: 'Français', run: () => change({ locale: 'fr' }) },
       { id: 'help', section: action, text: t('keys.title'), run: onHelp },
-      ...(queues.data?.queues ?? []).map((q) => ({ id: q.id, section: t('palette.queues'), text: q.name, run: () => void go(`/queues/${q.id}`) })),
+      ...(queues.data?.queues ?? []).map((q) => ({ id: q.id, section: t(listOf(q).key), text: displayName(q), run: () => void go(`/queues/${q.id}`) })),
       ...finds,
     ];
   }, [t, go, who.operator, queues.data, finds, dark, change, paused, pause, onHelp]);
@@ -65,8 +68,10 @@ export function Palette({ onClose, onHelp }: { onClose: () => void; onHelp: () =
       const where = e.text.toLowerCase().indexOf(wanted);
       return where < 0 ? (e.id.startsWith(wanted) ? 500 : -1) : where;
     };
-    return entries.map((e) => ({ e, r: rank(e) })).filter((x) => x.r >= 0).sort((a, b) => a.r - b.r).slice(0, most).map((x) => x.e);
-  }, [entries, text]);
+    const matches = entries.map((e) => ({ e, r: rank(e) })).filter((x) => x.r >= 0).sort((a, b) => a.r - b.r).slice(0, most).map((x) => x.e);
+    const message = messageId(wanted);
+    return message ? [...matches, { id: 'message', section: t('queue.messages'), text: t('find.action', { id: message }), run: () => void go(`/messages/${message}`) }] : matches;
+  }, [entries, text, t, go]);
 
   const run = (e: Entry | undefined) => {
     if (!e) return;

@@ -19,8 +19,8 @@ export function Side({ path }: { path: string }) {
   const own = places.filter((p) => !p.operator);
   return (
     <nav id="side" className="side" aria-label={t('nav.label')}>
-      {list(own.slice(0, 4))}
-      {list(own.slice(4))}
+      {list(own.slice(0, 5))}
+      {list(own.slice(5))}
       {operator && <p aria-hidden="true">{t('nav.operator')}</p>}
       {operator && list(places.filter((p) => p.operator), t('nav.operator'))}
     </nav>

@@ -1,6 +1,7 @@
 import type { MouseEvent } from 'react';
 import { useNavigate } from 'react-router';
 import type { Key } from '../i18n';
+import { isTopic } from '../lib/queuekind';
 
 export interface Place {
   key: Key;
@@ -13,6 +14,7 @@ export interface Place {
 export const places: Place[] = [
   { key: 'nav.overview', path: '/', letter: 'o' },
   { key: 'nav.queues', path: '/queues', letter: 'q' },
+  { key: 'nav.topics', path: '/topics', letter: 'b' },
   { key: 'nav.dead', path: '/dead-letters', letter: 'd' },
   { key: 'nav.alarms', path: '/alarms', letter: 'a' },
   { key: 'nav.keys', path: '/access-keys', letter: 'k' },
@@ -31,6 +33,9 @@ export const base = '/console';
 export function placeOf(path: string): Place {
   return places.find((p) => p.path !== '/' && (path + '/').startsWith(p.path + '/')) ?? places[0]!;
 }
+
+/** listOf is the list that a queue or topic belongs to. */
+export const listOf = (queue: { name: string }): Place => placeOf(isTopic(queue) ? '/topics' : '/queues');
 
 /** useFollow makes a link that goes to a page without loading the console again. */
 export function useFollow(): (path: string) => { href: string; onClick: (e: MouseEvent) => void } {

@@ -9,6 +9,8 @@ const others: Record<string, () => Promise<{ default: ComponentType }>> = {
   'queues/:queue': () => import('../pages/queue/Queue'),
   'queues/:queue/messages/:sequence': () => import('../pages/queue/Queue'),
   'queues/:queue/groups/:group': () => import('../pages/Group'),
+  topics: () => import('../pages/topic/Topics'),
+  'messages/:id': () => import('../pages/FindMessage'),
   'dead-letters': () => import('../pages/DeadLetters'),
   alarms: () => import('../pages/Alarms'),
   'access-keys': () => import('../pages/AccessKeys'),

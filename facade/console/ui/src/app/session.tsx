@@ -31,7 +31,8 @@ export type Standing = { state: 'loading' } | { state: 'nobody'; providers: Prov
 /** How long the service may take to say who is signed in. */
 const askFor = 15_000;
 
-async function ask(): Promise<Standing> {
+/** ask reads the session. That does not extend it. */
+export async function ask(): Promise<Standing> {
   try {
     const response = await fetch('/console/session', { headers: { Accept: 'application/json' }, credentials: 'same-origin', signal: AbortSignal.timeout(askFor) });
     if (response.ok) return { state: 'somebody', session: (await response.json()) as Session };

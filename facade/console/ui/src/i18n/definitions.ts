@@ -25,5 +25,9 @@ export const definitions = {
     'Définitions importées : {create, plural, one {# création} other {# créations}}, {update, plural, one {# modification} other {# modifications}}{differs, plural, =0 {} one {, # différence restante} other {, # différences restantes}}.',
   ],
   'did.applyDefinitions': ['Definitions applied', 'Définitions appliquées'],
+  'did.confirmSubscription': ['Subscription confirmed', 'Abonnement confirmé'],
+  'did.deleteProject': ['Project deleted', 'Projet supprimé'],
+  'did.signIn': ['Signed in', 'Connexion'],
+  'did.signOut': ['Signed out', 'Déconnexion'],
   'did.previewDefinitions': ['Definitions validated', 'Définitions validées'],
 } as const;

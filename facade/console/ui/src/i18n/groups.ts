@@ -1,7 +1,5 @@
 export const groups = {
   'groups.name': ['Name', 'Nom'],
-  'groups.available': ['Available', 'Disponibles'],
-  'groups.consumed': ['Acknowledged', 'Acquittés'],
   'groups.inflight': ['In flight', 'En cours'],
   'groups.oldest': ['Oldest', 'Plus ancien'],
   'groups.drain': ['Time to drain', 'Temps d’écoulement'],

@@ -8,5 +8,6 @@ export const sqs = {
   'sqs.redrive': ['Redrive to source', 'Relancer vers la source'],
   'sqs.delay': ['Delivery delay (s)', 'Délai de livraison (s)'],
   'connect.title': ['Connect', 'Connexion'],
-  'connect.credentials': ['AWS clients need an access key of this project and accept any region.', 'Les clients AWS nécessitent une clé d’accès de ce projet ; la région est libre.'],
+  'connect.topic': ['Subscribers receive from their own queue or URL.', 'Les abonnés reçoivent dans leur propre file ou à leur URL.'],
+  'connect.nogroup': ['To receive over REST, create a consumer group without a target.', 'Pour recevoir par REST, créez un groupe de consommateurs sans cible.'],
 } as const;

@@ -18,3 +18,9 @@ export function nameProblem(name: string, most: number): NameProblem | null {
 export function suggest(prefix: string, random: () => number = Math.random): string {
   return `${prefix}-${Math.floor(random() * 36 ** 5).toString(36).padStart(5, '0')}`;
 }
+
+/** messageId returns the text in the form that the API accepts, or null if it is not a message ID. */
+export function messageId(text: string): string | null {
+  const id = text.trim().toLowerCase();
+  return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id) ? id : null;
+}

@@ -15,6 +15,9 @@ export const isSQS = (queue: Queue) => queue.sqs_attributes !== undefined && !is
 /** SQS and SNS bodies are text, stored as JSON strings. */
 export const hasTextBodies = (queue: Queue) => isSQS(queue) || isTopic(queue);
 
+/** These queues delete a message once all groups have settled it. */
+export const deletesConsumed = (queue: Queue) => queue.keep === 'until_consumed';
+
 export const isDeadLetterQueue = (queue: Queue) => (queue.dead_letter_sources?.length ?? 0) > 0;
 
 /** kinds returns the catalogue keys of the words that describe a queue's type. */

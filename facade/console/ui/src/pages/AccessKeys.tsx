@@ -1,25 +1,22 @@
-import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
-import Modal from '@cloudscape-design/components/modal';
 import Multiselect from '@cloudscape-design/components/multiselect';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table from '@cloudscape-design/components/table';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json, send } from '../api/http';
 import { listKeys, listQueues } from '../api/queries';
 import type { AccessKey, AccessKeyWithSecret, NewAccessKey, Role } from '../api/types';
 import { PageHeader } from '../app/page';
-import { usePreferences } from '../app/preferences';
 import { useProject, useWho } from '../app/session';
 import { useT } from '../i18n';
-import { Copy } from '../parts/copy';
 import { Dialog } from '../parts/dialog';
+import { KeySecret } from '../parts/keysecret';
 import { Empty, Failure, Needs } from '../parts/states';
+import { Table } from '../parts/table';
 import { Time, Visible } from '../parts/text';
 
 export default function AccessKeys() {
@@ -35,7 +32,6 @@ function Keys() {
   const t = useT();
   const client = useQueryClient();
   const { project } = useWho();
-  const { preferences } = usePreferences();
   const keys = useQuery(listKeys(project.id));
   const queues = useQuery(listQueues(project.id));
   const [open, setOpen] = useState<{ what: 'create' | 'rotate' | 'delete'; key?: AccessKey } | null>(null);
@@ -51,12 +47,9 @@ function Keys() {
         items={keys.data?.access_keys ?? []}
         trackBy="id"
         loading={keys.isPending}
-        loadingText={t('state.loading')}
-        contentDensity={preferences.density}
         enableKeyboardNavigation
-        wrapLines
         ariaLabels={{ tableLabel: t('nav.keys') }}
-        header={<PageHeader title={t('nav.keys')} description={t('keys2.lead')} counter={keys.data ? `(${keys.data.total})` : ''} actions={<Button variant="primary" onClick={() => setOpen({ what: 'create' })}>{t('keys2.create')}</Button>} />}
+        pageHeader={<PageHeader title={t('nav.keys')} description={t('keys2.lead')} counter={keys.data ? `(${keys.data.total})` : ''} actions={<Button variant="primary" onClick={() => setOpen({ what: 'create' })}>{t('keys2.create')}</Button>} />}
         columnDefinitions={[
           { id: 'id', header: t('keys2.id'), isRowHeader: true, minWidth: 200, cell: (k) => <><span className="cell">{k.id}</span>{k.description && <Box color="text-body-secondary"><Visible text={k.description} /></Box>}</> },
           { id: 'may', header: t('keys2.may'), minWidth: 160, cell: may },
@@ -105,15 +98,7 @@ function Keys() {
           {t('keys2.deletetext')}
         </Dialog>
       )}
-      {secret && (
-        <Modal visible header={t('keys2.secret')} closeAriaLabel={t('action.close')} onDismiss={() => setSecret(null)} footer={<Box float="right"><Button variant="primary" onClick={() => setSecret(null)}>{t('keys2.secretcopied')}</Button></Box>}>
-          <SpaceBetween size="m">
-            <Alert type="warning">{t('keys2.secrettext')}</Alert>
-            <FormField label={t('keys2.access')}><Copy variant="inline" text={secret.id} label={t('keys2.access')} /></FormField>
-            <FormField label={t('keys2.secretlabel')}><Copy variant="inline" text={secret.secret} label={t('keys2.secretlabel')} /></FormField>
-          </SpaceBetween>
-        </Modal>
-      )}
+      {secret && <KeySecret project={project.id} credential={secret} onClose={() => setSecret(null)} />}
     </>
   );
 }

@@ -2,7 +2,9 @@ import { useState } from 'react';
 import { needsAttention } from '../api/health';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
-import { Bell, HealthMark, Reason, remedy } from '../parts/health';
+import { displayName } from '../lib/queuekind';
+import { useGroupNames } from '../parts/groupname';
+import { Bell, Flow, HealthMark, Reason, remedy } from '../parts/health';
 import { Ago, To } from '../parts/text';
 import { Button } from '../plain';
 import type { Concern } from './overview';
@@ -37,17 +39,18 @@ export function Attention({ concerns }: { concerns: Concern[] }) {
 function ConcernRow({ queue, group, alarms }: Concern) {
   const t = useT();
   const f = useFormat();
+  const name = useGroupNames(queue.id, group ? [group] : []);
   const troubled = group && needsAttention(group.health) ? group : undefined;
   const { path, label } = troubled ? remedy(troubled) : ({ path: `/queues/${queue.id}?tab=alarms`, label: 'remedy.alarms' } as const);
   return (
     <tr>
       <td>{troubled ? <HealthMark health={troubled.health} alarms={alarms} /> : <span className="health"><Bell alarms={alarms} /> {t('health.alarm')}</span>}</td>
-      <th scope="row"><strong>{queue.name}</strong>{group && ` / ${group.name}`}</th>
-      <td className="concern-reason">{troubled ? <Reason queue={queue} group={troubled} /> : alarms.join(', ')}</td>
+      <th scope="row"><strong>{displayName(queue)}</strong>{group && ` / ${name(group)}`}</th>
+      <td className="concern-reason">{troubled ? <><Reason queue={queue} group={troubled} /> <div><Flow group={troubled} /></div></> : alarms.join(', ')}</td>
       <td className="figure" data-label={t('chart.backlog')}>{f.count(group?.available_messages)}</td>
       <td className="figure" data-label={t('queues.oldest')}>{f.duration(group?.oldest)}</td>
       <td data-label={t('overview.since')}>{troubled?.since ? <Ago at={troubled.since} /> : '–'}</td>
-      <td><To path={path} label={`${t(label)}: ${queue.name} ${group?.name ?? ''}`}>{t(label)}</To></td>
+      <td><To path={path} label={`${t(label)}: ${displayName(queue)} ${group ? name(group) : ''}`}>{t(label)}</To></td>
     </tr>
   );
 }

@@ -1,7 +1,6 @@
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
 import { listConsumers } from '../api/queries';
 import { useProject } from '../app/session';
@@ -10,6 +9,7 @@ import { useT } from '../i18n';
 import { who } from '../lib/actor';
 import { useLive } from '../live/live';
 import { Failure } from '../parts/states';
+import { Table } from '../parts/table';
 import { Num, Time, Visible } from '../parts/text';
 
 /** Consumers says who polls and acknowledges, and who holds messages. */
@@ -29,7 +29,6 @@ export function Consumers({ queue, group }: { queue: string; group: string }) {
           items={list}
           trackBy={(c) => JSON.stringify([c.actor, c.address])}
           loading={found.isPending}
-          loadingText={t('state.loading')}
           ariaLabels={{ tableLabel: t('consumers.title') }}
           columnDefinitions={[
             { id: 'who', header: t('audit.who'), cell: (c) => <Visible text={who(c.actor)} />, isRowHeader: true, minWidth: 130 },

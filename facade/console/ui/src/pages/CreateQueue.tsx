@@ -6,7 +6,6 @@ import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Tabs from '@cloudscape-design/components/tabs';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useNavigate } from 'react-router';
@@ -20,7 +19,7 @@ import { useT } from '../i18n';
 import { awsCLI } from '../lib/awscode';
 import { curl, go as goCode, python, terraform, type Request } from '../lib/code';
 import { changes, defaults, type QueueForm } from '../lib/queueform';
-import { Code } from '../parts/code';
+import { SnippetTabs } from '../parts/codetabs';
 import { formErrors, QueueFields } from '../parts/queuefields';
 import { Failure, Needs } from '../parts/states';
 import { wrongName } from '../parts/wrong';
@@ -91,13 +90,13 @@ function CreateForm() {
   };
   const plan = { name, queue_mode: mode, description: form.description, redrive_policy: rest.redrive_policy ?? 'disable', max_consume_count: Number(form.maxReceives), groups: group ? [group] : [] };
   const previews = [
-    { id: 'json', label: 'JSON', text: JSON.stringify(wanted, null, 2) },
-    { id: 'curl', label: 'curl', text: curl(request) },
+    { label: 'JSON', text: JSON.stringify(wanted, null, 2) },
+    { label: 'curl', text: curl(request) },
     sqs
       ? { id: 'tool', label: 'AWS CLI', text: awsCLI(location.origin, 'sqs create-queue', { 'queue-name': name, attributes: JSON.stringify(attributes) }) }
-      : { id: 'tool', label: 'Terraform', text: terraform(plan) },
-    { id: 'go', label: 'Go', text: goCode(request) },
-    { id: 'python', label: 'Python', text: python(request) },
+      : { label: 'Terraform', text: terraform(plan) },
+    { label: 'Go', text: goCode(request) },
+    { label: 'Python', text: python(request) },
   ];
   return (
     <SpaceBetween size="l">
@@ -147,7 +146,7 @@ function CreateForm() {
           </Form>
         </form>
         <Container header={<Header variant="h2">{t('create.preview')}</Header>}>
-          <Tabs tabs={previews.map((p) => ({ id: p.id, label: p.label, content: <Code text={p.text} what={p.label} /> }))} />
+          <SnippetTabs snippets={previews} />
         </Container>
       </div>
     </SpaceBetween>

@@ -1,12 +1,10 @@
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { peek } from '../api/messages';
 import { listQueues } from '../api/queries';
 import { PageHeader } from '../app/page';
-import { usePreferences } from '../app/preferences';
 import { useProject, useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
@@ -15,6 +13,7 @@ import { useHealth } from '../live/health';
 import { Sources } from '../parts/deadletterqueue';
 import { Jobs } from '../parts/jobs';
 import { AllClear, Failure } from '../parts/states';
+import { Table } from '../parts/table';
 import { Ago, Line, Num, To } from '../parts/text';
 import { rows } from './queues';
 
@@ -31,7 +30,6 @@ export default function DeadLetters() {
   const f = useFormat();
   const { can } = useWho();
   const project = useProject();
-  const { preferences } = usePreferences();
   const queues = useQuery(listQueues(project));
   const health = useHealth();
   const [all, setAll] = useState(false);
@@ -50,8 +48,6 @@ export default function DeadLetters() {
         items={list}
         trackBy={(r) => r.queue.id}
         loading={queues.isPending}
-        loadingText={t('state.loading')}
-        contentDensity={preferences.density}
         enableKeyboardNavigation
         ariaLabels={{ tableLabel: t('nav.dead') }}
         columnDefinitions={[

@@ -11,7 +11,7 @@ import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
 import { sentence } from '../app/words';
 import { useT } from '../i18n';
-import { isDeadLetterQueue } from '../lib/queuekind';
+import { displayName, isDeadLetterQueue, isTopic } from '../lib/queuekind';
 import { Dialog } from '../parts/dialog';
 
 const atOnce = 100;
@@ -24,7 +24,8 @@ export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; 
   const project = useProject();
   const [results, setResults] = useState<Map<string, ApiError | null>>(new Map());
   const left = queues.filter((queue) => results.get(queue.id) !== null);
-  const word = queues.length === 1 ? queues[0]!.name : t('delete.word');
+  const word = queues.length === 1 ? displayName(queues[0]!) : t('delete.word');
+  const topic = queues.length === 1 && isTopic(queues[0]!);
   const contents = useQuery(countContents(project, queues.length === 1 ? queues[0]!.id : undefined));
   const describe = (queue: Queue) => {
     const counts = contents.data?.queues.find((q) => q.id === queue.id);
@@ -44,12 +45,12 @@ export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; 
     await client.invalidateQueries({ queryKey: ['queues'] });
     const done = queues.filter((queue) => found.get(queue.id) === null).length;
     if (done < queues.length) throw new Error(t('delete.some', { done, failed: queues.length - done }));
-    flash({ type: 'success', content: t('delete.done', { n: done }) });
+    flash({ type: 'success', content: topic ? t('topics.deleted', { name: word }) : t('delete.done', { n: done }) });
     onDeleted?.();
   };
   return (
     <Dialog
-      title={t('delete.title', { n: queues.length })}
+      title={topic ? t('topics.delete') : t('delete.title', { n: queues.length })}
       act={results.size > 0 ? t('delete.retry') : t('action.delete')}
       word={word}
       disabled={contents.isPending}

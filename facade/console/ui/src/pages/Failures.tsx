@@ -1,5 +1,4 @@
 import Header from '@cloudscape-design/components/header';
-import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
 import { json } from '../api/http';
 import type { BlockedKeys, Group, Queue } from '../api/types';
@@ -9,7 +8,8 @@ import { useT } from '../i18n';
 import { useLive } from '../live/live';
 import { SettleActions } from '../parts/settle';
 import { Failure } from '../parts/states';
-import { Ago, Line, Num, To, Visible } from '../parts/text';
+import { Table } from '../parts/table';
+import { Ago, Num, To, Visible } from '../parts/text';
 
 /** Failures shows a consumer group's blocked message groups or, if there are none, its last failure. */
 export function Failures({ queue, group }: { queue: Queue; group: Group }) {
@@ -33,17 +33,16 @@ export function Failures({ queue, group }: { queue: Queue; group: Group }) {
     <Table
       items={keys}
       trackBy={(k) => `${k.group_key} ${k.sequence}`}
-      wrapLines
       ariaLabels={{ tableLabel: t('blocked.title') }}
       header={<Header counter={total > keys.length ? `(${keys.length}/${f.count(total)})` : `(${total})`} description={t('blocked.lead')}>{t('blocked.title')}</Header>}
       columnDefinitions={[
         { id: 'key', header: t('viewer.key'), isRowHeader: true, minWidth: 120, cell: (k) => (k.group_key ? <To path={`${backlog}&key=${encodeURIComponent(k.group_key)}`}><Visible text={k.group_key} /></To> : t('state.none')) },
         { id: 'first', header: t('blocked.first'), cell: (k) => <To path={`${backlog}&at=${k.sequence}`} label={t('viewer.title', { n: k.sequence })}>{f.count(k.sequence)}</To> },
         { id: 'failures', header: t('viewer.failures'), cell: (k) => <Num>{f.count(k.failures)}</Num> },
-        { id: 'error', header: t('viewer.reason'), minWidth: 200, cell: (k) => <span title={k.last_error}><Line text={k.last_error || '–'} /></span> },
+        { id: 'error', header: t('viewer.reason'), minWidth: 200, wide: true, cell: (k) => <span className="cell clamped" title={k.last_error}><Visible text={k.last_error || '–'} /></span> },
         { id: 'behind', header: t('blocked.behind'), cell: (k) => <Num>≥ {f.count(k.messages_behind)}</Num> },
         { id: 'next', header: t('blocked.next'), cell: (k) => <Num>{k.in_flight ? t('state.in_flight') : k.next_attempt ? <Ago at={k.next_attempt} /> : t('alarms.present')}</Num> },
-        { id: 'actions', header: t('alarms.actions'), minWidth: 270, cell: (k) => <SettleActions queue={queue} group={group} sequence={k.sequence} inline /> },
+        { id: 'actions', header: t('alarms.actions'), minWidth: 180, cell: (k) => <SettleActions queue={queue} group={group} sequence={k.sequence} inline /> },
       ]}
     />
   );

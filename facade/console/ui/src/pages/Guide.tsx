@@ -8,7 +8,7 @@ import { awsCLI } from '../lib/awscode';
 import { curl, type Request } from '../lib/code';
 import { suggest } from '../lib/names';
 import { Alert, Button, Container, Header, SegmentedControl, SpaceBetween, StatusIndicator } from '../plain';
-import { Code } from '../parts/code';
+import { Code, Environment } from '../parts/code';
 import { Failure } from '../parts/states';
 import { To } from '../parts/text';
 
@@ -94,6 +94,7 @@ export default function Guide({ onBegin, onClose }: { onBegin: () => void; onClo
               )}
             </div>
             {i === done && <Code text={sqs ? commands[i]! : curl(requests[i]!)} what={sqs ? 'AWS CLI' : 'curl'} />}
+            {i === done && <details className="fold"><summary>{t('code.setup')}</summary><Environment /></details>}
             {i === done && error !== null && <Failure error={error} />}
             {i === done && nothing && <Alert type="info">{t('guide.nothing')}</Alert>}
           </li>

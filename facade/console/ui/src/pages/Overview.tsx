@@ -7,6 +7,7 @@ import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT } from '../i18n';
+import { actionKey, queuesOf } from '../lib/audit';
 import { displayName } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
@@ -78,7 +79,7 @@ export default function Overview() {
           { label: t('queues.delayed'), value: f.short(sum((r) => r.delayed)) },
           { label: t('queues.dead'), value: f.short(all.some((r) => r.dead === null) ? null : sum((r) => r.dead)) },
           { label: t('overview.oldest'), value: f.duration(oldest) },
-          { label: t('overview.rate'), value: `${f.short(sum((r) => r.figures?.sent))} / ${f.short(sum((r) => r.figures?.settled))}` },
+          { label: t('overview.rate'), value: `${f.short(sum((r) => r.sent))} / ${f.short(sum((r) => r.settled))}` },
         ]}
       />
       <Container header={<Header variant="h2" counter={list.length > 0 ? `(${list.length})` : ''}>{t('overview.attention')}</Header>}>
@@ -104,18 +105,17 @@ export default function Overview() {
   );
 }
 
-/** Activity describes an audit record. SQS actions are capitalized, and share the wording of their REST equivalents. */
-function Activity({ record: { action = '', object }, names }: { record: AuditRecord; names: Map<string, string> }) {
+function Activity({ record, names }: { record: AuditRecord; names: Map<string, string> }) {
   const t = useT();
-  const key = `did.${action.charAt(0).toLowerCase()}${action.slice(1)}`;
-  const queues = object?.queue_names ?? (object?.queues ?? (object?.queue ? [object.queue] : [])).map((id) => names.get(id) ?? id);
-  return <>{known(key) ? t(key) : <span className="cell">{action}</span>} <strong>{queues.slice(0, 3).join(', ')}{queues.length > 3 && '…'}</strong></>;
+  const key = actionKey(record.action);
+  const queues = queuesOf(record, names);
+  return <>{known(key) ? t(key) : <span className="cell">{record.action}</span>} <strong>{queues.slice(0, 3).join(', ')}{queues.length > 3 && '…'}</strong></>;
 }
 
 function Recent({ names }: { names: Map<string, string> }) {
   const t = useT();
   const { project } = useWho();
-  const found = useQuery({ queryKey: ['audit', project.id, 'recent', names.size], placeholderData: keepPreviousData, refetchInterval: useLive().every(15_000), queryFn: () => auditPage(project.id, false, {}), select: (p) => p.records.filter((r) => r.kind === 'change' && !r.dry_run && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
+  const found = useQuery({ queryKey: ['audit', project.id, 'recent', names.size], placeholderData: keepPreviousData, refetchInterval: useLive().every(15_000), queryFn: () => auditPage(project.id, false, { kind: 'change' }), select: (p) => p.records.filter((r) => r.kind === 'change' && !r.dry_run && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
   return (
     <Container header={<Header variant="h2" actions={<To path="/audit">{t('nav.audit')}</To>}>{t('overview.recent')}</Header>}>
       {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}

@@ -22,10 +22,11 @@ import { sentence, useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
 import { curl } from '../lib/code';
 import { download } from '../lib/export';
-import { displayName, isTopic, kinds } from '../lib/queuekind';
+import { messageId } from '../lib/names';
+import { isTopic, kinds } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
-import { Code } from '../parts/code';
+import { Code, Environment } from '../parts/code';
 import { HealthMark } from '../parts/health';
 import { SavedMenu } from '../parts/saved';
 import { Hour } from '../parts/spark';
@@ -113,7 +114,7 @@ export default function Queues() {
     return () => clearTimeout(later);
   });
 
-  const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, alarms.data?.alarms, tags.data), [queues.data, health.of, latest.data, alarms.data, tags.data]);
+  const all = useMemo(() => rows(queues.data?.queues.filter((q) => !isTopic(q)) ?? [], health.of, latest.data, alarms.data?.alarms, tags.data), [queues.data, health.of, latest.data, alarms.data, tags.data]);
   const found = useMemo(() => {
     const found = finder(text);
     const some = text.trim() === '' ? all : all.filter((r) => found(r, [`health.${r.health}` as const, ...problems(r)].map((k) => t(k)).join(' '), kinds(r.queue).map((k) => t(k)).join(' ')));
@@ -139,7 +140,7 @@ export default function Queues() {
     name: (r) => (
       <>
         <span className="with-kinds">
-          <span className="named-queue" title={r.queue.name}><To path={`/queues/${r.queue.id}`}>{displayName(r.queue)}</To></span>
+          <span className="named-queue" title={r.queue.name}><To path={`/queues/${r.queue.id}`}>{r.queue.name}</To></span>
           {kinds(r.queue).filter((k) => k !== 'mode.NORMAL').map((k) => <span key={k} className="kind">{t(k)}</span>)}
         </span>
         {r.queue.description && <span className="about-queue" title={r.queue.description}>{r.queue.description}</span>}
@@ -151,8 +152,8 @@ export default function Queues() {
     waiting: (r) => <span className="with-hour"><Num of={r.groups[0]?.ready_messages}>{f.count(r.groups[0]?.ready_messages)}</Num><Hour queue={r.queue.id} /></span>,
     inflight: (r) => <Num of={r.groups[0]?.in_flight_messages}>{f.count(r.groups[0]?.in_flight_messages)}</Num>,
     oldest: (r) => <Num of={r.groups[0]?.oldest}>{f.duration(r.groups[0]?.oldest)}</Num>,
-    sent: (r) => <Num of={r.figures?.sent}>{f.short(r.figures?.sent)}</Num>,
-    settled: (r) => <Num of={r.figures?.settled}>{f.short(r.figures?.settled)}</Num>,
+    sent: (r) => <Num of={r.sent}>{f.short(r.sent)}</Num>,
+    settled: (r) => <Num of={r.settled}>{f.short(r.settled)}</Num>,
     delayed: (r) => <Num of={r.delayed}>{f.count(r.delayed)}</Num>,
     dead: (r) => (r.queue.dead_letter_queue && !r.dead ? <To path={`/queues/${r.queue.dead_letter_queue.id}?tab=messages`}>{t('mode.dlq')}</To> : <Num of={r.dead}>{f.count(r.dead)}</Num>),
     type: (r) => kinds(r.queue).map((k) => t(k)).join(' '),
@@ -173,11 +174,15 @@ export default function Queues() {
 
   const empty = text ? (
     <Empty title={t('queues.nomatch')}>
+      {messageId(text) && <To path={`/messages/${messageId(text)}`}>{t('find.action', { id: text.trim() })}</To>}
       <Button onClick={() => setText('')}>{t('queues.clearfilter')}</Button>
     </Empty>
   ) : (
     <Empty title={t('queues.none')} text={t('queues.nonetext')}>
-      <div className="left"><Code what="curl" text={curl({ method: 'POST', path: '/queues', body: '{"name": "orders"}' })} /></div>
+      <div className="left">
+        <Code what="curl" text={curl({ method: 'POST', path: '/queues', body: '{"name": "orders"}' })} />
+        <details className="fold"><summary>{t('code.setup')}</summary><Environment /></details>
+      </div>
       {can('manage') && <Button variant="primary" onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>}
     </Empty>
   );
@@ -186,7 +191,7 @@ export default function Queues() {
   const header = (
     <PageHeader
       title={t('nav.queues')}
-      {...(queues.data ? { counter: `(${f.count(all.filter((r) => !isTopic(r.queue)).length)}${limit ? `/${f.count(limit.quota)}` : ''})` } : {})}
+      {...(queues.data ? { counter: `(${f.count(all.length)}${limit ? `/${f.count(limit.quota)}` : ''})` } : {})}
       actions={
         <SpaceBetween direction="horizontal" size="xs">
           <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void Promise.all([queues.refetch(), health.answer.refetch(), latest.refetch()])} />
@@ -252,13 +257,13 @@ export default function Queues() {
   if (queues.error && !queues.data) return <><Box padding={{ bottom: 'm' }}>{header}</Box><Failure error={queues.error} retry={() => void queues.refetch()} /></>;
   return (
     <>
+      <Box padding={{ bottom: 'm' }}>{header}</Box>
       {narrow ? (
         <Cards
           items={visible}
           trackBy={(r) => r.queue.id}
           loading={queues.isPending}
           loadingText={t('state.loading')}
-          header={header}
           filter={filter}
           pagination={pagination}
           selectionType="multi"
@@ -268,7 +273,7 @@ export default function Queues() {
           empty={empty}
           cardsPerRow={[{ cards: 1 }]}
           cardDefinition={{
-            header: (r) => <To path={`/queues/${r.queue.id}`}>{displayName(r.queue)}</To>,
+            header: (r) => <To path={`/queues/${r.queue.id}`}>{r.queue.name}</To>,
             sections: [
               { id: 'state', content: (r) => <>{cells.state(r)} <span className="kind">{cells.type(r)}</span></> },
               ...(['waiting', 'delayed', 'oldest', 'dead'] as const).map((c) => ({ id: c, header: t(`queues.${c}`), content: cells[c], width: 50 })),
@@ -293,7 +298,6 @@ export default function Queues() {
           stickyColumns={{ first: 1 }}
           enableKeyboardNavigation
           contentDensity={preferences.density}
-          header={header}
           filter={filter}
           pagination={pagination}
           preferences={settings}

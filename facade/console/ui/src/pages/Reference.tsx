@@ -7,15 +7,14 @@ import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState } from 'react';
 import { ApiError } from '../api/http';
 import { PageHeader } from '../app/page';
+import { useProject } from '../app/session';
 import { useT } from '../i18n';
+import { environment } from '../lib/clientcode';
 import { curl } from '../lib/code';
 import { readDocument } from './openapi';
 import { Code } from '../parts/code';
 import { Failure, Skeleton } from '../parts/states';
 import { Call } from './Call';
-
-const start = `. .dms/dev.env
-${curl({ method: 'GET', path: '/queues' })}`;
 
 const sdk = `client := dms.NewDmsClient(dms.DmsClientBuilder().
 	WithEndpoint(os.Getenv("DMS_ENDPOINT")).
@@ -28,6 +27,7 @@ const sdk = `client := dms.NewDmsClient(dms.DmsClientBuilder().
 
 export default function Reference() {
   const t = useT();
+  const start = `${environment(location.origin, useProject())}\n${curl({ method: 'GET', path: '/queues' })}`;
   const [find, setFind] = useState('');
   const document = useQuery({
     queryKey: ['openapi'],

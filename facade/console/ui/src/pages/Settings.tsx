@@ -1,12 +1,12 @@
 import Container from '@cloudscape-design/components/container';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
-import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Toggle from '@cloudscape-design/components/toggle';
 import { PageHeader } from '../app/page';
 import { usePreferences, type Preferences } from '../app/preferences';
 import { useT } from '../i18n';
+import { SegmentedControl } from '../plain';
 
 export default function Settings() {
   const t = useT();

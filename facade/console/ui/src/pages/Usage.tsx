@@ -2,30 +2,28 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
-import { listProjects, listQueues, showLatest, showQuota } from '../api/queries';
+import { listQueues, showLatest, showUsage } from '../api/queries';
 import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { useLive } from '../live/live';
 import { Empty, Failure, Skeleton } from '../parts/states';
+import { Table } from '../parts/table';
 import { Num, To } from '../parts/text';
 
 export default function Usage() {
   const t = useT();
   const f = useFormat();
   const live = useLive();
-  const { project, operator } = useWho();
-  const quota = useQuery({ ...showQuota(project.id), refetchInterval: live.every(30_000) });
+  const { project } = useWho();
+  const quota = useQuery({ ...showUsage(project.id), refetchInterval: live.every(30_000) });
   const queues = useQuery(listQueues(project.id));
   const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(30_000) });
-  const projects = useQuery({ ...listProjects(), enabled: operator });
   const limit = quota.data?.quotas.resources.find((r) => r.type === 'queue');
-  const bytes = projects.data?.find((p) => p.id === project.id)?.limits.stored_bytes;
+  const { storage, topics } = quota.data?.quotas ?? {};
   const list = (queues.data?.queues ?? []).map((queue) => ({ queue, figures: latest.data?.get(queue.id) })).sort((a, b) => (b.figures?.stored ?? -1) - (a.figures?.stored ?? -1));
-  const stored = list.reduce<number | null>((n, r) => (r.figures?.stored == null ? n : (n ?? 0) + r.figures.stored), list.length === 0 ? 0 : null);
   const bar = (label: string, used: number, most: number, write: (n: number) => string) => (
     <div className="used">
       <strong>{label}</strong>
@@ -40,18 +38,18 @@ export default function Usage() {
         {quota.error ? <Failure error={quota.error} retry={() => void quota.refetch()} /> : !limit ? <Skeleton lines={2} /> : (
           <SpaceBetween size="l">
             {bar(t('usage.queues'), limit.used, limit.quota, f.count)}
-            {bytes && stored !== null ? bar(t('usage.stored'), stored, bytes, f.bytes) : <KeyValuePairs items={[{ label: t('usage.stored'), value: f.bytes(stored) }]} />}
+            {storage && bar(t('usage.stored'), storage.used, storage.quota, f.bytes)}
+            {topics && bar(t('nav.topics'), topics.used, topics.quota, f.count)}
           </SpaceBetween>
         )}
       </Container>
       <Container header={<Header variant="h2" description={t('usage.more')}>{t('usage.limits')}</Header>}>
-        <KeyValuePairs columns={3} items={[{ label: t('usage.message'), value: f.bytes(524_288) }, { label: t('usage.batch'), value: f.count(10) }, { label: t('usage.delay'), value: f.duration(604_800) }]} />
+        <KeyValuePairs columns={4} minColumnWidth={130} items={[{ label: t('usage.message'), value: f.bytes(524_288) }, { label: t('usage.batch'), value: f.count(10) }, { label: t('usage.delay'), value: f.duration(604_800) }, { label: t('projects.subscriptions'), value: f.count(topics?.subscriptions_per_topic) }]} />
       </Container>
       <Table
         items={list.slice(0, 50)}
         trackBy={(r) => r.queue.id}
         loading={queues.isPending}
-        loadingText={t('state.loading')}
         header={<Header variant="h2">{t('usage.perqueue')}</Header>}
         ariaLabels={{ tableLabel: t('usage.perqueue') }}
         columnDefinitions={[

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { summarize } from '../api/health';
 import type { HealthReport, Queue } from '../api/types';
-import { finder, rows, sorted, usualTags } from './queues';
+import { finder, rows, sorted, troubleFirst, usualTags } from './queues';
 
 const queue = (name: string, more: Partial<Queue> = {}): Queue => ({ id: 'id-' + name, name, description: null, queue_mode: 'NORMAL', reservation: 4320, created: 0, eff_date: 0, max_msg_size_byte: 524288, produced_messages: 0, group_count: 1, ...more });
 const unknown = summarize(undefined, false, 0);
@@ -29,4 +29,14 @@ test('a tag finds its queues, and the usual ones are offered first', () => {
   const list = rows([queue('a'), queue('b'), queue('c')], unknown, undefined, [], new Map([['id-a', ['env=prod', 'team=x']], ['id-b', ['env=prod']]]));
   expect(list.filter((r) => finder('ENV=prod')(r, '', '')).map((r) => r.queue.name)).toEqual(['a', 'b']);
   expect(usualTags(list)).toEqual([{ word: 'env=prod', n: 2 }, { word: 'team=x', n: 1 }]);
+});
+
+test('a queue has the rates of its worst group, and idle queues follow busy ones by name', () => {
+  const group = (name: string, more: object) => ({ queue_id: 'id-' + name, state: 'healthy', ready_messages: 0, in_per_second: 0, out_per_second: 0, ...more });
+  const groups = [
+    group('growing', { in_per_second: 1.6, out_per_second: 1.6 }), group('growing', { state: 'falling_behind', in_per_second: 1.6, out_per_second: 0.8 }),
+    group('b', {}), group('a', {}), group('z', { in_per_second: 2, out_per_second: 2 }),
+  ];
+  const list = troubleFirst(rows(['b', 'a', 'z', 'growing'].map((name, created) => queue(name, { created })), summarize({ queues: [], groups } as unknown as HealthReport, true, 0)));
+  expect(list.map((r) => [r.queue.name, r.sent, r.settled])).toEqual([['growing', 1.6, 0.8], ['z', 2, 2], ['a', 0, 0], ['b', 0, 0]]);
 });

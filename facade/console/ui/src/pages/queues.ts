@@ -5,6 +5,9 @@ import type { Alarm, Queue } from '../api/types';
 export interface Row extends QueueHealth {
   queue: Queue;
   figures: Sampled | null;
+  /** Messages per second into and out of the worst group. A sum over groups would hide a growing backlog. */
+  sent: number | null;
+  settled: number | null;
   /** Firing alarms, each with its group unless it applies to the whole queue. */
   alarms: { name: string; group: string | null }[];
   /** Each as key=value. */
@@ -12,7 +15,13 @@ export interface Row extends QueueHealth {
 }
 
 export function rows(queues: Queue[], healthOf: (queue: Queue) => QueueHealth, latest?: Latest, alarms: Alarm[] = [], tags?: Map<string, string[]>): Row[] {
-  const all = new Map(queues.map((queue): [string, Row] => [queue.id, { ...healthOf(queue), queue, figures: latest?.get(queue.id) ?? null, alarms: [], tags: tags?.get(queue.id) ?? [] }]));
+  const row = (queue: Queue): Row => {
+    const health = healthOf(queue);
+    const [worst] = health.groups;
+    const figures = latest?.get(queue.id) ?? null;
+    return { ...health, queue, figures, sent: worst?.in_per_second ?? figures?.sent ?? null, settled: worst?.out_per_second ?? null, alarms: [], tags: tags?.get(queue.id) ?? [] };
+  };
+  const all = new Map(queues.map((queue) => [queue.id, row(queue)]));
   for (const { name, status, targets } of alarms) {
     if (status !== 'firing') continue;
     for (const x of targets) if (x.status === 'firing') all.get(x.queue_id)?.alarms.push({ name, group: x.group_id ?? null });
@@ -25,7 +34,7 @@ export type Column = (typeof columns)[number];
 export const usual: Column[] = ['name', 'state', 'waiting', 'delayed', 'oldest', 'sent', 'settled', 'dead'];
 
 /** A firing alarm ranks a queue just below those with a problem of their own. */
-const rank = (r: Row) => (r.alarms.length > 0 && !needsAttention(r.health) ? severity.unknown - 0.5 : severity[r.health]);
+const rank = (r: Row) => (r.alarms.length > 0 && !needsAttention(r.health) ? severity.unknown - 0.5 : severity[r.health === 'idle' ? 'healthy' : r.health]);
 
 /** value is what a column is sorted by. */
 export function value(r: Row, c: Column): string | number {
@@ -38,8 +47,8 @@ export function value(r: Row, c: Column): string | number {
     case 'inflight': return n(r.groups[0]?.in_flight_messages);
     case 'delayed': return n(r.delayed);
     case 'oldest': return n(r.groups[0]?.oldest);
-    case 'sent': return n(r.figures?.sent);
-    case 'settled': return n(r.figures?.settled);
+    case 'sent': return n(r.sent);
+    case 'settled': return n(r.settled);
     case 'dead': return n(r.dead);
     case 'type': return r.queue.queue_mode;
     case 'groups': return r.queue.group_count;
@@ -59,9 +68,9 @@ export function sorted(list: Row[], by: Column, down: boolean): Row[] {
   });
 }
 
-/** troubleFirst is the usual order: what is wrong, then where most waits, then the newest. */
+/** troubleFirst is the usual order: what is wrong, then where most waits, then busy queues, then by name. */
 export function troubleFirst(list: Row[]): Row[] {
-  return [...list].sort((a, b) => rank(a) - rank(b) || (b.groups[0]?.ready_messages ?? 0) - (a.groups[0]?.ready_messages ?? 0) || b.queue.created - a.queue.created);
+  return [...list].sort((a, b) => rank(a) - rank(b) || (b.groups[0]?.ready_messages ?? 0) - (a.groups[0]?.ready_messages ?? 0) || Number(Boolean(b.sent)) - Number(Boolean(a.sent)) || (a.queue.name.toLowerCase() < b.queue.name.toLowerCase() ? -1 : 1));
 }
 
 const mostTags = 6;

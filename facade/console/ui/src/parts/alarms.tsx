@@ -5,7 +5,6 @@ import Header from '@cloudscape-design/components/header';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
-import Table from '@cloudscape-design/components/table';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json, send } from '../api/http';
@@ -13,14 +12,15 @@ import { alarmHistory, listAlarms, listQueues } from '../api/queries';
 import type { Alarm, NewAlarm, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { PageHeader } from '../app/page';
-import { usePreferences } from '../app/preferences';
 import { useWho } from '../app/session';
 import { sentence, useFormat } from '../app/words';
 import { known, useT, type Key, type T } from '../i18n';
 import { download } from '../lib/export';
 import { AlarmForm } from './alarmform';
 import { Dialog } from './dialog';
+import { GroupName } from './groupname';
 import { Empty, Failure, Skeleton } from './states';
+import { Table } from './table';
 import { Time, To, Visible } from './text';
 
 const looks: Record<Alarm['status'], StatusIndicatorProps.Type> = { ok: 'success', pending: 'pending', firing: 'error', muted: 'stopped', disabled: 'stopped' };
@@ -44,7 +44,6 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
   const flash = useFlash();
   const client = useQueryClient();
   const { can, project } = useWho();
-  const { preferences } = usePreferences();
   const alarms = useQuery(listAlarms(project.id));
   const queues = useQuery(listQueues(project.id));
   const [form, setForm] = useState<{ alarm: Alarm | null; draft: NewAlarm | null } | null>(null);
@@ -101,28 +100,26 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
         items={list}
         trackBy="id"
         loading={alarms.isPending}
-        loadingText={t('state.loading')}
-        contentDensity={preferences.density}
         enableKeyboardNavigation
-        wrapLines
         ariaLabels={{ tableLabel: t('nav.alarms') }}
-        header={queue ? <Header counter={counter} actions={actions}>{t('nav.alarms')}</Header> : <PageHeader title={t('nav.alarms')} description={t('alarms.lead')} counter={counter} actions={actions} />}
+        header={queue && <Header counter={counter} actions={actions}>{t('nav.alarms')}</Header>}
+        pageHeader={!queue && <PageHeader title={t('nav.alarms')} description={t('alarms.lead')} counter={counter} actions={actions} />}
         columnDefinitions={[
           { id: 'name', header: t('alarms.name'), isRowHeader: true, minWidth: 140, cell: (a) => <><Visible text={a.name} />{a.description && <Box color="text-body-secondary"><Visible text={a.description} /></Box>}</> },
           {
-            id: 'state', header: t('alarms.state'), minWidth: 150,
+            id: 'state', header: t('alarms.state'), minWidth: 150, wide: true,
             cell: (a) => (
               <>
                 {a.missing && a.enabled ? <StatusIndicator type="warning">{t(`alarm.missing.${a.missing}`)}</StatusIndicator> : <StatusIndicator type={looks[a.status]}>{t(`alarm.${a.status}`)}</StatusIndicator>}
                 {a.targets.slice(0, 3).map((x) => (
                   <div key={x.queue_id + (x.group_id ?? '')}>
-                    <To path={`/queues/${x.queue_id}`}>{x.queue_name}{x.group_name ? ` / ${x.group_name}` : ''}</To> <Box variant="span" color="text-body-secondary">{t('alarms.since', { at: f.time(x.since) })}</Box>
+                    <To path={`/queues/${x.queue_id}`}>{x.queue_name}{x.group_id && x.group_name && <> / <GroupName queue={x.queue_id} group={{ id: x.group_id, name: x.group_name }} /></>}</To> <Box variant="span" color="text-body-secondary">{t('alarms.since', { at: f.time(x.since) })}</Box>
                   </div>
                 ))}
               </>
             ),
           },
-          { id: 'condition', header: t('alarms.condition'), minWidth: 220, cell: (a) => t(a.for_seconds > 0 ? 'alarms.for' : 'alarms.now', { metric: metricName(t, a.metric), comparison: a.comparison, value: value(a), time: f.duration(a.for_seconds) }) },
+          { id: 'condition', header: t('alarms.condition'), minWidth: 220, wide: true, cell: (a) => t(a.for_seconds > 0 ? 'alarms.for' : 'alarms.now', { metric: metricName(t, a.metric), comparison: a.comparison, value: value(a), time: f.duration(a.for_seconds) }) },
           { id: 'scope', header: t('alarms.scope'), cell: (a) => (a.queue_id ? (names.get(a.queue_id) ?? a.queue_id) : t('alarms.all')) },
           { id: 'severity', header: t('alarms.severity'), cell: (a) => t(`severity.${a.severity}`) },
           {
@@ -189,7 +186,6 @@ function History({ alarm, onClose }: { alarm: Alarm; onClose: () => void }) {
       {found.data && (
         <Table
           variant="embedded"
-          wrapLines
           items={found.data.history}
           ariaLabels={{ tableLabel: t('alarms.history') }}
           columnDefinitions={[

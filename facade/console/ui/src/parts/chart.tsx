@@ -210,7 +210,7 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, hei
       {known && (
         <ul className="legend">
           {lines.map((l, i) => (
-            <li key={l.name}>
+            <li key={i}>
               <svg width="18" height="6" aria-hidden="true"><line x1="0" y1="3" x2="18" y2="3" stroke={`var(--s${l.color ?? i + 1})`} strokeWidth="3" strokeDasharray={l.dash ? '5 3' : undefined} /></svg>
               {l.name} <b>{write(at === null ? newest(l) : said(l)[at])}</b>
             </li>

@@ -1,19 +1,24 @@
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
-import { neverDrained, rates } from '../api/figures';
+import { neverDrained } from '../api/figures';
 import type { GroupHealth, QueueHealth } from '../api/health';
 import { listAlarms, showRange } from '../api/queries';
 import { times, total, type Values } from '../api/series';
-import type { Alarm, Queue, Series } from '../api/types';
+import type { Alarm, Queue } from '../api/types';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { useLive } from '../live/live';
-import { TimeChart, type Rule } from './chart';
+import { TimeChart, type Line, type Rule } from './chart';
+import { backlogLines, chartedGroups, flowLines, outcomeLines, outcomeMetrics } from './chartlines';
+import { useGroupNames } from './groupname';
 import { renewal, useRange } from './range';
 import { Failure } from './states';
 
 const AlarmForm = lazy(async () => ({ default: (await import('./alarmform')).AlarmForm }));
+
+/** Longer times to drain are not drawn. Most are averages with "not draining", and would flatten the rest of the chart. */
+const longestDrain = 86_400;
 
 function alarmRules(alarms: Alarm[] | undefined, metric: string, queue: string, name: (a: Alarm) => string, group?: string): Rule[] {
   return (alarms ?? [])
@@ -25,10 +30,12 @@ interface Props {
   queue: Queue;
   health: QueueHealth;
   group?: string;
+  /** The only group in the charts has a target. */
+  forwards: boolean;
 }
 
 /** Charts are those of a queue, or of one of its groups. */
-export function Charts({ queue, health, group }: Props) {
+export function Charts({ queue, health, group, forwards }: Props) {
   const t = useT();
   const f = useFormat();
   const { can, project } = useWho();
@@ -37,13 +44,16 @@ export function Charts({ queue, health, group }: Props) {
   const [alarm, setAlarm] = useState('');
   const where = { queue: queue.id, ...span, ...(group ? { group } : {}) };
   const again = { refetchInterval: renewal(span, live) };
-  const groups = useQuery({ ...showRange(project.id, { ...where, metrics: ['available_messages', 'in_flight_messages', 'oldest_message_age', 'time_to_drain', 'dead_avail_messages', 'delivered_messages', 'consumed_messages', 'failed_messages'] }), ...again });
+  const shown = health.groups.filter((x) => !group || x.id === group);
+  const single = group !== undefined || queue.group_count === 1;
+  const groups = useQuery({ ...showRange(project.id, { ...where, metrics: ['available_messages', 'in_flight_messages', 'oldest_message_age', 'time_to_drain', 'dead_avail_messages', 'in_per_minute', 'out_per_minute'] }), ...again });
+  const outcomes = useQuery({ ...showRange(project.id, { ...where, metrics: outcomeMetrics }), ...again, enabled: single });
   const own = useQuery({ ...showRange(project.id, { queue: queue.id, ...span, metrics: ['produced_messages', 'stored_bytes'] }), ...again });
   const alarms = useQuery(listAlarms(project.id));
 
   const g = groups.data;
   const q = own.data;
-  const rate = (s: Series) => rates(s.points);
+  const groupName = useGroupNames(queue.id, shown);
   const lines = useMemo(
     () => ({
       waiting: total(g, 'available_messages', true),
@@ -51,10 +61,6 @@ export function Charts({ queue, health, group }: Props) {
       oldest: total(g, 'oldest_message_age', true),
       drain: total(g, 'time_to_drain', true),
       dead: total(g, 'dead_avail_messages'),
-      delivered: total(g, 'delivered_messages', false, rate),
-      consumed: total(g, 'consumed_messages', false, rate),
-      failed: total(g, 'failed_messages', false, rate),
-      sent: total(q, 'produced_messages', false, rate),
       stored: total(q, 'stored_bytes'),
     }),
     [g, q],
@@ -64,28 +70,30 @@ export function Charts({ queue, health, group }: Props) {
   const at = times(g).length > 0 ? times(g) : times(q);
   const fit = (v: Values) => (v.length === at.length ? v : at.map((_, i) => v[i] ?? null));
   const drain = fit(lines.drain);
-  const growing = drain.some((v) => v !== null && v >= neverDrained);
+  const growing = drain.some((v) => v !== null && v >= longestDrain);
   const retention = queue.reservation * 60;
   const common = { times: at, loading: groups.isPending, onZoom: zoom };
   const on = (metric: string) => (can('manage') ? { onAlarm: () => setAlarm(metric) } : {});
   // At the live end of a range, the legend shows current values.
-  const current = span.to === undefined ? health.groups.filter((x) => !group || x.id === group) : [];
+  const current = span.to === undefined ? shown : [];
   const now = (pick: (x: GroupHealth) => number) => (current.length > 0 ? Math.max(...current.map(pick)) : undefined);
+  const fitted = (all: Line[]) => all.map((line) => ({ ...line, values: fit(line.values) }));
+  const charted = chartedGroups(shown).map((x) => ({ id: x.id, name: groupName(x), backlog: span.to === undefined ? x.available_messages : undefined }));
+  const backlog: Line[] = single || charted.length === 0
+    ? [{ name: t('chart.waiting'), values: lines.waiting, now: now((x) => x.available_messages), fill: true }, { name: t('chart.inflight'), values: lines.flying, now: now((x) => x.in_flight_messages), dash: true }]
+    : backlogLines(g, charted);
+  const results = single ? outcomeLines(t, outcomes.data, forwards) : [];
   if (groups.error && !g) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   return (
     <>
       {picker}
       <div className="charts">
-        <TimeChart {...common} {...on('available_messages')} title={t('chart.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={[{ name: t('chart.waiting'), values: fit(lines.waiting), now: now((x) => x.available_messages), fill: true }, { name: t('chart.inflight'), values: fit(lines.flying), now: now((x) => x.in_flight_messages), dash: true }]} />
-        <TimeChart {...common} title={t('chart.throughput')} write={f.short} lines={[
-          ...(group ? [] : [{ name: t('chart.sent'), values: fit(lines.sent), color: 2 as const }]),
-          { name: t('chart.delivered'), values: fit(lines.delivered), color: 1 as const },
-          { name: t('chart.consumed'), values: fit(lines.consumed), color: 3 as const },
-          { name: t('chart.failed'), values: fit(lines.failed), color: 4 as const, dash: true },
-        ]} />
+        <TimeChart {...common} {...on('available_messages')} title={t('chart.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={fitted(backlog)} />
+        <TimeChart {...common} title={t('chart.flow')} write={f.short} lines={fitted(flowLines(t, g, q, single ? undefined : charted))} />
+        {results.length > 0 && <TimeChart {...common} title={t('chart.outcomes')} write={f.short} lines={fitted(results)} />}
         <TimeChart {...common} {...on('oldest_message_age')} title={t('chart.age')} unit="seconds" write={f.duration} rules={[...rules('oldest_message_age'), ...(lines.oldest.some((v) => v !== null && v > retention * 0.4) ? [{ name: t('chart.retention'), at: retention }] : [])]} lines={[{ name: t('chart.oldest'), values: fit(lines.oldest), now: now((x) => x.oldest ?? 0), fill: true }]} />
-        <TimeChart {...common} {...on('dead_avail_messages')} title={t('chart.dead')} unit="whole" write={f.short} rules={rules('dead_avail_messages')} lines={[{ name: t('chart.dead'), values: fit(lines.dead), now: current.length > 0 ? current.reduce((n, x) => n + x.dead_letters, 0) : undefined, color: 4, fill: true }]} />
-        <TimeChart {...common} {...on('time_to_drain')} title={t('chart.drain')} unit="seconds" note={growing ? t('groups.growing') : undefined} write={(v) => ((v ?? 0) >= neverDrained ? t('groups.growing') : f.duration(v))} lines={[{ name: t('chart.drain'), values: drain.map((v) => (v !== null && v >= neverDrained ? null : v)), said: drain, color: 3 }]} />
+        {(lines.dead.some(Boolean) || current.some((x) => x.dead_letters > 0)) && <TimeChart {...common} {...on('dead_avail_messages')} title={t('chart.dead')} unit="whole" write={f.short} rules={rules('dead_avail_messages')} lines={[{ name: t('chart.dead'), values: fit(lines.dead), now: current.length > 0 ? current.reduce((n, x) => n + x.dead_letters, 0) : undefined, color: 4, fill: true }]} />}
+        {drain.some(Boolean) && <TimeChart {...common} {...on('time_to_drain')} title={t('chart.drain')} unit="seconds" note={growing ? t('groups.growing') : undefined} write={(v) => ((v ?? 0) >= neverDrained ? t('groups.growing') : (v ?? 0) >= longestDrain ? `> ${f.duration(longestDrain)}` : f.duration(v))} lines={[{ name: t('chart.drain'), values: drain.map((v) => (v !== null && v >= longestDrain ? null : v)), said: drain, color: 3 }]} />}
         {!group && <TimeChart {...common} {...on('stored_bytes')} title={t('chart.stored')} unit="bytes" write={f.bytes} lines={[{ name: t('chart.stored'), values: fit(lines.stored), color: 2, fill: true }]} />}
       </div>
       {alarm && (

@@ -1,5 +1,7 @@
 import { lazy, Suspense, useState } from 'react';
+import { useProject } from '../app/session';
 import { useT } from '../i18n';
+import { environment, type Credential } from '../lib/clientcode';
 import type { Request } from '../lib/code';
 import { Button } from '../plain';
 import { Copy } from './copy';
@@ -16,6 +18,13 @@ export function Code({ text, what }: { text: string; what: string }) {
       </span>
     </div>
   );
+}
+
+/** Environment sets the variables of the snippets, with placeholders unless a key is given. */
+export function Environment({ project, credential }: { project?: string; credential?: Credential }) {
+  const t = useT();
+  const current = useProject();
+  return <Code text={environment(location.origin, project ?? current, credential)} what={t('code.environment')} />;
 }
 
 export interface CodeProps {

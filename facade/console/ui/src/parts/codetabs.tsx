@@ -1,15 +1,28 @@
 import Tabs from '@cloudscape-design/components/tabs';
+import { useT } from '../i18n';
 import { curl, go, httpie, python } from '../lib/code';
-import { Code, type CodeProps } from './code';
+import { Code, Environment, type CodeProps } from './code';
+
+export interface Snippet {
+  label: string;
+  text: string;
+}
+
+/** SnippetTabs shows alternative snippets, and the environment that they need. */
+export function SnippetTabs({ snippets }: { snippets: Snippet[] }) {
+  const t = useT();
+  const tabs = snippets.map(({ label, text }) => ({ id: label, label, content: <Code text={text} what={label} /> }));
+  return <Tabs tabs={[...tabs, { id: 'environment', label: t('code.environment'), content: <Environment /> }]} />;
+}
 
 /** CodeTabs shows a request in all the languages there are. */
 export function CodeTabs({ request, terraform }: CodeProps) {
-  const tabs = [
-    { id: 'curl', label: 'curl', text: curl(request) },
-    { id: 'httpie', label: 'HTTPie', text: httpie(request) },
-    { id: 'go', label: 'Go', text: go(request) },
-    { id: 'python', label: 'Python', text: python(request) },
-    ...(terraform === undefined ? [] : [{ id: 'terraform', label: 'Terraform', text: terraform }]),
+  const snippets = [
+    { label: 'curl', text: curl(request) },
+    { label: 'HTTPie', text: httpie(request) },
+    { label: 'Go', text: go(request) },
+    { label: 'Python', text: python(request) },
+    ...(terraform === undefined ? [] : [{ label: 'Terraform', text: terraform }]),
   ];
-  return <Tabs tabs={tabs.map((tab) => ({ id: tab.id, label: tab.label, content: <Code text={tab.text} what={tab.label} /> }))} />;
+  return <SnippetTabs snippets={snippets} />;
 }

@@ -2,7 +2,6 @@ import Badge from '@cloudscape-design/components/badge';
 import Button from '@cloudscape-design/components/button';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
 import Table from '@cloudscape-design/components/table';
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useMemo, type ReactNode } from 'react';
@@ -15,51 +14,30 @@ import { usePreferences } from '../app/preferences';
 import { useProject, useWho } from '../app/session';
 import { typing } from '../app/shortcuts';
 import { useFormat } from '../app/words';
-import { useT, type Key } from '../i18n';
+import { useT } from '../i18n';
 import { curl } from '../lib/code';
 import { attributesOf, textOf } from '../lib/content';
 import { download } from '../lib/export';
 import { hasTextBodies } from '../lib/queuekind';
+import { useLive } from '../live/live';
 import { Body } from './body';
 import { AsCode } from './code';
 import { Copy } from './copy';
 import { Difference } from './difference';
-import { SettleActions } from './settle';
+import { isPending, MessageState, OutcomeTable } from './outcomes';
 import { Failure, Skeleton } from './states';
 import { Time, To, Visible } from './text';
 
-const looks: Record<string, StatusIndicatorProps.Type> = { waiting: 'pending', in_flight: 'in-progress', delivered: 'in-progress', acked: 'success', skipped: 'stopped', dead: 'error', not_selected: 'stopped' };
-
-const unsettled = ['waiting', 'in_flight', 'delivered'];
-
-export function MessageState({ state }: { state: string }) {
-  const t = useT();
-  return <StatusIndicator type={looks[state] ?? 'info'}>{t(`state.${state}` as Key)}</StatusIndicator>;
-}
-
-function Groups({ queue, sequence }: { queue: Queue; sequence: number }) {
-  const t = useT();
+function History({ queue, sequence }: { queue: Queue; sequence: number }) {
   const project = useProject();
-  const found = useQuery({ queryKey: ['message', project, queue.id, sequence], queryFn: ({ signal }) => history(project, queue.id, sequence, { signal }) });
-  if (found.error) return <Failure error={found.error} retry={() => void found.refetch()} />;
-  if (!found.data) return <Skeleton />;
-  return (
-    <Table
-      variant="embedded"
-      items={found.data.groups}
-      trackBy="group_id"
-      ariaLabels={{ tableLabel: t('viewer.history') }}
-      columnDefinitions={[
-        { id: 'name', header: t('groups.name'), cell: (g) => g.name, isRowHeader: true },
-        { id: 'state', header: t('viewer.state'), cell: (g) => (g.state ? <MessageState state={g.state} /> : '–') },
-        { id: 'until', header: t('viewer.until'), cell: (g) => <Time at={g.leased_until} /> },
-        { id: 'failures', header: t('viewer.failures'), cell: (g) => g.failures },
-        { id: 'reason', header: t('viewer.reason'), cell: (g) => <Visible text={g.dead?.reason || g.last_error || '–'} /> },
-        { id: 'actions', header: t('alarms.actions'), cell: (g) => unsettled.includes(g.state ?? '') && <SettleActions queue={queue} group={{ id: g.group_id, name: g.name }} sequence={sequence} inline /> },
-      ]}
-      empty={t('groups.none')}
-    />
-  );
+  const live = useLive();
+  const found = useQuery({
+    queryKey: ['message', project, queue.id, sequence],
+    queryFn: ({ signal }) => history(project, queue.id, sequence, { signal }),
+    refetchInterval: ({ state }) => !state.error && isPending(state.data?.groups) && live.every(2000),
+  });
+  if (found.data) return <OutcomeTable queue={queue} sequence={sequence} groups={found.data.groups} />;
+  return found.error ? <Failure error={found.error} retry={() => void found.refetch()} /> : <Skeleton />;
 }
 
 function Attributes({ json }: { json: string | undefined }) {
@@ -159,7 +137,7 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
           extra={[
             { id: 'attributes', label: t('viewer.attributes'), content: <Attributes json={message.attributes} /> },
             ...(ownHistory ? [{ id: 'diff', label: t('viewer.diff'), content: <Difference queue={queue.id} message={message} /> }] : []),
-            { id: 'history', label: t('viewer.history'), content: ownHistory ? <Groups queue={queue} sequence={message.sequence} /> : t('viewer.nohistory') },
+            { id: 'history', label: t('viewer.history'), content: ownHistory ? <History queue={queue} sequence={message.sequence} /> : message.id ? <To path={`/messages/${message.id}?queue=${queue.id}`}>{t('send.follow')}</To> : t('viewer.nohistory') },
           ]}
         />
         <KeyValuePairs columns={2} minColumnWidth={150} items={pairs} />

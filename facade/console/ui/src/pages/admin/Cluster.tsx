@@ -4,7 +4,6 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
-import Table from '@cloudscape-design/components/table';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { send } from '../../api/http';
@@ -13,7 +12,6 @@ import type { Cluster as State, ClusterNode } from '../../api/types';
 import { clusterEvery } from '../../app/cluster';
 import { useFlash } from '../../app/flash';
 import { PageHeader } from '../../app/page';
-import { usePreferences } from '../../app/preferences';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { download } from '../../lib/export';
@@ -24,6 +22,7 @@ import { AsCode } from '../../parts/code';
 import { Copy } from '../../parts/copy';
 import { Dialog } from '../../parts/dialog';
 import { AllClear, Failure, Needs, Skeleton } from '../../parts/states';
+import { Table } from '../../parts/table';
 import { Num, Time, To, Visible } from '../../parts/text';
 import { Tiles } from '../../parts/tiles';
 
@@ -111,7 +110,6 @@ const sum = (n: ClusterNode | null, pick: (m: ClusterNode['members'][number]) =>
 function Nodes({ cluster }: { cluster: State }) {
   const t = useT();
   const f = useFormat();
-  const { preferences } = usePreferences();
   const [removing, setRemoving] = useState<string | null>(null);
   const list: NodeRow[] = [...cluster.nodes.map((node) => ({ name: node.name, node })), ...cluster.silent_members.map((name) => ({ name, node: null }))];
   const zoned = cluster.nodes.some((n) => n.members.some((m) => m.zone));
@@ -120,9 +118,7 @@ function Nodes({ cluster }: { cluster: State }) {
       <Table
         items={list}
         trackBy="name"
-        contentDensity={preferences.density}
         enableKeyboardNavigation
-        wrapLines
         ariaLabels={{ tableLabel: t('cluster.nodes') }}
         header={<Header variant="h2" counter={`(${list.length})`}>{t('cluster.nodes')}</Header>}
         columnDefinitions={[
@@ -176,14 +172,11 @@ const states: Record<ClusterNode['findings'][number]['state'], StatusIndicatorPr
 /** Findings lists replicas that were not what the others are. */
 export function Findings({ nodes, answer, complete = true }: { nodes: ClusterNode[]; answer: Answer; complete?: boolean }) {
   const t = useT();
-  const { preferences } = usePreferences();
   const list = nodes.flatMap((n) => n.findings).sort((a, b) => (a.at < b.at ? 1 : -1));
   return (
     <Table
       items={list}
-      contentDensity={preferences.density}
       enableKeyboardNavigation
-      wrapLines
       ariaLabels={{ tableLabel: t('cluster.findings') }}
       header={<Header variant="h2" counter={list.length > 0 ? `(${list.length})` : ''}>{t('cluster.findings')}</Header>}
       columnDefinitions={[

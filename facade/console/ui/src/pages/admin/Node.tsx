@@ -3,19 +3,18 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table from '@cloudscape-design/components/table';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import { useQuery } from '@tanstack/react-query';
 import { useParams } from 'react-router';
 import { showCluster } from '../../api/queries';
 import { clusterEvery } from '../../app/cluster';
 import { PageHeader } from '../../app/page';
-import { usePreferences } from '../../app/preferences';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { fullness } from '../../lib/verdict';
 import { useLive } from '../../live/live';
 import { Empty, Failure, Needs, Skeleton } from '../../parts/states';
+import { Table } from '../../parts/table';
 import { Num } from '../../parts/text';
 import { Findings } from './Cluster';
 
@@ -30,7 +29,6 @@ function One({ name }: { name: string }) {
   const t = useT();
   const f = useFormat();
   const live = useLive();
-  const { preferences } = usePreferences();
   const found = useQuery({ ...showCluster(), refetchInterval: live.every(clusterEvery) });
   const node = found.data?.nodes.find((n) => n.name === name);
   const header = (
@@ -70,9 +68,7 @@ function One({ name }: { name: string }) {
       <Table
         items={node.members}
         trackBy="name"
-        contentDensity={preferences.density}
         enableKeyboardNavigation
-        wrapLines
         ariaLabels={{ tableLabel: t('cluster.membershere') }}
         header={<Header variant="h2" counter={`(${node.members.length})`}>{t('cluster.membershere')}</Header>}
         columnDefinitions={[

@@ -23,10 +23,11 @@ import { DeadLetterQueueLink } from '../../parts/deadletterqueue';
 import { Jobs } from '../../parts/jobs';
 import { AllClear, Empty, Failure, Needs } from '../../parts/states';
 import { Ago, Line, Num, Time, To } from '../../parts/text';
+import { Trace } from '../../parts/trace';
 import { Viewer } from '../../parts/viewer';
 import { CauseFilter } from './Causes';
 import { DeleteLetters, type Selection } from './DeleteLetters';
-import { ExportMenu, groupKeyColumn, SearchBar, useSearch } from './MessageTools';
+import { ExportMenu, fitColumns, groupKeyColumn, SearchBar, useSearch } from './MessageTools';
 import { RedriveDialog } from './Redrive';
 import type { HealthTabProps } from './Queue';
 
@@ -142,6 +143,7 @@ function Letters({ queue, health }: HealthTabProps) {
         <SearchBar search={search}>
           <Select ariaLabel={t('peek.group')} selectedOption={options.find((o) => o.value === group) ?? null} options={options} onChange={(e) => setGroup(e.detail.selectedOption.value ?? '')} />
         </SearchBar>
+        {search.id && <Trace key={search.id} queue={queue} id={search.id} />}
         {causes.data && causes.data.counted > 0 && <CauseFilter counts={causes.data} cause={cause?.cause} onChange={(c) => (setCause(c), setSelected([]))} />}
         {causes.error && <Failure error={causes.error} retry={() => void causes.refetch()} />}
         {shown === null && <Empty title={t('error.10240411')} />}
@@ -182,7 +184,7 @@ function Letters({ queue, health }: HealthTabProps) {
               {t('queue.dead')}
             </Header>
           }
-          columnDefinitions={[
+          columnDefinitions={fitColumns(narrow || Boolean(shown), ['sequence', 'reason', ...(narrow ? [] : ['body'])], [
             { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === at || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
             { id: 'reason', header: t('viewer.reason'), cell: (m) => <Line text={m.dead?.reason.split('\n')[0] || '–'} />, minWidth: 200 },
             { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 240 },
@@ -190,7 +192,7 @@ function Letters({ queue, health }: HealthTabProps) {
             ...(queue.group_count > 1 ? [{ id: 'group', header: t('peek.group'), cell: (m: Message) => names.get(m.dead?.group_id ?? '') ?? '–', width: 150 }] : []),
             { id: 'failures', header: t('viewer.failures'), cell: (m) => <Num>{f.count(m.dead?.failures)}</Num>, width: 100 },
             { id: 'died', header: t('viewer.died'), cell: (m) => <Num>{m.dead?.died ? <Ago at={m.dead.died} /> : <Time at={m.sent} />}</Num>, width: 160 },
-          ]}
+          ])}
           empty={filtered && found.isSuccess ? <Empty title={t('palette.none')} /> : <AllClear answers={[found]} complete={!found.hasNextPage && health.dead === 0} title={t('dead.none')} />}
           footer={found.hasNextPage && <Button loading={found.isFetchingNextPage} onClick={() => void found.fetchNextPage()}>{t('action.more')}</Button>}
         />

@@ -9,6 +9,7 @@ import type { Look } from '../../api/messages';
 import type { Message, Queue } from '../../api/types';
 import { useT, type T } from '../../i18n';
 import { csv, download, ndjson } from '../../lib/export';
+import { messageId } from '../../lib/names';
 import { Line } from '../../parts/text';
 
 const fields = {
@@ -37,7 +38,9 @@ export function useSearch(initial: Search = { by: 'text', text: '' }) {
   const active = applied.text.trim() !== '';
   // Spaces are significant in a message group ID.
   const look: Look = active ? { [applied.by]: applied.by === 'group_key' ? applied.text : applied.text.trim() } : {};
-  return { draft, edit, apply, active, look };
+  // A body can also contain a UUID, so the text search still runs.
+  const id = applied.by === 'text' ? messageId(applied.text) : null;
+  return { draft, edit, apply, active, look, id };
 }
 
 /** SearchBar puts its children before the search fields. */
@@ -85,4 +88,9 @@ export function ExportMenu({ name, loaded, selected }: { name: string; loaded: M
 export function groupKeyColumn(t: T, queue: Queue, messages: Message[]): TableProps.ColumnDefinition<Message>[] {
   if (queue.queue_mode !== 'FIFO' && !messages.some((m) => m.group_key)) return [];
   return [{ id: 'key', header: t('viewer.key'), cell: (m) => <Line text={m.group_key ?? '–'} />, width: 190, minWidth: 130 }];
+}
+
+/** fitColumns keeps only the named columns on a phone and beside the viewer, which shows the other values. */
+export function fitColumns(compact: boolean, essential: string[], columns: TableProps.ColumnDefinition<Message>[]): TableProps.ColumnDefinition<Message>[] {
+  return compact ? columns.filter((c) => essential.includes(c.id ?? '')).map((c) => ({ ...c, minWidth: undefined })) : columns;
 }

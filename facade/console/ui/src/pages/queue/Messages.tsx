@@ -15,16 +15,18 @@ import { useNarrow, usePreferences } from '../../app/preferences';
 import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { isSQS, sqsGroup } from '../../lib/queuekind';
+import { deletesConsumed, isSQS, sqsGroup } from '../../lib/queuekind';
 import { useLive } from '../../live/live';
 import { BodyLine } from '../../parts/body';
 import { AsCode } from '../../parts/code';
+import { MessageState } from '../../parts/outcomes';
 import { SavedMenu } from '../../parts/saved';
 import { SettleActions } from '../../parts/settle';
 import { Empty, Failure, Needs } from '../../parts/states';
 import { Num, Time } from '../../parts/text';
-import { MessageState, Viewer } from '../../parts/viewer';
-import { ExportMenu, groupKeyColumn, SearchBar, useSearch } from './MessageTools';
+import { Trace } from '../../parts/trace';
+import { Viewer } from '../../parts/viewer';
+import { ExportMenu, fitColumns, groupKeyColumn, SearchBar, useSearch } from './MessageTools';
 import type { HealthTabProps } from './Queue';
 
 const sources = ['queue', 'backlog', 'in_flight', 'delayed'] as const;
@@ -141,7 +143,7 @@ function Browse({ queue, health }: HealthTabProps) {
   const picked = list.filter((m) => numbers.has(m.sequence));
   const delayed = source === 'delayed' ? 0 : health.scheduled;
   const showDelayed = delayed ? <Button onClick={() => view('source', 'delayed')}>{t('peek.showdelayed', { n: delayed })}</Button> : null;
-  const body: TableProps.ColumnDefinition<Message> = { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: narrow ? 170 : 260 };
+  const body: TableProps.ColumnDefinition<Message> = { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 260 };
   const groupOptions = (groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }));
   return (
     <>
@@ -159,6 +161,7 @@ function Browse({ queue, health }: HealthTabProps) {
             onChange={(e) => setOrder(e.detail.selectedOption.value as 'newest' | 'oldest')}
           />
         </SearchBar>
+        {search.id && <Trace key={search.id} queue={queue} id={search.id} />}
         {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}
         {wanted !== undefined && direct.isSuccess && direct.data?.sequence !== wanted && <Empty title={t('state.notfound')} text={t('error.10240411')} />}
         <Table
@@ -181,7 +184,7 @@ function Browse({ queue, health }: HealthTabProps) {
               actions={
                 <SpaceBetween direction="horizontal" size="xs" alignItems="center">
                   <Button iconName={following ? 'status-in-progress' : 'play'} onClick={() => setFollowing(!following)} ariaExpanded={following}>{t(following ? 'peek.following' : 'peek.follow')}</Button>
-                  {fresh > 0 && !following && <Button iconName="refresh" onClick={() => void found.refetch()}>{t('peek.newer', { n: fresh })}</Button>}
+                  {fresh > 0 && !following && <Button iconName="refresh" onClick={() => void found.refetch()}>{newest === 0 || deletesConsumed(queue) ? t('peek.arrived') : t('peek.newer', { n: fresh })}</Button>}
                   <AsCode request={lookRequest(queue.id, look)} />
                   <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void found.refetch()} />
                   <ExportMenu name={`${queue.name}-messages`} loaded={list} selected={picked} />
@@ -203,7 +206,7 @@ function Browse({ queue, health }: HealthTabProps) {
               {t('queue.messages')}
             </Header>
           }
-          columnDefinitions={[
+          columnDefinitions={fitColumns(narrow || shown !== null, ['sequence', 'body'], [
             { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === shown?.sequence || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('viewer.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
             body,
             ...groupKeyColumn(t, queue, list),
@@ -212,12 +215,12 @@ function Browse({ queue, health }: HealthTabProps) {
             ...(ofGroup ? [{ id: 'state', header: t('viewer.state'), cell: (m: Message) => (m.state ? <MessageState state={m.state} /> : '–'), width: 140, minWidth: 140 }] : []),
             ...(source === 'delayed' ? [{ id: 'due', header: t('viewer.due'), cell: (m: Message) => <Time at={m.due} />, width: 190 }] : []),
             ...(list.some((m) => m.labels.length > 0) ? [{ id: 'labels', header: t('viewer.labels'), cell: (m: Message) => (m.labels.length > 0 ? <SpaceBetween direction="horizontal" size="xxs">{m.labels.map((l) => <Badge key={l}>{l}</Badge>)}</SpaceBetween> : '–'), width: 150 }] : []),
-          ]}
+          ])}
           empty={
             found.error || groups.error ? <Empty title={t('state.failed')} />
             : ofGroup && !group ? <Empty title={t('groups.none')} />
-            : search.active ? <Empty title={t('palette.none')} text={t('peek.nomatch', { n: scanned })} />
-            : <Empty title={t(delayed === 0 ? 'peek.none' : 'peek.noneavailable')}>{showDelayed}</Empty>
+            : search.active ? <Empty title={t(search.id ? 'peek.nobody' : 'palette.none')} text={t('peek.nomatch', { n: scanned })} />
+            : <Empty title={t(delayed === 0 ? 'peek.none' : 'peek.noneavailable')} text={deletesConsumed(queue) ? t('peek.consumed') : undefined}>{showDelayed}</Empty>
           }
           footer={
             found.hasNextPage && (

@@ -25,17 +25,19 @@ export interface HealthTabProps extends TabProps {
   health: QueueHealth;
 }
 
-const tabs: [string, Key, ComponentType<HealthTabProps>][] = [
-  ['monitoring', 'queue.monitoring', lazy(() => import('./Monitoring'))],
-  ['messages', 'queue.messages', lazy(() => import('./Messages'))],
-  ['test', 'queue.test', lazy(() => import('./Test'))],
-  ['groups', 'queue.groups', lazy(() => import('./Groups'))],
+type Tab = [id: string, label: Key, content: ComponentType<HealthTabProps>];
+
+const monitoring: Tab = ['monitoring', 'queue.monitoring', lazy(() => import('./Monitoring'))];
+const messages: Tab = ['messages', 'queue.messages', lazy(() => import('./Messages'))];
+const lastTabs: Tab[] = [
   ['dead', 'queue.dead', lazy(() => import('./Dead'))],
   ['alarms', 'queue.alarms', lazy(() => import('./QueueAlarms'))],
   ['settings', 'queue.settings', lazy(() => import('./QueueSettings'))],
 ];
 
-const topicTabs: Record<string, Key> = { test: 'topic.publish', groups: 'topic.subscriptions' };
+// The first tab is the default.
+const queueTabs: Tab[] = [monitoring, messages, ['test', 'queue.test', lazy(() => import('./Test'))], ['groups', 'queue.groups', lazy(() => import('./Groups'))], ...lastTabs];
+const topicTabs: Tab[] = [['groups', 'topic.subscriptions', lazy(() => import('../topic/Subscriptions'))], ['test', 'topic.publish', lazy(() => import('../topic/Publish'))], monitoring, messages, ...lastTabs];
 
 export default function QueuePage() {
   const t = useT();
@@ -68,12 +70,14 @@ function Details({ queue }: TabProps) {
   const tests = can('produce') || can('consume');
   const { sequence } = useParams();
   const [params, setParams] = useSearchParams();
-  const tab = params.get('tab') ?? (sequence || params.has('at') ? 'messages' : 'monitoring');
+  const tabs = isTopic(queue) ? topicTabs : queueTabs;
+  const [first] = tabs[0]!;
+  const tab = params.get('tab') ?? (sequence || params.has('at') ? 'messages' : first);
   const health = useHealth(queue.id).of(queue);
   const open = (to: string) =>
     setParams((p) => {
       for (const name of ['tab', 'at', 'source', 'group', 'key']) p.delete(name);
-      if (to !== 'monitoring' || sequence) p.set('tab', to);
+      if (to !== first || sequence) p.set('tab', to);
       return p;
     });
   return (
@@ -86,7 +90,7 @@ function Details({ queue }: TabProps) {
         onChange={(e) => open(e.detail.activeTabId)}
         tabs={tabs.filter(([tabId]) => tabId !== 'test' || tests || tab === 'test').map(([tabId, key, Content]) => ({
           id: tabId,
-          label: t(isTopic(queue) ? (topicTabs[tabId] ?? key) : key),
+          label: t(key),
           content: tab === tabId && (
             <Suspense fallback={<Skeleton lines={6} />}>
               <Content queue={queue} health={health} />

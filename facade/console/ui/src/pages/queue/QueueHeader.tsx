@@ -1,10 +1,11 @@
 import { useState } from 'react';
 import { needsAttention } from '../../api/health';
+import { listOf } from '../../app/nav';
 import { PageHeader } from '../../app/page';
 import { useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { displayName, isDeadLetterQueue, kinds } from '../../lib/queuekind';
+import { displayName, isDeadLetterQueue, isTopic, kinds } from '../../lib/queuekind';
 import { DeadLetterQueueLink, Sources } from '../../parts/deadletterqueue';
 import { HealthMark, Problem } from '../../parts/health';
 import { Jobs } from '../../parts/jobs';
@@ -27,8 +28,8 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
     <SpaceBetween size="xs">
       <PageHeader
         title={displayName(queue)}
-        above={[{ text: t('nav.queues'), path: '/queues' }]}
-        info={<>{kinds(queue).map((kind) => <span key={kind} className="kind">{t(kind)}</span>)}{!needsAttention(health.health) && <HealthMark health={health.health} />}</>}
+        above={[{ text: t(listOf(queue).key), path: listOf(queue).path }]}
+        info={<>{kinds(queue).map((kind) => <span key={kind} className="kind">{t(kind)}</span>)}{!needsAttention(health.health) && !(isTopic(queue) && health.health === 'idle') && <HealthMark health={health.health} />}</>}
         description={dlq ? <>{queue.description && `${queue.description} · `}<Sources queue={queue} /></> : queue.description}
         actions={
           <SpaceBetween direction="horizontal" size="xs">
@@ -37,7 +38,7 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
           </SpaceBetween>
         }
       />
-      {worst && <Problem queue={queue} group={worst} linked />}
+      {worst && needsAttention(worst.health) && <Problem queue={queue} group={worst} linked />}
       <Tiles
         inline
         items={[

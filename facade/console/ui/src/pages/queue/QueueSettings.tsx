@@ -12,6 +12,7 @@ import { useNavigate } from 'react-router';
 import { json } from '../../api/http';
 import type { Purged, Queue } from '../../api/types';
 import { useFlash } from '../../app/flash';
+import { listOf } from '../../app/nav';
 import { useProject, useWho } from '../../app/session';
 import { useT } from '../../i18n';
 import { terraform, type Request } from '../../lib/code';
@@ -44,10 +45,10 @@ export default function QueueSettings({ queue }: TabProps) {
       )}
       <Tags queue={queue.id} />
       <div className="danger">
-        <Container header={<Header variant="h2" description={t('settings.deletetext')} actions={<Button disabled={!can('manage')} onClick={() => setDeleting(true)}>{t('action.delete')}…</Button>}>{t('settings.delete')}</Header>} />
+        <Container header={<Header variant="h2" description={t(isTopic(queue) ? 'topics.deletetext' : 'settings.deletetext')} actions={<Button disabled={!can('manage')} onClick={() => setDeleting(true)}>{t('action.delete')}…</Button>}>{t(isTopic(queue) ? 'topics.delete' : 'settings.delete')}</Header>} />
       </div>
       {purging && <Purge queue={queue} onClose={() => setPurging(false)} />}
-      {deleting && <DeleteQueues queues={[queue]} onClose={() => setDeleting(false)} onDeleted={() => void go('/queues')} />}
+      {deleting && <DeleteQueues queues={[queue]} onClose={() => setDeleting(false)} onDeleted={() => void go(listOf(queue).path)} />}
     </SpaceBetween>
   );
 }

@@ -1,6 +1,4 @@
 import Alert from '@cloudscape-design/components/alert';
-import AttributeEditor from '@cloudscape-design/components/attribute-editor';
-import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
 import ExpandableSection from '@cloudscape-design/components/expandable-section';
@@ -16,12 +14,15 @@ import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { attributesOf, textOf, typesAttribute } from '../../lib/content';
-import { hasTextBodies } from '../../lib/queuekind';
+import { hasTextBodies, isTopic } from '../../lib/queuekind';
 import { members, pretty, problem, skipSpace } from '../../lib/rawjson';
 import { firstBad } from '../../lib/utf8';
 import { AsCode } from '../../parts/code';
+import { Copy } from '../../parts/copy';
 import { SavedMenu } from '../../parts/saved';
 import { Failure } from '../../parts/states';
+import { To } from '../../parts/text';
+import { AttributeFields, type Pair } from './AttributeFields';
 import type { TabProps } from './Queue';
 
 export interface Draft {
@@ -29,11 +30,6 @@ export interface Draft {
   attributes?: string;
   labels?: string[];
   group_key?: string;
-}
-
-interface Pair {
-  name: string;
-  value: string;
 }
 
 const label = /^[A-Za-z0-9_-]{1,64}$/;
@@ -55,12 +51,13 @@ function attributes(list: Pair[], original: string | undefined): string {
   return `{${all.filter((p) => p.name !== '').map((p) => `${JSON.stringify(p.name)}: ${value(p)}`).join(', ')}}`;
 }
 
-export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
+export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | null; onSent?: (id: string | undefined) => void }) {
   const t = useT();
   const f = useFormat();
   const project = useProject();
   const client = useQueryClient();
   const file = useRef<HTMLInputElement>(null);
+  const topic = isTopic(queue);
   const plain = hasTextBodies(queue);
   const [body, setBody] = useState(draft?.body === undefined ? '{"order_id": 4711, "total": 19.90}' : plain ? textOf(draft.body) : draft.body);
   const [groupKey, setGroupKey] = useState(draft?.group_key ?? '');
@@ -68,9 +65,9 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
   const [labels, setLabels] = useState((draft?.labels ?? []).join(', '));
   const [delay, setDelay] = useState('0');
   const [repeat, setRepeat] = useState('1');
-  const [more, setMore] = useState(list.length > 0 || labels !== '' || (groupKey !== '' && queue.queue_mode !== 'FIFO'));
+  const [more, setMore] = useState((!topic && list.length > 0) || labels !== '' || (groupKey !== '' && queue.queue_mode !== 'FIFO'));
   const [busy, setBusy] = useState(false);
-  const [result, setResult] = useState<{ stored: number; failed: number; text: string; ms: number } | null>(null);
+  const [result, setResult] = useState<{ stored: number; failed: number; text: string; ms: number; id?: string } | null>(null);
   const [error, setError] = useState<unknown>(null);
   const [badFile, setBadFile] = useState('');
   // The key is kept until it is known what became of the request.
@@ -85,7 +82,7 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
   const seconds = Number(delay);
   const ready = body !== '' && !wrong && !badLabels && size <= largest && Number.isInteger(count) && count >= 1 && count <= 10 && seconds >= 0 && seconds <= 604_800;
   const one = { body: plain ? JSON.stringify(body) : body, groupKey, tags: names, delay: seconds, ...(list.some((p) => p.name) ? { attributes: attributes(list, draft?.attributes) } : {}) };
-  const request = outgoing(queue.id, Array.from({ length: ready ? count : 1 }, () => one));
+  const request = outgoing(queue.id, Array.from({ length: ready ? count : 1 }, () => one), true);
 
   const send = async () => {
     if (!ready || busy) return;
@@ -98,7 +95,9 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
       const answer = await store(project, request, key.current!.key);
       key.current = null;
       const failed = answer.messages.filter((m) => m.state !== 0);
-      setResult({ stored: answer.messages.length - failed.length, failed: failed.length, text: failed[0]?.error ?? '', ms: Math.round(performance.now() - start) });
+      const id = answer.messages.findLast((m) => m.id)?.id;
+      onSent?.(id);
+      setResult({ id, stored: answer.messages.length - failed.length, failed: failed.length, text: failed[0]?.error ?? '', ms: Math.round(performance.now() - start) });
       void client.invalidateQueries({ queryKey: ['queue', project, queue.id] });
     } catch (err) {
       setError(err);
@@ -134,7 +133,7 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
     </FormField>
   );
   return (
-    <Container header={<Header variant="h2" actions={<SpaceBetween direction="horizontal" size="xs" alignItems="center"><AsCode request={request} /><SavedMenu kind="templates" label={t('saved.templates')} value={ready ? { body, list, labels, delay, groupKey } : undefined} onUse={use} /></SpaceBetween>}>{t('send.title')}</Header>}>
+    <Container header={<Header variant="h2" actions={<SpaceBetween direction="horizontal" size="xs" alignItems="center"><AsCode request={request} /><SavedMenu kind="templates" label={t('saved.templates')} value={ready ? { body, list, labels, delay, groupKey } : undefined} onUse={use} /></SpaceBetween>}>{t(topic ? 'topic.publish' : 'send.title')}</Header>}>
       <form onSubmit={(e) => (e.preventDefault(), void send())}>
         <SpaceBetween size="m">
           <FormField
@@ -147,15 +146,21 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
             <Textarea value={body} rows={6} spellcheck={false} disableBrowserAutocorrect onChange={(e) => setBody(e.detail.value)} />
           </FormField>
           {fifo && groupField}
+          {topic && <AttributeFields list={list} onChange={setList} />}
           <SpaceBetween direction="horizontal" size="xs">
-            <Button variant="primary" iconName="send" loading={busy} disabled={!ready}>{t('send.send')}</Button>
+            <Button variant="primary" iconName="send" loading={busy} disabled={!ready}>{t(topic ? 'topic.publish' : 'send.send')}</Button>
             <Button formAction="none" disabled={!!notJSON} onClick={() => setBody(pretty(body))}>{t('send.pretty')}</Button>
             <Button formAction="none" iconName="upload" onClick={() => file.current?.click()}>{t('send.file')}</Button>
             {wrong && body.trim() !== '' && <Button formAction="none" onClick={() => setBody(JSON.stringify(body))}>{t('send.asText')}</Button>}
           </SpaceBetween>
           {badFile && <Alert type="error">{badFile}</Alert>}
           <div aria-live="polite">
-            {result && result.stored > 0 && <Alert type="success">{t('send.sent', { n: result.stored, ms: result.ms })}</Alert>}
+            {result && result.stored > 0 && (
+              <Alert type="success">
+                {t('send.sent', { n: result.stored, ms: result.ms })}
+                {result.id && <div className="linked"><Copy variant="inline" text={result.id} label={t('queue.copyid')} /> <To path={`/messages/${result.id}?queue=${queue.id}`}>{t('send.follow')}</To></div>}
+              </Alert>
+            )}
             {result && result.failed > 0 && <Alert type="error">{t('send.failed', { n: result.failed, text: result.text })}</Alert>}
             {error !== null && <Failure error={error} retry={() => void send()} />}
           </div>
@@ -169,21 +174,7 @@ export function Sender({ queue, draft }: TabProps & { draft: Draft | null }) {
                 {number(t('send.repeat'), repeat, setRepeat)}
                 {number(t('send.delay'), delay, setDelay)}
               </div>
-              <div>
-                <Box variant="awsui-key-label">{t('send.attributes')}</Box>
-                <AttributeEditor
-                  items={list}
-                  addButtonText={t('send.addattr')}
-                  removeButtonText={t('action.remove')}
-                  empty={t('send.noattrs')}
-                  onAddButtonClick={() => setList([...list, { name: '', value: '' }])}
-                  onRemoveButtonClick={(e) => setList(list.filter((_, i) => i !== e.detail.itemIndex))}
-                  definition={(['name', 'value'] as const).map((member) => ({
-                    label: t(`send.attr${member}`),
-                    control: (item: Pair, at: number) => <Input value={item[member]} onChange={(e) => setList(list.map((p, i) => (i === at ? { ...p, [member]: e.detail.value } : p)))} />,
-                  }))}
-                />
-              </div>
+              {!topic && <AttributeFields list={list} onChange={setList} />}
             </SpaceBetween>
           </ExpandableSection>
         </SpaceBetween>

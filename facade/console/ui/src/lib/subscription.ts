@@ -1,0 +1,51 @@
+import type { Group, Target } from '../api/types';
+import type { Request } from './code';
+
+/** hasGeneratedName reports whether a group has the name that the service gives to an SNS subscription. */
+export const hasGeneratedName = (group: { name: string }) => /^sns-[0-9a-f]{28}$/.test(group.name);
+
+/** endpointOf returns the queue name or the host that a target delivers to. */
+export const endpointOf = (target: Target) => target.host ?? target.queue_name;
+
+/** groupLabel names an SNS subscription after its endpoint, and any other group by its own name. */
+export const groupLabel = ({ name, target }: Pick<Group, 'name' | 'target'>) => (target?.subscription && endpointOf(target)) || name;
+
+/** filterOf returns a group's CEL expression or SNS filter policy, or an empty string. */
+export const filterOf = ({ filter, target }: Group) => filter || target?.subscription?.FilterPolicy || '';
+
+export const isPaused = (group: Group) => Boolean(group.delivery?.paused || group.target?.paused);
+
+export type PolicyScope = 'MessageAttributes' | 'MessageBody';
+
+/** The settings of a queue's subscription. The policy stays text, so that its numbers keep all digits. */
+export interface SubscriptionForm {
+  queue: string;
+  policy: string;
+  scope: PolicyScope;
+  raw: boolean;
+  deadLetterQueue: string;
+}
+
+export function subscriptionForm(target?: Target): SubscriptionForm {
+  const attributes = target?.subscription ?? {};
+  return {
+    queue: target?.queue_name ?? '',
+    policy: attributes.FilterPolicy ?? '',
+    scope: attributes.FilterPolicyScope === 'MessageBody' ? 'MessageBody' : 'MessageAttributes',
+    raw: attributes.RawMessageDelivery === 'true',
+    deadLetterQueue: target?.dead_letter_queue_name ?? '',
+  };
+}
+
+/** topicRequest creates or updates one topic through the definitions API, which keeps everything that it omits. */
+export const topicRequest = (topic: { name: string; attributes?: Record<string, string>; subscriptions?: object[] }): Request => ({ method: 'POST', path: '/definitions', body: JSON.stringify({ topics: [topic] }) });
+
+/** subscriptionRequest sends only the settings that differ from before, so that it does not revert another client's changes. */
+export function subscriptionRequest(topic: string, before: SubscriptionForm, form: SubscriptionForm): Request {
+  const attributes: Record<string, string> = {};
+  if (form.policy.trim() !== before.policy.trim()) attributes.FilterPolicy = form.policy.trim() || '{}';
+  if (form.scope !== before.scope) attributes.FilterPolicyScope = form.scope;
+  if (form.raw !== before.raw) attributes.RawMessageDelivery = String(form.raw);
+  const deadLetterQueue = form.deadLetterQueue === before.deadLetterQueue ? undefined : form.deadLetterQueue;
+  return topicRequest({ name: topic, subscriptions: [{ queue: form.queue, attributes, dead_letter_queue: deadLetterQueue }] });
+}

@@ -1,0 +1,61 @@
+import Checkbox from '@cloudscape-design/components/checkbox';
+import FormField from '@cloudscape-design/components/form-field';
+import Input from '@cloudscape-design/components/input';
+import { useQueryClient } from '@tanstack/react-query';
+import { useState } from 'react';
+import { json } from '../../api/http';
+import type { Project } from '../../api/types';
+import { useT, type Key } from '../../i18n';
+import { Dialog } from '../../parts/dialog';
+import { wrongNumber } from '../../parts/wrong';
+
+type Limit = keyof Project['limits'];
+
+const gib = 1024 ** 3;
+const longestName = 64;
+
+/** The ranges of ProjectLimits in the API. */
+const counts: [Limit, Key, from: number, to: number][] = [
+  ['queues', 'projects.queues', 0, 5000],
+  ['groups_per_queue', 'projects.groups', 1, 100],
+  ['topics', 'nav.topics', 0, 5000],
+  ['subscriptions_per_topic', 'projects.subscriptions', 0, 200],
+];
+
+/** EditProject sends only the quotas that were entered, so a new project gets the service's defaults for the others. */
+export function EditProject({ project, onSaved, onClose }: { project: Project | null; onSaved: (project: Project) => void; onClose: () => void }) {
+  const t = useT();
+  const client = useQueryClient();
+  const [name, setName] = useState(project?.name ?? '');
+  const [edits, setEdits] = useState<Partial<Record<Limit, string>>>({});
+  const [firstKey, setFirstKey] = useState(true);
+  const unit = (limit: Limit) => (limit === 'stored_bytes' ? gib : 1);
+  const limits = Object.fromEntries((Object.entries(edits) as [Limit, string][]).filter(([, text]) => text !== '').map(([limit, text]) => [limit, Math.round(Number(text) * unit(limit))]));
+  const fields = [
+    ...counts.map(([limit, label, from, to]) => ({ limit, label, error: edits[limit] ? wrongNumber(t, edits[limit], from, to) : '' })),
+    { limit: 'stored_bytes', label: 'projects.gib', error: edits.stored_bytes && !(Number(edits.stored_bytes) >= 0.001) ? t('projects.toosmall') : '' } as const,
+  ];
+  const body = { name, limits, first_key: project || !firstKey ? undefined : true };
+  const request = { method: project ? 'PATCH' : 'POST', path: `/admin/v1/projects${project ? `/${project.id}` : ''}`, body: JSON.stringify(body) } as const;
+  const run = async () => {
+    const saved = await json<Project>('', request);
+    await client.invalidateQueries({ queryKey: ['projects'] });
+    onSaved(saved);
+  };
+  const current = (limit: Limit) => (project?.limits[limit] === undefined ? '' : String(Number((project.limits[limit] / unit(limit)).toFixed(3))));
+  const tooLong = name.length > longestName;
+  return (
+    <Dialog title={project ? `${t('projects.change')} ${project.name}` : t('projects.create')} act={t(project ? 'action.save' : 'action.create')} disabled={tooLong || fields.some((f) => f.error)} code={{ request }} run={run} onClose={onClose}>
+      <FormField label={t('projects.name')} errorText={tooLong && t('wrong.long', { n: name.length, most: longestName })} stretch><Input value={name} onChange={(e) => setName(e.detail.value)} /></FormField>
+      <fieldset className="quotas">
+        <legend>{t('usage.quotas')}</legend>
+        {fields.map(({ limit, label, error }) => (
+          <FormField key={limit} label={t(label)} errorText={error}>
+            <Input inputMode="decimal" autoComplete={false} value={edits[limit] ?? current(limit)} placeholder={current(limit) || t('delivery.default')} onChange={(e) => setEdits({ ...edits, [limit]: e.detail.value.trim() })} />
+          </FormField>
+        ))}
+      </fieldset>
+      {!project && <Checkbox checked={firstKey} description={t('projects.firstkeyhint')} onChange={(e) => setFirstKey(e.detail.checked)}>{t('projects.firstkey')}</Checkbox>}
+    </Dialog>
+  );
+}

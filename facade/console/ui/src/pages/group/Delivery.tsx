@@ -1,0 +1,110 @@
+// A consumer group's delivery policy: pause, rate limit and backoff.
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import FormField from '@cloudscape-design/components/form-field';
+import Header from '@cloudscape-design/components/header';
+import Input from '@cloudscape-design/components/input';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useState } from 'react';
+import type { DeliveryPolicy, Group } from '../../api/types';
+import { useFlash } from '../../app/flash';
+import { useWho } from '../../app/session';
+import { sentence, useFormat } from '../../app/words';
+import { useT } from '../../i18n';
+import { isValid, policyChange, policyForm, rangeOf, type PolicyForm } from '../../lib/delivery';
+import { isPaused } from '../../lib/subscription';
+import { Dialog } from '../../parts/dialog';
+import { HealthMark } from '../../parts/health';
+import { changeRequest, useGroupRequest, type GroupDialogProps, type GroupProps } from './change';
+
+/** usePause returns the action that pauses or resumes a group. Resuming also clears target.paused. */
+export function usePause(props: GroupProps): () => Promise<void> {
+  const t = useT();
+  const flash = useFlash();
+  const send = useGroupRequest();
+  const { name, target, delivery } = props.group;
+  const paused = isPaused(props.group);
+  const resume = { delivery: delivery?.paused ? { paused: false } : undefined, target: target?.paused ? { paused: false } : undefined };
+  return () =>
+    send(changeRequest(props, paused ? resume : { delivery: { paused: true } })).then(
+      () => flash({ type: 'success', content: t(paused ? 'delivery.resumed' : 'delivery.paused', { name }) }),
+      (err: unknown) => flash({ type: 'error', content: sentence(t, err) }),
+    );
+}
+
+function useLimits({ rate, max_in_flight: inFlight, retry }: Partial<DeliveryPolicy> = {}) {
+  const t = useT();
+  const f = useFormat();
+  return {
+    rate: rate && t('delivery.persecond', { rate }),
+    inFlight: inFlight && f.count(inFlight),
+    retry: retry && t('delivery.between', { from: f.duration(retry.min_seconds), to: f.duration(retry.max_seconds) }),
+  };
+}
+
+/** PolicySummary lists a group's limits in a table cell. */
+export function PolicySummary({ group }: { group: Group }) {
+  const t = useT();
+  const { rate, inFlight, retry } = useLimits(group.delivery);
+  const parts = [isPaused(group) && t('health.paused'), rate && `≤ ${rate}`, inFlight && t('delivery.inflightshort', { n: inFlight }), retry && t('delivery.retryshort', { range: retry })].filter(Boolean);
+  return parts.length > 0 ? parts.join(' · ') : <span className="muted">{t('delivery.nolimit')}</span>;
+}
+
+export function Delivery(props: GroupProps) {
+  const t = useT();
+  const { can } = useWho();
+  const [editing, setEditing] = useState(false);
+  const pause = usePause(props);
+  const { group } = props;
+  const { rate, inFlight, retry } = useLimits(group.delivery);
+  const state = isPaused(group) ? 'paused' : group.delivery_state;
+  const actions = (
+    <SpaceBetween direction="horizontal" size="xs">
+      <Button disabled={!can('manage')} onClick={() => void pause()}>{t(isPaused(group) ? 'delivery.resume' : 'delivery.pause')}</Button>
+      <Button disabled={!can('manage')} onClick={() => setEditing(true)}>{t('delivery.edit')}</Button>
+    </SpaceBetween>
+  );
+  return (
+    <Container fitHeight header={<Header actions={actions} description={state === 'paused' && t('delivery.retention')}>{t('delivery.title')}</Header>}>
+      <KeyValuePairs
+        columns={2}
+        minColumnWidth={130}
+        items={[
+          { label: t('queues.state'), value: state ? <HealthMark health={state} /> : t('delivery.active') },
+          { label: t('delivery.rate'), value: rate ?? t('delivery.nolimit') },
+          { label: t('delivery.maxInFlight'), value: inFlight ?? t('delivery.nolimit') },
+          { label: t('delivery.retry'), value: retry ?? t(group.target ? 'delivery.default' : 'state.none') },
+        ]}
+      />
+      {editing && <EditDelivery {...props} onClose={() => setEditing(false)} />}
+    </Container>
+  );
+}
+
+export function EditDelivery(props: GroupDialogProps) {
+  const t = useT();
+  const send = useGroupRequest();
+  const [before] = useState(() => policyForm(props.group.delivery));
+  const [form, setForm] = useState(before);
+  const delivery = policyChange(before, form);
+  const request = changeRequest(props, { delivery });
+  const valid = (Object.keys(form) as (keyof PolicyForm)[]).every((name) => isValid(form, name));
+  const field = (name: keyof PolicyForm, label: string, hint: string) => {
+    const [from, to] = rangeOf(form, name);
+    return (
+      <FormField label={label} constraintText={hint} errorText={!isValid(form, name) && t(name === 'rate' ? 'wrong.decimal' : 'wrong.number', { from, to })} stretch>
+        <Input inputMode="decimal" autoComplete={false} value={form[name]} onChange={(e) => setForm({ ...form, [name]: e.detail.value.trim() })} />
+      </FormField>
+    );
+  };
+  return (
+    <Dialog title={`${t('delivery.title')} – ${props.group.name}`} act={t('action.save')} disabled={!valid || Object.keys(delivery).length === 0} code={{ request }} run={() => send(request)} onClose={props.onClose}>
+      <span className="muted">{t('delivery.lead')}</span>
+      {field('rate', t('redrive.rate'), t('delivery.ratehint'))}
+      {field('maxInFlight', t('delivery.maxInFlight'), t('delivery.inflighthint'))}
+      {field('retryMin', t('delivery.retryMin'), t('delivery.retryminhint'))}
+      {field('retryMax', t('delivery.retryMax'), t('delivery.retrymaxhint'))}
+    </Dialog>
+  );
+}

@@ -1,0 +1,33 @@
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import type { Group } from '../../api/types';
+import { useFormat } from '../../app/words';
+import { useT } from '../../i18n';
+import { Num } from '../../parts/text';
+
+const outcomes = ['acknowledged', 'filtered', 'dead_lettered', 'discarded', 'expired', 'skipped', 'unknown'] as const;
+
+export type CountedOutcome = (typeof outcomes)[number];
+
+/** OutcomeCount marks lost messages, and counts that are only a lower bound. */
+export function OutcomeCount({ group, outcome }: { group: Group; outcome: CountedOutcome }) {
+  const f = useFormat();
+  const n = group.outcomes?.[outcome];
+  const lowerBound = Boolean(n) && outcome !== 'unknown' && !group.outcomes?.complete;
+  return <Num of={n} bad={Boolean(n) && (outcome === 'discarded' || outcome === 'expired')}>{lowerBound && '≥ '}{f.count(n)}</Num>;
+}
+
+export function Outcomes({ group }: { group: Group }) {
+  const t = useT();
+  const shown = outcomes.filter((o) => (o === 'unknown' ? group.outcomes?.unknown : o !== 'discarded' || group.target));
+  return (
+    <Container fitHeight header={<Header description={t('outcomes.lead')}>{t('outcomes.title')}</Header>}>
+      <KeyValuePairs
+        columns={3}
+        minColumnWidth={130}
+        items={shown.map((o) => ({ label: t(`outcome.${o === 'acknowledged' && group.target ? 'delivered' : o}`), value: <OutcomeCount group={group} outcome={o} /> }))}
+      />
+    </Container>
+  );
+}

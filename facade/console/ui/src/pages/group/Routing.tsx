@@ -1,0 +1,81 @@
+// A consumer group's filter and target.
+import Alert from '@cloudscape-design/components/alert';
+import Button from '@cloudscape-design/components/button';
+import Container from '@cloudscape-design/components/container';
+import Header from '@cloudscape-design/components/header';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useQuery } from '@tanstack/react-query';
+import { useState, type ReactNode } from 'react';
+import { listQueues } from '../../api/queries';
+import type { Group, Target } from '../../api/types';
+import { useProject, useWho } from '../../app/session';
+import { useFormat } from '../../app/words';
+import { useT, type Key } from '../../i18n';
+import { filterOf } from '../../lib/subscription';
+import { Ago, To, Visible } from '../../parts/text';
+import type { GroupProps } from './change';
+import { EditRouting } from './EditRouting';
+
+/** QueueLink links to a queue that is bound by ID or, as in a subscription, by name. */
+function QueueLink({ id, name }: { id?: string; name: string }) {
+  const t = useT();
+  const queues = useQuery(listQueues(useProject())).data?.queues;
+  const queue = queues?.find((q) => (id ? q.id === id : q.name === name));
+  return queue ? <To path={`/queues/${queue.id}`}>{name}</To> : <>{name} {queues && <span className="muted">({t('target.missing')})</span>}</>;
+}
+
+export function TargetLink({ target }: { target: Target }) {
+  return target.host ? <span className="cell"><Visible text={target.host} /></span> : <QueueLink id={target.queue_id} name={target.queue_name} />;
+}
+
+export function FilterText({ group }: { group: Group }) {
+  const t = useT();
+  return filterOf(group) ? <span className="cell clamped" title={filterOf(group)}><Visible text={filterOf(group)} /></span> : <span className="muted">{t('state.none')}</span>;
+}
+
+/** obstacle returns the condition that holds back deliveries to a target. */
+export function obstacle(target?: Target): Key | undefined {
+  if (target?.subscription?.PendingConfirmation === 'true') return 'http.unconfirmed';
+  return target?.status?.needs_secret ? 'http.nosecret' : target?.status?.probing ? 'http.probing' : undefined;
+}
+
+function useTargetFacts(target?: Target): { label: string; value: ReactNode }[] {
+  const t = useT();
+  const f = useFormat();
+  if (!target) return [];
+  const { status, subscription } = target;
+  const facts: [Key, ReactNode][] = [
+    target.host ? ['http.endpoint', <span key="url" className="cell"><Visible text={target.url ?? target.host} /></span>] : ['target.queue', <TargetLink key="queue" target={target} />],
+    ['target.success', status?.last_success_at ? <Ago at={status.last_success_at} /> : '–'],
+    ['target.error', status?.last_error ? <><span className="cell"><Visible text={status.last_error} /></span> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></> : '–'],
+    ['http.status', target.host && (status?.last_status ?? '–')],
+    ['http.concurrency', target.concurrency],
+    ['http.timeoutshort', target.timeout && f.duration(target.timeout)],
+    ['http.max_attempts', target.max_attempts],
+    ['subscribe.scope', subscription?.FilterPolicy && t(subscription.FilterPolicyScope === 'MessageBody' ? 'viewer.body' : 'viewer.attributes')],
+    ['target.format', subscription && t(subscription.RawMessageDelivery === 'true' ? 'viewer.raw' : 'target.envelope')],
+    ['sqs.dlq', target.dead_letter_queue_name && <QueueLink name={target.dead_letter_queue_name} />],
+  ];
+  return facts.filter(([, value]) => value).map(([label, value]) => ({ label: t(label), value }));
+}
+
+export function Routing(props: GroupProps) {
+  const t = useT();
+  const { can } = useWho();
+  const [editing, setEditing] = useState(false);
+  const { group } = props;
+  const facts = useTargetFacts(group.target);
+  const warning = obstacle(group.target);
+  const filter = filterOf(group) ? <span className="cell"><Visible text={filterOf(group)} /></span> : t('state.none');
+  return (
+    <Container header={<Header actions={<Button disabled={!can('manage')} onClick={() => setEditing(true)}>{t('projects.change')}</Button>}>{t('target.title')}</Header>}>
+      <SpaceBetween size="s">
+        {warning && <Alert type="warning">{t(warning)}</Alert>}
+        {group.last_filter_error && <Alert type="warning">{t('target.filterfailed')} <span className="cell"><Visible text={group.last_filter_error.reason} /></span> <Ago at={group.last_filter_error.at} /></Alert>}
+        <KeyValuePairs columns={group.target ? 4 : 1} minColumnWidth={130} items={[{ label: t('target.filter'), value: filter }, ...facts]} />
+      </SpaceBetween>
+      {editing && <EditRouting {...props} onClose={() => setEditing(false)} />}
+    </Container>
+  );
+}

@@ -1,0 +1,80 @@
+// The cells of the audit table.
+import { useQuery } from '@tanstack/react-query';
+import { listAlarms, listProjects, listQueues, showHealth } from '../api/queries';
+import type { AuditRecord } from '../api/types';
+import { useProject } from '../app/session';
+import { useFormat } from '../app/words';
+import { known, useT } from '../i18n';
+import { who } from '../lib/actor';
+import { actionKey, distinct, queuesOf } from '../lib/audit';
+import { displayName } from '../lib/queuekind';
+import { useGroupNames } from './groupname';
+import { Visible } from './text';
+
+export const actorsOf = (r: AuditRecord) => (r.actor ? [who(r.actor)] : distinct((r.counts ?? []).map((c) => c.actor && who(c.actor))));
+
+export const sourcesOf = (r: AuditRecord) => distinct([r.source, ...(r.counts ?? []).map((c) => c.source)]);
+
+const mostListed = 3;
+
+/** Some lists the first few values, and counts the rest. */
+export function Some({ values }: { values: string[] }) {
+  if (values.length === 0) return '–';
+  return <span className="breakable"><Visible text={values.slice(0, mostListed).join(', ')} />{values.length > mostListed && <span className="muted"> +{values.length - mostListed}</span>}</span>;
+}
+
+/** useNames maps the IDs in a trail to the current names. */
+export function useNames(service: boolean): Map<string, string> {
+  const project = useProject();
+  const queues = useQuery({ ...listQueues(project), enabled: !service }).data?.queues ?? [];
+  const groups = useQuery({ ...showHealth(project), enabled: !service }).data?.groups ?? [];
+  const alarms = useQuery(listAlarms(project)).data?.alarms ?? [];
+  const projects = useQuery({ ...listProjects(), enabled: service }).data ?? [];
+  return new Map([...queues.map((q) => [q.id, displayName(q)] as const), ...[...groups, ...alarms, ...projects].map((x) => [x.id, x.name || x.id] as const)]);
+}
+
+/** Action describes a change in words, and folds the counts of other records into one line. */
+export function Action({ record: r }: { record: AuditRecord }) {
+  const t = useT();
+  const f = useFormat();
+  if (r.kind === 'change') {
+    const key = actionKey(r.action);
+    // "Messages purged" would be false for a dry run, and perhaps for a failed call.
+    if (r.dry_run) return <><span className="kind">{t('audit.dryrun')}</span> <span className="cell">{r.action}</span></>;
+    return known(key) && (r.status ?? 0) < 400 ? <>{t(key)} <div className="cell muted">{r.action}</div></> : <span className="cell">{r.action}</span>;
+  }
+  const counts = r.counts ?? [];
+  return (
+    <details className="fold">
+      <summary>{t(r.kind === 'refusal' ? 'audit.refused' : 'audit.calls', { n: counts.reduce((n, c) => n + c.calls, 0) })}</summary>
+      {counts.map((c) => <div key={JSON.stringify(c)} className="cell">{f.count(c.calls)} × <Visible text={distinct([c.action, c.code, c.actor && who(c.actor)]).join(' · ')} /></div>)}
+    </details>
+  );
+}
+
+/** Resource names the objects of a record, with the details of the change below. */
+export function Resource({ record, names }: { record: AuditRecord; names: Map<string, string> }) {
+  const t = useT();
+  const o = record.object ?? {};
+  const name = (id: string) => names.get(id) ?? id;
+  const groups = (o.groups ?? []).map((id) => ({ id, name: name(id) }));
+  const groupName = useGroupNames(o.queue ?? '', o.queue ? groups : []);
+  const queues = queuesOf(record, names);
+  const objects = queues.length > 0 ? queues : distinct([o.alarm, o.access_key, o.member, o.token, o.project]).map(name);
+  const destinations = distinct([o.destination, ...(o.targets ?? []), ...(o.endpoints ?? [])]).map((id) => (id === 'sources' ? t('job.sources') : name(id)));
+  const details = distinct([
+    queues.length > 0 && o.alarm ? name(o.alarm) : '',
+    destinations.length > 0 ? `→ ${destinations.join(', ')}` : '',
+    o.sequence === undefined ? '' : t('viewer.title', { n: o.sequence }),
+    o.messages === undefined ? '' : t('audit.messages', { n: o.messages }),
+    o.source && `source=${o.source}`,
+    ...(o.attributes ?? []),
+  ]);
+  return (
+    <>
+      <Some values={objects} />
+      {groups.length > 0 && <> / <Some values={groups.map(groupName)} /></>}
+      {details.length > 0 && <div className="cell muted clamped" title={details.join('\n')}><Visible text={details.join(' · ')} /></div>}
+    </>
+  );
+}

@@ -1,0 +1,83 @@
+import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
+import type { GroupHistory, Queue } from '../api/types';
+import { useT } from '../i18n';
+import { isTopic } from '../lib/queuekind';
+import { useGroupNames } from './groupname';
+import { SettleActions } from './settle';
+import { Table } from './table';
+import { Time, To, Visible } from './text';
+
+type State = NonNullable<GroupHistory['state']>;
+type Outcome = NonNullable<GroupHistory['outcome']>;
+
+const stateIcons: Record<State, StatusIndicatorProps.Type> = { waiting: 'pending', in_flight: 'in-progress', delivered: 'in-progress', acked: 'stopped', skipped: 'stopped', dead: 'error', not_selected: 'stopped' };
+
+const outcomeIcons: Record<Outcome, StatusIndicatorProps.Type> = {
+  pending: 'pending', acknowledged: 'success', delivered: 'success', dead_lettered: 'error', discarded: 'error', expired: 'error',
+  filtered: 'stopped', skipped: 'stopped', settled: 'info', unknown: 'info',
+};
+
+/** MessageState shows the state of an unsettled message. It cannot tell how a settled one ended. */
+export function MessageState({ state }: { state: State }) {
+  const t = useT();
+  return <StatusIndicator type={stateIcons[state]}>{t(`state.${state}`)}</StatusIndicator>;
+}
+
+const isUnsettled = (state?: State) => state === 'waiting' || state === 'in_flight' || state === 'delivered';
+
+/** isPending reports whether a message's history can still change by itself. */
+export const isPending = (groups: GroupHistory[] = []) => groups.some((g) => g.outcome === 'pending' || g.redriven?.outcome === 'pending');
+
+function OutcomeMark({ state, outcome }: Pick<GroupHistory, 'state' | 'outcome'>) {
+  const t = useT();
+  if (state && (!outcome || (outcome === 'pending' && isUnsettled(state)))) return <MessageState state={state} />;
+  return <StatusIndicator type={outcomeIcons[outcome ?? 'unknown']}>{t(`outcome.${outcome ?? 'unknown'}`)}</StatusIndicator>;
+}
+
+function Details({ queue, history: g }: { queue: Queue; history: GroupHistory }) {
+  const t = useT();
+  const reason = g.dead?.reason || g.last_error;
+  return (
+    <>
+      {g.failures > 0 && <div>{t('trace.failures', { n: g.failures })}{reason && <> <span className="cell"><Visible text={reason} /></span></>}</div>}
+      {g.leased_until && <div>{t('viewer.until')} <Time at={g.leased_until} /></div>}
+      {g.outcome === 'settled' && <div className="muted">{t('trace.unrecorded')}</div>}
+      {g.dead_letter_sequence !== undefined && <div><To path={`/queues/${queue.id}?tab=dead&group=${g.group_id}&at=${g.dead_letter_sequence}`}>{t('dead.title', { n: g.dead_letter_sequence })}</To></div>}
+      {[g.copy, g.dead_letter_copy].map((copy) => copy && (
+        <div key={copy.queue_id}>
+          <To path={`/messages/${copy.message_id}?queue=${copy.queue_id}`}>{t(!copy.confirmed ? 'trace.maybe' : copy === g.copy ? 'trace.copy' : 'trace.deadcopy', { queue: copy.queue_name })}</To>
+        </div>
+      ))}
+      {g.redriven && <div>{t('trace.redriven')} <OutcomeMark {...g.redriven} /></div>}
+    </>
+  );
+}
+
+/** OutcomeTable shows what each group did with one message, and links to its copies and dead letters. */
+export function OutcomeTable({ queue, sequence, groups }: { queue: Queue; sequence?: number; groups: GroupHistory[] }) {
+  const t = useT();
+  const named = groups.map((g) => ({ ...g, id: g.group_id }));
+  const name = useGroupNames(queue.id, named);
+  return (
+    <Table
+      variant="embedded"
+      items={named}
+      trackBy="id"
+      ariaLabels={{ tableLabel: t('viewer.history') }}
+      columnDefinitions={[
+        { id: 'name', header: t(isTopic(queue) ? 'topic.subscription' : 'peek.group'), isRowHeader: true, width: '40%', cell: (g) => <To path={`/queues/${queue.id}/groups/${g.id}`}>{name(g)}</To> },
+        {
+          id: 'outcome', header: t('trace.outcome'), wide: true,
+          cell: (g) => (
+            <div className="outcome">
+              <OutcomeMark state={g.state} outcome={g.outcome} />
+              <Details queue={queue} history={g} />
+              {sequence !== undefined && isUnsettled(g.state) && <SettleActions queue={queue} group={{ id: g.id, name: name(g) }} sequence={sequence} inline />}
+            </div>
+          ),
+        },
+      ]}
+      empty={t(isTopic(queue) ? 'subscriptions.none' : 'groups.none')}
+    />
+  );
+}
