@@ -70,7 +70,7 @@ test('02: of 10,000 queues the first rows show within 500 ms, a filter within 20
     await page.waitForFunction(() => globalThis.firstRows);
     loads.push(await page.evaluate(() => globalThis.firstRows - performance.getEntriesByType('resource').find((r) => /\/queues\?/.test(r.name)).responseEnd));
   }
-  await page.getByRole('link', { name: 'queue-09999' }).waitFor();
+  await page.getByRole('link', { name: 'queue-00000' }).waitFor();
   const filters = [];
   for (const [text, rows] of [['queue-04711', 1], ['queue-0123', 10], ['queue-09998', 1], ['queue-077', 50], ['queue-00042', 1]]) {
     filters.push(await page.evaluate(async ([wanted, many]) => {

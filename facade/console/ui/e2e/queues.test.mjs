@@ -102,13 +102,14 @@ describe('with mixed traffic', () => {
     await role('row', /email-jobs-dlq.*SQS DLQ/).waitFor();
     await role('link', 'long-job').click();
     await tile('In flight', '1');
-    await tile('Available', '0');
+    await tile('Ready', '0');
   });
 
   test('an alarm previews the present, and firing adds a bell but no row', async () => {
     await go(`/queues/${traffic.dead.queue}`);
     await shows('No consumer is receiving');
     await button('Add alarm: Backlog').waitFor();
+  await shows(/\/s in, [\d.]+\/s out, (no|1) consumer/);
     await accessible();
     await role('link', 'Alarms').click();
     await button('Create alarm').first().click();
@@ -137,7 +138,7 @@ describe('with mixed traffic', () => {
     await button('Stuck 1').waitFor();
   });
 
-  test('a blocked message group is listed, searched, exported and unblocked', async () => {
+  test('a blocked group key is listed, searched, exported and unblocked', async () => {
     await traffic.stop();
     const { queue } = traffic.blocked;
     await go(groupPage(traffic.blocked));
@@ -148,7 +149,7 @@ describe('with mixed traffic', () => {
     await hasCounts(w, traffic.blocked, { dead_letters: 1 });
 
     await button('View backlog').click();
-    await search('Message group ID', 'acct-42');
+    await search('Group key', 'acct-42');
     await rowCount(4);
     assert.match(await exported('NDJSON'), /"group_key":"acct-42"/);
     assert.match(await exported('CSV'), /,acct-42,/);
@@ -236,7 +237,7 @@ test('causes cover all dead letters, and a cause that is gone stops filtering', 
   await page.getByRole('button', { name: 'All causes', pressed: true }).waitFor();
   await rowCount(7);
   await accessible();
-  await search('Body text', 'absent');
+  await search('Body text or ID', 'absent');
   await shows('No matches');
   await role('searchbox', 'Search').fill('');
   await rowCount(7);
@@ -263,7 +264,7 @@ test('an SQS queue is created, connected to and sent to', async () => {
   const { y, height } = await button('Send').boundingBox();
   assert.ok(y + height < 900, `Send is at ${y}`);
   await role('textbox', 'Body').fill('plain "text"');
-  await page.getByLabel('Message group ID').fill('a');
+  await page.getByLabel('Group key').fill('a');
   await button('Send').click();
   await shows('1 message stored');
   await button('Connect').click();
@@ -307,29 +308,28 @@ test('a filter and a target are created and edited', async () => {
   await button('Create consumer groups').first().click();
   await page.getByLabel('Names').fill('large');
   await role('textbox', /^Filter/).fill('body.n > 0');
+  await button('Queue').click();
   await choose(/^Target queue/, 'large-orders');
   await confirm('Create');
   await send(w, { queue }, 3);
   await hasCounts(w, target, { ready_messages: 2 });
-  assert.equal(await button(/^Test consumer/).count(), 0);
+  await button('Actions for large').click();
+  await role('menuitem', 'Pause').waitFor();
+  assert.equal(await role('menuitem', 'Test consumer').count(), 0);
   await go(groupPage(await findQueue(w, 'orders')));
   await shows(/Delivered2.*Filtered out1.*Dead-lettered0.*Discarded0/);
   await accessible();
   await button('Edit').click();
   await role('textbox', /^Filter/).fill('body.n > 5');
-  await role('checkbox', 'Pause delivery').check();
   await confirm('Save changes');
   await shows('body.n > 5');
-  await shows('large-orders (Paused)');
 });
 
 test('a topic is shown with its subscriptions', async () => {
   await withTopic(w, 'signups');
-  await go('/queues');
-  await button('Topic 1').click();
+  await go('/topics');
   await role('link', 'signups').click();
-  await role('tab', 'Subscriptions').click();
   await role('row', /signups-eu.*"region"/).waitFor();
   await role('tab', 'Publish').click();
-  await shows('All consumer groups deliver to target queues');
+  await shows('Publish a message to see what each subscription does');
 });

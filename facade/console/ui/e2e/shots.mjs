@@ -4,6 +4,7 @@
 // With "all" more words choose pages by their names, and LOCALE the language.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { sns } from './aws.mjs';
 import { mixedTraffic } from './traffic.mjs';
 import { settled, until, world } from './world.mjs';
 
@@ -16,8 +17,8 @@ try {
   const made = { ...traffic, ...(await furnish()) };
   const { page, go } = await w.open({ user: 'operator', theme: 'system', locale: process.env.LOCALE ?? 'en' });
   for (const { name, path, act } of all === 'all' ? every(made) : chosen(made)) {
-    for (const [i, width] of (all === 'all' ? [1360, 390] : [1360]).entries()) {
-      await page.setViewportSize({ width, height: 860 });
+    for (const [i, width] of (all === 'all' ? [1440, 390] : [1440]).entries()) {
+      await page.setViewportSize({ width, height: 900 });
       if (i === 0) {
         await go(path);
         await settled(page);
@@ -51,23 +52,27 @@ async function webp(png) {
 }
 
 // Every page, in so far as it was asked for.
-function every({ orders, payments, group, blocked, dlq }) {
+function every({ orders, payments, group, blocked, dlq, topic, published }) {
   const pages = {
     overview: '/', queues: '/queues', create: '/queues/create',
     ...Object.fromEntries(['monitoring', 'messages', 'test', 'groups', 'alarms', 'settings'].map((t) => [t, `/queues/${orders}?tab=${t}`])), dead: `/queues/${payments}?tab=dead`, message: `/queues/${orders}/messages/3`,
     group: `/queues/${orders}/groups/${group}`, deadletters: '/dead-letters', allalarms: '/alarms', keys: '/access-keys', usage: '/usage', audit: '/audit', api: '/api', preferences: '/settings',
     blocked: `/queues/${blocked.queue}/groups/${blocked.group}`, dlq: `/queues/${dlq.queue}?tab=messages`,
+    topics: '/topics', topic: `/queues/${topic}`, publish: `/queues/${topic}?tab=test`, follow: `/messages/${published}`,
     cluster: '/admin/cluster', node: '/admin/cluster/dev', projects: '/admin/projects', events: '/admin/events', missing: '/nothing',
   };
   return Object.entries(pages).filter(([name]) => only.length === 0 || only.includes(name)).map(([name, path]) => ({ name, path }));
 }
 
-function chosen({ orders, payments }) {
+function chosen({ orders, payments, group, topic, published }) {
   const consume = async (page) => {
     await page.getByRole('button', { name: 'Receive 5' }).click();
     await until('two rows', async () => (await page.locator('.taken > li').count()) >= 2);
   };
   return [
+    { name: 'follow', path: `/messages/${published}`, act: (page) => page.getByText('Filtered out').first().waitFor() },
+    { name: 'topic', path: `/queues/${topic}` },
+    { name: 'group', path: `/queues/${orders}/groups/${group}?range=15m` },
     { name: 'overview', path: '/?range=15m' },
     { name: 'queues', path: '/queues' },
     { name: 'monitoring', path: `/queues/${orders}?range=15m` },
@@ -90,6 +95,16 @@ async function furnish() {
   const payments = await queue('payments', ['ledger'], { ...dead, description: 'Captured payments' });
   const ledger = await queue('ledger-postings', ['bookkeeping'], { queue_mode: 'FIFO' });
   await queue('audit-export', []);
+  const subscription = (queue, policy) => ({ queue, attributes: { FilterPolicy: JSON.stringify(policy) } });
+  const subscriptions = [subscription('crm-europe', { region: ['eu'] }), subscription('crm-america', { region: ['us'] }), { queue: 'old-reports' }];
+  await w.api('/definitions', { queues: ['crm-europe', 'crm-america'].map((name) => ({ name, sqs_attributes: {} })), topics: [{ name: 'customer-events', subscriptions }] });
+  const topic = (await w.api('/queues?include_sqs=true')).queues.find((q) => q.name === 'topic:customer-events');
+  await w.api(`/queues/${orders.id}/groups/${orders.groups[0]}`, { delivery: { max_in_flight: 20, retry: { min_seconds: 1, max_seconds: 60 } } }, 'PATCH');
+  let published;
+  const publish = async (n) => {
+    const region = { 'MessageAttributes.entry.1.Name': 'region', 'MessageAttributes.entry.1.Value.DataType': 'String', 'MessageAttributes.entry.1.Value.StringValue': n % 3 ? 'eu' : 'us' };
+    [, published] = /<MessageId>(.*?)</.exec(await sns(w.env, 'Publish', { TopicArn: topic.sqs_arn, Message: `{"event": "signup", "customer": ${n}}`, ...region }));
+  };
   const send = (id, messages) => w.api(`/queues/${id}/messages`, { messages });
   const take = async (id, group, status, most) => {
     const found = await w.api(`/queues/${id}/groups/${group}/messages?max_msgs=${most}`);
@@ -102,6 +117,7 @@ async function furnish() {
   const seconds = Number(process.env.SECONDS_OF_TRAFFIC ?? (all === 'all' ? 25 : 90));
   for (let n = 0; n < seconds; n++) {
     await send(orders.id, Array.from({ length: 2 + Math.round(4 + 3 * Math.sin(n / 7)) }, (_, i) => order(10 * n + i)));
+    await publish(n);
     await send(ledger.id, [{ body: { posting: n, amount: '12.50' } }]);
     await take(orders.id, orders.groups[0], 'success', 2 + Math.round(2 + 2 * Math.sin(n / 5)));
     await take(orders.id, orders.groups[1], 'success', 7);
@@ -112,5 +128,5 @@ async function furnish() {
     }
     await new Promise((done) => setTimeout(done, 1000));
   }
-  return { orders: orders.id, payments: payments.id, group: orders.groups[0] };
+  return { orders: orders.id, payments: payments.id, group: orders.groups[0], topic: topic.id, published };
 }

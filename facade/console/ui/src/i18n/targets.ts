@@ -16,7 +16,6 @@ export const targets = {
   'target.error': ['Last error', 'Dernière erreur'],
   'target.format': ['Message format', 'Format des messages'],
   'target.envelope': ['SNS envelope', 'Enveloppe SNS'],
-  'target.managed': ['This subscription was created through the SNS API. Change it with SetSubscriptionAttributes.', 'Cet abonnement a été créé par l’API SNS. Modifiez-le avec SetSubscriptionAttributes.'],
   'target.noconsumer': ['All consumer groups have a target. Receive the messages there.', 'Tous les groupes de consommateurs ont une cible. Recevez-y les messages.'],
   'http.endpoint': ['URL', 'URL'],
   'http.urlhint': ['Each message is sent as a POST request. The operator decides which hosts are allowed.', 'Chaque message est envoyé par une requête POST. L’exploitant choisit les hôtes autorisés.'],

@@ -17,9 +17,11 @@ export const isPaused = (group: Group) => Boolean(group.delivery?.paused || grou
 
 export type PolicyScope = 'MessageAttributes' | 'MessageBody';
 
-/** The settings of a queue's subscription. The policy stays text, so that its numbers keep all digits. */
+/** The settings of an SNS subscription. The policy stays text, so that its numbers keep all digits. */
 export interface SubscriptionForm {
+  /** Either the queue or the URL is empty. */
   queue: string;
+  url: string;
   policy: string;
   scope: PolicyScope;
   raw: boolean;
@@ -30,6 +32,7 @@ export function subscriptionForm(target?: Target): SubscriptionForm {
   const attributes = target?.subscription ?? {};
   return {
     queue: target?.queue_name ?? '',
+    url: target?.host ? (attributes.Endpoint ?? '') : '',
     policy: attributes.FilterPolicy ?? '',
     scope: attributes.FilterPolicyScope === 'MessageBody' ? 'MessageBody' : 'MessageAttributes',
     raw: attributes.RawMessageDelivery === 'true',
@@ -47,5 +50,5 @@ export function subscriptionRequest(topic: string, before: SubscriptionForm, for
   if (form.scope !== before.scope) attributes.FilterPolicyScope = form.scope;
   if (form.raw !== before.raw) attributes.RawMessageDelivery = String(form.raw);
   const deadLetterQueue = form.deadLetterQueue === before.deadLetterQueue ? undefined : form.deadLetterQueue;
-  return topicRequest({ name: topic, subscriptions: [{ queue: form.queue, attributes, dead_letter_queue: deadLetterQueue }] });
+  return topicRequest({ name: topic, subscriptions: [{ ...(form.url ? { url: form.url } : { queue: form.queue }), attributes, dead_letter_queue: deadLetterQueue }] });
 }

@@ -82,10 +82,9 @@ export function EditSubscription({ queue: topic, group, onClose }: GroupDialogPr
   const [before] = useState(() => subscriptionForm(group.target));
   const [form, setForm] = useState(before);
   const request = subscriptionRequest(displayName(topic), before, form);
-  const editable = before.queue !== '';
   return (
-    <Dialog title={`${t('target.edit')} – ${group.name}`} act={t('action.save')} disabled={!editable || form === before || Boolean(policyProblem(form.policy))} code={editable ? { request } : undefined} subject={request.body} run={() => send(request)} onClose={onClose}>
-      {editable ? <SubscriptionFields topic={topic} form={form} savedDeadLetterQueue={before.deadLetterQueue} onChange={setForm} /> : t('target.managed')}
+    <Dialog title={`${t('target.edit')} – ${group.name}`} act={t('action.save')} disabled={form === before || Boolean(policyProblem(form.policy))} code={{ request }} subject={request.body} run={() => send(request)} onClose={onClose}>
+      <SubscriptionFields topic={topic} form={form} savedDeadLetterQueue={before.deadLetterQueue} onChange={setForm} />
     </Dialog>
   );
 }
@@ -105,7 +104,7 @@ function SubscriptionFields({ topic, form, savedDeadLetterQueue: saved = '', onC
     <SpaceBetween size="m">
       <PolicyField queue={topic} value={form} onChange={(policy) => onChange({ ...form, ...policy })} />
       <Checkbox checked={form.raw} description={t('subscribe.rawhint')} onChange={(e) => onChange({ ...form, raw: e.detail.checked })}>{t('subscribe.raw')}</Checkbox>
-      <FormField label={t('sqs.dlq')} constraintText={t('subscribe.dlqhint')} stretch>
+      <FormField label={t('sqs.dlq')} constraintText={t(form.url ? 'subscribe.dlqhttp' : 'subscribe.dlqhint')} stretch>
         <Choice value={form.deadLetterQueue} options={[{ value: saved, label: saved || t('state.none') }, ...others]} onChange={(deadLetterQueue) => onChange({ ...form, deadLetterQueue })} />
       </FormField>
     </SpaceBetween>

@@ -1,0 +1,25 @@
+// Types of the helpers that the TypeScript tests use.
+import type { Page } from 'playwright-core';
+
+export interface Visitor {
+  page: Page;
+  complaints: string[];
+  go: (path: string) => Promise<unknown>;
+  close: () => Promise<void>;
+}
+
+export interface World {
+  env: Record<string, string>;
+  api: <T = unknown>(path: string, body?: unknown, method?: string) => Promise<T>;
+  open: (options?: { user?: string; width?: number; theme?: string }) => Promise<Visitor>;
+  queueWithGroup: (name: string, settings?: object) => Promise<{ queue: string; group: string }>;
+  stop: () => Promise<void>;
+}
+
+export const binary: string;
+export function world(flags?: string[]): Promise<World>;
+export function until(what: string, condition: () => unknown, ms?: number): Promise<void>;
+export function settled(page: Page): Promise<void>;
+export function visit(page: Page, route: string): Promise<void>;
+export function shell(code: string, env: Record<string, string>): Promise<string>;
+export function furnish(w: World, name?: string): Promise<{ queue: string; group: string }>;
