@@ -34,7 +34,7 @@ export const messages = {
   'viewer.resize': ['Resize the panel', 'Redimensionner le panneau'],
   'state.waiting': ['Ready', 'Prêt'],
   'state.in_flight': ['In flight', 'En cours'],
-  'state.delivered': ['Delivered', 'Livré'],
+  'state.delivered': ['Received', 'Reçu'],
   'state.acked': ['Settled', 'Terminé'],
   'state.skipped': ['Skipped', 'Ignoré'],
   'state.dead': ['Dead letter', 'Lettre morte'],
