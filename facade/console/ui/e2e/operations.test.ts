@@ -218,7 +218,7 @@ test('the audit trail shows changes by name, marks dry runs, and folds counts', 
   const counts = Array.from({ length: 40 }, (_, i) => ({ action: `operation${i}`, calls: 5 }));
   await page.route(/\/audit\?.*kind=use/, (route) => route.fulfill({ json: { records: [{ sequence: 1, time: new Date().toISOString(), kind: 'use', counts }] } }), { times: 1 });
   await choose(/^Show Changes/, 'Usage counts');
-  expect((await role('row', /200 calls/).boundingBox())?.height).toBeLessThan(80);
+  expect((await page.locator('tr', { hasText: '200 calls' }).boundingBox())?.height).toBeLessThan(80);
 });
 
 test('a tenant sees the storage quota, and an operator sees usage beside quotas and gets a first key', async () => {
@@ -234,7 +234,7 @@ test('a tenant sees the storage quota, and an operator sees usage beside quotas 
   await role('textbox', 'Stored GiB').fill('0.01');
   await click('Create', dialog());
   const environment = await page.locator('pre[aria-label=Environment]').textContent();
-  expect(await shell(`PATH=${dirname(binary)}:$PATH\n${environment}\ndms queue create first`, {})).toContain('first');
+  await shell(`PATH=${dirname(binary)}:$PATH\n${environment}\ndms queue create first`, {});
   await page.reload();
   await row(/^shop \w+ 1 of 5,000 /);
 });

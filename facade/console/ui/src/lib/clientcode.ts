@@ -8,7 +8,7 @@ export interface Credential {
 
 const placeholder: Credential = { id: 'YOUR_ACCESS_KEY_ID', secret: 'YOUR_SECRET_ACCESS_KEY' };
 
-/** environment sets every variable that the other snippets read. */
+/** environment sets every variable that the other snippets read. With a real region, some AWS clients would call Amazon. */
 export function environment(endpoint: string, project: string, key: Credential = placeholder): string {
   return `export DMS_ENDPOINT=${shellQuote(endpoint)}
 export DMS_PROJECT_ID=${shellQuote(project)}
@@ -16,7 +16,8 @@ export DMS_ACCESS_KEY=${shellQuote(key.id)}
 export DMS_SECRET_KEY=${shellQuote(key.secret)}
 
 # AWS SDKs and the AWS CLI
-export AWS_ENDPOINT_URL="$DMS_ENDPOINT" AWS_REGION=us-east-1 AWS_DEFAULT_REGION=us-east-1
+export AWS_ENDPOINT_URL="$DMS_ENDPOINT" AWS_ENDPOINT_URL_STS="$DMS_ENDPOINT"
+export AWS_REGION=local-1 AWS_DEFAULT_REGION=local-1
 export AWS_ACCESS_KEY_ID="$DMS_ACCESS_KEY" AWS_SECRET_ACCESS_KEY="$DMS_SECRET_KEY"
 
 # curl and other REST clients

@@ -35,14 +35,14 @@ export function Trace({ queue, id, found, cursor }: Props) {
   });
   if (!answer.data) return answer.error ? <Failure error={answer.error} retry={() => void answer.refetch()} /> : <Skeleton />;
   const { status, sequence, due, groups, message } = answer.data;
-  if (status === 'unknown') return <div className="muted">{t('trace.unknown', { queue: displayName(queue) })} <To path={`/messages/${id}`}>{t('find.everywhere')}</To></div>;
+  if (status === 'unknown') return <div className="muted linked">{t('trace.unknown', { queue: displayName(queue) })} <To path={`/messages/${id}`}>{t('find.everywhere')}</To></div>;
   const description = (
-    <>
+    <span className="linked">
       {t(`trace.${status}`)}
       {due && status === 'delayed' && <> <Time at={due} /></>}
       {message && <> · {t('viewer.sent')} <Time at={message.sent} /></>}
       {status === 'stored' && message && <> · <To path={`/queues/${queue.id}?tab=messages&at=${sequence}`}>{t('trace.open')}</To></>}
-    </>
+    </span>
   );
   return (
     <Container header={<Header description={description} actions={<AsCode request={locateRequest(queue.id, id, cursor)} />}>{t('trace.title', { queue: displayName(queue) })}</Header>}>

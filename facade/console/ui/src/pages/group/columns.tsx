@@ -43,7 +43,7 @@ export function useGroupColumns(queue: Queue, health: QueueHealth) {
   return {
     name: {
       id: 'name', header: t('groups.name'), isRowHeader: true, minWidth: 140,
-      cell: (g) => <div className="breakable"><To path={`/queues/${queue.id}/groups/${g.id}`}>{g.name}</To>{g.target && !g.target.subscription && <div>→ <TargetLink target={g.target} /></div>}</div>,
+      cell: (g) => <div className="breakable"><To path={`/queues/${queue.id}/groups/${g.id}`}>{g.name}</To>{g.target && !g.target.subscription && <div className="linked">→ <TargetLink target={g.target} /></div>}</div>,
     },
     state: { id: 'state', header: t('queues.state'), cell: state },
     filter: { id: 'filter', header: t('target.filter'), wide: true, minWidth: 150, cell: (g) => <FilterText group={g} /> },
