@@ -1,0 +1,4 @@
+queues:
+  - name: example-payments
+    queue_mode: FIFO
+    groups: [merchant]

@@ -1,0 +1,4 @@
+queues:
+  - name: example-orders
+    max_consume_count: 5
+    groups: [inventory, delivery]

@@ -1,0 +1,2 @@
+// Command worker processes the tutorial's queue. Its arguments are the image formats that it supports.
+package main
