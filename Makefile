@@ -42,7 +42,7 @@ LDFLAGS := -s -w
 # The end-to-end tests are a module of their own, in a folder that may be absent.
 SOURCES := cmd deploy facade mapping monitor tenancy $(wildcard e2e)
 MODULES := . $(patsubst %/go.mod,%,$(wildcard e2e/go.mod))
-LINTED := $(MODULES) $(wildcard e2e/goclients)
+LINTED := $(MODULES) $(wildcard e2e/goclients) deploy/examples/tutorial/go
 
 .PHONY: help
 help: ## List the targets

@@ -263,8 +263,8 @@ func TestImportCheckSeesEveryPackage(t *testing.T) {
 	graph := moduleGraph(t)
 	var missing []string
 	for dir := range goFolders(t) {
-		if dir == "e2e" || strings.HasPrefix(dir, "e2e/") {
-			continue // a module of its own, see above
+		if below(dir, "e2e") || below(dir, "deploy/examples/tutorial/go") {
+			continue // modules of their own
 		}
 		if _, ok := graph["dms/"+dir]; !ok {
 			missing = append(missing, dir)
