@@ -16,50 +16,44 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The examples of the README and the guides run in one shell. Their output must match the pages,
+// Each page's examples run in a shell of their own, against one service. Their output must match the page, if it shows any,
 // apart from IDs, receipt handles, secrets and times.
 func TestCommandsDoWhatThePagesShow(t *testing.T) {
-	pages := markdownPages(t, os.DirFS(moduleRoot(t)))
-	script, want := markedBlocks(pages["README.md"], "run"), markedBlocks(pages["README.md"], "output")
-	delete(pages, "README.md")
-	for _, guide := range []string{"rest-api", "ordering", "dead-letters-and-replay", "authentication", "alarms-and-events"} {
-		name := "deploy/docs/guide/" + guide + ".md"
-		commands, output := markedBlocks(pages[name], "run"), markedBlocks(pages[name], "output")
-		if commands == "" || output == "" {
-			t.Fatalf("%s has no marked blocks", name)
-		}
-		script, want = script+commands, want+output
-		delete(pages, name)
-	}
-	for name, page := range pages {
-		if markedBlocks(page, "run") != "" {
-			t.Errorf("%s has examples that this test does not run", name)
-		}
-	}
-	if diff := cmp.Diff(shape(want), shape(runExample(t, t.TempDir(), script))); diff != "" {
-		t.Errorf("output (-page +service):\n%s", diff)
-	}
-}
-
-func TestTheQuickStartDeliversAMessage(t *testing.T) {
-	page, err := os.ReadFile("../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	dir := t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "bin", "dms"), "../cmd/dms")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build dms: %v\n%s", err, out)
 	}
-	if got := runExample(t, dir, markedBlocks(string(page), "run: cli")); !strings.HasSuffix(got, "hello, world\n") {
-		t.Errorf("the output does not end with the message:\n%s", got)
+	runDev(t, filepath.Join(dir, ".dms"))
+	pages := markdownPages(t, os.DirFS(moduleRoot(t)))
+
+	t.Run("quick start", func(t *testing.T) {
+		if got := runExample(t, dir, markedBlocks(pages["README.md"], "run: cli")); !strings.HasSuffix(got, "hello, world\n") {
+			t.Errorf("the output does not end with the message:\n%s", got)
+		}
+	})
+	ran := 0
+	for name, page := range pages {
+		script, want := markedBlocks(page, "run"), markedBlocks(page, "output")
+		if script == "" {
+			continue
+		}
+		ran++
+		t.Run(filepath.Base(name), func(t *testing.T) {
+			got := runExample(t, dir, script)
+			if diff := cmp.Diff(shape(want), shape(got)); want != "" && diff != "" {
+				t.Errorf("output (-page +service):\n%s", diff)
+			}
+		})
+	}
+	if ran == 0 {
+		t.Error("no page has marked blocks")
 	}
 }
 
-// runExample starts a development service in dir, runs the script there and returns its output.
+// runExample runs the script in dir and returns its output.
 func runExample(t *testing.T, dir, script string) string {
 	t.Helper()
-	runDev(t, filepath.Join(dir, ".dms"))
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-eu", "-c", script)
@@ -106,7 +100,7 @@ func shape(output string) (lines []string) {
 	key := regexp.MustCompile(`"id":"[A-Z0-9]{20}"`)
 	secret := regexp.MustCompile(`"secret":"[A-Za-z0-9]{40}"`)
 	now := regexp.MustCompile(`"20[0-8][0-9]-[0-9]{2}-[0-9]{2}T[0-9:.]+Z"`)
-	moment := regexp.MustCompile(`\b\d{13}\b`)
+	moment := regexp.MustCompile(`\b\d{13}\b|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`)
 	next := regexp.MustCompile(`"next":"[A-Za-z0-9_-]+"`)
 	for line := range strings.Lines(output) {
 		if line = strings.TrimSpace(line); line != "" {

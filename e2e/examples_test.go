@@ -36,10 +36,7 @@ func TestTutorialAndExamples(t *testing.T) {
 			runExample(newCheckout(t, data), name)
 		})
 	}
-	t.Run("scheduled backup", func(t *testing.T) {
-		t.Parallel()
-		runBackupScript(newCheckout(t, data), data)
-	})
+	t.Run("scheduled backup", func(t *testing.T) { runBackupScript(newCheckout(t, data), data) })
 }
 
 func runExample(c checkout, name string) {
@@ -65,7 +62,8 @@ func runExample(c checkout, name string) {
 }
 
 func runBackupScript(c checkout, data string) {
-	c.shell(`mkdir backups; cd backups; mkdir dms-old dms-recent other
+	c.shell(`. .dms/dev.env; bin/dms queue create saved; bin/dms message send saved hello
+		mkdir backups; cd backups; mkdir dms-old dms-recent other
 		touch -d "8 days ago" dms-old other; touch -d "6 days ago" dms-recent`)
 	script := `. .dms/dev.env; PATH=$PWD/bin:$PATH; deploy/examples/backup/dms-backup backups --url "$DMS_ENDPOINT" --keys `
 	if got := c.shell(script + "missing >/dev/null 2>&1 || ls backups"); !strings.Contains(got, "dms-old") {

@@ -120,12 +120,13 @@ func quickStart(t *testing.T, source, binary string) {
 		}
 	}()
 	await(t, p, "dms dev", func() bool { _, err := os.Stat(filepath.Join(folder, ".dms/dev.env")); return err == nil })
-	page, err := os.ReadFile(filepath.Join(source, "README.md"))
+	page, err := os.ReadFile(filepath.Join(source, "deploy/docs/guide/rest-api.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var script strings.Builder
-	for _, part := range strings.Split(string(page), "<!-- run -->\n```sh\n")[1:] {
+	introduction, _, _ := strings.Cut(string(page), "\n## ")
+	for _, part := range strings.Split(introduction, "<!-- run -->\n```sh\n")[1:] {
 		commands, _, _ := strings.Cut(part, "```")
 		script.WriteString(commands)
 	}
