@@ -11,7 +11,7 @@ export interface Snippet {
 /** SnippetTabs shows alternative snippets, and the environment that they need. */
 export function SnippetTabs({ snippets }: { snippets: Snippet[] }) {
   const t = useT();
-  const tabs = snippets.map(({ label, text }) => ({ id: label, label, content: <Code text={text} what={label} /> }));
+  const tabs = snippets.map(({ label, text }) => ({ id: label.replaceAll(' ', '-'), label, content: <Code text={text} what={label} /> }));
   return <Tabs tabs={[...tabs, { id: 'environment', label: t('code.environment'), content: <Environment /> }]} />;
 }
 
