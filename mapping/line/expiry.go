@@ -154,7 +154,8 @@ func (l *Line) FirstDying(most int) (all []Dying) {
 		if len(all) == most {
 			break
 		}
-		if m := l.known[seq]; l.IsDying(seq) {
+		// A message is listed again whenever it becomes available, as when it is read after a replay.
+		if m := l.known[seq]; l.IsDying(seq) && !slices.ContainsFunc(all, func(d Dying) bool { return d.Seq == seq }) {
 			all = append(all, Dying{m.seq, m.failures, m.reason})
 		}
 	}

@@ -28,7 +28,7 @@ func TestGiveUpSurvivesAReplayAndBlocksItsKeyUntilBuried(t *testing.T) {
 		lines[name] = read(replayed)
 	}
 	for name, l := range lines {
-		if got, want := l.FirstDying(1), []Dying{{Seq: 1, Failures: 2, Reason: "last"}}; !slices.Equal(got, want) || len(l.Next(0, 1)) > 0 {
+		if got, want := l.Dying(), []Dying{{Seq: 1, Failures: 2, Reason: "last"}}; !slices.Equal(got, want) || len(l.Next(0, 1)) > 0 {
 			t.Errorf("%s: dying %v, next %v", name, got, l.Next(0, 1))
 		}
 		if l.Buried(1); len(l.Dying()) > 0 || !slices.Equal(l.Next(0, 1), []uint64{2}) {

@@ -29,7 +29,7 @@ func (l *Line) Next(now int64, most int) []uint64 {
 	l.prepare(now, most)
 	order := []listID{prompt, fresh, retry}
 	if l.preferFresh {
-		order = []listID{fresh, retry, prompt}
+		order = []listID{fresh, prompt, retry} // retries last, because only they never leave their list
 	} else if l.retryOwed {
 		order = []listID{prompt, retry, fresh}
 	}

@@ -10,9 +10,12 @@ const (
 	// openAfter consecutive failures open a breaker, unless they all belong to one message. That message follows its own backoff.
 	openAfter = 5
 
+	// brokenAfter failed responses to an open breaker mean that the endpoint is at fault, not a run of bad messages.
+	brokenAfter = 60
+
 	firstProbePause   = time.Second
 	longestProbePause = 30 * time.Second
-	// countEvery is how often an unavailable endpoint costs an attempt. If it never did, a message that makes the endpoint time out
+	// countEvery is how often an unavailable or broken endpoint costs an attempt. If it never did, a message that makes the endpoint time out
 	// would block its FIFO key for ever.
 	countEvery = 10 * time.Minute
 )
@@ -22,10 +25,11 @@ type Breaker struct {
 	failures int     // consecutive, up to openAfter
 	first    Message // of those failures
 	several  bool    // they involve another message too
+	blamed   int     // failed responses that have counted since it opened, up to brokenAfter
 
 	pause     time.Duration // after the latest unavailable probe
 	nextProbe time.Time
-	counted   time.Time // when the breaker opened, or last counted an unavailable result
+	counted   time.Time // when the breaker opened, or last counted a failure
 }
 
 // Message identifies a message within its group.
@@ -62,10 +66,13 @@ func (b *Breaker) record(now time.Time, a Attempt) (counts bool) {
 		}
 		b.failures, b.several = min(b.failures+1, openAfter), b.several || a.Message != b.first
 		b.counted, counts = now, true
-	case a.Class == dms.PushFailed: // the endpoint is up, so the message may be at fault
-		b.pause, counts = 0, true
+	case a.Class == dms.PushFailed && b.blamed < brokenAfter: // the endpoint is up, so the message may be at fault
+		b.blamed++
+		b.pause, b.counted, counts = 0, now, true
 	default:
-		if a.Probe {
+		if a.Class == dms.PushFailed {
+			b.pause = 0 // a good message may be next
+		} else if a.Probe {
 			b.pause = min(2*max(b.pause, firstProbePause), longestProbePause)
 		}
 		if counts = now.Sub(b.counted) >= countEvery; counts {

@@ -45,14 +45,19 @@ func (r Rules) Decide(b *Breaker, now time.Time, a Attempt, random float64) (Act
 	switch {
 	case a.Class == dms.PushDelivered:
 		return Acknowledge, 0
+	case !counts && a.Class == dms.PushFailed: // the breaker's pause stays short, so the message backs off
+		return Release, cmp.Or(requested, r.backoff(failures, random))
 	case !counts:
 		return Release, requested
 	case a.Class == dms.PushRejected || failures >= r.Endpoint.MaxAttempts():
 		return DeadLetter, 0
-	case requested > 0:
-		return Retry, requested
-	case r.Policy != dms.Backoff{}:
-		return Retry, r.Policy.Delay(failures, random)
 	}
-	return Retry, r.Endpoint.RetryDelay(failures)
+	return Retry, cmp.Or(requested, r.backoff(failures, random))
+}
+
+func (r Rules) backoff(failures int, random float64) time.Duration {
+	if r.Policy != (dms.Backoff{}) {
+		return r.Policy.Delay(failures, random)
+	}
+	return r.Endpoint.RetryDelay(failures)
 }

@@ -125,3 +125,28 @@ func TestBadMessagesDoNotStallGoodOnes(t *testing.T) {
 		t.Error("a rejection left the breaker open")
 	}
 }
+
+func TestAnEndpointThatFailsEveryRequestSparesTheBacklog(t *testing.T) {
+	e := newEndpoint(1)
+	e.Policy = dms.Backoff{Min: 7 * time.Second, Max: 7 * time.Second}
+	dead := 0
+	for seq := range uint64(3600) {
+		a, waited := e.attempt(seq, dms.PushFailed, 0)
+		if waited > time.Second {
+			t.Fatalf("message %d waited %v", seq, waited)
+		}
+		if a == DeadLetter {
+			dead++
+		}
+	}
+	if want := openAfter + brokenAfter + 5; dead != want {
+		t.Errorf("an hour of failures made %d dead letters, want %d", dead, want)
+	}
+	if a, delay := e.Decide(&e.Breaker, e.now, Attempt{Probe: true, Class: dms.PushFailed}, 0); a != Release || delay != 7*time.Second {
+		t.Errorf("an uncounted failure: action %d after %v", a, delay)
+	}
+	e.attempt(1, dms.PushDelivered, 0)
+	if a, _ := e.attempt(2, dms.PushFailed, 0); a != DeadLetter {
+		t.Errorf("a failure after a success: action %d", a)
+	}
+}
