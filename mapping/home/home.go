@@ -48,6 +48,7 @@ type Home struct {
 	mustWrite   bool                  // the next write happens even without changes, to prove that this coordinator is not fenced
 	lazyTimer   *time.Timer           // starts the write of changes that no request waits for
 	endedBy     error                 // why the coordinator has ended; nil while it serves
+	opening     bool                  // the groups may lack their routes, and so their limits of attempts
 	lastUsed    time.Time             // when the last request arrived
 	lastWrite   time.Time             // when the latest successful write began; no other node was the coordinator then
 	lastCheck   time.Time             // see stopIfFenced
@@ -123,6 +124,9 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	if err := h.openExtent(ctx, record, last); err != nil {
 		return err
 	}
+	h.mu.Lock()
+	h.opening = true // the writer starts the removal of messages, which serves the groups
+	h.mu.Unlock()
 	h.base, h.stop = context.WithCancelCause(h.s.Base)
 	h.s.Spawn(func() { h.runWriter(h.base) })
 	err := context.Cause(h.base) // a project that has stopped may not have started the writer
@@ -141,6 +145,7 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	h.s.Spawn(func() { h.mover.Resume(h.base) })
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.opening = false
 	for _, g := range h.groups {
 		for _, v := range g.lines {
 			v.GiveMoreTime(time.Now().UnixMilli(), ClocksApart.Milliseconds())

@@ -46,3 +46,22 @@ func TestBackoffReplacesTheRetryPauseOfATarget(t *testing.T) {
 		t.Error("an expired lease of a forwarder would be delayed")
 	}
 }
+
+// Until a group has its route, it would get the queue's limit of attempts, which does not apply to an HTTP target.
+func TestRemovalDeadLettersNothingWhileTheCoordinatorOpens(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
+	h := newHome(a.Homes, a.q)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.opening = true
+	v := h.group(a.group).line(dms.Live)
+	v.Begin(0, 1)
+	v.Read(1, 0, true)
+	v.Read(2, 0, true)
+	v.Lease(1, 0, 1, []uint64{2})
+	v.Fail(1, 2, 0, "")
+	if h.removeThrough(1, line.Expired); !v.Waits(2) || v.IsDying(2) {
+		t.Errorf("the failed message: waiting is %v, dying is %v", v.Waits(2), v.IsDying(2))
+	}
+}

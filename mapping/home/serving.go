@@ -24,7 +24,7 @@ const (
 // serve expires visibility timeouts, and delivers messages to the waiting polls. It follows every change that can make a
 // message deliverable. The caller holds h.mu.
 func (g *servedGroup) serve() {
-	if g.h.endedBy != nil {
+	if g.h.endedBy != nil || g.h.opening {
 		return
 	}
 	now := time.Now()
