@@ -13,11 +13,11 @@ func TestQuerySelectsByKindAndQueue(t *testing.T) {
 		"the kind":              {Query{Kind: Use}, browsed, true},
 		"another kind":          {Query{Kind: Change}, browsed, false},
 		"a browsed queue":       {Query{Queue: "q"}, browsed, true},
-		"a changed queue":       {Query{Queue: "q"}, Record{Object: Object{Queue: "q"}}, true},
-		"one of several queues": {Query{Queue: "q"}, Record{Object: Object{Queues: []string{"p", "q"}}}, true},
-		"a target":              {Query{Queue: "q"}, Record{Object: Object{Queue: "p", Targets: []string{"q"}}}, true},
-		"a destination":         {Query{Queue: "q"}, Record{Object: Object{Queue: "p", Destination: "q"}}, true},
-		"another queue":         {Query{Queue: "q"}, Record{Object: Object{Queue: "p"}}, false},
+		"a changed queue":       {Query{Queue: "q"}, Record{Kind: Change, Object: Object{Queue: "q"}}, true},
+		"one of several queues": {Query{Queue: "q"}, Record{Kind: Change, Object: Object{Queues: []string{"p", "q"}}}, true},
+		"a target":              {Query{Queue: "q"}, Record{Kind: Change, Object: Object{Queue: "p", Targets: []string{"q"}}}, true},
+		"a destination":         {Query{Queue: "q"}, Record{Kind: Change, Object: Object{Queue: "p", Destination: "q"}}, true},
+		"another queue":         {Query{Queue: "q"}, Record{Kind: Change, Object: Object{Queue: "p"}}, false},
 		"only the queue":        {Query{Queue: "q", Kind: Change}, browsed, false},
 	} {
 		if got := row.query.Selects(row.record); got != row.want {
