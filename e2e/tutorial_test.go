@@ -103,6 +103,7 @@ func installTutorialSDK(c checkout, page string) {
 		}
 	case "javascript.md":
 		installJavaScript(c.t)
+		c.env = append(c.env, "NODE_NO_WARNINGS=1") // the SDK warns about Node 20
 		c.run("javascript", "sh", "-euc", `ln -s "$PWD/node_modules" "$0"`, filepath.Join(c.home, "deploy/examples/tutorial/javascript"))
 	}
 }
