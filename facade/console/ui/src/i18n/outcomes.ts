@@ -29,7 +29,7 @@ export const outcomes = {
   'find.action': ['Find message {id}', 'Chercher le message {id}'],
   'find.everywhere': ['Search all queues and topics', 'Chercher dans toutes les files et rubriques'],
   'find.searching': ['Searching…', 'Recherche…'],
-  'find.more': ['Continue in {n, plural, one {# more queue} other {# more queues}}', 'Continuer dans {n, plural, one {# autre file} other {# autres files}}'],
+  'find.more': ['Search {n, plural, one {# more queue} other {# more queues}}', 'Chercher dans {n, plural, one {# autre file} other {# autres files}}'],
   'find.none': ['No message has this ID', 'Aucun message ne porte cet ID'],
   'find.notyet': ['Not found so far', 'Introuvable pour l’instant'],
   'find.nonetext': ['It may have expired or belong to another project. Topics and SQS queues keep consumed messages for about two minutes.', 'Il a peut-être expiré ou appartient à un autre projet. Les rubriques et les files SQS gardent les messages consommés environ deux minutes.'],

@@ -190,7 +190,7 @@ export const project = {
   'usage.message': ['Request size (bodies and attributes)', 'Taille d’une requête (corps et attributs)'],
   'usage.batch': ['Messages per request', 'Messages par requête'],
   'usage.delay': ['Maximum delay', 'Délai maximal'],
-  'usage.full': ['At the quota, sends are rejected. Stored messages are retained.', 'Une fois le quota atteint, les envois sont rejetés. Les messages stockés sont conservés.'],
+  'usage.full': ['At the storage quota, sends are rejected. Stored messages are retained.', 'Une fois le quota de stockage atteint, les envois sont rejetés. Les messages stockés sont conservés.'],
   'usage.more': ['Only the operator of the service can raise limits.', 'Seul l’exploitant du service peut relever les limites.'],
   'audit.lead': ['A tamper-evident record of activity in this project.', 'Journal de l’activité de ce projet, avec détection des altérations.'],
   'audit.service': ['Operator actions, and rejected requests outside any project.', 'Actions des exploitants et requêtes rejetées hors projet.'],

@@ -81,8 +81,8 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
                   <Input type="number" inputMode="numeric" value={number} onChange={(e) => setNumber(e.detail.value)} />
                 </FormField>
               </div>
-              <FormField label={t('consume.mode')} stretch>
-                <SegmentedControl label={t('consume.mode')} selectedId={mode} onChange={(e) => setMode(e.detail.selectedId as AckMode)} options={(['hand', 'auto'] as const).map((m) => ({ id: m, text: t(`consume.${m}`), disabled: moving && m !== mode }))} />
+              <FormField label={<span id="consume-mode">{t('consume.mode')}</span>} stretch>
+                <SegmentedControl ariaLabelledby="consume-mode" selectedId={mode} onChange={(e) => setMode(e.detail.selectedId as AckMode)} options={(['hand', 'auto'] as const).map((m) => ({ id: m, text: t(`consume.${m}`), disabled: moving && m !== mode }))} />
               </FormField>
               <SpaceBetween direction="horizontal" size="xs" alignItems="center">
                 {/* Keys of their own: one element made of both would submit the form when it is stopped. */}
@@ -97,8 +97,8 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
               </SpaceBetween>
               <ExpandableSection headerText={t('consume.more')}>
                 <SpaceBetween size="m">
-                  <FormField label={t('consume.kind')} stretch>
-                    <SegmentedControl label={t('consume.kind')} selectedId={kind} onChange={(e) => setKind(e.detail.selectedId)} options={[{ id: 'normal', text: t('consume.normal') }, { id: 'dead', text: t('consume.dead'), disabled: queue.redrive_policy === 'disable' }]} />
+                  <FormField label={<span id="consume-kind">{t('consume.kind')}</span>} stretch>
+                    <SegmentedControl ariaLabelledby="consume-kind" selectedId={kind} onChange={(e) => setKind(e.detail.selectedId)} options={[{ id: 'normal', text: t('consume.normal') }, { id: 'dead', text: t('consume.dead'), disabled: queue.redrive_policy === 'disable' }]} />
                   </FormField>
                   <div className="pair">
                     <FormField label={t('consume.interval')}>
