@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // endWithin is how long a stop waits for the work in the background. It takes longer only if
@@ -75,4 +77,17 @@ func waitFor(ctx context.Context, do func()) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// forEach calls do for each number below n, at most atOnce of them at a time, and waits for all.
+func forEach(n, atOnce int, do func(i int)) {
+	var all errgroup.Group
+	all.SetLimit(atOnce)
+	for i := range n {
+		all.Go(func() error {
+			do(i)
+			return nil
+		})
+	}
+	_ = all.Wait() // no call returns an error
 }

@@ -19,7 +19,6 @@ import (
 	"dms/tenancy/registry"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"golang.org/x/sync/errgroup"
 )
 
 // newRun returns a name for this run of the process.
@@ -208,25 +207,19 @@ func (c *collector) Collect(ctx context.Context) (watch.Collected, error) {
 	}
 	projects := c.registry.All()
 	all.Projects = make([]watch.Project, len(projects))
-	var workers errgroup.Group
-	workers.SetLimit(projectsAtOnce)
-	for i := range projects {
-		workers.Go(func() error {
-			one := &all.Projects[i]
-			one.Project = projects[i]
-			found := streams[one.ID]
-			if len(found) == 0 {
-				return nil // it has never stored anything
+	forEach(len(projects), projectsAtOnce, func(i int) {
+		one := &all.Projects[i]
+		one.Project = projects[i]
+		found := streams[one.ID]
+		if len(found) == 0 {
+			return // it has never stored anything
+		}
+		for _, s := range found {
+			if s.Led {
+				one.Used += int64(s.Bytes)
 			}
-			for _, s := range found {
-				if s.Led {
-					one.Used += int64(s.Bytes)
-				}
-			}
-			one.Queues, one.Err = c.broker.Figures(ctx, one.ID, found)
-			return nil
-		})
-	}
-	_ = workers.Wait() // each worker records its own error
+		}
+		one.Queues, one.Err = c.broker.Figures(ctx, one.ID, found)
+	})
 	return all, nil
 }

@@ -212,16 +212,18 @@ func TestQueuesAreWatchedThroughTheDeathOfANode(t *testing.T) {
 			Change *struct{ To string }
 		}
 	}
-	via(other).Must(200, "GET", "/alarms/"+alarm.ID+"/history", "", &past)
-	var turns []string
-	for i := len(past.History) - 1; i >= 0; i-- {
-		if past.History[i].Change != nil {
-			turns = append(turns, past.History[i].Change.To)
+	within(t, "the alarm's history", func() (string, bool) {
+		past.History = nil
+		via(other).Must(200, "GET", "/alarms/"+alarm.ID+"/history", "", &past)
+		var turns []string
+		for i := len(past.History) - 1; i >= 0; i-- {
+			if past.History[i].Change != nil {
+				turns = append(turns, past.History[i].Change.To)
+			}
 		}
-	}
-	if got := strings.Join(turns, " "); got != "pending firing ok" {
-		t.Errorf("the history of the alarm is %q", got)
-	}
+		got := strings.Join(turns, " ")
+		return got, got == "pending firing ok"
+	})
 	// Another project sees nothing of it.
 	foreign := c.AccessKey(1).Project
 	stranger := deploytest.NewCaller(t, c.URL(t, other), foreign, c.Token(t, foreign, tenancy.Manager))

@@ -10,8 +10,6 @@ import (
 	"dms/mapping"
 	"dms/mapping/dms"
 	"dms/tenancy"
-
-	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -65,21 +63,15 @@ func (n *Node) scanDeliveries(context.Context) (stop, error) {
 		led := n.ledPubSubStreams()
 		checked := make([]time.Time, len(led))
 		failures := make([]error, len(led))
-		var workers errgroup.Group
-		workers.SetLimit(deliveryChecks)
-		for i := range led {
-			workers.Go(func() error {
-				if checked[i] = caughtUp[led[i]]; time.Since(checked[i]) < deliveryRevisit {
-					return nil
-				}
-				var done bool
-				if done, failures[i] = n.broker.ResumeDelivery(ctx, led[i].queue, led[i].last); done {
-					checked[i] = time.Now()
-				}
-				return nil
-			})
-		}
-		_ = workers.Wait() // each worker records its own error
+		forEach(len(led), deliveryChecks, func(i int) {
+			if checked[i] = caughtUp[led[i]]; time.Since(checked[i]) < deliveryRevisit {
+				return
+			}
+			var done bool
+			if done, failures[i] = n.broker.ResumeDelivery(ctx, led[i].queue, led[i].last); done {
+				checked[i] = time.Now()
+			}
+		})
 		if err := cmp.Or(failures...); err != nil && ctx.Err() == nil {
 			n.log.LogAttrs(ctx, slog.LevelWarn, "failed to check delivery to target queues; retrying", slog.Any("err", err))
 		}

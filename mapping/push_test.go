@@ -255,7 +255,7 @@ func TestPushOutageSparesTheBacklogAndOtherTargets(t *testing.T) {
 		}
 		return http.StatusOK
 	})
-	stalled, healthy := newHook(t, stallUntil(nil, 0)), newHook(t, nil)
+	stalled, healthy := newHook(t, stallUntil(nil, http.StatusGatewayTimeout)), newHook(t, nil)
 	source, to := ps.queue("source", dms.Normal), ps.queue("to", dms.Normal)
 	ps.group(source, "stalled", stalled.target(dms.HTTPTarget{Concurrency: 64, Timeout: time.Minute}))
 	all := series("m", 100)
@@ -387,7 +387,7 @@ func TestPushHandlesChangesDuringARequest(t *testing.T) {
 	}
 
 	release, source := make(chan struct{}), ps.queue("changed", dms.FIFO)
-	old, forgotten := newHook(t, stallUntil(release, http.StatusOK)), newHook(t, stallUntil(nil, 0))
+	old, forgotten := newHook(t, stallUntil(release, http.StatusOK)), newHook(t, stallUntil(nil, http.StatusGatewayTimeout))
 	changed, deleted := ps.group(source, "changed", old.target(dms.HTTPTarget{Timeout: time.Minute})), ps.group(source, "deleted", forgotten.target(dms.HTTPTarget{Timeout: time.Minute}))
 	send(t, ps.b, source, "first", "second")
 	old.await(1)

@@ -56,6 +56,20 @@ type plainTarget Target
 func (t *Target) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainTarget)(t), &t.Members) }
 func (t Target) MarshalJSON() ([]byte, error)  { return stored.Write(plainTarget(t), t.Members) }
 
+type plainHTTPTarget HTTPTarget
+
+func (t *HTTPTarget) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainHTTPTarget)(t), &t.Members)
+}
+func (t HTTPTarget) MarshalJSON() ([]byte, error) { return stored.Write(plainHTTPTarget(t), t.Members) }
+
+type plainDelivery Delivery
+
+func (d *Delivery) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainDelivery)(d), &d.Members)
+}
+func (d Delivery) MarshalJSON() ([]byte, error) { return stored.Write(plainDelivery(d), d.Members) }
+
 type plainDestination Destination
 
 func (d *Destination) UnmarshalJSON(b []byte) error {
