@@ -101,7 +101,10 @@ export default function Queues() {
   // The address follows what is typed. The field itself must not wait for it, or letters get lost.
   const address = params.get('find') ?? '';
   const written = useRef(address);
+  const pending = useRef(new Set<string>()); // On a slow machine, the address can show an earlier text after a later one was written.
   useEffect(() => {
+    if (address !== written.current && pending.current.delete(address)) return;
+    pending.current.clear();
     if (address !== written.current) setText(address); // by Back, or a saved filter
     written.current = address;
   }, [address]);
@@ -109,6 +112,7 @@ export default function Queues() {
     if (text === written.current) return undefined;
     const later = setTimeout(() => {
       written.current = text;
+      pending.current.add(text);
       set({ find: text, page: '' });
     }, 300);
     return () => clearTimeout(later);
