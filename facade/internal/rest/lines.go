@@ -88,7 +88,7 @@ func parseLines(body []byte, asJSON bool) (lineBatch, error) {
 			return lineBatch{}, lineTooLarge(number, len(line))
 		}
 		var attributes []byte
-		if !utf8.Valid(line) { // a shipper would retry a rejected batch for ever
+		if !utf8.Valid(line) { // a shipper would retry a rejected batch forever
 			attributes = append(base64.StdEncoding.AppendEncode([]byte(`{"original_base64":"`), line), `"}`...)
 			line = bytes.ToValidUTF8(line, []byte("\uFFFD"))
 			batch.invalidUTF8++

@@ -16,7 +16,7 @@ const (
 	firstProbePause   = time.Second
 	longestProbePause = 30 * time.Second
 	// countEvery is how often an unavailable or broken endpoint costs an attempt. If it never did, a message that makes the endpoint time out
-	// would block its FIFO key for ever.
+	// would block its FIFO key forever.
 	countEvery = 10 * time.Minute
 )
 
