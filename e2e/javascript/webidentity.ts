@@ -35,7 +35,10 @@ async function awaitExpiry() {
   const { accessKeyId, secretAccessKey, sessionToken } = await sqs.config.credentials();
   const stale = new SQS({ credentials: { accessKeyId, secretAccessKey, sessionToken } });
   for (;;) {
-    await stale.listQueues({});
+    await stale.listQueues({}).catch((error: unknown) => {
+      // A request that was signed just before the expiry gets this code.
+      if (!(error instanceof Error && error.name === 'RequestTimeout')) throw error;
+    });
     await setTimeout(200);
   }
 }

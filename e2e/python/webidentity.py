@@ -39,10 +39,13 @@ round_trip(queue, topic)
 
 first = boto3.DEFAULT_SESSION.get_credentials().get_frozen_credentials()
 stale = boto3.client("sqs", aws_access_key_id=first.access_key, aws_secret_access_key=first.secret_key, aws_session_token=first.token)
-try:
-    while True:
+while True:
+    try:
         stale.list_queues()
-        time.sleep(0.2)
-except botocore.exceptions.ClientError as e:
-    assert e.response["Error"]["Code"] == "ExpiredToken", e
+    except botocore.exceptions.ClientError as e:
+        if e.response["Error"]["Code"] == "ExpiredToken":
+            break
+        # A request that was signed just before the expiry gets this code.
+        assert e.response["Error"]["Code"] == "RequestTimeout", e
+    time.sleep(0.2)
 round_trip(queue, topic)
