@@ -212,7 +212,7 @@ chaos: tools ## Inject process, disk and network faults, and update e2e/LEDGER.m
 
 .PHONY: bench
 bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="send 10")
-	go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)")
+	go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
 
 QUEUES ?= 1000
 AWAKE ?= 100

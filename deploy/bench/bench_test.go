@@ -3,6 +3,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 )
@@ -16,8 +18,11 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 	if err := run(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	o.encrypted, o.only = true, "send 10"
+	o.encrypted, o.only, o.profile = true, "send 10", filepath.Join(t.TempDir(), "cpu")
 	if err := run(t.Context(), o); err != nil {
 		t.Fatal(err)
+	}
+	if info, err := os.Stat(o.profile + ".send-10.1"); err != nil || info.Size() == 0 {
+		t.Errorf("the profile is missing or empty: %v", err)
 	}
 }

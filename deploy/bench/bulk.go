@@ -13,14 +13,14 @@ const (
 // bulkPairs compare batches of ten with the bulk calls.
 func bulkPairs() []pair {
 	return []pair{
-		{"bulk send", 2, restSend(batch), restSend(bulkBatch)},
+		{"bulk send", 2, restSend(batch), sending(overREST("/bulk/messages", bulkBatch), 1, bulkSenders, closedLoop)},
 		{"bulk consume", 2, restDrain("/messages?time_wait=1", batch), restDrain("/bulk/messages?time_wait=1", 100)},
 	}
 }
 
 // restDrain stops before the queue is empty, because the wait of an empty poll would dominate a fast run.
-func restDrain(poll string, size int64) func(context.Context, *service) (float64, error) {
-	return func(ctx context.Context, s *service) (float64, error) {
+func restDrain(poll string, size int64) measurement {
+	return func(ctx context.Context, s *service) (result, error) {
 		return consuming(ctx, s, "NORMAL", func(ctx context.Context, group, _ string) (int64, error) {
 			lines, closeLines, err := s.lines(ctx, consumers)
 			if err != nil {

@@ -23,8 +23,8 @@ type line struct {
 	content []byte
 }
 
-func (s *service) line(ctx context.Context) (*line, error) {
-	address, prefix, _ := strings.Cut(strings.TrimPrefix(s.base, "http://"), "/")
+func dial(ctx context.Context, base string) (*line, error) {
+	address, prefix, _ := strings.Cut(strings.TrimPrefix(base, "http://"), "/")
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -33,15 +33,20 @@ func (s *service) line(ctx context.Context) (*line, error) {
 	return &line{conn: conn, in: bufio.NewReaderSize(conn, 32<<10), prefix: "/" + prefix}, nil
 }
 
-// lines opens n connections. closeAll closes them.
+// lines opens n connections to the API. closeAll closes them.
 func (s *service) lines(ctx context.Context, n int) (all []*line, closeAll func(), err error) {
+	return dialAll(ctx, s.base, n)
+}
+
+// dialAll opens n connections whose paths are relative to the URL base.
+func dialAll(ctx context.Context, base string, n int) (all []*line, closeAll func(), err error) {
 	closeAll = func() {
 		for _, l := range all {
 			l.conn.Close() //nolint:errcheck // nothing is on it any more
 		}
 	}
 	for range n {
-		l, err := s.line(ctx)
+		l, err := dial(ctx, base)
 		if err != nil {
 			closeAll()
 			return nil, nil, err

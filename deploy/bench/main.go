@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"runtime/pprof"
 	"slices"
 	"time"
 )
@@ -15,12 +14,12 @@ func main() {
 	o := options{backlog: 40_000, wakes: 200, polls: 1000, groups: 100, parked: 30 * time.Second}
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each pair is measured; the medians are compared")
 	flag.DurationVar(&o.length, "t", 4*time.Second, "how long one measurement takes")
-	profile := flag.String("cpuprofile", "", "write a CPU profile to this file")
+	flag.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile of each measurement of a row's second side to `PREFIX`.ROW.ROUND; go tool pprof merges them")
 	flag.StringVar(&o.only, "only", "", "measure only the row with this name")
 	flag.BoolVar(&o.encrypted, "encrypted", false, "compare REST with itself on encrypted disks instead")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := profiled(*profile, func() error { return run(ctx, o) })
+	err := run(ctx, o)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -33,37 +32,14 @@ type options struct {
 	rounds  int
 	length  time.Duration
 	only    string
-	backlog int // messages that a consuming run finds
+	profile string // prefix of the CPU profiles; empty is none
+	backlog int    // messages that a consuming run finds
 	wakes   int
 	polls   int
 	groups  int // a multiple of ten
 	parked  time.Duration
 
 	encrypted bool
-}
-
-func profiled(path string, f func() error) error {
-	if path == "" {
-		return f()
-	}
-	out, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	defer out.Close() //nolint:errcheck // the profile is written by then
-	if err := pprof.StartCPUProfile(out); err != nil {
-		return err
-	}
-	defer pprof.StopCPUProfile()
-	return f()
-}
-
-// pair is one thing that is done in two ways: on bare JetStream and over REST, or over REST and as an SQS client. Each function returns how many
-// messages it moved in a second.
-type pair struct {
-	name      string
-	bar       float64 // the ratio that is promised; 0: shown for comparison
-	raw, rest func(context.Context, *service) (float64, error)
 }
 
 func run(ctx context.Context, o options) error {
@@ -96,6 +72,9 @@ func run(ctx context.Context, o options) error {
 	if err := o.show(ctx, s, "poll", "push", pushPairs()); err != nil {
 		return err
 	}
+	if err := o.showLatency(ctx, s); err != nil {
+		return err
+	}
 	if o.only == "" || o.only == "wake" {
 		shares := s.readShares()
 		if err := wake(ctx, s); err != nil {
@@ -116,10 +95,10 @@ func (o options) show(ctx context.Context, s *service, a, b string, all []pair) 
 	if all = o.chosen(all); len(all) == 0 {
 		return nil
 	}
-	fmt.Printf("%-16s %12s %12s %7s %7s  %s\n", "", a+" msg/s", b+" msg/s", "ratio", "bar", "reads by path")
+	fmt.Printf("%-18s %s %s %7s %7s  %s\n", "", heading(a), heading(b), "ratio", "bar", "reads by path")
 	for _, p := range all {
 		shares := s.readShares()
-		first, second, err := o.compare(ctx, side{p.raw, s}, side{p.rest, s})
+		first, second, err := o.compare(ctx, p.name, side{p.first, s}, side{p.second, s})
 		if err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
@@ -127,7 +106,7 @@ func (o options) show(ctx context.Context, s *service, a, b string, all []pair) 
 		if p.bar > 0 {
 			bar = fmt.Sprintf("%.2f", p.bar)
 		}
-		fmt.Printf("%-16s %12.0f %12.0f %7.2f %7s  %s\n", p.name, first, second, second/first, bar, shares())
+		fmt.Printf("%-18s %s %s %7.2f %7s  %s\n", p.name, first.columns(), second.columns(), second.rate/first.rate, bar, shares())
 	}
 	return nil
 }
@@ -155,13 +134,13 @@ func runEncrypted(ctx context.Context, plain *service) error {
 	}
 	encrypted.options = o
 	defer encrypted.stop() //nolint:errcheck // the process ends
-	fmt.Printf("%-16s %12s %12s %7s\n", "REST", "plain msg/s", "enc. msg/s", "ratio")
+	fmt.Printf("%-18s %s %s %7s\n", "REST", heading("plain"), heading("enc."), "ratio")
 	for _, p := range o.chosen(pairs()) {
-		a, b, err := o.compare(ctx, side{p.rest, plain}, side{p.rest, encrypted})
+		a, b, err := o.compare(ctx, p.name, side{p.second, plain}, side{p.second, encrypted})
 		if err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
-		fmt.Printf("%-16s %12.0f %12.0f %7.2f\n", p.name, a, b, b/a)
+		fmt.Printf("%-18s %s %s %7.2f\n", p.name, a.columns(), b.columns(), b.rate/a.rate)
 	}
 	return nil
 }
@@ -169,42 +148,4 @@ func runEncrypted(ctx context.Context, plain *service) error {
 // chosen returns the pairs that were asked for.
 func (o options) chosen(all []pair) []pair {
 	return slices.DeleteFunc(all, func(p pair) bool { return o.only != "" && o.only != p.name })
-}
-
-// side is one of two things to compare.
-type side struct {
-	move func(context.Context, *service) (float64, error)
-	on   *service
-}
-
-// compare measures two things in turn and returns the medians.
-func (o options) compare(ctx context.Context, a, b side) (float64, float64, error) {
-	var of [2][]float64
-	for range o.rounds {
-		for i, s := range [...]side{a, b} {
-			rate, err := s.move(ctx, s.on)
-			if err != nil {
-				return 0, 0, err
-			}
-			of[i] = append(of[i], rate)
-		}
-	}
-	return median(of[0]), median(of[1]), nil
-}
-
-// timed runs f for the length of a measurement and returns how many messages it moved in a second.
-func timed(ctx context.Context, s *service, f func(context.Context) (int64, error)) (float64, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.options.length)
-	defer cancel()
-	start := time.Now()
-	n, err := f(ctx)
-	if onlyDone(err) {
-		err = nil // all was moved before the time was over
-	}
-	return float64(n) / time.Since(start).Seconds(), err
-}
-
-func median(v []float64) float64 {
-	v = slices.Sorted(slices.Values(v))
-	return v[len(v)/2]
 }

@@ -13,7 +13,7 @@ import (
 // pushPairs compare an HTTP target with as many consumers that poll one message at a time.
 func pushPairs() []pair { return []pair{{"push", 0.8, pollSingly, pushToEndpoint}} }
 
-func pollSingly(ctx context.Context, s *service) (float64, error) {
+func pollSingly(ctx context.Context, s *service) (result, error) {
 	return consuming(ctx, s, "NORMAL", func(ctx context.Context, group, _ string) (int64, error) {
 		lines, closeLines, err := s.lines(ctx, consumers)
 		if err != nil {
@@ -26,10 +26,10 @@ func pollSingly(ctx context.Context, s *service) (float64, error) {
 	})
 }
 
-func pushToEndpoint(ctx context.Context, s *service) (float64, error) {
+func pushToEndpoint(ctx context.Context, s *service) (result, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	var received atomic.Int64
 	drained := make(chan struct{})
@@ -42,22 +42,22 @@ func pushToEndpoint(ctx context.Context, s *service) (float64, error) {
 	defer endpoint.Close() //nolint:errcheck // the measurement is over
 	queue, _, _, err := s.queue(ctx, "NORMAL")
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer s.remove(queue)
 	var created struct{ Groups []struct{ ID string } }
 	group := fmt.Appendf(nil, `{"groups":[{"name":"push","target":{"url":"http://%s","secret":"a secret for the benchmark","concurrency":%d}}]}`, l.Addr(), consumers)
 	if err := s.call(ctx, http.MethodPost, queue+"/groups", group, &created); err != nil {
-		return 0, err
+		return result{}, err
 	}
 	pause := func(paused bool) error {
 		return s.call(ctx, http.MethodPatch, queue+"/groups/"+created.Groups[0].ID, fmt.Appendf(nil, `{"delivery":{"paused":%t}}`, paused), nil)
 	}
 	if err := pause(true); err != nil {
-		return 0, err
+		return result{}, err
 	}
 	if err := s.fill(ctx, queue, s.options.backlog, sendBody); err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer pause(true) //nolint:errcheck // it only keeps the deletion from waiting for the backlog
 	return timed(ctx, s, func(ctx context.Context) (int64, error) {

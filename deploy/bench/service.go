@@ -11,8 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strings"
-	"sync"
 	"time"
 
 	"dms/deploy/engine/enginetest"
@@ -42,6 +40,7 @@ type service struct {
 	client  *http.Client
 	conn    *nats.Conn
 	js      jetstream.JetStream
+	profile string // file for the CPU profile of the next measurement; empty is none
 }
 
 type everything struct{ *service }
@@ -169,50 +168,4 @@ func (s *service) call(ctx context.Context, method, path string, body []byte, in
 		return nil
 	}
 	return json.Unmarshal(answer, into)
-}
-
-// queue makes a queue with one group over REST and returns their paths and the name of the queue's
-// stream.
-func (s *service) queue(ctx context.Context, mode string) (queue, group, stream string, err error) {
-	var q struct{ ID string }
-	name := fmt.Sprintf(`{"name":"bench-%d","queue_mode":"%s"}`, time.Now().UnixNano(), mode)
-	if err := s.call(ctx, http.MethodPost, "/queues", []byte(name), &q); err != nil {
-		return "", "", "", err
-	}
-	var g struct{ Groups []struct{ ID string } }
-	if err := s.call(ctx, http.MethodPost, "/queues/"+q.ID+"/groups", []byte(`{"groups":[{"name":"g"}]}`), &g); err != nil {
-		return "", "", "", err
-	}
-	queue = "/queues/" + q.ID
-	return queue, queue + "/groups/" + g.Groups[0].ID, "q_" + strings.ReplaceAll(q.ID, "-", ""), nil
-}
-
-// workers runs f in n goroutines until the context ends and adds up what they moved.
-func workers(ctx context.Context, n int, f func(context.Context, int) (int64, error)) (int64, error) {
-	var mu sync.Mutex
-	var total int64
-	var failed error
-	var wg sync.WaitGroup
-	for i := range n {
-		wg.Go(func() {
-			var moved int64
-			for ctx.Err() == nil {
-				m, err := f(ctx, i)
-				if err != nil {
-					if ctx.Err() == nil {
-						mu.Lock()
-						failed = errors.Join(failed, err)
-						mu.Unlock()
-					}
-					break
-				}
-				moved += m
-			}
-			mu.Lock()
-			total += moved
-			mu.Unlock()
-		})
-	}
-	wg.Wait()
-	return total, failed
 }

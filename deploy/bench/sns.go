@@ -45,12 +45,11 @@ type distributor func(s *service, l *line, queueURLs []string) (requests [][]byt
 
 func sendToEach(s *service, _ *line, queueURLs []string) (requests [][]byte, remove func(), err error) {
 	for _, queue := range queueURLs {
-		body := sqsBatch(queue)
-		head, err := s.sign("SendMessageBatch", body)
+		request, err := s.sqsRequest("SendMessageBatch", sqsBatch(queue))
 		if err != nil {
 			return nil, nil, err
 		}
-		requests = append(requests, append(head, body...))
+		requests = append(requests, request)
 	}
 	return requests, func() {}, nil
 }
@@ -87,15 +86,15 @@ func publishToAll(s *service, l *line, queueURLs []string) (requests [][]byte, r
 	return [][]byte{request}, remove, err
 }
 
-func snsPublish(ctx context.Context, s *service) (float64, error) {
+func snsPublish(ctx context.Context, s *service) (result, error) {
 	lines, closeLines, err := s.lines(ctx, connections)
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer closeLines()
 	requests, remove, err := publishToAll(s, lines[0], nil)
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer remove()
 	return timed(ctx, s, func(ctx context.Context) (int64, error) {
@@ -107,33 +106,34 @@ func snsPublish(ctx context.Context, s *service) (float64, error) {
 }
 
 // fanOut measures a fixed number of copies, from the first request until all are stored.
-func fanOut(distribute distributor) func(context.Context, *service) (float64, error) {
-	return func(ctx context.Context, s *service) (float64, error) {
+func fanOut(distribute distributor) measurement {
+	return func(ctx context.Context, s *service) (result, error) {
 		lines, closeLines, err := s.lines(ctx, connections)
 		if err != nil {
-			return 0, err
+			return result{}, err
 		}
 		defer closeLines()
 		var queues []string
 		for range subscribers {
 			queue, remove, err := s.sqsQueue(lines[0])
 			if err != nil {
-				return 0, err
+				return result{}, err
 			}
 			defer remove()
 			queues = append(queues, queue)
 		}
 		requests, remove, err := distribute(s, lines[0], queues)
 		if err != nil {
-			return 0, err
+			return result{}, err
 		}
 		defer remove()
 		if err := s.fillTopic(ctx, lines, requests, queues, batch); err != nil { // creates the streams before the measurement
-			return 0, err
+			return result{}, err
 		}
-		batches, start := s.options.backlog/subscribers/batch, time.Now()
-		err = s.fillTopic(ctx, lines, slices.Repeat(requests, batches), queues, int64(batches+1)*batch)
-		return float64(batches*batch*subscribers) / time.Since(start).Seconds(), err
+		batches := int64(s.options.backlog / subscribers / batch)
+		return s.measure(func() (int64, error) {
+			return batches * batch * subscribers, s.fillTopic(ctx, lines, slices.Repeat(requests, int(batches)), queues, (batches+1)*batch)
+		})
 	}
 }
 

@@ -19,6 +19,7 @@ func sqsPairs() []pair {
 	return []pair{
 		{"sqs send 10", 0.9, restSend(batch), sqsSend},
 		{"sqs consume", 0.9, restConsume, sqsConsume},
+		{"sqs cycle", 0.9, restCycle, sqsCycle},
 	}
 }
 
@@ -26,9 +27,10 @@ func benchKey(p tenancy.Project) accesskey.Key {
 	return accesskey.Key{ID: "BENCH", Secret: "benchbenchbenchbench", Project: p.ID, Roles: []tenancy.Role{tenancy.Manager}}
 }
 
-// sign returns the head of a request of an SQS client. It is good for some minutes, as long as the body is the same.
-func (s *service) sign(action string, body []byte) ([]byte, error) {
-	return s.signFor("sqs", http.Header{"Content-Type": {"application/x-amz-json-1.0"}, "X-Amz-Target": {"AmazonSQS." + action}}, body)
+// sqsRequest returns a signed request of an SQS client. It can be repeated for some minutes.
+func (s *service) sqsRequest(action string, body []byte) ([]byte, error) {
+	head, err := s.signFor("sqs", http.Header{"Content-Type": {"application/x-amz-json-1.0"}, "X-Amz-Target": {"AmazonSQS." + action}}, body)
+	return append(head, body...), err
 }
 
 // signFor returns the signed head of a request to an AWS API.
@@ -53,11 +55,11 @@ func (s *service) signFor(api string, header http.Header, body []byte) ([]byte, 
 
 // sqs does one request as an SQS client.
 func (s *service) sqs(l *line, action string, body []byte) ([]byte, error) {
-	head, err := s.sign(action, body)
+	request, err := s.sqsRequest(action, body)
 	if err != nil {
 		return nil, err
 	}
-	return l.exchange(action, append(head, body...))
+	return l.exchange(action, request)
 }
 
 // sqsQueue makes a queue, and returns its URL.
@@ -80,41 +82,39 @@ func sqsBatch(url string) []byte {
 
 // sqsSending has clients send batches to a queue until the context ends.
 func (s *service) sqsSending(ctx context.Context, lines []*line, url string) (int64, error) {
-	body := sqsBatch(url)
-	head, err := s.sign("SendMessageBatch", body)
+	request, err := s.sqsRequest("SendMessageBatch", sqsBatch(url))
 	if err != nil {
 		return 0, err
 	}
-	request := append(head, body...)
 	return workers(ctx, len(lines), func(_ context.Context, i int) (int64, error) {
 		_, err := lines[i].exchange("SendMessageBatch", request)
 		return batch, err
 	})
 }
 
-func sqsSend(ctx context.Context, s *service) (float64, error) {
+func sqsSend(ctx context.Context, s *service) (result, error) {
 	lines, closeLines, err := s.lines(ctx, connections)
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer closeLines()
 	url, remove, err := s.sqsQueue(lines[0])
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer remove()
 	return timed(ctx, s, func(ctx context.Context) (int64, error) { return s.sqsSending(ctx, lines, url) })
 }
 
-func sqsConsume(ctx context.Context, s *service) (float64, error) {
+func sqsConsume(ctx context.Context, s *service) (result, error) {
 	lines, closeLines, err := s.lines(ctx, connections)
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer closeLines()
 	url, remove, err := s.sqsQueue(lines[0])
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
 	defer remove()
 	for stored := int64(0); stored < int64(s.options.backlog); {
@@ -122,16 +122,15 @@ func sqsConsume(ctx context.Context, s *service) (float64, error) {
 		n, err := s.sqsSending(soon, lines, url)
 		cancel()
 		if err != nil {
-			return 0, err
+			return result{}, err
 		}
 		stored += n
 	}
 	body := fmt.Appendf(nil, `{"QueueUrl":%q,"MaxNumberOfMessages":10,"WaitTimeSeconds":1}`, url)
-	head, err := s.sign("ReceiveMessage", body)
+	receive, err := s.sqsRequest("ReceiveMessage", body)
 	if err != nil {
-		return 0, err
+		return result{}, err
 	}
-	receive := append(head, body...)
 	return timed(ctx, s, func(ctx context.Context) (int64, error) {
 		return workers(ctx, consumers, func(_ context.Context, i int) (int64, error) { return s.sqsReceive(lines[i], url, receive) })
 	})

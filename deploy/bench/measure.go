@@ -1,0 +1,125 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/pprof"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+	"unicode"
+)
+
+// A measurement prepares one side of a row, measures it once and cleans up.
+type measurement func(context.Context, *service) (result, error)
+
+type result struct {
+	rate     float64       // messages a second
+	cpu      time.Duration // per message, for the whole process: three servers, the API and the clients
+	p50, p99 time.Duration // latency, under open-loop load only
+}
+
+// heading names the columns of a result.
+func heading(side string) string { return fmt.Sprintf("%12s %7s", side+" msg/s", "CPU µs") }
+
+func (r result) columns() string { return fmt.Sprintf("%12.0f %7d", r.rate, r.cpu.Microseconds()) }
+
+// side is one of two things to compare.
+type side struct {
+	measure measurement
+	on      *service
+}
+
+// compare measures the two sides of a row in turn and returns their medians. Only the second side is profiled.
+func (o options) compare(ctx context.Context, row string, a, b side) (first, second result, err error) {
+	var of [2][]result
+	for round := range o.rounds {
+		for i, s := range [...]side{a, b} {
+			if i == 1 {
+				s.on.profile = o.profileFile(row, round)
+			}
+			r, err := s.measure(ctx, s.on)
+			s.on.profile = ""
+			if err != nil {
+				return result{}, result{}, err
+			}
+			of[i] = append(of[i], r)
+		}
+	}
+	return medians(of[0]), medians(of[1]), nil
+}
+
+// profileFile returns a name such as PREFIX.send-1-64-queues.2, or "" if no profiles are wanted.
+func (o options) profileFile(row string, round int) string {
+	if o.profile == "" {
+		return ""
+	}
+	words := strings.FieldsFunc(row, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	return fmt.Sprintf("%s.%s.%d", o.profile, strings.Join(words, "-"), round+1)
+}
+
+// timed measures f, whose context ends after the length of a measurement.
+func timed(ctx context.Context, s *service, f func(context.Context) (int64, error)) (result, error) {
+	return s.measure(func() (int64, error) {
+		ctx, cancel := context.WithTimeout(ctx, s.options.length)
+		defer cancel()
+		n, err := f(ctx)
+		if onlyDone(err) {
+			err = nil // all was moved before the time was over
+		}
+		return n, err
+	})
+}
+
+// measure runs f, which returns the number of messages that it moved.
+func (s *service) measure(f func() (int64, error)) (r result, err error) {
+	if s.profile != "" {
+		out, failure := os.Create(s.profile)
+		if failure != nil {
+			return result{}, failure
+		}
+		defer func() { err = errors.Join(err, out.Close()) }()
+		if err := pprof.StartCPUProfile(out); err != nil {
+			return result{}, err
+		}
+		defer pprof.StopCPUProfile()
+	}
+	before, errBefore := cpuTime()
+	start := time.Now()
+	n, err := f()
+	took := time.Since(start)
+	after, errAfter := cpuTime()
+	return result{rate: float64(n) / took.Seconds(), cpu: (after - before) / time.Duration(max(n, 1))}, errors.Join(err, errBefore, errAfter)
+}
+
+// cpuTime returns the user and system time that the process has used.
+func cpuTime() (time.Duration, error) {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		return 0, fmt.Errorf("read the CPU time: %w", err)
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), nil
+}
+
+// medians returns the median of each field.
+func medians(all []result) result {
+	return result{
+		rate: median(all, func(r result) float64 { return r.rate }),
+		cpu:  median(all, func(r result) time.Duration { return r.cpu }),
+		p50:  median(all, func(r result) time.Duration { return r.p50 }),
+		p99:  median(all, func(r result) time.Duration { return r.p99 }),
+	}
+}
+
+func median[T cmp.Ordered](all []result, field func(result) T) T {
+	var values []T
+	for _, r := range all {
+		values = append(values, field(r))
+	}
+	slices.Sort(values)
+	return values[len(values)/2]
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+)
+
+var kilobyte = strings.Repeat("x", 1024-len(`{"body":""}`))
+
+// keyedBody is a request of messages with different group keys.
+func keyedBody(n int) []byte {
+	var b bytes.Buffer
+	b.WriteString(`{"messages":[`)
+	for range n {
+		fmt.Fprintf(&b, `{"body":"%s","group_key":"%d"},`, kilobyte, rand.IntN(100))
+	}
+	b.Truncate(b.Len() - 1)
+	b.WriteString(`]}`)
+	return b.Bytes()
+}
+
+func sendBody(n int) []byte {
+	one := `{"body":"` + kilobyte + `"}`
+	return []byte(`{"messages":[` + strings.TrimSuffix(strings.Repeat(one+",", n), ",") + `]}`)
+}
+
+// A sendFunc sends one request for the sender with this number, and returns the number of messages that it stored.
+type sendFunc func(ctx context.Context, sender int) (int64, error)
+
+// A sendPath connects senders to queues. Sender i uses queue i modulo their number.
+type sendPath func(ctx context.Context, s *service, queues []testQueue, senders int) (send sendFunc, disconnect func(), err error)
+
+// A load drives senders and measures them.
+type load func(ctx context.Context, s *service, senders int, send sendFunc) (result, error)
+
+// closedLoop lets each sender send again as soon as it has a response.
+func closedLoop(ctx context.Context, s *service, senders int, send sendFunc) (result, error) {
+	return timed(ctx, s, func(ctx context.Context) (int64, error) { return workers(ctx, senders, send) })
+}
+
+// sending measures a path under a load, on new queues.
+func sending(path sendPath, queueCount, senders int, drive load) measurement {
+	return func(ctx context.Context, s *service) (result, error) {
+		queues, remove, err := s.queues(ctx, queueCount)
+		if err != nil {
+			return result{}, err
+		}
+		defer remove()
+		send, disconnect, err := path(ctx, s, queues, senders)
+		if err != nil {
+			return result{}, err
+		}
+		defer disconnect()
+		// The first send to a queue loads its state, which is not part of the measurement.
+		if err := inParallel(queueCount, func(i int) error {
+			_, err := send(ctx, i)
+			return err
+		}); err != nil {
+			return result{}, err
+		}
+		return drive(ctx, s, senders, send)
+	}
+}
+
+// saturated measures the highest rate of a path.
+func saturated(path sendPath, queues int) measurement {
+	return sending(path, queues, connections, closedLoop)
+}
+
+func restSend(n int) measurement { return saturated(overREST("/messages", n), 1) }
+
+// overREST posts n messages at a time to a route below the queue.
+func overREST(route string, n int) sendPath {
+	return func(ctx context.Context, s *service, queues []testQueue, senders int) (sendFunc, func(), error) {
+		lines, closeLines, err := s.lines(ctx, senders)
+		var paths []string
+		for _, q := range queues {
+			paths = append(paths, q.path+route)
+		}
+		return posting(lines, paths, n), closeLines, err
+	}
+}
+
+// posting gives each sender a connection and a path, to which it posts n messages at a time.
+func posting(lines []*line, paths []string, n int) sendFunc {
+	body := sendBody(n)
+	return func(_ context.Context, i int) (int64, error) {
+		_, err := lines[i].call(http.MethodPost, paths[i%len(paths)], body)
+		return int64(n), err
+	}
+}
