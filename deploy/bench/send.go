@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strings"
+	"time"
 )
 
 var kilobyte = strings.Repeat("x", 1024-len(`{"body":""}`))
@@ -37,9 +38,14 @@ type sendPath func(ctx context.Context, s *service, queues []testQueue, senders 
 // A load drives senders and measures them.
 type load func(ctx context.Context, s *service, senders int, send sendFunc) (result, error)
 
-// closedLoop lets each sender send again as soon as it has a response.
+// closedLoop lets each sender send again as soon as it has a response. Sends that are in flight when the time is over
+// are completed and counted, because their CPU time is.
 func closedLoop(ctx context.Context, s *service, senders int, send sendFunc) (result, error) {
-	return timed(ctx, s, func(ctx context.Context) (int64, error) { return workers(ctx, senders, send) })
+	sendCtx, cancel := context.WithTimeout(ctx, s.options.length+time.Minute)
+	defer cancel()
+	return timed(ctx, s, func(ctx context.Context) (int64, error) {
+		return workers(ctx, senders, func(_ context.Context, i int) (int64, error) { return send(sendCtx, i) })
+	})
 }
 
 // sending measures a path under a load, on new queues.
