@@ -221,6 +221,7 @@ OLD ?= 0
 CALLERS ?= 64
 SLEEP ?= 24h
 MESSAGES ?= 1000000
+BODY ?= 100
 SAMPLE ?= 200000
 MEMORY_MIB ?= 0
 
@@ -230,7 +231,7 @@ scale: tools ## Measure the cost and failover time of many queues (make scale QU
 
 .PHONY: backlog
 backlog: tools ## Measure the cost of a backlog (make backlog MESSAGES=10000000 QUEUES=1 MEMORY_MIB=1024 FOLDER=dir)
-	cd e2e && go run ./scale -queues $(QUEUES) -nodes $(NODES) -backlog $(MESSAGES) \
+	cd e2e && go run ./scale -queues $(QUEUES) -nodes $(NODES) -backlog $(MESSAGES) -body $(BODY) $(if $(PHASES),-phases "$(PHASES)") \
 		-sample $(SAMPLE) -memory $(MEMORY_MIB) -folder "$(abspath $(FOLDER))"
 
 .PHONY: microbench

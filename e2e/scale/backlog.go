@@ -29,16 +29,17 @@ type backlogRun struct {
 	moved  atomic.Int64 // messages sent or consumed in this phase
 }
 
-// phase is a step that can be repeated after an interruption.
-type phase struct {
-	name string
-	run  func(context.Context) (result string, err error)
-}
-
-// measureBacklog runs all phases with a tenth of the messages and then with all, and prints a report.
+// measureBacklog runs the chosen phases and prints a report.
 func measureBacklog(ctx context.Context, o options) (err error) {
 	if o.queues < 1 || o.backlog < o.queues || o.sample < 1 {
 		return errors.New("-queues and -sample must be positive, and -backlog at least as large as -queues")
+	}
+	if o.body < minBody || o.body > maxBody {
+		return fmt.Errorf("-body is %d; it must be between %d and %d bytes", o.body, minBody, maxBody)
+	}
+	chosen, err := parsePhases(o.phases)
+	if err != nil {
+		return err
 	}
 	if o.folder == "" {
 		if o.folder, err = os.MkdirTemp("", "dms-backlog-"); err != nil {
@@ -54,42 +55,28 @@ func measureBacklog(ctx context.Context, o options) (err error) {
 	if r.state, err = loadState(o); err != nil {
 		return err
 	}
-	if err := checkDisk(o.folder, o.backlog+4*o.sample); err != nil {
+	fmt.Printf("Plan: %s PHASES=%s\n", r.state.Plan, o.phases)
+	if err := checkDisk(o.folder, o.backlog+4*o.sample, o.body); err != nil {
 		return err
 	}
 	projects := o.queues/perProject + 1
 	fullest := min(o.backlog, (o.queues/projects+1)*(o.backlog/o.queues+1)) + 4*o.sample
+	// The quota is twice what a project stores, disk.limit is at least twice all quotas, and disk.keep_free is 64 MiB.
+	// Only checkDisk therefore limits the size of a run.
 	r.Cluster, err = cluster.Start(ctx, cluster.Options{
 		Folder: o.folder, Nodes: o.nodes, Network: "127.78.0", Projects: projects, Queues: perProject, SleepAfter: o.sleep,
-		Stored: 2*fullest*diskPerMessage + 4<<30, MemoryBudget: o.memory << 20, StartLimit: 12 * time.Hour,
+		Stored: 2*fullest*o.body.onDisk() + 4<<30, MemoryBudget: o.memory << 20, StartLimit: 12 * time.Hour,
 	})
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	for _, p := range r.phases()[len(r.state.Results):] {
+	for _, p := range r.remainingPhases(chosen) {
 		if err := r.runPhase(ctx, p); err != nil {
 			return errors.Join(fmt.Errorf("%s: %w", p.name, err), r.state.save(), r.state.report())
 		}
 	}
 	return r.state.report()
-}
-
-func (r *backlogRun) phases() []phase {
-	all := []phase{{"create queues", r.createQueues}}
-	for _, total := range []int{r.o.backlog / 10, r.o.backlog} {
-		for _, p := range []phase{
-			{"fill", func(ctx context.Context) (string, error) { return r.fillBacklog(ctx, total) }},
-			{"kill -9 all nodes", r.crash},
-			{"consume cold", r.consumeBacklog},
-			{"consume warm", r.consumeBacklog},
-			{"consume a short queue", r.consumeShort},
-			{"rebuild one disk", r.rebuild},
-		} {
-			all = append(all, phase{fmt.Sprintf("%d: %s", total, p.name), p.run})
-		}
-	}
-	return append(all, phase{"purge", r.purge})
 }
 
 // runPhase runs a phase, verifies the queues and saves the result.
@@ -179,6 +166,8 @@ func (r *backlogRun) awaitBlocks(ctx context.Context, reached func(size int64) b
 func (r *backlogRun) purge(ctx context.Context) (string, error) {
 	const anyNumber = 1 << 20
 	short := r.state.short()
+	_, full := diskUsage(r.o.folder)
+	r.state.BlockBytes = max(r.state.BlockBytes, full)
 	short.Unconfirmed += anyNumber // the number of timed sends is unknown if this process is killed
 	if err := r.state.save(); err != nil {
 		return "", err
@@ -201,7 +190,8 @@ func (r *backlogRun) purge(ctx context.Context) (string, error) {
 	})
 	if err == nil {
 		err = r.awaitBlocks(ctx, func(size int64) bool {
-			return size <= r.state.BlockBytes/100+int64(replicas*diskPerMessage*(r.state.stored(short)+r.o.queues))
+			_, kept := streamUsage(r.o.folder, short.stream())
+			return size-kept <= r.state.BlockBytes/100+int64(replicas*r.o.body.onDisk()*r.o.queues)
 		})
 	}
 	freed := time.Since(begin)

@@ -15,7 +15,8 @@ type request struct {
 	header     []string
 }
 
-// call retries a request through outages, overload and the expiry of its token.
+// call retries a request through outages, overload and the expiry of its token. It decodes the response into into;
+// a *[]byte receives the response as it is.
 func (r *backlogRun) call(ctx context.Context, node int, q *backlogQueue, req request, into any) error {
 	method, project := http.MethodGet, q.Number%len(r.Projects)
 	if req.body != "" {
@@ -32,6 +33,10 @@ func (r *backlogRun) call(ctx context.Context, node int, q *backlogQueue, req re
 		case a.Status/100 == 2 && into == nil:
 			return false, nil
 		case a.Status/100 == 2:
+			if raw, ok := into.(*[]byte); ok {
+				*raw = a.Body
+				return false, nil
+			}
 			return false, json.Unmarshal(a.Body, into)
 		case a.Status == http.StatusUnauthorized:
 			r.renewToken(ctx, project)

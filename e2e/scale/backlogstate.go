@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -15,7 +17,7 @@ import (
 type backlogState struct {
 	Plan       string
 	Queues     []*backlogQueue // the last one stays short
-	BlockBytes int64           // size of all message files before a disk was deleted
+	BlockBytes int64           // size of all message files before a disk was deleted or the queues were purged
 	Results    []phaseResult
 
 	path string
@@ -29,6 +31,9 @@ type backlogQueue struct {
 	Unconfirmed int // messages that it may hold in addition
 }
 
+// stream returns the name of the queue's stream.
+func (q *backlogQueue) stream() string { return "q_" + strings.ReplaceAll(path.Base(q.Path), "-", "") }
+
 type phaseResult struct {
 	Name, Text string
 	Peaks      []int64 // RSS of each node, in MiB
@@ -36,7 +41,7 @@ type phaseResult struct {
 }
 
 func loadState(o options) (*backlogState, error) {
-	plan := fmt.Sprintf("MESSAGES=%d QUEUES=%d NODES=%d", o.backlog, o.queues, o.nodes)
+	plan := fmt.Sprintf("MESSAGES=%d BODY=%d QUEUES=%d NODES=%d", o.backlog, o.body, o.queues, o.nodes)
 	s := &backlogState{Plan: plan, path: filepath.Join(o.folder, "backlog.json")}
 	text, err := os.ReadFile(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,12 +71,6 @@ func (s *backlogState) save() error {
 }
 
 func (s *backlogState) short() *backlogQueue { return s.Queues[len(s.Queues)-1] }
-
-func (s *backlogState) stored(q *backlogQueue) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return q.Stored
-}
 
 func (p phaseResult) print() { row(p.Name, "%s; peak RSS %v MiB", p.Text, p.Peaks) }
 

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,23 +25,18 @@ const (
 // sendBatch stores n messages that the caller has counted as unconfirmed.
 func (r *backlogRun) sendBatch(ctx context.Context, node int, q *backlogQueue, n int) error {
 	key := rand.Text()
-	body := append(make([]byte, 0, (n+1)*(bodySize+16)), `{"messages":[`...)
+	body := append(make([]byte, 0, (n+1)*(int(r.o.body)+16)), `{"messages":[`...)
 	for left := n - 1; left >= 0; left-- {
-		body = append(appendBody(append(body, `{"body":"`...), q.Number, key, left), `"},`...)
+		body = append(r.o.body.append(append(body, `{"body":"`...), q.Number, key, left), `"},`...)
 	}
 	req := request{q.Path + "/bulk/messages", string(body[:len(body)-1]) + "]}", []string{"Idempotency-Key", key}}
 	begin := time.Now()
 	err := r.retry(ctx, patience, func() (bool, error) {
-		var sent struct{ Messages []struct{ Error string } }
-		if err := r.call(ctx, node, q, req, &sent); err != nil {
+		var response []byte
+		if err := r.call(ctx, node, q, req, &response); err != nil {
 			return false, err
 		}
-		for _, m := range sent.Messages {
-			if m.Error != "" {
-				return true, errors.New(m.Error)
-			}
-		}
-		return false, nil
+		return true, checkStored(response, n)
 	})
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
@@ -49,6 +46,25 @@ func (r *backlogRun) sendBatch(ctx context.Context, node int, q *backlogQueue, n
 		r.moved.Add(int64(n))
 	}
 	return err
+}
+
+// checkStored fails unless the response confirms n messages. It decodes only a response with failures, because the
+// load generator shares the CPU with the nodes.
+func checkStored(response []byte, n int) error {
+	stored := bytes.Count(response, []byte(`"state":0`))
+	if stored == n {
+		return nil
+	}
+	var sent struct{ Messages []struct{ Error string } }
+	if err := json.Unmarshal(response, &sent); err != nil {
+		return err
+	}
+	for _, m := range sent.Messages {
+		if m.Error != "" {
+			return errors.New(m.Error)
+		}
+	}
+	return fmt.Errorf("the response confirms %d of %d messages", stored, n)
 }
 
 // fill sends until the queues hold the total between them.
@@ -79,7 +95,8 @@ func (r *backlogRun) fillBacklog(ctx context.Context, total int) (string, error)
 	took, err := r.fill(ctx, r.state.Queues[:r.o.queues], total)
 	all, blocks := diskUsage(r.o.folder)
 	perMessage := blocks / replicas / int64(max(total+r.state.short().Stored, 1))
-	return fmt.Sprintf("%s; %d bytes a message and replica, %d MiB on disk", r.throughput(took, before), perMessage, all>>20), err
+	return fmt.Sprintf("%s; %d bytes a message and replica with a body of %d, %d MiB on disk",
+		r.throughput(took, before), perMessage, r.o.body, all>>20), err
 }
 
 // throughput describes the messages of this phase. The CPU time is that of all nodes.
@@ -172,7 +189,7 @@ func (r *backlogRun) consumeBatch(ctx context.Context, node int, q *backlogQueue
 	}
 	acks := make([]string, len(got))
 	for i, d := range got {
-		if _, _, err := parseBody(q.Number, d.Message.Body); err != nil {
+		if _, _, err := r.o.body.parse(q.Number, d.Message.Body); err != nil {
 			return 0, err
 		}
 		acks[i] = `{"handler":"` + d.Handler + `"}`

@@ -3,41 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
-	"strconv"
-	"strings"
 	"time"
 )
 
 const (
-	bodySize     = 100
 	sampledPages = 10 // per check, besides the ends of each queue
 	pageSize     = 100
 	// countsLag is how long a count may be stale, for example while a replica catches up.
 	countsLag = 3 * time.Minute
 )
-
-// appendBody appends a body that verifies itself: its batch, how many messages of the batch follow, and a repeated checksum.
-func appendBody(dst []byte, queue int, batch string, left int) []byte {
-	start := len(dst)
-	dst = append(append(dst, batch...), ' ')
-	dst = append(strconv.AppendInt(dst, int64(left), 10), ' ')
-	sum := crc32.Update(uint32(queue), crc32.IEEETable, dst[start:])
-	for len(dst) < start+bodySize {
-		dst = strconv.AppendUint(dst, uint64(sum), 16)
-	}
-	return dst[:start+bodySize]
-}
-
-func parseBody(queue int, body string) (batch string, left int, err error) {
-	batch, rest, _ := strings.Cut(body, " ")
-	number, _, _ := strings.Cut(rest, " ")
-	if left, err = strconv.Atoi(number); err != nil || body != string(appendBody(nil, queue, batch, left)) {
-		return "", 0, fmt.Errorf("queue %d has a corrupt or foreign message: %q", queue, body)
-	}
-	return batch, left, nil
-}
 
 // verify checks the count of every queue and samples its contents, through one node.
 func (r *backlogRun) verify(ctx context.Context, node int) error {
@@ -89,15 +64,15 @@ func (r *backlogRun) verifyPage(ctx context.Context, node int, q *backlogQueue, 
 		if want := min(pageSize, q.Stored-from+1); len(page.Messages) < want {
 			return true, fmt.Errorf("found %d of %d messages from sequence %d", len(page.Messages), want, from)
 		}
-		return false, checkPage(q.Number, from, page.Messages)
+		return false, checkPage(r.o.body, q.Number, from, page.Messages)
 	})
 }
 
 // checkPage requires intact messages without gaps, and each batch contiguous and in order.
-func checkPage(queue, from int, page []peeked) error {
+func checkPage(size bodySize, queue, from int, page []peeked) error {
 	lastBatch, lastLeft := "", 0
 	for i, m := range page {
-		batch, left, err := parseBody(queue, m.Body)
+		batch, left, err := size.parse(queue, m.Body)
 		switch {
 		case err != nil:
 			return err

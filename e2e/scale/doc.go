@@ -8,6 +8,8 @@
 //
 //	make backlog MESSAGES=10000000 QUEUES=1 MEMORY_MIB=1024 FOLDER=/var/tmp/backlog
 //
+// BODY sets the size of the messages, and PHASES omits phases, as in PHASES=fill,crash,consume.
+//
 // Queues are made with a group each, by 64 callers unless CALLERS says otherwise. Some then get a message. Nodes are
 // processes, whose processor time and memory the kernel tells.
 //

@@ -11,33 +11,42 @@ import (
 )
 
 const (
-	replicas       = 3
-	diskPerMessage = 305     // bytes per replica, rounded up
-	diskMargin     = 3 << 30 // for Raft logs, and to keep the disk from filling
+	replicas     = 3
+	diskOverhead = 160     // bytes per message and replica besides the body, rounded up
+	diskMargin   = 3 << 30 // for Raft logs, and to keep the disk from filling
 )
 
+// onDisk returns the bytes that a message takes on one replica.
+func (s bodySize) onDisk() int { return int(s) + diskOverhead }
+
 // checkDisk fails unless the messages fit. Data of an interrupted run counts as available.
-func checkDisk(folder string, messages int) error {
+func checkDisk(folder string, messages int, body bodySize) error {
 	space, err := disk.Look(folder)
 	if err != nil {
 		return err
 	}
 	used, _ := diskUsage(folder)
-	if need, have := int64(messages)*replicas*diskPerMessage+diskMargin, space.Free+used; need > have {
-		return fmt.Errorf("the run needs %d MiB, but %s has room for %d MiB; lower MESSAGES or choose another FOLDER", need>>20, folder, have>>20)
+	need, have := int64(messages)*replicas*int64(body.onDisk())+diskMargin, space.Free+used
+	if need > have {
+		return fmt.Errorf("the run needs %d MiB, but %s has room for %d MiB; lower MESSAGES or BODY, or choose another FOLDER", need>>20, folder, have>>20)
 	}
+	fmt.Printf("Disk: needs up to %d MiB of %d MiB available (%d%%)\n", need>>20, have>>20, 100*need/have)
 	return nil
 }
 
-// diskUsage returns the size of all files, and of the message files of queues. Files may vanish during the walk.
-func diskUsage(folder string) (all, blocks int64) {
+// diskUsage returns the size of all files, and of the message files of queues.
+func diskUsage(folder string) (all, blocks int64) { return streamUsage(folder, "q_") }
+
+// streamUsage returns the size of all files, and of the message files of the streams whose names have the prefix.
+// Files may vanish during the walk.
+func streamUsage(folder, prefix string) (all, blocks int64) {
 	_ = filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return nil
 		}
 		if info, err := entry.Info(); err == nil {
 			all += info.Size()
-			if strings.Contains(path, "/streams/q_") && strings.HasSuffix(path, ".blk") {
+			if strings.Contains(path, "/streams/"+prefix) && strings.HasSuffix(path, ".blk") {
 				blocks += info.Size()
 			}
 		}
