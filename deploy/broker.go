@@ -44,7 +44,8 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 		Attendance: consumersElsewhere(n.control, n.apiNodes), Later: !n.homes, Between: n.between, Full: n.full, Log: n.log,
 		CompileSubscription: facade.CompileSubscription, CompileEndpoint: facade.NewEndpointCompiler(n.snsKeys, n.config.API.PublicURL),
 		Node: n.config.Node, Rest: n.askRest, Crowded: n.crowded, Overloaded: n.overloaded, MadeAsleep: n.madeAsleep, AllowCopies: n.allowCopiesIn,
-		AllowTargets: n.allowTargetsIn, AllowDelivery: n.allowDeliveryIn, MemoryPressure: n.slowsAllTargets, Memory: n.ledger,
+		AllowTargets: n.allowTargetsIn, AllowDelivery: n.allowDeliveryIn, BatchIDs: n.usesBatchIDs,
+		MemoryPressure: n.slowsAllTargets, Memory: n.ledger,
 	})
 	if err != nil {
 		return nil, err

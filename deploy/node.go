@@ -110,6 +110,8 @@ type Node struct {
 	fresh    bool // nothing was ever stored here
 	homes    bool // groups were served by homes when the node started
 	draining atomic.Bool
+	// enablingBatchIDs is set while one project is being enabled, and during the pause after a failure.
+	enablingBatchIDs atomic.Bool
 	// sleepKnown: no version runs that does not find queues that sleep.
 	sleepKnown atomic.Bool
 	joining    atomic.Pointer[engine.Supervisor] // while the start waits for other nodes

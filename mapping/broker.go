@@ -85,6 +85,8 @@ type Options struct {
 	AllowTargets func(context.Context, tenancy.ProjectID) error
 	// AllowDelivery, if set, must succeed before a project stores a delivery policy or an HTTP target. It implies AllowTargets.
 	AllowDelivery func(context.Context, tenancy.ProjectID) error
+	// BatchIDs, if set, reports whether a project may store messages whose IDs derive from their bulk request.
+	BatchIDs func(tenancy.ProjectID) bool
 	// CompileSubscription interprets SNS subscriptions. Without it they cannot be created, and existing ones deliver nothing.
 	CompileSubscription dms.SubscriptionCompiler
 	// Pusher, if set, enables HTTP targets. It requires TargetKeys, which seal their secrets: newest first, the same on all nodes.
@@ -110,6 +112,7 @@ type Broker struct {
 
 	allowTargets  func(context.Context, tenancy.ProjectID) error
 	allowDelivery func(context.Context, tenancy.ProjectID) error
+	batchIDs      func(tenancy.ProjectID) bool
 	drainFor      time.Duration
 
 	stop       context.CancelCauseFunc // ends everything sessions do by themselves
@@ -157,6 +160,7 @@ func New(o Options) (*Broker, error) {
 		crowded:       o.Crowded,
 		madeAsleep:    o.MadeAsleep,
 		allowDelivery: o.AllowDelivery,
+		batchIDs:      o.BatchIDs,
 		sessions:      make(map[tenancy.ProjectID]*session),
 	}
 	if b.maxSessions <= 0 {

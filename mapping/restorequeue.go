@@ -29,6 +29,8 @@ type QueueBackup struct {
 	State  jetstream.StreamState
 	Record layout.Record
 	Bytes  int64 // including Related
+	// BatchIDs reports that the IDs of some messages derive from their bulk request.
+	BatchIDs bool
 	// Load creates the stream from the queue's messages, each changed by rewrite, and waits until it is replicated. It is not
 	// called if State has no messages.
 	Load func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error
@@ -180,8 +182,8 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 		return err
 	}
 	limit := limitFor(dms.NewQueue{Name: r.Name}, p.Limits)
-	if limit.topics || r.Record.HasRouting() {
-		if err := r.s.b.enableRouting(ctx, r.s.ID, r.Record.UsesDelivery()); err != nil {
+	if limit.topics || r.Record.HasRouting() || r.BatchIDs {
+		if err := r.s.b.enableRouting(ctx, r.s.ID, r.Record.UsesDelivery() || r.BatchIDs); err != nil {
 			return err
 		}
 	}

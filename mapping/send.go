@@ -70,8 +70,10 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		}
 		defer s.TellDelayed(q, later)
 	}
-	switch {
-	case project.CanShareID(req) && (request != "" || b.Serving()): // version 0.1.0 expects an ID on every message
+	switch shared := project.CanShareID(req); {
+	case shared && len(out) > dms.MaxBatch && b.Serving() && (b.batchIDs == nil || b.batchIDs(ref.Project)):
+		err = s.StoreBulk(ctx, q, out)
+	case shared && (request != "" || b.Serving()): // version 0.1.0 expects an ID on every message
 		err = s.StoreShared(ctx, q, out)
 	case request != "":
 		err = s.StoreOnce(ctx, q, out)
@@ -83,7 +85,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	if err != nil {
 		return nil, err
 	}
-	s.TellStored(ref.Queue, now)
+	project.OncePerBatch(now, func() { s.TellStored(ref.Queue, now) })
 	sent := make([]dms.Sent, len(out))
 	for i, o := range out {
 		sent[i] = dms.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}

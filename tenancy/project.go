@@ -38,7 +38,8 @@ type Project struct {
 	BoundOnly bool
 	// PubSub is set, for good, before the project stores its first topic, filter or target.
 	PubSub bool
-	// Delivery is set, for good and together with PubSub, before the project stores its first delivery policy or HTTP target.
+	// Delivery is set permanently before the project stores data of format 6: a delivery policy, an HTTP target, or a message whose
+	// ID derives from its bulk request.
 	Delivery bool
 }
 

@@ -29,10 +29,10 @@ func (h *server) allowDelivery(w http.ResponseWriter, r *http.Request) error {
 	return answerJSON(w, struct{}{})
 }
 
-// requireDelivery must succeed before delivery policies or HTTP targets are uploaded. An earlier version would accept and ignore them.
+// requireDelivery must succeed before data of format 6 is uploaded. An earlier version would accept and misread it.
 func (c *Client) requireDelivery(ctx context.Context) error {
 	if err := c.ask(ctx, http.MethodPut, deliveryFormatPath, struct{}{}, &struct{}{}); err != nil {
-		return fmt.Errorf("the backup has delivery policies or HTTP targets, which require that all nodes are upgraded and running: %w", err)
+		return fmt.Errorf("the backup has delivery policies, HTTP targets or compact bulk messages, which require that all nodes are upgraded and running: %w", err)
 	}
 	return nil
 }

@@ -27,7 +27,8 @@ const formatPubSub = 3
 // formatPartial is the format of backups that lack a project. Earlier versions would take them for complete.
 const formatPartial = 4
 
-// formatDelivery is the format of backups that may contain delivery policies or HTTP targets. Earlier versions would ignore them.
+// formatDelivery is the format of backups that may contain delivery policies, HTTP targets or compact bulk messages. Earlier versions
+// would misread them.
 const formatDelivery = 5
 
 const (

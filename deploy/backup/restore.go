@@ -61,9 +61,9 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 	if v.only == nil {
 		return restored, errors.New("no queue was selected")
 	}
-	head := queueHead{Name: cmp.Or(name, v.only.name), Stream: *v.only.stream, Record: v.only.record, Bytes: v.Bytes()}
+	head := queueHead{Name: cmp.Or(name, v.only.name), Stream: *v.only.stream, Record: v.only.record, Bytes: v.Bytes(), BatchIDs: v.batchIDs}
 	head.Stream.Parts = nil
-	if head.Record.UsesDelivery() {
+	if head.Record.UsesDelivery() || head.BatchIDs {
 		if err := c.requireDelivery(ctx); err != nil {
 			return restored, fmt.Errorf("queue %q: %w", head.Name, err)
 		}
@@ -146,7 +146,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 func (r *restoring) request(later []*Verified) RestoreRequest {
 	p := r.project
 	req := RestoreRequest{
-		Project: Project{ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Delivery: p.Delivery, Ended: p.Ended},
+		Project: Project{ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, Ended: p.Ended},
 		Bytes:   r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
 	}
 	for _, s := range r.streams {

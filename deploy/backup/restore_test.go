@@ -32,6 +32,7 @@ func TestRestore(t *testing.T) {
 		"messages set aside":               setAside,
 		"filters and targets":              restoredTargets,
 		"delivery policies":                restoredPolicies,
+		"compact bulk messages":            restoredBatchIDs,
 		"changes through another node":     changedElsewhere,
 		"counts of outcomes":               restoredOutcomes,
 		"large queue":                      largeQueue,

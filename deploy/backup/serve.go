@@ -179,7 +179,7 @@ func (h *server) projectFor(ctx context.Context, id tenancy.ProjectID, format in
 		switch {
 		case p.ID != id:
 		case p.Delivery && format < formatDelivery:
-			return p, dms.Errorf(dms.BadParameters, "the project uses delivery policies or HTTP targets; back it up with a newer version of dms")
+			return p, dms.Errorf(dms.BadParameters, "the project uses delivery policies, HTTP targets or compact bulk messages; back it up with a newer version of dms")
 		case p.PubSub && format < formatPubSub:
 			return p, dms.Errorf(dms.BadParameters, "the project uses topics, filters or targets; back it up with a newer version of dms")
 		default:

@@ -46,6 +46,8 @@ type queueHead struct {
 	Stream Stream        `json:"stream"`
 	Record layout.Record `json:"record"`
 	Bytes  int64         `json:"bytes"`
+	// BatchIDs is mapping.QueueBackup.BatchIDs.
+	BatchIDs bool `json:"batch_ids,omitempty"`
 }
 
 const (
@@ -166,7 +168,8 @@ func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) error {
 		return h.full.AwaitReplicas(ctx, id, c.Name, state.LastSeq)
 	}
 	restored, err := h.full.RestoreQueue(r.Context(), id, mapping.QueueBackup{
-		Name: head.Name, Config: head.Stream.Config, State: state, Record: head.Record, Bytes: head.Bytes, Load: load, Related: in.rest,
+		Name: head.Name, Config: head.Stream.Config, State: state, Record: head.Record, Bytes: head.Bytes, BatchIDs: head.BatchIDs,
+		Load: load, Related: in.rest,
 	})
 	if h.record(r, ActionRestoreQueue, audit.Object{Project: id, Queue: string(restored.ID)}, err); err != nil {
 		return err

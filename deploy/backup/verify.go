@@ -24,6 +24,8 @@ type Verified struct {
 	only    *savedQueue
 	queues  map[dms.QueueID]*savedQueue
 	moved   map[string]bool // IDs of queued messages that the backup may also hold as delayed
+	// batchIDs is set if the ID of a message derives from its bulk request, which earlier versions cannot read.
+	batchIDs bool
 }
 
 // savedQueue is a queue in a backup.
@@ -155,6 +157,7 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 	err := v.each(ctx, s, progress.add, func(m streams.Message) error {
 		expect(m.Seq)
 		s.Messages++
+		v.batchIDs = v.batchIDs || layout.HasBatchID(m)
 		s.Bytes += uint64(storedOverhead + len(m.Subject) + len(m.StoredHeader()) + len(m.Payload))
 		if isQueue && len(delayed.Parts) > 0 && m.Stored.After(delayed.Begun.Add(-clocksApart)) && len(v.moved)+len(moved) < maxMoved {
 			moved[m.Header.Get(jetstream.MsgIDHeader)] = true

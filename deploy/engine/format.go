@@ -24,7 +24,7 @@ const FormatAside = 4
 // FormatTargets is the first format with topics, and with filters and targets of consumer groups.
 const FormatTargets = 5
 
-// FormatDelivery is the first format with delivery policies and HTTP targets.
+// FormatDelivery is the first format with delivery policies, HTTP targets, and message IDs that derive from their bulk request.
 const FormatDelivery = 6
 
 // Version is the version of the embedded server.

@@ -15,7 +15,7 @@ func mistakes() []overlay.Change {
 		overlay.Before("mapping/project/atomicbatch.go", "	return t.call.Committed(ctx, ",
 			`if planted.Now("answer-early") { return nil }`),
 		// A message of a batch is left out.
-		overlay.Before("mapping/project/atomicbatch.go", "	if err := t.call.PutTogether(all)",
+		overlay.Before("mapping/project/atomicbatch.go", "	if err := t.put(all)",
 			`if planted.Unlucky("skip-one") { all = all[1:] }`),
 		// A delivery ends before its time.
 		overlay.Before("mapping/home/serving.go", "		v.Tick(now.UnixMilli(), reasonExpired)\n",

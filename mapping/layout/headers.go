@@ -26,10 +26,14 @@ func TraceOf(f streams.Message) string {
 	return ""
 }
 
-// IDOf is the message's id. Batched and delayed messages and dead letters have it in a header of their own.
+// IDOf is the message's ID. Batched and delayed messages and dead letters have it in a header of their own. Messages of bulk requests
+// derive it from their BatchID.
 func IDOf(f streams.Message) dms.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
 		return dms.MessageID(id)
+	}
+	if id, ok := idFromBatch(f); ok {
+		return id
 	}
 	id := f.Header.Get(jetstream.MsgIDHeader)
 	if queue, ok := QueueOfSubject(f.Subject); ok && strings.HasPrefix(id, OncePrefix) {

@@ -30,7 +30,7 @@ const (
 	WakeCtl            = "wake.ctl."
 	WakeQueue          = "wake.q."
 	WakeDead           = "wake.dead."
-	HeaderID           = "Dms-Id"     // message id, unless Nats-Msg-Id has it
+	HeaderID           = "Dms-Id"     // message ID; see IDOf
 	HeaderSubject      = "Dms-Target" // where a delayed message goes when it is due
 	// HeaderTrace is the trace that the message was sent in, as the W3C writes it. Most
 	// messages have none.

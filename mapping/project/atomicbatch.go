@@ -3,6 +3,7 @@ package project
 import (
 	"context"
 
+	"dms/mapping/layout"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -12,8 +13,10 @@ import (
 type atomicBatch struct {
 	s        *Project
 	out      []*Outgoing
-	call     *streams.Call // once it was published
-	oneByOne bool          // the batch was stored before, and each message is asked for
+	call     *streams.Call   // once it was published
+	oneByOne bool            // the batch was stored before, and each message is asked for
+	id       *layout.BatchID // set if the IDs of the messages derive from it
+	attempts int
 }
 
 // store makes one attempt. The ids of the messages stay what they are, so a batch that is
@@ -73,10 +76,18 @@ func (t *atomicBatch) publish(ctx context.Context, into any) error {
 	for i, o := range t.out {
 		all[i] = o.Message
 	}
-	if err := t.call.PutTogether(all); err != nil {
+	if err := t.put(all); err != nil {
 		return err
 	}
 	return t.call.Committed(ctx, into)
+}
+
+func (t *atomicBatch) put(all []*nats.Msg) error {
+	if t.id == nil {
+		return t.call.PutTogether(all)
+	}
+	t.attempts++
+	return t.call.PutBatch(t.id.Header(t.attempts), all)
 }
 
 // forget stops waiting for an answer.

@@ -9,10 +9,9 @@ import (
 	"dms/tenancy/streams"
 )
 
-// To store a message takes mostly the time in which the replicas of the stream agree. So while one send to a
-// queue is on its way, the node collects the next ones, and then stores them as one atomic batch. A request that
-// is alone does not wait for others. When a batch is refused, or is not answered in time, each request is sent by
-// itself, with the same ids.
+// Storing a message mostly waits for the replicas of its stream. While one send to a queue is in progress, the node therefore
+// collects the next ones, and then stores them as one atomic batch. A lone request never waits. If a batch is rejected or times out,
+// each request is sent by itself, with the same IDs.
 
 const (
 	maxCombined      = 1000    // messages of one batch
@@ -24,6 +23,10 @@ type sendCombiner struct {
 	mu      sync.Mutex
 	busy    bool
 	waiting []*waitingSend
+
+	commit   groupCommit
+	expected int           // requests that the leading one waits for, itself included
+	gathered chan struct{} // closed when they have arrived; nil unless it waits
 }
 
 // waitingSend is a request that waits to be stored.
@@ -47,6 +50,10 @@ func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) b
 	j.busy = true
 	if !lead {
 		j.waiting = append(j.waiting, p)
+	}
+	if j.gathered != nil && 1+len(j.waiting) >= j.expected {
+		close(j.gathered)
+		j.gathered = nil
 	}
 	j.mu.Unlock()
 	if !lead {
@@ -76,22 +83,11 @@ func (j *sendCombiner) leave(p *waitingSend) {
 	}
 }
 
-// lead stores the requests that wait, and then has one of those that have come meanwhile do the same.
+// lead stores the waiting requests together with its own, and then passes the lead to one that has arrived meanwhile.
 func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	defer j.next()
-	all, size := slices.Clone(own.out), own.size()
-	j.mu.Lock()
-	n := 0
-	for _, p := range j.waiting {
-		if size += p.size(); len(all)+len(p.out) > maxCombined || size > maxCombinedBytes {
-			break
-		}
-		all = append(all, p.out...)
-		n++
-	}
-	others := slices.Clone(j.waiting[:n])
-	j.waiting = slices.Delete(j.waiting, 0, n)
-	j.mu.Unlock()
+	j.gather()
+	all, others, full := j.take(own)
 	defer func() {
 		for _, p := range others {
 			p.told <- false
@@ -110,14 +106,67 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 		if t.publish(ctx, &last) != nil {
 			return
 		}
+		batch := new(sync.Once)
 		for _, o := range all {
-			o.Stored, o.storedBy = true, last.Sequence
+			o.Stored, o.storedBy, o.batch = true, last.Sequence, batch
 		}
 	}
-	if all[0].Stored {
-		Forget(all)
-		pace.Note(time.Since(begun))
+	if !all[0].Stored {
+		return
 	}
+	Forget(all)
+	ended := time.Now()
+	pace.Note(ended.Sub(begun))
+	if !full {
+		j.mu.Lock()
+		j.commit.noteBatch(1+len(others), len(j.waiting), begun, ended)
+		j.mu.Unlock()
+	}
+}
+
+// gather waits for the requests that the group commit expects.
+func (j *sendCombiner) gather() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	expected, wait := j.commit.plan(1+len(j.waiting), time.Now())
+	if wait == 0 {
+		return
+	}
+	gathered, timer := make(chan struct{}), time.NewTimer(wait)
+	defer timer.Stop()
+	j.expected, j.gathered = expected, gathered
+	j.mu.Unlock()
+	select {
+	case <-gathered:
+	case <-timer.C:
+	}
+	j.mu.Lock()
+	j.gathered = nil
+	j.commit.noteWait(1 + len(j.waiting))
+}
+
+// take removes the waiting requests that fit into a batch with own, and reports whether any did not fit.
+func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitingSend, full bool) {
+	all, size := slices.Clone(own.out), own.size()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, p := range j.waiting {
+		if size += p.size(); len(all)+len(p.out) > maxCombined || size > maxCombinedBytes {
+			break
+		}
+		all, others = append(all, p.out...), append(others, p)
+	}
+	j.waiting = slices.Delete(j.waiting, 0, len(others))
+	return all, others, len(j.waiting) > 0
+}
+
+// OncePerBatch calls f, unless another request in the same combined batch has. In either case f has finished when it returns.
+func OncePerBatch(out []*Outgoing, f func()) {
+	if len(out) > 0 && out[0].batch != nil {
+		out[0].batch.Do(f)
+		return
+	}
+	f()
 }
 
 // next has the request that waits longest lead.

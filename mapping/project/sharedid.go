@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -48,15 +49,31 @@ func shareID(out []*Outgoing) {
 // StoreShared stores all messages or none, under one deduplication ID. Their request must satisfy CanShareID.
 func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) error {
 	shareID(out)
+	return s.storeShared(ctx, q, out, nil)
+}
+
+// StoreBulk is StoreShared for more than dms.MaxBatch messages, in data format 6. It replaces their IDs by those of a new
+// layout.BatchID, which saves the ID header.
+func (s *Project) StoreBulk(ctx context.Context, q *Queue, out []*Outgoing) error {
+	shareID(out)
+	id := layout.NewBatchID(time.Now())
+	for i, o := range out {
+		o.ID = id.MessageID(i)
+		delete(o.Message.Header, layout.HeaderID)
+	}
+	return s.storeShared(ctx, q, out, &id)
+}
+
+func (s *Project) storeShared(ctx context.Context, q *Queue, out []*Outgoing, id *layout.BatchID) error {
 	done, err := s.useFor(ctx, q, out[len(out)-1:]) // one message for another stream rejects the batch
 	if err != nil {
 		return err
 	}
 	defer done()
-	if len(out) <= dms.MaxBatch && q.combiner.store(ctx, s, out) {
+	if id == nil && len(out) <= dms.MaxBatch && q.combiner.store(ctx, s, out) {
 		return nil
 	}
-	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q}
+	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out, id: id}, q: q}
 	defer b.forget()
 	return s.holdSend(ctx, q, b.attempt)
 }
@@ -94,7 +111,7 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 		}
 		return nil
 	case ack.Duplicate && b.idempotent():
-		if err := b.s.compareStored(ctx, b.out[len(b.out)-1], layout.StreamName(b.q.Ref.Queue), ack.Sequence); err != nil {
+		if err := b.adoptStored(ctx, ack.Sequence); err != nil {
 			return err
 		}
 	}
@@ -104,11 +121,28 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 	return nil
 }
 
+// adoptStored gives the messages the IDs under which an earlier request with the same key stored them. That request may have used
+// either kind of ID.
+func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
+	last := b.out[len(b.out)-1]
+	if err := b.s.compareStored(ctx, last, layout.StreamName(b.q.Ref.Queue), seq); err != nil {
+		return err
+	}
+	id, fromBatch := layout.BatchIDOf(last.ID)
+	for i, o := range b.out {
+		if o.ID = o.placeID; fromBatch {
+			o.ID = id.MessageID(i)
+		}
+	}
+	return nil
+}
+
 // submit publishes the batch and waits for the result. A bulk batch is published again only if the leader does not know its
 // ID: repeating it would overload a leader that is merely slow.
 func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
 	if b.call != nil && len(b.out) > dms.MaxBatch {
-		at, err := b.s.storedLately(ctx, b.out[0].Message.Subject, b.out[0].ID)
+		last := b.out[len(b.out)-1].Message
+		at, err := b.s.storedLately(ctx, last.Subject, dms.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
 		switch {
 		case errors.Is(err, nats.ErrNoResponders):
 			return ack, err

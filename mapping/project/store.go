@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"dms/mapping/dms"
@@ -29,6 +30,7 @@ type Outgoing struct {
 	placed     bool          // Sequence is wanted
 	Sequence   uint64        // its place in the queue
 	storedBy   uint64        // its sequence, or the last one of its atomic batch; 0 if unknown
+	batch      *sync.Once    // shared by the requests of a combined batch; see OncePerBatch
 	Stored     bool
 	Err        error // final
 	Last       error // of the latest attempt

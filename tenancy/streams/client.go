@@ -125,23 +125,28 @@ func (w *Client) publish(m *nats.Msg) error {
 
 // Headers of a batch that is stored whole or not at all.
 const (
-	batchID       = "Nats-Batch-Id"
-	batchSequence = "Nats-Batch-Sequence"
-	batchCommit   = "Nats-Batch-Commit"
+	HeaderBatchID       = "Nats-Batch-Id"
+	HeaderBatchSequence = "Nats-Batch-Sequence" // starts at 1
+	batchCommit         = "Nats-Batch-Commit"
 )
 
 // PutTogether sends messages that JetStream stores all together or not at all. It does not change
 // the messages.
 func (c *Call) PutTogether(all []*nats.Msg) error {
 	// The ID is stored with every message, and only has to differ from those of concurrent batches.
-	id := []string{strconv.FormatUint(rand.Uint64(), 36)}
+	return c.PutBatch(strconv.FormatUint(rand.Uint64(), 36), all)
+}
+
+// PutBatch is PutTogether with a batch ID that no other attempt uses.
+func (c *Call) PutBatch(batch string, all []*nats.Msg) error {
+	id := []string{batch}
 	m := &nats.Msg{Header: make(nats.Header)} // publishing copies it
 	for i, one := range all {
 		m.Subject, m.Data = one.Subject, one.Data
 		clear(m.Header)
 		maps.Copy(m.Header, one.Header)
-		m.Header[batchID] = id
-		m.Header[batchSequence] = []string{strconv.Itoa(i + 1)}
+		m.Header[HeaderBatchID] = id
+		m.Header[HeaderBatchSequence] = []string{strconv.Itoa(i + 1)}
 		put := c.client.publish
 		if i == len(all)-1 {
 			m.Header[batchCommit] = []string{"1"}

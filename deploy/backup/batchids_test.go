@@ -1,0 +1,51 @@
+package backup_test
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"dms/deploy/backup"
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+)
+
+type withIDs struct{ Messages []struct{ ID dms.MessageID } }
+
+func restoredBatchIDs(t *testing.T, s *shop) {
+	s.create()
+	s.Must(201, "POST", "/queues", `{"name":"bulk"}`, nil)
+	queue := s.queues()["bulk"]
+	request := `{:true,"messages":[` + strings.Repeat(`{"body":"a"},`, 11) + `{"body":"z"}]}`
+	var sent withIDs
+	sequence := -11                    // of the latest request's first message
+	enginetest.Wait(t, func() string { // the first request enables batch IDs in the background
+		s.Must(201, "POST", queue+"/bulk/messages", request, &sent)
+		sequence += 12
+		if _, ok := layout.BatchIDOf(sent.Messages[0].ID); !ok {
+			return "the ID " + string(sent.Messages[0].ID) + " does not derive from its batch"
+		}
+		return ""
+	})
+	folder, p := s.backUp()
+	if index, err := backup.Open(t.Context(), folder); err != nil || index.Format != 5 {
+		t.Fatalf("the backup is %+v, %v; want format 5", index, err)
+	}
+
+	whole, single := newShop(t, s.cluster), newShop(t, s.cluster)
+	must(t, whole.client.Restore(t.Context(), folder, p, whole.id))
+	single.create()
+	must(t, single.restoreQueue(single.client, folder, p, "bulk", ""))
+	for name, to := range map[string]*shop{"original": s, "project": whole, "queue": single} {
+		var stored withIDs
+		to.Must(200, "GET", to.queues()["bulk"]+"/messages?limit=12&from_sequence="+strconv.Itoa(sequence), "", &stored)
+		if !slices.Equal(stored.Messages, sent.Messages) {
+			t.Errorf("%s: the IDs are %v, want %v", name, stored.Messages, sent.Messages)
+		}
+		if _, p := to.backUp(); !p.Delivery {
+			t.Errorf("%s: an earlier version could restore the next backup", name)
+		}
+	}
+}

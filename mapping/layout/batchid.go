@@ -1,0 +1,76 @@
+package layout
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/binary"
+	"strconv"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy/streams"
+
+	"github.com/google/uuid"
+)
+
+// BatchID identifies one bulk request. JetStream stores the ID of an atomic batch and the position in it with every message, so
+// messages whose IDs derive from these two need no header of their own. This requires data format 6.
+//
+// It holds the Unix time in milliseconds, in six bytes, and five random bytes.
+type BatchID [11]byte
+
+// batchHeaderLength tells a BatchID from the IDs of other batches, which have up to 13 characters, or 36 in earlier versions.
+const batchHeaderLength = 16
+
+// NewBatchID returns the ID for a request that arrives at the given time.
+func NewBatchID(now time.Time) (b BatchID) {
+	binary.BigEndian.PutUint64(b[:], uint64(now.UnixMilli())<<16)
+	rand.Read(b[6:]) // never fails
+	return b
+}
+
+// Header returns the ID under which an attempt is published. Attempts need different IDs, because the leader may still hold the
+// beginning of an earlier one.
+func (b BatchID) Header(attempt int) string {
+	return base64.RawURLEncoding.EncodeToString(append(b[:], byte(attempt)))
+}
+
+// MessageID returns the version 7 UUID of the message at a zero-based index.
+func (b BatchID) MessageID(index int) dms.MessageID {
+	id := uuid.UUID{6: 0x70, 8: 0x80}
+	copy(id[:6], b[:6])
+	copy(id[9:14], b[6:])
+	binary.BigEndian.PutUint16(id[14:], uint16(index))
+	return dms.MessageID(id.String())
+}
+
+// BatchIDOf is the inverse of MessageID. It reports false for IDs of another form.
+func BatchIDOf(message dms.MessageID) (b BatchID, ok bool) {
+	id, err := uuid.Parse(string(message))
+	if err != nil || [3]byte(id[6:9]) != [3]byte{0x70, 0, 0x80} {
+		return b, false
+	}
+	copy(b[:6], id[:6])
+	copy(b[6:], id[9:14])
+	return b, true
+}
+
+// HasBatchID reports whether the ID of a stored message derives from its batch.
+func HasBatchID(m streams.Message) bool {
+	_, ok := idFromBatch(m)
+	return ok
+}
+
+func idFromBatch(m streams.Message) (dms.MessageID, bool) {
+	header := m.Header.Get(streams.HeaderBatchID)
+	if len(header) != batchHeaderLength {
+		return "", false
+	}
+	var decoded [len(BatchID{}) + 1]byte
+	n, _ := base64.RawURLEncoding.Decode(decoded[:], []byte(header))
+	position, err := strconv.ParseUint(m.Header.Get(streams.HeaderBatchSequence), 10, 16)
+	if n != len(decoded) || err != nil || position == 0 {
+		return "", false
+	}
+	return BatchID(decoded[:]).MessageID(int(position - 1)), true
+}

@@ -1,0 +1,121 @@
+package project
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/testkit"
+)
+
+type storeFunc func(context.Context, *Queue, []*Outgoing) error
+
+// storeKeyed retries a request with an Idempotency-Key like a client, and returns the IDs of its response.
+func storeKeyed(t *testing.T, q *Queue, store storeFunc, key string, n int) (ids []dms.MessageID) {
+	t.Helper()
+	var out []*Outgoing
+	err := error(&dms.Error{Code: dms.Unavailable})
+	for ctx := testkit.Context(t); Has(err, dms.Unavailable) && ctx.Err() == nil; {
+		out = namedRequest(q, key, "fingerprint", n)
+		err = store(ctx, q, out)
+	}
+	for _, o := range out {
+		if err != nil || !o.Stored {
+			t.Errorf("%s is not stored: %v, %v", key, err, o.Err)
+			return nil
+		}
+		ids = append(ids, o.ID)
+	}
+	return ids
+}
+
+// storedIDs returns the IDs of the queue's first n messages.
+func storedIDs(t *testing.T, s *Project, q *Queue, n int) (ids []dms.MessageID) {
+	t.Helper()
+	for seq := range n {
+		m, err := s.GetStored(t.Context(), layout.StreamName(q.Ref.Queue), uint64(seq+1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		ids = append(ids, layout.IDOf(m))
+	}
+	return ids
+}
+
+// Nodes learn at different times that a project uses batch IDs, so a request and its retry can be stored in different ways.
+func TestARetriedBulkRequestReturnsTheStoredIDs(t *testing.T) {
+	t.Parallel()
+	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	const n = 12
+	var returned []dms.MessageID
+	for i, first := range []storeFunc{s.StoreShared, s.StoreBulk} {
+		ids := storeKeyed(t, q, first, fmt.Sprint(i), n)
+		for j, retry := range []storeFunc{s.StoreShared, s.StoreBulk} {
+			if again := storeKeyed(t, q, retry, fmt.Sprint(i), n); !slices.Equal(again, ids) {
+				t.Errorf("retry %d of request %d returned %v, want %v", j, i, again, ids)
+			}
+		}
+		if err := s.StoreBulk(t.Context(), q, namedRequest(q, fmt.Sprint(i), "other", n)); !Has(err, dms.KeyReused) {
+			t.Errorf("another request with the key of request %d: %v", i, err)
+		}
+		returned = append(returned, ids...)
+	}
+	if stored := storedIDs(t, s, q, 2*n); !slices.Equal(stored, returned) || len(slices.Compact(slices.Sorted(slices.Values(stored)))) != 2*n {
+		t.Errorf("the stored IDs are %v, and the returned ones %v", stored, returned)
+	}
+	wantMessageCount(t, s, q, 2*n)
+}
+
+func TestBulkIDsAgreeAcrossLeaderChanges(t *testing.T) {
+	t.Parallel()
+	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	const n, rounds = 100, 3
+	var returned []dms.MessageID
+	for round := range rounds {
+		var senders sync.WaitGroup
+		var racing [2][]dms.MessageID
+		for i := range racing {
+			senders.Go(func() { racing[i] = storeKeyed(t, q, s.StoreBulk, fmt.Sprint(round), n) })
+		}
+		cluster.StepDown(t, s.ID, layout.StreamName(q.Ref.Queue))
+		senders.Wait()
+		if !slices.Equal(racing[0], racing[1]) {
+			t.Errorf("round %d: two senders of one request got different IDs", round)
+		}
+		returned = append(returned, racing[0]...)
+	}
+	if !slices.Equal(storedIDs(t, s, q, rounds*n), returned) {
+		t.Error("the stored IDs differ from the returned ones")
+	}
+	wantMessageCount(t, s, q, rounds*n)
+}
+
+// The figures are those of development/storage-formats.md, without the 11 bytes of JSON around a body.
+func TestStoredOverheadOfBulkMessages(t *testing.T) {
+	t.Parallel()
+	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	out, payload := namedRequest(q, "a", "", dms.MaxBulkSend), 0
+	for _, o := range out {
+		payload += len(o.Message.Data)
+	}
+	storeNamed(t, s, q, "leader", "", 2)
+	name := layout.StreamName(q.Ref.Queue)
+	before, err := s.Info(t.Context(), name, nil)
+	if err == nil {
+		err = s.StoreBulk(testkit.Context(t), q, out)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	after, err := s.Info(t.Context(), name, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := (int(after.State.Bytes-before.State.Bytes) - payload + len(out)/2) / len(out); got != 145 {
+		t.Errorf("a message has an overhead of %d bytes, want 145", got)
+	}
+}

@@ -1,0 +1,53 @@
+package project
+
+import "time"
+
+const (
+	// minGroup is the least number of concurrent senders for which a batch waits.
+	minGroup = 4
+	// maxGroupWait limits the wait after a slow write, such as one during a failover.
+	maxGroupWait = 10 * time.Millisecond
+	// maxSkippedWaits is the most batches that leave at once after a wait that did not pay.
+	maxSkippedWaits = 32
+)
+
+// groupCommit decides how long a batch waits for more sends.
+//
+// Clients that send again as soon as they get a response otherwise split into two alternating halves, and need twice the replicated
+// writes. So a batch waits for the senders of the previous one, for at most as long as that one took. Clients that send at a fixed
+// rate do not come back in time, and the batches then stop waiting for them.
+type groupCommit struct {
+	answered int       // requests in the previous batch
+	behind   int       // requests that were waiting when it ended
+	until    time.Time // when the next batch must leave
+	penalty  int       // grows with each wait that does not pay, and shrinks with the others
+	skip     int       // batches that still leave at once
+}
+
+// noteBatch records a stored batch that had room for all waiting requests.
+func (g *groupCommit) noteBatch(answered, behind int, begun, ended time.Time) {
+	g.answered, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(begun), maxGroupWait))
+}
+
+// plan returns how many requests the next batch expects, and how long it waits for them. It does not wait if wait is 0.
+func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.Duration) {
+	expected, wait = g.answered+g.behind, g.until.Sub(now)
+	g.until = time.Time{}
+	switch {
+	case expected < minGroup || present >= expected || wait <= 0:
+		return 0, 0
+	case g.skip > 0:
+		g.skip--
+		return 0, 0
+	}
+	return expected, wait
+}
+
+// noteWait records how many requests were present after a wait. It paid if three quarters of the previous batch came back.
+func (g *groupCommit) noteWait(present int) {
+	if 4*(present-g.behind) >= 3*g.answered {
+		g.penalty = max(g.penalty-1, 0)
+		return
+	}
+	g.skip, g.penalty = g.penalty, min(2*g.penalty+1, maxSkippedWaits)
+}
