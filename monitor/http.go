@@ -25,12 +25,13 @@ type Request struct {
 // Requests measures HTTP requests as OpenTelemetry's conventions say.
 type Requests struct {
 	duration metric.Float64Histogram
+	series   *attributeCache[requestSeries]
 }
 
 // Requests returns the instrument for HTTP requests.
 func (t *Telemetry) Requests() (*Requests, error) {
 	duration, err := t.durations("http.server.request.duration", "Duration of HTTP server requests.", requestTimes()...)
-	return &Requests{duration: duration}, err
+	return &Requests{duration: duration, series: new(attributeCache[requestSeries])}, err
 }
 
 // requestTimes are the conventional boundaries, and two more for consumers that wait.
@@ -50,15 +51,28 @@ func (t *Telemetry) durations(name, help string, boundaries ...float64) (metric.
 // Record adds a request. Each attribute has a limited number of values, because each value makes a new
 // series.
 func (r *Requests) Record(ctx context.Context, q Request) {
+	series := requestSeries{method: knownMethod(q.Method), route: q.Route, code: q.Code, status: q.Status, tls: q.TLS}
+	r.duration.Record(ctx, q.Duration.Seconds(), r.series.get(series)...)
+}
+
+// requestSeries is the part of a Request that selects its series.
+type requestSeries struct {
+	method, route, code string
+	status              int
+	tls                 bool
+}
+
+func (s requestSeries) attributes() []attribute.KeyValue {
 	scheme := "http"
-	if q.TLS {
+	if s.tls {
 		scheme = "https"
 	}
+	q := Request{Method: s.method, Route: s.route, Status: s.status, Code: s.code}
 	attrs := append(q.attributes(), attribute.String("url.scheme", scheme))
-	if q.Status >= 500 {
-		attrs = append(attrs, attribute.String("error.type", strconv.Itoa(q.Status)))
+	if s.status >= 500 {
+		attrs = append(attrs, attribute.String("error.type", strconv.Itoa(s.status)))
 	}
-	r.duration.Record(ctx, q.Duration.Seconds(), metric.WithAttributes(attrs...))
+	return attrs
 }
 
 func (q Request) attributes() []attribute.KeyValue {
@@ -74,10 +88,12 @@ func (q Request) attributes() []attribute.KeyValue {
 	return attrs
 }
 
+// knownMethod returns a constant, because m may share its memory with the whole request line.
 func knownMethod(m string) string {
-	switch m {
-	case "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE":
-		return m
+	for _, known := range [...]string{"POST", "GET", "HEAD", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"} {
+		if m == known {
+			return known
+		}
 	}
 	return "_OTHER"
 }

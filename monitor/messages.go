@@ -50,6 +50,7 @@ type metered struct {
 	names    nameSource // may be nil
 
 	duration       messagingconv.ClientOperationDuration
+	durationSeries attributeCache[operationSeries]
 	sent, consumed *queueSeries
 }
 
@@ -179,19 +180,14 @@ func (m *metered) count(ref dms.GroupRef, c sample.Counts, now time.Time) {
 
 // end measures a call, and ends its span if it has one.
 func (m *metered) end(ctx context.Context, span trace.Span, name, kind string, begin time.Time, err error) {
-	attrs := []attribute.KeyValue{
-		attribute.String("messaging.operation.name", name), attribute.String("messaging.operation.type", kind),
-		attribute.String("messaging.system", system),
-	}
 	reason := ""
 	if err != nil {
 		reason = "_OTHER"
 		if own, ok := errors.AsType[*dms.Error](err); ok {
 			reason = string(own.Code)
 		}
-		attrs = append(attrs, attribute.String("error.type", reason))
 	}
-	m.duration.Inst().Record(ctx, time.Since(begin).Seconds(), metric.WithAttributeSet(attribute.NewSet(attrs...)))
+	m.duration.Inst().Record(ctx, time.Since(begin).Seconds(), m.durationSeries.get(operationSeries{name, kind, reason})...)
 	if span == nil {
 		return
 	}
@@ -200,6 +196,20 @@ func (m *metered) end(ctx context.Context, span trace.Span, name, kind string, b
 		span.SetAttributes(attribute.String("error.type", reason))
 	}
 	span.End()
+}
+
+// operationSeries selects the series of a call's duration. reason is empty for a success.
+type operationSeries struct{ name, kind, reason string }
+
+func (s operationSeries) attributes() []attribute.KeyValue {
+	attrs := []attribute.KeyValue{
+		attribute.String("messaging.operation.name", s.name), attribute.String("messaging.operation.type", s.kind),
+		attribute.String("messaging.system", system),
+	}
+	if s.reason != "" {
+		attrs = append(attrs, attribute.String("error.type", s.reason))
+	}
+	return attrs
 }
 
 // describe names a span, which may be nil, after its queue. It runs after the call, which loads the names. An ID stands in for
