@@ -8,8 +8,8 @@ import (
 func BenchmarkSignature(b *testing.B) {
 	body := make([]byte, 1<<10)
 	for i, f := range forms() {
-		scope := []string{"", "20261122///sdk_request", "20261122/eu-de/dms"}[i]
-		b.Run([]string{"A", "B", "C"}[i], func(b *testing.B) {
+		scope := []string{"", "20261122///sdk_request", "20261122/eu-de/dms", "20261122/eu-de/sqs/aws4_request"}[i]
+		b.Run([]string{"access", "scoped", "derived", "amazon"}[i], func(b *testing.B) {
 			r := signed(b, f, scope, body)
 			v := verifier(b, noon)
 			b.ReportAllocs()

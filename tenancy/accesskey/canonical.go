@@ -156,6 +156,9 @@ func canonicalHeaders(r *http.Request, host string, signed []string, collapse bo
 
 // collapseSpace replaces each run of white space by one space.
 func collapseSpace(s string) string {
+	if !strings.ContainsAny(s, " \t\n\f\r") {
+		return s
+	}
 	return strings.Join(strings.FieldsFunc(s, func(c rune) bool { return strings.ContainsRune(" \t\n\f\r", c) }), " ")
 }
 

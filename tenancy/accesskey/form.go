@@ -67,12 +67,16 @@ func formOf(algorithm, parameter string) (form, bool) {
 
 // sign returns the signature of a canonical request in hex.
 func (f form) sign(id string, secret Secret, scope, date, canonical string) string {
-	lines := []string{f.algorithm, date}
+	return f.signWithKey(f.key(id, secret, scope), scope, date, canonical)
+}
+
+// signWithKey is sign with a key that f.key has returned.
+func (f form) signWithKey(key []byte, scope, date, canonical string) string {
+	head := f.algorithm + "\n" + date + "\n"
 	if f.scoped {
-		lines = append(lines, scope)
+		head += scope + "\n"
 	}
-	lines = append(lines, hashHex([]byte(canonical)))
-	return hex.EncodeToString(mac(f.key(id, secret, scope), strings.Join(lines, "\n")))
+	return hex.EncodeToString(mac(key, head+hashHex([]byte(canonical))))
 }
 
 func plainKey(_ string, secret Secret, _ string) []byte { return []byte(secret) }

@@ -41,8 +41,9 @@ type Options struct {
 // Verifier verifies signed requests and secrets. It is safe for concurrent use. After five wrong secrets
 // in a row for a key from one address, it refuses the key from there for five minutes.
 type Verifier struct {
-	o     Options
-	locks *lockout
+	o           Options
+	locks       *lockout
+	signingKeys *signingKeys
 }
 
 // NewVerifier returns a verifier. It asks o.Keys for each request, so the keys may change.
@@ -59,7 +60,7 @@ func NewVerifier(o Options) (*Verifier, error) {
 	if o.Fresh == nil {
 		o.Fresh = func() {}
 	}
-	return &Verifier{o, newLockout()}, nil
+	return &Verifier{o, newLockout(), new(signingKeys)}, nil
 }
 
 // New returns a verifier of fixed keys; see NewSet. Without keys it refuses every request. A nil
@@ -202,12 +203,7 @@ func (v *Verifier) verify(c signedRequest, body []byte) (tenancy.Identity, error
 	if slices.Contains(c.headers, hostHeader) {
 		host = c.draft.r.Host
 	}
-	fits := func(s Secret) bool {
-		return slices.ContainsFunc(all, func(canonical string) bool {
-			want := c.form.sign(c.keyID, s, c.scope, c.date, canonical)
-			return subtle.ConstantTimeCompare([]byte(want), []byte(c.signature)) == 1
-		})
-	}
+	fits := func(s Secret) bool { return v.signingKeys.signedWith(&c, s, all) }
 	if c.temporary != nil {
 		return c.temporary.verify(fits)
 	}
@@ -240,7 +236,7 @@ func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (te
 	return key.identity(generation), until, nil
 }
 
-// try tries two secrets in any case, so that the time does not tell whether the key exists, or has
+// try tries two secrets unless the current one fits, so that the time of a failure does not tell whether the key exists, or has
 // a former secret.
 func (v *Verifier) try(keyID string, fits func(Secret) bool) (key Key, known bool, generation int, right bool) {
 	key, known = v.o.Keys.AccessKey(keyID)
@@ -251,7 +247,8 @@ func (v *Verifier) try(keyID string, fits func(Secret) bool) (key Key, known boo
 	if former == "" {
 		former = decoySecret
 	}
-	isCurrent, isFormer := fits(current), fits(former) && key.Former != ""
+	isCurrent := fits(current) && known
+	isFormer := !isCurrent && fits(former) && key.Former != ""
 	generation = key.Generation
 	if !isCurrent {
 		generation--
