@@ -186,8 +186,10 @@ func (a Attributes) Allows(source string) (bool, error) {
 
 // Number returns an attribute that is a whole number.
 func (a Attributes) Number(name string) int {
-	if n, err := strconv.Atoi(a[name]); err == nil {
-		return n
+	if text := a[name]; text != "" { // Atoi would allocate an error
+		if n, err := strconv.Atoi(text); err == nil {
+			return n
+		}
 	}
 	return numbers[name].usual
 }

@@ -1,10 +1,14 @@
 package sqs
 
-import "regexp"
+import "strings"
 
 const mostEntries = 10
 
-var entryID = regexp.MustCompile(`^[A-Za-z0-9_-]{1,80}$`)
+func isEntryID(id string) bool {
+	return id != "" && len(id) <= 80 && !strings.ContainsFunc(id, func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '_' && r != '-'
+	})
+}
 
 // CheckBatch refuses a batch as a whole. id returns the id of an entry.
 func CheckBatch[T any](all []T, id func(T) string) error {
@@ -17,7 +21,7 @@ func CheckBatch[T any](all []T, id func(T) string) error {
 	seen := make(map[string]bool)
 	for _, one := range all {
 		switch name := id(one); {
-		case !entryID.MatchString(name):
+		case !isEntryID(name):
 			return Errorf(InvalidBatchEntryId, "A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.")
 		case seen[name]:
 			return Errorf(BatchEntryIdsNotDistinct, "Id %s repeated.", name)

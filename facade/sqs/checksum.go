@@ -20,8 +20,14 @@ func (b base64Text) MarshalText() ([]byte, error) {
 
 // BodyMD5 is the checksum of a message's body.
 func BodyMD5(body string) string {
-	sum := md5.Sum([]byte(body))
-	return hex.EncodeToString(sum[:])
+	h := md5.New()
+	var chunk [512]byte // converting the body would copy it to the heap
+	for body != "" {
+		n := copy(chunk[:], body)
+		h.Write(chunk[:n])
+		body = body[n:]
+	}
+	return hex.EncodeToString(h.Sum(chunk[:0]))
 }
 
 // MD5 is the checksum of attributes, "" if there are none. Lengths are of bytes.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"dms/facade/internal/jsonstring"
 	"dms/facade/strictjson"
 )
 
@@ -42,10 +43,22 @@ func (c Content) Payload() ([]byte, error) { return c.payload(appendText) }
 // ObjectPayload is Payload for a body that is a JSON object. It stores the object itself, which needs no escapes. SQS clients
 // receive the same text.
 func (c Content) ObjectPayload() ([]byte, error) {
-	return c.payload(func(to []byte, body string) ([]byte, error) { return append(to, body...), nil })
+	return c.payload(func(to []byte, body string) []byte { return append(to, body...) })
 }
 
-func (c Content) payload(appendBody func([]byte, string) ([]byte, error)) ([]byte, error) {
+func (c Content) payload(appendBody func([]byte, string) []byte) (out []byte, err error) {
+	out = make([]byte, 0, len(c.Body)+c.Attributes.Size()+256)
+	out = appendBody(append(out, `{"body":`...), c.Body)
+	if len(c.Attributes) > 0 || len(c.Bodies) > 0 || c.Trace != "" || c.DeduplicationID != "" || c.Subject != "" {
+		out, err = appendJSON(append(out, `,"attributes":`...), c.storedAttributes())
+	}
+	if c.GroupID != "" {
+		out = appendText(append(out, `,"group_key":`...), c.GroupID)
+	}
+	return append(out, '}'), err
+}
+
+func (c Content) storedAttributes() map[string]any {
 	attributes, types := make(map[string]any, len(c.Attributes)), make(map[string]string)
 	for name, a := range c.Attributes {
 		if attributes[name] = a.text(); a.DataType != "String" {
@@ -66,24 +79,15 @@ func (c Content) payload(appendBody func([]byte, string) ([]byte, error)) ([]byt
 			attributes[name] = text
 		}
 	}
-	out := make([]byte, 0, len(c.Body)+c.Attributes.Size()+256)
-	out, err := appendBody(append(out, `{"body":`...), c.Body)
-	if err == nil && len(attributes) > 0 {
-		out = append(out, `,"attributes":`...)
-		out, err = appendJSON(out, attributes)
-	}
-	if err == nil && c.GroupID != "" {
-		out, err = appendText(append(out, `,"group_key":`...), c.GroupID)
-	}
-	return append(out, '}'), err
+	return attributes
 }
 
-// appendText appends a JSON string.
-func appendText(to []byte, text string) ([]byte, error) {
-	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == utf8.RuneError }) {
-		return appendJSON(to, text)
+// appendText appends a JSON string. A text that needs no other escapes keeps U+2028 and U+2029 as they are.
+func appendText(to []byte, text string) []byte {
+	if strings.ContainsFunc(text[jsonstring.Plain(text):], func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == utf8.RuneError }) {
+		return jsonstring.Append(to, text)
 	}
-	return append(append(append(to, '"'), text...), '"'), nil
+	return append(append(append(to, '"'), text...), '"')
 }
 
 // appendJSON leaves "<" and others as they are, since the body may be nearly as large as a message can be.
@@ -152,13 +156,10 @@ func readAttribute(kind string, raw json.RawMessage) MessageAttribute {
 	return MessageAttribute{DataType: kind, StringValue: &text}
 }
 
-// textOf is the text of a JSON string, or any other JSON as it is.
-func textOf(raw json.RawMessage) (text string) {
-	if len(raw) > 1 && raw[0] == '"' && bytes.IndexByte(raw, '\\') < 0 {
-		return string(raw[1 : len(raw)-1])
-	}
-	if json.Unmarshal(raw, &text) == nil && string(raw) != "null" {
-		return text
+// textOf returns the text of a JSON string, and any other JSON unchanged. raw must be empty or have passed strictjson.
+func textOf(raw json.RawMessage) string {
+	if len(raw) > 0 && raw[0] == '"' {
+		return jsonstring.Unquote(raw)
 	}
 	return string(raw)
 }

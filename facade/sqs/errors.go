@@ -1,7 +1,6 @@
 package sqs
 
 import (
-	"encoding/json"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -135,7 +134,7 @@ func (r Request) WriteError(w http.ResponseWriter, e *Error, requestID string) e
 }
 
 func (r Request) write(w http.ResponseWriter, status int, answer any) error {
-	text, err := json.Marshal(answer)
+	text, err := marshal(answer)
 	if err != nil {
 		return err
 	}

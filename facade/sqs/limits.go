@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"bytes"
 	"strings"
 	"unicode/utf8"
 )
@@ -41,12 +42,8 @@ func checkJSONLimits(action string, text []byte) error {
 		switch text[i] {
 		case '"':
 			start := i + 1
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-			last = text[start:min(i, len(text))]
+			i = stringEnd(text, start)
+			last = text[start:i]
 		case ':':
 			if len(last) > maxFieldName {
 				return errLongName
@@ -74,6 +71,24 @@ func checkJSONLimits(action string, text []byte) error {
 		return errTooManyValues
 	}
 	return nil
+}
+
+// stringEnd returns the index of the quote that ends the string whose content begins at start, or len(text).
+func stringEnd(text []byte, start int) int {
+	for i := start; ; i++ {
+		n := bytes.IndexByte(text[i:], '"')
+		if n < 0 {
+			return len(text)
+		}
+		i += n
+		backslashes := 0
+		for i-backslashes > start && text[i-backslashes-1] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
+			return i
+		}
+	}
 }
 
 // checkAttributeSize rejects an attribute value above its limit, unless it is no longer than the stored value.

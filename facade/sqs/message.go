@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"dms/facade/internal/jsonstring"
 )
 
 const (
@@ -26,7 +28,16 @@ func CheckBody(body string) error {
 }
 
 func isText(s string) bool {
-	return utf8.ValidString(s) && !strings.ContainsFunc(s, forbiddenInXML)
+	for s != "" {
+		r, size := utf8.DecodeRuneInString(s)
+		if r == utf8.RuneError && size == 1 || forbiddenInXML(r) {
+			return false
+		}
+		if s = s[size:]; size == 1 {
+			s = s[jsonstring.Plain(s):]
+		}
+	}
+	return true
 }
 
 func forbiddenInXML(r rune) bool {

@@ -15,6 +15,10 @@ func (r Request) Received(c Content, attributeNames []string) ReceivedMessage {
 		carried = jsonText
 	}
 	m := ReceivedMessage{Body: carried(c.Body), MessageAttributes: make(MessageAttributes)}
+	m.MD5OfBody = BodyMD5(m.Body)
+	if len(c.Attributes) == 0 {
+		return m
+	}
 	selected := c.Attributes.Select(attributeNames)
 	for _, name := range slices.Sorted(maps.Keys(selected)) { // sorted, because two names can become equal
 		a := selected[name]
@@ -23,11 +27,16 @@ func (r Request) Received(c Content, attributeNames []string) ReceivedMessage {
 		}
 		m.MessageAttributes[carried(name)] = a
 	}
-	m.MD5OfBody, m.MD5OfMessageAttributes = BodyMD5(m.Body), m.MessageAttributes.MD5()
+	m.MD5OfMessageAttributes = m.MessageAttributes.MD5()
 	return m
 }
 
-func jsonText(s string) string { return strings.ToValidUTF8(s, string(utf8.RuneError)) }
+func jsonText(s string) string {
+	if utf8.ValidString(s) { // much faster than the check in ToValidUTF8
+		return s
+	}
+	return strings.ToValidUTF8(s, string(utf8.RuneError))
+}
 
 func xmlText(s string) string {
 	return strings.Map(func(r rune) rune {

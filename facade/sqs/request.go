@@ -185,7 +185,7 @@ func (r Request) decode(into any) error {
 		read(r *strictjson.Reader) error
 	})
 	if !ok {
-		return json.Unmarshal(r.members, into)
+		return unmarshal(r.members, into)
 	}
 	text := strictjson.NewReader(r.members)
 	text.Lenient = true

@@ -2,11 +2,12 @@ package strictjson
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"math"
 	"slices"
 	"strconv"
+
+	"dms/facade/internal/jsonstring"
 )
 
 // MaxDepth is how deeply objects and arrays may nest. Raw has a limit of its own.
@@ -173,12 +174,7 @@ func (r *Reader) name(names []string) (int, error) {
 	}
 	got := r.data[start+1 : r.pos-1]
 	if !plain {
-		r.names = r.names[:0]
-		s, err := unescape(r.data[start:r.pos])
-		if err != nil {
-			return 0, err
-		}
-		r.names = append(r.names, s...)
+		r.names = append(r.names[:0], jsonstring.Unquote(r.data[start:r.pos])...)
 		got = r.names
 	}
 	if r.next() != ':' {
@@ -281,7 +277,7 @@ func (r *Reader) Text(what string) (string, error) {
 	if plain {
 		return string(r.data[start+1 : r.pos-1]), nil
 	}
-	return unescape(r.data[start:r.pos])
+	return jsonstring.Unquote(r.data[start:r.pos]), nil
 }
 
 // Float reads a number, or a string that contains only a number. If it is too large for float64, it
@@ -342,12 +338,3 @@ func (r *Reader) enter() error {
 }
 
 func (r *Reader) leave() { r.depth-- }
-
-// unescape decodes a string that is well-formed.
-func unescape(literal []byte) (string, error) {
-	var s string
-	if err := json.Unmarshal(literal, &s); err != nil {
-		return "", syntax("invalid JSON string")
-	}
-	return s, nil
-}

@@ -3,6 +3,8 @@ package strictjson
 import (
 	"bytes"
 	"unicode/utf8"
+
+	"dms/facade/internal/jsonstring"
 )
 
 // space skips white space and returns how much there was.
@@ -179,7 +181,7 @@ func (r *Reader) string() (plain bool, err error) {
 		case c < 0x20:
 			return false, syntax("unescaped control character in a string, at byte %d of the JSON", i+1)
 		case c < utf8.RuneSelf:
-			i++
+			i += jsonstring.Plain(data[i:])
 		default:
 			rune, n := utf8.DecodeRune(data[i:])
 			if rune == utf8.RuneError && n == 1 {

@@ -16,8 +16,7 @@ func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) (
 		return nil, err
 	}
 	rejected := make([]error, len(all))
-	var uses []dms.HandleUse
-	var indexes []int
+	uses, indexes := make([]dms.HandleUse, 0, len(all)), make([]int, 0, len(all))
 	for i, in := range all {
 		use := dms.HandleUse{Handle: dms.Handle(in.ReceiptHandle), Delete: remove}
 		switch {

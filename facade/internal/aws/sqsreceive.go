@@ -45,7 +45,7 @@ func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput
 	c.Group = dms.GroupRef{QueueRef: c.Queue, Group: group}
 	rec := dms.Receive{Kind: dms.Live, Max: maximum, Wait: time.Duration(wait) * time.Second, AckWait: time.Duration(visibility) * time.Second, Meta: true}
 	err = a.ops.Deliver(c, rec, func(all []dms.Delivery) error {
-		var response sqs.ReceivedMessages
+		response := sqs.ReceivedMessages{Messages: make([]sqs.ReceivedMessage, 0, len(all))}
 		for _, d := range all {
 			m, err := a.receivedMessage(c, request, in, q.Mode, d)
 			if err != nil {

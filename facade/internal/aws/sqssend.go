@@ -58,7 +58,7 @@ func prepareMessage(c *gate.Call, q dms.Queue, attrs sqs.Attributes, in sqs.Send
 
 // Send stores messages, and records the result of each.
 func (a *Adapter) storeMessages(c *gate.Call, q dms.Queue, all []*outgoingMessage) error {
-	req := dms.Send{InOrder: q.Mode == dms.FIFO}
+	req := dms.Send{InOrder: q.Mode == dms.FIFO, Messages: make([]dms.Message, 0, len(all))}
 	for _, out := range all {
 		req.Messages = append(req.Messages, out.message)
 	}
@@ -87,8 +87,8 @@ func (a *Adapter) sendMessageBatch(c *gate.Call, in sqs.SendBatch) (any, error) 
 	if err := attrs.CheckEntries(in.Entries); err != nil {
 		return nil, err
 	}
-	var response sqs.SendResult
-	var valid []*outgoingMessage
+	response := sqs.SendResult{Successful: make([]sqs.SentMessage, 0, len(in.Entries))}
+	valid := make([]*outgoingMessage, 0, len(in.Entries))
 	for _, e := range in.Entries {
 		out, err := prepareMessage(c, q, attrs, e)
 		if err != nil {

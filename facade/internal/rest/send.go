@@ -3,6 +3,7 @@ package rest
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -59,6 +60,7 @@ func idempotencyKey(h http.Header) (string, error) {
 // appendSent appends the response to a send: one element for each message, in order. Clients require error_code to be a number
 // here, unlike elsewhere.
 func appendSent(dst []byte, sent []dms.Sent, ids bool) []byte {
+	dst = slices.Grow(dst, len(`{"messages":[]}`)+len(sent)*len(`{"error":null,"error_code":null,"state":0},`))
 	dst = append(dst, `{"messages":[`...)
 	for i, s := range sent {
 		if i > 0 {
