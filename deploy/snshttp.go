@@ -27,7 +27,7 @@ func (n *Node) httpSubscriptions() (*facade.HTTPSubscriptions, error) {
 // confirmationsSealedFor is how long a confirmation token may be valid, with an hour for clocks that differ. It is 0 if no project can
 // have issued one.
 func confirmationsSealedFor(projects []tenancy.Project) time.Duration {
-	if slices.ContainsFunc(projects, func(p tenancy.Project) bool { return p.Delivery }) {
+	if slices.ContainsFunc(projects, mayPush) {
 		return dms.ConfirmationLife + time.Hour
 	}
 	return 0

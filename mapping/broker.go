@@ -85,7 +85,7 @@ type Options struct {
 	AllowTargets func(context.Context, tenancy.ProjectID) error
 	// AllowDelivery, if set, must succeed before a project stores a delivery policy or an HTTP target. It implies AllowTargets.
 	AllowDelivery func(context.Context, tenancy.ProjectID) error
-	// BatchIDs, if set, reports whether a project may store messages whose IDs derive from their bulk request.
+	// BatchIDs reports whether a project may store messages whose IDs derive from their bulk request. Without it, all projects may.
 	BatchIDs func(tenancy.ProjectID) bool
 	// CompileSubscription interprets SNS subscriptions. Without it they cannot be created, and existing ones deliver nothing.
 	CompileSubscription dms.SubscriptionCompiler

@@ -29,23 +29,14 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		}
 		defer done()
 	}
-	out := make([]*project.Outgoing, len(req.Messages))
-	var now, later []*project.Outgoing
-	request := project.RequestOf(req)
-	for i, m := range req.Messages {
-		o := project.NewOutgoing(q, m, project.MessageID(ref, req.Key, i))
-		if request != "" {
-			o = project.NewIdempotent(q, m, o.ID, request, !b.Serving())
-		}
-		if o.Delayed && !b.Serving() {
-			layout.Schedule(ref.Queue, o.ID, o.Message)
-		}
-		if o.Delayed {
-			later = append(later, o)
-		} else {
-			now = append(now, o)
-		}
-		out[i] = o
+	var out, now, later []*project.Outgoing
+	var bulk *project.Bulk
+	request, shared := project.RequestOf(req), project.CanShareID(req)
+	if shared && len(req.Messages) > dms.MaxBatch && b.Serving() && (b.batchIDs == nil || b.batchIDs(ref.Project)) {
+		bulk = project.NewBulk(q, req, request)
+		out, now = bulk.Messages, bulk.Messages
+	} else {
+		out, now, later = b.prepareMessages(q, req, request)
 	}
 	switch settle, rejection := s.admitSend(ctx, q, req); {
 	case rejection == nil:
@@ -70,9 +61,9 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		}
 		defer s.TellDelayed(q, later)
 	}
-	switch shared := project.CanShareID(req); {
-	case shared && len(out) > dms.MaxBatch && b.Serving() && (b.batchIDs == nil || b.batchIDs(ref.Project)):
-		err = s.StoreBulk(ctx, q, out)
+	switch {
+	case bulk != nil:
+		err = s.StoreBulk(ctx, q, bulk)
 	case shared && (request != "" || b.Serving()): // version 0.1.0 expects an ID on every message
 		err = s.StoreShared(ctx, q, out)
 	case request != "":
@@ -91,4 +82,27 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		sent[i] = dms.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}
 	}
 	return sent, nil
+}
+
+// prepareMessages returns all messages of a request with an ID header each, and the same divided into immediate and delayed ones.
+func (b *Broker) prepareMessages(q *project.Queue, req dms.Send, request string) (out, now, later []*project.Outgoing) {
+	out = make([]*project.Outgoing, len(req.Messages))
+	for i, m := range req.Messages {
+		id := project.MessageID(q.Ref, req.Key, i)
+		if request == "" {
+			out[i] = project.NewOutgoing(q, m, id)
+		} else {
+			out[i] = project.NewIdempotent(q, m, id, request, !b.Serving())
+		}
+		o := out[i]
+		if o.Delayed && !b.Serving() {
+			layout.Schedule(q.Ref.Queue, o.ID, o.Message)
+		}
+		if o.Delayed {
+			later = append(later, o)
+		} else {
+			now = append(now, o)
+		}
+	}
+	return out, now, later
 }

@@ -18,7 +18,7 @@ func restoredBatchIDs(t *testing.T, s *shop) {
 	s.create()
 	s.Must(201, "POST", "/queues", `{"name":"bulk"}`, nil)
 	queue := s.queues()["bulk"]
-	request := `{:true,"messages":[` + strings.Repeat(`{"body":"a"},`, 11) + `{"body":"z"}]}`
+	request := `{"return_id":true,"messages":[` + strings.Repeat(`{"body":"a"},`, 11) + `{"body":"z"}]}`
 	var sent withIDs
 	sequence := -11                    // of the latest request's first message
 	enginetest.Wait(t, func() string { // the first request enables batch IDs in the background

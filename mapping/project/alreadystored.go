@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -15,7 +16,7 @@ import (
 // FindDuplicate returns the sequence of the message that was stored under the deduplication ID of o within the deduplication
 // window, or 0. It stores nothing, and does not resume a hibernating queue.
 func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
-	id := dms.MessageID(o.Message.Header.Get(jetstream.MsgIDHeader))
+	id := cmp.Or(dms.MessageID(o.Message.Header.Get(jetstream.MsgIDHeader)), o.placeID)
 	err = streams.Hold(ctx, func(ctx context.Context) (err error) {
 		if seq, err = s.storedLately(ctx, o.Message.Subject, id); !errors.Is(err, nats.ErrNoResponders) {
 			return err

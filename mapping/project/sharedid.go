@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -49,31 +48,15 @@ func shareID(out []*Outgoing) {
 // StoreShared stores all messages or none, under one deduplication ID. Their request must satisfy CanShareID.
 func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) error {
 	shareID(out)
-	return s.storeShared(ctx, q, out, nil)
-}
-
-// StoreBulk is StoreShared for more than dms.MaxBatch messages, in data format 6. It replaces their IDs by those of a new
-// layout.BatchID, which saves the ID header.
-func (s *Project) StoreBulk(ctx context.Context, q *Queue, out []*Outgoing) error {
-	shareID(out)
-	id := layout.NewBatchID(time.Now())
-	for i, o := range out {
-		o.ID = id.MessageID(i)
-		delete(o.Message.Header, layout.HeaderID)
-	}
-	return s.storeShared(ctx, q, out, &id)
-}
-
-func (s *Project) storeShared(ctx context.Context, q *Queue, out []*Outgoing, id *layout.BatchID) error {
 	done, err := s.useFor(ctx, q, out[len(out)-1:]) // one message for another stream rejects the batch
 	if err != nil {
 		return err
 	}
 	defer done()
-	if id == nil && len(out) <= dms.MaxBatch && q.combiner.store(ctx, s, out) {
+	if len(out) <= dms.MaxBatch && q.combiner.store(ctx, s, out) {
 		return nil
 	}
-	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out, id: id}, q: q}
+	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q, keyedID: func(i int) dms.MessageID { return out[i].placeID }}
 	defer b.forget()
 	return s.holdSend(ctx, q, b.attempt)
 }
@@ -82,6 +65,8 @@ func (s *Project) storeShared(ctx context.Context, q *Queue, out []*Outgoing, id
 type sharedBatch struct {
 	atomicBatch
 	q *Queue
+	// keyedID returns the ID that a message has if it derives from the Idempotency-Key.
+	keyedID func(index int) dms.MessageID
 }
 
 func (b *sharedBatch) idempotent() bool { return b.out[0].request != "" }
@@ -130,8 +115,10 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	}
 	id, fromBatch := layout.BatchIDOf(last.ID)
 	for i, o := range b.out {
-		if o.ID = o.placeID; fromBatch {
+		if fromBatch {
 			o.ID = id.MessageID(i)
+		} else {
+			o.ID = b.keyedID(i)
 		}
 	}
 	return nil

@@ -141,7 +141,7 @@ func TestSharedIDAvoidsRepublishingAfterALostResponse(t *testing.T) {
 	storeNamed(t, s, q, "a", "", dms.MaxBulkSend)
 	out := namedRequest(q, "a", "", dms.MaxBulkSend)
 	shareID(out)
-	b := &sharedBatch{atomicBatch{s: s, out: out, call: s.Calls.Expect()}, q}
+	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out, call: s.Calls.Expect()}, q: q}
 	defer b.forget()
 	before := s.Conn.Stats().OutMsgs
 	if err := s.holdSend(t.Context(), q, b.attempt); err != nil || LastSequence(out) != dms.MaxBulkSend {

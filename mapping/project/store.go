@@ -204,12 +204,9 @@ func NewOutgoing(q *Queue, m dms.Message, id dms.MessageID) *Outgoing {
 	} else {
 		o.Message = &nats.Msg{Subject: subject, Data: m.Payload, Header: nats.Header{jetstream.MsgIDHeader: {string(id)}}}
 	}
-	o.setTrace(m.Trace)
+	o.setOptionalHeaders(m)
 	if m.Once != "" {
 		o.Message.Header[jetstream.MsgIDHeader] = []string{layout.OnceID(m.Once)}
-	}
-	if m.GroupKey != "" {
-		o.Message.Header[layout.HeaderKey] = []string{layout.GroupKeyHeader(m.GroupKey)}
 	}
 	return o
 }
@@ -224,10 +221,13 @@ func NewQuestion(q *Queue) *Outgoing {
 	}}
 }
 
-// setTrace notes in the message in which trace it was sent, so that the trace of its consumer can refer to it.
-func (o *Outgoing) setTrace(trace string) {
-	if trace != "" {
-		o.Message.Header[layout.HeaderTrace] = []string{trace}
+// setOptionalHeaders records the message's group key, and the trace to which its consumer's trace will link.
+func (o *Outgoing) setOptionalHeaders(m dms.Message) {
+	if m.Trace != "" {
+		o.Message.Header[layout.HeaderTrace] = []string{m.Trace}
+	}
+	if m.GroupKey != "" {
+		o.Message.Header[layout.HeaderKey] = []string{layout.GroupKeyHeader(m.GroupKey)}
 	}
 }
 

@@ -135,7 +135,9 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 	_, err = r.settle(ctx, p.ID, written)
 	if errors.Is(err, ErrFull) && e.rec != nil {
 		// The old record is restored, unless another node has changed the record since.
-		if _, undo := r.write(ctx, p.ID, written.revision, *e.rec); undo != nil && !errors.Is(undo, records.ErrConflict) {
+		old := *e.rec
+		old.Delivery = rec.Delivery // other nodes may have acted on it already
+		if _, undo := r.write(ctx, p.ID, written.revision, old); undo != nil && !errors.Is(undo, records.ErrConflict) {
 			return fmt.Errorf("%w; and the record could not be restored: %w", err, undo)
 		}
 	}

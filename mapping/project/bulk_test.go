@@ -12,16 +12,26 @@ import (
 	"dms/tenancy/testkit"
 )
 
-type storeFunc func(context.Context, *Queue, []*Outgoing) error
+// storeFunc makes one attempt to store a request of n messages with an Idempotency-Key.
+type storeFunc func(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) ([]*Outgoing, error)
+
+func withIDHeaders(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) ([]*Outgoing, error) {
+	out := namedRequest(q, key, fingerprint, n)
+	return out, s.StoreShared(ctx, q, out)
+}
+
+func withBatchID(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) ([]*Outgoing, error) {
+	b := NewBulk(q, dms.Send{Key: key, Messages: slices.Repeat([]dms.Message{{Payload: []byte("a")}}, n)}, fingerprint)
+	return b.Messages, s.StoreBulk(ctx, q, b)
+}
 
 // storeKeyed retries a request with an Idempotency-Key like a client, and returns the IDs of its response.
-func storeKeyed(t *testing.T, q *Queue, store storeFunc, key string, n int) (ids []dms.MessageID) {
+func storeKeyed(t *testing.T, s *Project, q *Queue, store storeFunc, key string, n int) (ids []dms.MessageID) {
 	t.Helper()
 	var out []*Outgoing
 	err := error(&dms.Error{Code: dms.Unavailable})
 	for ctx := testkit.Context(t); Has(err, dms.Unavailable) && ctx.Err() == nil; {
-		out = namedRequest(q, key, "fingerprint", n)
-		err = store(ctx, q, out)
+		out, err = store(ctx, s, q, key, "fingerprint", n)
 	}
 	for _, o := range out {
 		if err != nil || !o.Stored {
@@ -52,14 +62,14 @@ func TestARetriedBulkRequestReturnsTheStoredIDs(t *testing.T) {
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
 	const n = 12
 	var returned []dms.MessageID
-	for i, first := range []storeFunc{s.StoreShared, s.StoreBulk} {
-		ids := storeKeyed(t, q, first, fmt.Sprint(i), n)
-		for j, retry := range []storeFunc{s.StoreShared, s.StoreBulk} {
-			if again := storeKeyed(t, q, retry, fmt.Sprint(i), n); !slices.Equal(again, ids) {
+	for i, first := range []storeFunc{withIDHeaders, withBatchID} {
+		ids := storeKeyed(t, s, q, first, fmt.Sprint(i), n)
+		for j, retry := range []storeFunc{withIDHeaders, withBatchID} {
+			if again := storeKeyed(t, s, q, retry, fmt.Sprint(i), n); !slices.Equal(again, ids) {
 				t.Errorf("retry %d of request %d returned %v, want %v", j, i, again, ids)
 			}
 		}
-		if err := s.StoreBulk(t.Context(), q, namedRequest(q, fmt.Sprint(i), "other", n)); !Has(err, dms.KeyReused) {
+		if _, err := withBatchID(t.Context(), s, q, fmt.Sprint(i), "other", n); !Has(err, dms.KeyReused) {
 			t.Errorf("another request with the key of request %d: %v", i, err)
 		}
 		returned = append(returned, ids...)
@@ -79,7 +89,7 @@ func TestBulkIDsAgreeAcrossLeaderChanges(t *testing.T) {
 		var senders sync.WaitGroup
 		var racing [2][]dms.MessageID
 		for i := range racing {
-			senders.Go(func() { racing[i] = storeKeyed(t, q, s.StoreBulk, fmt.Sprint(round), n) })
+			senders.Go(func() { racing[i] = storeKeyed(t, s, q, withBatchID, fmt.Sprint(round), n) })
 		}
 		cluster.StepDown(t, s.ID, layout.StreamName(q.Ref.Queue))
 		senders.Wait()
@@ -98,15 +108,12 @@ func TestBulkIDsAgreeAcrossLeaderChanges(t *testing.T) {
 func TestStoredOverheadOfBulkMessages(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
-	out, payload := namedRequest(q, "a", "", dms.MaxBulkSend), 0
-	for _, o := range out {
-		payload += len(o.Message.Data)
-	}
+	const n = dms.MaxBulkSend
 	storeNamed(t, s, q, "leader", "", 2)
 	name := layout.StreamName(q.Ref.Queue)
 	before, err := s.Info(t.Context(), name, nil)
 	if err == nil {
-		err = s.StoreBulk(testkit.Context(t), q, out)
+		_, err = withBatchID(testkit.Context(t), s, q, "", "", n)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +122,7 @@ func TestStoredOverheadOfBulkMessages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := (int(after.State.Bytes-before.State.Bytes) - payload + len(out)/2) / len(out); got != 145 {
+	if got := int(after.State.Bytes-before.State.Bytes+n/2)/n - len("a"); got != 145 {
 		t.Errorf("a message has an overhead of %d bytes, want 145", got)
 	}
 }
