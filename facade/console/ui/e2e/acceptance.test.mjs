@@ -505,9 +505,9 @@ test('19: a message is shown beside the list, its address opens it for others, a
   await page.getByRole('button', { name: 'Decoded', exact: true }).click();
   await until('the decoded body', async () => (await page.locator('pre.body').allTextContents()).join().includes('"who": "somebody"') || page.url());
 
-  // New messages come by themselves to those who follow.
+  // New messages come by themselves while the list is watched.
   await go(`/queues/${queue}?tab=messages`);
-  await page.getByRole('button', { name: 'Follow' }).click();
+  await page.getByRole('button', { name: 'Watch', exact: true }).click();
   await w.api(`/queues/${queue}/messages`, { messages: [{ body: { later: true } }] });
   await page.getByRole('row', { name: /"later":true/ }).waitFor();
   assert.deepEqual(complaints, []);

@@ -287,7 +287,7 @@ test('a short retention does not block saving, an empty queue is followed, and i
   t.after(() => page.setViewportSize({ width: 1440, height: 900 }));
   await page.setViewportSize({ width: 390, height: 844 });
   await go(`/queues/${made.queue}?tab=messages`);
-  await button('Follow').click();
+  await button('Watch').click();
   await shows('No messages');
   await send(w, made, 1);
   const { y, height } = await role('row', /"n":0/).boundingBox();

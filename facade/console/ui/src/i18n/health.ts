@@ -21,7 +21,7 @@ export const health = {
   'reason.no_recent_sample': ['No recent metrics', 'Aucune métrique récente'],
   'reason.expiring': ['Close to the retention period of {retention}', 'Proche de la durée de conservation de {retention}'],
   'reason.expired': ['{n, plural, one {# message} other {# messages}} expired in the last 15 minutes', '{n, plural, one {# message expiré} other {# messages expirés}} ces 15 dernières minutes'],
-  'reason.discarding': ['{n, plural, one {# message was} other {# messages were}} discarded in the last 15 minutes', '{n, plural, one {# message abandonné} other {# messages abandonnés}} ces 15 dernières minutes'],
+  'reason.discarding': ['{n, plural, one {# message was} other {# messages were}} discarded in the last 15 minutes, because the subscribed queue was missing', '{n, plural, one {# message abandonné} other {# messages abandonnés}} ces 15 dernières minutes, car la file abonnée était introuvable'],
   'flow.rates': ['{in}/s in, {out}/s out', '{in}/s en entrée, {out}/s en sortie'],
   'flow.consumers': ['{n, plural, =0 {no consumer} one {# consumer} other {# consumers}}', '{n, plural, =0 {aucun consommateur} one {# consommateur} other {# consommateurs}}'],
   'flow.title': ['Backlog by consumer group', 'Arriéré par groupe de consommateurs'],

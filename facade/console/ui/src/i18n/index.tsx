@@ -30,6 +30,19 @@ export function Language({ locale, children }: { locale: Locale; children: React
   return <Context value={value}>{children}</Context>;
 }
 
+/** subscriptionKey returns the key of the text that says "subscription" for "consumer group", if there is one. */
+export function subscriptionKey(key: Key): Key {
+  const variant = `${key}@subscription`;
+  return known(variant) ? variant : key;
+}
+
+/** SubscriptionWording makes its children call consumer groups subscriptions. */
+export function SubscriptionWording({ on, children }: { on: boolean; children: ReactNode }) {
+  const locale = useLocale();
+  const value = useMemo(() => ({ locale, t: (k: Key, v?: Values) => translate(locale, on ? subscriptionKey(k) : k, v) }), [locale, on]);
+  return <Context value={value}>{children}</Context>;
+}
+
 export function useT(): T {
   return useContext(Context).t;
 }

@@ -11,7 +11,8 @@ import { project } from './project';
 import { queues } from './queues';
 import { signin } from './signin';
 import { sqs } from './sqs';
+import { subscriptions } from './subscriptions';
 import { targets } from './targets';
 import { topics } from './topics';
 
-export const messages = { ...frame, ...signin, ...definitions, ...errors, ...queues, ...bodies, ...groups, ...health, ...sqs, ...targets, ...topics, ...delivery, ...outcomes, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;
+export const messages = { ...frame, ...signin, ...definitions, ...errors, ...queues, ...bodies, ...groups, ...health, ...sqs, ...targets, ...topics, ...subscriptions, ...delivery, ...outcomes, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;

@@ -1,6 +1,8 @@
 export const outcomes = {
   'outcomes.title': ['Outcomes', 'Résultats'],
-  'outcomes.lead': ['Messages since the group was created or last reset.', 'Messages depuis la création du groupe ou son dernier repositionnement.'],
+  'outcomes.lead': ['Messages since the group was created or last reset. Redriven messages count again.', 'Messages depuis la création du groupe ou son dernier repositionnement. Les messages relancés comptent à nouveau.'],
+  'outcomes.noqueue': ['The subscribed queue was missing.', 'La file abonnée était introuvable.'],
+  'outcomes.discarded': ['Messages are discarded while the subscribed queue is missing. To keep them, recreate the queue or set a dead-letter queue.', 'Les messages sont abandonnés tant que la file abonnée est introuvable. Pour les conserver, recréez la file ou définissez une file de lettres mortes.'],
   'outcome.pending': ['Pending', 'En attente'],
   'outcome.acknowledged': ['Acknowledged', 'Acquitté'],
   'outcome.delivered': ['Delivered', 'Livré'],

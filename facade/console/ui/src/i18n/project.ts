@@ -174,6 +174,8 @@ export const project = {
   'keys2.permissions': ['Permissions', 'Autorisations'],
   'keys2.days': ['Expiry (days)', 'Expiration (jours)'],
   'keys2.dayshint': ['Leave empty for no expiry', 'Laisser vide pour ne jamais expirer'],
+  'keys2.basic': ['HTTP Basic authentication', 'Authentification HTTP Basic'],
+  'keys2.basichint': ['For log shippers that cannot sign requests. The key must only be able to send.', 'Pour les agents de journalisation qui ne peuvent pas signer leurs requêtes. La clé doit seulement pouvoir envoyer.'],
   'keys2.secret': ['The secret is shown once', 'Le secret n’est affiché qu’une fois'],
   'keys2.secrettext': ['Copy it now. It cannot be retrieved later.', 'Copiez-le maintenant. Il ne pourra pas être récupéré.'],
   'keys2.secretcopied': ['I have saved it', 'Je l’ai enregistré'],

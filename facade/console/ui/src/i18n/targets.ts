@@ -13,6 +13,7 @@ export const targets = {
   'target.queue': ['Target queue', 'File cible'],
   'target.hint': ['The service copies each message to this queue.', 'Le service copie chaque message dans cette file.'],
   'target.success': ['Last success', 'Dernier succès'],
+  'target.notime': ['Earlier (time not recorded)', 'Plus tôt (heure non enregistrée)'],
   'target.error': ['Last error', 'Dernière erreur'],
   'target.format': ['Message format', 'Format des messages'],
   'target.envelope': ['SNS envelope', 'Enveloppe SNS'],

@@ -11,4 +11,10 @@ export function sparkLines(values: (number | null)[], width: number, height: num
   return lines.map((l) => (l.length === 1 ? `${l[0]} ${l[0]!.replace(/^[^,]+/, (x) => String(round(Number(x) + 1.5)))}` : l.join(' ')));
 }
 
+/** sinceFirst drops the time before the first value, so that the line of a young queue has the full width. */
+export function sinceFirst(values: (number | null)[]): (number | null)[] {
+  const known = values.slice(Math.max(0, values.findIndex((v) => v !== null)));
+  return known.length === 1 ? [...known, ...known] : known;
+}
+
 const round = (n: number) => Math.round(n * 10) / 10;

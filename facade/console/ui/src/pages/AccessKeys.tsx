@@ -1,5 +1,6 @@
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
+import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
 import Multiselect from '@cloudscape-design/components/multiselect';
@@ -13,6 +14,7 @@ import type { AccessKey, AccessKeyWithSecret, NewAccessKey, Role } from '../api/
 import { PageHeader } from '../app/page';
 import { useProject, useWho } from '../app/session';
 import { useT } from '../i18n';
+import { sendsOnly } from '../lib/accesskey';
 import { Dialog } from '../parts/dialog';
 import { KeySecret } from '../parts/keysecret';
 import { Empty, Failure, Needs } from '../parts/states';
@@ -52,7 +54,7 @@ function Keys() {
         pageHeader={<PageHeader title={t('nav.keys')} description={t('keys2.lead')} counter={keys.data ? `(${keys.data.total})` : ''} actions={<Button variant="primary" onClick={() => setOpen({ what: 'create' })}>{t('keys2.create')}</Button>} />}
         columnDefinitions={[
           { id: 'id', header: t('keys2.id'), isRowHeader: true, minWidth: 200, cell: (k) => <><span className="cell">{k.id}</span>{k.description && <Box color="text-body-secondary"><Visible text={k.description} /></Box>}</> },
-          { id: 'may', header: t('keys2.may'), minWidth: 160, cell: may },
+          { id: 'may', header: t('keys2.may'), minWidth: 160, cell: (k) => <>{may(k)}{k.basic_auth && <Box color="text-body-secondary">{t('keys2.basic')}</Box>}</> },
           { id: 'created', header: t('keys2.created'), minWidth: 170, cell: (k) => (k.deletable ? <><Time at={k.created_at} /> <Box color="text-body-secondary">{t('keys2.by', { name: k.created_by })}</Box></> : t('keys2.fixed')) },
           { id: 'used', header: t('keys2.used'), minWidth: 150, cell: (k) => <Time at={k.last_used_at} /> },
           { id: 'expires', header: t('keys2.expires'), minWidth: 150, cell: (k) => (k.expires_at ? <Time at={k.expires_at} /> : t('keys2.never')) },
@@ -117,12 +119,15 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
   const [chosenQueues, setQueues] = useState<readonly string[]>([]);
   const [chosen, setChosen] = useState<readonly string[]>(['produce']);
   const [days, setDays] = useState('90');
+  const [basicAuth, setBasicAuth] = useState(false);
   const [now] = useState(Date.now);
   const n = Number(days);
+  const basicAllowed = sendsOnly(scope === 'project' ? chosenRoles : chosen);
   const body: NewAccessKey = {
     ...(description ? { description } : {}),
     ...(scope === 'project' ? { roles: chosenRoles as Role[] } : { queues: chosenQueues.map((queue_id) => ({ queue_id, permissions: chosen as (typeof permissions)[number][] })) }),
     ...(days ? { expires_at: new Date(now + n * 86_400_000).toISOString() } : {}),
+    ...(basicAuth && basicAllowed ? { basic_auth: true } : {}),
   };
   const request = { method: 'POST', path: '/access-keys', body: JSON.stringify(body) } as const;
   const valid = (scope === 'project' ? chosenRoles.length > 0 : chosenQueues.length > 0 && chosenQueues.length <= 50 && chosen.length > 0 && chosen.length <= 4) && (days === '' || (n > 0 && n <= 3650)) && description.length <= 160;
@@ -151,6 +156,7 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
         </>
       )}
       <FormField label={t('keys2.days')} constraintText={t('keys2.dayshint')}><Input type="number" inputMode="numeric" value={days} onChange={(e) => setDays(e.detail.value)} /></FormField>
+      <Checkbox checked={basicAuth && basicAllowed} disabled={!basicAllowed} description={t('keys2.basichint')} onChange={(e) => setBasicAuth(e.detail.checked)}>{t('keys2.basic')}</Checkbox>
     </Dialog>
   );
 }

@@ -11,7 +11,7 @@ import { listOf, placeOf } from '../app/nav';
 import { PageHeader, type Crumb } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { SubscriptionWording, useT } from '../i18n';
 import { displayName, isTopic, sqsGroup } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
@@ -49,7 +49,7 @@ export default function GroupPage() {
       </SpaceBetween>
     );
   }
-  return <Details queue={queue.data} group={group} above={above} />;
+  return <SubscriptionWording on={isTopic(queue.data) && Boolean(group.target)}><Details queue={queue.data} group={group} above={above} /></SubscriptionWording>;
 }
 
 function Details({ queue, group, above }: { queue: Queue; group: Group; above: Crumb[] }) {

@@ -41,6 +41,7 @@ function Details({ queue, history: g }: { queue: Queue; history: GroupHistory })
     <>
       {g.failures > 0 && <div>{t('trace.failures', { n: g.failures })}{reason && <> <span className="cell"><Visible text={reason} /></span></>}</div>}
       {g.leased_until && <div>{t('viewer.until')} <Time at={g.leased_until} /></div>}
+      {g.outcome === 'discarded' && <div className="muted">{t('outcomes.noqueue')}</div>}
       {g.outcome === 'settled' && <div className="muted">{t('trace.unrecorded')}</div>}
       {g.dead_letter_sequence !== undefined && <div><To path={`/queues/${queue.id}?tab=dead&group=${g.group_id}&at=${g.dead_letter_sequence}`}>{t('dead.title', { n: g.dead_letter_sequence })}</To></div>}
       {[g.copy, g.dead_letter_copy].map((copy) => copy && (

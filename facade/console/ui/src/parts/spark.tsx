@@ -5,7 +5,7 @@ import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { useLive } from '../live/live';
-import { sparkLines } from '../lib/spark';
+import { sinceFirst, sparkLines } from '../lib/spark';
 
 const width = 40;
 const height = 18;
@@ -20,7 +20,7 @@ function Drawn({ queue }: { queue: string }) {
   const f = useFormat();
   const live = useLive();
   const found = useQuery({ ...lastHour(useProject(), queue), refetchInterval: live.every(60_000) });
-  const values = found.data ?? [];
+  const values = sinceFirst(found.data ?? []);
   const known = values.filter((v) => v !== null);
   if (known.length === 0) return null;
   const words = t('queues.hourwords', { now: f.short(known.at(-1)), most: f.short(Math.max(...known)) });

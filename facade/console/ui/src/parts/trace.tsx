@@ -5,8 +5,8 @@ import { useQuery } from '@tanstack/react-query';
 import { locate, locateRequest, type Location } from '../api/messages';
 import type { Queue } from '../api/types';
 import { useWho } from '../app/session';
-import { useT } from '../i18n';
-import { displayName } from '../lib/queuekind';
+import { SubscriptionWording, useT } from '../i18n';
+import { displayName, isTopic } from '../lib/queuekind';
 import { useLive } from '../live/live';
 import { BodyLine } from './body';
 import { AsCode } from './code';
@@ -23,7 +23,11 @@ interface Props {
 }
 
 /** Trace shows where a message is in one queue and its outcome in each group. It updates until all outcomes are final. */
-export function Trace({ queue, id, found, cursor }: Props) {
+export function Trace(props: Props) {
+  return <SubscriptionWording on={isTopic(props.queue)}><Located {...props} /></SubscriptionWording>;
+}
+
+function Located({ queue, id, found, cursor }: Props) {
   const t = useT();
   const live = useLive();
   const { project } = useWho();

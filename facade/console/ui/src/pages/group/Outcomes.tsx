@@ -4,23 +4,19 @@ import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import type { Group } from '../../api/types';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
+import { countedOutcomes, countOf, type CountedOutcome } from '../../lib/outcomes';
 import { Num } from '../../parts/text';
-
-const outcomes = ['acknowledged', 'filtered', 'dead_lettered', 'discarded', 'expired', 'skipped', 'unknown'] as const;
-
-export type CountedOutcome = (typeof outcomes)[number];
 
 /** OutcomeCount marks lost messages, and counts that are only a lower bound. */
 export function OutcomeCount({ group, outcome }: { group: Group; outcome: CountedOutcome }) {
   const f = useFormat();
-  const n = group.outcomes?.[outcome];
-  const lowerBound = Boolean(n) && outcome !== 'unknown' && !group.outcomes?.complete;
+  const { n, lowerBound } = countOf(group, outcome);
   return <Num of={n} bad={Boolean(n) && (outcome === 'discarded' || outcome === 'expired')}>{lowerBound && '≥ '}{f.count(n)}</Num>;
 }
 
 export function Outcomes({ group }: { group: Group }) {
   const t = useT();
-  const shown = outcomes.filter((o) => (o === 'unknown' ? group.outcomes?.unknown : o !== 'discarded' || group.target));
+  const shown = countedOutcomes.filter((o) => (o === 'unknown' ? countOf(group, o).n : o !== 'discarded' || group.target));
   return (
     <Container fitHeight header={<Header description={t('outcomes.lead')}>{t('outcomes.title')}</Header>}>
       <KeyValuePairs
@@ -28,6 +24,7 @@ export function Outcomes({ group }: { group: Group }) {
         minColumnWidth={130}
         items={shown.map((o) => ({ label: t(`outcome.${o === 'acknowledged' && group.target ? 'delivered' : o}`), value: <OutcomeCount group={group} outcome={o} /> }))}
       />
+      {Boolean(countOf(group, 'discarded').n) && <p className="muted">{t('outcomes.discarded')}</p>}
     </Container>
   );
 }

@@ -12,6 +12,7 @@ import type { Group, Target } from '../../api/types';
 import { useProject, useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
+import { countOf } from '../../lib/outcomes';
 import { filterOf } from '../../lib/subscription';
 import { Ago, To, Visible } from '../../parts/text';
 import type { GroupProps } from './change';
@@ -40,15 +41,18 @@ export function obstacle(target?: Target): Key | undefined {
   return target?.status?.needs_secret ? 'http.nosecret' : target?.status?.probing ? 'http.probing' : undefined;
 }
 
-function useTargetFacts(target?: Target): { label: string; value: ReactNode }[] {
+function useTargetFacts(group: Group): { label: string; value: ReactNode }[] {
   const t = useT();
   const f = useFormat();
+  const { target } = group;
   if (!target) return [];
   const { status, subscription } = target;
+  // The status restarts with the queue's coordinator, but the outcomes do not.
+  const noTime = (happened: unknown) => (happened ? t('target.notime') : '–');
   const facts: [Key, ReactNode][] = [
     target.host ? ['http.endpoint', <span key="url" className="cell"><Visible text={target.url ?? target.host} /></span>] : ['target.queue', <TargetLink key="queue" target={target} />],
-    ['target.success', status?.last_success_at ? <Ago at={status.last_success_at} /> : '–'],
-    ['target.error', status?.last_error ? <><span className="cell"><Visible text={status.last_error} /></span> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></> : '–'],
+    ['target.success', status?.last_success_at ? <Ago at={status.last_success_at} /> : noTime(countOf(group, 'acknowledged').n)],
+    ['target.error', status?.last_error ? <><span className="cell"><Visible text={status.last_error} /></span> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></> : noTime(countOf(group, 'discarded').n)],
     ['http.status', target.host && (status?.last_status ?? '–')],
     ['http.concurrency', target.concurrency],
     ['http.timeoutshort', target.timeout && f.duration(target.timeout)],
@@ -65,7 +69,7 @@ export function Routing(props: GroupProps) {
   const { can } = useWho();
   const [editing, setEditing] = useState(false);
   const { group } = props;
-  const facts = useTargetFacts(group.target);
+  const facts = useTargetFacts(group);
   const warning = obstacle(group.target);
   const filter = filterOf(group) ? <span className="cell"><Visible text={filterOf(group)} /></span> : t('state.none');
   return (

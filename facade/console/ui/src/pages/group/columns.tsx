@@ -6,6 +6,7 @@ import type { Group, Queue } from '../../api/types';
 import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
+import type { CountedOutcome } from '../../lib/outcomes';
 import { filterOf, isPaused } from '../../lib/subscription';
 import { useLive } from '../../live/live';
 import { HealthMark } from '../../parts/health';
@@ -13,7 +14,7 @@ import type { Column } from '../../parts/table';
 import { Num, To } from '../../parts/text';
 import { GroupActions } from './Actions';
 import { PolicySummary } from './Delivery';
-import { OutcomeCount, type CountedOutcome } from './Outcomes';
+import { OutcomeCount } from './Outcomes';
 import { FilterText, obstacle, TargetLink } from './Routing';
 
 /** useGroups polls, because outcomes can change without a change of the backlog, and so without an event. */
@@ -37,7 +38,7 @@ export function useGroupColumns(queue: Queue, health: QueueHealth) {
   const outcome = (name: CountedOutcome, label: Key): Column<Group> => ({ id: name, header: t(label), cell: (g) => <OutcomeCount group={g} outcome={name} /> });
   const state = (g: Group) => {
     const reported = status(g)?.health ?? 'unknown';
-    const warning = obstacle(g.target);
+    const warning = reported === 'discarding' ? 'outcomes.noqueue' : obstacle(g.target);
     return <><HealthMark health={reported} />{isPaused(g) && reported !== 'paused' && <div className="muted">{t('health.paused')}</div>}{warning && <div className="muted">{t(warning)}</div>}</>;
   };
   return {

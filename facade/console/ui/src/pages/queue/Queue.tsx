@@ -10,7 +10,7 @@ import { showQueue } from '../../api/queries';
 import type { Queue } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { useProject, useWho } from '../../app/session';
-import { useT, type Key } from '../../i18n';
+import { SubscriptionWording, useT, type Key } from '../../i18n';
 import { isTopic } from '../../lib/queuekind';
 import { useHealth } from '../../live/health';
 import { Failure, failureTitle, Skeleton } from '../../parts/states';
@@ -93,7 +93,7 @@ function Details({ queue }: TabProps) {
           label: t(key),
           content: tab === tabId && (
             <Suspense fallback={<Skeleton lines={6} />}>
-              <Content queue={queue} health={health} />
+              <SubscriptionWording on={isTopic(queue)}><Content queue={queue} health={health} /></SubscriptionWording>
             </Suspense>
           ),
         }))}

@@ -1,0 +1,22 @@
+// On the pages of a topic, each of these texts replaces the one whose key lacks "@subscription".
+export const subscriptions = {
+  'peek.group@subscription': ['Subscription', 'Abonnement'],
+  'dead.allgroups@subscription': ['All subscriptions', 'Tous les abonnements'],
+  'dead.onegroup@subscription': ['Choose a subscription first.', 'Choisissez d’abord un abonnement.'],
+  'redrive.all@subscription': ['All dead letters of the subscription', 'Toutes les lettres mortes de l’abonnement'],
+  'redrive.group@subscription': ['Source subscription', 'Abonnement source'],
+  'redrive.grouphint@subscription': ['Delivered to this subscription only, ahead of its backlog.', 'Livrés à ce seul abonnement, avant son arriéré.'],
+  'redrive.queuehint@subscription': ['Delivered to every subscription.', 'Livrés à tous les abonnements.'],
+  'job.group@subscription': ['the subscription', 'l’abonnement'],
+  'flow.title@subscription': ['Backlog by subscription', 'Arriéré par abonnement'],
+  'settle.skiptext@subscription': ['Subscription {group} will no longer receive message {n}, and no dead letter will be kept. Other subscriptions are not affected.', 'L’abonnement {group} ne recevra plus le message {n}, et aucune lettre morte ne sera conservée. Les autres abonnements ne sont pas affectés.'],
+  'settle.deadtext@subscription': ['Message {n} will be dead-lettered for subscription {group}. You can redrive it later.', 'Le message {n} sera mis en lettre morte pour l’abonnement {group}. Vous pourrez le relancer.'],
+  'alarms.allgroups@subscription': ['all subscriptions', 'tous les abonnements'],
+  'alarms.nowgroups@subscription': ['Would fire now for {n, plural, one {# subscription} other {# subscriptions}}.', 'Se déclencherait maintenant pour {n, plural, one {# abonnement} other {# abonnements}}.'],
+  'settings.purgetext@subscription': ['Deletes messages but keeps the topic and its subscriptions.', 'Supprime des messages, mais garde la rubrique et ses abonnements.'],
+  'outcomes.lead@subscription': ['Messages since the subscription was created or last reset. Redriven messages count again.', 'Messages depuis la création de l’abonnement ou son dernier repositionnement. Les messages relancés comptent à nouveau.'],
+  'trace.consumed@subscription': ['Settled by all subscriptions and removed', 'Terminé pour tous les abonnements et supprimé'],
+  'delivery.lead@subscription': ['Applies to all deliveries of the subscription. An empty field means no limit.', 'S’applique à toutes les livraisons de l’abonnement. Un champ vide signifie aucune limite.'],
+  'reset.done@subscription': ['The subscription resumes at message {n}.', 'L’abonnement reprend au message {n}.'],
+  'reset.warning@subscription': ['Failure counts will be reset. Dead letters are not affected.', 'Les compteurs d’échecs seront remis à zéro. Les lettres mortes ne sont pas affectées.'],
+} as const;
