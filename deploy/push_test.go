@@ -199,7 +199,7 @@ func (p pushTest) testRestore() {
 
 	other := enginetest.NewProject().ID
 	p.check(client.Restore(p.Context(), folder, index.Project(p.project), other))
-	p.equal(told.String()+" names the paused target", strings.Contains(told.String(), "paused 1 HTTP targets"), true)
+	p.equal(told.String()+" names the paused target", strings.Contains(told.String(), "paused 1 HTTP target or"), true)
 	p.twoAPIs = p.inProject(other)
 	p.awaitText(queue+"/groups", `"paused":true`)
 	p.rest.Must(200, "PATCH", group, repair, nil)

@@ -100,7 +100,7 @@ func (b backups) inspectTarget(ctx context.Context, id tenancy.ProjectID) (h res
 		return h, err
 	}
 	if len(queues) > 0 {
-		return h, dms.Errorf(dms.ProjectExists, "the project exists and has %d queues; restore one queue with --queue, or a copy of the project with --as", len(queues))
+		return h, dms.Errorf(dms.ProjectExists, "the project exists and already has queues (%d); restore one queue with --queue, or a copy of the project with --as", len(queues))
 	}
 	err = b.withAccount(ctx, id, func(a *streams.Account) error {
 		h, err = restoreplan.ReadHistory(ctx, a)

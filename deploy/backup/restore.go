@@ -130,17 +130,22 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	if err != nil {
 		return fmt.Errorf("%w; the project is unavailable until a restore completes", err)
 	}
-	r.tell("restored %d queues, %s", len(r.queues), megabytes(r.Bytes()))
+	r.tell("restored %s, %s", counted(len(r.queues), "queue", "queues"), megabytes(r.Bytes()))
 	if n := r.httpTargets(); n > 0 && r.isCopy {
-		r.tell(`paused %d HTTP targets and subscriptions; resume each with "dms group update --paused=false", and give a target its secret with --secret-file`, n)
+		r.tell(`paused %s; resume each with "dms group update --paused=false", and give a target its secret with --secret-file`,
+			counted(n, "HTTP target or subscription", "HTTP targets and subscriptions"))
 	}
 	if n := len(r.project.Settings) - end.Left; n > 0 && r.id == r.project.ID && !plan.KeepsSettings {
-		r.tell("restored %d access keys and alarms; delete or rotate again any key that you changed after the backup", n)
+		r.tell("restored %s; delete or rotate again any key that you changed after the backup", countedSettings(n))
 	}
 	if end.Left > 0 {
-		r.tell("skipped %d access keys and alarms: their secrets are sealed with the keys of another cluster", end.Left)
+		r.tell("skipped %s with secrets that are sealed with the keys of another cluster", countedSettings(end.Left))
 	}
 	return nil
+}
+
+func countedSettings(n int) string {
+	return counted(n, "access key or alarm", "access keys and alarms")
 }
 
 func (r *restoring) request(later []*Verified) RestoreRequest {

@@ -176,7 +176,7 @@ func releasedBackup(t *testing.T, s *shop) {
 	s.check()
 	s.wantOutcomes("orders", `{"messages":6,"backlog":0,"acknowledged":2,"dead_lettered":1,"filtered":null,`)
 	contains(t, get(s.Caller, "/alarms"), "backlog")
-	contains(t, s.told, "skipped 1 access keys") // sealed with the keys of the cluster that was backed up
+	contains(t, s.told, "skipped 1 access key or alarm ") // sealed with the keys of the cluster that was backed up
 }
 
 // revocations revokes one token, and edits the backup to stand for a service in which another one was revoked.

@@ -168,7 +168,8 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 		return fmt.Errorf("queue %q: %w", v.queues[id].name, err)
 	}
 	if expect(s.Last + 1); skipped > 0 {
-		progress.tell(fmt.Sprintf("warning: queue %q: skipping %d messages that were removed from it while the backup ran", v.queues[id].name, skipped))
+		progress.tell(fmt.Sprintf("warning: queue %q: skipping %s removed from it while the backup ran", v.queues[id].name,
+			counted(skipped, "message that was", "messages that were")))
 	}
 	maps.Copy(v.moved, moved)
 	return err

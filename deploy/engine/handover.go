@@ -48,7 +48,7 @@ func (m *Member) HandOver(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("transfer leadership: %w: %d streams and consumers have no new leader yet", context.Cause(ctx), left)
+			return fmt.Errorf("transfer leadership: %w: streams and consumers without a new leader: %d", context.Cause(ctx), left)
 		case <-time.After(min(max(4*time.Since(begin), leastPause), mostPause)):
 		}
 	}

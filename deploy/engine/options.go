@@ -113,7 +113,7 @@ func (o Options) check() error {
 		return refuse(ErrOptions, "the key material is not set")
 	}
 	if len(o.Routes) < replicas {
-		return refuse(ErrTooFewReplicas, "%d members are listed; at least %d are required", len(o.Routes), replicas)
+		return refuse(ErrTooFewReplicas, "at least %d members are required, got %d", replicas, len(o.Routes))
 	}
 	seen := make(map[string]bool)
 	for _, r := range append([]string{o.RouteAddr}, o.Routes...) {

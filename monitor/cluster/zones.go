@@ -53,9 +53,9 @@ func mayDoWithout(name string, others []Member) error {
 	}
 	switch {
 	case len(others) < replicasOfQueue:
-		return fmt.Errorf("%w: without %s only %d nodes are healthy, and %d are required: start its replacement first", ErrNotNow, name, len(others), replicasOfQueue)
+		return fmt.Errorf("%w: without %s too few nodes are healthy (%d, and %d are required): start its replacement first", ErrNotNow, name, len(others), replicasOfQueue)
 	case len(places) < replicasOfQueue:
-		return fmt.Errorf("%w: without %s the healthy nodes span %d zones, and %d are required: start a node in its zone first", ErrNotNow, name, len(places), replicasOfQueue)
+		return fmt.Errorf("%w: without %s the healthy nodes span too few zones (%d, and %d are required): start a node in its zone first", ErrNotNow, name, len(places), replicasOfQueue)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func TestThreeZonesStay(t *testing.T) {
 			"retire": inZones(zones).MayRetire(last),
 			"remove": inZones(zones[:len(zones)-1], last).MayRemove(last),
 		} {
-			if (err == nil) != may || err != nil && (!errors.Is(err, ErrNotNow) || !strings.Contains(err.Error(), "2 zones")) {
+			if (err == nil) != may || err != nil && (!errors.Is(err, ErrNotNow) || !strings.Contains(err.Error(), "too few zones (2,")) {
 				t.Errorf("%s the last of %s: %v, want %v", what, zones, err, may)
 			}
 		}

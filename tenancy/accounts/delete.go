@@ -92,7 +92,7 @@ func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public strin
 		case err != nil:
 			return false, err
 		case left > 0:
-			return false, fmt.Errorf("%d streams are left", left)
+			return false, fmt.Errorf("streams left: %d", left)
 		case nodes < a.opts.Nodes && time.Now().Before(patience):
 			return false, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.opts.Nodes)
 		}
