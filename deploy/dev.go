@@ -186,12 +186,26 @@ func (d *Dev) addCredentials(log *slog.Logger) error {
 		return fmt.Errorf("development identity provider: %w", err)
 	}
 	d.provider, d.mounted = provider, provider
-	d.providers = []IdentityProvider{{
-		ID: devProvider, Issuer: provider.Issuer(), Audience: []string{devidp.Audience}, RequireAccessType: true,
+	d.providers = devProviders(provider.Issuer())
+	return nil
+}
+
+func devProviders(issuer string) []IdentityProvider {
+	return []IdentityProvider{{
+		ID: devProvider, Issuer: issuer, Audience: []string{devidp.Audience}, RequireAccessType: true,
 		Console: &ConsoleClient{Name: "Development", ClientID: devidp.ConsoleClient},
 		CLI:     &CLIClient{ClientID: devidp.CLIClient},
 	}}
-	return nil
+}
+
+// DevTokenConfig returns the configuration with which ExplainToken verifies tokens as the development service with this issuer does.
+func DevTokenConfig(issuer string) (Config, error) {
+	if !strings.HasSuffix(issuer, devidp.Path) {
+		return Config{}, fmt.Errorf("%q is not the issuer of dms dev", issuer)
+	}
+	c, _, err := DevOptions{}.config()
+	c.IdentityProviders = devProviders(issuer)
+	return c, err
 }
 
 // WriteEnv writes dev.env, which tells a shell how to call the service. Its tokens live for 24

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"dms/deploy"
@@ -83,11 +85,11 @@ permissions are s3:GetObject and s3:PutObject.`,
 			if err != nil {
 				return usage("--to: " + err.Error())
 			}
-			only, err := parseProjects(projects)
+			client, err := from.client(cmd)
 			if err != nil {
 				return err
 			}
-			client, err := from.client(cmd)
+			only, err := projectsOfService(cmd.Context(), client, projects)
 			if err != nil {
 				return err
 			}
@@ -106,17 +108,52 @@ permissions are s3:GetObject and s3:PutObject.`,
 	}
 	from.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "location of the backup: a directory or s3://bucket/prefix")
-	cmd.Flags().StringSliceVar(&projects, "project", nil, "ID of a project to back up; repeatable (default: all projects)")
+	cmd.Flags().StringSliceVar(&projects, "project", nil, "name or ID of a project to back up; repeatable (default: all projects)")
 	return cmd
 }
 
-func parseProjects(ids []string) (all []tenancy.ProjectID, err error) {
-	for _, text := range ids {
-		id, err := tenancy.ParseProjectID(text)
-		if err != nil {
-			return nil, usage(fmt.Sprintf("invalid project ID %q: expected 32 lower-case hexadecimal digits", text))
-		}
-		all = append(all, id)
+// projectsOfService returns the IDs of the projects with these names or IDs.
+func projectsOfService(ctx context.Context, client *backup.Client, names []string) ([]tenancy.ProjectID, error) {
+	if len(names) == 0 {
+		return nil, nil
 	}
-	return all, nil
+	projects, err := client.Projects(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := make(projectNames, len(projects))
+	for _, p := range projects {
+		all[p.ID] = p.Name
+	}
+	ids := make([]tenancy.ProjectID, len(names))
+	for i, name := range names {
+		if ids[i], err = all.find(name, "the service", `use "dms project list"`); err != nil {
+			return nil, err
+		}
+	}
+	return ids, nil
+}
+
+// projectNames has the name of each project in a service or a backup.
+type projectNames map[tenancy.ProjectID]string
+
+// find returns the project with this ID or else this name. Its errors name the place, and how to list the projects there.
+func (all projectNames) find(name, place, howToList string) (tenancy.ProjectID, error) {
+	if _, isID := all[tenancy.ProjectID(name)]; isID {
+		return tenancy.ProjectID(name), nil
+	}
+	var named []tenancy.ProjectID
+	for id := range all {
+		if name != "" && all[id] == name {
+			named = append(named, id)
+		}
+	}
+	switch len(named) {
+	case 0:
+		return "", fmt.Errorf("%s has no project %q; %s to see its projects", place, name, howToList)
+	case 1:
+		return named[0], nil
+	}
+	slices.Sort(named)
+	return "", fmt.Errorf("%d projects in %s are named %q; use one of the IDs %s", len(named), place, name, named)
 }

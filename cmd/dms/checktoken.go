@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -20,13 +21,16 @@ import (
 func withTokenCheck(cmd *cobra.Command) *cobra.Command {
 	checkNode := cmd.RunE
 	file := cmd.Flags().String("token", "", "explain why the identity provider's token in this `file` (- for standard input) is accepted or rejected")
-	cmd.Example += "\n" + example("dms check --config /etc/dms/dms.yaml --token token.jwt")
+	cmd.Example += "\n" + example("dms check --config /etc/dms/dms.yaml --token token.jwt", "dms check --token .dms/token")
+	cmd.Long = `Validate a configuration file and report all errors.
+
+With --token, explain why a node with this configuration accepts or rejects a token.
+For dms dev, omit --config and load its dev.env, which sets DMS_ISSUER.`
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		path := cmd.Flag("config").Value.String()
-		if !cmd.Flags().Changed("token") || path == "" {
+		if !cmd.Flags().Changed("token") {
 			return checkNode(cmd, args)
 		}
-		return checkToken(cmd, path, *file)
+		return checkToken(cmd, cmd.Flag("config").Value.String(), *file)
 	}
 	return cmd
 }
@@ -37,7 +41,7 @@ func checkToken(cmd *cobra.Command, path, file string) error {
 	if err != nil {
 		return err
 	}
-	c, err := deploy.Load(path)
+	c, err := tokenConfig(path)
 	if err != nil {
 		return err
 	}
@@ -65,6 +69,18 @@ func checkToken(cmd *cobra.Command, path, file string) error {
 		return errors.New("the token is rejected as a bearer token, but can be exchanged for a DMS token")
 	}
 	return errors.New("the token is rejected")
+}
+
+// tokenConfig loads a configuration file or, without one, describes the dms dev that the environment names.
+func tokenConfig(path string) (deploy.Config, error) {
+	if path != "" {
+		return deploy.Load(path)
+	}
+	c, err := deploy.DevTokenConfig(os.Getenv("DMS_ISSUER"))
+	if err != nil {
+		return c, usage(`--config is required; for dms dev, run ". .dms/dev.env" instead`)
+	}
+	return c, nil
 }
 
 func readTokenArgument(cmd *cobra.Command, file string) (string, error) {

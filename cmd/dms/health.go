@@ -29,7 +29,7 @@ type groupHealth struct {
 	Out       *float64 `json:"out_per_second"`
 }
 
-var healthHeader = []string{"AVAILABLE", "IN FLIGHT", "DELAYED", "STATE", "REASON", "SINCE", "IN/S", "OUT/S"}
+var healthHeader = []string{"READY", "IN FLIGHT", "DELAYED", "STATE", "REASON", "SINCE", "IN/S", "OUT/S"}
 
 func (h groupHealth) cells() (cells []string) {
 	for _, n := range []*int64{h.Ready, h.InFlight, h.Delayed} {
@@ -98,10 +98,13 @@ func (h groupHealth) deadLetters(g client.Group) int64 {
 	return g.DeadAvailable
 }
 
-// consumed includes messages that the queue no longer retains.
+// consumed returns the largest of three lower bounds. The listing omits messages that the queue has deleted, the outcomes
+// restart at a seek, and the total is as old as the latest sample.
 func (h groupHealth) consumed(g client.Group) int64 {
-	if h.ConsumedTotal == nil {
-		return g.Consumed
+	a := accountOf(g)
+	settled := valueOf(a.Acknowledged) + valueOf(a.DeadLettered) + valueOf(a.Discarded)
+	if len(g.Tags) == 0 { // the other two counts omit messages with other tags
+		settled += valueOf(a.Filtered)
 	}
-	return max(g.Consumed, *h.ConsumedTotal)
+	return max(g.Consumed, settled, valueOf(h.ConsumedTotal))
 }

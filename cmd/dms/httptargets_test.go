@@ -31,4 +31,6 @@ func testHTTPTargets(t *testing.T, q string) {
 	succeeds(t, "1 sent", "message send", q, "second")
 	eventually(t, endpoint.URL+"  false   1 ", "group targets "+q)
 	succeeds(t, `"timeout": 60`, "group targets -o json", q)
+	succeeds(t, "", "message redrive", q, "hook")
+	eventually(t, endpoint.URL+"  false   2 ", "group targets "+q)
 }

@@ -68,6 +68,19 @@ func TestLoginWithOIDC(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("DMS_ENDPOINT", "")
 
+	t.Run("check explains tokens of dms dev", func(t *testing.T) {
+		if out := expect(t, os.Getenv("DMS_TOKEN"), exitOK, "(demo): manager", "check --token -"); strings.Contains(out, "Note:") {
+			t.Errorf("unexpected note:\n%s", out)
+		}
+		succeeds(t, "accepted", "check --token", os.Getenv("DMS_TOKEN_FILE"))
+		fails(t, "can be exchanged", "check --token", os.Getenv("DMS_ID_TOKEN_FILE"))
+		expect(t, "opaque", exitFailure, "not a JWT", "check --token -")
+		for _, issuer := range []string{"", endpoint} {
+			t.Setenv("DMS_ISSUER", issuer)
+			expect(t, "", exitUsage, "--config is required", "check --token -")
+		}
+	})
+
 	t.Run("device flow", func(t *testing.T) {
 		expect(t, "", exitUsage, `--provider must be one of ["dev"]`, login+" --provider other")
 		expect(t, "", exitUsage, "only one of", login+" --token-file a --access-key b")

@@ -11,7 +11,7 @@ import (
 
 func newTail() *cobra.Command {
 	var search client.Search
-	cmd := call("tail QUEUE", "Follow new messages without consuming them", func(s *session, args []string) error {
+	cmd := call("tail QUEUE", "Watch new messages without consuming them", func(s *session, args []string) error {
 		ctx := s.cmd.Context()
 		q, err := s.queue(args[0])
 		if err != nil {
@@ -53,7 +53,7 @@ func newTail() *cobra.Command {
 			}
 		}
 	}, "dms message tail orders", `dms message tail orders --filter 'attributes.region == "eu"'`)
-	cmd.Long = `Follow new messages without consuming them.
+	cmd.Long = `Watch new messages without consuming them.
 
 Topics and SQS queues delete messages once they are consumed. The command reports on
 standard error how many were deleted before it could show them, except with

@@ -63,3 +63,26 @@ func outcomeCell(a client.Account, n *int64) string {
 	}
 	return number(*n)
 }
+
+func addAccounts(a, b client.Account) client.Account {
+	complete := a.Complete && b.Complete
+	add := func(x, y *int64) *int64 {
+		if sum := valueOf(x) + valueOf(y); sum > 0 || complete {
+			return &sum
+		}
+		return nil
+	}
+	return client.Account{
+		Messages: a.Messages + b.Messages, Backlog: a.Backlog + b.Backlog, Unknown: a.Unknown + b.Unknown, Complete: complete,
+		Acknowledged: add(a.Acknowledged, b.Acknowledged), DeadLettered: add(a.DeadLettered, b.DeadLettered), Filtered: add(a.Filtered, b.Filtered),
+		Discarded: add(a.Discarded, b.Discarded), Skipped: add(a.Skipped, b.Skipped), Expired: add(a.Expired, b.Expired),
+	}
+}
+
+// valueOf returns the lower bound of a count that may be unknown.
+func valueOf(n *int64) int64 {
+	if n == nil {
+		return 0
+	}
+	return *n
+}

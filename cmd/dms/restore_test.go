@@ -52,3 +52,15 @@ func TestRestoreReportsMissingProjects(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupSelectsProjectsByName(t *testing.T) {
+	service(t)
+	succeeds(t, "", "queue create only")
+	take := "backup --url " + os.Getenv("DMS_ENDPOINT") + " --keys " + filepath.Join(filepath.Dir(os.Getenv("DMS_ID_TOKEN_FILE")), "keys")
+	for _, project := range []string{"demo", os.Getenv("DMS_PROJECT_ID")} {
+		dir := t.TempDir()
+		succeeds(t, "Backed up 1 project to", take, "--to", dir, "--project", project)
+		succeeds(t, "demo\n  queue only\n", "restore --list --from", dir)
+	}
+	fails(t, `the service has no project "absent"`, take, "--to", t.TempDir(), "--project", "demo", "--project", "absent")
+}

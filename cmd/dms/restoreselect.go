@@ -16,8 +16,10 @@ import (
 
 // selectProjects returns the projects that --project names, or else the one that has the queue of --queue, or else all.
 func (o *restoreOptions) selectProjects(ctx context.Context, store backup.Store, index *backup.Index) ([]*backup.Project, error) {
-	if _, err := parseProjects(strings.Fields(o.as)); err != nil {
-		return nil, err
+	if as := strings.TrimSpace(o.as); as != "" {
+		if _, err := tenancy.ParseProjectID(as); err != nil {
+			return nil, usage(fmt.Sprintf("invalid project ID %q: expected 32 lower-case hexadecimal digits", as))
+		}
 	}
 	selected, err := namedProjects(index, o.projects)
 	if err != nil {
@@ -57,26 +59,14 @@ func namedProjects(index *backup.Index, names []string) ([]*backup.Project, erro
 
 // projectInBackup finds a project, also a missing one, by its ID or else its name.
 func projectInBackup(index *backup.Index, name string) (tenancy.ProjectID, error) {
-	all := slices.Clone(index.Missing)
+	all := make(projectNames)
+	for _, p := range index.Missing {
+		all[p.ID] = p.Name
+	}
 	for _, p := range index.Projects {
-		all = append(all, backup.MissingProject{ID: p.ID, Name: p.Name})
+		all[p.ID] = p.Name
 	}
-	var named []tenancy.ProjectID
-	for _, p := range all {
-		if string(p.ID) == name {
-			return p.ID, nil
-		}
-		if name != "" && p.Name == name {
-			named = append(named, p.ID)
-		}
-	}
-	switch len(named) {
-	case 0:
-		return "", fmt.Errorf("the backup has no project %q; use --list to see its projects", name)
-	case 1:
-		return named[0], nil
-	}
-	return "", fmt.Errorf("%d projects in the backup are named %q; use one of the IDs %s", len(named), name, named)
+	return all.find(name, "the backup", "use --list")
 }
 
 func projectOfQueue(ctx context.Context, store backup.Store, all []*backup.Project, queue string) (found []*backup.Project, _ error) {
@@ -114,7 +104,7 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backup.Store, inde
 			messages += s.Messages
 			bytes += s.Bytes
 		}
-		fmt.Fprintf(&text, "%s  %8.1f MB  %9d records  %s  %s\n", p.ID, float64(bytes)/1e6, messages, p.Ended.Format(time.RFC3339), plain(p.Name))
+		fmt.Fprintf(&text, "%s  %8.1f MB  %17s  %s  %s\n", p.ID, float64(bytes)/1e6, counted(messages, "record"), p.Ended.Format(time.RFC3339), plain(p.Name))
 		queues, err := backup.Queues(cmd.Context(), store, p)
 		failed = append(failed, err)
 		for _, name := range queues {

@@ -84,7 +84,7 @@ func newSubscriptions() *cobra.Command {
 			return err
 		}
 		health := s.health(t.ID)
-		table := [][]string{{"ENDPOINT", "STATE", "DELIVERED", "FILTERED", "DISCARDED", "DEAD-LETTERED", "WAITING", "RAW", "FILTER", "LAST ERROR"}}
+		table := [][]string{{"ENDPOINT", "STATE", "DELIVERED", "FILTERED", "DISCARDED", "DEAD-LETTERED", "BACKLOG", "RAW", "FILTER", "LAST ERROR"}}
 		for _, g := range groups {
 			table = append(table, subscriptionRow(g, health(g.ID)))
 		}
@@ -93,7 +93,8 @@ func newSubscriptions() *cobra.Command {
 	}), "dms topic subscriptions events")
 	cmd.Long = `List a topic's subscriptions, and count each one's messages by outcome. FILTERED
 messages did not match its filter. DISCARDED messages matched, but were lost, for
-example because the subscribed queue was deleted.`
+example because the subscribed queue was deleted. A dead letter that is redriven to
+the subscription counts again, under its new outcome.`
 	return cmd
 }
 

@@ -97,6 +97,8 @@ func routingRow(g client.Group) []string {
 	}
 	if !t.Status.LastSuccess.IsZero() {
 		success = moment(t.Status.LastSuccess)
+	} else if valueOf(a.Acknowledged) > 0 { // the coordinator has restarted since
+		success = "unknown"
 	}
 	return []string{
 		g.Name, filterOf(g), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(t.Paused),
@@ -104,9 +106,10 @@ func routingRow(g client.Group) []string {
 	}
 }
 
+// accountOf returns a group's outcomes. As in the metrics, a redriven message counts again.
 func accountOf(g client.Group) (a client.Account) {
 	if g.Outcomes != nil {
-		return g.Outcomes.Account
+		return addAccounts(g.Outcomes.Account, g.Outcomes.Redriven)
 	}
 	if t := g.Target; t != nil { // an earlier server counts only since the coordinator started
 		a = client.Account{Acknowledged: &t.Status.Delivered, Filtered: &t.Status.Filtered, DeadLettered: &t.Status.DeadLettered, Discarded: &t.Status.Discarded}

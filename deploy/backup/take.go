@@ -129,15 +129,16 @@ func (t *taking) readIfPresent(ctx context.Context, name string) ([]byte, error)
 	return nil, ErrAbsent
 }
 
-func (t *taking) listProjects(ctx context.Context) (all []Project, err error) {
-	err = t.withFallback(func(c *Client) error { return c.ask(ctx, "GET", "", nil, &all) })
+// Projects returns the IDs and names of the service's projects.
+func (c *Client) Projects(ctx context.Context) (all []Project, err error) {
+	err = c.withFallback(func(c *Client) error { return c.ask(ctx, "GET", "", nil, &all) })
 	return all, err
 }
 
 // selectProjects returns the projects to copy, and makes the index list the wanted projects that exist now. When an incomplete
 // backup is completed, its projects stay as they are.
 func (t *taking) selectProjects(ctx context.Context, only []tenancy.ProjectID) (selected []*Project, err error) {
-	projects, err := t.listProjects(ctx)
+	projects, err := t.Projects(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +184,7 @@ func (t *taking) copyProjects(ctx context.Context, selected []*Project) error {
 		if errors.Is(cause, errStore) || ctx.Err() != nil {
 			return failure
 		}
-		now, err := t.listProjects(ctx)
+		now, err := t.Projects(ctx)
 		if err != nil {
 			return failure
 		}
@@ -339,6 +340,6 @@ func (t *taking) end(p, end *Project) (err error) {
 		return err
 	}
 	*p = *end
-	t.Tell(fmt.Sprintf("project %s: backed up %d streams, %s", p.ID, len(p.Streams), megabytes(int64(bytes))))
+	t.Tell(fmt.Sprintf("project %s: backed up %s, %s", p.ID, counted(len(p.Streams), "stream", "streams"), megabytes(int64(bytes))))
 	return nil
 }
