@@ -141,6 +141,7 @@ func (c *cluster) configure(n *node) error {
 		"limits":      object{"failures_per_second": 0},
 		"scrub":       scrub,
 		"queues":      object{"sleep_after": sleepAfter.String()},
+		"targets":     object{"allow": []string{"http://" + c.net.address(clients)}},
 		"access_keys": access,
 		"stop":        object{"drain": "1s"},   // no load balancer has to notice
 		"log":         object{"level": "info"}, // tells who leads

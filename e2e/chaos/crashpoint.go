@@ -59,6 +59,7 @@ func crashAt(points []string) func(context.Context, *field) error {
 		defer timer.Stop()
 		select {
 		case <-n.process().Exited():
+			n.crashed(time.Now())
 			f.note("%s ended at %s after %.1fs", n.name, point, time.Since(began).Seconds())
 		case <-timer.C:
 			f.note("%s did not come to %s", n.name, point)

@@ -54,6 +54,7 @@ const failLeast, failMost = 3 * time.Second, 10 * time.Second
 func failDisk(ctx context.Context, f *field) error {
 	n := f.leader()
 	f.note("%s led %d queues", n.name, f.led(n))
+	n.halted = time.Now()
 	if err := n.disk.cut(); err != nil {
 		return err
 	}

@@ -46,6 +46,7 @@ func forceHandovers(ctx context.Context, f *field) error {
 		return err
 	}
 	workload.Pause(ctx, handoversFor)
+	f.world.NoteHandovers(f.recovered+settle, f.world.Now()+time.Second)
 	handovers, err := os.ReadFile(file)
 	if err != nil {
 		return err

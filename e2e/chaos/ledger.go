@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dms/e2e/history"
 )
 
 const ledgerFile = "../LEDGER.md"
@@ -64,6 +66,9 @@ func (t *tally) enter(ledger string, b build, day time.Time) (string, error) {
 	r.runs = append(r.runs, row(day.UTC().Format(time.DateOnly), b.commit, t.result(), t.For, t.Messages.Stored, len(t.Strikes),
 		t.count(func(f fault) bool { return f.cuts == size }), t.count(func(f fault) bool { return f.name == "N02" || f.name == "N03" }),
 		t.count(func(f fault) bool { return f.damages }), t.Violations, t.Errors, t.Left+len(t.Complaints), spread(t.waits("")), t.Seed, t.Flags, t.digest()))
+	if c := t.Coverage; c != (history.Coverage{}) {
+		r.coverage = append(r.coverage, row(b.commit, t.Seed, c.Pushed, c.DeadLetters, c.Requests, c.Rejected, c.Paced, c.Backoffs, c.Pauses, c.KeyedBulk, c.Bulk))
+	}
 	for _, s := range t.Strikes {
 		f := r.faults[s.Fault.name]
 		r.faults[s.Fault.name] = faultTotal{s.Fault.title, f.times + 1, max(f.longest, s.Worst.Seconds()), f.errors + s.Errors}

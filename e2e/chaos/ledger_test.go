@@ -19,7 +19,7 @@ func TestTheLedgerListsEveryRunOfTheCurrentVersion(t *testing.T) {
 	if err := os.WriteFile(file, []byte("a history\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	report := &history.Report{Totals: history.Totals{Stored: 1234}}
+	report := &history.Report{Totals: history.Totals{Stored: 1234}, Coverage: history.Coverage{Pushed: 5, Requests: 6, Pauses: 2}}
 	report.Findings = []history.Finding{{Checker: history.Checker{Name: "K1"}, Violations: make([]history.Violation, 2)}}
 	all, err := named("N02", "N06", "N16")
 	if err != nil {
@@ -54,8 +54,9 @@ func TestTheLedgerListsEveryRunOfTheCurrentVersion(t *testing.T) {
 	sum := sha256.Sum256([]byte("a history\n"))
 	failed := row("2026-01-31", "abc", "**failed**: K1", "1m0s", 1234, 3, 1, 1, 1, 2, 0, 0, "99.5 / 99.5 / 99.5", 7, "-chaos.rate=300", hex.EncodeToString(sum[:]))
 	enter("v1", failed, "0 passed, 1 failed", row("N02", all[0].title, 1, 99.5, 0))
+	covered := row("abc", 7, 5, 0, 6, 0, 0, 0, 2, 0, 0)
 	run.Violations, run.Violated = 0, nil
-	enter("v1", failed, "1 passed, 1 failed", row("N02", all[0].title, 2, 99.5, 0))
+	enter("v1", failed, coverageHeader+covered+covered, "1 passed, 1 failed", row("N02", all[0].title, 2, 99.5, 0))
 	run.Complaints, run.Errors, run.Strikes[0].Gap = []string{"a node did not stop"}, 1, time.Minute
 	enter("v1", failed, "1 passed, 2 failed", "**failed**: unanswered sends, incidents")
 

@@ -19,14 +19,17 @@ const passed = "passed"
 var (
 	runsHeader = header("Date", "Commit", "Result", "Duration", "Accepted", "Faults", "Power cuts", "Leader kills", "Corruptions",
 		"Violations", "Unanswered sends", "Incidents", "Wait (s)", "Seed", "CHAOS", "SHA-256 of the history")
+	coverageHeader = header("Commit", "Seed", "Pushed", "Dead letters", "HTTP requests", "Failed requests", "Paced deliveries", "Backoffs", "Pauses",
+		"Bulk IDs with a key", "Without a key")
 	faultsHeader = header("Fault", "Description", "Injected", "Longest wait (s)", "Unanswered sends")
 )
 
 // results are all runs of one version.
 type results struct {
-	version string
-	runs    []string              // table rows, oldest first
-	faults  map[string]faultTotal // by name
+	version  string
+	runs     []string              // table rows, oldest first
+	coverage []string              // table rows of the runs that have any
+	faults   map[string]faultTotal // by name
 }
 
 type faultTotal struct {
@@ -44,7 +47,7 @@ func parseResults(text, version string) (results, error) {
 	if !strings.Contains(text, r.heading()) {
 		return r, nil
 	}
-	r.runs = rowsAfter(text, runsHeader)
+	r.runs, r.coverage = rowsAfter(text, runsHeader), rowsAfter(text, coverageHeader)
 	for _, line := range rowsAfter(text, faultsHeader) {
 		name, rest, _ := strings.Cut(strings.TrimPrefix(line, "| "), " | ")
 		title, figures, _ := strings.Cut(rest, " | ")
@@ -68,6 +71,9 @@ func (r results) String() string {
 	good := strings.Count(runs, "| "+passed+" |")
 	var s strings.Builder
 	fmt.Fprintf(&s, "%sRuns: %d passed, %d failed.\n\n%s%s", r.heading(), good, len(r.runs)-good, runsHeader, runs)
+	if len(r.coverage) > 0 {
+		s.WriteString("\nHTTP targets, delivery policies and bulk sends that were checked:\n\n" + coverageHeader + strings.Join(r.coverage, ""))
+	}
 	s.WriteString("\nFaults injected in all these runs:\n\n" + faultsHeader)
 	for _, name := range slices.Sorted(maps.Keys(r.faults)) {
 		f := r.faults[name]

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,9 @@ type node struct {
 	net    network
 	disk   *disk
 	log    io.Writer // gets what every run of the node writes
+	// onCrash learns of each kill, and since when the node has not worked. It can be nil.
+	onCrash func(since time.Time)
+	halted  time.Time // when the node was paused or lost its disk; zero while it works
 
 	mu   sync.Mutex
 	proc *e2e.Process // nil when it is down on purpose
@@ -164,10 +168,20 @@ func (n *node) awaitReady(ctx context.Context) error {
 
 // kill ends the node as a crash would. One that is down stays so.
 func (n *node) kill() error {
-	if p := n.down(); p != nil {
-		return p.Kill()
+	p := n.down()
+	if p == nil {
+		return nil
 	}
-	return nil
+	since := cmp.Or(n.halted, time.Now())
+	err := p.Kill()
+	n.crashed(since)
+	return err
+}
+
+func (n *node) crashed(since time.Time) {
+	if n.halted = (time.Time{}); n.onCrash != nil {
+		n.onCrash(since)
+	}
 }
 
 // stop ends the node in order.
@@ -181,9 +195,16 @@ func (n *node) stop(ctx context.Context) error {
 	return p.Stop(ctx)
 }
 
-// pause keeps the process from running, and resume lets it go on.
-func (n *node) pause() error  { return n.signal(syscall.SIGSTOP) }
-func (n *node) resume() error { return n.signal(syscall.SIGCONT) }
+// pause keeps the process from running until resume.
+func (n *node) pause() error {
+	n.halted = time.Now()
+	return n.signal(syscall.SIGSTOP)
+}
+
+func (n *node) resume() error {
+	n.halted = time.Time{}
+	return n.signal(syscall.SIGCONT)
+}
 
 func (n *node) signal(s syscall.Signal) error {
 	if p := n.process(); p != nil {

@@ -59,6 +59,8 @@ type round struct {
 	number  int
 	// minStored extends the load until this many messages are stored.
 	minStored int
+	// delivery adds HTTP targets, delivery policies and bulk sends.
+	delivery bool
 }
 
 // played is what came of a round.
@@ -127,6 +129,14 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 			return nil, err
 		}
 	}
+	if k := c.keys[0]; r.delivery {
+		if err := errors.Join(w.AddTargets(ctx, c.net.address(clients), k.id, k.secret), w.AddPacedQueue(ctx)); err != nil {
+			return nil, err
+		}
+	}
+	for _, n := range c.nodes {
+		n.onCrash = func(since time.Time) { w.NoteCrash(n.index, since) }
+	}
 	f := &field{cluster: c, world: w, victim: c.nodes[r.victim], damaged: make(map[string]bool), rng: w.Random("faults")}
 	p = &played{}
 	if err := f.underLoad(ctx, r, p, log); err != nil {
@@ -172,6 +182,9 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 		}
 		p.Complaints = append(p.Complaints, s.Complaints...)
 	}
+	if got := p.Coverage; r.delivery && min(got.Pushed, got.Paced, got.Pauses, got.Bulk+got.KeyedBulk) == 0 {
+		f.complain("a part of the workload moved nothing: %v", got)
+	}
 	p.Complaints = append(p.Complaints, f.complaints...)
 	p.Complaints = append(p.Complaints, c.leaders.alarms()...)
 	return p, w.Remove(ctx)
@@ -205,6 +218,9 @@ func (f *field) underLoad(ctx context.Context, r round, p *played, log func(stri
 		workload.Pause(ctx, max(r.section/4, r.section-time.Since(begin)))
 	}
 	f.seen, f.complaints = nil, nil
+	if err := f.world.AwaitDeliveries(ctx); err != nil {
+		f.complain("%v", err)
+	}
 	return f.world.AwaitStored(ctx, r.minStored)
 }
 

@@ -21,6 +21,7 @@ type tally struct {
 	Flags      string // of the command line that repeat it, beside the seed
 	Rounds     int
 	Messages   history.Totals
+	Coverage   history.Coverage
 	Strikes    []strike
 	Operations int // sends and acknowledgements
 	Errors     int // sends without an answer in the end
@@ -45,6 +46,7 @@ func (t *tally) add(p *played) error {
 	t.Messages.Settled += p.Settled
 	t.Messages.Deliveries += p.Deliveries
 	t.Messages.Unknown += p.Unknown
+	t.Coverage.Add(p.Coverage)
 	t.Strikes = append(t.Strikes, p.Strikes...)
 	t.Operations += len(p.Operations)
 	for _, o := range p.Operations {
@@ -147,6 +149,7 @@ func (t *tally) String() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "seed %d, %d rounds: %d acknowledged, %d unknown, %d settled; %d faults; %d operations, %d sends without an answer, %d acknowledgements that lapsed\n",
 		t.Seed, t.Rounds, t.Messages.Stored, t.Messages.Unknown, t.Messages.Settled, len(t.Strikes), t.Operations, t.Errors, t.Lapsed)
+	fmt.Fprintln(&s, t.Coverage)
 	for _, f := range t.kinds() {
 		w := t.waits(f.name)
 		fmt.Fprintf(&s, "%-8s %-40s %3d times, waited %s s, gaps %s s\n", f.name, f.title, len(w), spread(w), spread(t.gaps(f.name)))

@@ -80,7 +80,9 @@ func (n *nemesis) outage(t testing.TB, ctx context.Context, rng *rand.Rand) {
 	name := fmt.Sprintf("stop n%d", i+1)
 	if rng.IntN(3) > 0 {
 		name = fmt.Sprintf("kill n%d", i+1)
+		since := time.Now()
 		n.cluster.Crash(t, i)
+		n.w.NoteCrash(i, since)
 	} else {
 		n.cluster.Stop(t, i)
 	}

@@ -6,13 +6,15 @@ import (
 	"testing"
 )
 
-// bad histories, each of which exactly one check must refuse, by the rule named.
-var bad = []struct {
+// badStory is a history that exactly one check must refuse, by the rule named.
+type badStory struct {
 	name  string
 	check string
 	rule  string
 	build func(*story)
-}{
+}
+
+var bad = []badStory{
 	{"a lost prefix", "K1", "lost prefix", func(s *story) {
 		s.send("q", 0, 1, 1, 2, 3)
 		s.yes(s.get("q", "g", 2, 3, 2, 3), 4, 5)
@@ -356,7 +358,7 @@ func twice(s *story) (first, second *Call) {
 
 func TestEveryCheckerCatchesItsBadHistories(t *testing.T) {
 	caught := make(map[string]int)
-	for _, tt := range bad {
+	for _, tt := range slices.Concat(bad, badDeliveries) {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newStory(t)
 			tt.build(s)

@@ -19,6 +19,11 @@ const (
 	CreateGroup Op = "create_group"
 	DeleteGroup Op = "delete_group"
 	Read        Op = "read" // lists, counters and everything else that changes nothing
+
+	Push     Op = "push"      // a request of the service to an HTTP endpoint, as the endpoint saw it
+	PushDead Op = "push_dead" // a receive of a target's dead letters
+	Pause    Op = "pause"     // of a group, by its delivery policy
+	Resume   Op = "resume"
 )
 
 // Result is what a client may conclude from an answer. The zero value is Unknown,
@@ -102,6 +107,13 @@ type Call struct {
 	Status int    `json:"status"` // HTTP status; 0 when no whole answer came
 	Code   string `json:"code,omitempty"`
 	Result Result `json:"result"`
+	// TimedOut is set if the client gave up waiting, so that the request may still be on its way.
+	TimedOut bool `json:"timed_out,omitempty"`
+
+	// Of a Push: its Dms-Attempt, the Retry-After of the response, and the time from its Webhook-Timestamp until End.
+	Attempt    int           `json:"attempt,omitempty"`
+	RetryAfter time.Duration `json:"retry_after,omitempty"`
+	Age        time.Duration `json:"age,omitempty"`
 
 	AckWait time.Duration `json:"ack_wait,omitempty"` // asked for by a receive; 0 means 30 s
 	Key     string        `json:"key,omitempty"`      // Idempotency-Key of a send
@@ -118,12 +130,13 @@ type Item struct {
 	Digest string `json:"digest,omitempty"`
 	// Corrupt says why a delivered body could not be read.
 	Corrupt string        `json:"corrupt,omitempty"`
-	ID      string        `json:"id,omitempty"` // message id that a send was answered with
+	ID      string        `json:"id,omitempty"` // message ID that a send returned or a delivery showed
 	Delay   time.Duration `json:"delay,omitempty"`
 	// GroupKey is the group key of a sent message.
 	GroupKey string `json:"group_key,omitempty"`
 	// Handle is a hash of the handle, never the handle; see HandleID. An altered handle
 	// is recorded under the hash of the genuine one, so that its message is known.
+	// A Push has its deduplication ID here.
 	Handle   string `json:"handle,omitempty"`
 	Negative bool   `json:"negative,omitempty"` // the acknowledgement asked for status "fail"
 	Misuse   Misuse `json:"misuse,omitempty"`   // why the acknowledgement must be refused

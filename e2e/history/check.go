@@ -55,6 +55,8 @@ func Checkers() []Checker {
 		{"K11", "accounts", Accounts},
 		{"K15", "idempotent send", Idempotence},
 		{"K17", "progress", Progress},
+		{"K18", "HTTP targets", Pushes},
+		{"K19", "delivery policies", Policies},
 	}
 }
 

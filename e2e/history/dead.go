@@ -163,9 +163,20 @@ func (r *Run) charged(g *groupRun, t *track, i int, at time.Duration) bool {
 	}
 	if i+1 < len(t.given) {
 		next := &t.given[i+1]
-		return next.end <= at && next.end >= d.until && !r.expect.broken(d.start, next.end)
+		return next.end <= at && next.end >= d.until && !r.expect.broken(d.start, next.end) && !r.unconfirmed(d)
 	}
 	return d.end+(d.until-d.start)+r.expect.Lag <= at
+}
+
+// confirmWithin is how long a node takes to confirm a delivery to the coordinator: 1.25 s, and a journal write.
+const confirmWithin = 2 * time.Second
+
+// unconfirmed reports whether the node that served a delivery crashed before it had to confirm it. By design, the
+// timeout of that delivery then need not count.
+func (r *Run) unconfirmed(d *delivery) bool {
+	return slices.ContainsFunc(r.expect.Crashes, func(w Window) bool {
+		return w.Name == r.calls[d.call].Node && w.Start <= d.end+confirmWithin && d.start <= w.End
+	})
 }
 
 // firstFailure reports whether an entry was asked to fail and is the first of its

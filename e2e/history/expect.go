@@ -15,6 +15,12 @@ type Expect struct {
 	Lag time.Duration
 	// Dedup is how long an idempotency key holds; 0 means 2 min.
 	Dedup time.Duration
+	// Clocks is how far the clocks of serving nodes may differ during a fault.
+	Clocks time.Duration
+	// Handovers are the times of forced handovers, which cancel running requests to HTTP targets.
+	Handovers []Window
+	// Crashes last from when a node stopped working until its process was dead. Each has its node's name, as in Call.Node.
+	Crashes []Window
 }
 
 // Tenant is a project with texts that only it may see, such as a prefix of its names.
@@ -37,6 +43,7 @@ type Queue struct {
 	MaxConsume int
 	Retention  time.Duration // 0 means 72 h
 	Groups     []Group
+	Target     *Target // instead of Groups
 }
 
 // Group is a consumer group of a queue.
@@ -47,6 +54,7 @@ type Group struct {
 	Open bool
 	// DeadOpen says the same of its dead letters.
 	DeadOpen bool
+	Policy   Policy
 }
 
 // Window is a fault's time on the recorder's clock.
@@ -73,8 +81,10 @@ func (x *Expect) defaults() {
 }
 
 // broken reports whether a fault window touches the interval.
-func (x *Expect) broken(from, to time.Duration) bool {
-	for _, w := range x.Faults {
+func (x *Expect) broken(from, to time.Duration) bool { return touches(x.Faults, from, to) }
+
+func touches(windows []Window, from, to time.Duration) bool {
+	for _, w := range windows {
 		if w.Start <= to && from <= w.End {
 			return true
 		}

@@ -207,7 +207,7 @@ func (f *fifo) batch(call int32) []*message {
 	items := f.run.calls[call].Items
 	out := make([]*message, len(items))
 	for i := range items {
-		if n, why := f.run.identify(f.group, &items[i]); why == "" {
+		if n, why := f.run.identify(f.group.queue, &items[i]); why == "" {
 			out[i] = &f.run.msgs[n]
 		}
 	}

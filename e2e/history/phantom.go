@@ -1,5 +1,7 @@
 package history
 
+import "slices"
+
 // Phantoms is K2: a delivered message that nobody sent to that queue, whose send was
 // refused, that came before it was sent, or whose content is not what was sent. Altered
 // dead letters belong to K9, and bodies of other tenants to K10.
@@ -33,8 +35,18 @@ func (r *Run) phantom(m *message, d delivery, dead bool) string {
 		return "delivered before it was sent"
 	case !dead && r.altered(m, d):
 		return "altered: body or attributes are not those that were sent"
+	case !dead && r.renamed(m, d):
+		return "delivered under another ID than its send returned"
 	}
 	return ""
+}
+
+func (r *Run) renamed(m *message, d delivery) bool {
+	got := r.calls[d.call].Items[d.item].ID
+	return got != "" && m.copies == 1 && slices.ContainsFunc(m.sends, func(s place) bool {
+		sent := &r.calls[s.call].Items[s.item]
+		return sent.Result == OK && sent.ID != got
+	})
 }
 
 func (r *Run) altered(m *message, d delivery) bool {

@@ -82,6 +82,11 @@ type Answer struct {
 	Status int    // 0 when no whole answer came
 	Code   string // error code of the answer
 	Text   string
+
+	TimedOut   bool
+	RetryAfter time.Duration // of the response to a Push
+	Signed     time.Time     // the timestamp of a Push, if it has one
+
 	// Items replace those given to Begin; nil keeps them, each with the call's result.
 	Items []Item
 }
@@ -91,7 +96,10 @@ type Answer struct {
 func (p *Pending) End(a Answer) error {
 	p.call.End = p.rec.Now()
 	p.call.Status, p.call.Code, p.call.Text = a.Status, a.Code, a.Text
-	p.call.Result = ResultOf(a.Status)
+	p.call.Result, p.call.TimedOut, p.call.RetryAfter = ResultOf(a.Status), a.TimedOut, a.RetryAfter
+	if !a.Signed.IsZero() {
+		p.call.Age = time.Since(a.Signed)
+	}
 	given := a.Items != nil
 	if given {
 		p.call.Items = a.Items

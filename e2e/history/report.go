@@ -25,6 +25,7 @@ type Totals struct {
 // Report is the outcome of all checks of a run.
 type Report struct {
 	Totals
+	Coverage  Coverage
 	Cut       bool
 	Linearity Linearity // of FIFO queues; its violations are among those of K7
 	Findings  []Finding
@@ -38,7 +39,7 @@ type Finding struct {
 
 // Judge runs every checker.
 func Judge(r *Run) *Report {
-	rep := &Report{Totals: r.totals(), Cut: r.cut}
+	rep := &Report{Totals: r.totals(), Coverage: r.coverage(), Cut: r.cut}
 	for _, c := range Checkers() {
 		f := Finding{Checker: c}
 		if c.Name == "K7" { // the search is costly: once is enough
@@ -118,6 +119,9 @@ func (rep *Report) String() string {
 		fmt.Fprintf(&s, "%s %d", c, rep.Duplicates[c])
 	}
 	fmt.Fprintf(&s, "\nlinearized  %d logs, %d undecided\n", rep.Linearity.Logs, rep.Linearity.Undecided)
+	if rep.Coverage != (Coverage{}) {
+		fmt.Fprintln(&s, rep.Coverage)
+	}
 	if rep.Cut {
 		s.WriteString("the history is cut: messages that seem never sent were not judged\n")
 	}

@@ -31,6 +31,10 @@ type queueRun struct {
 	Queue
 	msgs   []int32
 	groups []*groupRun
+
+	// With a target:
+	pushed   []pushed // by the number of the message
+	phantoms []Violation
 }
 
 // groupRun is one group. The tracks are indexed by the number of the message in its queue.
@@ -134,6 +138,9 @@ func NewRun(h *History, x Expect) (*Run, error) {
 		}
 	}
 	if err := r.readReceives(find); err != nil {
+		return nil, err
+	}
+	if err := r.readPushes(find); err != nil {
 		return nil, err
 	}
 	r.readAcks()
@@ -266,7 +273,7 @@ func (r *Run) readReceives(find func(*Call) *queueRun) error {
 
 func (r *Run) addDelivery(g *groupRun, c *Call, at place) {
 	it := &c.Items[at.item]
-	n, why := r.identify(g, it)
+	n, why := r.identify(g.queue, it)
 	if why != "" {
 		r.strays = append(r.strays, stray{at, g, why})
 		return
@@ -288,18 +295,18 @@ func (r *Run) addDelivery(g *groupRun, c *Call, at place) {
 
 // identify finds the sent message of a delivery. A body of another tenant is told
 // elsewhere, so it gets the reason "" and no message here.
-func (r *Run) identify(g *groupRun, it *Item) (int32, string) {
+func (r *Run) identify(q *queueRun, it *Item) (int32, string) {
 	if it.Corrupt != "" {
 		return 0, "corrupt: " + it.Corrupt
 	}
-	if it.Body.Tenant != g.queue.Tenant {
+	if it.Body.Tenant != q.Tenant {
 		return 0, foreignBody
 	}
 	n, ok := r.byNonce[it.Body.Nonce]
 	switch {
 	case !ok:
 		return 0, neverSent
-	case r.msgs[n].queue != g.queue:
+	case r.msgs[n].queue != q:
 		return 0, "sent to another queue"
 	case r.msgs[n].body != it.Body:
 		return 0, "altered: its fields are not those that were sent"

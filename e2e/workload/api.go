@@ -135,7 +135,7 @@ func (o outcome) code() string {
 // is asked only when the answer is 2xx; what it cannot read is reported.
 func (c *caller) record(ctx context.Context, call history.Call, r request, parse func([]byte) ([]history.Item, error)) outcome {
 	at := c.node(ctx)
-	call.Client, call.Tenant, call.Node = c.name, c.tenant.id, fmt.Sprintf("n%d", at+1)
+	call.Client, call.Tenant, call.Node = c.name, c.tenant.id, nodeName(at)
 	pending := c.w.rec.Begin(call)
 	out := c.do(ctx, at, r)
 	for last := out; r.again != nil && r.again(last); {
@@ -147,7 +147,7 @@ func (c *caller) record(ctx context.Context, call history.Call, r request, parse
 	}
 	answer := history.Answer{Status: out.status, Code: out.code()}
 	if out.err != nil {
-		answer.Text = out.err.Error()
+		answer.Text, answer.TimedOut = out.err.Error(), errors.Is(out.err, context.DeadlineExceeded)
 	} else if out.status/100 != 2 || call.Op == history.Read {
 		answer.Text = string(out.body)
 	}

@@ -66,16 +66,14 @@ func (c *caller) addGroup(ctx context.Context, q *queue, name string) error {
 
 // Remove deletes all queues, when their history has been judged.
 func (w *World) Remove(ctx context.Context) error {
-	var errs []error
+	errs := []error{w.removeDelivery(ctx)}
 	for _, q := range w.sqsQueues {
 		errs = append(errs, w.removeSQS(ctx, q))
 	}
 	for _, t := range w.tenants {
 		c := w.caller(t, "remove-%s", t.mark)
 		for _, q := range t.queues {
-			if out := c.insist(ctx, request{method: http.MethodDelete, path: "/queues/" + q.id}); out.status/100 != 2 && out.status != http.StatusNotFound {
-				errs = append(errs, fmt.Errorf("delete queue %s: %d %.300s", q.id, out.status, out.body))
-			}
+			errs = append(errs, c.removeQueue(ctx, q))
 		}
 	}
 	return errors.Join(errs...)

@@ -23,7 +23,23 @@ func (w *World) drain(ctx context.Context) (left []string) {
 	for _, q := range w.sqsQueues {
 		wg.Go(func() { w.drainSQS(ctx, q) })
 	}
+	for _, t := range w.targets {
+		wg.Go(func() { w.drainTarget(ctx, t) })
+	}
+	var resuming sync.WaitGroup
+	for g := range w.pausable() {
+		resuming.Go(func() { w.caller(g.queue.tenant, "pause-%s", g.id).keepResumed(ctx, g) })
+	}
 	wg.Wait()
+	cancel()
+	resuming.Wait()
+	for _, t := range w.targets {
+		if !t.group.drained.Load() {
+			backlog, deadLetters, ok := w.caller(t.queue.tenant, "late-%s", t.queue.id).progress(context.WithoutCancel(ctx), t)
+			left = append(left, fmt.Sprintf("target of queue %s (fifo: %t), %d delayed messages still to come: backlog %d, %d dead letters (known: %t)",
+				t.queue.id, t.queue.fifo, t.group.awaited(), backlog, deadLetters, ok))
+		}
+	}
 	for _, q := range w.sqsQueues {
 		if !q.drained {
 			left = append(left, "SQS queue "+q.name)

@@ -44,20 +44,32 @@ func (w *World) judge(windows []history.Window, counters []history.Counters) (wh
 
 // expect says what the run has made, and what of it was read to the end.
 func (w *World) expect() history.Expect {
-	var x history.Expect
+	w.mu.Lock()
+	x := history.Expect{Clocks: w.plan.Clocks, Handovers: w.handovers, Crashes: slices.Clone(w.crashes)}
+	w.mu.Unlock()
 	for _, t := range w.tenants {
 		x.Tenants = append(x.Tenants, history.Tenant{ID: t.id, Marks: []string{t.mark}})
 		for _, q := range t.queues {
-			expected := history.Queue{Tenant: t.id, ID: q.id, FIFO: q.fifo, MaxConsume: q.maxConsume}
-			for _, g := range q.groups {
-				open := !g.drained.Load()
-				expected.Groups = append(expected.Groups, history.Group{ID: g.id, Open: open, DeadOpen: open})
-			}
-			x.Queues = append(x.Queues, expected)
+			x.Queues = append(x.Queues, q.expected())
 		}
 	}
 	for _, q := range w.sqsQueues {
 		x.Queues = append(x.Queues, q.expected())
+	}
+	for _, t := range w.targets {
+		x.Queues = append(x.Queues, t.expected())
+	}
+	if w.paced != nil {
+		x.Queues = append(x.Queues, w.paced.queue.expected())
+	}
+	return x
+}
+
+func (q *queue) expected() history.Queue {
+	x := history.Queue{Tenant: q.tenant.id, ID: q.id, FIFO: q.fifo, MaxConsume: q.maxConsume}
+	for _, g := range q.groups {
+		open := !g.drained.Load()
+		x.Groups = append(x.Groups, history.Group{ID: g.id, Open: open, DeadOpen: open, Policy: g.policy})
 	}
 	return x
 }

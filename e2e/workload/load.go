@@ -12,6 +12,7 @@ func (w *World) Load(ctx context.Context) {
 	for _, q := range w.sqsQueues {
 		wg.Go(func() { w.loadSQS(ctx, q) })
 	}
+	w.loadDelivery(ctx, &wg)
 	var queues []*queue
 	for _, t := range w.tenants {
 		queues = append(queues, t.queues...)

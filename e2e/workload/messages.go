@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,7 +18,7 @@ type message struct {
 	body       history.Body
 	text       []byte // of the body
 	attributes string // a JSON object, or nothing
-	key        string // group key, for SQS queues
+	key        string // group key
 	delay      time.Duration
 }
 
@@ -44,6 +45,9 @@ func (c *caller) sendUntil(ctx context.Context, q *queue, key string, batch []me
 		if m.attributes != "" {
 			fmt.Fprintf(&body, `,"attributes":%s`, m.attributes)
 		}
+		if m.key != "" {
+			fmt.Fprintf(&body, `,"group_key":%q`, m.key)
+		}
 		if m.delay > 0 {
 			fmt.Fprintf(&body, `,"delay_time":%d`, m.delay.Milliseconds())
 		}
@@ -51,6 +55,9 @@ func (c *caller) sendUntil(ctx context.Context, q *queue, key string, batch []me
 	}
 	body.WriteString(`]}`)
 	r := request{method: http.MethodPost, path: "/queues/" + q.id + "/messages", body: body.String(), key: key, limit: c.w.plan.CallLimit, again: again}
+	if len(batch) > maxBatch {
+		r.path = "/queues/" + q.id + "/bulk/messages"
+	}
 	return c.record(ctx, call, r, func(answer []byte) ([]history.Item, error) {
 		var sent struct {
 			Messages []struct {
@@ -122,6 +129,7 @@ type poll struct {
 	most          int
 	wait, ackWait time.Duration // whole seconds
 	limit         time.Duration // after which the client leaves; 0 means that it stays
+	op            history.Op    // if the history has another name for it
 }
 
 // receive consumes. The second result is false when there was no good answer.
@@ -131,12 +139,16 @@ func (c *caller) receive(ctx context.Context, g *group, s store, p poll) ([]deli
 		path += "/messages"
 	}
 	path += fmt.Sprintf("?max_msgs=%d&time_wait=%d&ack_wait=%d", p.most, p.wait/time.Second, p.ackWait/time.Second)
+	withIDs := g.policy != history.Policy{}
+	if withIDs {
+		path += "&include=meta"
+	}
 	limit := p.wait + pollSlack
 	if p.limit > 0 {
 		limit = p.limit
 	}
 	var got []delivery
-	call := history.Call{Op: s.receive(), Queue: g.queue.id, Group: g.id, AckWait: p.ackWait}
+	call := history.Call{Op: cmp.Or(p.op, s.receive()), Queue: g.queue.id, Group: g.id, AckWait: p.ackWait}
 	begin := time.Now()
 	out := c.record(ctx, call, request{method: http.MethodGet, path: path, limit: limit}, func(answer []byte) ([]history.Item, error) {
 		var all []struct {
@@ -144,17 +156,18 @@ func (c *caller) receive(ctx context.Context, g *group, s store, p poll) ([]deli
 				Body       json.RawMessage `json:"body"`
 				Attributes json.RawMessage `json:"attributes"`
 			} `json:"message"`
-			Handler string `json:"handler"`
+			Handler string              `json:"handler"`
+			Meta    struct{ ID string } `json:"meta"`
 		}
 		if err := json.Unmarshal(answer, &all); err != nil {
 			return nil, err
 		}
 		items := make([]history.Item, 0, len(all))
 		for _, d := range all {
-			if d.Message == nil || d.Handler == "" {
-				return nil, errors.New("a delivery without message or handler")
+			if d.Message == nil || d.Handler == "" || withIDs && d.Meta.ID == "" {
+				return nil, errors.New("a delivery without message, handler or ID")
 			}
-			it := history.Item{Digest: history.DigestOf(d.Message.Body, d.Message.Attributes), Handle: history.HandleID(d.Handler), Result: history.OK}
+			it := history.Item{ID: d.Meta.ID, Digest: history.DigestOf(d.Message.Body, d.Message.Attributes), Handle: history.HandleID(d.Handler), Result: history.OK}
 			var err error
 			if it.Body, err = history.Parse(d.Message.Body); err != nil {
 				it.Corrupt = err.Error()

@@ -28,15 +28,18 @@ func (p *producer) run(ctx context.Context) {
 	}
 }
 
-// sendOnce sends a batch. Under a key it is sent again, as it was, when nothing is known
-// of it, and sometimes although it is known to be stored.
 func (p *producer) sendOnce(n int) {
-	ctx := context.Background() // a call that has begun is ended by its own limit
 	batch := make([]message, n)
 	for i := range batch {
 		batch[i] = p.next()
 	}
-	if !p.chance(p.w.plan.Keyed) {
+	p.sendBatch(batch, p.chance(p.w.plan.Keyed), .05)
+}
+
+// sendBatch sends a batch. Under a key, it retries until the result is known, and repeats a stored batch with the given probability.
+func (p *producer) sendBatch(batch []message, keyed bool, repeat float64) {
+	ctx, n := context.Background(), len(batch) // a call that has begun is ended by its own limit
+	if !keyed {
 		p.w.countStored(p.send(ctx, p.queue, "", batch), n)
 		return
 	}
@@ -53,7 +56,7 @@ func (p *producer) sendOnce(n int) {
 	}
 	status := p.persist(history.Send, p.queue.id, time.Time{}, again)
 	p.w.countStored(status, n)
-	for status/100 == 2 && p.chance(.05) {
+	for status/100 == 2 && p.chance(repeat) {
 		status = again()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -13,7 +14,7 @@ import (
 	"dms/e2e/history"
 )
 
-// snsTopic delivers raw messages to one SQS queue. The history records a publish as a send to that queue.
+// snsTopic delivers raw messages to one SQS queue or HTTP endpoint. The history records a publish as a send to a queue.
 type snsTopic struct {
 	arn    string
 	groups string // REST path of its subscriptions
@@ -31,21 +32,24 @@ func (w *World) AddSNSTopic(ctx context.Context, project, keyID, secret string, 
 	if out.status != http.StatusOK || json.Unmarshal(out.body, &queue) != nil {
 		return fmt.Errorf("get the ARN of %s: %d %.300s", q.name, out.status, out.body)
 	}
+	return c.createTopic(ctx, q, url.Values{"Protocol": {"sqs"}, "Endpoint": {queue.Attributes.QueueArn}})
+}
+
+// createTopic creates the topic of q, with one subscription for raw messages.
+func (c *caller) createTopic(ctx context.Context, q *sqsQueue, subscription url.Values) error {
 	var topic struct {
 		ARN string `xml:"CreateTopicResult>TopicArn"`
 	}
 	form := url.Values{"Name": {q.name}}
-	if fifo {
+	if q.fifo {
 		form["Attributes.entry.1.key"], form["Attributes.entry.1.value"] = []string{"FifoTopic"}, []string{"true"}
 	}
-	if out = c.insist(ctx, c.snsRequest(q, "CreateTopic", form)); out.status != http.StatusOK || xml.Unmarshal(out.body, &topic) != nil {
+	out := c.insist(ctx, c.snsRequest(q, "CreateTopic", form))
+	if out.status != http.StatusOK || xml.Unmarshal(out.body, &topic) != nil {
 		return fmt.Errorf("create topic %s: %d %.300s", q.name, out.status, out.body)
 	}
-	out = c.insist(ctx, c.snsRequest(q, "Subscribe", url.Values{
-		"TopicArn": {topic.ARN}, "Protocol": {"sqs"}, "Endpoint": {queue.Attributes.QueueArn},
-		"Attributes.entry.1.key": {"RawMessageDelivery"}, "Attributes.entry.1.value": {"true"},
-	}))
-	if out.status != http.StatusOK {
+	maps.Copy(subscription, url.Values{"TopicArn": {topic.ARN}, "Attributes.entry.1.key": {"RawMessageDelivery"}, "Attributes.entry.1.value": {"true"}})
+	if out = c.insist(ctx, c.snsRequest(q, "Subscribe", subscription)); out.status != http.StatusOK {
 		return fmt.Errorf("subscribe to %s: %d %.300s", q.name, out.status, out.body)
 	}
 	type named struct{ ID, Name string }

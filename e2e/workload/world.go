@@ -38,6 +38,7 @@ type queue struct {
 type group struct {
 	queue   *queue
 	id      string
+	policy  history.Policy
 	drained atomic.Bool
 
 	mu  sync.Mutex
@@ -90,6 +91,10 @@ type World struct {
 	tenants []*tenant
 
 	sqsQueues []*sqsQueue
+	targets   []*target
+	endpoint  *endpoint // nil without targets
+	paced     *group    // nil unless it was added
+	handovers []history.Window
 	stored    atomic.Int64 // messages whose send succeeded
 
 	mark time.Time // when the part of the run began that is under way
@@ -98,6 +103,7 @@ type World struct {
 	mu         sync.Mutex
 	operations []Operation
 	complaints []string
+	crashes    []history.Window
 	refusals   map[string]int // answers with 4xx, by operation and code
 }
 
@@ -120,6 +126,9 @@ func New(p Plan, path string) (*World, error) {
 // Close ends the history and all connections. It may be called again.
 func (w *World) Close() error {
 	w.http.CloseIdleConnections()
+	if w.endpoint != nil {
+		_ = w.endpoint.server.Close() // its requests no longer matter
+	}
 	if err := errors.Join(w.rec.Close(), w.file.Close()); !errors.Is(err, os.ErrClosed) {
 		return err
 	}
@@ -131,6 +140,16 @@ func (w *World) Now() time.Duration { return w.rec.Now() }
 
 // Place tells where the API of a node is, from 0. It may change at any time.
 func (w *World) Place(node int, url string) { w.nodes.set(node, url) }
+
+// NoteCrash records that a node, numbered from 0, stopped working at a time and is dead now.
+func (w *World) NoteCrash(node int, since time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := w.Now()
+	w.crashes = append(w.crashes, history.Window{Name: nodeName(node), Start: now - time.Since(since), End: now})
+}
+
+func nodeName(node int) string { return fmt.Sprintf("n%d", node+1) }
 
 // Admit adds a project. The mark stands in all its names; nobody else may see it.
 func (w *World) Admit(project, token, mark string) {
@@ -163,6 +182,9 @@ func (w *World) groups() []*group {
 		for _, q := range t.queues {
 			all = append(all, q.groups...)
 		}
+	}
+	if w.paced != nil {
+		all = append(all, w.paced)
 	}
 	return all
 }
