@@ -36,10 +36,14 @@ func (n *Node) compareClocks(context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.clock.Compare(n.background.ctx, o)
+	compare := func(ctx context.Context) {
+		n.clock.Compare(ctx, o)
+		n.broker.SetClockWrong(n.clock.Wrong() != "")
+	}
+	compare(n.background.ctx)
 	n.background.start(func(ctx context.Context) {
 		for streams.Sleep(ctx, membership.ClockEvery) {
-			n.clock.Compare(ctx, o)
+			compare(ctx)
 		}
 	})
 	return closing(end), nil

@@ -58,13 +58,13 @@ func (n *Node) parts() (first, others []part) {
 		{"group migration", n.beginMigration},
 		{"SNS signing key", n.openSigningKeys},
 		{"broker", n.startBroker},
+		{"clock", n.compareClocks}, // before anything can start a queue coordinator
 		{"identity providers", n.openCredentials},
 
 		// What watches, compares and repairs.
 		{"figures", n.tellFigures},
 		{"alarms", n.startAlarms},
 		{"probes", n.startProbes},
-		{"clock", n.compareClocks},
 		{"cluster state", n.startClusterState},
 		{"stream memory", n.chargeStreams},
 		{"storage limit", n.watchStoreLimit},

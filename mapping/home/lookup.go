@@ -55,6 +55,9 @@ func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, er
 	if s.Base.Err() != nil {
 		return nil, "", ErrStopping
 	}
+	if s.n.clockWrong.Load() {
+		return nil, "", errClockWrong
+	}
 	l.takingOver.Store(true)
 	defer l.takingOver.Store(false)
 	h, err := s.openCoordinator(ctx, q, last, seq)

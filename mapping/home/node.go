@@ -34,6 +34,7 @@ type Node struct {
 	served chan struct{} // closed by ServeGroups
 
 	writeThrough atomic.Int32 // calls of WriteThrough that have not ended
+	clockWrong   atomic.Bool  // see SetClockWrong
 	lostLeases   atomic.Int64 // see LostLeases
 	cached       atomic.Int64 // bytes of messages read ahead; see cache.go
 
