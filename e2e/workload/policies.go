@@ -111,8 +111,5 @@ func (c *caller) setPaused(g *group, op history.Op) bool {
 	body := fmt.Sprintf(`{"delivery":{"paused":%t}}`, op == history.Pause)
 	out := c.record(context.Background(), history.Call{Op: op, Queue: g.queue.id, Group: g.id},
 		request{method: http.MethodPatch, path: live.path(g), body: body, limit: c.w.plan.CallLimit}, nil)
-	if out.status != http.StatusOK && known(out.status) {
-		c.w.complain("%s of group %s was rejected: %d %.300s", op, g.id, out.status, out.body)
-	}
-	return known(out.status)
+	return out.status == http.StatusOK
 }

@@ -55,9 +55,9 @@ func (w *World) AddTargets(ctx context.Context, host, keyID, secret string) erro
 	w.endpoint = &endpoint{&http.Server{Handler: mux}, mux, "http://" + l.Addr().String()}
 	go w.endpoint.server.Serve(l) //nolint:errcheck // Close ends it
 
-	first, last := w.tenants[0], w.tenants[len(w.tenants)-1]
+	first, last := w.tenants[0], w.tenants[len(w.tenants)-1] // some faults need the first project's quota of queues
 	policy := history.Policy{RetryMin: time.Second, RetryMax: 4 * time.Second}
-	if err := w.addTarget(ctx, &queue{tenant: first}, policy); err != nil {
+	if err := w.addTarget(ctx, &queue{tenant: last}, policy); err != nil {
 		return err
 	}
 	policy.MaxInFlight = pushConcurrency / 2
