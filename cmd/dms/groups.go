@@ -26,7 +26,7 @@ func newGroup() *cobra.Command {
 			groupHealth
 		}
 		health, all := s.health(q.ID), []listed{}
-		table := [][]string{slices.Concat([]string{"NAME", "BACKLOG", "CONSUMED", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
+		table := [][]string{slices.Concat([]string{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
 		for _, g := range groups {
 			h := health(g.ID)
 			all = append(all, listed{g, h})

@@ -29,7 +29,7 @@ type groupHealth struct {
 	Out       *float64 `json:"out_per_second"`
 }
 
-var healthHeader = []string{"READY", "IN FLIGHT", "DELAYED", "STATE", "REASON", "SINCE", "IN/S", "OUT/S"}
+var healthHeader = []string{"AVAILABLE", "IN FLIGHT", "DELAYED", "STATE", "REASON", "SINCE", "IN/S", "OUT/S"}
 
 func (h groupHealth) cells() (cells []string) {
 	for _, n := range []*int64{h.Ready, h.InFlight, h.Delayed} {

@@ -36,7 +36,7 @@ func newStatus() *cobra.Command {
 			return err
 		}
 		slices.SortFunc(all, compareStatus)
-		table := [][]string{slices.Concat([]string{"QUEUE", "GROUP", "BACKLOG", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
+		table := [][]string{slices.Concat([]string{"QUEUE", "GROUP", "WAITING", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
 		for _, l := range all {
 			table = append(table, slices.Concat([]string{l.Queue, l.label, number(l.Waiting), number(l.Dead)}, l.health().cells(), []string{l.delivery}))
 		}

@@ -84,7 +84,7 @@ func newSubscriptions() *cobra.Command {
 			return err
 		}
 		health := s.health(t.ID)
-		table := [][]string{{"ENDPOINT", "STATE", "DELIVERED", "FILTERED", "DISCARDED", "DEAD-LETTERED", "BACKLOG", "RAW", "FILTER", "LAST ERROR"}}
+		table := [][]string{{"ENDPOINT", "STATE", "DELIVERED", "FILTERED", "DISCARDED", "DEAD-LETTERED", "WAITING", "RAW", "FILTER", "LAST ERROR"}}
 		for _, g := range groups {
 			table = append(table, subscriptionRow(g, health(g.ID)))
 		}
