@@ -121,7 +121,9 @@ func churnQueues(n *tenant) {
 func rateRows() []row {
 	const section = "Rates and concurrency: "
 	return []row{
-		limitRow("request rate", section+"Requests per project", func(n *tenant) { n.throttle(32, n.rest("GET", "/quotas", nil)) }),
+		limitRow("request rate", section+"Requests per project", func(n *tenant) {
+			n.throttle(64, n.rest("POST", n.queue+"/messages", "{}")) // an invalid request is quick enough to reach the rate on a slow machine
+		}),
 		limitRow("traffic", section+"Traffic per project", func(n *tenant) {
 			n.throttle(6, n.rest("POST", n.queue+"/bulk/messages", strings.Repeat(" ", 1<<20)))
 		}),
