@@ -26,7 +26,7 @@ type smallNodes struct {
 const busyProject, otherProject = 0, 1
 
 func startSmallNodes(t *testing.T, network string) smallNodes {
-	c, err := cluster.Start(t.Context(), cluster.Options{Network: network, Projects: 2, Queues: 1000, Stored: 2 << 30, MemoryBudget: 256 << 20, Profiles: true})
+	c, err := cluster.Start(t.Context(), cluster.Options{Network: network, Projects: 2, Queues: 1500, Stored: 2 << 30, MemoryBudget: 256 << 20, Profiles: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,23 +144,23 @@ func TestMemoryPressureThrottlesTheLargestProjectOnEveryNode(t *testing.T) {
 	s := startSmallNodes(t, "127.85.0")
 	own := s.createQueue(otherProject, "own")
 	var queues []string
-	for throttled := false; !throttled; { // each active queue takes memory on every node
-		queue := s.createQueue(busyProject, fmt.Sprint("q", len(queues)))
-		queues, throttled = append(queues, queue), s.send(0, busyProject, queue).Status == http.StatusTooManyRequests
-		if s.wantUnthrottled(len(queues)%len(s.Nodes), own); s.highest("dms_node_memory_pressure")[0] > 0 {
-			<-time.After(time.Second) // a pace at which throttling comes before the last resort
-		}
-	}
-	t.Logf("throttled at %d queues; live and charged bytes: %.0f", len(queues), s.highest("dms_node_memory_live_bytes", "dms_project_memory_bytes"))
+	// Each active queue takes memory on every node. The pressure can end by itself, so queues are added until every node has throttled.
 	for node := range s.Nodes {
-		testkit.Eventually(t, func() (string, bool) {
-			a := s.send(node, busyProject, queues[0])
-			s.wantUnthrottled(node, own)
-			return fmt.Sprint(a), a.Status == http.StatusTooManyRequests && a.Header.Get("Retry-After") != ""
-		})
-	}
-	if m := s.highest(`dms_project_memory_throttled\S*`+s.Projects[busyProject].ID, `dms_project_memory_throttled\S*`+s.Projects[otherProject].ID); m[0] != 1 || m[1] != 0 {
-		t.Errorf("the metric says that the two projects are throttled: %v", m)
+		for throttled := false; !throttled; {
+			queue := s.createQueue(busyProject, fmt.Sprint("q", len(queues)))
+			queues = append(queues, queue)
+			a := s.send(node, busyProject, queue)
+			s.wantUnthrottled(len(queues)%len(s.Nodes), own)
+			m := s.highest("dms_node_memory_pressure", `dms_project_memory_throttled\S*`+s.Projects[busyProject].ID, `dms_project_memory_throttled\S*`+s.Projects[otherProject].ID)
+			if m[2] != 0 {
+				t.Fatal("the metric says that the other project is throttled")
+			}
+			throttled = a.Status == http.StatusTooManyRequests && a.Header.Get("Retry-After") != "" && m[1] == 1
+			if m[0] > 0 {
+				<-time.After(time.Second) // a pace at which throttling comes before the last resort
+			}
+		}
+		t.Logf("node %d throttled at %d queues; live and charged bytes: %.0f", node+1, len(queues), s.highest("dms_node_memory_live_bytes", "dms_project_memory_bytes"))
 	}
 	for _, queue := range queues[len(queues)/2:] {
 		s.must(busyProject, 204, "DELETE", "/queues/"+queue, "", nil)
