@@ -144,7 +144,14 @@ func TestMemoryPressureThrottlesTheLargestProjectOnEveryNode(t *testing.T) {
 	s := startSmallNodes(t, "127.85.0")
 	own := s.createQueue(otherProject, "own")
 	var queues []string
-	// Each active queue takes memory on every node. The pressure can end by itself, so queues are added until every node has throttled.
+	// Each active queue takes memory on every node. Reading the metrics of hundreds is slow, so the first ones are added in steps of 25.
+	for s.highest("dms_node_memory_live_bytes")[0] < 112<<20 {
+		for range 25 {
+			queues = append(queues, s.createQueue(busyProject, fmt.Sprint("q", len(queues))))
+			s.send(0, busyProject, queues[len(queues)-1])
+		}
+	}
+	// The pressure can end by itself, so queues are added until every node has throttled.
 	for node := range s.Nodes {
 		for throttled := false; !throttled; {
 			queue := s.createQueue(busyProject, fmt.Sprint("q", len(queues)))
