@@ -107,12 +107,9 @@ func (f *figures) addSleeping(ctx context.Context, logs map[string]*LogFigures, 
 		}
 	}
 	asleep = make(map[string]bool)
-	awake := make(map[dms.QueueID]bool, len(logs))
-	for name := range logs {
-		if id, number, ok := layout.ParseNumberedStream(name); ok {
-			awake[id] = true
-			f.s.LearnStream(id, number)
-		}
+	awake, err := f.learnStreams(ctx, logs)
+	if err != nil {
+		return nil, err
 	}
 	for _, id := range f.slept {
 		if awake[id] {
@@ -132,6 +129,32 @@ func (f *figures) addSleeping(ctx context.Context, logs map[string]*LogFigures, 
 		}
 	}
 	return asleep, nil
+}
+
+// learnStreams notes the current stream of each queue, and returns the queues that have one. A numbered stream of a queue that is
+// not known to have hibernated may belong to an unfinished restore, which must stay invisible. The queue's record decides that.
+func (f *figures) learnStreams(ctx context.Context, logs map[string]*LogFigures) (awake map[dms.QueueID]bool, err error) {
+	slept := make(map[dms.QueueID]bool, len(f.slept))
+	for _, id := range f.slept {
+		slept[id] = true
+	}
+	awake = make(map[dms.QueueID]bool, len(logs))
+	for name := range logs {
+		id, number, ok := layout.ParseNumberedStream(name)
+		if !ok {
+			continue
+		}
+		if awake[id] = true; number > 0 && !slept[id] && name != f.s.PresentStream(id) {
+			switch r, _, err := f.s.Records.Of(ctx, id); {
+			case err == nil:
+				number = r.Stream.Number
+			case !project.Unreadable(err):
+				return nil, err
+			}
+		}
+		f.s.LearnStream(id, number)
+	}
+	return awake, nil
 }
 
 func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []dms.QueueFigures, err error) {

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -15,6 +16,9 @@ import (
 
 // ErrRestoreReplaced means that another restore of the same queue name has started.
 var ErrRestoreReplaced = dms.Errorf(dms.QueueExists, "another restore of this queue has started")
+
+// errUsedEarly means that the queue got a record before it was published, as from a node of version 0.4.0.
+var errUsedEarly = dms.Errorf(dms.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
 
 // MarkRestore records that a queue is being restored under the ID, and returns the marker's revision. It discards an unfinished
 // restore of the name.
@@ -75,6 +79,9 @@ func (s *Project) PublishRestore(ctx context.Context, name string, id dms.QueueI
 		}
 		if marker > revision {
 			return ErrRestoreReplaced
+		}
+		if _, used, err := s.Records.Get(ctx, layout.RecordKey(id)); err != nil || used > 0 {
+			return cmp.Or[error](err, errUsedEarly)
 		}
 		return s.Records.putTogether(ctx, claim, write{layout.RecordKey(id), streams.JSON(r), 0},
 			write{layout.SleptKey(id), []byte("{}"), 0}, write{layout.RestoringKey(name), streams.JSON(""), revision})

@@ -1,0 +1,70 @@
+package mapping
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+	"dms/tenancy/testkit"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// restoreWith restores an empty queue, and calls meanwhile when its stream exists.
+func (f *fixture) restoreWith(t *testing.T, name string, meanwhile func(id dms.QueueID, stream string)) (RestoredQueue, error) {
+	return f.b.RestoreQueue(testkit.Context(t), f.p.ID, QueueBackup{
+		Name: name, Config: layout.QueueConfig(dms.NewQueueID(), dms.NewQueue{Name: name, Mode: dms.Normal}, time.Now()),
+		State: jetstream.StreamState{Msgs: 1}, Related: func(func(streams.Message, error) bool) {},
+		Load: func(ctx context.Context, _ *streams.Account, c jetstream.StreamConfig, _ func(*streams.Message)) error {
+			s, _ := f.opened(t)
+			if err := s.Create(ctx, c); err != nil {
+				return err
+			}
+			id, _ := layout.ParseStreamName(c.Name)
+			meanwhile(id, c.Name)
+			return nil
+		},
+	})
+}
+
+func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{Name: "other", Mode: dms.Normal})
+	s, _ := f.opened(t)
+	monitored := func(id dms.QueueID, stream string) bool {
+		all, err := f.b.Figures(t.Context(), f.p.ID, []LogFigures{{Name: stream, Led: true, First: 1}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return slices.ContainsFunc(all, func(q dms.QueueFigures) bool { return q.Ref.Queue == id })
+	}
+	restored, err := f.restoreWith(t, "slow", func(id dms.QueueID, stream string) {
+		if monitored(id, stream) {
+			t.Error("the unfinished queue has metrics")
+		}
+		if _, err := s.Queue(t.Context(), id); !project.Has(err, dms.QueueNotFound) { // as the scans for pending work ask
+			t.Errorf("looking up the unfinished queue: %v", err)
+		}
+	})
+	if err != nil || !monitored(restored.ID, layout.NumberedStream(restored.ID, 1)) {
+		t.Errorf("the restored queue has no metrics: %v", err)
+	}
+
+	_, err = f.restoreWith(t, "opened", func(id dms.QueueID, _ string) {
+		if _, err := s.Records.Put(t.Context(), layout.RecordKey(id), []byte(`{"stream":{}}`), 0, 0); err != nil {
+			t.Error(err)
+		}
+	})
+	if !project.Has(err, dms.Unavailable) || !strings.Contains(err.Error(), "repeat the restore") {
+		t.Errorf("the restore of a queue that got a record early: %v", err)
+	}
+	if _, err := f.restoreWith(t, "opened", func(dms.QueueID, string) {}); err != nil {
+		t.Errorf("the repeated restore: %v", err)
+	}
+}
