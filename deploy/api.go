@@ -36,7 +36,7 @@ func (n *Node) makeAPI(context.Context) (stop, error) {
 		Samples: n.history, SampleEvery: n.config.Monitoring.SampleEvery, Triage: n.broker, Locator: n.broker,
 		Alarms: n.alarms, Metrics: n.history, Console: n.console, Targets: n.broker, FilterTests: n.broker, HTTPSubscriptions: subscriptions,
 		Figures:  &liveFigures{store: n.control, broker: n.broker, nodes: n.apiNodes},
-		Projects: projects, Tokens: creds, Exchange: creds, Signatures: temporary, Current: n.keystore.Current,
+		Projects: admission{projects, n.keystore.IsConfigured}, Tokens: creds, Exchange: creds, Signatures: temporary, Current: n.keystore.Current,
 		Sessions: creds, AccessKeys: n.keystore, WebIdentity: temporary, ProjectName: n.tenants.name,
 		Audit: n.trail, Trail: n.trail, Tenants: projects, ProjectLimits: n.projectLimits(),
 		Cluster: n.cluster, Room: n.cluster.Room, AdmitSend: n.admitSend, Memory: n.ledger, StoredBytes: n.projectBytes,

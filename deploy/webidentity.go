@@ -82,7 +82,7 @@ func (w *webIdentity) VerifyRequest(r *http.Request, hosts []string, body func()
 }
 
 // checkProject checks that the project of temporary credentials is still the one for which they were issued. Otherwise they could
-// provision a deleted project again, or enter its successor.
+// enter a later project with the same ID.
 func (w *webIdentity) checkProject(id tenancy.Identity) error {
 	for project := range id.Grants {
 		created, err := w.projects.Created(project)

@@ -181,7 +181,7 @@ type Console interface {
 	UsedBy(*http.Request)
 }
 
-// Projects admits the project of a caller, and provisions it on first use.
+// Projects admits the project of a caller, and provisions it on first use. The context of Admit has the caller.
 type Projects interface {
 	Admit(ctx context.Context, id tenancy.ProjectID, name string) (tenancy.Project, error)
 }

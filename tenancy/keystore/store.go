@@ -142,6 +142,14 @@ func (s *Store) Configure(keys []accesskey.Key) error {
 	return nil
 }
 
+// IsConfigured reports whether an access key is in the configuration.
+func (s *Store) IsConfigured(id string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	_, ok := s.configured.AccessKey(id)
+	return ok
+}
+
 // Close stops the refreshing and waits for its end.
 func (s *Store) Close() {
 	s.stop()

@@ -134,6 +134,15 @@ func (r *Registry) ShutOut(ctx context.Context) error {
 // and in use. Otherwise it reads the record, and creates the project if AutoProvision is set. The error
 // wraps tenancy.ErrNoProject, or tenancy.ErrUnavailable if a later attempt may succeed.
 func (r *Registry) Admit(ctx context.Context, id tenancy.ProjectID, name string) (tenancy.Project, error) {
+	return r.admit(ctx, id, name, r.opts.AutoProvision)
+}
+
+// AdmitExisting is Admit, but never creates the project.
+func (r *Registry) AdmitExisting(ctx context.Context, id tenancy.ProjectID) (tenancy.Project, error) {
+	return r.admit(ctx, id, "", false)
+}
+
+func (r *Registry) admit(ctx context.Context, id tenancy.ProjectID, name string, provision bool) (tenancy.Project, error) {
 	e := r.get(id)
 	if e.usable() {
 		return e.project(id), nil
@@ -144,7 +153,7 @@ func (r *Registry) Admit(ctx context.Context, id tenancy.ProjectID, name string)
 	ctx, cancel := context.WithTimeout(ctx, admitWithin)
 	defer cancel()
 	err := r.edit(ctx, id, func(ctx context.Context, now entry) (err error) {
-		if e = now; e.rec == nil && r.opts.AutoProvision {
+		if e = now; e.rec == nil && provision {
 			e, err = r.write(ctx, id, e.revision, record{
 				Name: name, Limits: limits{}.as(r.opts.Defaults), Created: time.Now().UTC(),
 				BoundOnly: r.opts.BoundOnly[id],

@@ -70,7 +70,7 @@ func (g *Gate) authorizeMember(ctx context.Context, c *Call, caller tenancy.Iden
 			return &dms.Error{Code: dms.AccessDenied}
 		}
 	}
-	if c.Project, err = g.admit(ctx, id, caller.Grants[id].Name); err != nil {
+	if c.Project, err = g.admit(ctx, caller, id, caller.Grants[id].Name); err != nil {
 		c.Info.member = false // the project has no audit trail
 		return err
 	}
@@ -80,7 +80,7 @@ func (g *Gate) authorizeMember(ctx context.Context, c *Call, caller tenancy.Iden
 // AdmitLogin loads the project for which a login route issues a credential, and checks that it accepts the caller's credential.
 func (g *Gate) AdmitLogin(c *Call, id tenancy.ProjectID, name string) (tenancy.Project, error) {
 	c.Info.project = id
-	p, err := g.admit(c.Context(), id, name)
+	p, err := g.admit(c.Context(), c.Caller(), id, name)
 	if err != nil {
 		return p, err
 	}
@@ -141,7 +141,7 @@ func (g *Gate) identify(ctx context.Context, c *Call) error {
 		}
 	}
 	if only && c.Route.audited() {
-		p, err := g.admit(ctx, id, caller.Grants[id].Name)
+		p, err := g.admit(ctx, caller, id, caller.Grants[id].Name)
 		if err != nil && !errors.Is(err, tenancy.ErrNoProject) {
 			return err
 		}
@@ -152,9 +152,9 @@ func (g *Gate) identify(ctx context.Context, c *Call) error {
 	return nil
 }
 
-// admit loads the project, and provisions it on first use. A missing project looks like a foreign one.
-func (g *Gate) admit(ctx context.Context, id tenancy.ProjectID, name string) (tenancy.Project, error) {
-	p, err := g.o.Projects.Admit(ctx, id, name)
+// admit loads the project, and provisions it on first use if the caller may do that. A missing project looks like a foreign one.
+func (g *Gate) admit(ctx context.Context, caller tenancy.Identity, id tenancy.ProjectID, name string) (tenancy.Project, error) {
+	p, err := g.o.Projects.Admit(tenancy.NewContext(ctx, caller), id, name)
 	switch {
 	case err == nil:
 		return p, nil

@@ -13,7 +13,7 @@ import (
 func (g *Gate) AdmitLink(c *Call, caller tenancy.Identity, id tenancy.ProjectID) (err error) {
 	ctx, cancel := context.WithTimeout(c.Context(), authTimeout)
 	defer cancel()
-	if g.o.Tenants != nil { // a link must not provision a deleted project again
+	if g.o.Tenants != nil { // a link of a deleted project causes no I/O
 		if _, err := g.o.Tenants.Project(id); errors.Is(err, tenancy.ErrNoProject) {
 			return dms.Wrap(dms.ProjectMismatch, err)
 		}
@@ -23,7 +23,7 @@ func (g *Gate) AdmitLink(c *Call, caller tenancy.Identity, id tenancy.ProjectID)
 	if err := g.checkRate(c, id); err != nil {
 		return err
 	}
-	c.Project, err = g.admit(ctx, id, "")
+	c.Project, err = g.admit(ctx, caller, id, "")
 	c.Info.member = err == nil
 	return err
 }
