@@ -50,7 +50,7 @@ type Service struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu       sync.Mutex
+	mu       sync.Mutex                   // guards the fields below, and the counts of all shares
 	projects map[tenancy.ProjectID]*share // those with outstanding confirmations
 }
 

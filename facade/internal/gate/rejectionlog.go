@@ -22,7 +22,7 @@ const (
 // rejectionLog decides which rejected credentials are logged. It drops repeats and limits each address, so that one noisy client
 // does not hide the others. As in the other limits, an IPv6 network counts as one address. The zero value is ready for use.
 type rejectionLog struct {
-	mu         sync.Mutex
+	mu         sync.Mutex // guards the fields below
 	since      time.Time
 	logged     map[rejection]bool
 	addresses  map[string]int

@@ -30,7 +30,7 @@ var NodeLimits = Limits{Node: Load{2048, 256 << 20}, Project: Load{256, 32 << 20
 type Slots struct {
 	limits Limits
 
-	mu      sync.Mutex
+	mu      sync.Mutex // guards the fields below, and the counts of all shares
 	held    Load
 	waiting list.List // of *Share of projects with waiting groups, longest first
 }
