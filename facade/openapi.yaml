@@ -6237,6 +6237,7 @@ components:
       properties:
         actor: {$ref: '#/components/schemas/AuditActor'}
         address: {type: string, description: Client address. Shown to operators and callers with the manage permission.}
+        user_agent: {type: string, maxLength: 128, description: Start of the User-Agent header of the latest poll. Shown to the same callers as the address.}
         waiting_polls: {type: integer, minimum: 0, description: Number of waiting long polls.}
         last_poll: {type: string, format: date-time, description: When a poll last began or ended.}
         last_ack: {type: string, format: date-time, description: When an acknowledgement last succeeded.}

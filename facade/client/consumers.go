@@ -23,6 +23,7 @@ type Consumer struct {
 	InFlight    int        `json:"in_flight_messages"`
 	LeasedSince *time.Time `json:"leased_since"`
 	LeasedUntil *time.Time `json:"leased_until"`
+	UserAgent   string     `json:"user_agent,omitempty"` // of the latest poll; shown like Address
 }
 
 // Actor is who calls, as far as the credential tells.

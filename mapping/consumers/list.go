@@ -21,6 +21,7 @@ func (m *Memory) Consumers(ref dms.GroupRef) dms.Consumers {
 	out.Since, out.Complete = latest(out.Since, g.lost), !now.Before(g.blind)
 	for _, c := range g.callers {
 		one := dms.Consumer{Caller: c.Caller, Waiting: c.waiting, Polled: c.polled, Acked: c.acked}
+		one.UserAgent = c.userAgent
 		for _, h := range c.held {
 			if n, until := h.inFlight(now); n > 0 {
 				add(&one, dms.Consumer{InFlight: n, Since: h.since, Until: time.UnixMilli(until)})
@@ -39,10 +40,10 @@ func Merge(told []dms.Consumers, nodes int) dms.Consumers {
 	for _, t := range told {
 		out.Since, out.Complete = latest(out.Since, t.Since), out.Complete && t.Complete
 		for _, c := range t.Consumers {
-			if known := all[c.Caller]; known != nil {
+			if known := all[keyOf(c.Caller)]; known != nil {
 				add(known, c)
 			} else {
-				all[c.Caller] = &c
+				all[keyOf(c.Caller)] = &c
 			}
 		}
 	}
@@ -58,6 +59,9 @@ func Merge(told []dms.Consumers, nodes int) dms.Consumers {
 
 // add adds the numbers of another list to those of the same caller.
 func add(known *dms.Consumer, c dms.Consumer) {
+	if c.Polled.After(known.Polled) {
+		known.UserAgent = c.UserAgent
+	}
 	known.Waiting += c.Waiting
 	known.InFlight += c.InFlight
 	known.Polled, known.Acked, known.Until = latest(known.Polled, c.Polled), latest(known.Acked, c.Acked), latest(known.Until, c.Until)

@@ -42,6 +42,7 @@ type group struct {
 
 type caller struct {
 	dms.Caller
+	userAgent     string // of the latest poll
 	group         *group
 	waiting       int
 	polled, acked time.Time
@@ -77,7 +78,7 @@ func (m *Memory) Polls(ref dms.GroupRef, by dms.Caller) *Poll {
 	defer m.mu.Unlock()
 	c := m.meet(ref, by, now)
 	c.waiting++
-	c.polled = now
+	c.polled, c.userAgent = now, by.UserAgent
 	return &Poll{m, c}
 }
 
@@ -89,7 +90,7 @@ func (p *Poll) Gets(batch string, n int, until time.Time) {
 	defer p.m.mu.Unlock()
 	p.by.waiting--
 	c := p.m.meet(p.by.group.ref, p.by.Caller, now) // others may have pushed it out while it waited
-	c.polled = now
+	c.polled, c.userAgent = now, p.by.userAgent
 	if n > 0 {
 		p.m.hold(batch, c, n, now, until)
 	}
@@ -113,6 +114,7 @@ func (m *Memory) Acknowledges(ref dms.GroupRef, by dms.Caller) {
 // meet returns the caller, who is active now. It makes room for a new one. m.mu must be held for
 // this method and those below.
 func (m *Memory) meet(ref dms.GroupRef, by dms.Caller, now time.Time) *caller {
+	by = keyOf(by)
 	g := m.groups[ref]
 	if g != nil && g.callers[by] != nil {
 		c := g.callers[by]
@@ -137,6 +139,12 @@ func (m *Memory) meet(ref dms.GroupRef, by dms.Caller, now time.Time) *caller {
 	c := &caller{Caller: by, group: g, seen: now, held: make(map[string]*hold)}
 	c.at = m.recent.PushFront(c)
 	g.callers[by] = c
+	return c
+}
+
+// keyOf returns the part of a caller that identifies a consumer.
+func keyOf(c dms.Caller) dms.Caller {
+	c.UserAgent = ""
 	return c
 }
 

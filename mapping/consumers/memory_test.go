@@ -174,3 +174,19 @@ func BenchmarkAPollAndItsAcknowledgement(b *testing.B) {
 		m.Tell(Word{Batch: batch, Places: Whole})
 	}
 }
+
+func TestConsumerHasTheUserAgentOfItsLatestPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, by := []*Memory{New(), New()}, named("worker")
+		for i, agent := range []string{"billing/1", "billing/2", "billing/3"} {
+			<-time.After(time.Second)
+			by.UserAgent = agent
+			consumes(nodes[i%2], orders, by, agent, 1)
+			nodes[0].Acknowledges(orders, named("worker"))
+			got := Merge([]dms.Consumers{nodes[0].Consumers(orders), nodes[1].Consumers(orders)}, 2).Consumers
+			if len(got) != 1 || got[0].UserAgent != agent || got[0].InFlight != i+1 {
+				t.Errorf("after a poll by %s: %+v", agent, got)
+			}
+		}
+	})
+}

@@ -11,6 +11,8 @@ import (
 type Caller struct {
 	Actor   audit.Actor // without the name of the token, which changes often
 	Address string      // of the client
+	// UserAgent names the client program. It does not distinguish consumers: a Consumer has that of its latest poll.
+	UserAgent string `json:",omitempty"`
 }
 
 type callerKey struct{}

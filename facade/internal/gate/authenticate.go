@@ -164,5 +164,22 @@ func (c *Call) Caller() tenancy.Identity {
 func (c *Call) addCallerToContext() {
 	by := dms.Caller{Actor: audit.ActorOf(c.Info.caller), Address: addressText(c.Info)}
 	by.Actor.TokenID = "" // one caller uses many tokens
+	if c.Route.Class == Polls {
+		by.UserAgent = printableUserAgent(c.Request)
+	}
 	c.Request = c.Request.WithContext(dms.WithCaller(c.Context(), by))
+}
+
+const maxUserAgent = 128
+
+// printableUserAgent returns a copy of the start of the User-Agent header, with "?" for each byte that is not printable ASCII.
+func printableUserAgent(r *http.Request) string {
+	header := r.UserAgent()
+	text := []byte(header[:min(len(header), maxUserAgent)])
+	for i, b := range text {
+		if b < ' ' || b > '~' {
+			text[i] = '?'
+		}
+	}
+	return string(text)
 }

@@ -15,17 +15,18 @@ type consumerList struct {
 }
 
 type consumerItem struct {
-	Actor    audit.Actor `json:"actor"`
-	Address  string      `json:"address,omitempty"`
-	Waiting  int         `json:"waiting_polls"`
-	Polled   *timestamp  `json:"last_poll,omitempty"`
-	Acked    *timestamp  `json:"last_ack,omitempty"`
-	InFlight int         `json:"in_flight_messages"`
-	Since    *timestamp  `json:"leased_since,omitempty"`
-	Until    *timestamp  `json:"leased_until,omitempty"`
+	Actor     audit.Actor `json:"actor"`
+	Address   string      `json:"address,omitempty"`
+	UserAgent string      `json:"user_agent,omitempty"`
+	Waiting   int         `json:"waiting_polls"`
+	Polled    *timestamp  `json:"last_poll,omitempty"`
+	Acked     *timestamp  `json:"last_ack,omitempty"`
+	InFlight  int         `json:"in_flight_messages"`
+	Since     *timestamp  `json:"leased_since,omitempty"`
+	Until     *timestamp  `json:"leased_until,omitempty"`
 }
 
-// listConsumers lists the consumers of a group. Only operators and the queue's managers see their addresses.
+// listConsumers lists the consumers of a group. Only operators and the queue's managers see their addresses and programs.
 func (a *messageAPI) listConsumers(c *gate.Call) error {
 	found, err := a.workbench.Consumers(c.Context(), c.Group)
 	if err != nil {
@@ -40,7 +41,7 @@ func (a *messageAPI) listConsumers(c *gate.Call) error {
 			InFlight: f.InFlight, Since: timestampOrNil(f.Since), Until: timestampOrNil(f.Until),
 		}
 		if addresses {
-			list.Consumers[i].Address = f.Address
+			list.Consumers[i].Address, list.Consumers[i].UserAgent = f.Address, f.UserAgent
 		}
 	}
 	return c.JSON(http.StatusOK, list)

@@ -237,10 +237,15 @@ test('a tenant sees the storage quota, and an operator sees usage beside quotas 
   await shell(`PATH=${dirname(binary)}:$PATH\n${environment}\ndms queue create first`, {});
   await page.reload();
   await row(/^shop \w+ 1 of 5,000 /);
+
+  await click('Create project');
+  await role('textbox', 'Name').fill('shop');
+  await shows(/^Another project has this name/, dialog());
+  await confirm('Cancel');
 });
 
 test('the snippets of Connect send and receive with only an access key', async () => {
-  const { queue } = await w.queueWithGroup('connected');
+  const { queue, group } = await w.queueWithGroup('connected');
   const key = await w.api<{ id: string; secret: string }>('/access-keys', { roles: ['producer', 'consumer'] });
   await go(`/queues/${queue}`);
   await click('Connect');
@@ -253,6 +258,8 @@ test('the snippets of Connect send and receive with only an access key', async (
   expect(await run(`python3 - <<'END'\n${await snippet('Python')}END`)).toBe('hello\n');
   expect(await run(await snippet('dms'))).toContain('hello');
   expect(await run(await snippet('curl'))).toContain('"handler"');
+  await go(`/queues/${queue}/groups/${group}`);
+  await shows(/^curl\//, role('table', 'Consumers'));
 });
 
 /** clipped lists the elements that scroll sideways or reach beyond the window. Tab bars and filter chips scroll by design. */

@@ -47,7 +47,7 @@ export default function Reference() {
     <SpaceBetween size="l">
       <PageHeader title={t('nav.api')} description={t('api.lead')} actions={<Link href="/openapi.yaml" target="_blank" external externalIconAriaLabel="↗">{t('api.document')}</Link>} />
       <div className="two">
-        <Container fitHeight header={<Header variant="h2" description={t('api.starttext')}>{t('api.start')}</Header>}><Code text={start} what="curl" /></Container>
+        <Container fitHeight footer={<>{t('api.tutorial')} <code>deploy/docs/tutorial</code></>} header={<Header variant="h2" description={t('api.starttext')}>{t('api.start')}</Header>}><Code text={start} what="curl" /></Container>
         <Container fitHeight header={<Header variant="h2" description="github.com/huaweicloud/huaweicloud-sdk-go-v3@v0.1.30">{t('api.sdk')}</Header>}><Code text={sdk} what="Go" /></Container>
       </div>
       <Container header={<Header variant="h2" counter={list.length > 0 ? `(${shown.length})` : ''}>{t('api.operations')}</Header>}>

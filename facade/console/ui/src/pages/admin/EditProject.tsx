@@ -23,7 +23,7 @@ const counts: [Limit, Key, from: number, to: number][] = [
 ];
 
 /** EditProject sends only the quotas that were entered, so a new project gets the service's defaults for the others. */
-export function EditProject({ project, onSaved, onClose }: { project: Project | null; onSaved: (project: Project) => void; onClose: () => void }) {
+export function EditProject({ project, all, onSaved, onClose }: { project: Project | null; all: Project[]; onSaved: (project: Project) => void; onClose: () => void }) {
   const t = useT();
   const client = useQueryClient();
   const [name, setName] = useState(project?.name ?? '');
@@ -44,9 +44,10 @@ export function EditProject({ project, onSaved, onClose }: { project: Project | 
   };
   const current = (limit: Limit) => (project?.limits[limit] === undefined ? '' : String(Number((project.limits[limit] / unit(limit)).toFixed(3))));
   const tooLong = name.length > longestName;
+  const taken = name !== '' && all.some((p) => p.name === name && p.id !== project?.id);
   return (
     <Dialog title={project ? `${t('projects.change')} ${project.name}` : t('projects.create')} act={t(project ? 'action.save' : 'action.create')} disabled={tooLong || fields.some((f) => f.error)} code={{ request }} run={run} onClose={onClose}>
-      <FormField label={t('projects.name')} errorText={tooLong && t('wrong.long', { n: name.length, most: longestName })} stretch><Input value={name} onChange={(e) => setName(e.detail.value)} /></FormField>
+      <FormField label={t('projects.name')} errorText={tooLong && t('wrong.long', { n: name.length, most: longestName })} warningText={taken && t('projects.nametaken')} stretch><Input value={name} onChange={(e) => setName(e.detail.value)} /></FormField>
       <fieldset className="quotas">
         <legend>{t('usage.quotas')}</legend>
         {fields.map(({ limit, label, error }) => (

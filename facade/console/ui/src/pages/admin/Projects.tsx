@@ -70,7 +70,7 @@ function List() {
         ]}
         empty={<Empty title={t('projects.none')} />}
       />
-      {open?.what === 'edit' && <EditProject project={open.project} onSaved={setCreated} onClose={() => setOpen(null)} />}
+      {open?.what === 'edit' && <EditProject project={open.project} all={projects.data ?? []} onSaved={setCreated} onClose={() => setOpen(null)} />}
       {open?.what === 'delete' && <Delete project={open.project!} onClose={() => setOpen(null)} />}
       {created?.access_key && <KeySecret project={created.id} credential={created.access_key} onClose={() => setCreated(null)} />}
     </>
