@@ -85,15 +85,23 @@ func setPaused(paused bool) func(*session, []string) error {
 	}
 }
 
+// isPaused reports whether the group's delivery policy or its target is paused.
+func isPaused(g client.Group) bool {
+	return g.DeliveryState == "paused" || g.Target != nil && g.Target.Paused
+}
+
 // deliveryCell summarizes a group's policy, and whether the policy is holding messages back.
 func deliveryCell(g client.Group) string {
-	p := g.Delivery
-	if p == nil {
-		return cmp.Or(g.DeliveryState, "-")
-	}
 	var parts []string
+	if g.Target != nil && g.Target.Paused {
+		parts = append(parts, "target paused")
+	}
 	if g.DeliveryState != "" {
 		parts = append(parts, g.DeliveryState)
+	}
+	p := g.Delivery
+	if p == nil {
+		return cmp.Or(strings.Join(parts, ", "), "-")
 	}
 	if p.Rate > 0 {
 		parts = append(parts, strconv.FormatFloat(p.Rate, 'f', -1, 64)+"/s")

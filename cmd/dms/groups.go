@@ -30,7 +30,7 @@ func newGroup() *cobra.Command {
 		for _, g := range groups {
 			h := health(g.ID)
 			all = append(all, listed{g, h})
-			counts := []string{groupLabel(g), number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}
+			counts := []string{groupLabel(g, groups), number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}
 			table = append(table, slices.Concat(counts, h.cells(), []string{deliveryCell(g)}))
 		}
 		return s.show(all, table)
@@ -86,13 +86,13 @@ func listConsumers(s *session, args []string) error {
 	if !found.Complete {
 		s.cmd.PrintErrln("warning: the list is incomplete: a node did not respond or exceeded its tracking limits")
 	}
-	table := [][]string{{"SUBJECT", "ADDRESS", "WAITING POLLS", "IN FLIGHT", "LAST POLL"}}
+	table := [][]string{{"SUBJECT", "ADDRESS", "WAITING POLLS", "IN FLIGHT", "LAST POLL", "USER AGENT"}}
 	for _, c := range found.Consumers {
 		last := ""
 		if c.LastPoll != nil {
 			last = moment(*c.LastPoll)
 		}
-		table = append(table, []string{c.Actor.Subject, c.Address, number(c.Waiting), number(c.InFlight), last})
+		table = append(table, []string{c.Actor.Subject, c.Address, number(c.Waiting), number(c.InFlight), last, c.UserAgent})
 	}
 	return s.show(found, table)
 }

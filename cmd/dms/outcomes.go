@@ -30,9 +30,9 @@ func newGroupOutcomes() *cobra.Command {
 			if o == nil {
 				return errors.New("the server does not count outcomes; upgrade it")
 			}
-			all, table = append(all, listed{g.ID, g.Name, o}), append(table, append(accountRow(groupLabel(g), o.Account), number(o.FilterErrors)))
+			all, table = append(all, listed{g.ID, g.Name, o}), append(table, append(accountRow(groupLabel(g, groups), o.Account), number(o.FilterErrors)))
 			if o.Redriven.Messages > 0 || !o.Redriven.Complete {
-				table = append(table, append(accountRow(groupLabel(g)+" (redriven)", o.Redriven), "-"))
+				table = append(table, append(accountRow(groupLabel(g, groups)+" (redriven)", o.Redriven), "-"))
 			}
 		}
 		return s.show(all, table)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"dms/facade/client"
@@ -50,18 +49,28 @@ func newRedrive() *cobra.Command {
 
 func newRedriveQueue() *cobra.Command {
 	var rate int
+	var to string
 	cmd := call("redrive QUEUE", "Move the messages of an SQS dead-letter queue back to their sources", func(s *session, args []string) error {
 		q, err := s.queue(args[0])
 		if err != nil {
 			return err
 		}
+		request := object{"rate": rate}
+		if s.changed("to") {
+			destination, err := s.queue(to)
+			if err != nil {
+				return err
+			}
+			request["queue_id"] = destination.ID
+		}
 		var job client.Job
-		if err := s.Call(s.cmd.Context(), http.MethodPost, "/queues/"+q.ID+"/redrive-to-source", object{"rate": rate}, &job); err != nil {
+		if err := s.Call(s.cmd.Context(), http.MethodPost, "/queues/"+q.ID+"/redrive-to-source", request, &job); err != nil {
 			return err
 		}
 		job, err = s.awaitJob(job)
 		return errors.Join(err, s.showJob(job, "moved"))
-	}, "dms queue redrive orders-dlq")
+	}, "dms queue redrive orders-dlq", "dms queue redrive events-dlq --to orders-eu")
+	cmd.Flags().StringVar(&to, "to", "", "move the messages to this `queue` instead; required for the dead letters of a subscription")
 	cmd.Flags().IntVar(&rate, "rate", 0, "maximum messages per second, up to 500; 0 is unlimited")
 	return cmd
 }
@@ -71,8 +80,11 @@ func (s *session) showJob(job client.Job, verb string) error {
 	if job.Skipped > 0 {
 		counts += fmt.Sprintf(" (%d skipped: not matching, in flight or acknowledged)", job.Skipped)
 	}
+	if job.Problem != "" {
+		counts += "; " + job.Problem
+	}
 	s.warnFilterErrors(job.FilterErrors)
-	return s.show(job, [][]string{{strings.TrimSpace(counts + " " + job.Problem)}})
+	return s.show(job, [][]string{{counts}})
 }
 
 // awaitJob returns the job's last known state, and an error unless the job succeeded completely.

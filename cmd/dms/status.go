@@ -67,7 +67,7 @@ func (s *session) statusLines() ([]statusLine, error) {
 		}
 		for _, g := range groups {
 			if h := health(g.ID); h.loses() || g.Available > 0 || g.DeadAvailable > 0 || h.Delayed != nil && *h.Delayed > 0 {
-				all = append(all, statusLine{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState, groupLabel(g), deliveryCell(g)})
+				all = append(all, statusLine{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState, groupLabel(g, groups), deliveryCell(g)})
 			}
 		}
 	}

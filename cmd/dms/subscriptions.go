@@ -27,12 +27,16 @@ func endpointOf(g client.Group) string {
 
 func isSNS(g client.Group) bool { return g.Target != nil && len(g.Target.Subscription) > 0 }
 
-// groupLabel names a group for people. The name of an SNS subscription is generated, so its endpoint stands for it.
-func groupLabel(g client.Group) string {
-	if isSNS(g) {
-		return cmp.Or(g.Target.Host, g.Target.QueueName, g.Name)
+// groupLabel names a group for people. The name of an SNS subscription is generated, so its endpoint stands for it, unless
+// another of the queue's groups has the same host.
+func groupLabel(g client.Group, all []client.Group) string {
+	sameHost := func(other client.Group) bool {
+		return other.ID != g.ID && other.Target != nil && other.Target.Host != "" && other.Target.Host == g.Target.Host
 	}
-	return g.Name
+	if !isSNS(g) || slices.ContainsFunc(all, sameHost) {
+		return g.Name
+	}
+	return cmp.Or(g.Target.Host, g.Target.QueueName, g.Name)
 }
 
 // findGroup selects a group by its name or ID, or else by its target.
@@ -84,7 +88,7 @@ func newSubscriptions() *cobra.Command {
 			return err
 		}
 		health := s.health(t.ID)
-		table := [][]string{{"ENDPOINT", "STATE", "DELIVERED", "FILTERED", "DISCARDED", "DEAD-LETTERED", "WAITING", "RAW", "FILTER", "LAST ERROR"}}
+		table := [][]string{{"ENDPOINT", "STATE", "DELIVERED", "FILTERED", "DISCARDED", "DEAD-LETTERED", "WAITING", "RAW", "FILTER", "LAST ERROR", "GROUP"}}
 		for _, g := range groups {
 			table = append(table, subscriptionRow(g, health(g.ID)))
 		}
@@ -103,12 +107,14 @@ func subscriptionRow(g client.Group, h groupHealth) []string {
 	switch {
 	case t.Subscription["PendingConfirmation"] == "true":
 		state = "pending"
-	case t.Paused || g.DeliveryState == "paused":
+	case t.Status.NeedsSecret:
+		state = "needs_secret"
+	case isPaused(g):
 		state = "paused"
 	}
 	return []string{
 		endpointOf(g), state, outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.Discarded), outcomeCell(a, a.DeadLettered),
-		number(g.Available), yesNo(!isSNS(g) || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), cmp.Or(lastFailure(t), "-"),
+		number(g.Available), yesNo(!isSNS(g) || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), cmp.Or(lastFailure(t), "-"), g.Name,
 	}
 }
 

@@ -61,6 +61,9 @@ func newGroupUpdate() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if s.changed("paused") && !flags.paused && g.DeliveryState == "paused" {
+			s.cmd.PrintErrln(`warning: the group's delivery policy is paused; resume it with "dms group resume"`)
+		}
 		keepRetryBound(r.Delivery, g)
 		return s.UpdateGroup(s.cmd.Context(), q, g.ID, r)
 	}, `dms group update orders eu --filter 'attributes.region == "eu"'`, "dms group update orders eu --paused=false",
@@ -101,7 +104,7 @@ func routingRow(g client.Group) []string {
 		success = "unknown"
 	}
 	return []string{
-		g.Name, filterOf(g), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(t.Paused),
+		g.Name, filterOf(g), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(isPaused(g)),
 		outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered), outcomeCell(a, a.Discarded), success, lastFailure(t),
 	}
 }

@@ -1,10 +1,28 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"dms/facade/client"
+)
+
+func TestGroupLabelsSelectTheirGroups(t *testing.T) {
+	subscription := func(name, host string) client.Group {
+		return client.Group{ID: name, Name: name, Target: &client.GroupTarget{Host: host, Subscription: map[string]string{"Protocol": "https"}}}
+	}
+	groups := []client.Group{subscription("sns-1", "https://a.test"), subscription("sns-2", "https://a.test"), subscription("sns-3", "https://b.test")}
+	for i, want := range []string{"sns-1", "sns-2", "https://b.test"} {
+		label := groupLabel(groups[i], groups)
+		if found, _, err := findGroup(groups, label); label != want || err != nil || found.ID != groups[i].ID {
+			t.Errorf("the label %q selects %q, %v; want the label %q", label, found.ID, err, want)
+		}
+	}
+}
 
 func testTargets(t *testing.T, q string) {
 	succeeds(t, "", "queue create routed")
 	succeeds(t, "", "group create routed eu --paused --target", q, "--filter", `body == "us"`)
+	succeeds(t, "target paused", "group list routed")
 	succeeds(t, "3 sent", "message send routed us eu withdrawn")
 	eventually(t, "target_paused", "group list routed")
 	succeeds(t, "", "message dead-letter routed eu 3")
@@ -16,6 +34,9 @@ func testTargets(t *testing.T, q string) {
 	eventually(t, "has_dead_letters", "group list routed")
 	eventually(t, "eu    0        3 ", "group list routed") // the coordinator's settlements count as consumed
 	succeeds(t, "eu    3         0        1             1              1         0          0        0        0  ", "group outcomes routed")
+	succeeds(t, "", "group pause routed eu")
+	succeeds(t, q+"  true ", "group targets routed")
+	succeeds(t, "dms group resume", "group update routed eu --paused=false")
 	succeeds(t, "", "queue delete routed")
 	testFilters(t)
 }
