@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"path"
 	"strings"
 	"time"
 
 	"dms/e2e"
+	"dms/tenancy/testkit"
 )
 
 const subscriptionsLimit = "Subscriptions per topic; groups with a target per queue"
@@ -36,16 +38,7 @@ func projectRows() []row {
 			limits: []string{section + "Topics", section + subscriptionsLimit, "SNS: Topics; subscriptions"},
 			quota:  object{"topics": 4}, noise: subscribeToTheLimit,
 		},
-		{name: "console sessions", limits: []string{section + "Console sign-ins per minute and node", section + "Live console sessions"}, noise: func(n *tenant) {
-			body := encode(object{"access_key": n.key, "secret": n.secret})
-			signIn := func(ctx context.Context) (e2e.Answer, error) {
-				return n.client.Do(ctx, "POST", "/console/session", body)
-			}
-			for range 40 { // more than a key keeps
-				n.accepted(signIn)
-			}
-			n.throttle(2, signIn)
-		}},
+		{name: "console sessions", limits: []string{section + "Console sign-ins per minute and node", section + "Live console sessions"}, noise: signInToTheLimit},
 		limitRow("stored bytes", section+"Stored bytes", (*tenant).fillQuota).withQuota(object{"stored_bytes": 16 << 20}).inCI(),
 		limitRow("access keys", section+"Access keys", func(n *tenant) {
 			n.count(99, func(int) request { return n.rest("POST", "/access-keys", object{"roles": []string{"producer"}}) })
@@ -69,6 +62,14 @@ func projectRows() []row {
 				}
 			}
 		}),
+		limitRow("finished jobs", section+"Jobs", func(n *tenant) {
+			queue := n.createQueue(object{"name": "failing", "redrive_policy": "enable", "max_consume_count": 1})
+			redrive := n.rest("POST", queue+"/redrive", object{"group_id": path.Base(n.createGroup(queue, object{"name": "g"})), "target": "group"})
+			for range 100 {
+				n.awaitAccepted(redrive)
+			}
+			n.throttleFor("job limit reached", 1, redrive)
+		}),
 		limitRow("alarms", section+"Alarms", func(n *tenant) {
 			n.count(alarms, func(i int) request {
 				return n.rest("POST", "/alarms", object{"name": fmt.Sprint("a", i), "metric": "available_messages", "comparison": ">", "threshold": 0})
@@ -80,6 +81,46 @@ func projectRows() []row {
 			n.accepted(change)
 			n.repeat(24, change)
 		}),
+	}
+}
+
+// signInToTheLimit exceeds the sessions and sign-ins of one key, and then those of the project.
+func signInToTheLimit(n *tenant) {
+	var cookies []string
+	openSessions := func(count int) (signIn request) {
+		var key struct{ ID, Secret string }
+		n.accepted(n.rest("POST", "/access-keys", object{"roles": []string{"viewer"}}), &key)
+		signIn = func(ctx context.Context) (e2e.Answer, error) {
+			return n.client.Do(ctx, "POST", "/console/session", encode(object{"access_key": key.ID, "secret": key.Secret}))
+		}
+		for range count {
+			cookie, _, _ := strings.Cut(n.accepted(signIn).Header.Get("Set-Cookie"), ";")
+			cookies = append(cookies, cookie)
+		}
+		return signIn
+	}
+	expectLive := func(want int) {
+		testkit.Wait(n.T, func() string {
+			live := 0
+			for _, cookie := range cookies {
+				if n.answer(func(ctx context.Context) (e2e.Answer, error) {
+					return n.client.Do(ctx, "GET", "/console/session", "", "Cookie", cookie)
+				}).Status == http.StatusOK {
+					live++
+				}
+			}
+			if live != want {
+				return fmt.Sprintf("%d of %d sessions are live, want %d", live, len(cookies), want)
+			}
+			return ""
+		})
+	}
+	first := openSessions(40)
+	expectLive(32)
+	others := times(11, func(int) request { return openSessions(25) })
+	expectLive(256)
+	for _, signIn := range append(others, first) {
+		n.throttle(2, signIn)
 	}
 }
 
@@ -132,8 +173,7 @@ func rateRows() []row {
 			n.expectRefusal(connections+1, "GET /v3 HTTP/1.1\r\nHost: dms\r\n\r\n")
 		}),
 		limitRow("pending uploads", section+"Pending uploads per address", func(n *tenant) {
-			n.expectRefusal(2*uploadBytes>>20, fmt.Sprintf("POST /v2/%s%s/bulk/messages HTTP/1.1\r\nHost: dms\r\nX-Auth-Token: %s\r\n"+
-				"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", n.id, n.queue, n.token, 1<<20, strings.Repeat(" ", 1<<20-1)))
+			n.expectRefusal(2*uploadBytes>>20, n.unfinishedUpload())
 		}),
 		limitRow("long polls", section+"Long polls per address; per project", func(n *tenant) {
 			group := n.createGroup(n.createQueue(object{"name": "empty"}), object{"name": "g"})
@@ -143,6 +183,12 @@ func rateRows() []row {
 			n.throttle(streams+4, n.rest("GET", "/events", nil))
 		}),
 	}
+}
+
+// unfinishedUpload returns a send of 1 MiB without its last byte.
+func (n *tenant) unfinishedUpload() string {
+	return fmt.Sprintf("POST /v2/%s%s/bulk/messages HTTP/1.1\r\nHost: dms\r\nX-Auth-Token: %s\r\n"+
+		"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", n.id, n.queue, n.token, 1<<20, strings.Repeat(" ", 1<<20-1))
 }
 
 // holdConnections writes a request on each of many connections, and keeps them open until the noise ends.

@@ -238,12 +238,20 @@ func (n *tenant) repeat(clients int, r request) {
 // throttle has some clients repeat a request, and waits until one of them is throttled.
 func (n *tenant) throttle(clients int, r request) {
 	n.Helper()
+	n.throttleFor("", clients, r)
+}
+
+// throttleFor is throttle for an error that contains the reason.
+func (n *tenant) throttleFor(reason string, clients int, r request) {
+	n.Helper()
 	seen := make(chan struct{})
 	see := sync.OnceFunc(func() { close(seen) })
 	n.repeat(clients, func(ctx context.Context) (e2e.Answer, error) {
 		a, err := r(ctx)
 		if throttled(a) {
-			see()
+			if strings.Contains(string(a.Body), reason) {
+				see()
+			}
 			select { // a rejected client that waits leaves the cores to the nodes
 			case <-ctx.Done():
 			case <-time.After(200 * time.Millisecond):
