@@ -305,16 +305,13 @@ func (w workload) testLifetime() {
 func (w workload) testExpiry() {
 	lasting := w.assume(w.token(tenancy.Manager, nil), "manager")
 	w.expect("create", w.signed(lasting, "Action=CreateQueue&QueueName=expiry"), 200, "")
-	w.expect("send", w.signed(lasting, "Action=SendMessage&QueueUrl=expiry&MessageBody=late&DelaySeconds=7"), 200, "")
 	k := w.assume(w.token(tenancy.Manager, oidctest.M{"exp": time.Now().Unix() + 5}), "manager")
+	w.expect("send", w.signed(lasting, "Action=SendMessage&QueueUrl=expiry&MessageBody=late&DelaySeconds=10"), 200, "") // due well after k expires
 	const receive = "Action=ReceiveMessage&QueueUrl=expiry&WaitTimeSeconds=20&AttributeName.1=ApproximateReceiveCount"
 	before := k.Expiration.Add(-time.Second)
-	// Only on a very slow machine does the message become visible before the credentials expire.
-	if got := w.signedAt(before, k, receive); got.status != 200 || time.Now().After(k.Expiration.Add(time.Second)) {
-		w.expect("a poll that outlasts the credentials", got, 400, "RequestTimeout")
-		if got := w.signed(lasting, receive); !strings.Contains(got.body, "<Value>1</Value>") {
-			w.Errorf("the message after the failed poll: %s", got.body)
-		}
+	w.expect("a poll that outlasts the credentials", w.signedAt(before, k, receive), 400, "RequestTimeout")
+	if got := w.signed(lasting, receive); !strings.Contains(got.body, "<Value>1</Value>") {
+		w.Errorf("the message after the failed poll: %s", got.body)
 	}
 	w.awaitEverywhere(k, "ExpiredToken")
 	w.expect("a request that was signed in time", w.signedAt(before, k, "Action=ListQueues"), 400, "RequestTimeout")
@@ -340,6 +337,9 @@ func (w workload) testRevocation() {
 }
 
 func (w workload) testFailureLimit() {
+	// With a TLS handshake for each request, a slow client could stay below the limit.
+	w.client.Transport.(*http.Transport).DisableKeepAlives = false
+	defer w.client.CloseIdleConnections()
 	deploytest.WaitWithin(w.T, deploytest.Recovery, "throttling", func() (string, bool) {
 		var got awsResponse
 		for range 100 {

@@ -217,7 +217,8 @@ func TestPushRetriesThroughARestartThenDeadLettersAndRedrives(t *testing.T) {
 	})
 	source := ps.create(dms.NewQueue{Name: "source", Mode: dms.FIFO, MaxConsumeCount: 1}) // which does not apply to the target
 	r := h.target(dms.HTTPTarget{MaxAttempts: 2, Concurrency: 8})
-	r.Delivery.Retry = dms.Backoff{Min: 3 * time.Second, Max: 3 * time.Second}
+	const backoff = 8 * time.Second // the first broker must stop before it ends
+	r.Delivery.Retry = dms.Backoff{Min: backoff, Max: backoff}
 	g := ps.group(source, "g", r)
 	send(t, ps.b, source, "bad", "next")
 	ps.await(g, func(g dms.Group) bool { return g.TargetStatus.LastStatus == 500 })
@@ -227,7 +228,7 @@ func TestPushRetriesThroughARestartThenDeadLettersAndRedrives(t *testing.T) {
 	if first, second := got[0].Header, got[1].Header; first.Get("Webhook-Id") != second.Get("Webhook-Id") || second.Get("Dms-Attempt") != "2" {
 		t.Errorf("the attempts have the headers %v and %v", first, second)
 	}
-	if delay := got[1].at.Sub(got[0].at); delay < 3*time.Second-time.Millisecond {
+	if delay := got[1].at.Sub(got[0].at); delay < backoff-time.Millisecond {
 		t.Errorf("the retry came after %v", delay)
 	}
 	if s := ps.awaitSettled(g, 1); s.DeadLettered != 1 {
@@ -312,7 +313,7 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 		}
 		return http.StatusOK
 	})
-	const timeout = 4 * time.Second
+	const timeout = 8 * time.Second // covers a read of the journal and the stop of the first broker
 	ps.group(source, "g", h.target(dms.HTTPTarget{Concurrency: 8, Timeout: timeout}))
 	send(t, ps.b, source, "1", "2", "3", "4")
 	<-stalled

@@ -106,7 +106,9 @@ access_keys: [{id: FIRST, secret_file: secret, project: %s, project_name: first,
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	if text := log.String(); strings.Contains(text, `"level":"ERROR"`) || strings.Count(text, "\n") > 40 {
+	text := log.String()
+	slow := strings.Count(text, `"status":503`) + strings.Count(text, "startup is slow") // these lines depend on the machine's speed
+	if strings.Contains(text, `"level":"ERROR"`) || strings.Count(text, "\n")-slow > 40 {
 		t.Errorf("a clean start logs an error or too much:\n%s", text)
 	}
 	expect(t, string(secret), exitFailure, "use --ca", "login --access-key FIRST"+endpoint)

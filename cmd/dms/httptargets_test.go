@@ -27,6 +27,7 @@ func testHTTPTargets(t *testing.T, q string) {
 	expect(t, "a wrong secret of some length", 0, "", create+" --secret-file - --max-attempts 1 --concurrency 2 --target-timeout 1m")
 	succeeds(t, "1 sent", "message send", q, "first")
 	eventually(t, "the endpoint returned HTTP 401", "group targets "+q)
+	eventually(t, "first", "message list --dead "+q) // it is stored after the status shows the failure
 	succeeds(t, "", update+" --secret-file", writeTemp(t, secret+"\n"))
 	succeeds(t, "1 sent", "message send", q, "second")
 	eventually(t, endpoint.URL+"  false   1 ", "group targets "+q)

@@ -156,10 +156,10 @@ func testTailFilter(t *testing.T, q string) {
 func testBench(t *testing.T, _ string) {
 	var r benchResult
 	for _, load := range []string{"--batch 5 --rate 20", "--batch 20 --rate 20 --size 32"} {
-		if err := json.Unmarshal([]byte(succeeds(t, "", "bench --duration 1s -o json "+load)), &r); err != nil {
+		if err := json.Unmarshal([]byte(succeeds(t, "", "bench --duration 3s -o json "+load)), &r); err != nil {
 			t.Fatal(err)
 		}
-		if r.Sent < 1 || r.Sent > 20 || r.Received != r.Sent || r.EndToEnd.Samples != r.Sent || r.Send.P50 <= 0 || r.Send.P50 > r.Send.Max {
+		if r.Sent < 1 || r.Sent > 60 || r.Received != r.Sent || r.EndToEnd.Samples != r.Sent || r.Send.P50 <= 0 || r.Send.P50 > r.Send.Max {
 			t.Errorf("%s: %+v", load, r)
 		}
 	}
