@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ const (
 	pushedMessages = 10_000
 	pushedKeys     = 50
 	pushOutage     = time.Minute
+	pushTimeout    = 2 * time.Second // as in the targets' definition
 )
 
 // pushEndpoint checks that each group key arrives in order. Message n has the key n % pushedKeys.
@@ -69,21 +71,27 @@ func (e *pushEndpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case e.flaky && n%211 == 0:
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case e.flaky && n%499 == 0:
-		e.accept(m.Body, r.Header.Get("Webhook-Id")) // the sender never learns that
+		e.accept(m.Body, r.Header) // the sender never learns that
 		<-r.Context().Done()
 	default:
-		e.accept(m.Body, r.Header.Get("Webhook-Id"))
+		e.accept(m.Body, r.Header)
 	}
 }
 
 // accept allows only the next message of a key, or a repetition of the latest under the same ID.
-func (e *pushEndpoint) accept(n int, id string) {
+// A request that its sender has given up on may also repeat an earlier message.
+func (e *pushEndpoint) accept(n int, header http.Header) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	id := header.Get("Webhook-Id")
+	signed, err := strconv.ParseInt(header.Get("Webhook-Timestamp"), 10, 64)
+	abandoned := err == nil && time.Since(time.Unix(signed, 0)) > pushTimeout
 	switch key, index := n%pushedKeys, n/pushedKeys; {
 	case index == e.next[key]:
 		e.next[key], e.ids[n] = index+1, id
 		e.accepted.Add(1)
+	case abandoned && index < e.next[key] && id == e.ids[n]:
+		e.t.Logf("key %d: a repetition of message %d arrived after its timeout", key, index)
 	case index != e.next[key]-1 || id != e.ids[n]:
 		e.t.Errorf("key %d: got message %d with the ID %s after message %d; its first ID was %q", key, index, id, e.next[key]-1, e.ids[n])
 	}
@@ -126,7 +134,18 @@ func TestPushSurvivesAnOutageAndARestart(t *testing.T) {
 			for n := from; n < from+500; n++ {
 				messages = append(messages, fmt.Sprintf(`{"body":%d,"group_key":"k%d"}`, n, n%pushedKeys))
 			}
-			must(c.Do(ctx, from/500%cluster.Size, 0, "POST", queue+"/bulk/messages", `{"messages":[`+strings.Join(messages, ",")+"]}", 201, nil))
+			body := `{"messages":[` + strings.Join(messages, ",") + "]}"
+			must(testkit.Poll(ctx, func() error { // a send that gets a 503 may be stored, so its retry needs a key
+				a, err := c.At(from/500%cluster.Size, 0).Do(ctx, "POST", queue+"/bulk/messages", body, "Idempotency-Key", fmt.Sprint("from-", from))
+				must(err)
+				if a.Status == http.StatusServiceUnavailable || a.Status == http.StatusTooManyRequests {
+					return fmt.Errorf("send: %v", a)
+				}
+				if a.Status != http.StatusCreated {
+					t.Fatalf("send: %v", a)
+				}
+				return nil
+			}))
 		}
 	}
 

@@ -42,7 +42,7 @@ def credit(merchant, payment):
 
 def consume(merchant, crash_at):
     while value(merchant, "SELECT count(*) FROM processed") < PAYMENTS:  # a real consumer keeps polling
-        for delivery in dms.call("GET", group + "/messages?max_msgs=1&ack_wait=5"):
+        for delivery in dms.call("GET", group + "/messages?max_msgs=1&ack_wait=10"):
             payment = delivery["message"]["body"]
             credit(merchant, payment)
             if payment["number"] == crash_at:

@@ -77,7 +77,9 @@ test('a topic with two filtered subscriptions delivers to one, and the message I
   await click('Publish');
   await row(/^europe Delivered/);
   await click('Copy ID');
-  const id = await page.evaluate(() => navigator.clipboard.readText());
+  const copied = () => page.evaluate(() => navigator.clipboard.readText());
+  await until('the copied ID', async () => (await copied()) !== '');
+  const id = await copied();
 
   await go('/');
   await settled(page);
@@ -174,7 +176,11 @@ test('the history tells filtered and skipped messages from acknowledged ones', a
   await w.api(`/queues/${queue}/groups`, { groups: [{ name: 'picky', filter: 'attributes.region == "eu"' }] });
   await send(queue, 1, { region: 'us' });
   const picky = (await groupsOf(queue)).find((g) => g.name === 'picky')!;
-  await w.api(`/queues/${queue}/groups/${picky.id}/messages?time_wait=1`);
+  await until('the filter has run', async () => {
+    await w.api(`/queues/${queue}/groups/${picky.id}/messages?time_wait=1`);
+    const { groups } = await w.api<GroupList>(`/queues/${queue}/groups?include_outcomes=true`);
+    return groups.some((g) => g.outcomes?.filtered === 1);
+  });
   await w.api(`/queues/${queue}/groups/${group}/messages/1/skip`, undefined, 'POST');
   await go(`/queues/${queue}/messages/1`);
   await role('tab', 'History').click();
@@ -293,7 +299,11 @@ test('nothing is clipped at 1440 or 390 pixels, and settings have one label', as
         await role('tab', 'History').click();
         await role('button', 'Skip…').first().waitFor();
       }
-      found.push(...(await page.evaluate(clipped)).map((what) => `${route} at ${width} px: ${what}`));
+      // Charts and tables adapt to their width a few frames after they appear.
+      await until(`${route} at ${width} px`, async () => {
+        const elements = await page.evaluate(clipped);
+        return elements.length === 0 || elements;
+      }, 5000).catch((err: unknown) => found.push(String(err)));
     }
   }
   expect(found).toEqual([]);
