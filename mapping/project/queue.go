@@ -36,6 +36,8 @@ type Queue struct {
 	// version counts the changes heard of, so that a record read before a change is
 	// not remembered after it.
 	version uint64
+	// learned is the version at which the read of the current settings began.
+	learned uint64
 }
 
 // Queue returns what is remembered of the queue, or reads it. It returns QueueNotFound only when JetStream has just
@@ -111,6 +113,17 @@ func (q *Queue) Settings(r *layout.Record) dms.Queue {
 
 // Learn takes over the attributes from the queue's record.
 func (q *Queue) Learn(r *layout.Record) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.learn(r, q.version)
+}
+
+// learn is Learn for a record whose read began at the version. It does nothing if a later read has ended. The caller holds q.mu.
+func (q *Queue) learn(r *layout.Record, version uint64) {
+	if version < q.learned {
+		return
+	}
+	q.learned = version
 	now := q.Settings(r)
 	q.hadLimit.Store(q.MaxConsumeCount > 0 || r.Attributes.MaxConsume != nil || r.HasTargets())
 	q.most.Store(int64(now.MaxConsumeCount))
@@ -176,7 +189,8 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, er
 	return r, nil
 }
 
-// keep remembers a record, unless it has changed since the version.
+// keep caches a record, unless it has changed since the version. The settings apply even then, because the current ones are older:
+// before the first read, they are those that the queue was created with.
 func (q *Queue) keep(r *layout.Record, version uint64) {
 	cost := recordCost(r)
 	q.mu.Lock()
@@ -184,8 +198,8 @@ func (q *Queue) keep(r *layout.Record, version uint64) {
 	q.Restored.Store(r.Restored) // the same in every revision
 	if q.version == version {
 		q.record, q.recordCost = r, cost
-		q.Learn(r)
 	}
+	q.learn(r, version)
 }
 
 // RecordOf returns what is remembered of the record, or reads it.

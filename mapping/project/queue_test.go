@@ -1,0 +1,37 @@
+package project
+
+import (
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+)
+
+func TestSettingsComeFromTheLatestReadOfTheRecord(t *testing.T) {
+	older := &layout.Record{Attributes: layout.Attributes{MaxConsume: new(1)}}
+	latest := &layout.Record{Attributes: layout.Attributes{
+		MaxConsume: new(3), Retention: new(72), Keep: new(dms.KeepRetained), SQS: map[string]string{dms.SQSDeadQueue: "dead", dms.SQSDelay: "5"},
+	}}
+	for name, test := range map[string]struct {
+		events func(*Queue)
+		cached *layout.Record
+	}{
+		"no change during the read":       {func(q *Queue) { q.keep(latest, 0) }, latest},
+		"a change during the first read":  {func(q *Queue) { q.Forget(); q.keep(latest, 0) }, nil},
+		"a change during every read":      {func(q *Queue) { q.Forget(); q.keep(older, 0); q.Forget(); q.keep(latest, 1) }, nil},
+		"an earlier read ends last":       {func(q *Queue) { q.Forget(); q.keep(latest, 1); q.keep(older, 0) }, latest},
+		"a read ends after an own change": {func(q *Queue) { q.Forget(); q.Learn(latest); q.keep(older, 0) }, nil},
+	} {
+		q := &Queue{Queue: dms.Queue{NewQueue: dms.NewQueue{Mode: dms.FIFO, Keep: dms.KeepUnread}, Retention: time.Hour}}
+		q.Learn(&layout.Record{})
+		test.events(q)
+		got := [...]any{q.MaxConsume(), time.Duration(q.KeptFor.Load()), q.Trims.Load(), q.DeadQueue(), time.Duration(q.Delay.Load())}
+		if want := [...]any{3, 72 * time.Hour, false, dms.QueueID("dead"), 5 * time.Second}; got != want {
+			t.Errorf("%s: the settings are %v, want %v", name, got, want)
+		}
+		if q.record != test.cached {
+			t.Errorf("%s: the cached record is %+v, want %+v", name, q.record, test.cached)
+		}
+	}
+}
