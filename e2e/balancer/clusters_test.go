@@ -86,8 +86,12 @@ disk: {limit: 68719476736, keep_free: 67108864, reserve: 1048576}
 	const host = "payments.dms.example.org"
 	routes := write("clusters.map", host+" east\n")
 	socket := filepath.Join(folder, "admin.sock")
-	address := strings.TrimPrefix(launch(t, "clusters.cfg", "global\n    stats socket "+socket+" level admin\n%s",
-		[]string{":443 ssl crt /etc/haproxy/dms.pem alpn h2,http/1.1", "ADDRESS", "/etc/haproxy/clusters.map", routes, "10.1.0.", "127.79.1.", "10.2.0.", "127.79.2."},
+	replace := []string{":443 ssl crt /etc/haproxy/dms.pem alpn h2,http/1.1", "ADDRESS", "/etc/haproxy/clusters.map", routes, "10.1.0.", "127.79.1.", "10.2.0.", "127.79.2."}
+	// Each cluster has only its first node. HAProxy would use the others until their first check, and then abort those requests.
+	for _, absent := range []string{"e2", "e3", "w2", "w3"} {
+		replace = append(replace, "server "+absent, "# server "+absent)
+	}
+	address := strings.TrimPrefix(launch(t, "clusters.cfg", "global\n    stats socket "+socket+" level admin\n%s", replace,
 		func(path string) []string { return []string{"/usr/sbin/haproxy", "-db", "-f", path} }), "http://")
 	tell := func(cluster string) {
 		t.Helper()
