@@ -16,7 +16,6 @@ import (
 )
 
 func TestDeliveryPolicies(t *testing.T) {
-	t.Parallel()
 	c := deploytest.Start(t, watched)
 	key := c.AccessKey(0)
 	as := func(t *testing.T) twoAPIs {

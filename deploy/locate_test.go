@@ -20,7 +20,6 @@ import (
 )
 
 func TestFindingMessagesByID(t *testing.T) {
-	t.Parallel()
 	c := deploytest.Start(t)
 	for name, test := range map[string]func(twoAPIs){
 		"REST":        twoAPIs.testLocateREST,

@@ -16,7 +16,6 @@ import (
 )
 
 func TestPermissionsAlarmsAndAudit(t *testing.T) {
-	t.Parallel()
 	c := deploytest.Start(t, watched, func(c *deploy.Config) {
 		c.Limits.FailuresPerSecond, c.Tenants.Limits.GroupsPerQueue = 0, 10
 		c.AccessKeys = append(c.AccessKeys[:2:2], c.AccessKeys[1])

@@ -14,7 +14,6 @@ import (
 )
 
 func TestSNS(t *testing.T) {
-	t.Parallel()
 	c := deploytest.Start(t)
 	for name, test := range map[string]func(twoAPIs){
 		"topics":                   twoAPIs.testTopics,

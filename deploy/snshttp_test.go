@@ -40,7 +40,6 @@ type snsRequest struct {
 }
 
 func TestSNSOverHTTP(t *testing.T) {
-	t.Parallel()
 	log := new(deploytest.Log)
 	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), allowLoopbackTargets)
 	for name, test := range map[string]func(subscriberTest){

@@ -14,7 +14,6 @@ import (
 )
 
 func TestSQSAndRESTShareQueueRules(t *testing.T) {
-	t.Parallel()
 	log := new(deploytest.Log)
 	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, nil)), func(c *deploy.Config) { c.Tenants.Limits.Stored = 6 << 20 })
 	run := func(name string, project int, test func(twoAPIs)) {

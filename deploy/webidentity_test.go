@@ -145,7 +145,6 @@ func (w workload) awaitEverywhere(k temporaryKey, code string) {
 }
 
 func TestWebIdentity(t *testing.T) {
-	t.Parallel()
 	const boundOnly = oidctest.Project1
 	authority, dir, idp := certtest.NewAuthority(t), t.TempDir(), oidctest.Start(t)
 	cert, key, ca := filepath.Join(dir, "crt"), filepath.Join(dir, "key"), filepath.Join(dir, "ca")
