@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,7 +22,6 @@ const (
 	pushedMessages = 10_000
 	pushedKeys     = 50
 	pushOutage     = time.Minute
-	pushTimeout    = 2 * time.Second // as in the targets' definition
 )
 
 // pushEndpoint checks that each group key arrives in order. Message n has the key n % pushedKeys.
@@ -71,27 +69,21 @@ func (e *pushEndpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case e.flaky && n%211 == 0:
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case e.flaky && n%499 == 0:
-		e.accept(m.Body, r.Header) // the sender never learns that
+		e.accept(m.Body, r.Header.Get("Webhook-Id")) // the sender never learns that
 		<-r.Context().Done()
 	default:
-		e.accept(m.Body, r.Header)
+		e.accept(m.Body, r.Header.Get("Webhook-Id"))
 	}
 }
 
 // accept allows only the next message of a key, or a repetition of the latest under the same ID.
-// A request that its sender has given up on may also repeat an earlier message.
-func (e *pushEndpoint) accept(n int, header http.Header) {
+func (e *pushEndpoint) accept(n int, id string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	id := header.Get("Webhook-Id")
-	signed, err := strconv.ParseInt(header.Get("Webhook-Timestamp"), 10, 64)
-	abandoned := err == nil && time.Since(time.Unix(signed, 0)) > pushTimeout
 	switch key, index := n%pushedKeys, n/pushedKeys; {
 	case index == e.next[key]:
 		e.next[key], e.ids[n] = index+1, id
 		e.accepted.Add(1)
-	case abandoned && index < e.next[key] && id == e.ids[n]:
-		e.t.Logf("key %d: a repetition of message %d arrived after its timeout", key, index)
 	case index != e.next[key]-1 || id != e.ids[n]:
 		e.t.Errorf("key %d: got message %d with the ID %s after message %d; its first ID was %q", key, index, id, e.next[key]-1, e.ids[n])
 	}
