@@ -12,6 +12,8 @@ N ?= 100000
 # CHAOS has further flags, such as -chaos.only=N02,N06 and -chaos.keep=/tmp/run. PERF=1 enforces its speed bounds.
 FOR ?= 10m
 SEED ?= 0
+# FAULTS_FOR is the duration of the in-process faults, which "make chaos" runs before the faults of real processes.
+FAULTS_FOR ?= $(FOR)
 # TRIES is how often "make chaos" sends a message to a queue that is starting to hibernate.
 TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
@@ -196,7 +198,7 @@ model: tools ## Compare the service with its reference model (make model N=10000
 	go test -count=1 -timeout 24h -v -tags soak -run 'TestAPIModel$$|TestTargetModel$$' ./mapping/modeltest -model.n $(N)
 	go test -count=1 -timeout 24h -v -tags soak -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $$(($(N) / 10)) -model.worlds 64 -rapid.steps 400
 
-FAULTS = go test -count=1 -v -timeout 24h -tags durability -run HistoryUnderFaults ./faults -faults.for=$(FOR) -faults.seed=$(SEED)
+FAULTS = go test -count=1 -v -timeout 24h -tags durability -run HistoryUnderFaults ./faults -faults.for=$(FAULTS_FOR) -faults.seed=$(SEED)
 
 .PHONY: faults
 faults: tools ## Check client histories under in-process faults (make faults FOR=10m SEED=7)
