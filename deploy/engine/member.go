@@ -41,6 +41,8 @@ type Member struct {
 	refused refusedRoutes
 	repeats repeats
 
+	replayed replayedGroups
+
 	// See Load.
 	delay, paced      atomic.Int64
 	starved, electing atomic.Bool
@@ -139,7 +141,7 @@ func (m *Member) run(so *server.Options) error {
 		started: time.Now(),
 		log:     m.log, fatal: m.fail, stall: func() { m.waited.Store(time.Now().UnixNano()) }, unreadable: m.opts.onUnreadable,
 		raftLogs: newRaftLogGuard(s.JetStreamNumAccounts), refused: &m.refused, unopened: m.opts.unopened, diverged: diverged,
-		repeats: &m.repeats,
+		repeats: &m.repeats, replayed: &m.replayed,
 	}
 	s.SetLoggerV2(said, m.log.Enabled(context.Background(), slog.LevelDebug), false, false)
 	started := make(chan struct{})

@@ -25,6 +25,7 @@ type bridge struct {
 	diverged   chan<- string   // takes Raft groups; nil is nobody
 	raftLogs   *raftLogGuard   // nil is nobody
 	refused    *refusedRoutes  // nil is nobody
+	replayed   *replayedGroups // optional
 	repeats    *repeats        // nil logs every line
 	started    time.Time       // of the member
 }
@@ -64,6 +65,9 @@ func (b bridge) Noticef(format string, v ...any) {
 func (b bridge) Warnf(format string, v ...any) {
 	b.write(slog.LevelWarn, format, v)
 	text := fmt.Sprintf(format, v...)
+	if b.replayed != nil {
+		b.replayed.observe(text)
+	}
 	if m := hasDiverged.FindStringSubmatch(text); m != nil {
 		select {
 		case b.diverged <- m[1]:

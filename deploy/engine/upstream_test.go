@@ -55,6 +55,11 @@ func TestTheServerNeedsWhatWeDoAboutIt(t *testing.T) {
 			{"jetstream_cluster.go", "// If we've never heard from a server, don't consider."},
 			{"events.go", "oldInfo, _ := s.nodeToInfo.Swap(node, newInfo)"},
 		},
+		"stuckrecovery.go": {
+			{"raft.go", "n.warn(\"Draining and replaying snapshot\")\n\tn.pauseApplyLocked()\n\tn.apply.drain()"},
+			{"jetstream_cluster.go", "if mset == nil || isRecovering || isRestore {"},
+			{"jetstream_cluster.go", "if isClientReq && isLeader && !isRecovering {"},
+		},
 		"diverged.go": {
 			{"raft.go", `n.warn("Expected first catchup entry to be a snapshot and peerstate, will retry")`},
 			{"raft.go", `nf := fmt.Sprintf("RAFT [%s - %s] %s", n.id, n.group, format)`},

@@ -4,6 +4,7 @@ package outage
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,29 +47,11 @@ func stallAndGoOn(t *testing.T, stalled int) {
 	store(via(0), queue, 0, 50)
 	drain(t, via(0), group, 50)
 	c.StopAll(t)
-	emptied := 0
 	for i := range stalled {
-		folders, err := filepath.Glob(filepath.Join(c.DataFolder(i), "member", "store", "jetstream", "*", "streams", "q_*", "msgs"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, folder := range folders {
-			files, err := filepath.Glob(filepath.Join(folder, "*"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, file := range files {
-				if err := os.Remove(file); err != nil {
-					t.Fatal(err)
-				}
-			}
-			emptied++
-		}
-	}
-	if emptied != stalled {
-		t.Fatalf("%d replicas are emptied, want %d", emptied, stalled)
+		emptyReplica(t, c, i)
 	}
 	c.StartAll(t)
+	purgeUnderEachLeader(t, c, queue, 0, 1, 2)
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	for i := range deploytest.Size {
 		i := 1_000 + i
@@ -90,4 +73,98 @@ func stallAndGoOn(t *testing.T, stalled int) {
 			t.Errorf("message %d comes %d times", n, times)
 		}
 	}
+}
+
+// A replica that finds no leader for its catch-up at startup stays in the server's recovery mode until its member restarts.
+func TestReplicaCompletesRecoveryAfterWaitingForALeader(t *testing.T) {
+	t.Parallel()
+	for name, running := range map[string][]int{"all nodes return": {0, 1, 2}, "one node stays down": {0, 2}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var log deploytest.Log
+			c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)))
+			queue, group := c.Manager(t, 0).MakeQueue()
+			store(c.Manager(t, 0), queue, 0, 50)
+			deploytest.WaitWithin(t, deploytest.Recovery, "three complete replicas", func() (string, bool) {
+				return "one is behind", !slices.ContainsFunc(c.Running(), func(m *engine.Member) bool { return queueReplica(m).Last != 50 })
+			})
+			c.Stop(t, 0) // first, so that its Raft log is not longer than that of node 2
+			store(c.Manager(t, 2), queue, 50, 60)
+			c.StopAll(t)
+			emptyReplica(t, c, 0)
+			emptyReplica(t, c, 1)
+			c.StartWithout(t, 2)
+			aborted := regexp.MustCompile(`member=n1 .*Draining and replaying snapshot`)
+			deploytest.WaitWithin(t, deploytest.Recovery, "an aborted catch-up", func() (string, bool) {
+				return "none is logged", aborted.MatchString(log.String())
+			})
+			if !slices.Contains(running, 1) {
+				c.Stop(t, 1)
+			}
+			c.Restart(t, 2)
+			purgeUnderEachLeader(t, c, queue, running...)
+			store(c.Manager(t, 0), queue, 100, 110)
+			drain(t, c.Manager(t, 2), group, 10)
+			if stuck, err := c.Member(t, 0).StuckInRecovery(); len(stuck) > 0 {
+				t.Errorf("the member would restart again for %v (%v)", stuck, err)
+			}
+		})
+	}
+}
+
+// emptyReplica deletes the messages of the only queue on a stopped node, and keeps its Raft log.
+func emptyReplica(t *testing.T, c *deploytest.Cluster, node int) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(c.DataFolder(node), "member", "store", "jetstream", "*", "streams", "q_*", "msgs", "*"))
+	if len(files) == 0 {
+		t.Fatalf("node %d has no message files: %v", node, err)
+	}
+	for _, file := range files {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// purgeUnderEachLeader requires that each of the nodes replies to a purge while it leads the only queue. A replica in
+// recovery mode does not.
+func purgeUnderEachLeader(t *testing.T, c *deploytest.Cluster, queue string, nodes ...int) {
+	t.Helper()
+	for _, i := range nodes {
+		deploytest.WaitWithin(t, deploytest.Recovery, fmt.Sprint("a purge while node ", i, " leads"), func() (string, bool) {
+			leader, replica := queueLeader(c)
+			if leader == nil {
+				return "the queue has no leader", false
+			}
+			if !slices.Contains(c.Node(t, i).Members(), leader) {
+				return fmt.Sprint(leader.Name(), " leads; step down: ", leader.StepDown(replica.Account, replica.Stream)), false
+			}
+			caller := c.Manager(t, i)
+			sent := caller.Do("POST", queue+"/messages", `{"messages":[{"body":{"n":0}}]}`, nil)
+			purged := caller.Do("POST", queue+"/purge", `{"source":"queue"}`, nil)
+			after, _ := queueLeader(c)
+			return fmt.Sprintf("send %d, purge %d", sent, purged), sent == 201 && purged == 200 && after == leader
+		})
+	}
+}
+
+// queueLeader returns the member that leads the only queue, or nil.
+func queueLeader(c *deploytest.Cluster) (*engine.Member, engine.Replica) {
+	for _, m := range c.Running() {
+		if r := queueReplica(m); r.Led {
+			return m, r
+		}
+	}
+	return nil, engine.Replica{}
+}
+
+// queueReplica returns the member's replica of the only queue, or the zero value.
+func queueReplica(m *engine.Member) engine.Replica {
+	all, _ := m.Replicas() // a member that is restarting has none
+	for _, r := range all {
+		if strings.HasPrefix(r.Stream, "q_") {
+			return r
+		}
+	}
+	return engine.Replica{}
 }

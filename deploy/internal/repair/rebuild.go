@@ -7,32 +7,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"dms/deploy/engine"
 	"dms/deploy/scrub"
-	"dms/mapping/control"
-	"dms/tenancy/streams"
-)
-
-const (
-	// repairKey is a record that a node holds while it rebuilds a replica. There is one for all
-	// nodes, so that two replicas of a stream are never rebuilt at once.
-	repairKey = "scrub.repair"
-	// repairStale is after how long without a change the record counts as left behind. Nobody holds
-	// it for so long.
-	repairStale = 15 * time.Minute
-	repairLook  = time.Second
-	// unlockLimit is how long a node may take to give up the record, even while it stops.
-	unlockLimit = 10 * time.Second
 )
 
 // rebuild moves the files of a stream out of the store while the member does not run. When the
 // member runs again, it gets the stream from the leader. The old files are removed only when the
 // new replica is whole, because even a damaged copy may be needed.
 func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(context.Context) error) (err error) {
-	release, err := b.lock(ctx)
+	release, err := b.lock.acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("wait for other repairs: %w", err)
 	}
@@ -115,42 +99,4 @@ func (b *scrubbing) room(k scrub.Key) error {
 		return fmt.Errorf("%w: %d MiB needed, %d MiB free", errNoRoom, size>>20, d.Free>>20)
 	}
 	return nil
-}
-
-// lock waits until this node may repair. It compares no clocks: if a node has died with the record,
-// another node takes it when it has not changed for long. A record without a value is free.
-func (b *scrubbing) lock(ctx context.Context) (release func() error, err error) {
-	value := []byte(b.node + "." + b.run)
-	var last uint64
-	var since time.Time
-	for {
-		there, err := b.store.Get(ctx, repairKey)
-		if err != nil {
-			return nil, err
-		}
-		if there.Revision != last || last == 0 {
-			last, since = there.Revision, time.Now()
-		}
-		own := strings.HasPrefix(string(there.Value), b.node+".") // of an earlier run
-		if len(there.Value) == 0 || own || time.Since(since) > repairStale {
-			held, err := b.store.Put(ctx, repairKey, value, there.Revision)
-			if err == nil {
-				return func() error { return b.unlock(held) }, nil
-			}
-			if !errors.Is(err, control.ErrConflict) {
-				return nil, err
-			}
-		}
-		if !streams.Sleep(ctx, repairLook) {
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
-// unlock gives up the record, unless another node has taken it.
-func (b *scrubbing) unlock(held uint64) error {
-	ctx, cancel := context.WithTimeout(context.Background(), unlockLimit)
-	defer cancel()
-	_, err := b.store.Put(ctx, repairKey, nil, held)
-	return err
 }

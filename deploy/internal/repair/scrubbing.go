@@ -41,7 +41,7 @@ type scrubbing struct {
 	store      *control.Store
 	node       string
 	nodes      int
-	run        string
+	lock       *clusterLock
 }
 
 // ScrubOptions configure StartScrub. The schedule is as in scrub.Options.
@@ -54,8 +54,8 @@ type ScrubOptions struct {
 	Busy                      func() bool
 }
 
-// StartScrub compares the replicas with those of other members and rebuilds corrupt ones. The caller
-// must call stop even after an error.
+// StartScrub compares the replicas with those of other members and rebuilds corrupt ones. It also restarts a member
+// whose replicas are stuck in recovery mode. The caller must call stop even after an error.
 func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	var all []memberScrub
 	stop, err = r.startEach(func(one *engine.Supervisor) (func(), error) {
@@ -76,7 +76,7 @@ type memberScrub struct {
 }
 
 func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.Scrubber, func(), error) {
-	b := &scrubbing{supervisor: one, disk: r.o.Disk, store: o.Store, node: one.Name(), nodes: r.o.Members, run: o.Run}
+	b := &scrubbing{supervisor: one, disk: r.o.Disk, store: o.Store, node: one.Name(), nodes: r.o.Members, lock: newClusterLock(o.Store, one.Name(), o.Run)}
 	// The member is ready, so the replicas of an earlier rebuild are whole.
 	if err := os.RemoveAll(b.allAside()); err != nil {
 		return nil, nil, fmt.Errorf("remove quarantined replicas: %w", err)
@@ -107,7 +107,9 @@ func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.S
 		return nil, nil, err
 	}
 	wait := r.o.Go(func(ctx context.Context) { r.passOn(ctx, o.Store, s, one.Unreadable()) })
+	waitRecovery := r.o.Go(func(ctx context.Context) { b.watchRecovery(ctx, r.o.Log) })
 	return s, func() {
+		waitRecovery()
 		wait()
 		heard()
 		s.Close()

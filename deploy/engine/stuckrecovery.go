@@ -1,0 +1,80 @@
+package engine
+
+import (
+	"regexp"
+	"sync"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// A replica that starts with fewer messages than its snapshot, as after a power cut, needs a leader to catch up. If it finds none
+// within 5 s, the server empties its apply queue and retries. That also discards the entry that ends recovery mode. The replica
+// then stores messages and reports itself healthy, but it never compacts its Raft log, and as a leader it does not reply to
+// deletes and purges. A restart after the catch-up ends this state.
+// Source: nats-server v2.15.3, server/raft.go, DrainAndReplaySnapshot; server/jetstream_cluster.go, isRecovering in monitorStream.
+
+// replaysSnapshot matches the line that the server logs when it empties the apply queue of a Raft group.
+var replaysSnapshot = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Draining and replaying snapshot`)
+
+// replayedGroups is the set of Raft groups that have logged that line.
+type replayedGroups struct{ names sync.Map }
+
+func (g *replayedGroups) observe(line string) {
+	if match := replaysSnapshot.FindStringSubmatch(line); match != nil {
+		g.names.Store(match[1], nil)
+	}
+}
+
+func (g *replayedGroups) list() map[string]bool {
+	all := make(map[string]bool)
+	for key := range g.names.Range {
+		if name, ok := key.(string); ok {
+			all[name] = true
+		}
+	}
+	return all
+}
+
+// StuckReplica is a replica that has caught up, but may still be in recovery mode. The server does not expose that mode, so a
+// replica also counts if it retried a catch-up after its recovery had ended.
+type StuckReplica struct {
+	Stream string
+	Leader bool
+}
+
+// StuckInRecovery lists the replicas that need a restart of the member. It returns an error while a restart would interrupt a
+// catch-up. The call is cheap unless a replica has retried a catch-up.
+func (m *Member) StuckInRecovery() ([]StuckReplica, error) {
+	groups := m.replayed.list()
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	all, err := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := m.healthyWhereLed(); err != nil {
+		return nil, err
+	}
+	var stuck []StuckReplica
+	for _, r := range all {
+		if groups[r.RaftGroup] && r.Cluster.Leader != "" {
+			stuck = append(stuck, StuckReplica{Stream: r.Name, Leader: r.Cluster.Leader == m.opts.Name})
+		}
+	}
+	m.forgetDeleted(groups)
+	return stuck, nil
+}
+
+// forgetDeleted removes those groups from the set that the member no longer runs.
+func (m *Member) forgetDeleted(groups map[string]bool) {
+	nodes, err := raftNodesOf(m.server)
+	if err != nil {
+		return
+	}
+	for group := range groups {
+		if nodes.Of(group) == nil {
+			m.replayed.names.Delete(group)
+		}
+	}
+}

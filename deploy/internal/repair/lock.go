@@ -1,0 +1,111 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"dms/mapping/control"
+	"dms/tenancy/streams"
+)
+
+const (
+	// repairKey is the record of the lock. A record without a value is free.
+	repairKey = "scrub.repair"
+	// repairStale is how long the record must be unchanged before another node takes it. No repair takes that long.
+	repairStale = 15 * time.Minute
+	repairLook  = time.Second
+	// unlockLimit is how long a node may take to release the lock, even while it stops.
+	unlockLimit = 10 * time.Second
+)
+
+// clusterLock allows one repair at a time in the cluster, because each repair restarts a member.
+type clusterLock struct {
+	store     *control.Store
+	node, run string
+	local     chan struct{} // full while a goroutine of this member uses the record; guards released
+	released  bool          // the record is known not to name this member
+}
+
+func newClusterLock(store *control.Store, node, run string) *clusterLock {
+	return &clusterLock{store: store, node: node, run: run, local: make(chan struct{}, 1)}
+}
+
+// acquire waits until this member may repair.
+func (l *clusterLock) acquire(ctx context.Context) (release func() error, err error) {
+	select {
+	case l.local <- struct{}{}:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	l.released = false // a write that fails may still have been stored
+	held, err := l.claim(ctx)
+	if err != nil {
+		<-l.local
+		return nil, err
+	}
+	return func() error {
+		defer func() { <-l.local }()
+		return l.free(context.WithoutCancel(ctx), held)
+	}, nil
+}
+
+// claim writes the record and returns its revision. It compares no clocks: if a node has died with the lock, another
+// node takes it when the record has not changed for repairStale.
+func (l *clusterLock) claim(ctx context.Context) (uint64, error) {
+	var last uint64
+	var since time.Time
+	for {
+		record, err := l.store.Get(ctx, repairKey)
+		if err != nil {
+			return 0, err
+		}
+		if record.Revision != last || last == 0 {
+			last, since = record.Revision, time.Now()
+		}
+		if len(record.Value) == 0 || l.isOwn(record.Value) || time.Since(since) > repairStale {
+			held, err := l.store.Put(ctx, repairKey, []byte(l.node+"."+l.run), record.Revision)
+			if !errors.Is(err, control.ErrConflict) {
+				return held, err
+			}
+		}
+		if !streams.Sleep(ctx, repairLook) {
+			return 0, context.Cause(ctx)
+		}
+	}
+}
+
+func (l *clusterLock) isOwn(value []byte) bool { return strings.HasPrefix(string(value), l.node+".") }
+
+// free empties the record, unless another node has taken it.
+func (l *clusterLock) free(ctx context.Context, revision uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, unlockLimit)
+	defer cancel()
+	_, err := l.store.Put(ctx, repairKey, nil, revision)
+	l.released = err == nil
+	return err
+}
+
+// releaseAbandoned frees a lock that this member held when it crashed, or failed to release. Other nodes would wait for
+// repairStale. After it has succeeded once, it makes no request until the next failure.
+func (l *clusterLock) releaseAbandoned(ctx context.Context) error {
+	select {
+	case l.local <- struct{}{}:
+		defer func() { <-l.local }()
+	default: // a repair is in progress
+		return nil
+	}
+	if l.released {
+		return nil
+	}
+	record, err := l.store.Get(ctx, repairKey)
+	if err != nil {
+		return err
+	}
+	if l.isOwn(record.Value) {
+		return l.free(ctx, record.Revision)
+	}
+	l.released = true
+	return nil
+}
