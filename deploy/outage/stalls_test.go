@@ -4,7 +4,6 @@ package outage
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,7 +50,8 @@ func stallAndGoOn(t *testing.T, stalled int) {
 		emptyReplica(t, c, i)
 	}
 	c.StartAll(t)
-	purgeUnderEachLeader(t, c, queue, 0, 1, 2)
+	awaitRestarts(t, c)
+	purgeUnderEachLeader(t, c, queue)
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	for i := range deploytest.Size {
 		i := 1_000 + i
@@ -75,41 +75,37 @@ func stallAndGoOn(t *testing.T, stalled int) {
 	}
 }
 
-// A replica that finds no leader for its catch-up at startup stays in the server's recovery mode until its member restarts.
-func TestReplicaCompletesRecoveryAfterWaitingForALeader(t *testing.T) {
+// A replica that is stuck in recovery mode does not wait indefinitely for a node that is down.
+func TestStuckLeaderRestartsWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
-	for name, running := range map[string][]int{"all nodes return": {0, 1, 2}, "one node stays down": {0, 2}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var log deploytest.Log
-			c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)))
-			queue, group := c.Manager(t, 0).MakeQueue()
-			store(c.Manager(t, 0), queue, 0, 50)
-			deploytest.WaitWithin(t, deploytest.Recovery, "three complete replicas", func() (string, bool) {
-				return "one is behind", !slices.ContainsFunc(c.Running(), func(m *engine.Member) bool { return queueReplica(m).Last != 50 })
-			})
-			c.Stop(t, 0) // first, so that its Raft log is not longer than that of node 2
-			store(c.Manager(t, 2), queue, 50, 60)
-			c.StopAll(t)
-			emptyReplica(t, c, 0)
-			emptyReplica(t, c, 1)
-			c.StartWithout(t, 2)
-			aborted := regexp.MustCompile(`member=n1 .*Draining and replaying snapshot`)
-			deploytest.WaitWithin(t, deploytest.Recovery, "an aborted catch-up", func() (string, bool) {
-				return "none is logged", aborted.MatchString(log.String())
-			})
-			if !slices.Contains(running, 1) {
-				c.Stop(t, 1)
-			}
-			c.Restart(t, 2)
-			purgeUnderEachLeader(t, c, queue, running...)
-			store(c.Manager(t, 0), queue, 100, 110)
-			drain(t, c.Manager(t, 2), group, 10)
-			if stuck, err := c.Member(t, 0).StuckInRecovery(); len(stuck) > 0 {
-				t.Errorf("the member would restart again for %v (%v)", stuck, err)
-			}
-		})
+	const down = deploytest.Size
+	c := deploytest.StartNodes(t, deploytest.Size+1)
+	c.Stop(t, down)
+	queue, _ := c.Manager(t, 0).MakeQueue()
+	store(c.Manager(t, 0), queue, 0, 50)
+	deploytest.WaitWithin(t, deploytest.Recovery, "three complete replicas", func() (string, bool) {
+		return "one is behind", !slices.ContainsFunc(c.Running(), func(m *engine.Member) bool { return queueReplica(m).Last != 50 })
+	})
+	c.StopAll(t)
+	for i := range deploytest.Size {
+		emptyReplica(t, c, i)
 	}
+	c.StartWithout(t, down)
+	purgeUnderEachLeader(t, c, queue)
+}
+
+// awaitRestarts waits until all members are running, and none needs another restart.
+func awaitRestarts(t *testing.T, c *deploytest.Cluster) {
+	t.Helper()
+	deploytest.WaitWithin(t, deploytest.Recovery, "the last restart", func() (string, bool) {
+		running := c.Running()
+		for _, m := range running {
+			if stuck, err := m.StuckInRecovery(); len(stuck) > 0 || err != nil || m.Serving() != nil {
+				return fmt.Sprint(m.Name(), stuck, err), false
+			}
+		}
+		return "a member is down", len(running) == deploytest.Size
+	})
 }
 
 // emptyReplica deletes the messages of the only queue on a stopped node, and keeps its Raft log.
@@ -126,11 +122,11 @@ func emptyReplica(t *testing.T, c *deploytest.Cluster, node int) {
 	}
 }
 
-// purgeUnderEachLeader requires that each of the nodes replies to a purge while it leads the only queue. A replica in
+// purgeUnderEachLeader requires that each of the first three nodes replies to a purge while it leads the only queue. A replica in
 // recovery mode does not.
-func purgeUnderEachLeader(t *testing.T, c *deploytest.Cluster, queue string, nodes ...int) {
+func purgeUnderEachLeader(t *testing.T, c *deploytest.Cluster, queue string) {
 	t.Helper()
-	for _, i := range nodes {
+	for i := range deploytest.Size {
 		deploytest.WaitWithin(t, deploytest.Recovery, fmt.Sprint("a purge while node ", i, " leads"), func() (string, bool) {
 			leader, replica := queueLeader(c)
 			if leader == nil {
