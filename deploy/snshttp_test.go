@@ -46,6 +46,7 @@ func TestSNSOverHTTP(t *testing.T) {
 		"confirmation": subscriberTest.testConfirmation, "tokens": subscriberTest.testTokens, "invalid subscriptions": subscriberTest.testInvalid,
 		"topic attributes": subscriberTest.testTopicChanges, "failures": subscriberTest.testFailures, "secrecy": subscriberTest.testURLSecrecy,
 		"definitions": subscriberTest.testDefinedSubscription, "restore": subscriberTest.testRestoredSubscription,
+		"link of a new project": subscriberTest.testLinkOfNewProject,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -169,7 +170,8 @@ func (s subscriberTest) testConfirmation() {
 	s.publish("just before the confirmation")
 	for node := range 2 {
 		link := strings.Replace(first.SubscribeURL, s.cluster.URL(s.T, 0), s.cluster.URL(s.T, 1+node), 1)
-		s.equal("confirmed ARN", s.open(link).SubscriptionArn, arn)
+		got := s.open(link)
+		s.equal(fmt.Sprintf("ARN confirmed on node %d (error: %q, %q)", 1+node, got.Code, got.Message), got.SubscriptionArn, arn)
 	}
 	s.equal("state", s.state(arn), "pending false, authenticated false, 1+0, ["+arn+"]")
 	s.equal("result after the confirmation", s.sns("Subscribe", s.parameters()...).SubscriptionArn, arn)
@@ -185,6 +187,16 @@ func (s subscriberTest) testConfirmation() {
 	s.equal("unsigned Unsubscribe", s.open(s.cluster.URL(s.T, 0)+"/?Action=Unsubscribe&SubscriptionArn="+arn).Code, "MissingAuthenticationToken")
 	s.sns("Unsubscribe", "SubscriptionArn", arn)
 	s.equal("token of a deleted subscription", s.open(first.SubscribeURL).Code, "InvalidParameter")
+}
+
+// A node accepts a link before its cache has the project.
+func (s subscriberTest) testLinkOfNewProject() {
+	for node := 1; node < deploytest.Size; node++ {
+		fresh := newSubscriberTest(s.T, s.cluster, s.log)
+		fresh.sns("Subscribe", fresh.parameters()...)
+		got := fresh.open(s.cluster.URL(s.T, node) + "/?Action=ConfirmSubscription&Token=" + fresh.next().Token)
+		s.equal("the link returns an ARN; error: "+got.Message, strings.HasPrefix(got.SubscriptionArn, fresh.arn+":"), true)
+	}
 }
 
 func (s subscriberTest) testTokens() {

@@ -2,9 +2,7 @@ package gate
 
 import (
 	"context"
-	"errors"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
 )
 
@@ -13,11 +11,6 @@ import (
 func (g *Gate) AdmitLink(c *Call, caller tenancy.Identity, id tenancy.ProjectID) (err error) {
 	ctx, cancel := context.WithTimeout(c.Context(), authTimeout)
 	defer cancel()
-	if g.o.Tenants != nil { // a link of a deleted project causes no I/O
-		if _, err := g.o.Tenants.Project(id); errors.Is(err, tenancy.ErrNoProject) {
-			return dms.Wrap(dms.ProjectMismatch, err)
-		}
-	}
 	c.SetCaller(caller)
 	c.Info.project, c.Info.member = id, true
 	if err := g.checkRate(c, id); err != nil {
