@@ -61,20 +61,10 @@ func (m *Member) StuckInRecovery() ([]StuckReplica, error) {
 		if groups[r.RaftGroup] && r.Cluster.Leader != "" {
 			stuck = append(stuck, StuckReplica{Stream: r.Name, Leader: r.Cluster.Leader == m.opts.Name})
 		}
+		delete(groups, r.RaftGroup)
 	}
-	m.forgetDeleted(groups)
+	for deleted := range groups {
+		m.replayed.names.Delete(deleted)
+	}
 	return stuck, nil
-}
-
-// forgetDeleted removes those groups from the set that the member no longer runs.
-func (m *Member) forgetDeleted(groups map[string]bool) {
-	nodes, err := raftNodesOf(m.server)
-	if err != nil {
-		return
-	}
-	for group := range groups {
-		if nodes.Of(group) == nil {
-			m.replayed.names.Delete(group)
-		}
-	}
 }
