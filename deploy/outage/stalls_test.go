@@ -51,7 +51,6 @@ func stallAndGoOn(t *testing.T, stalled int) {
 	}
 	c.StartAll(t)
 	awaitRestarts(t, c)
-	purgeUnderEachLeader(t, c, queue)
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	for i := range deploytest.Size {
 		i := 1_000 + i
@@ -73,6 +72,7 @@ func stallAndGoOn(t *testing.T, stalled int) {
 			t.Errorf("message %d comes %d times", n, times)
 		}
 	}
+	purgeUnderEachLeader(t, c, queue)
 }
 
 // A replica that is stuck in recovery mode does not wait indefinitely for a node that is down.
