@@ -99,64 +99,6 @@ func (f *figures) sleptChanged() {
 	f.moreSlept = true
 }
 
-// addSleeping adds the streams of queues that sleep, as they would be, and returns their names.
-func (f *figures) addSleeping(ctx context.Context, logs map[string]*LogFigures, again bool) (asleep map[string]bool, err error) {
-	if again || f.rounds.listsSlept() {
-		if f.slept, err = f.s.Slept(ctx); err != nil {
-			return nil, err
-		}
-	}
-	asleep = make(map[string]bool)
-	awake, err := f.learnStreams(ctx, logs)
-	if err != nil {
-		return nil, err
-	}
-	for _, id := range f.slept {
-		if awake[id] {
-			continue
-		}
-		q, r, err := f.s.SleptQueue(ctx, id)
-		if project.Has(err, dms.QueueNotFound) || project.Unreadable(err) {
-			continue // the others have figures
-		}
-		if err != nil {
-			return nil, err
-		}
-		if first := q.NextSequence(); r.Stream.Asleep() && first > 0 {
-			name := f.s.PresentStream(id)
-			asleep[name] = true
-			logs[name] = &LogFigures{Name: name, Led: true, First: first, Last: first - 1}
-		}
-	}
-	return asleep, nil
-}
-
-// learnStreams notes the current stream of each queue, and returns the queues that have one. A numbered stream of a queue that is
-// not known to have hibernated may belong to an unfinished restore, which must stay invisible. The queue's record decides that.
-func (f *figures) learnStreams(ctx context.Context, logs map[string]*LogFigures) (awake map[dms.QueueID]bool, err error) {
-	slept := make(map[dms.QueueID]bool, len(f.slept))
-	for _, id := range f.slept {
-		slept[id] = true
-	}
-	awake = make(map[dms.QueueID]bool, len(logs))
-	for name := range logs {
-		id, number, ok := layout.ParseNumberedStream(name)
-		if !ok {
-			continue
-		}
-		if awake[id] = true; number > 0 && !slept[id] && name != f.s.PresentStream(id) {
-			switch r, _, err := f.s.Records.Of(ctx, id); {
-			case err == nil:
-				number = r.Stream.Number
-			case !project.Unreadable(err):
-				return nil, err
-			}
-		}
-		f.s.LearnStream(id, number)
-	}
-	return awake, nil
-}
-
 func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []dms.QueueFigures, err error) {
 	f.passing.Lock()
 	defer f.passing.Unlock()
@@ -173,7 +115,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 	slept := f.moreSlept
 	f.moreSlept = false
 	f.mu.Unlock()
-	asleep, err := f.addSleeping(ctx, logs, slept)
+	selected, err := f.selectStreams(ctx, logs, slept)
 	if err != nil {
 		return nil, project.ToError(err)
 	}
@@ -182,14 +124,10 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 		f.deadAt = deadLog.First // some have expired, of unknown groups
 		clear(f.dead)
 	}
-	names := slices.Sorted(maps.Keys(logs))
 	live := make(map[dms.GroupID]bool)
-	for _, name := range names {
-		id, ok := layout.ParseStreamName(name)
-		if !ok || name != f.s.PresentStream(id) { // an earlier one is just being deleted
-			continue
-		}
-		if !logs[name].Led {
+	for _, id := range slices.Sorted(maps.Keys(selected)) {
+		stream := selected[id]
+		if !stream.Led {
 			all = append(all, dms.QueueFigures{Ref: dms.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
 			continue
 		}
@@ -204,7 +142,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 		if err != nil {
 			return nil, err
 		}
-		one, err := f.queue(ctx, q, logs[name], dirty, deadLog != nil, f.rounds.of(id, asleep[name]))
+		one, err := f.queue(ctx, q, stream.LogFigures, dirty, deadLog != nil, f.rounds.of(id, stream.asleep))
 		if project.Unreadable(err) {
 			all = append(all, dms.QueueFigures{Ref: q.Ref, Unknown: true})
 			continue
@@ -212,7 +150,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 		if err != nil {
 			return nil, err
 		}
-		one.Scheduled = f.countScheduled(ctx, id, logs[name], logs[layout.DelayStream])
+		one.Scheduled = f.countScheduled(ctx, id, stream.LogFigures, logs[layout.DelayStream])
 		for _, g := range one.Groups {
 			live[g.ID] = true
 		}
@@ -226,7 +164,7 @@ func (f *figures) pass(ctx context.Context, logs map[string]*LogFigures) (all []
 		}
 	}
 	for id := range f.settings {
-		if logs[f.s.PresentStream(id)] == nil {
+		if _, exists := selected[id]; !exists {
 			delete(f.settings, id)
 			delete(f.unserved, id)
 			delete(f.scheduled, id)
