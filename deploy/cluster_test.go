@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -119,11 +120,13 @@ func stoppingANodeEndsItsLongPolls(t *testing.T, c *deploytest.Cluster) {
 		messages []json.RawMessage
 	}
 	answered := make(chan answer, 1)
-	go func() { // ends with the answer, which is awaited below
+	var poll sync.WaitGroup
+	t.Cleanup(poll.Wait) // a poll that fails after the test would panic and hide the test's own error
+	poll.Go(func() {
 		var a answer
 		a.status = caller.Do("GET", group+"/messages?time_wait=60", "", &a.messages)
 		answered <- a
-	}()
+	})
 	waitFor(t, "the poll", func() (string, bool) {
 		var seen struct {
 			Consumers []struct {
