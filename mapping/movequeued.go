@@ -76,6 +76,8 @@ const (
 	movePoll = 2 * time.Second
 	// maxUnroutable is how many messages without a destination a task skips before it gives up.
 	maxUnroutable = 1000
+	// maxUnconfirmed is how many failed deletions a task remembers. Further ones can count as skipped.
+	maxUnconfirmed = 1000
 	// maxQuotaWait is how long a task waits for storage before it fails.
 	maxQuotaWait = 30 * time.Second
 )
@@ -88,6 +90,9 @@ type moveTask struct {
 	heldSince  time.Time // no message in unroutable was received earlier
 	overQuota  time.Time // since when the quota has prevented all progress
 	waiting    string    // why the last step found nothing to move
+	// unconfirmed has the sequences of messages that are stored at their destination, and whose deletion returned an error.
+	// The deletion may still have taken effect, so those that are not received again count as moved.
+	unconfirmed []uint64
 }
 
 // release returns the messages that the task holds. It must do so before they time out: that would count as a receive, and could
@@ -156,6 +161,8 @@ func (r *redrive) checkRemaining(ctx context.Context) error {
 	case err != nil:
 		return err
 	case counts.Available <= r.Failed: // deleted by other consumers, purged or expired
+		r.Moved += min(int64(len(r.task.unconfirmed)), r.leftToMove())
+		r.task.unconfirmed = nil
 		r.Skipped += r.leftToMove()
 	case mode == dms.FIFO && r.Failed > 0 && counts.OutstandingNow <= r.Failed: // blocked by unroutable messages of their keys
 		r.Failed += r.leftToMove()
@@ -208,10 +215,14 @@ func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error
 
 func (r *redrive) deleteMoved(ctx context.Context, d dms.Delivery) error {
 	refused, err := r.s.b.UseHandles(ctx, r.ref, []dms.HandleUse{{Handle: d.Handle, Delete: true}})
-	if err != nil {
-		return err
+	if err == nil {
+		err = refused[0]
 	}
-	return refused[0]
+	r.task.unconfirmed = slices.DeleteFunc(r.task.unconfirmed, func(seq uint64) bool { return seq == d.Meta.Sequence })
+	if err != nil && len(r.task.unconfirmed) < maxUnconfirmed {
+		r.task.unconfirmed = append(r.task.unconfirmed, d.Meta.Sequence)
+	}
+	return err
 }
 
 // destinationOf returns the queue that a message moves to. A queue that the task may not use counts as missing.
