@@ -52,9 +52,9 @@ var (
 	// ToSettle acknowledges, fails or releases deliveries.
 	ToSettle = method[SettleRequest, settleResults]{name: "settle", handle: (*Home).settle, once: true, retry: SettleRequest.retry}
 	// ToExtend changes the visibility timeouts of deliveries.
-	ToExtend = method[ExtendRequest, settleResults]{name: "extend", handle: (*Home).extend, once: true}
+	ToExtend = method[ExtendRequest, settleResults]{name: "extend", handle: (*Home).extend, once: true, retry: ExtendRequest.retry}
 	// ToUse applies the receipt handles of SQS clients.
-	ToUse = method[UseRequest, settleResults]{name: "use", handle: (*Home).use, once: true}
+	ToUse = method[UseRequest, settleResults]{name: "use", handle: (*Home).use, once: true, retry: UseRequest.retry}
 	// ToCancel ends a poll, or requeues its batch.
 	ToCancel = method[Batch, struct{}]{name: "cancel", handle: (*Home).cancel, once: true}
 	// ToWithdraw settles one message without a receipt handle. Repeating it has no further effect.

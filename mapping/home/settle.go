@@ -128,10 +128,11 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 	v.Tick(time.Now().UnixMilli(), reasonExpired)
 	out := settleResults{Refused: make([]rejection, len(w.All))}
 	inFlight := make([]bool, len(w.All))
+	ordered := v.kind != dms.Live || h.Q.Mode != dms.Normal
 	valid := true
 	for i, o := range w.All {
 		inFlight[i], out.Refused[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
-		valid = valid && (out.Refused[i] == accepted || w.Again && anyFailed(w.All[:i+1]) && v.endedByFailure(o, out.Refused[i]))
+		valid = valid && (out.Refused[i] == accepted || w.Again && v.endedByFirstAttempt(w, i, out.Refused[i], ordered))
 	}
 	h.writeBeforeRejecting(out)
 	if w.Again && valid && !w.Each {
@@ -152,7 +153,7 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 		}
 		v.fail(failures)
 	case !valid:
-	case v.kind == dms.Live && h.Q.Mode == dms.Normal:
+	case !ordered:
 		out.Settled = v.settleUpToFailure(w, inFlight)
 	default:
 		out.Settled = v.settleInOrder(w, inFlight)
@@ -163,16 +164,29 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 	g.serve()
 }
 
-// endedByFailure reports whether a rejection may be due to the client's own failure of this or an earlier delivery. A line
-// keeps every batch with a failure, so an unknown batch was never journaled, and neither was its failure.
-func (v *bufferedLine) endedByFailure(o Delivery, cause rejection) bool {
-	return cause == alreadyFailed || cause == positionReset || cause == deliveryEnded && v.Knows(batchNumber(o.Batch))
+// endedByFirstAttempt reports whether the first attempt of a retried request may have caused the rejection of delivery i. A
+// line keeps every batch with a requeued message, so an unknown batch was never journaled, and neither was that attempt.
+func (v *bufferedLine) endedByFirstAttempt(w SettleRequest, i int, cause rejection, ordered bool) bool {
+	requeued := cause == deliveryEnded && v.Knows(batchNumber(w.All[i].Batch))
+	if slices.ContainsFunc(w.All[:i+1], func(o Delivery) bool { return !o.Success }) {
+		return requeued || cause == alreadyFailed || cause == positionReset
+	}
+	return requeued && i >= w.consecutive(ordered)
 }
 
-// anyFailed reports whether the client has failed one of the deliveries. In a retry, that one and all later ones may already
-// have been requeued.
-func anyFailed(all []Delivery) bool {
-	return slices.ContainsFunc(all, func(o Delivery) bool { return !o.Success })
+// consecutive counts the leading acknowledgements that follow each other in their batches. The request never requeues
+// these. With fromStart, each batch must also begin with its first message.
+func (w SettleRequest) consecutive(fromStart bool) (n int) {
+	next := make(map[uint64]int, 1)
+	for ; n < len(w.All) && !w.Stopped && w.All[n].Success; n++ {
+		o := w.All[n]
+		id := batchNumber(o.Batch)
+		if want, seen := next[id]; (seen || fromStart) && o.Place != want {
+			break
+		}
+		next[id] = o.Place + 1
+	}
+	return n
 }
 
 // fail fails or releases deliveries in the order of the queue, so that they become dead letters in that order.
@@ -192,15 +206,9 @@ func (v *bufferedLine) fail(all []Delivery) {
 // does not follow the previous one in its batch. The rest are requeued. Only those that the client has failed count as
 // failed attempts.
 func (v *bufferedLine) settleUpToFailure(w SettleRequest, inFlight []bool) (n int) {
-	next := make(map[uint64]int, 1)
-	for ; n < len(w.All) && !w.Stopped && w.All[n].Success; n++ {
-		o := w.All[n]
-		id := batchNumber(o.Batch)
-		if want, ok := next[id]; ok && o.Place != want {
-			break
-		}
-		next[id] = o.Place + 1
-		v.Settle(id, o.Seq)
+	n = w.consecutive(false)
+	for _, o := range w.All[:n] {
+		v.Settle(batchNumber(o.Batch), o.Seq)
 	}
 	var failures []Delivery
 	for i, o := range w.All[n:] {
@@ -226,7 +234,10 @@ func (v *bufferedLine) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
 			break
 		}
 		if !inFlight[n] {
-			continue // already settled
+			if v.Fate(batchNumber(o.Batch), o.Seq) != line.Settled {
+				break // the first attempt of a retry has requeued it
+			}
+			continue
 		}
 		if !v.First(batchNumber(o.Batch), o.Seq) {
 			break

@@ -15,6 +15,13 @@ type UseRequest struct {
 	Group dms.GroupID `json:"group"`
 	Kind  dms.Kind    `json:"kind"`
 	All   []Use       `json:"all"`
+	// Again marks a retry of a request that may have been applied.
+	Again bool `json:"again,omitempty"`
+}
+
+func (w UseRequest) retry(_ time.Duration, mayBeApplied bool) UseRequest {
+	w.Again = w.Again || mayBeApplied
+	return w
 }
 
 // Use deletes one message, or hides it for a time.
@@ -38,6 +45,9 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 	v.Tick(now.UnixMilli(), reasonExpired)
 	out := settleResults{Refused: make([]rejection, len(w.All))}
 	for i, u := range w.All {
+		if w.Again && !u.Delete && u.Hide == 0 && v.Fate(batchNumber(u.Batch), u.Seq) == line.Failed {
+			continue // the first attempt has requeued the message
+		}
 		out.Refused[i] = v.use(u, now)
 	}
 	h.changed[v.name] = v.Line
