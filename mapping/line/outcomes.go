@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Every message gets one outcome when it leaves the backlog. The counts are journaled as totals, with the operations that changed them.
+// Every message gets one outcome when it leaves the backlog. The counts are journaled as totals, with every write that finishes sequences.
 // Replay counts each settlement as Unknown until the totals that follow correct it, so only the work of a coordinator that wrote no
 // totals stays unknown.
 
@@ -227,6 +227,7 @@ func (l *Line) uncounted(from, to uint64) iter.Seq[Run] {
 func (l *Line) count(from, to uint64, o Outcome) {
 	g := &l.ledger
 	for r := range l.uncounted(from, to) {
+		g.unsaved = true // even if no count changes, because replay counts the range as Unknown
 		switch {
 		case !g.open:
 		case g.Shared && (o == unread || o == Unknown):
@@ -282,7 +283,7 @@ func (g *ledger) apply(o Op) {
 	g.expected = g.expected[:min(len(g.expected), maxExpected)]
 }
 
-// appendTo adds the tally to the last of the operations, if it has changed.
+// appendTo adds the tally to the last of the operations, if replay needs it.
 func (g *ledger) appendTo(ops []Op) {
 	if g.open && g.unsaved && len(ops) > 0 {
 		ops[len(ops)-1].Tally, g.unsaved = new(g.Tally), false

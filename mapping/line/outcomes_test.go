@@ -186,3 +186,44 @@ func TestMessagesBeforeAnUnknownStartHaveNotExpired(t *testing.T) {
 		t.Errorf("the counts are %v, want 10 unknown and 2 expired", got.Total)
 	}
 }
+
+// Replay counts a finished sequence as Unknown unless a tally follows it, so an operation that changes no count needs one too.
+func TestReplayRestoresTheTallyAfterEachOperation(t *testing.T) {
+	const batch = 1 << 32
+	deliver := func(l *line.Line) {
+		l.Read(7, 0, true)
+		l.Lease(batch, 1, 1000, []uint64{7})
+	}
+	for name, steps := range map[string][]func(*line.Line){
+		"read past a gap":  {deliver, func(l *line.Line) { l.Settle(batch, 7) }},
+		"read to the end":  {func(l *line.Line) { l.ReadTo(5) }, func(l *line.Line) { l.ReadTo(9) }},
+		"filter":           {func(l *line.Line) { l.Read(7, 0, false) }},
+		"finish as absent": {func(l *line.Line) { l.FinishAs(line.Runs{{1, 2}, {4, 5}}, line.Absent) }},
+		"remove as absent": {func(l *line.Line) { l.CountRemoved(5, nil, line.Absent) }, deliver},
+		"purge":            {func(l *line.Line) { l.Purged(3) }, deliver, func(l *line.Line) { l.Purged(9) }, func(l *line.Line) { l.ReturnBatch(batch) }},
+		"expire":           {func(l *line.Line) { l.Read(7, 0, true) }, func(l *line.Line) { l.Expired(7) }},
+		"withdraw":         {func(l *line.Line) { l.Withdraw(7) }, func(l *line.Line) { l.SkipTo(1, 3) }},
+	} {
+		for _, redriven := range []bool{false, true} {
+			l, replayed := line.New(false), line.New(false)
+			start := func(l *line.Line) {
+				if redriven {
+					l.OpenSharedTally()
+					l.Expect(line.Runs{{7, 7}})
+				}
+				l.OpenTally(1, true, false)
+				l.Begin(0, 1)
+			}
+			for i, step := range slices.Insert(slices.Clone(steps), 0, start) {
+				step(l)
+				for _, o := range copied(t, l.Unsaved()) {
+					replayed.Apply(o)
+				}
+				want, _, _ := l.Account(1, 9, nil)
+				if got, _, _ := replayed.Account(1, 9, nil); got != want || got.Partial {
+					t.Errorf("%s, redriven %t, step %d: replay has %+v, want %+v", name, redriven, i, got, want)
+				}
+			}
+		}
+	}
+}
