@@ -1,19 +1,12 @@
 package main
 
 import (
-	"fmt"
-	"io"
-	"os"
-	"strings"
 	"time"
 
 	"dms/facade/client"
 
 	"github.com/spf13/cobra"
 )
-
-// maxSecretFile is well above the longest secret, so the server reports the limit.
-const maxSecretFile = 4 << 10
 
 // httpTargetFlags set the HTTP target of a group. The secret is read from a file, because other users can see a command line.
 type httpTargetFlags struct {
@@ -44,28 +37,7 @@ func (f *httpTargetFlags) applyTo(cmd *cobra.Command, t *client.RoutingTarget) (
 	}
 	t.URL, t.Concurrency, t.Timeout, t.MaxAttempts = f.url, f.concurrency, int(f.timeout/time.Second), f.maxAttempts
 	if given("secret-file") {
-		t.Secret, err = readTargetSecret(cmd.InOrStdin(), f.secretFile)
+		t.Secret, err = readSecretFile(cmd, "secret-file", f.secretFile)
 	}
 	return err
-}
-
-// readTargetSecret ignores a final line break.
-func readTargetSecret(from io.Reader, path string) (string, error) {
-	if path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return "", fmt.Errorf("--secret-file: %w", err)
-		}
-		defer file.Close()
-		from = file
-	}
-	text, err := io.ReadAll(io.LimitReader(from, maxSecretFile))
-	if err != nil {
-		return "", fmt.Errorf("--secret-file: %w", err)
-	}
-	secret := strings.TrimRight(string(text), "\r\n")
-	if secret == "" {
-		return "", usage("--secret-file: the secret is empty")
-	}
-	return secret, nil
 }

@@ -21,7 +21,7 @@ func testHTTPTargets(t *testing.T, q string) {
 	create, update := "group create "+q+" hook --target-url "+endpoint.URL, "group update "+q+" hook"
 	fails(t, "target.secret is required", create)
 	expect(t, "", exitUsage, "cannot be combined", create+" --target", q)
-	expect(t, "\n", exitUsage, "the secret is empty", create+" --secret-file -")
+	expect(t, "\n", exitUsage, "the file is empty", create+" --secret-file -")
 	expect(t, "", exitUsage, "whole seconds", update+" --target-timeout 1500ms")
 	expect(t, "", exitUsage, "at least 1", update+" --concurrency 0")
 	expect(t, "a wrong secret of some length", 0, "", create+" --secret-file - --max-attempts 1 --concurrency 2 --target-timeout 1m")

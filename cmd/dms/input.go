@@ -11,6 +11,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"dms/tenancy/textfile"
+
+	"github.com/spf13/cobra"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -136,4 +139,30 @@ func readFile(path string, stdin io.Reader) (string, error) {
 	}
 	defer f.Close() //nolint:errcheck // read only
 	return readText(f)
+}
+
+// maxSecretFile is well above the longest secret, so the server reports the limit.
+const maxSecretFile = 64 << 10
+
+// readSecretFile returns the value in the file that a flag names, where "-" means stdin.
+func readSecretFile(cmd *cobra.Command, flag, path string) (string, error) {
+	return interruptible(cmd.Context(), func() (string, error) {
+		from := cmd.InOrStdin()
+		if path != "-" {
+			f, err := os.Open(path)
+			if err != nil {
+				return "", fmt.Errorf("--%s: %w", flag, err)
+			}
+			defer f.Close() //nolint:errcheck // read only
+			from = f
+		}
+		secret, err := textfile.Read(from, maxSecretFile)
+		if err == nil {
+			err = textfile.CheckValue(string(secret))
+		}
+		if err != nil {
+			return "", usage(fmt.Sprintf("--%s: %v", flag, err))
+		}
+		return string(secret), nil
+	})
 }

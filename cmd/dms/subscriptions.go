@@ -251,7 +251,7 @@ func (o *subscribeFlags) subscribeURL(s *session, topic client.Queue) error {
 		return usage("--filter must not be empty")
 	}
 	r := client.Routing{Filter: ifChanged(s, "filter", o.filter), Target: client.RoutingTarget{URL: o.url}}
-	if r.Target.Secret, err = readTargetSecret(s.cmd.InOrStdin(), o.secretFile); err != nil {
+	if r.Target.Secret, err = readSecretFile(s.cmd, "secret-file", o.secretFile); err != nil {
 		return err
 	}
 	sum := sha256.Sum256([]byte(o.url))

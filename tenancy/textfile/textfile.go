@@ -1,0 +1,138 @@
+package textfile
+
+import (
+	"bytes"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	utf "golang.org/x/text/encoding/unicode"
+)
+
+const (
+	byteOrderMark = "\ufeff"
+	endOfFile     = "\x1a" // Ctrl-Z, which the Windows copy command appends
+	pemBegin      = "-----BEGIN "
+	maxPEM        = 4 << 20
+)
+
+// Read returns the text of a secret, token or key file of at most limit bytes, without byte order marks and surrounding whitespace.
+// It rejects a file that is empty, is not text, or holds only a template variable.
+func Read(r io.Reader, limit int64) ([]byte, error) { return read(r, limit, Decode) }
+
+// ReadPEM is Read for certificates and private keys. It also accepts indented and concatenated files, and comments in any encoding.
+// It rejects a corrupt block, which the standard library would skip.
+func ReadPEM(r io.Reader) ([]byte, error) { return read(r, maxPEM, decodePEM) }
+
+func read(r io.Reader, limit int64, decode func([]byte) ([]byte, error)) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, limit+1))
+	if err != nil {
+		return nil, err
+	}
+	if int64(len(data)) > limit {
+		return nil, fmt.Errorf("the file is larger than %d bytes", limit)
+	}
+	text, err := decode(data)
+	if err != nil {
+		return nil, err
+	}
+	switch value := Trim(string(text)); {
+	case value == "":
+		return nil, errors.New("the file is empty")
+	case IsVariable(value):
+		return nil, errors.New("the file contains a template variable instead of its value")
+	default:
+		return []byte(value), nil
+	}
+}
+
+// Trim removes whitespace, byte order marks and end-of-file marks around a value that was read from a file.
+func Trim(value string) string {
+	return strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(byteOrderMark+endOfFile, r) })
+}
+
+var (
+	quoted = regexp.MustCompile(`^(?:".*"|'.*'|“.*”|‘.*’)$`)
+	// wrappedBase64 matches a long secret from openssl or base64.
+	wrappedBase64 = regexp.MustCompile(`^(?:whsec_)?(?:[A-Za-z0-9+/]{64,76}\r?\n)+[A-Za-z0-9+/=]+$`)
+)
+
+// CheckValue returns an error if the result of Read seems to be more than one value. Read does not remove the excess, because a
+// secret that is in use may include it.
+func CheckValue(value string) error {
+	switch {
+	case wrappedBase64.MatchString(value):
+	case strings.ContainsAny(value, "\r\n"):
+		return errors.New("the file has several lines; it must contain only the value, on one line")
+	case quoted.MatchString(value):
+		return errors.New("the value is in quotes; remove them")
+	case strings.ContainsFunc(value, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf) }):
+		return errors.New("the value contains an invisible character; remove it")
+	}
+	return nil
+}
+
+// Decode returns a file as UTF-8 without a byte order mark. It converts UTF-16 that has such a mark, and rejects other encodings.
+func Decode(data []byte) ([]byte, error) {
+	text, converted := fromUTF16(data)
+	n := 0
+	for line := range bytes.Lines(text) {
+		switch n++; {
+		case !utf8.Valid(line):
+			return nil, fmt.Errorf("line %d: invalid UTF-8: save the file as UTF-8", n)
+		case bytes.IndexByte(line, 0) >= 0:
+			return nil, fmt.Errorf("line %d: binary data: save the file as UTF-8 text", n)
+		case converted && bytes.ContainsRune(line, utf8.RuneError):
+			return nil, fmt.Errorf("line %d: invalid UTF-16: save the file as UTF-8", n)
+		}
+	}
+	return bytes.TrimLeft(text, byteOrderMark), nil
+}
+
+func fromUTF16(data []byte) (text []byte, converted bool) {
+	// The decoder fails only without a byte order mark. It replaces invalid input with U+FFFD.
+	if text, err := utf.UTF16(utf.LittleEndian, utf.ExpectBOM).NewDecoder().Bytes(data); err == nil && len(data) > 1 {
+		return text, true
+	}
+	return data, false
+}
+
+// pemLines also separates files that were concatenated without a line break.
+var pemLines = strings.NewReplacer("\r\n", "\n", "\r", "\n", byteOrderMark, "\n", "-----"+pemBegin, "-----\n"+pemBegin)
+
+func decodePEM(data []byte) ([]byte, error) {
+	data, _ = fromUTF16(data)
+	if bytes.Contains(data, []byte("-\x00B\x00E\x00G\x00I\x00N\x00")) { // as after >> in Windows PowerShell
+		return nil, errors.New("the file contains UTF-16 without a leading byte order mark: save it as UTF-8")
+	}
+	var text []byte
+	for line := range strings.Lines(pemLines.Replace(string(data))) {
+		text = append(append(text, '\n'), Trim(line)...)
+	}
+	for i, part := range bytes.Split(text, []byte("\n"+pemBegin))[1:] {
+		if block, _ := pem.Decode(append([]byte(pemBegin), part...)); block == nil {
+			return nil, fmt.Errorf("PEM block %d is incomplete or corrupt", i+1)
+		}
+	}
+	return text, nil
+}
+
+// The first pattern is unmistakable. The others count only as a whole value, because passwords and URLs can contain them.
+var (
+	embeddedVariable = regexp.MustCompile(`\$\{[A-Za-z_][\w.]*(?:[:?-][^{}\n]*)?\}|\$?\{\{-? [^{}\n]+ -?\}\}|<no value>`)
+	wholeVariable    = regexp.MustCompile(`^["']?(?:` + embeddedVariable.String() +
+		`|\{\{[\w.]+\}\}|\$[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+|\$[A-Z]{3,15}|\$env:\w+|\$\([\w ./-]+\)|%[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+%|%[A-Z]{3,14}%)["']?$`)
+)
+
+// IsVariable reports whether a value is a variable that a shell or template did not expand, such as ${NAME} or {{ .name }}.
+func IsVariable(value string) bool { return wholeVariable.MatchString(value) }
+
+// HasVariable reports whether a value is or contains such a variable.
+func HasVariable(value string) bool {
+	return strings.ContainsAny(value, "${<%") && (IsVariable(value) || embeddedVariable.MatchString(value))
+}
