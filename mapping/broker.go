@@ -85,6 +85,8 @@ type Options struct {
 	AllowTargets func(context.Context, tenancy.ProjectID) error
 	// AllowDelivery, if set, must succeed before a project stores a delivery policy or an HTTP target. It implies AllowTargets.
 	AllowDelivery func(context.Context, tenancy.ProjectID) error
+	// AllowAuthorization, if set, must succeed before a project stores an HTTP target with an Authorization value.
+	AllowAuthorization func(context.Context, tenancy.ProjectID) error
 	// BatchIDs reports whether a project may store messages whose IDs derive from their bulk request. Without it, all projects may.
 	BatchIDs func(tenancy.ProjectID) bool
 	// CompileSubscription interprets SNS subscriptions. Without it they cannot be created, and existing ones deliver nothing.
@@ -110,10 +112,11 @@ type Broker struct {
 	crowded     func() bool
 	madeAsleep  func() bool
 
-	allowTargets  func(context.Context, tenancy.ProjectID) error
-	allowDelivery func(context.Context, tenancy.ProjectID) error
-	batchIDs      func(tenancy.ProjectID) bool
-	drainFor      time.Duration
+	allowTargets       func(context.Context, tenancy.ProjectID) error
+	allowDelivery      func(context.Context, tenancy.ProjectID) error
+	allowAuthorization func(context.Context, tenancy.ProjectID) error
+	batchIDs           func(tenancy.ProjectID) bool
+	drainFor           time.Duration
 
 	stop       context.CancelCauseFunc // ends everything sessions do by themselves
 	base       context.Context
@@ -150,18 +153,19 @@ func New(o Options) (*Broker, error) {
 			Overloaded: o.Overloaded,
 			Memory:     o.Memory,
 		}),
-		sealer:        layout.Sealer{Sealer: boxes},
-		log:           o.Log.With("component", "mapping"),
-		maxSessions:   o.MaxSessions,
-		idleClose:     o.IdleClose,
-		attendance:    o.Attendance,
-		consumers:     consumers.New(),
-		askRest:       o.Rest,
-		crowded:       o.Crowded,
-		madeAsleep:    o.MadeAsleep,
-		allowDelivery: o.AllowDelivery,
-		batchIDs:      o.BatchIDs,
-		sessions:      make(map[tenancy.ProjectID]*session),
+		sealer:             layout.Sealer{Sealer: boxes},
+		log:                o.Log.With("component", "mapping"),
+		maxSessions:        o.MaxSessions,
+		idleClose:          o.IdleClose,
+		attendance:         o.Attendance,
+		consumers:          consumers.New(),
+		askRest:            o.Rest,
+		crowded:            o.Crowded,
+		madeAsleep:         o.MadeAsleep,
+		allowDelivery:      o.AllowDelivery,
+		allowAuthorization: o.AllowAuthorization,
+		batchIDs:           o.BatchIDs,
+		sessions:           make(map[tenancy.ProjectID]*session),
 	}
 	if b.maxSessions <= 0 {
 		b.maxSessions = 2000

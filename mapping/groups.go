@@ -123,7 +123,7 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 	for i, g := range r.Groups {
 		if groups[i] = groupOf(ref, g); view.Counters && g.Target != nil {
 			groups[i].TargetStatus = new(report.Targets[g.ID].Status)
-			groups[i].TargetStatus.NeedsSecret = s.needsSecret(groups[i].Routing.Target) // also without a coordinator
+			s.noteMissingSecrets(groups[i].Routing.Target, groups[i].TargetStatus) // also without a coordinator
 		}
 		if failure, ok := report.FilterFailures[g.ID]; ok {
 			groups[i].FilterFailure = &failure

@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"slices"
+	"strings"
 
 	"dms/mapping/dms"
 	"dms/mapping/internal/push"
@@ -32,8 +33,17 @@ func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
 	case old.IsHTTP() && old.HTTP.URL == t.URL:
 		return t.Validate()
 	default:
-		return cmp.Or(t.Validate(), b.Pushing.Pusher.CheckURL(t.URL))
+		return cmp.Or(t.Validate(), b.Pushing.Pusher.CheckURL(t.URL), checkNewOrigin(old, t))
 	}
+}
+
+// checkNewOrigin keeps a stored Authorization value from following its target to another server, which could read it.
+func checkNewOrigin(old *dms.GroupTarget, next *dms.HTTPTarget) error {
+	keepsValue := old.IsHTTP() && old.HTTP.SealedAuthorization != "" && next.Authorization == nil
+	if keepsValue && push.CanonicalOrigin(old.HTTP.URL) != push.CanonicalOrigin(next.URL) {
+		return dms.Errorf(dms.BadManageBody, "target.url has a new scheme, host or port; set target.authorization again in the same update, or remove it")
+	}
+	return nil
 }
 
 // HasTargetSecret reports whether a stored target of the project is signed with the secret.
@@ -41,7 +51,13 @@ func (b *Broker) HasTargetSecret(id tenancy.ProjectID, t *dms.HTTPTarget, secret
 	return secret != "" && subtle.ConstantTimeCompare(b.Pushing.Secrets.Open(id, t.Sealed), []byte(secret)) == 1
 }
 
-// sealTarget validates a target that replaces old; both can be nil. For an HTTP target it returns a copy with the secret sealed.
+// HasTargetAuthorization reports whether a stored target of the project sends the Authorization value.
+func (b *Broker) HasTargetAuthorization(id tenancy.ProjectID, t *dms.HTTPTarget, value dms.TargetSecret) bool {
+	stored, _ := b.Pushing.Secrets.OpenAuthorization(id, t)
+	return value != "" && subtle.ConstantTimeCompare([]byte(stored), []byte(value)) == 1
+}
+
+// sealTarget validates a target that replaces old; both can be nil. For an HTTP target it returns a copy with its secrets sealed.
 func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, error) {
 	if old != nil && old.IsHTTP() != next.IsHTTP() {
 		return nil, dms.Errorf(dms.BadManageBody, "a target cannot change between a queue and a URL; create another group")
@@ -53,19 +69,50 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 		return nil, err
 	}
 	target, endpoint := *next, *next.HTTP
-	if endpoint.Sealed = ""; old != nil {
-		endpoint.Sealed = old.HTTP.Sealed
+	if endpoint.Sealed, endpoint.SealedAuthorization = "", ""; old != nil {
+		endpoint.Sealed, endpoint.SealedAuthorization = old.HTTP.Sealed, old.HTTP.SealedAuthorization
 	}
 	if endpoint.Secret != "" && !s.b.HasTargetSecret(s.ID, &endpoint, endpoint.Secret) {
 		endpoint.Sealed = s.b.Pushing.Secrets.Seal(s.ID, []byte(endpoint.Secret))
 	}
-	endpoint.Secret, target.HTTP = "", &endpoint
+	switch value := endpoint.Authorization; {
+	case value == nil:
+	case *value == "":
+		endpoint.SealedAuthorization = ""
+	case !s.b.HasTargetAuthorization(s.ID, &endpoint, *value):
+		endpoint.SealedAuthorization = s.b.Pushing.Secrets.SealAuthorization(s.ID, &endpoint)
+	}
+	endpoint.Secret, endpoint.Authorization, target.HTTP = "", nil, &endpoint
 	return &target, nil
 }
 
-// needsSecret reports whether a target's secret is missing, or was sealed in another project or cluster.
-func (s *session) needsSecret(t *dms.GroupTarget) bool {
-	return t.IsHTTP() && !t.IsSubscription() && s.b.Pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
+// reserveSealed gives a stored target the size that it will have once the secrets of t are sealed.
+func reserveSealed(stored *layout.HTTPTarget, t *dms.HTTPTarget) {
+	placeholder := func(value dms.TargetSecret) string {
+		if value == "" {
+			return ""
+		}
+		return strings.Repeat("x", push.SealedLen(len(value)))
+	}
+	if stored.Sealed = cmp.Or(placeholder(t.Secret), stored.Sealed); t.Authorization != nil {
+		stored.SealedAuthorization = placeholder(*t.Authorization)
+	}
+}
+
+// enableAuthorization must succeed before a target with an Authorization value is stored.
+func (b *Broker) enableAuthorization(ctx context.Context, id tenancy.ProjectID) error {
+	if b.allowAuthorization == nil {
+		return nil
+	}
+	return project.ToError(b.allowAuthorization(ctx, id))
+}
+
+// noteMissingSecrets sets in status which secrets of a target are missing, or were sealed in another project or cluster.
+func (s *session) noteMissingSecrets(t *dms.GroupTarget, status *dms.TargetStatus) {
+	if t.IsHTTP() {
+		status.NeedsSecret = !t.IsSubscription() && s.b.Pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
+		_, status.NeedsAuthorization = s.b.Pushing.Secrets.OpenAuthorization(s.ID, t.HTTP)
+	}
 }
 
 // ResealTargets seals the secrets of a project's targets with the newest key. It skips those that no key opens, and resumes no queue.
@@ -107,7 +154,7 @@ func (s *session) reseal(g *layout.Group) (changed bool) {
 	if !r.Target.IsHTTP() {
 		return false
 	}
-	if r.Target.HTTP.Sealed, changed = s.b.Pushing.Secrets.Reseal(s.ID, r.Target.HTTP.Sealed); changed {
+	if changed = s.b.Pushing.Secrets.Reseal(s.ID, r.Target.HTTP); changed {
 		g.SetRouting(r)
 	}
 	return changed

@@ -181,6 +181,11 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.Record.UsesAuthorization() {
+		if err := r.s.b.enableAuthorization(ctx, r.s.ID); err != nil {
+			return err
+		}
+	}
 	limit := limitFor(dms.NewQueue{Name: r.Name}, p.Limits)
 	if limit.topics || r.Record.HasRouting() || r.BatchIDs {
 		if err := r.s.b.enableRouting(ctx, r.s.ID, r.Record.UsesDelivery() || r.BatchIDs); err != nil {

@@ -3,12 +3,10 @@ package mapping
 import (
 	"context"
 	"reflect"
-	"strings"
 	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
-	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -57,9 +55,9 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 	for _, wanted := range groups {
 		g := layout.NewGroup(wanted.Name, time.Now())
 		g.SetRouting(wanted.Routing)
-		if t := wanted.Routing.Target; t.IsHTTP() && t.HTTP.Secret != "" {
-			g.Target.HTTP.Sealed = strings.Repeat("x", push.SealedLen(len(t.HTTP.Secret)))
-		} else if t != nil && !t.IsHTTP() && !t.Queue.ByName {
+		if t := wanted.Routing.Target; t.IsHTTP() {
+			reserveSealed(g.Target.HTTP, t.HTTP)
+		} else if t != nil && !t.Queue.ByName {
 			g.Target.Queue.ID = dms.NewQueueID() // the queue may have no ID yet, and only the length counts
 		}
 		r.Groups = append(r.Groups, g)
@@ -144,6 +142,11 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 			return err
 		}
 		next.Target = &t
+	}
+	if next.Target.IsHTTP() && next.Target.HTTP.SealedAuthorization != "" {
+		if err := s.b.enableAuthorization(ctx, s.ID); err != nil {
+			return err
+		}
 	}
 	if err := s.b.enableRouting(ctx, s.ID, next.Delivery != dms.DeliveryPolicy{} || next.Target.IsHTTP()); err != nil {
 		return err

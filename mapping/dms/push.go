@@ -5,6 +5,8 @@ import (
 	"context"
 	"log/slog"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -16,6 +18,7 @@ const (
 	MaxTargetAttempts    = 1000
 
 	minTargetSecret, maxTargetSecret = 16, 256 // bytes
+	maxTargetAuthorization           = 4096    // bytes
 )
 
 // ConfirmationLife is how long the endpoint of an SNS subscription has to confirm it.
@@ -37,9 +40,13 @@ type HTTPTarget struct {
 	Concurrency int
 	Timeout     time.Duration
 	MaxAttempts int // not used for SNS subscriptions
+
+	// Authorization sets the value of that request header: nil keeps the stored value, and "" removes it. Like Secret, it is input only.
+	Authorization       *TargetSecret
+	SealedAuthorization string // opaque and never shown; empty if requests have no Authorization header
 }
 
-// TargetSecret signs the requests to an HTTP target. Formatting, logging and JSON encoding hide it.
+// TargetSecret is the signing secret or the Authorization value of an HTTP target. Formatting, logging and JSON encoding hide it.
 type TargetSecret string
 
 const hiddenSecret = "[hidden]"
@@ -82,7 +89,30 @@ func (t *HTTPTarget) Validate() error {
 	case t.Secret != "" && (len(t.Secret) < minTargetSecret || len(t.Secret) > maxTargetSecret):
 		return Errorf(BadManageBody, "target.secret must have %d to %d bytes", minTargetSecret, maxTargetSecret)
 	}
-	return t.validateNumbers()
+	return cmp.Or(t.validateAuthorization(), t.validateNumbers())
+}
+
+// validateAuthorization also rejects common mistakes, which are hard to find later because the value is never shown.
+func (t *HTTPTarget) validateAuthorization() error {
+	if t.Authorization == nil {
+		return nil
+	}
+	var problem string
+	switch value := string(*t.Authorization); {
+	case len(value) > maxTargetAuthorization:
+		return Errorf(BadManageBody, "target.authorization must have at most %d bytes", maxTargetAuthorization)
+	case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
+		problem = "must be one line of printable ASCII"
+	case slices.Contains([]string{"basic", "bearer"}, strings.ToLower(strings.TrimSpace(value))):
+		problem = "has a scheme but no credentials"
+	case value != strings.TrimSpace(value):
+		problem = "must not start or end with a space"
+	case strings.HasPrefix(strings.ToLower(value), "authorization:"):
+		problem = "must not include the header's name"
+	default:
+		return nil
+	}
+	return Errorf(BadManageBody, `target.authorization %s; use a value such as "Bearer TOKEN"`, problem)
 }
 
 func (t *HTTPTarget) validateNumbers() error {

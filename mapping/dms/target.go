@@ -75,6 +75,8 @@ type TargetStatus struct {
 	LastStatus  int  `json:",omitempty"` // of the latest response; 0 if there was none
 	Probing     bool `json:",omitempty"` // the endpoint is failing, so it receives one request at a time
 	NeedsSecret bool `json:",omitempty"` // the stored secret cannot be opened
+
+	NeedsAuthorization bool `json:",omitempty"` // the stored Authorization value cannot be opened
 }
 
 // Published is a message of a topic as it was first stored, also after a redrive.

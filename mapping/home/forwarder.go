@@ -80,7 +80,8 @@ func (f *forwarder) lines() []*bufferedLine {
 
 // hasWork reports whether messages may be waiting. The caller holds h.mu.
 func (f *forwarder) hasWork() bool {
-	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.g.paused() && slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
+	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !f.g.paused() &&
+		slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
 }
 
 func (v *bufferedLine) mayHaveUnsettled() bool {

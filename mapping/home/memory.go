@@ -53,7 +53,7 @@ func (g *servedGroup) chargeState() {
 	}
 	if r := g.route.Load(); r != nil && r.Target != nil {
 		if r.Target.IsHTTP() {
-			bytes += forwarderCost + int64(len(r.Target.HTTP.URL)+2*len(r.Target.HTTP.Sealed))
+			bytes += forwarderCost + int64(len(r.Target.HTTP.URL)+2*len(r.Target.HTTP.Sealed)+2*len(r.Target.HTTP.SealedAuthorization))
 		}
 		for name, value := range r.Target.SNS {
 			bytes += int64(len(name) + len(value))

@@ -42,6 +42,7 @@ type pushTarget struct {
 	dms.HTTPTarget // with its defaults
 	routing        dms.Routing
 	secret         []byte
+	authorization  dms.TargetSecret
 	endpoint       func() (dms.Endpoint, error) // compiles at the first call, which must not hold Home.mu
 }
 
@@ -58,7 +59,8 @@ func (p *pusher) configure(topic map[string]string) {
 	config, r := p.g.h.s.n.Pushing, p.g.route.Load().Routing
 	t := &pushTarget{HTTPTarget: r.EffectiveHTTP(), routing: r, secret: config.Secrets.Open(p.g.ref.Project, r.Target.HTTP.Sealed)}
 	t.endpoint = sync.OnceValues(func() (dms.Endpoint, error) { return config.Endpoint(p.g.ref, r, topic) })
-	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) {
+	t.authorization, p.status.NeedsAuthorization = config.Secrets.OpenAuthorization(p.g.ref.Project, r.Target.HTTP)
+	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) || old.authorization != t.authorization {
 		p.breaker, p.status.Probing = new(push.Breaker), false
 	}
 	p.current, p.status.NeedsSecret = t, t.secret == nil && !r.Target.IsSubscription()

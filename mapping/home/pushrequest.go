@@ -127,6 +127,9 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 		req.ID, req.Secret = string(forward.CopyID(r.g.ref.Group, r.grant.Gen, r.grant.Kind, m.Found, "")), t.secret
 		req.Header["Dms-Attempt"] = strconv.Itoa(m.Failures + 1)
 	}
+	if t.authorization != "" {
+		req.Header["Authorization"] = string(t.authorization)
+	}
 	if trace := layout.TraceOf(m.Found); trace != "" {
 		req.Header[layout.HeaderTrace] = trace
 	}

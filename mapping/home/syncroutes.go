@@ -141,7 +141,7 @@ func (h *Home) routeReport(last uint64) RouteReport {
 	for id, g := range h.groups {
 		if f := g.forwarder; f != nil {
 			behind := g.line(dms.Live).Floor() < last || g.hasRedriven && g.line(dms.Redriven).mayHaveUnsettled()
-			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !g.paused()}
+			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !g.paused()}
 		}
 	}
 	return report

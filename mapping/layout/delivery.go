@@ -40,13 +40,15 @@ func (d *Delivery) with(p dms.DeliveryPolicy) *Delivery {
 	return &next
 }
 
-// HTTPTarget is the stored form of dms.HTTPTarget. It has the secret only in sealed form.
+// HTTPTarget is the stored form of dms.HTTPTarget. It has the secret and the Authorization value only in sealed form.
 type HTTPTarget struct {
 	URL         string `json:"url"`
 	Sealed      string `json:"secret,omitempty"`
 	Concurrency int    `json:"concurrency,omitempty"`
 	Timeout     int    `json:"timeout_seconds,omitempty"`
 	MaxAttempts int    `json:"max_attempts,omitempty"`
+
+	SealedAuthorization string `json:"authorization,omitempty"` // requires data format 7
 
 	stored.Members `json:"-"`
 }
@@ -55,7 +57,10 @@ func (t *HTTPTarget) get() *dms.HTTPTarget {
 	if t == nil {
 		return nil
 	}
-	return &dms.HTTPTarget{URL: t.URL, Sealed: t.Sealed, Concurrency: t.Concurrency, Timeout: time.Duration(t.Timeout) * time.Second, MaxAttempts: t.MaxAttempts}
+	return &dms.HTTPTarget{
+		URL: t.URL, Sealed: t.Sealed, SealedAuthorization: t.SealedAuthorization,
+		Concurrency: t.Concurrency, Timeout: time.Duration(t.Timeout) * time.Second, MaxAttempts: t.MaxAttempts,
+	}
 }
 
 // with returns a copy that stores to, or nil if that is nil.
@@ -63,7 +68,10 @@ func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
 	if to == nil {
 		return nil
 	}
-	next := HTTPTarget{URL: to.URL, Sealed: to.Sealed, Concurrency: to.Concurrency, Timeout: int(to.Timeout / time.Second), MaxAttempts: to.MaxAttempts}
+	next := HTTPTarget{
+		URL: to.URL, Sealed: to.Sealed, SealedAuthorization: to.SealedAuthorization,
+		Concurrency: to.Concurrency, Timeout: int(to.Timeout / time.Second), MaxAttempts: to.MaxAttempts,
+	}
 	if t != nil {
 		next.Members = t.Members
 	}
@@ -73,6 +81,13 @@ func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
 // UsesDelivery reports whether any group has a delivery policy or an HTTP target, which earlier versions would ignore.
 func (r *Record) UsesDelivery() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Delivery != nil || g.Target != nil && g.Target.HTTP != nil })
+}
+
+// UsesAuthorization reports whether any HTTP target has an Authorization value, which earlier versions would not send.
+func (r *Record) UsesAuthorization() bool {
+	return slices.ContainsFunc(r.Groups, func(g Group) bool {
+		return g.Target != nil && g.Target.HTTP != nil && g.Target.HTTP.SealedAuthorization != ""
+	})
 }
 
 // EverRouted reports whether any group has or once had a filter, a target or a delivery policy.
