@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -10,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/mail"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -25,10 +25,6 @@ const (
 	drainTimeout = time.Second
 	// maxRetryAfter keeps the header's value from overflowing. Callers apply their own, lower limit.
 	maxRetryAfter = 24 * time.Hour
-
-	idlePerHost = dms.MaxTargetConcurrency
-	idleInTotal = 1024
-	idleTimeout = 30 * time.Second
 )
 
 // Reasons of requests without a response. Tenants read them, so they contain nothing about the URL or the network.
@@ -48,8 +44,8 @@ type PushOptions struct {
 
 // Pusher is the dms.Pusher. It uses HTTP/1.1 without proxies, redirects, cookies or decompression, and is safe for concurrent use.
 type Pusher struct {
-	guard     guard
-	transport *http.Transport
+	guard guard
+	pool  *pool
 }
 
 // NewPusher returns a Pusher, which must be closed.
@@ -61,14 +57,11 @@ func NewPusher(o PushOptions) *Pusher {
 	if c.dial == nil {
 		c.dial = systemDial
 	}
-	return &Pusher{guard: c.guard, transport: &http.Transport{
-		DialContext: c.connectPlain, DialTLSContext: c.connectTLS, DisableCompression: true, MaxResponseHeaderBytes: maxAnswer,
-		MaxIdleConnsPerHost: idlePerHost, MaxIdleConns: idleInTotal, IdleConnTimeout: idleTimeout,
-	}}
+	return &Pusher{guard: c.guard, pool: newPool(c)}
 }
 
 // Close closes the idle connections.
-func (p *Pusher) Close() { p.transport.CloseIdleConnections() }
+func (p *Pusher) Close() { p.pool.reusing.CloseIdleConnections() }
 
 // literalAddresses returns the addresses of a host that needs no resolver, or nil.
 func literalAddresses(host string) []netip.Addr {
@@ -118,18 +111,17 @@ func (p *Pusher) CheckURL(raw string) error {
 func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(r.Body))
+	req, err := newPost(ctx, r.URL, r.Body)
 	if err != nil {
 		return dms.PushResult{Reason: errNoAddress.Error()}
 	}
-	req.Header.Set("User-Agent", "dms")
 	for name, value := range r.Header {
 		req.Header.Set(name, value)
 	}
 	if r.ID != "" && len(r.Secret) > 0 {
 		setSignature(req.Header, r.Secret, r.ID, time.Now(), r.Body)
 	}
-	res, err := p.transport.RoundTrip(req)
+	res, err := p.pool.send(req, r.Timeout)
 	if err != nil {
 		return dms.PushResult{Reason: reasonOf(ctx, err)}
 	}
@@ -141,8 +133,12 @@ func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
 	if res.StatusCode/100 == 2 {
 		return dms.PushResult{Status: res.StatusCode}
 	}
+	now, err := http.ParseTime(res.Header.Get("Date")) // a date in Retry-After is by the endpoint's clock
+	if err != nil {
+		now = time.Now()
+	}
 	return dms.PushResult{
-		Status: res.StatusCode, Reason: dms.StatusReason(res.StatusCode), RetryAfter: parseRetryAfter(res.Header.Get("Retry-After"), time.Now()),
+		Status: res.StatusCode, Reason: dms.StatusReason(res.StatusCode), RetryAfter: parseRetryAfter(res.Header.Get("Retry-After"), now),
 	}
 }
 
@@ -159,13 +155,18 @@ func reasonOf(ctx context.Context, err error) string {
 	return reasonConnection
 }
 
-// parseRetryAfter reads seconds or a date. It returns 0 for an invalid value or a date in the past.
+// parseRetryAfter reads seconds or a date, also with a fraction or in a date format that HTTP does not define. It returns 0 for an invalid
+// value or a date in the past.
 func parseRetryAfter(value string, now time.Time) time.Duration {
-	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil || errors.Is(err, strconv.ErrRange) {
-		return time.Duration(min(seconds, uint64(maxRetryAfter/time.Second))) * time.Second
+	if strings.Trim(value, "0123456789.") == "" {
+		seconds, _ := strconv.ParseFloat(value, 64) // 0 if invalid, and infinite if too large
+		return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
 	}
-	if at, err := http.ParseTime(value); err == nil {
-		return min(max(at.Sub(now), 0), maxRetryAfter)
+	rfc3339 := func(s string) (time.Time, error) { return time.Parse(time.RFC3339, s) }
+	for _, parse := range []func(string) (time.Time, error){http.ParseTime, mail.ParseDate, rfc3339} {
+		if at, err := parse(value); err == nil {
+			return min(max(at.Sub(now), 0), maxRetryAfter)
+		}
 	}
 	return 0
 }

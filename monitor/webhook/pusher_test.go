@@ -179,18 +179,6 @@ func TestPushSignsAndReusesItsConnection(t *testing.T) {
 }
 
 func TestPushBoundsTheResponse(t *testing.T) {
-	raw := func(response string) http.HandlerFunc {
-		return func(w http.ResponseWriter, _ *http.Request) {
-			conn, _, err := http.NewResponseController(w).Hijack()
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			defer conn.Close()
-			_, _ = io.WriteString(conn, response)
-			_, _ = io.Copy(io.Discard, conn)
-		}
-	}
 	for name, c := range map[string]struct {
 		answer  http.HandlerFunc
 		timeout time.Duration
@@ -208,6 +196,10 @@ func TestPushBoundsTheResponse(t *testing.T) {
 		"upgrade": {
 			raw("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n"), time.Hour,
 			dms.PushResult{Status: 101, Reason: "the endpoint returned HTTP 101"},
+		},
+		"Retry-After by a wrong clock": {
+			raw("HTTP/1.1 500 No\r\nDate: Sat, 01 Jan 2000 00:00:00 GMT\r\nRetry-After: Sat, 01 Jan 2000 00:01:00 GMT\r\nContent-Length: 0\r\n\r\n"), time.Hour,
+			dms.PushResult{Status: 500, RetryAfter: time.Minute, Reason: "the endpoint returned HTTP 500"},
 		},
 		"Retry-After": {
 			raw("HTTP/1.1 503 No\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n"), time.Hour,
@@ -270,7 +262,10 @@ func TestParseRetryAfter(t *testing.T) {
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	for value, want := range map[string]time.Duration{
 		"": 0, "soon": 0, "-1": 0, "0": 0, "120": 2 * time.Minute, strings.Repeat("9", 30): maxRetryAfter,
-		"Tue, 01 Jan 2030 00:00:30 GMT": 30 * time.Second, "Mon, 31 Dec 2029 00:00:00 GMT": 0,
+		"Tue, 01 Jan 2030 00:00:30 GMT": 30 * time.Second, "Mon, 31 Dec 2029 00:00:00 GMT": 0, "Fri, 31 Dec 9999 23:59:59 GMT": maxRetryAfter,
+		"Tuesday, 01-Jan-30 00:00:30 GMT": 30 * time.Second, "Tue Jan  1 00:00:30 2030": 30 * time.Second,
+		"Tue, 1 Jan 2030 01:00:30 +0100": 30 * time.Second, "Tue, 01 Jan 2030 00:00:30 UTC": 30 * time.Second, "2030-01-01T00:00:30Z": 30 * time.Second,
+		"1.5": 1500 * time.Millisecond, "NaN": 0, "Inf": 0, strings.Repeat("9", 400): maxRetryAfter,
 	} {
 		if got := parseRetryAfter(value, now); got != want {
 			t.Errorf("%q: got %v, want %v", value, got, want)

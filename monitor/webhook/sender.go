@@ -1,7 +1,7 @@
 package webhook
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -41,6 +41,8 @@ type Options struct {
 
 func New(o Options) *Sender {
 	g := guard{o.Allowed}
+	config := cmp.Or(o.TLS, new(tls.Config)).Clone()
+	config.NextProtos = []string{"h2", "http/1.1"}
 	client := func(plain bool) *http.Client {
 		dialer := &net.Dialer{Timeout: timeout, Control: g.control(plain)}
 		return &http.Client{
@@ -49,7 +51,7 @@ func New(o Options) *Sender {
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 			Transport: &http.Transport{
 				// A proxy could connect to forbidden addresses.
-				Proxy: nil, DialContext: dialer.DialContext, TLSClientConfig: o.TLS, TLSHandshakeTimeout: timeout,
+				Proxy: nil, DialContext: recording(dialer.DialContext), DialTLSContext: recording((&tls.Dialer{NetDialer: dialer, Config: config}).DialContext),
 				DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer, ForceAttemptHTTP2: true,
 			},
 		}
@@ -71,18 +73,17 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 	if len(m.Body) > MaxBody {
 		return fmt.Errorf("the notification has %d bytes, more than %d", len(m.Body), MaxBody)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(m.Body))
+	req, err := newPost(ctx, m.URL, m.Body)
 	if err != nil {
 		return ErrForbidden
 	}
 	req.Header.Set("Content-Type", "application/cloudevents+json")
-	req.Header.Set("User-Agent", "dms")
 	setSignature(req.Header, m.Secret, m.ID, s.now(), m.Body)
 	client := s.secure
 	if u.Scheme == "http" {
 		client = s.plain
 	}
-	res, err := client.Do(req)
+	res, err := exchange(req, client.Do)
 	switch {
 	case err == nil:
 	case errors.Is(err, ErrForbidden):

@@ -1,0 +1,105 @@
+package webhook
+
+import (
+	"crypto/tls"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dms/mapping/dms"
+)
+
+const (
+	idlePerHost = dms.MaxTargetConcurrency
+	idleInTotal = 1024
+	idleTimeout = 30 * time.Second
+
+	// maxAckWait is how long the peer of a reused connection may take to acknowledge TCP data. A slow handler does not delay that.
+	maxAckWait = 2 * time.Second
+)
+
+// pool reuses connections, and hides the failures of those that broke while they were idle.
+//
+// Requests are not marked as idempotent, because net/http would then send a message that crashes its handler on every idle connection.
+type pool struct {
+	reusing, fresh *http.Transport
+
+	mu sync.Mutex
+	// failed has, by host, the start of the latest request that failed on a reused connection. Connections that were idle then have
+	// probably broken too. It has at most idleInTotal entries.
+	failed map[string]time.Time
+}
+
+func newPool(c *connector) *pool {
+	transport := func(reuse bool) *http.Transport {
+		return &http.Transport{
+			DialContext: recording(c.connectPlain), DialTLSContext: recording(c.connectTLS), DisableCompression: true, MaxResponseHeaderBytes: maxAnswer,
+			DisableKeepAlives: !reuse, MaxIdleConnsPerHost: idlePerHost, MaxIdleConns: idleInTotal, IdleConnTimeout: idleTimeout,
+		}
+	}
+	return &pool{reusing: transport(true), fresh: transport(false), failed: make(map[string]time.Time)}
+}
+
+// send repeats the request once on a new connection if a reused one fails before any response. Both share the timeout.
+func (p *pool) send(req *http.Request, timeout time.Duration) (*http.Response, error) {
+	var reused bool
+	var responded atomic.Bool
+	began, host := time.Now(), req.URL.Host
+	res, err := exchange(req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
+		GetConn: func(string) { reused = false },
+		GotConn: func(info httptrace.GotConnInfo) {
+			if reused = info.Reused; info.WasIdle && p.failedWithin(host, info.IdleTime) {
+				_ = socketOf(info.Conn).Close() // nothing was written, so the request moves to another connection
+			} else if reused {
+				setAckTimeout(socketOf(info.Conn), min(maxAckWait, timeout/2))
+			}
+		},
+		GotFirstResponseByte: func() { responded.Store(true) },
+	})), p.reusing.RoundTrip)
+	switch {
+	case reused && err == nil && res.StatusCode == http.StatusRequestTimeout && res.Close: // some servers end an idle connection this way
+		_ = res.Body.Close()
+	case !reused || err == nil || responded.Load():
+		return res, err
+	}
+	p.noteFailure(host, began)
+	if err := req.Context().Err(); err != nil {
+		return nil, err
+	}
+	again := req.Clone(req.Context())
+	if again.Body, err = req.GetBody(); err != nil {
+		return nil, err
+	}
+	return exchange(again, p.fresh.RoundTrip)
+}
+
+func (p *pool) noteFailure(host string, began time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.failed) == idleInTotal {
+		clear(p.failed)
+	}
+	if began.After(p.failed[host]) {
+		p.failed[host] = began
+	}
+}
+
+func (p *pool) failedWithin(host string, d time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.failed[host]) < d
+}
+
+// socketOf returns the connection below the recording and TLS.
+func socketOf(conn net.Conn) net.Conn {
+	switch c := conn.(type) {
+	case *recordingConn:
+		return socketOf(c.Conn)
+	case *tls.Conn:
+		return c.NetConn()
+	}
+	return conn
+}
