@@ -10,19 +10,20 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// assignmentsLimit is how long a member that stops waits for the streams that it is opening. The server waits as long for them.
-const assignmentsLimit = 10 * time.Second
+// assignmentsTimeout is how long a shutdown waits for streams that are still opening. nats-server uses the same
+// timeout.
+const assignmentsTimeout = 10 * time.Second
 
-// finishAssignments has the member take no further streams from the cluster, and waits until it has opened those that it has taken. A
-// server that stops first ends what Raft groups need, and never closes the Raft log of one that cannot start for that. That log would
-// write into the folder of the next member of this process.
+// finishAssignments stops accepting stream assignments, and waits until the accepted streams are open. Otherwise a
+// shutdown makes their Raft groups fail to start, and nats-server never closes their Raft logs. A leaked log would
+// write to the data directory of the next server in this process.
 // Source: nats-server v2.15.3, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
 func (m *Member) finishAssignments() {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
-		return // that was logged at the start
+		return // the error was logged at startup
 	}
-	node := nodes.Of(clusterGroup)
+	node := nodes.Of(metaGroup)
 	if node == nil {
 		return
 	}
@@ -33,8 +34,8 @@ func (m *Member) finishAssignments() {
 	}
 	t := time.NewTicker(pollEvery)
 	defer t.Stop()
-	for end := time.Now().Add(assignmentsLimit); node.State() != server.Closed && time.Now().Before(end); <-t.C {
-		_ = node.StepDown() // it fails for a follower, and only a follower can pause
+	for end := time.Now().Add(assignmentsTimeout); node.State() != server.Closed && time.Now().Before(end); <-t.C {
+		_ = node.StepDown() // only a follower can pause; StepDown fails harmlessly on a follower
 		if node.PauseApply() == nil && decided.Empty() {
 			return
 		}

@@ -13,10 +13,10 @@ import (
 	"go.uber.org/goleak"
 )
 
-// A Raft log that stays open has a goroutine, which goes on to write into its folder.
-func TestMembersThatStopWhileTheyOpenStreamsCloseAllRaftLogs(t *testing.T) {
+// A leaked Raft log has a goroutine that keeps writing to its directory, so the test checks for leaked goroutines.
+func TestShutdownWhileOpeningStreamsClosesAllRaftLogs(t *testing.T) {
 	before := goleak.IgnoreCurrent()
-	t.Cleanup(func() { goleak.VerifyNone(t, before) }) // after the cluster has stopped
+	t.Cleanup(func() { goleak.VerifyNone(t, before) }) // runs after the cluster has stopped
 	c := enginetest.Start(t)
 	p := project()
 	c.Provision(t, p)

@@ -2,25 +2,85 @@ package engine
 
 import (
 	"net"
+	"sync"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 )
 
-// Conn returns a connection inside the process. The options must have the credentials.
+// Conn returns an in-process connection to the server. opts must include credentials.
 func (m *Member) Conn(opts ...nats.Option) (*nats.Conn, error) {
 	return dial(provider{m}, opts)
 }
 
-// provider connects to one member while it runs.
+// provider opens in-process connections to one server for as long as that server runs.
 type provider struct{ member *Member }
 
 func (p provider) InProcessConn() (net.Conn, error) { return openInProcess(p.member.server) }
 
-// dial connects through the provider. It connects again until the connection is closed.
+// dial connects through p. The connection reconnects until it is closed.
 func dial(p nats.InProcessConnProvider, opts []nats.Option) (*nats.Conn, error) {
 	return nats.Connect("", append([]nats.Option{
 		nats.InProcessServer(p), nats.IgnoreDiscoveredServers(), nats.MaxReconnects(-1),
 		nats.ReconnectWait(50 * time.Millisecond), nats.ReconnectJitter(20*time.Millisecond, 20*time.Millisecond),
 	}, opts...)...)
+}
+
+// handshakeWrites is the number of writes that a NATS client makes before it first reads a response.
+const handshakeWrites = 2
+
+// asyncHandshakeConn is the client end of an in-process connection. It writes the handshake in the background, because
+// the pipe is unbuffered: a server that rejects a credential writes its error while the client is still writing. Both
+// would block for ten seconds, and the client would never see the error.
+type asyncHandshakeConn struct {
+	net.Conn
+	mu    sync.Mutex
+	early int           // writes still to be made in the background
+	last  chan struct{} // closed when the latest background write has ended
+}
+
+func openInProcess(s *server.Server) (net.Conn, error) {
+	c, err := s.InProcessConn()
+	if err != nil {
+		return nil, wrapf(ErrStopped, "%v", err)
+	}
+	return &asyncHandshakeConn{Conn: c, early: handshakeWrites}, nil
+}
+
+func (g *asyncHandshakeConn) Write(b []byte) (int, error) {
+	g.mu.Lock()
+	before := g.last
+	if g.early == 0 {
+		g.last = nil
+		g.mu.Unlock()
+		if before != nil {
+			<-before
+		}
+		return g.Conn.Write(b)
+	}
+	defer g.mu.Unlock()
+	g.early--
+	done := make(chan struct{})
+	g.last = done
+	data := append([]byte(nil), b...)
+	go func() { // ends when the server reads or either end closes; awaited by Close
+		defer close(done)
+		if before != nil {
+			<-before
+		}
+		g.Conn.Write(data) //nolint:errcheck // a broken pipe shows in the next read
+	}()
+	return len(b), nil
+}
+
+func (g *asyncHandshakeConn) Close() error {
+	err := g.Conn.Close()
+	g.mu.Lock()
+	last := g.last
+	g.mu.Unlock()
+	if last != nil {
+		<-last
+	}
+	return err
 }

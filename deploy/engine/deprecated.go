@@ -7,9 +7,13 @@ import (
 	"path/filepath"
 )
 
+// Seat is the former name of Supervisor.
+//
 // Deprecated: use Supervisor.
 type Seat = Supervisor
 
+// Trio is the former name of LocalCluster.
+//
 // Deprecated: use LocalCluster.
 type Trio = LocalCluster
 

@@ -1,4 +1,3 @@
-// Package engine runs one member of the embedded JetStream cluster, or all three in one process. It
-// sets the options of the server, and works around its mistakes; DESIGN.md lists them. It does not
-// know what is stored.
+// Package engine runs one embedded NATS server (a "member") of the JetStream cluster, or all three in one process. It
+// configures nats-server and works around its faults; see DESIGN.md. It knows nothing about the contents of streams.
 package engine

@@ -15,55 +15,57 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Overhear collects the streams that are asked for, until ctx ends. The function reports whether one is among them.
-func (m *Member) Overhear(ctx context.Context) func(account, stream string) bool {
-	a := m.overhear(ctx)
+// TrackRequests records the streams that clients request until ctx ends. The returned function reports whether a stream
+// was requested.
+func (m *Member) TrackRequests(ctx context.Context) func(account, stream string) bool {
+	a := m.trackRequests(ctx)
 	return func(account, stream string) bool { return a.has(m.GroupOf(account, stream)) }
 }
 
-// GroupOf names the Raft group of a stream, if the member has a replica of it.
+// GroupOf returns the name of a stream's Raft group, or "" if the server has no replica of it.
 func (m *Member) GroupOf(account, stream string) string {
 	return m.groupsOfStreams()[[2]string{account, stream}]
 }
 
-// Suspect has the member take others for dead for a time, although they are not.
+// Suspect makes the server treat the named healthy peers as failed for the duration d.
 func (m *Member) Suspect(ctx context.Context, names []string, d time.Duration) error {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		return err
 	}
-	near := neighbours{size: len(m.opts.Routes)}
-	s := succession{self: m.server.Node(), log: m.log, groups: nodes.followers}
-	acquaint(&near, time.Now().Add(-settleFor-2*routesEvery), m.routes())
+	detector := failureDetector{size: len(m.opts.Routes)}
+	s := failover{self: m.server.Node(), log: m.log, groups: nodes.followers}
+	warmUp(&detector, time.Now().Add(-reconnectGrace-2*routesEvery), m.routes())
 	t := time.NewTicker(routesEvery)
 	defer t.Stop()
 	for begin := time.Now(); time.Since(begin) < d; {
 		routes := slices.DeleteFunc(m.routes(), func(r route) bool { return slices.Contains(names, r.name) })
 		now := time.Now()
-		died, majority := near.look(now, routes)
-		s.look(ctx, now, &near, majority, len(died) > 0)
+		died, majority := detector.poll(now, routes)
+		s.poll(ctx, now, &detector, majority, len(died) > 0)
 		<-t.C
 	}
 	return nil
 }
 
-// TakeNoStreams has the member not act on what the cluster decides, until resume is called. It fails while the member leads the cluster.
+// TakeNoStreams stops the server from applying stream assignments until resume is called. It fails while the server is
+// the meta leader.
 func (m *Member) TakeNoStreams() (resume func(), err error) {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		return nil, err
 	}
-	node := nodes.Of(clusterGroup)
-	_ = node.StepDown() // it fails for a follower
+	node := nodes.Of(metaGroup)
+	_ = node.StepDown() // fails harmlessly on a follower
 	return node.ResumeApply, node.PauseApply()
 }
 
-// AccountsDir is the folder of the member's accounts.
+// AccountsDir returns the directory of the server's account files.
 func (m *Member) AccountsDir() string { return m.opts.accountsDir() }
 
-// LoadWhileToldOf has the member load an account. While it opens the streams, it learns of a
-// subscription in the account, as from a route. It reports whether the account was unknown then.
-func (m *Member) LoadWhileToldOf(account string) (unknown bool, err error) {
+// LoadWhileAnnounced loads an account, and registers it again while its streams open, as a subscription from a route
+// would. It reports whether that created a second account.
+func (m *Member) LoadWhileAnnounced(account string) (unknown bool, err error) {
 	log := m.server.Logger()
 	defer m.server.SetLogger(log, false, false)
 	var told atomic.Bool
@@ -90,7 +92,7 @@ func (l onOpening) Noticef(format string, v ...any) {
 
 func (m *Member) SkipGap(one Stalled) error { return m.skipGap(one) }
 
-// BreakRoutes closes the connections that there are to another member. They are dialled again after a second.
+// BreakRoutes closes the current routes to a peer. The server redials after a second.
 func (m *Member) BreakRoutes(other *Member) error {
 	routes, err := m.routesTo(other)
 	if err != nil {
@@ -106,13 +108,13 @@ func (m *Member) BreakRoutes(other *Member) error {
 		open := *conn
 		lock.RUnlock()
 		if open != nil {
-			_ = open.Close() // the other end may have been first
+			_ = open.Close() // the peer may have closed the connection already
 		}
 	}
 	return nil
 }
 
-// routesTo lists the server's connections to another member: those of the pool, and those for one account.
+// routesTo lists the server's pooled and per-account route connections to a peer.
 func (m *Member) routesTo(other *Member) (routes []reflect.Value, err error) {
 	id := reflect.ValueOf(other.server.ID())
 	v := reflect.ValueOf(m.server).Elem()
@@ -124,7 +126,7 @@ func (m *Member) routesTo(other *Member) (routes []reflect.Value, err error) {
 	defer lock.RUnlock()
 	add := func(c reflect.Value) {
 		if c.IsValid() && !c.IsNil() {
-			routes = append(routes, c.Elem().Addr()) // not the place in the pool, which changes
+			routes = append(routes, c.Elem().Addr()) // copy the pointer, because the pool's slot can change
 		}
 	}
 	if pool := v.FieldByName("routes").MapIndex(id); pool.IsValid() {
@@ -147,8 +149,8 @@ func fieldOf[T any](of reflect.Value, name string) (*T, error) {
 	return (*T)(f.Addr().UnsafePointer()), nil
 }
 
-// ClusterTerm returns the member's term in the cluster's own Raft group.
+// ClusterTerm returns the server's term in the meta Raft group.
 func (m *Member) ClusterTerm() uint64 {
 	nodes, _ := raftNodesOf(m.server)
-	return nodes.Of(clusterGroup).Term()
+	return nodes.Of(metaGroup).Term()
 }

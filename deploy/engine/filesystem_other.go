@@ -8,4 +8,4 @@ func (o Options) checkFileSystem() {
 	o.Log.Warn("durability is tested only on Linux; do not use this system in production")
 }
 
-func keepSynced(string) error { return errors.ErrUnsupported }
+func enableSyncWrites(string) error { return errors.ErrUnsupported }

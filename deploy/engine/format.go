@@ -12,10 +12,10 @@ import (
 // raised only when no node runs an older build. This build reads those up to FormatDelivery.
 const Format = 3
 
-// FormatHomes is the format from which on the home of a queue serves its groups.
+// FormatHomes is the first format in which a queue's coordinator ("home") serves its consumer groups.
 const FormatHomes = 2
 
-// FormatSleep is the format from which on queues sleep.
+// FormatSleep is the first format in which idle queues hibernate.
 const FormatSleep = 3
 
 // FormatAside is the first format in which unsettled messages may be stored outside their queue's stream.
@@ -30,22 +30,24 @@ const FormatDelivery = 6
 // Version is the version of the embedded server.
 const Version = server.VERSION
 
-// newer reports whether a is a later version of the server than b. No version is earlier than all.
+// newer reports whether nats-server version a is later than b. The empty version precedes all others.
 func newer(a, b string) bool { return semver.Compare("v"+a, "v"+b) > 0 }
 
-// readable refuses data that a newer build or server has written, if this one may misread it.
-func (have identity) readable(dir string) error {
+// checkVersion returns ErrNewerData if the directory has a newer data format, or was written by a newer major version
+// of nats-server.
+func (have identity) checkVersion(dir string) error {
 	if have.Format > Format {
-		return refuse(ErrNewerData, "%s has data format %d, but this version supports up to %d; run the version that wrote it, or a newer one. Nothing was changed", dir, have.Format, Format)
+		return wrapf(ErrNewerData, "%s has data format %d, but this version supports up to %d; run the version that wrote it, or a newer one. Nothing was changed", dir, have.Format, Format)
 	}
 	if semver.Compare(semver.Major("v"+have.Engine), semver.Major("v"+Version)) > 0 {
-		return refuse(ErrNewerData, "%s was written by nats-server %s, but this version embeds %s; run the version that wrote it, or a newer one. Nothing was changed", dir, have.Engine, Version)
+		return wrapf(ErrNewerData, "%s was written by nats-server %s, but this version embeds %s; run the version that wrote it, or a newer one. Nothing was changed", dir, have.Engine, Version)
 	}
 	return nil
 }
 
-// sign writes into the data folder which format it has, and which server writes there now.
-func (have identity) sign(dir string, log *slog.Logger) identity {
+// recordVersion stores the data format and the nats-server version in the directory's identity file. It never lowers
+// either.
+func (have identity) recordVersion(dir string, log *slog.Logger) identity {
 	next := have
 	next.Format = max(have.Format, 1)
 	if newer(Version, have.Engine) {
@@ -54,7 +56,7 @@ func (have identity) sign(dir string, log *slog.Logger) identity {
 	if next == have {
 		return have
 	}
-	if err := next.write(dir); err != nil { // the start goes on with a full disk
+	if err := next.write(dir); err != nil { // a full disk must not prevent startup
 		log.LogAttrs(context.Background(), slog.LevelWarn, "failed to record the nats-server version in the data directory", slog.Any("err", err))
 	}
 	return next

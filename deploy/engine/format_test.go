@@ -11,7 +11,7 @@ import (
 	"dms/tenancy/stored/storedtest"
 )
 
-func TestAFolderTellsWhoWritesThere(t *testing.T) {
+func TestDataDirectoryRecordsFormatAndServerVersion(t *testing.T) {
 	storedtest.Keeps(t, new(identity))
 	want := identity{Cluster: "c", Name: "n"}
 	for _, c := range []struct{ before, after string }{
@@ -28,14 +28,14 @@ func TestAFolderTellsWhoWritesThere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		have.sign(dir, discard())
+		have.recordVersion(dir, discard())
 		if text, err := os.ReadFile(path); err != nil || strings.TrimSpace(string(text)) != c.after {
 			t.Errorf("%s becomes %s, %v; want %s", c.before, text, err, c.after)
 		}
 	}
 }
 
-func TestDamagedFilesArePutAsideAndUnknownOnesLeft(t *testing.T) {
+func TestCorruptFilesAreQuarantinedUnlessFromANewerServer(t *testing.T) {
 	for engine, known := range map[string]bool{"": true, Version: true, "2.999.0": false} {
 		o := Options{Dir: t.TempDir(), Log: discard()}
 		names := []string{"jetstream/A/_js_/L/snapshots/snap.1.2", "jetstream/A/streams/S/obs/C/o.dat"}
@@ -54,7 +54,7 @@ func TestDamagedFilesArePutAsideAndUnknownOnesLeft(t *testing.T) {
 		if errors.Is(err, ErrNewerData) == known || known && err != nil || prepared != known {
 			t.Errorf("files that the engine %q left: %v, prepared: %t", engine, err, prepared)
 		}
-		folder := o.damagedDir()
+		folder := o.quarantineDir()
 		if !known {
 			folder = o.storeDir()
 		}
@@ -63,13 +63,13 @@ func TestDamagedFilesArePutAsideAndUnknownOnesLeft(t *testing.T) {
 				t.Errorf("files that the engine %q left: %q, %v", engine, text, err)
 			}
 		}
-		if err := o.repair(""); err != nil { // by now, or at last
+		if err := o.repair(""); err != nil { // succeeds whether or not the files were already quarantined
 			t.Error(err)
 		}
 	}
 }
 
-func TestTheOldestOfWhatIsPutAsideGoesFirst(t *testing.T) {
+func TestQuarantineEvictsOldestFilesFirst(t *testing.T) {
 	dir := t.TempDir()
 	for i, name := range []string{"b", "a", "c"} {
 		path := filepath.Join(dir, name, "file")

@@ -7,39 +7,40 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/engine/internal/natspriv"
-
 	"github.com/nats-io/nats-server/v2/server"
+
+	"dms/deploy/engine/internal/natspriv"
 )
 
 const (
-	// beatEvery is how often the server itself sends a heartbeat.
-	beatEvery = time.Second
-	// beatLate is how much later ours may come before the server sends its own.
-	beatLate = beatEvery / 5
-	// mostBeats is how many groups get theirs at once, so that others need not wait for the processor.
-	mostBeats = 200
-	// Of more than manyLed groups, those that were not written to for restsAfter get every other one. The server itself leaves out one
-	// at times, and bears with that. But a member that is late for a new group, or for an entry, waits for the next.
-	manyLed    = 50
-	restsAfter = 10 * time.Second
+	// heartbeatInterval is nats-server's own Raft heartbeat interval.
+	heartbeatInterval = time.Second
+	// heartbeatGrace is how late a batched heartbeat may be before nats-server sends its own.
+	heartbeatGrace = heartbeatInterval / 5
+	// maxHeartbeatBatch limits the heartbeats that are sent in one burst, so that other work does not wait for the CPU.
+	maxHeartbeatBatch = 200
+	// If a server leads more than manyLed Raft groups, those without writes for idleAfter get heartbeats at half the
+	// rate. nats-server tolerates that, because it sometimes skips a heartbeat itself. The cost is that a follower
+	// which missed a new group or an entry waits longer for the next heartbeat.
+	manyLed   = 50
+	idleAfter = 10 * time.Second
 )
 
-// beat sends the heartbeats of all idle Raft groups that the member leads together. The server sends each when it is due, with
-// a system call and a wakeup at both ends; those that come together share them. If this ends, the server's own go on.
-func (m *Member) beat(ctx context.Context) {
+// batchHeartbeats sends the heartbeats of the idle Raft groups that this server leads in batches, which share system
+// calls and wakeups. nats-server would send each one separately, and resumes doing so if this loop ends.
+func (m *Member) batchHeartbeats(ctx context.Context) {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read nats-server Raft state; idle queues will use more CPU", slog.Any("err", err))
 		return
 	}
-	calls, err := m.openRollCalls(nodes)
+	coalescer, err := m.startCoalescer(nodes)
 	if err != nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "failed to start coalesced heartbeats; idle queues will use more CPU", slog.Any("err", err))
 		return
 	}
-	defer calls.conn.Close()
-	t := time.NewTicker(beatEvery)
+	defer coalescer.conn.Close()
+	t := time.NewTicker(heartbeatInterval)
 	defer t.Stop()
 	var beating atomic.Bool
 	for {
@@ -49,35 +50,36 @@ func (m *Member) beat(ctx context.Context) {
 		case <-t.C:
 		}
 		if beating.CompareAndSwap(false, true) {
-			go func() { // ends when the server does; it may wait as long as a disk hangs
+			go func() { // ends with the server; may block while a disk hangs
 				defer beating.Store(false)
-				beatAll(ctx, nodes.Led(), calls.call)
+				heartbeatRound(ctx, nodes.Led(), coalescer.send)
 			}()
 		}
 	}
 }
 
-// beatAll makes a roll call for the groups that rest, and sends the heartbeats of the others within half the time to the next.
-func beatAll(ctx context.Context, led []server.RaftNode, rollCall func(context.Context, []server.RaftNode) (left []server.RaftNode)) {
-	var due, resting []server.RaftNode
+// heartbeatRound sends one coalesced heartbeat for the long-idle groups, and spreads the other groups' heartbeats over
+// half an interval.
+func heartbeatRound(ctx context.Context, led []server.RaftNode, coalesce func(context.Context, []server.RaftNode) (left []server.RaftNode)) {
+	var due, idle []server.RaftNode
 	for _, n := range led {
-		switch held, rests := holdHeartbeat(n, time.Now(), len(led) > manyLed); {
-		case rests:
-			resting = append(resting, n)
+		switch held, isIdle := holdHeartbeat(n, time.Now(), len(led) > manyLed); {
+		case isIdle:
+			idle = append(idle, n)
 		case held:
 			due = append(due, n)
 		}
 	}
 	var called sync.WaitGroup
-	called.Go(func() { sendHeartbeats(ctx, rollCall(ctx, resting)) })
+	called.Go(func() { sendHeartbeats(ctx, coalesce(ctx, idle)) })
 	sendHeartbeats(ctx, due)
 	called.Wait()
 }
 
 func sendHeartbeats(ctx context.Context, due []server.RaftNode) {
-	pause := beatEvery / 2 / time.Duration(len(due)/mostBeats+1)
+	pause := heartbeatInterval / 2 / time.Duration(len(due)/maxHeartbeatBatch+1)
 	for i, n := range due {
-		if i > 0 && i%mostBeats == 0 {
+		if i > 0 && i%maxHeartbeatBatch == 0 {
 			select {
 			case <-ctx.Done():
 				return
@@ -88,13 +90,56 @@ func sendHeartbeats(ctx context.Context, due []server.RaftNode) {
 	}
 }
 
-// holdHeartbeat keeps the server from sending a heartbeat of a group itself until our next one is late. It does not if none is
-// due, as something was written or the last one holds, nor while the node is busy. For one of many that rests, it holds twice as long.
-func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, resting bool) {
-	active := now.Add(beatLate)
-	if resting = many && now.Sub(natspriv.LastAppend(n, now)) > restsAfter; resting {
-		active = active.Add(beatEvery)
+// holdHeartbeat suppresses nats-server's own heartbeat for a group until the next batch is overdue. held is false if
+// the node is locked, or if no heartbeat is due because of a recent write or heartbeat. If many is set, the heartbeat
+// of a long-idle group is suppressed for two intervals, and idle is true.
+func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool) {
+	active := now.Add(heartbeatGrace)
+	if idle = many && now.Sub(natspriv.LastAppend(n, now)) > idleAfter; idle {
+		active = active.Add(heartbeatInterval)
 	}
-	held = natspriv.SetActive(n, now.Add(-beatEvery/2), active)
-	return held, held && resting
+	held = natspriv.SetActive(n, now.Add(-heartbeatInterval/2), active)
+	return held, held && idle
+}
+
+// A lagging follower notices its lag only with the leader's next entry, and the entries that it then fetches count
+// towards a quorum only after it confirms one more. If the other follower has failed, writers are blocked and no next
+// entry comes. Each step would then wait a second for a heartbeat.
+// Source: nats-server v2.15.3, server/raft.go, processAppendEntry.
+
+// quorumWatch sends extra heartbeats after a peer failure, from leaders whose entries are waiting for a quorum.
+type quorumWatch struct {
+	groups   func() (map[string]voter, error) // lists the Raft groups that this server leads
+	failedAt time.Time
+	polledAt time.Time
+	led      map[string]voter
+	waits    map[string]uint64 // first uncommitted index at the last poll, by group
+}
+
+// quorumFor is how long extra heartbeats are sent after a peer failure. A follower requests lost entries again after 2
+// s.
+const quorumFor = 5 * time.Second
+
+func (q *quorumWatch) poll(now time.Time, died bool) {
+	if died {
+		q.failedAt, q.waits = now, make(map[string]uint64)
+		q.led, _ = q.groups() // runFailover logs the error, which means an incompatible nats-server
+	}
+	if now.Sub(q.failedAt) >= quorumFor {
+		q.led, q.waits = nil, nil
+	}
+	if !died && now.Sub(q.polledAt) < routesEvery {
+		return // under load, a normal commit can take one poll interval
+	}
+	q.polledAt = now
+	for group, node := range q.led {
+		view, ok := node.view()
+		if !ok {
+			continue
+		}
+		if view.waitsFor > 0 && view.waitsFor == q.waits[group] {
+			node.heartbeat()
+		}
+		q.waits[group] = view.waitsFor
+	}
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// While a group is idle its heartbeats are those of beat, and the others hear them.
-func TestHeartbeatsAreSentTogether(t *testing.T) {
+// An idle group's heartbeats come from batchHeartbeats, and its followers receive them.
+func TestHeartbeatsAreBatched(t *testing.T) {
 	cluster := start(t)
 	waitReady(t, cluster)
-	nodes := make(map[bool]server.RaftNode) // by whether it leads
+	nodes := make(map[bool]server.RaftNode) // a leader under true, a follower under false
 	for _, m := range cluster.Members() {
 		node := clusterNode(t, m)
 		nodes[node.Leader()] = node
@@ -37,28 +37,28 @@ func TestHeartbeatsAreSentTogether(t *testing.T) {
 	})
 	var last time.Time
 	var term uint64
-	inARow := 0 // without any, there would be elections
+	inARow := 0 // consecutive batched heartbeats within one term
 	wait(t, func() string {
 		if !leader.TryRLock() {
 			return "the leader is busy"
 		}
-		sent := active.Add(-beatLate) // when it is ours
+		sent := active.Add(-heartbeatGrace) // the send time, if the heartbeat was batched
 		leader.RUnlock()
-		v, ok := follower.look()
-		var heard time.Time
+		v, ok := follower.view()
+		var contact time.Time
 		for _, p := range nodes[false].Peers() {
 			if p.ID == v.leader {
-				heard = p.Last
+				contact = p.Last
 			}
 		}
 		switch {
-		case !ok || heard.Before(sent) || heard.After(sent.Add(beatLate)) || sent.Equal(last):
-		case v.term == term && sent.Sub(last) < 2*beatEvery:
+		case !ok || contact.Before(sent) || contact.After(sent.Add(heartbeatGrace)) || sent.Equal(last):
+		case v.term == term && sent.Sub(last) < 2*heartbeatInterval:
 			inARow++
 		default:
 			inARow = 1
 		}
-		if ok && !heard.Before(sent) {
+		if ok && !contact.Before(sent) {
 			last, term = sent, v.term
 		}
 		if inARow < 3 {
@@ -68,7 +68,7 @@ func TestHeartbeatsAreSentTogether(t *testing.T) {
 	})
 }
 
-// idleGroup counts the heartbeats that it is told to send.
+// idleGroup is a fake Raft node that counts its heartbeats.
 type idleGroup struct {
 	server.RaftNode
 	sync.RWMutex
@@ -85,27 +85,27 @@ type idleLog struct {
 
 func (g *idleGroup) SendHeartbeat() { g.beats++ }
 
-func unanswered(_ context.Context, resting []server.RaftNode) []server.RaftNode { return resting }
+func unanswered(_ context.Context, idle []server.RaftNode) []server.RaftNode { return idle }
 
-func TestManyGroupsThatRestGetEveryOtherHeartbeat(t *testing.T) {
+func TestManyIdleGroupsHalveTheirHeartbeatRate(t *testing.T) {
 	const rounds = 8
 	for _, c := range []struct {
 		groups int
 		rested time.Duration
 		want   int
-	}{{manyLed, time.Hour, rounds}, {manyLed + 1, time.Hour, rounds / 2}, {3 * mostBeats, time.Hour, rounds / 2}, {3 * mostBeats, 0, rounds}} {
+	}{{manyLed, time.Hour, rounds}, {manyLed + 1, time.Hour, rounds / 2}, {3 * maxHeartbeatBatch, time.Hour, rounds / 2}, {3 * maxHeartbeatBatch, 0, rounds}} {
 		synctest.Test(t, func(t *testing.T) {
 			led := make([]server.RaftNode, c.groups)
 			for i := range led {
 				led[i] = &idleGroup{wal: &idleLog{mu: sync.RWMutex{}, state: server.StreamState{LastTime: time.Now().Add(-c.rested)}}}
 			}
-			tick := time.NewTicker(beatEvery)
+			tick := time.NewTicker(heartbeatInterval)
 			defer tick.Stop()
 			for range rounds {
-				beatAll(t.Context(), led, unanswered)
+				heartbeatRound(t.Context(), led, unanswered)
 				<-tick.C
 				for _, n := range led {
-					if time.Since(n.(*idleGroup).active) > beatEvery {
+					if time.Since(n.(*idleGroup).active) > heartbeatInterval {
 						t.Fatalf("%+v: the server would send a heartbeat itself", c)
 					}
 				}
@@ -116,5 +116,34 @@ func TestManyGroupsThatRestGetEveryOtherHeartbeat(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// beatCounter is a fake Raft leader that counts its heartbeats.
+type beatCounter struct {
+	fakeVoter
+	beats int
+}
+
+func (c *beatCounter) heartbeat() { c.beats++ }
+
+func TestBlockedLeaderSendsExtraHeartbeatsAfterPeerFailure(t *testing.T) {
+	var stuck, busy, idle beatCounter
+	stuck.waitsFor = 7
+	q := quorumWatch{groups: func() (map[string]voter, error) {
+		return map[string]voter{"stuck": &stuck, "busy": &busy, "idle": &idle}, nil
+	}}
+	now := time.Now()
+	for i, step := range []struct {
+		after time.Duration
+		died  bool
+		want  int
+	}{{0, false, 0}, {routesEvery, false, 0}, {routesEvery, true, 0}, {urgentEvery, false, 0}, {routesEvery, false, 1}, {routesEvery, false, 2}, {quorumFor, false, 2}} {
+		now = now.Add(step.after)
+		busy.waitsFor++
+		q.poll(now, step.died)
+		if stuck.beats != step.want || busy.beats > 0 || idle.beats > 0 {
+			t.Errorf("look %d: %d heartbeats, want %d; and %d and %d of groups that need none", i, stuck.beats, step.want, busy.beats, idle.beats)
+		}
 	}
 }

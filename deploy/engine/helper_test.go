@@ -10,7 +10,7 @@ import (
 	"dms/deploy/porttest"
 )
 
-const within = 60 * time.Second
+const waitTimeout = 60 * time.Second
 
 func newKeys(t *testing.T) *keys.Set {
 	t.Helper()
@@ -25,7 +25,7 @@ func newKeys(t *testing.T) *keys.Set {
 	return set
 }
 
-// start runs three members, which are stopped at the test's end.
+// start starts three servers, and stops them when the test ends.
 func start(t *testing.T) *LocalCluster {
 	t.Helper()
 	return startIn(t, t.TempDir(), newKeys(t))
@@ -43,30 +43,30 @@ func startIn(t *testing.T, dir string, set *keys.Set) *LocalCluster {
 
 func waitReady(t *testing.T, cluster *LocalCluster) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := cluster.Ready(ctx); err != nil {
 		t.Fatalf("wait until ready: %v", err)
 	}
 }
 
-// wait polls the condition until it returns "", and fails with what it returned last.
+// wait polls condition until it returns "". On timeout it fails the test with the last result.
 func wait(t *testing.T, condition func() string) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for end := time.Now().Add(within); ; <-tick.C {
+	for end := time.Now().Add(waitTimeout); ; <-tick.C {
 		problem := condition()
 		if problem == "" {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatalf("after %v still: %s", within, problem)
+			t.Fatalf("after %v still: %s", waitTimeout, problem)
 		}
 	}
 }
 
-// lone returns options of a member whose peers do not run.
+// lone returns the options of a server whose peers are not running.
 func lone(t *testing.T) Options {
 	t.Helper()
 	addrs := porttest.Addresses(t, replicas)

@@ -18,18 +18,18 @@ import (
 
 const identityFile = "member.json"
 
-// identity marks a data folder with its member. If a member started on the data of another, the
-// cluster would count one store as two.
+// identity is the content of member.json, which ties a data directory to one server. If a server started on another's
+// data, the cluster would count one store as two replicas.
 type identity struct {
 	Cluster string `json:"cluster"`
 	Name    string `json:"name"`
-	// Encrypted holds as long as the folder exists. A server with a key would add encrypted files
-	// to plain ones. A server without a key takes encrypted files for damaged, and drops them.
+	// Encrypted is fixed for the lifetime of the directory. A server with a key would mix encrypted and plain files,
+	// and a server without one would discard encrypted files as corrupt.
 	Encrypted bool `json:"encrypted,omitempty"`
-	// Key is the id of the key, which also never changes: see DESIGN.md.
+	// Key is the ID of the directory's encryption key. It never changes; see DESIGN.md.
 	Key byte `json:"key,omitempty"`
-	// Format is the format of the data, and Engine the newest server that has written there. A
-	// folder without them has the format 1.
+	// Format is the data format, and Engine the newest nats-server version that has written to the directory. A missing
+	// format means 1.
 	Format int    `json:"format,omitempty"`
 	Engine string `json:"engine,omitempty"`
 
@@ -46,20 +46,21 @@ func (have identity) MarshalJSON() ([]byte, error) {
 	return stored.Write(plainIdentity(have), have.Members)
 }
 
-// claim checks the mark of the data folder. It marks an empty folder. It returns the mark, whose
-// key may be an older one.
+// claim verifies the identity file of dir, or creates it if dir is empty. It returns the stored identity, which may
+// name an older encryption key.
 func (want identity) claim(dir string) (have identity, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return have, fmt.Errorf("create data directory: %w", err)
 	}
 	have, err = want.match(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return want, want.mark(dir)
+		return want, want.create(dir)
 	}
 	return have, err
 }
 
-// match reads the mark of a data directory and compares it. If there is none, the error wraps fs.ErrNotExist.
+// match reads the identity file of dir and checks it against want. If the file is missing, the error wraps
+// fs.ErrNotExist.
 func (want identity) match(dir string) (have identity, err error) {
 	path := filepath.Join(dir, identityFile)
 	data, err := os.ReadFile(path)
@@ -67,25 +68,25 @@ func (want identity) match(dir string) (have identity, err error) {
 		return have, fmt.Errorf("read identity of the data directory: %w", err)
 	}
 	if err := json.Unmarshal(data, &have); err != nil {
-		return have, refuse(ErrForeignData, "%s is corrupt: %v", path, err)
+		return have, wrapf(ErrForeignData, "%s is corrupt: %v", path, err)
 	}
-	if err := have.readable(dir); err != nil {
+	if err := have.checkVersion(dir); err != nil {
 		return have, err
 	}
 	switch {
 	case have.Cluster != want.Cluster:
-		return have, refuse(ErrForeignData, "%s belongs to cluster %s, not %s", dir, have.Cluster, want.Cluster)
+		return have, wrapf(ErrForeignData, "%s belongs to cluster %s, not %s", dir, have.Cluster, want.Cluster)
 	case have.Name != want.Name:
-		return have, refuse(ErrForeignData, "%s belongs to member %s, not %s", dir, have.Name, want.Name)
+		return have, wrapf(ErrForeignData, "%s belongs to member %s, not %s", dir, have.Name, want.Name)
 	case have.Encrypted && !want.Encrypted:
-		return have, refuse(ErrEncrypted, "%s holds encrypted data, but disk.encrypted is false", dir)
+		return have, wrapf(ErrEncrypted, "%s holds encrypted data, but disk.encrypted is false", dir)
 	case want.Encrypted && !have.Encrypted:
-		return have, refuse(ErrEncrypted, "%s holds unencrypted data, but disk.encrypted is true; start with an empty directory", dir)
+		return have, wrapf(ErrEncrypted, "%s holds unencrypted data, but disk.encrypted is true; start with an empty directory", dir)
 	}
 	return have, nil
 }
 
-// storeKey returns the secret for the data folder as text, "" without encryption.
+// storeKey returns the directory's encryption key in hex, or "" if the directory is not encrypted.
 func (have identity) storeKey(dir string, all []seal.Key) (string, error) {
 	if !have.Encrypted {
 		return "", nil
@@ -95,10 +96,10 @@ func (have identity) storeKey(dir string, all []seal.Key) (string, error) {
 			return hex.EncodeToString(k.Secret[:]), nil
 		}
 	}
-	return "", refuse(ErrEncrypted, "%s is encrypted with key %d, which is missing from the keys directory", dir, have.Key)
+	return "", wrapf(ErrEncrypted, "%s is encrypted with key %d, which is missing from the keys directory", dir, have.Key)
 }
 
-func (want identity) mark(dir string) error {
+func (want identity) create(dir string) error {
 	if err := checkEmpty(dir); err != nil {
 		return err
 	}
@@ -111,9 +112,10 @@ func checkEmpty(dir string) error {
 		return fmt.Errorf("list data directory: %w", err)
 	}
 	for _, e := range entries {
-		// A crash can leave the first, and new file systems have the second. A disk is watched before its member starts.
+		// Ignore a temporary file left by a crash, a new file system's lost+found, and the files of the disk monitor,
+		// which starts first.
 		if e.Name() != identityFile+".new" && e.Name() != "lost+found" && !disk.OwnsFile(e.Name()) {
-			return refuse(ErrForeignData, "%s is not empty and has no member.json", dir)
+			return wrapf(ErrForeignData, "%s is not empty and has no member.json", dir)
 		}
 	}
 	return nil
@@ -130,9 +132,9 @@ func (want identity) write(dir string) error {
 	return nil
 }
 
-// budget returns how many bytes the streams may take: what the options say, or this member's share
-// of 65 % of the disk. The rest is for Raft logs and snapshots, which the server does not count,
-// and must stay partly free, because a full disk stops the whole cluster.
+// budget returns the storage limit for streams in bytes: MaxStore, or else this server's share of 65% of the disk. The
+// rest holds Raft logs and snapshots, which nats-server does not count, and must stay partly free, because full disks
+// stop the cluster.
 func (o Options) budget() (int64, error) {
 	least, budget := cmp.Or(o.MinStore, defaultMinStore), o.MaxStore
 	if budget == 0 {
@@ -143,11 +145,30 @@ func (o Options) budget() (int64, error) {
 		budget = share(space.Total, o.SharedBy)
 	}
 	if budget < least {
-		return 0, refuse(ErrDiskTooSmall, "%s allows %d MiB for messages; at least %d MiB are required", o.Dir, budget>>20, least>>20)
+		return 0, wrapf(ErrDiskTooSmall, "%s allows %d MiB for messages; at least %d MiB are required", o.Dir, budget>>20, least>>20)
 	}
 	return budget, nil
 }
 
 func share(disk int64, members int) int64 {
 	return disk / 100 * 65 / int64(max(members, 1))
+}
+
+// Preflight returns the member's storage limit, or the error with which Start would reject that limit or the data directory.
+// It changes nothing, and can run while the member does.
+func Preflight(o Options) (limit int64, err error) {
+	all, err := o.Keys.Store()
+	if err != nil {
+		return 0, err
+	}
+	have, err := identity{Cluster: o.Keys.ClusterID().String(), Name: o.Name, Encrypted: o.Encrypted}.match(o.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = checkEmpty(o.Dir)
+	} else if err == nil {
+		_, err = have.storeKey(o.Dir, all)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return 0, err
+	}
+	return o.budget()
 }

@@ -11,19 +11,23 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A member that gets a replica is a learner at first: the leader counts it for quorums when it has caught up. But one that the leader
-// has not heard within 50 ms counts at once, with an empty Raft log and no say in elections. If the leader dies just then, there is no
-// other until it is back. And the replica that is to go is removed, although the new one has nothing.
+// A new replica starts as a learner, and counts towards the quorum once it has caught up. But if the learner does not
+// respond within 50 ms, nats-server counts it immediately, although its log is empty and it cannot vote. If the leader
+// then fails, the group stays leaderless until it returns. The outgoing replica is also removed while the new one is
+// still empty.
 // Source: nats-server v2.15.3, server/jetstream_cluster.go, selectPeerToAdd; server/raft.go, trackPeer.
 
 const (
-	// moveSubject is where a leader tells the cluster how far a move is. It does so before it takes a learner, also if it is a new leader.
+	// moveSubject is the subject on which a stream leader reports the progress of a replica move. Every leader, even a
+	// newly elected one, reports before it adds a learner.
 	moveSubject = "$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE"
-	// learnersEvery is how often a silent learner is taken for heard. The server forgets that after 3 s.
+	// learnersEvery is how often the contact time of an unresponsive learner is refreshed. nats-server expires it after
+	// 3 s.
 	learnersEvery = time.Second
 )
 
-// awaitLearners has the member's leaders take all other members for learners that are behind, until they say otherwise.
+// awaitLearners makes the local stream leaders treat servers outside their Raft groups as lagging learners, until those
+// servers report their progress.
 func (m *Member) awaitLearners(ctx context.Context) {
 	var once sync.Once
 	warn := func(err error) {
@@ -54,7 +58,7 @@ func (m *Member) awaitLearners(ctx context.Context) {
 	t := time.NewTicker(learnersEvery)
 	defer t.Stop()
 	routes := routeList{server: m.server}
-	var locking sync.Map // a set of nodes
+	var locking sync.Map // set of Raft nodes with an update in progress
 	for {
 		select {
 		case <-ctx.Done():
@@ -62,7 +66,7 @@ func (m *Member) awaitLearners(ctx context.Context) {
 		case <-moves:
 		case now := <-t.C:
 			if len(routes.members(now)) < 3 {
-				continue // nothing can move
+				continue // a replica can move only if there is a fourth server
 			}
 		}
 		var others []string
@@ -70,13 +74,13 @@ func (m *Member) awaitLearners(ctx context.Context) {
 			others = append(others, raftID(r.name))
 		}
 		for _, node := range nodes.Led() {
-			if node.Group() == clusterGroup {
+			if node.Group() == metaGroup {
 				continue
 			}
 			if _, waits := locking.LoadOrStore(node, nil); waits {
 				continue
 			}
-			go func() { // it waits for the node's lock, as long as a disk hangs
+			go func() { // blocks on the node's lock while a disk hangs
 				defer locking.Delete(node)
 				if err := natspriv.ExpectLearners(node, others, learnersEvery); err != nil {
 					warn(err)

@@ -17,14 +17,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-func TestAStreamOutlivesItsLeaderWhileItMovesToASlowMember(t *testing.T) {
+func TestStreamSurvivesLeaderFailureWhileMovingToASlowServer(t *testing.T) {
 	members, s := startFour(t)
-	c := &threeSeats{}
+	c := &processCluster{}
 	js, _ := s.connect(t, members[0])
 	enginetest.Wait(t, func() string { _, err := js.CreateStream(t.Context(), streamConfig(0)); return problem(err) })
 	var leader, leaving, slow *engine.Member
 	enginetest.Wait(t, func() string {
-		at := placeOf(t, js)
+		at := placementOf(t, js)
 		if at.Leader == "" || len(at.Replicas) != 2 || !at.Replicas[0].Current || !at.Replicas[1].Current {
 			return "the stream has no three replicas"
 		}
@@ -51,22 +51,22 @@ func TestAStreamOutlivesItsLeaderWhileItMovesToASlowMember(t *testing.T) {
 	enginetest.Wait(t, stores)
 
 	var resume func()
-	enginetest.Wait(t, func() (why string) {
+	enginetest.Wait(t, func() (reason string) {
 		var err error
 		resume, err = slow.TakeNoStreams()
 		return problem(err)
 	})
-	question, err := json.Marshal(map[string]string{"peer": leaving.Name()})
+	request, err := json.Marshal(map[string]string{"peer": leaving.Name()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	enginetest.Wait(t, func() string {
-		at := placeOf(t, c.js)
+		at := placementOf(t, c.js)
 		switch to := at.Desired; {
 		case to == nil && slices.ContainsFunc(at.Replicas, func(p *server.PeerInfo) bool { return p.Name == slow.Name() }):
 			t.Fatal("the stream has moved to a member that has nothing of it")
 		case to == nil:
-			_, err := c.js.Conn().Request("$JS.API.STREAM.PEER.EVACUATE."+streamName(0), question, time.Second)
+			_, err := c.js.Conn().Request("$JS.API.STREAM.PEER.EVACUATE."+streamName(0), request, time.Second)
 			return "the stream does not move: " + problem(err)
 		case to.Status == nil || to.Status.Type != server.MigrationStatusCatchup:
 			return "its leader does not wait for the slow member"
@@ -88,9 +88,9 @@ func TestAStreamOutlivesItsLeaderWhileItMovesToASlowMember(t *testing.T) {
 	})
 }
 
-func startFour(t *testing.T) (members [4]*engine.Member, s seat) {
+func startFour(t *testing.T) (members [4]*engine.Member, s serverSpec) {
 	t.Helper()
-	s = seat{Dir: t.TempDir(), Addrs: porttest.Addresses(t, len(members))}
+	s = serverSpec{Dir: t.TempDir(), Addrs: porttest.Addresses(t, len(members))}
 	if err := keys.Init(filepath.Join(s.Dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
@@ -113,15 +113,15 @@ func startFour(t *testing.T) (members [4]*engine.Member, s seat) {
 	return members, s
 }
 
-// placeOf says where the first stream lies and where it moves to. It is empty without an answer.
-func placeOf(t *testing.T, js jetstream.JetStream) server.ClusterInfo {
+// placementOf returns the current and desired placement of the first stream, or the zero value if the request fails.
+func placementOf(t *testing.T, js jetstream.JetStream) server.ClusterInfo {
 	t.Helper()
-	answer, err := js.Conn().Request("$JS.API.STREAM.INFO."+streamName(0), nil, time.Second)
+	response, err := js.Conn().Request("$JS.API.STREAM.INFO."+streamName(0), nil, time.Second)
 	if err != nil {
 		return server.ClusterInfo{}
 	}
 	var info struct{ Cluster server.ClusterInfo }
-	if err := json.Unmarshal(answer.Data, &info); err != nil {
+	if err := json.Unmarshal(response.Data, &info); err != nil {
 		t.Fatal(err)
 	}
 	return info.Cluster

@@ -17,41 +17,41 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// LocalClusterOptions describe three members in one process.
+// LocalClusterOptions configures three embedded NATS servers in one process.
 type LocalClusterOptions struct {
-	Dir       string // each member keeps its data in a folder below
+	Dir       string // parent of the servers' data directories
 	Keys      *keys.Set
-	MaxStore  int64                                        // bytes per member; 0 is a third of 65 % of the disk
-	MinStore  int64                                        // as in Options
-	MaxAssets int                                          // as in Options
-	Accounts  func(bytes int64) (map[string]string, error) // as in Options
+	MaxStore  int64                                        // storage limit per server in bytes; 0 means a third of 65% of the disk
+	MinStore  int64                                        // smallest acceptable storage limit in bytes; 0 means 256 MiB
+	MaxAssets int                                          // limit on replicated streams and consumers per server; 0 means 2000
+	Accounts  func(bytes int64) (map[string]string, error) // returns the JWTs of built-in accounts; see Options.Accounts
 
-	Encrypted bool                     // as in Options
-	Prepare   func(string, bool) error // as in Options
+	Encrypted bool                     // enables encryption at rest; see Options.Encrypted
+	Prepare   func(string, bool) error // runs before each server starts; see Options.Prepare
 	Log       *slog.Logger
 
-	CatchUpWindow            int64 // as in Options
-	DisableRaftOptimizations bool  // as in Options
+	CatchUpWindow            int64 // limit on bytes in flight to lagging replicas; 0 means 64 MiB
+	DisableRaftOptimizations bool  // turns off fast failover and similar features; see Options
 }
 
-// LocalCluster is a whole cluster in one process. Its members talk over loopback ports. Each start
-// chooses new ports, because the data knows members by name only.
+// LocalCluster is a three-server cluster in one process, connected over loopback. Each start picks new ports, since
+// stored data identifies servers only by name.
 type LocalCluster struct {
 	opts   LocalClusterOptions
 	failed chan error
 
 	mu      sync.Mutex
 	addrs   [replicas]string
-	members [replicas]*Member // nil while one is down
+	members [replicas]*Member // an entry is nil while its server is down
 }
 
-// portAttempts is how often a start is tried if other programs take its ports.
+// portAttempts limits the startup attempts when other programs take the chosen ports.
 const portAttempts = 8
 
-// StartThree runs three members and returns when all listen.
+// StartThree starts three servers in this process, and returns when all are listening.
 func StartThree(o LocalClusterOptions) (*LocalCluster, error) {
 	for attempt := 1; ; attempt++ {
-		// A new one each time, so that failures of an earlier attempt are forgotten.
+		// Each attempt uses a new cluster, so that it does not report the failures of earlier attempts.
 		c := &LocalCluster{opts: o, failed: make(chan error, replicas)}
 		err := c.start()
 		if err == nil {
@@ -94,12 +94,12 @@ func (c *LocalCluster) choosePorts() (err error) {
 
 func (c *LocalCluster) options(i int) Options {
 	name := LocalName(i)
-	var beside []string
+	var siblingDirs []string
 	var peers []Peer
 	for other := range replicas {
 		peers = append(peers, Peer{Name: LocalName(other)})
 		if other != i {
-			beside = append(beside, filepath.Join(c.opts.Dir, LocalName(other)))
+			siblingDirs = append(siblingDirs, filepath.Join(c.opts.Dir, LocalName(other)))
 		}
 	}
 	return Options{
@@ -107,25 +107,25 @@ func (c *LocalCluster) options(i int) Options {
 		RouteAddr: c.addrs[i], Routes: append([]string(nil), c.addrs[:]...), Peers: peers,
 		MaxStore: c.opts.MaxStore, MinStore: c.opts.MinStore, MaxAssets: c.opts.MaxAssets, SharedBy: replicas, Accounts: c.opts.Accounts, Encrypted: c.opts.Encrypted, Prepare: c.opts.Prepare, Log: c.opts.Log,
 		CatchUpWindow:            c.opts.CatchUpWindow,
-		DisableRaftOptimizations: c.opts.DisableRaftOptimizations, beside: beside, onFail: c.fail,
+		DisableRaftOptimizations: c.opts.DisableRaftOptimizations, siblingDirs: siblingDirs, onFail: c.fail,
 	}
 }
 
-// LocalName is the name of the member i, from 0, of every local cluster.
+// LocalName returns the name of server i, counted from 0, in a single-process cluster.
 func LocalName(i int) string { return "dms-" + strconv.Itoa(i+1) }
 
 func (c *LocalCluster) fail(err error) {
 	select {
 	case c.failed <- err:
-	default: // nobody listens, and what there is suffices
+	default: // the channel is full of unread failures; drop this one
 	}
 }
 
-// Failed yields an error for each member that fails by itself.
+// Failed delivers an error for each server that stops unexpectedly.
 func (c *LocalCluster) Failed() <-chan error { return c.failed }
 
-// freeAddr picks a loopback port that the system does not use for outgoing connections. So a member
-// that restarts finds its port free.
+// freeAddr picks a free loopback port below the ephemeral range, so that no outgoing connection takes it while its
+// server restarts.
 func freeAddr(taken []string) (string, error) {
 	var last error
 	for range 100 {
@@ -140,17 +140,17 @@ func freeAddr(taken []string) (string, error) {
 	return "", fmt.Errorf("find a free port: %w", last)
 }
 
-// Size returns the number of members, running or not.
+// Size returns the number of servers, including stopped ones.
 func (c *LocalCluster) Size() int { return replicas }
 
-// Member returns the member i, from 0, or nil while it is down.
+// Member returns server i, counted from 0, or nil while it is down.
 func (c *LocalCluster) Member(i int) *Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.members[i]
 }
 
-// Members returns the members that run.
+// Members returns the running servers.
 func (c *LocalCluster) Members() []*Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -163,10 +163,10 @@ func (c *LocalCluster) Members() []*Member {
 	return out
 }
 
-// Ready waits until all running members are ready.
+// Ready waits until all running servers are ready.
 func (c *LocalCluster) Ready(ctx context.Context) error { return c.await(ctx, (*Member).Ready) }
 
-// Joined is Ready for Member.Joined.
+// Joined waits until all running servers have joined the cluster. Their replicas may still lag.
 func (c *LocalCluster) Joined(ctx context.Context) error { return c.await(ctx, (*Member).Joined) }
 
 func (c *LocalCluster) await(ctx context.Context, condition func(*Member, context.Context) error) error {
@@ -178,14 +178,14 @@ func (c *LocalCluster) await(ctx context.Context, condition func(*Member, contex
 	return nil
 }
 
-// Kill stops the member i without handing over its leads.
+// Kill stops server i without transferring leadership.
 func (c *LocalCluster) Kill(i int) {
 	if m := c.take(i); m != nil {
-		m.Abort() //nolint:errcheck // it is logged, and the ports stay taken
+		m.Abort() //nolint:errcheck // Abort logs its error; a stuck server keeps its ports
 	}
 }
 
-// StopMember stops the member i in order.
+// StopMember shuts down server i gracefully.
 func (c *LocalCluster) StopMember(ctx context.Context, i int) error {
 	if m := c.take(i); m != nil {
 		return m.Stop(ctx)
@@ -201,7 +201,7 @@ func (c *LocalCluster) take(i int) *Member {
 	return m
 }
 
-// Restart runs the member i again on its data.
+// Restart starts the stopped server i again with its existing data.
 func (c *LocalCluster) Restart(i int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -217,14 +217,14 @@ func (c *LocalCluster) Restart(i int) error {
 		if !errors.Is(err, ErrPortTaken) || attempt == portAttempts {
 			return err
 		}
-		// Another port will do, because this member connects to its peers.
+		// Any free port works, because the restarted server dials its peers.
 		if c.addrs[i], err = freeAddr(c.addrs[:]); err != nil {
 			return err
 		}
 	}
 }
 
-// Conn returns a connection through the member i. It connects again after the member has restarted.
+// Conn returns an in-process connection to server i. It reconnects after that server restarts.
 func (c *LocalCluster) Conn(i int, opts ...nats.Option) (*nats.Conn, error) {
 	return dial(memberAt{c, i}, opts)
 }
@@ -234,7 +234,7 @@ func (c *LocalCluster) SystemConn(i int, opts ...nats.Option) (*nats.Conn, error
 	return dialSystem(memberAt{c, i}, c.opts.Keys, opts)
 }
 
-// memberAt connects through the member that runs there at the time.
+// memberAt opens in-process connections to the server that currently runs at an index of the cluster.
 type memberAt struct {
 	cluster *LocalCluster
 	index   int
@@ -243,12 +243,12 @@ type memberAt struct {
 func (p memberAt) InProcessConn() (net.Conn, error) {
 	m := p.cluster.Member(p.index)
 	if m == nil {
-		return nil, refuse(ErrStopped, "member %d is down", p.index)
+		return nil, wrapf(ErrStopped, "member %d is down", p.index)
 	}
 	return openInProcess(m.server)
 }
 
-// Abort stops all members at once. It hands over no leads, because no member is left to take them.
+// Abort stops all servers concurrently. It transfers no leadership, because no server remains to take over.
 func (c *LocalCluster) Abort() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -259,7 +259,7 @@ func (c *LocalCluster) abortLocked() {
 	var wg sync.WaitGroup
 	for i, m := range c.members {
 		if m != nil {
-			wg.Go(func() { m.Abort() }) //nolint:errcheck // it is logged, and no other member starts
+			wg.Go(func() { m.Abort() }) //nolint:errcheck // Abort logs its error, and no replacement server starts
 		}
 		c.members[i] = nil
 	}

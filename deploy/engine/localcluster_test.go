@@ -89,7 +89,7 @@ func TestAMemberThatRestartsRejoins(t *testing.T) {
 	}
 }
 
-func TestAClusterComesBackOnItsData(t *testing.T) {
+func TestClusterRestartsWithItsData(t *testing.T) {
 	t.Parallel()
 	dir, set := t.TempDir(), newKeys(t)
 	first := startIn(t, dir, set)
@@ -98,7 +98,7 @@ func TestAClusterComesBackOnItsData(t *testing.T) {
 	waitReady(t, startIn(t, dir, set))
 }
 
-func TestDataOfAnotherClusterIsRefusedByAllMembers(t *testing.T) {
+func TestDataOfAnotherClusterIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	startIn(t, dir, newKeys(t)).Abort()
 	cluster, err := StartThree(LocalClusterOptions{Dir: dir, Keys: newKeys(t), MaxStore: 1 << 30})
@@ -110,7 +110,7 @@ func TestDataOfAnotherClusterIsRefusedByAllMembers(t *testing.T) {
 	}
 }
 
-func TestTwoClustersRunSideBySideAndStayApart(t *testing.T) {
+func TestTwoClustersInOneProcessAreIsolated(t *testing.T) {
 	t.Parallel()
 	clusters := make([]*LocalCluster, 2)
 	var wg sync.WaitGroup
@@ -156,7 +156,7 @@ func TestAMemberWithOtherKeysIsNotAdmitted(t *testing.T) {
 		t.Fatalf("start: %v", err)
 	}
 	defer m.Abort()
-	// It dials its peers at once; they must have refused it before this is asked.
+	// The foreign server dials its peers immediately, so they should have rejected it by the end of this wait.
 	wait(t, func() string {
 		for _, peer := range cluster.Members() {
 			if peer.server.NumRoutes() == 0 {
@@ -170,7 +170,7 @@ func TestAMemberWithOtherKeysIsNotAdmitted(t *testing.T) {
 	}
 }
 
-func TestStopHandsOverAndLeavesNothingRunning(t *testing.T) {
+func TestGracefulStopLeaksNoGoroutines(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	cluster := start(t)
 	waitReady(t, cluster)
@@ -179,7 +179,7 @@ func TestStopHandsOverAndLeavesNothingRunning(t *testing.T) {
 		t.Fatal(err)
 	}
 	nc.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	m := cluster.Member(0)
 	if err := cluster.StopMember(ctx, 0); err != nil {
@@ -201,7 +201,7 @@ func TestStopHandsOverAndLeavesNothingRunning(t *testing.T) {
 	goleak.VerifyNone(t, before)
 }
 
-func TestAStopCutShortStillStops(t *testing.T) {
+func TestCanceledStopStillShutsDown(t *testing.T) {
 	cluster := start(t)
 	waitReady(t, cluster)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -233,7 +233,7 @@ func TestAMemberThatLosesItsStorageFails(t *testing.T) {
 	if err := <-cluster.Failed(); !errors.Is(err, ErrStorageLost) {
 		t.Errorf("the cluster reports %v, want %v", err, ErrStorageLost)
 	}
-	// Every question is answered with an error rather than a panic.
+	// Every query returns an error instead of panicking.
 	if err := m.Ready(t.Context()); !errors.Is(err, ErrStorageLost) {
 		t.Errorf("ready: got error %v, want %v", err, ErrStorageLost)
 	}
@@ -248,7 +248,7 @@ func TestAMemberThatLosesItsStorageFails(t *testing.T) {
 	}
 }
 
-func TestTheClientListenerIsLoopbackAndRefusesStrangers(t *testing.T) {
+func TestClientListenerIsLoopbackAndRequiresCredentials(t *testing.T) {
 	cluster := start(t)
 	u, err := url.Parse(cluster.Member(0).server.ClientURL())
 	if err != nil {

@@ -14,14 +14,14 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// readAccounts lists the accounts in the folder. After a power cut, a file may be empty or cut off.
-// It is put aside, because the server would pass it on to other members.
+// readAccounts returns the public keys of the accounts stored in dir. It quarantines files that a power cut left empty
+// or truncated, because nats-server would replicate them to its peers.
 func readAccounts(dir string, log *slog.Logger) (map[string]bool, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	had := make(map[string]bool)
+	known := make(map[string]bool)
 	for _, e := range entries {
 		public, ok := strings.CutSuffix(e.Name(), tokenFile)
 		if !ok {
@@ -32,8 +32,8 @@ func readAccounts(dir string, log *slog.Logger) (map[string]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		if readable(public, string(token)) {
-			had[public] = true
+		if validAccountToken(public, string(token)) {
+			known[public] = true
 			continue
 		}
 		log.LogAttrs(context.Background(), slog.LevelWarn, "quarantined a corrupt account file", slog.String("file", path))
@@ -41,36 +41,35 @@ func readAccounts(dir string, log *slog.Logger) (map[string]bool, error) {
 			return nil, err
 		}
 	}
-	return had, nil
+	return known, nil
 }
 
-// readable reports whether the token is a token of the account.
-func readable(public, token string) bool {
+// validAccountToken reports whether token is a valid JWT of the account with the given public key.
+func validAccountToken(public, token string) bool {
 	claims, err := jwt.DecodeAccountClaims(token)
 	return err == nil && claims.Subject == public
 }
 
-// unowned lists the accounts that have streams in the store, and are not among those it had.
-func (o Options) unowned(had map[string]bool) (map[string]bool, error) {
+// lostAccounts returns the accounts that have streams in the store but are missing from known.
+func (o Options) lostAccounts(known map[string]bool) (map[string]bool, error) {
 	folders, err := filepath.Glob(filepath.Join(o.storeDir(), "jetstream", "*", "streams"))
 	all := make(map[string]bool)
 	for _, streams := range folders {
-		if public := filepath.Base(filepath.Dir(streams)); !had[public] {
+		if public := filepath.Base(filepath.Dir(streams)); !known[public] {
 			all[public] = true
 		}
 	}
 	return all, err
 }
 
-// findWithin is how long the streams of a restored account may take to appear.
-const findWithin = 3 * time.Second
+// streamLoadTimeout is how long the streams of a restored account may take to appear.
+const streamLoadTimeout = 3 * time.Second
 
-// restore stores accounts that the member did not have when it started. The tokens are by public
-// key. It reports whether the member must run anew: while a member recovers, it gives up the
-// streams of an account that it does not find. If it gets the account from others just as a route
-// tells of it, there are two of them, and the stored streams open in the one that no message reaches.
-// They look healthy, and may lead.
-func (m *Member) restore(ctx context.Context, tokens map[string]string) (again bool, err error) {
+// restore stores the accounts that were missing at startup; tokens maps public keys to JWTs. It reports whether the
+// server must restart, since recovery abandons the streams of a missing account. Also, an account that is fetched just
+// as a route announces it is registered twice. Its streams then open in the unreachable copy, where they look healthy
+// and may become leaders.
+func (m *Member) restore(ctx context.Context, tokens map[string]string) (restart bool, err error) {
 	if err := m.storage(); err != nil {
 		return false, err
 	}
@@ -80,23 +79,23 @@ func (m *Member) restore(ctx context.Context, tokens map[string]string) (again b
 	}
 	var lost []string
 	for public, token := range tokens {
-		if m.had[public] {
+		if m.knownAccounts[public] {
 			continue
 		}
 		lost = append(lost, public)
-		again = again || m.unowned[public]
-		if have, err := r.LoadAcc(public); err == nil && readable(public, have) {
-			continue // a peer had it
+		restart = restart || m.lostAccounts[public]
+		if have, err := r.LoadAcc(public); err == nil && validAccountToken(public, have) {
+			continue // the account was already fetched from a peer
 		}
 		m.log.LogAttrs(ctx, slog.LevelWarn, "restoring a lost account", slog.String("account", public))
 		if err := r.Store(public, token); err != nil {
 			return false, fmt.Errorf("restore account: %w", err)
 		}
 	}
-	if again {
+	if restart {
 		return true, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, findWithin)
+	ctx, cancel := context.WithTimeout(ctx, streamLoadTimeout)
 	defer cancel()
 	t := time.NewTicker(pollEvery)
 	defer t.Stop()
@@ -112,44 +111,44 @@ func (m *Member) restore(ctx context.Context, tokens map[string]string) (again b
 	return false, nil
 }
 
-// complete reports whether the member has all that it should store for the account.
+// complete reports whether all streams of the account that are assigned to this server are healthy.
 func (m *Member) complete(account string) bool {
 	if m.storage() != nil {
 		return false
 	}
 	h := m.server.Healthz(&server.HealthzOptions{Account: account})
-	return h.Status == "ok" || h.StatusCode == 404 // nothing is stored in it
+	return h.Status == "ok" || h.StatusCode == 404 // 404 means that the account has no streams
 }
 
-// Restore stores accounts that were lost in a power cut. If the member has stored streams of
-// them, or has not found those that it should have, it runs anew.
+// Restore stores accounts that were lost in a power cut. It restarts the server if those accounts have streams on disk,
+// or if their assigned streams do not appear.
 func (s *Supervisor) Restore(ctx context.Context, tokens map[string]string) error {
 	m := s.Member()
 	if m == nil {
-		return refuse(ErrStopped, "member %s is down", s.opts.Name)
+		return wrapf(ErrStopped, "member %s is down", s.opts.Name)
 	}
-	again, err := m.restore(ctx, tokens)
-	if err != nil || !again {
+	restart, err := m.restore(ctx, tokens)
+	if err != nil || !restart {
 		return err
 	}
-	return s.findStreams(ctx)
+	return s.reloadStreams(ctx)
 }
 
-func (s *Supervisor) findStreams(ctx context.Context) error {
+func (s *Supervisor) reloadStreams(ctx context.Context) error {
 	s.log.LogAttrs(ctx, slog.LevelWarn, "restarting the embedded server to load the streams of restored accounts")
 	return s.Work(ctx, func(string) error { return nil })
 }
 
-// awaitAccounts runs a member anew when the others have given it an account whose streams it stores.
-// It is for members after the first of a process, for which nobody calls Restore.
+// awaitAccounts restarts the server once a peer has supplied a lost account that has local streams. It covers restarted
+// servers, because Restore is called only at process startup.
 func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
-	t := time.NewTicker(lookEvery)
+	t := time.NewTicker(recheckInterval)
 	defer t.Stop()
 	for s.Member() == m {
-		for public := range m.unowned {
+		for public := range m.lostAccounts {
 			token, err := os.ReadFile(filepath.Join(s.opts.accountsDir(), public+tokenFile))
-			if err == nil && readable(public, string(token)) {
-				_ = s.findStreams(ctx) // it fails only when the supervisor ends
+			if err == nil && validAccountToken(public, string(token)) {
+				_ = s.reloadStreams(ctx) // fails only when the supervisor stops
 				return
 			}
 		}
@@ -161,18 +160,18 @@ func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
 	}
 }
 
-// Restore is Supervisor.Restore for all members that run.
+// Restore stores lost accounts on all running servers, and restarts them if needed; see Supervisor.Restore.
 func (c *LocalCluster) Restore(ctx context.Context, tokens map[string]string) error {
 	for i := range c.Size() {
 		m := c.Member(i)
 		if m == nil {
 			continue
 		}
-		again, err := m.restore(ctx, tokens)
+		restart, err := m.restore(ctx, tokens)
 		if err != nil {
 			return err
 		}
-		if again {
+		if restart {
 			c.Kill(i)
 			if err := c.Restart(i); err != nil {
 				return err

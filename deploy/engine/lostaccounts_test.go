@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The member gets the account back, and a route tells of it while its streams are opened. The others are
-// down meanwhile, and the test does that in their place, so that it is always in this order.
-func TestAMemberLeadsTheStreamsOfAnAccountThatItHadLost(t *testing.T) {
+// A route announces a restored account while its streams are opening. The test stops the peers and simulates the
+// announcement, to make that order deterministic.
+func TestServerCanLeadStreamsOfARestoredAccount(t *testing.T) {
 	t.Parallel()
 	c, p := enginetest.Start(t), project()
 	js := enginetest.JetStream(t, c.ConnVia(t, 0, p.ID))
@@ -45,7 +45,7 @@ func TestAMemberLeadsTheStreamsOfAnAccountThatItHadLost(t *testing.T) {
 	if err := os.WriteFile(file, token, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if unknown, err := trio.Member(victim).LoadWhileToldOf(account); !unknown || err != nil {
+	if unknown, err := trio.Member(victim).LoadWhileAnnounced(account); !unknown || err != nil {
 		t.Fatalf("the member knew the account before it opened its streams: %t, %v", !unknown, err)
 	}
 	for i := range victim {

@@ -17,43 +17,43 @@ import (
 const (
 	// listenLimit is how long a server may take to listen after it has read its store.
 	listenLimit = time.Minute
-	// listenPoll is how long the server is given to say that it listens. With 25 ms or less it takes a whole processor for that time.
+	// listenPoll is the timeout of each ReadyForConnections call. With 25 ms or less, that call busy-waits on a CPU.
 	// Source: nats-server v2.15.3, server/server.go, readyForConnections.
 	listenPoll = 100 * time.Millisecond
 	pollEvery  = 10 * time.Millisecond
-	// shutLimit is how long a server may take to end after it has handed over its leads. Its
-	// storage takes seconds. If it takes longer, it waits for itself.
-	shutLimit = 30 * time.Second
+	// shutdownLimit is how long a server may take to stop after the leadership transfer. Closing storage takes seconds,
+	// so a server that exceeds the limit is considered deadlocked.
+	shutdownLimit = 30 * time.Second
 )
 
-// Member is one running member of the cluster.
+// Member is one running embedded NATS server of the cluster.
 type Member struct {
-	opts    Options
-	log     *slog.Logger
-	server  *server.Server
-	had     map[string]bool // accounts, by public key, that were there at the start
-	unowned map[string]bool // accounts that were not, although they had streams here
-	failed  chan error
-	stop    context.CancelFunc
-	watcher sync.WaitGroup // owned by Stop and Abort
-	waited  atomic.Int64   // when a replica last waited in vain for a leader, nanoseconds of Unix time
-	silent  atomic.Bool    // while the storage does not answer
-	refused refusedRoutes
-	repeats repeats
+	opts          Options
+	log           *slog.Logger
+	server        *server.Server
+	knownAccounts map[string]bool // public keys of the accounts that were present at startup
+	lostAccounts  map[string]bool // accounts that were missing at startup although they have local streams
+	failed        chan error
+	stop          context.CancelFunc
+	watcher       sync.WaitGroup // background goroutines; Stop and Abort wait for them
+	lastStall     atomic.Int64   // when a catch-up last failed for lack of a leader, in Unix nanoseconds
+	unresponsive  atomic.Bool    // true while storage does not respond to probes
+	rejected      rejectedRoutes
+	logLimiter    logLimiter
 
 	replayed replayedGroups
 
-	// See Load.
+	// The scheduling delay, number of paced elections and overload flags that Load reports.
 	delay, paced      atomic.Int64
 	starved, electing atomic.Bool
 
-	mu    sync.Mutex
-	cause error // first failure
-	ended bool
+	mu      sync.Mutex
+	cause   error // the first failure of the server
+	stopped bool
 }
 
-// Start runs a member, and returns when it listens. Its peers may still be missing: Ready waits for
-// them. If the start is refused, the error wraps one of the Err variables of this package.
+// Start starts an embedded server, and returns when it is listening. Use Ready to wait for its peers. If a startup
+// check fails, the error wraps one of this package's Err variables.
 func Start(o Options) (*Member, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -76,11 +76,11 @@ func Start(o Options) (*Member, error) {
 	if err := o.repair(have.Engine); err != nil {
 		return nil, err
 	}
-	resolver, had, err := openResolver(o, budget)
+	resolver, known, err := openResolver(o, budget)
 	if err != nil {
 		return nil, err
 	}
-	unowned, err := o.unowned(had)
+	lost, err := o.lostAccounts(known)
 	if err != nil {
 		resolver.Close()
 		return nil, fmt.Errorf("find the streams of lost accounts: %w", err)
@@ -91,7 +91,7 @@ func Start(o Options) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{
-		opts: o, had: had, unowned: unowned, failed: make(chan error, 1),
+		opts: o, knownAccounts: known, lostAccounts: lost, failed: make(chan error, 1),
 		log: o.Log.With(slog.String("component", "engine"), slog.String("member", o.Name)),
 	}
 	if err := m.run(so); err != nil {
@@ -101,7 +101,8 @@ func Start(o Options) (*Member, error) {
 	return m, nil
 }
 
-// claim marks the data folder as this member's. It returns the mark and the key for the folder.
+// claim verifies or creates the identity file of the data directory. It returns the identity and the directory's
+// encryption key.
 func (o Options) claim() (have identity, storeKey string, err error) {
 	all, err := o.Keys.Store()
 	if err != nil {
@@ -117,33 +118,34 @@ func (o Options) claim() (have identity, storeKey string, err error) {
 	if storeKey, err = have.storeKey(o.Dir, all); err != nil {
 		return have, "", err
 	}
-	return have.sign(o.Dir, o.Log), storeKey, nil
+	return have.recordVersion(o.Dir, o.Log), storeKey, nil
 }
 
-// probePort checks that the port is free. The server itself would notice only after it has begun.
+// probePort checks that addr is free. nats-server would notice a conflict only partway through its startup.
 func probePort(addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return refuse(ErrPortTaken, "%v", err)
+		return wrapf(ErrPortTaken, "%v", err)
 	}
 	return l.Close()
 }
 
-// run starts the server, checks it, and begins to watch it. If it fails, nothing is left running.
+// run starts the server, verifies its settings and starts the background goroutines. On failure it leaves nothing
+// running.
 func (m *Member) run(so *server.Options) error {
 	s, err := server.NewServer(so)
 	if err != nil {
 		return fmt.Errorf("create embedded server: %w", err)
 	}
-	m.server, m.repeats.log = s, m.log
-	diverged := make(chan string, mostDiverged)
-	said := bridge{
+	m.server, m.logLimiter.log = s, m.log
+	diverged := make(chan string, maxDiverged)
+	logger := serverLogger{
 		started: time.Now(),
-		log:     m.log, fatal: m.fail, stall: func() { m.waited.Store(time.Now().UnixNano()) }, unreadable: m.opts.onUnreadable,
-		raftLogs: newRaftLogGuard(s.JetStreamNumAccounts), refused: &m.refused, unopened: m.opts.unopened, diverged: diverged,
-		repeats: &m.repeats, replayed: &m.replayed,
+		log:     m.log, fatal: m.fail, stall: func() { m.lastStall.Store(time.Now().UnixNano()) }, unreadable: m.opts.onUnreadable,
+		raftLogs: newRaftLogGuard(s.JetStreamNumAccounts), rejected: &m.rejected, openFailures: m.opts.openFailures, diverged: diverged,
+		logLimiter: &m.logLimiter, replayed: &m.replayed,
 	}
-	s.SetLoggerV2(said, m.log.Enabled(context.Background(), slog.LevelDebug), false, false)
+	s.SetLoggerV2(logger, m.log.Enabled(context.Background(), slog.LevelDebug), false, false)
 	started := make(chan struct{})
 	go func() { // ends when the server has started or failed; awaited below
 		defer close(started)
@@ -156,9 +158,9 @@ func (m *Member) run(so *server.Options) error {
 	if err != nil {
 		s.Shutdown()
 		<-started
-		s.Shutdown() // again, for Start may have passed the first one
+		s.Shutdown() // repeated, because Start may have continued after the first Shutdown
 		s.WaitForShutdown()
-		m.repeats.flush()
+		m.logLimiter.flush()
 		return err
 	}
 	<-started
@@ -166,23 +168,23 @@ func (m *Member) run(so *server.Options) error {
 	m.stop = cancel
 	m.watcher.Go(func() { m.watch(ctx) })
 	m.watcher.Go(func() { m.measureDelay(ctx) })
-	m.watcher.Go(func() { m.reunite(ctx) })
+	m.watcher.Go(func() { m.announceCapacity(ctx) })
 	m.watcher.Go(func() { m.awaitLearners(ctx) })
 	if m.opts.DisableRaftOptimizations {
 		m.log.LogAttrs(ctx, slog.LevelInfo, "Raft optimizations are disabled; failover takes 4-9 s")
 		return nil
 	}
-	m.watcher.Go(func() { m.succeed(ctx) })
-	m.watcher.Go(func() { m.rewind(ctx, diverged) })
-	m.watcher.Go(func() { m.beat(ctx) })
+	m.watcher.Go(func() { m.runFailover(ctx) })
+	m.watcher.Go(func() { m.repairDivergedLogs(ctx, diverged) })
+	m.watcher.Go(func() { m.batchHeartbeats(ctx) })
 	m.watcher.Go(func() { m.closeSilentRoutes(ctx) })
 	return nil
 }
 
-// awaitListeners waits for as long as the server reads its store. After a crash that takes minutes for hundreds of millions of
-// messages, and a start that gave up would have to begin anew.
+// awaitListeners waits until the server listens. Store recovery has no time limit: after a crash it takes minutes for
+// hundreds of millions of messages, and an aborted recovery would start over.
 func (m *Member) awaitListeners(started <-chan struct{}) error {
-	begin, limit := time.Now(), cmp.Or(m.opts.listenWithin, listenLimit)
+	begin, limit := time.Now(), cmp.Or(m.opts.listenTimeout, listenLimit)
 	due := time.NewTicker(limit)
 	defer due.Stop()
 	for m.failure() == nil && !m.server.ReadyForConnections(listenPoll) {
@@ -192,7 +194,7 @@ func (m *Member) awaitListeners(started <-chan struct{}) error {
 			due.Reset(limit)
 		case <-due.C:
 			if started == nil {
-				return refuse(ErrFailed, "not listening after %v", limit)
+				return wrapf(ErrFailed, "not listening after %v", limit)
 			}
 			m.log.LogAttrs(context.Background(), slog.LevelWarn, "still recovering stored data", slog.Duration("for", time.Since(begin).Round(time.Second)))
 		default:
@@ -201,30 +203,30 @@ func (m *Member) awaitListeners(started <-chan struct{}) error {
 	return m.failure()
 }
 
-// verify refuses a server that would confirm writes before they are on disk.
+// verify returns an error if JetStream is disabled, or would confirm writes before they are on disk.
 func (m *Member) verify() error {
 	info, err := m.server.Jsz(nil)
 	if err != nil {
 		return fmt.Errorf("read storage state: %w", err)
 	}
 	if info.Disabled {
-		return refuse(ErrStorageLost, "JetStream is disabled immediately after startup")
+		return wrapf(ErrStorageLost, "JetStream is disabled immediately after startup")
 	}
 	if !info.Config.SyncAlways {
-		return refuse(ErrNotSynced, "the server reports that fsync is disabled")
+		return wrapf(ErrNotSynced, "the server reports that fsync is disabled")
 	}
 	return nil
 }
 
-// fail keeps the first failure and reports it.
+// fail records and reports the server's first failure. It ignores later ones.
 func (m *Member) fail(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.cause != nil || m.ended {
+	if m.cause != nil || m.stopped {
 		return
 	}
 	m.cause = err
-	m.failed <- err // never blocks: one place, written once
+	m.failed <- err // never blocks: the channel is buffered and written once
 	if m.opts.onFail != nil {
 		m.opts.onFail(err)
 	}
@@ -236,25 +238,25 @@ func (m *Member) failure() error {
 	return m.cause
 }
 
-// Failed yields one error when the member fails by itself. It does not recover: stop it and start
-// another.
+// Failed delivers one error if the server fails unexpectedly. A failed server does not recover: stop it and start a new
+// one.
 func (m *Member) Failed() <-chan error { return m.failed }
 
 func (m *Member) Name() string { return m.opts.Name }
 
-// Stop hands the leads to other members, closes connections and waits until the member has ended.
-// If the context ends first, the rest is cut short, and the error is the context's. A member that
-// is stopped stays so. ErrStuck is as in Abort.
+// Stop shuts down gracefully: it transfers leadership, closes connections and waits for the server to exit. If ctx ends
+// first, Stop skips the remaining graceful steps and returns the context's error. It returns ErrStuck if the server
+// does not exit. A stopped server cannot be reused.
 func (m *Member) Stop(ctx context.Context) error {
-	if !m.end() {
-		return m.shut(nil)
+	if !m.markStopped() {
+		return m.shutdown(nil)
 	}
-	// The server has its own way for those that are left.
+	// If the transfer is incomplete, nats-server's lame duck mode handles the remaining groups.
 	if err := m.HandOver(ctx); err != nil {
 		m.log.LogAttrs(ctx, slog.LevelInfo, "leadership transfer incomplete; remaining streams will hold elections", slog.Any("err", err))
 	}
 	done := make(chan struct{})
-	go func() { // ends with the server; awaited by shut
+	go func() { // ends with the server; shutdown waits for it
 		defer close(done)
 		m.finishAssignments()
 		m.server.LameDuckShutdown()
@@ -265,25 +267,26 @@ func (m *Member) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 		err = fmt.Errorf("stop member %s: %w", m.opts.Name, ctx.Err())
 	}
-	// The shutdown is needed also after that, because it does not end a server that never listened.
-	return errors.Join(err, m.shut(done))
+	// LameDuckShutdown does not stop a server that never listened, so a plain shutdown always follows.
+	return errors.Join(err, m.shutdown(done))
 }
 
-// Abort stops without handing over leads, and waits. ErrStuck means that the server does not end.
-// Its listeners and files stay open until the process ends.
+// Abort stops the server without transferring leadership, and waits for it to exit. ErrStuck means that it did not
+// exit; its listeners and files then stay open until the process ends.
 func (m *Member) Abort() error {
-	m.end()
-	return m.shut(nil)
+	m.markStopped()
+	return m.shutdown(nil)
 }
 
-// shut ends the server, and waits for it and for also, if that is not nil.
-func (m *Member) shut(also <-chan struct{}) error {
-	defer m.repeats.flush()
+// shutdown stops the server and waits for it to exit. If the channel is not nil, shutdown also waits until it is
+// closed.
+func (m *Member) shutdown(also <-chan struct{}) error {
+	defer m.logLimiter.flush()
 	done := make(chan struct{})
 	go func() { // ends with the server, or with the process
 		defer close(done)
-		if m.opts.onShut != nil {
-			m.opts.onShut()
+		if m.opts.onShutdown != nil {
+			m.opts.onShutdown()
 		}
 		m.finishAssignments()
 		m.server.Shutdown()
@@ -292,24 +295,24 @@ func (m *Member) shut(also <-chan struct{}) error {
 			<-also
 		}
 	}()
-	limit := time.NewTimer(cmp.Or(m.opts.shutWithin, shutLimit))
+	limit := time.NewTimer(cmp.Or(m.opts.shutdownTimeout, shutdownLimit))
 	defer limit.Stop()
 	select {
 	case <-done:
 		return nil
 	case <-limit.C:
-		err := refuse(ErrStuck, "member %s", m.opts.Name)
+		err := wrapf(ErrStuck, "member %s", m.opts.Name)
 		m.log.LogAttrs(context.Background(), slog.LevelError, "embedded server did not shut down", slog.Any("err", err))
 		return err
 	}
 }
 
-// end marks the member as stopped on purpose, and ends the watching. It reports whether this call
-// was the first.
-func (m *Member) end() bool {
+// markStopped records that the stop is intentional, and ends the background goroutines. It reports whether this was the
+// first call.
+func (m *Member) markStopped() bool {
 	m.mu.Lock()
-	first := !m.ended
-	m.ended = true
+	first := !m.stopped
+	m.stopped = true
 	m.mu.Unlock()
 	m.stop()
 	m.watcher.Wait()

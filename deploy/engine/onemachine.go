@@ -9,15 +9,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// OneMachine is a whole cluster in one process, of which each member has a supervisor. Connections go
-// through the first member that runs.
+// OneMachine is a cluster of three supervised servers in one process. Connections use the first running server.
 type OneMachine struct {
 	opts   LocalClusterOptions
 	all    []*Supervisor
 	failed chan error
 }
 
-// SuperviseThree runs three members as StartThree does, and keeps them running.
+// SuperviseThree starts three servers as StartThree does, and restarts them when they fail.
 func SuperviseThree(o LocalClusterOptions) (*OneMachine, error) {
 	for attempt := 1; ; attempt++ {
 		m := &OneMachine{opts: o, all: make([]*Supervisor, replicas), failed: make(chan error, replicas)}
@@ -41,17 +40,17 @@ func (m *OneMachine) start() error {
 	errs := make([]error, replicas)
 	for i := range m.all {
 		o := c.options(i)
-		o.onFail, o.failed = nil, m.failed // its supervisor knows of other failures
+		o.onFail, o.failed = nil, m.failed // report only the failures that the supervisor cannot handle
 		starts.Go(func() { m.all[i], errs[i] = Supervise(o) })
 	}
 	starts.Wait()
 	return errors.Join(errs...)
 }
 
-// Supervisors returns those of all members.
+// Supervisors returns the supervisor of each server.
 func (m *OneMachine) Supervisors() []*Supervisor { return m.all }
 
-// Members returns the members that run.
+// Members returns the running servers.
 func (m *OneMachine) Members() (running []*Member) {
 	for _, s := range m.all {
 		if member := s.Member(); member != nil {
@@ -61,8 +60,8 @@ func (m *OneMachine) Members() (running []*Member) {
 	return running
 }
 
-// Joined waits until all members take part in the cluster, and Ready until they also have all that they
-// should store.
+// Joined waits until all servers have joined the cluster. Unlike Ready, it does not wait for their replicas to catch
+// up.
 func (m *OneMachine) Joined(ctx context.Context) error {
 	return m.each(func(s *Supervisor) error { return s.Joined(ctx) })
 }
@@ -71,7 +70,7 @@ func (m *OneMachine) Ready(ctx context.Context) error {
 	return m.each(func(s *Supervisor) error { return s.Ready(ctx) })
 }
 
-// Restore is Supervisor.Restore for all members.
+// Restore stores lost accounts on all servers; see Supervisor.Restore.
 func (m *OneMachine) Restore(ctx context.Context, tokens map[string]string) error {
 	return m.each(func(s *Supervisor) error { return s.Restore(ctx, tokens) })
 }
@@ -85,7 +84,7 @@ func (m *OneMachine) each(f func(*Supervisor) error) error {
 	return nil
 }
 
-// Serving returns why nothing can be stored, or nil. Two members are enough.
+// Serving returns nil if at least two of the three servers accept writes, and otherwise the reason why one does not.
 func (m *OneMachine) Serving() error {
 	var last error
 	serving := 0
@@ -102,7 +101,7 @@ func (m *OneMachine) Serving() error {
 	return last
 }
 
-// Failed yields an error when a member could run again only in another process.
+// Failed delivers an error when a server is stuck and only a restart of the process can replace it.
 func (m *OneMachine) Failed() <-chan error { return m.failed }
 
 // InProcessConn implements nats.InProcessConnProvider.
@@ -118,7 +117,7 @@ func (m *OneMachine) InProcessConn() (net.Conn, error) {
 	return nil, errors.Join(errs...)
 }
 
-// Conn returns a connection inside the process. It connects again when its member has ended.
+// Conn returns an in-process connection. It reconnects to a running server when its server stops.
 func (m *OneMachine) Conn(opts ...nats.Option) (*nats.Conn, error) { return dial(m, opts) }
 
 // SystemConn is Conn with the credentials of the system account.
@@ -126,7 +125,7 @@ func (m *OneMachine) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(m, m.opts.Keys, opts)
 }
 
-// Abort stops all members at once. It hands over no leads, because no member is left to take them.
+// Abort stops all servers concurrently. It transfers no leadership, because no server remains to take over.
 func (m *OneMachine) Abort() {
 	var ends sync.WaitGroup
 	for _, s := range m.all {

@@ -11,8 +11,8 @@ import (
 
 func TestOneOptionDisablesAllRaftOptimizations(t *testing.T) {
 	optional := map[string]bool{
-		"succeed": true, "rewind": true, "beat": true, "closeSilentRoutes": true,
-		"watch": false, "reunite": false, "awaitLearners": false,
+		"runFailover": true, "repairDivergedLogs": true, "batchHeartbeats": true, "closeSilentRoutes": true,
+		"watch": false, "announceCapacity": false, "awaitLearners": false,
 	}
 	for _, disabled := range []bool{false, true} {
 		t.Run(fmt.Sprint("disabled=", disabled), func(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 
 const (
 	// paceAbove is the number of leaderless groups above which their elections are paced.
-	paceAbove   = 4 * mostElections
+	paceAbove   = 4 * maxElections
 	surveyEvery = time.Second
 	// A member runs up to maxPaced elections at a time, and proportionally fewer from a scheduling delay of idleDelay. Elections that
 	// saturate the CPU delay pings, and a route that closes costs the leaders that were just elected.
@@ -33,17 +33,18 @@ const (
 	noQuorumWait = time.Minute
 	// recoveryTime is how long a member counts as overloaded after its elections. Full load would lose the new leaders again.
 	recoveryTime = time.Minute
-	// maxSlack limits the time that a starved member adds to each wait.
+	// maxSlack limits the time that a CPU-starved server adds to each election wait.
 	maxSlack = 30 * time.Second
-	// Urgent groups are queued as if they had been due this much earlier. The others still get their turn.
+	// Urgent elections are queued as if they had been due this much earlier. The head start is bounded, so other
+	// elections cannot starve.
 	deniedLead      = time.Minute
-	awaitedLead     = 30 * time.Second
+	requestedLead   = 30 * time.Second
 	firstChoiceLead = 10 * time.Second
 )
 
-// pacedNode is a raftNode.
+// pacedNode is the part of raftNode that the election pacer uses. Tests substitute it.
 type pacedNode interface {
-	look() (raftView, bool)
+	view() (raftView, bool)
 	campaign(seen raftView) bool
 	postpone(seen raftView, by time.Duration) bool
 	postponeBusy(by time.Duration)
@@ -52,58 +53,59 @@ type pacedNode interface {
 // pacer postpones the election timers of leaderless groups while there are many, and starts a few of their elections at a time.
 // The timers only move a few seconds ahead, so the server takes over if the pacer stops.
 type pacer struct {
-	self string // Raft ID
+	self string // this server's Raft ID
 	log  *slog.Logger
 	// list returns the groups without a leader, and with followers also those that another member leads. The meta group is never paced.
-	list    func(followers bool) []string
-	open    func(group string) (pacedNode, bool)
-	awaited func(group string) bool // whether a client waits for the group
+	list      func(followers bool) []string
+	open      func(group string) (pacedNode, bool)
+	requested func(group string) bool // whether a client waits for the group
 
 	surveyed time.Time
-	suspects map[string]bool // leaderless at the last survey, and not paced
+	suspects map[string]bool // groups that were leaderless at the last survey and are not paced yet
 	paced    map[string]*pacedGroup
-	queue    []*pacedGroup // due for a campaign, the most urgent first
+	queue    []*pacedGroup // groups that are due to campaign, the most urgent first
 	running  []*pacedGroup
 	backlog  int       // paced groups that can reach a quorum
-	peaked   time.Time // when it was last crowded
+	peaked   time.Time // when the election backlog last exceeded paceAbove
 	since    time.Time // when the first group was paced
 }
 
 // pacedGroup is a group whose election the pacer controls until it has a leader.
 type pacedGroup struct {
-	name        string
-	node        pacedNode
-	seen        bool
-	term        uint64
-	quorum      bool // a majority of its peers is connected
-	firstChoice bool // this member campaigns before the other peers
-	due         time.Time
-	asked       time.Time
-	order       time.Time // position in the queue
+	name         string
+	node         pacedNode
+	seen         bool
+	term         uint64
+	quorum       bool // a majority of its peers is connected
+	firstChoice  bool // this member campaigns before the other peers
+	due          time.Time
+	campaignedAt time.Time
+	order        time.Time // sort key in the campaign queue; earlier goes first
 }
 
 // owns reports whether the pacer decides when the group campaigns.
 func (p *pacer) owns(group string) bool { return p.paced[group] != nil }
 
-// crowded reports whether many elections are waiting.
-func (p *pacer) crowded() bool { return p.backlog > paceAbove }
+// backlogged reports whether many elections are waiting.
+func (p *pacer) backlogged() bool { return p.backlog > paceAbove }
 
 // recovering reports whether many elections are waiting, or were a short time ago.
 func (p *pacer) recovering(now time.Time) bool { return now.Sub(p.peaked) < recoveryTime }
 
-// look takes the connected members and the process's scheduling delay.
-func (p *pacer) look(ctx context.Context, now time.Time, routes []route, delay time.Duration) {
+// poll updates the set of paced groups and starts the elections that are due. routes lists the connected peers, and
+// delay is the process's scheduling delay.
+func (p *pacer) poll(ctx context.Context, now time.Time, routes []route, delay time.Duration) {
 	slack := min(4*delay, maxSlack)
 	p.running = slices.DeleteFunc(p.running, func(g *pacedGroup) bool {
-		view, ok := g.node.look()
-		return ok && view.leader != "" || now.Sub(g.asked) >= turnFor+slack
+		view, ok := g.node.view()
+		return ok && view.leader != "" || now.Sub(g.campaignedAt) >= turnFor+slack
 	})
 	if now.Sub(p.surveyed) >= surveyEvery {
 		before := len(p.paced)
 		p.admit(len(routes) == 0)
 		p.survey(now, routes, slack)
 		p.report(ctx, now, before)
-		if p.crowded() {
+		if p.backlogged() {
 			p.peaked = now
 		}
 	}
@@ -111,15 +113,16 @@ func (p *pacer) look(ctx context.Context, now time.Time, routes []route, delay t
 	for len(p.running) < atOnce && len(p.queue) > 0 {
 		g := p.queue[0]
 		p.queue = p.queue[1:]
-		if view, ok := g.node.look(); ok && view.leader == "" && view.term == g.term && g.node.campaign(view) {
-			g.asked, g.due = now, now.Add(g.wait(slack))
+		if view, ok := g.node.view(); ok && view.leader == "" && view.term == g.term && g.node.campaign(view) {
+			g.campaignedAt, g.due = now, now.Add(g.wait(slack))
 			p.running = append(p.running, g)
 		}
 	}
 }
 
-// admit begins to pace the groups that were leaderless at two surveys in a row, if there are many. A member without routes cannot win
-// an election, and its higher terms would depose the leaders when it returns. So it admits its followers at once.
+// admit starts pacing the groups that were leaderless in two consecutive surveys, if there are many. A server without
+// routes also paces the groups in which it follows, immediately: it cannot win, and its higher terms would force the
+// leaders to step down when it rejoins.
 func (p *pacer) admit(alone bool) {
 	var lasting []string
 	suspects := make(map[string]bool)
@@ -154,7 +157,7 @@ func (p *pacer) survey(now time.Time, routes []route, slack time.Duration) {
 		connected = append(connected, raftID(r.name))
 	}
 	for name, g := range p.paced {
-		view, ok := g.node.look()
+		view, ok := g.node.view()
 		if ok && (view.role == server.Closed || view.leader != "" && len(routes) > 0) {
 			delete(p.paced, name)
 			continue
@@ -183,8 +186,8 @@ func (p *pacer) enqueue(g *pacedGroup) {
 	if g.firstChoice {
 		g.order = g.order.Add(-firstChoiceLead)
 	}
-	if p.awaited(g.name) {
-		g.order = g.order.Add(-awaitedLead)
+	if p.requested(g.name) {
+		g.order = g.order.Add(-requestedLead)
 	}
 	p.queue = append(p.queue, g)
 }
@@ -199,7 +202,8 @@ func (p *pacer) report(ctx context.Context, now time.Time, before int) {
 	}
 }
 
-// update restarts the group's wait if an election has begun, or if it has gained or lost its quorum. connected begins with this member.
+// update reschedules the group's campaign if an election has begun, or if the group has gained or lost its quorum.
+// connected[0] is this server's Raft ID.
 func (g *pacedGroup) update(now time.Time, view raftView, connected []string, slack time.Duration) {
 	reachable := slices.DeleteFunc(slices.Clone(view.peers), func(id string) bool { return !slices.Contains(connected, id) })
 	quorum, moved := 2*len(reachable) > len(view.peers), g.seen && view.term != g.term

@@ -9,36 +9,36 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// electorate simulates the Raft nodes of member a, with the server's election timers.
-type electorate struct {
+// pacerSimulation simulates the Raft nodes of member a, with the server's election timers.
+type pacerSimulation struct {
 	pacer
 	now       time.Time
 	nodes     map[string]*simulatedNode
 	routes    []route
 	delay     time.Duration
-	writeTime time.Duration // of a campaign's term and vote
+	writeTime time.Duration // time to persist a campaign's term and vote
 	campaigns int
-	peak      int // most elections at once
+	peak      int // highest number of concurrent elections
 }
 
 type simulatedNode struct {
 	raftView
-	of         *electorate
+	of         *pacerSimulation
 	timer, won time.Time
-	written    time.Time // it holds its lock until then
-	hopeless   bool      // its elections fail
+	written    time.Time // the node is locked until this time
+	hopeless   bool      // the node never wins an election
 }
 
 const electionTakes = 100 * time.Millisecond
 
-func newElectorate(groups int, routes ...route) *electorate {
-	e := &electorate{now: time.Unix(1e9, 0), nodes: make(map[string]*simulatedNode), routes: routes}
+func newPacerSimulation(groups int, routes ...route) *pacerSimulation {
+	e := &pacerSimulation{now: time.Unix(1e9, 0), nodes: make(map[string]*simulatedNode), routes: routes}
 	for i := range groups {
 		view := raftView{term: 1, vote: raftID("b"), peers: []string{raftID("a"), raftID("b"), raftID("c")}}
 		e.nodes[fmt.Sprint(i)] = &simulatedNode{raftView: view, of: e, timer: e.now.Add(electionWait)}
 	}
 	e.pacer = pacer{
-		self: raftID("a"), log: discard(), awaited: func(string) bool { return false },
+		self: raftID("a"), log: discard(), requested: func(string) bool { return false },
 		open: func(group string) (pacedNode, bool) { return e.nodes[group], true },
 		list: func(followers bool) (groups []string) {
 			for group, n := range e.nodes {
@@ -52,8 +52,8 @@ func newElectorate(groups int, routes ...route) *electorate {
 	return e
 }
 
-func (n *simulatedNode) look() (raftView, bool)      { return n.raftView, !n.of.now.Before(n.written) }
-func (n *simulatedNode) campaign(seen raftView) bool { return n.postpone(seen, votesAfter) }
+func (n *simulatedNode) view() (raftView, bool)      { return n.raftView, !n.of.now.Before(n.written) }
+func (n *simulatedNode) campaign(seen raftView) bool { return n.postpone(seen, campaignDelay) }
 
 func (n *simulatedNode) postpone(_ raftView, by time.Duration) bool {
 	n.timer = n.of.now.Add(by)
@@ -62,7 +62,7 @@ func (n *simulatedNode) postpone(_ raftView, by time.Duration) bool {
 
 func (n *simulatedNode) postponeBusy(by time.Duration) { n.timer = n.of.now.Add(by) }
 
-func (e *electorate) run(t *testing.T, d time.Duration) {
+func (e *pacerSimulation) run(t *testing.T, d time.Duration) {
 	for end := e.now.Add(d); e.now.Before(end); e.now = e.now.Add(routesEvery) {
 		running := 0
 		for _, n := range e.nodes {
@@ -82,11 +82,11 @@ func (e *electorate) run(t *testing.T, d time.Duration) {
 			}
 		}
 		e.peak = max(e.peak, running)
-		e.look(t.Context(), e.now, e.routes, e.delay)
+		e.poll(t.Context(), e.now, e.routes, e.delay)
 	}
 }
 
-func (e *electorate) led() (count int) {
+func (e *pacerSimulation) led() (count int) {
 	for _, n := range e.nodes {
 		if n.role == server.Leader {
 			count++
@@ -99,16 +99,16 @@ var routeToB = route{name: "b"}
 
 func TestManyElectionsRunAFewAtATime(t *testing.T) {
 	const groups = 1000
-	e := newElectorate(groups, routeToB)
+	e := newPacerSimulation(groups, routeToB)
 	e.run(t, 2*time.Second)
-	if !e.crowded() {
+	if !e.backlogged() {
 		t.Errorf("%d waiting elections are no overload", e.backlog)
 	}
 	e.run(t, 20*time.Second)
 	if e.led() != groups || e.campaigns != groups || e.peak > maxPaced {
 		t.Errorf("%d of %d groups have a leader after %d campaigns, up to %d at once", e.led(), groups, e.campaigns, e.peak)
 	}
-	if len(e.paced) > 0 || e.crowded() {
+	if len(e.paced) > 0 || e.backlogged() {
 		t.Errorf("%d groups are still paced", len(e.paced))
 	}
 	if !e.recovering(e.now) || e.recovering(e.now.Add(recoveryTime)) {
@@ -118,7 +118,7 @@ func TestManyElectionsRunAFewAtATime(t *testing.T) {
 
 func TestWritesSlowerThanTheTimeoutDoNotRepeatCampaigns(t *testing.T) {
 	const groups = 1000
-	e := newElectorate(groups)
+	e := newPacerSimulation(groups)
 	e.writeTime = 30 * time.Second
 	for _, n := range e.nodes {
 		n.timer = e.now
@@ -144,7 +144,7 @@ func TestCampaignsThatCannotSucceedAreRare(t *testing.T) {
 		"the member is starved":           {routes: []route{routeToB}, delay: time.Second, least: minPaced, most: seconds / 5 * minPaced},
 		"few groups keep their own timer": {groups: paceAbove, least: 12 * paceAbove, most: 12 * paceAbove},
 	} {
-		e := newElectorate(cmp.Or(row.groups, groups), row.routes...)
+		e := newPacerSimulation(cmp.Or(row.groups, groups), row.routes...)
 		e.delay = row.delay
 		for _, n := range e.nodes {
 			n.hopeless, n.leader = true, row.leader
@@ -157,8 +157,8 @@ func TestCampaignsThatCannotSucceedAreRare(t *testing.T) {
 
 func TestEveryPacedGroupGetsItsTurn(t *testing.T) {
 	for name, routes := range map[string][]route{"behind failing elections": {routeToB}, "with an outdated list of peers": {{name: "d"}}} {
-		e := newElectorate(400, routes...)
-		e.awaited = func(group string) bool { return e.nodes[group].hopeless }
+		e := newPacerSimulation(400, routes...)
+		e.requested = func(group string) bool { return e.nodes[group].hopeless }
 		for i := range 300 {
 			e.nodes[fmt.Sprint(i)].hopeless = true
 		}
@@ -169,9 +169,9 @@ func TestEveryPacedGroupGetsItsTurn(t *testing.T) {
 }
 
 func TestUrgentElectionsGoFirst(t *testing.T) {
-	e := newElectorate(1000, routeToB)
+	e := newPacerSimulation(1000, routeToB)
 	awaited, denied := e.nodes["1"], e.nodes["2"]
-	e.awaited = func(group string) bool { return group == "1" }
+	e.requested = func(group string) bool { return group == "1" }
 	for _, n := range e.nodes {
 		n.hopeless = n != awaited && n != denied
 	}
@@ -186,7 +186,7 @@ func TestUrgentElectionsGoFirst(t *testing.T) {
 }
 
 func TestAReturningMemberWaitsForTheLeaders(t *testing.T) {
-	e := newElectorate(500)
+	e := newPacerSimulation(500)
 	for _, n := range e.nodes {
 		n.vote = "" // as if it had denied a vote
 	}

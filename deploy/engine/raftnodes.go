@@ -10,10 +10,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// clusterGroup is the Raft group in which the cluster decides what is where.
-const clusterGroup = "_meta_"
+// metaGroup is the name of JetStream's meta Raft group, which assigns streams to servers.
+const metaGroup = "_meta_"
 
-// raftNodes are the member's nodes in all Raft groups.
+// raftNodes gives access to the server's local node in each Raft group.
 type raftNodes struct{ natspriv.RaftNodes }
 
 func raftNodesOf(s *server.Server) (raftNodes, error) {
@@ -21,10 +21,10 @@ func raftNodesOf(s *server.Server) (raftNodes, error) {
 	return raftNodes{nodes}, err
 }
 
-// followers opens those in which another member leads, or nobody, by group.
+// followers returns the local Raft nodes that are not leaders, by group name.
 func (n raftNodes) followers() (map[string]voter, error) { return n.open(false) }
 
-// leaders opens those in which the member leads, by group.
+// leaders returns the local Raft nodes that are leaders, by group name.
 func (n raftNodes) leaders() (map[string]voter, error) { return n.open(true) }
 
 func (n raftNodes) open(leading bool) (map[string]voter, error) {
@@ -42,10 +42,11 @@ func (n raftNodes) open(leading bool) (map[string]voter, error) {
 	return some, nil
 }
 
-// leaderless lists the groups without a leader, except the cluster's own. With followers it adds those that another member leads.
+// leaderless lists the Raft groups without a leader, except the meta group. If followers is set, it includes the groups
+// that a peer leads.
 func (n raftNodes) leaderless(followers bool) (groups []string) {
 	for group, node := range n.All() {
-		if state := node.State(); group != clusterGroup && state != server.Closed && (node.Leaderless() || followers && state != server.Leader) {
+		if state := node.State(); group != metaGroup && state != server.Closed && (node.Leaderless() || followers && state != server.Leader) {
 			groups = append(groups, group)
 		}
 	}
@@ -58,7 +59,7 @@ func (n raftNodes) paced(group string) (pacedNode, bool) {
 	return node, err == nil
 }
 
-// raftNode is the member's node in one Raft group. None of its methods blocks.
+// raftNode is the local node of one Raft group. None of its methods blocks.
 type raftNode struct {
 	node    server.RaftNode
 	private *natspriv.Raft
@@ -70,24 +71,24 @@ func openRaftNode(n server.RaftNode) (*raftNode, error) {
 	return &raftNode{node: n, private: private}, err
 }
 
-// raftView is what a member knows of a Raft group. Members are named by their Raft IDs.
+// raftView is a snapshot of a Raft group's state as the local node sees it. It identifies servers by Raft ID.
 type raftView struct {
-	term   uint64
-	leader string // "" is nobody
-	vote   string // in this term; "" is nobody
-	role   server.RaftState
-	peers  []string  // all members of the group
-	last   uint64    // entry of the Raft log
-	wrote  time.Time // when the log got that
-	// The member is elected, but serves nobody until a quorum has confirmed its first entry.
+	term       uint64
+	leader     string // empty if no leader is known
+	vote       string // the candidate that this node voted for in this term, or empty
+	role       server.RaftState
+	peers      []string  // all members of the group
+	last       uint64    // index of the last log entry
+	lastAppend time.Time // when the last log entry was appended
+	// unconfirmed is true for an elected leader that cannot serve yet, because no quorum has confirmed its first entry.
 	unconfirmed bool
-	waitsFor    uint64 // the first entry for which it lacks a quorum, if it leads; 0 is none
+	waitsFor    uint64 // a leader's first uncommitted log index, or 0
 }
 
-// look reports false while the node is busy.
-func (n *raftNode) look() (raftView, bool) {
+// view returns the node's current state, or false if the node is locked.
+func (n *raftNode) view() (raftView, bool) {
 	s, ok := n.private.State()
-	v := raftView{term: s.Term, leader: s.Leader, vote: s.Vote, role: s.Role, peers: s.Peers, last: s.Last, wrote: s.Wrote}
+	v := raftView{term: s.Term, leader: s.Leader, vote: s.Vote, role: s.Role, peers: s.Peers, last: s.Last, lastAppend: s.Wrote}
 	v.unconfirmed = s.Role == server.Leader && !s.Serving
 	if s.Role == server.Leader && s.Last > s.Commit {
 		v.waitsFor = s.Commit + 1
@@ -95,42 +96,45 @@ func (n *raftNode) look() (raftView, bool) {
 	return v, ok
 }
 
-// votesAfter is when a node asks for votes that is told to. The server itself takes as long when a
-// leader hands over, and 100 to 800 ms for Campaign, in case others are told as well.
-const votesAfter = 10 * time.Millisecond
+// campaignDelay is the delay before a triggered campaign starts. nats-server uses the same delay for a leadership
+// transfer. Its Campaign method waits 100 to 800 ms, in case several nodes are triggered.
+const campaignDelay = 10 * time.Millisecond
 
 // campaign starts an election. It reports false if the node is busy, or if the election state is no
 // longer the one on which the caller based its decision.
-func (n *raftNode) campaign(seen raftView) bool { return n.postpone(seen, votesAfter) }
+func (n *raftNode) campaign(seen raftView) bool { return n.postpone(seen, campaignDelay) }
 
-// postpone is campaign after a delay, in place of the node's own timeout. A message from a leader restores that timeout.
+// postpone sets the election timer to the given delay. It reports false if the node is locked or its election state
+// differs from seen. A message from a leader restores the normal timeout.
 func (n *raftNode) postpone(seen raftView, by time.Duration) bool {
 	return n.private.Campaign(natspriv.Election{Term: seen.term, Leader: seen.leader, Vote: seen.vote}, by)
 }
 
-// postponeBusy is postpone for a node whose state cannot be read.
+// postponeBusy sets the election timer of a locked node, without checking its election state.
 func (n *raftNode) postponeBusy(by time.Duration) { n.private.DelayElection(by) }
 
 func (n *raftNode) giveUpCatchup(askedBefore time.Time) bool {
 	return n.private.GiveUpCatchup(askedBefore)
 }
 
-// heartbeat has the followers confirm what they have. One that was behind gets the first entry of a new leader by catching up,
-// which does not count for the quorum, and the server's own heartbeat comes a second later.
+// heartbeat sends a heartbeat in the background, so that followers confirm their logs. A lagging follower receives a
+// new leader's first entry by catch-up, which does not count towards the quorum, and the regular heartbeat comes a
+// second later.
 // Source: nats-server v2.15.3, server/raft.go, switchToLeader and the end of processAppendEntry.
 func (n *raftNode) heartbeat() {
 	if n.beating.CompareAndSwap(false, true) {
-		go func() { // it waits for the node's lock, as long as a disk hangs
+		go func() { // blocks on the node's lock while a disk hangs
 			defer n.beating.Store(false)
 			n.node.SendHeartbeat()
 		}()
 	}
 }
 
-// PeerID is how JetStream's API knows a member. Its name is known only to those that have heard of it since their start.
+// PeerID returns the ID of a server in the JetStream API. Unlike the name, the ID also works on servers that have had
+// no contact with that peer since they started.
 func PeerID(member string) string { return raftID(member) }
 
-// raftID is what the server calls a member in its Raft groups.
+// raftID derives a server's Raft peer ID from its name, as nats-server does.
 // Source: nats-server v2.15.3, server/events.go, getHash.
 func raftID(member string) string {
 	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"

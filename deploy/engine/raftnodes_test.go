@@ -9,9 +9,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// When this fails, the error says which field the server has no more. Until natspriv knows
-// what took its place, the queues of a dead member wait 4 to 9 s for another leader.
-func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
+// A failure names the private field that nats-server no longer has. Until natspriv is updated, failover takes 4 to 9 s.
+func TestPrivateRaftFieldsAreAccessible(t *testing.T) {
 	cluster := start(t)
 	waitReady(t, cluster)
 	var follower *raftNode
@@ -26,14 +25,14 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		wait(t, func() string {
-			v, ok := r.look()
+			v, ok := r.view()
 			peers := node.PeerNames()
 			slices.Sort(peers)
 			slices.Sort(v.peers)
 			if !ok || v.term != node.Term() || v.leader != node.GroupLeader() || v.role != node.State() || !slices.Equal(v.peers, peers) {
 				return "its view of the group is another one"
 			}
-			if v.vote == "" || v.wrote.Before(node.Created()) || time.Since(v.wrote) < votesAfter {
+			if v.vote == "" || v.lastAppend.Before(node.Created()) || time.Since(v.lastAppend) < campaignDelay {
 				return "it has not voted, or does not say when its log was written"
 			}
 			return ""
@@ -50,14 +49,15 @@ func TestTheServerHasWhatIsReachedInIt(t *testing.T) {
 		if next.IsClusterLeader() {
 			return ""
 		}
-		view, _ := follower.look()
-		follower.campaign(view) // in vain when the leader is heard from before votesAfter is over
-		time.Sleep(10 * votesAfter)
+		view, _ := follower.view()
+		follower.campaign(view) // has no effect if a heartbeat arrives within campaignDelay
+		time.Sleep(10 * campaignDelay)
 		return next.Name() + " does not lead although it is told to ask for votes"
 	})
 }
 
-// testCampaign uses a follower of the server's own type that is catching up, but does not run.
+// testCampaign checks that only a current view starts a campaign. It uses an unstarted nats-server Raft node in
+// catch-up state.
 func testCampaign(t *testing.T, like server.RaftNode) {
 	field := func(of reflect.Value, name string) reflect.Value {
 		f := of.Elem().FieldByName(name)
@@ -81,7 +81,7 @@ func testCampaign(t *testing.T, like server.RaftNode) {
 			t.Errorf("campaigned on the stale view %+v", stale)
 		}
 	}
-	if current, _ := n.look(); !n.campaign(current) || !elect.Stop() {
+	if current, _ := n.view(); !n.campaign(current) || !elect.Stop() {
 		t.Error("did not campaign on a current view")
 	}
 	if field(catchup, "pindex").Uint() != 7 {
@@ -89,16 +89,16 @@ func testCampaign(t *testing.T, like server.RaftNode) {
 	}
 }
 
-// clusterNode returns the member's part in the group of the cluster.
+// clusterNode returns the server's node in the meta Raft group.
 func clusterNode(t *testing.T, m *Member) server.RaftNode {
 	t.Helper()
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := nodes.Of(clusterGroup)
+	node := nodes.Of(metaGroup)
 	if node == nil {
-		t.Fatalf("%s has no group %s", m.Name(), clusterGroup)
+		t.Fatalf("%s has no group %s", m.Name(), metaGroup)
 	}
 	return node
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Ready waits until the cluster has a leader and the member's replicas are up to date. It checks
-// all that the member stores, so call it at the start and not for each request.
+// Ready waits until the cluster has a leader and the local replicas are current. It checks every replica, so call it at
+// startup and not per request.
 func (m *Member) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
 
-// ReadyToServe is Ready, but after some time it does not wait for streams that nobody leads. Their other replicas may be gone for
-// days, and the member can serve all others.
+// ReadyToServe is like Ready, but ignores leaderless streams once patience has elapsed. Their other replicas may be
+// down for days, while the server can serve all other streams.
 func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error {
 	due := time.Now().Add(patience)
 	return m.await(ctx, func() error {
@@ -23,22 +23,23 @@ func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error
 		if err == nil || time.Now().Before(due) {
 			return err
 		}
-		due = time.Now().Add(lookEvery)
-		unled, err := m.healthyWhereLed()
-		if err == nil && unled > 0 {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "serving requests although some streams have no leader", slog.Int("streams", unled))
+		due = time.Now().Add(recheckInterval)
+		leaderless, err := m.healthyWhereLed()
+		if err == nil && leaderless > 0 {
+			m.log.LogAttrs(ctx, slog.LevelWarn, "serving requests although some streams have no leader", slog.Int("streams", leaderless))
 		}
 		return err
 	})
 }
 
-// Joined waits until the member takes part in the cluster. Its replicas may still be behind.
+// Joined waits until the server has joined the cluster. Its replicas may still lag.
 func (m *Member) Joined(ctx context.Context) error { return m.await(ctx, m.joined) }
 
-// slowestPoll is the longest pause of await.
-const slowestPoll = 250 * time.Millisecond
+// maxPollInterval is the longest pause between two readiness checks.
+const maxPollInterval = 250 * time.Millisecond
 
-// await leaves nine tenths of the time to the replicas that it waits for: a look may go through all of them.
+// await polls condition until it returns nil, the server fails or ctx ends. A check may visit every replica, so the
+// pause is nine times its duration, up to maxPollInterval.
 func (m *Member) await(ctx context.Context, condition func() error) error {
 	for {
 		begin := time.Now()
@@ -55,13 +56,13 @@ func (m *Member) await(ctx context.Context, condition func() error) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("member %s is not ready: %w: %w", m.opts.Name, context.Cause(ctx), last)
-		case <-time.After(min(max(pollEvery, 9*time.Since(begin)), slowestPoll)):
+		case <-time.After(min(max(pollEvery, 9*time.Since(begin)), maxPollInterval)):
 		}
 	}
 }
 
 func (m *Member) joined() error {
-	// This comes first, because other functions of a server without storage panic.
+	// Check storage first, because some nats-server methods panic when JetStream is disabled.
 	if err := m.storage(); err != nil {
 		return err
 	}
@@ -74,9 +75,9 @@ func (m *Member) joined() error {
 	return m.enoughJoined()
 }
 
-// enoughJoined waits until so many members have joined once that three replicas have room. Two members
-// of a new cluster can elect a leader without the third. Members that are down count as joined. More
-// may be configured than have ever run, while a cluster grows.
+// enoughJoined returns an error until three servers have joined, which three replicas need. Two servers of a new
+// cluster can elect a leader without the third. Servers that are down still count. The configured size is not used,
+// because a growing cluster lists servers that have never run.
 func (m *Member) enoughJoined() error {
 	info, err := m.server.Jsz(nil)
 	if err != nil {
@@ -98,7 +99,8 @@ func (m *Member) healthy() error {
 	return nil
 }
 
-// healthyWhereLed is healthy for the streams that have a leader. It returns how many have none.
+// healthyWhereLed checks the health of the local replicas whose streams have a leader. It returns the number of
+// leaderless streams.
 func (m *Member) healthyWhereLed() (int, error) {
 	if err := m.joined(); err != nil {
 		return 0, err
@@ -111,22 +113,22 @@ func (m *Member) healthyWhereLed() (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	unled := make(map[[2]string]bool)
+	leaderless := make(map[[2]string]bool)
 	for _, r := range all {
 		if r.Cluster.Leader == "" {
-			unled[[2]string{r.account, r.Name}] = true
+			leaderless[[2]string{r.account, r.Name}] = true
 		}
 	}
 	for _, e := range h.Errors {
-		if !unled[[2]string{e.Account, e.Stream}] {
+		if !leaderless[[2]string{e.Account, e.Stream}] {
 			return 0, fmt.Errorf("replicas: %s", e.Error)
 		}
 	}
-	return len(unled), nil
+	return len(leaderless), nil
 }
 
-// Serving returns why nothing can be stored through the member now, or nil. It is cheap. During an
-// election, which takes 4 to 9 s, there is no leader.
+// Serving returns nil if the server can accept writes now, and otherwise the reason. It is cheap. It also fails during
+// the election of a meta leader, which takes 4 to 9 s.
 func (m *Member) Serving() error {
 	if err := m.failure(); err != nil {
 		return err
@@ -134,10 +136,10 @@ func (m *Member) Serving() error {
 	if err := m.storage(); err != nil {
 		return err
 	}
-	if m.silent.Load() {
+	if m.unresponsive.Load() {
 		return errors.New("storage: not responding")
 	}
-	if len(m.routes()) == 0 { // the server itself goes on to believe in its leader for up to 10 s
+	if len(m.routes()) == 0 { // nats-server keeps reporting a leader for up to 10 s after losing its routes
 		return fmt.Errorf("cluster: %w", ErrAlone)
 	}
 	if h := m.server.Healthz(&server.HealthzOptions{JSMetaOnly: true}); h.Status != "ok" {

@@ -18,7 +18,7 @@ import (
 
 func TestAMemberServesAlthoughAStreamHasLostTwoReplicas(t *testing.T) {
 	t.Parallel()
-	s := seat{Dir: t.TempDir(), Addrs: porttest.Addresses(t, 5)}
+	s := serverSpec{Dir: t.TempDir(), Addrs: porttest.Addresses(t, 5)}
 	if err := keys.Init(filepath.Join(s.Dir, "keys")); err != nil {
 		t.Fatal(err)
 	}

@@ -8,29 +8,29 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Replica is what a member stores of one replicated stream.
+// Replica describes a server's copy of one replicated stream.
 type Replica struct {
-	Account string // public key
-	Name    string // of the account
+	Account string // the account's public key
+	Name    string // the account's name
 	Stream  string
-	Made    int64 // nanoseconds of Unix time
+	Made    int64 // creation time of the stream, in Unix nanoseconds
 	First   uint64
-	FirstAt int64 // when the first message was stored, as Made; 0 when there is none
+	FirstAt int64 // when the first message was stored, in Unix nanoseconds; 0 if the stream is empty
 	Last    uint64
-	LastAt  int64         // when the last message was stored, as Made; it may be 0 when there is none
-	Keep    time.Duration // for how long a message is kept; 0 is for ever
-	// Messages and Bytes are what the member can read.
+	LastAt  int64         // when the last message was stored, in Unix nanoseconds; may be 0 if the stream is empty
+	Keep    time.Duration // retention period; 0 means unlimited
+	// Messages and Bytes count the readable messages in this replica.
 	Messages, Bytes uint64
 	Led             bool
-	Others          []string // the members with the other replicas
+	Others          []string // names of the servers that hold the other replicas
 }
 
-// Replicas lists what the member stores of replicated streams, from memory.
+// Replicas lists the server's stream replicas. It does not read the disk.
 func (m *Member) Replicas() ([]Replica, error) {
 	return m.replicasWith(server.JSzOptions{Accounts: true})
 }
 
-// ReplicasOf is Replicas for one account, by its public key.
+// ReplicasOf lists the server's stream replicas in the account with the given public key.
 func (m *Member) ReplicasOf(account string) ([]Replica, error) {
 	return m.replicasWith(server.JSzOptions{Account: account})
 }
@@ -61,11 +61,11 @@ func (m *Member) replicasWith(o server.JSzOptions) ([]Replica, error) {
 	return all, err
 }
 
-// ErrBehind means that the member lacks some of what it should store.
+// ErrBehind means that a local replica has not caught up with its leader.
 var ErrBehind = errors.New("the member has not caught up")
 
-// Held returns how many bytes the member stores for the account, in the streams that count. The
-// account is a public key. With ErrBehind there will be more. It reads from memory.
+// Held returns the account's storage usage on this server in bytes, for the streams that counts selects. account is a
+// public key. With ErrBehind, the result is a lower bound. Held does not read the disk.
 func (m *Member) Held(account string, counts func(stream string) bool) (held int64, err error) {
 	all, err := m.HeldByStream(account, counts)
 	for _, bytes := range all {
@@ -74,12 +74,12 @@ func (m *Member) Held(account string, counts func(stream string) bool) (held int
 	return held, err
 }
 
-// HeldByStream is Held for each stream.
+// HeldByStream returns the account's storage usage in bytes for each selected stream; see Held.
 func (m *Member) HeldByStream(account string, counts func(stream string) bool) (held map[string]int64, err error) {
 	if err := m.storage(); err != nil {
 		return nil, err
 	}
-	if m.silent.Load() {
+	if m.unresponsive.Load() {
 		return nil, errors.New("storage is not responding")
 	}
 	info, err := m.server.JszAccount(&server.JSzOptions{Account: account, Streams: true})
@@ -99,7 +99,7 @@ func (m *Member) HeldByStream(account string, counts func(stream string) bool) (
 	return held, err
 }
 
-// StepAside makes the member give up the lead of the stream and of its consumers, if it has it.
+// StepAside steps down as leader of the stream and of its consumers, wherever this server is the leader.
 func (m *Member) StepAside(account, stream string) error {
 	if m.LeadsStream(account, stream) {
 		if err := m.StepDown(account, stream); err != nil {
@@ -123,7 +123,7 @@ func (m *Member) StepAside(account, stream string) error {
 	return nil
 }
 
-// Store returns the folder of what the member stores.
+// Store returns the server's store directory.
 func (s *Supervisor) Store() string { return s.opts.storeDir() }
 
 // LogOf returns the name of the stream's Raft group.
@@ -138,4 +138,49 @@ func (m *Member) LogOf(account, stream string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("member %s has no Raft group of stream %s", m.opts.Name, stream)
+}
+
+// CatchUp is a replica that is copying messages from its leader. Until it has finished, it serves no reads and cannot lead.
+type CatchUp struct {
+	Account, Stream string
+	Copied          uint64    // messages that the replica holds
+	Remaining       uint64    // sequences up to the end of the leader's snapshot
+	Reached         time.Time // when the last copied message was originally stored
+}
+
+// CatchUps lists the replicas that are copying messages, and reports whether all others are healthy. It checks every
+// replica, so it is too slow for requests.
+func (m *Member) CatchUps() (all []CatchUp, othersHealthy bool, err error) {
+	if err := m.joined(); err != nil {
+		return nil, false, err
+	}
+	h := m.server.Healthz(&server.HealthzOptions{Details: true})
+	if h.Error != "" {
+		return nil, false, fmt.Errorf("replicas: %s", h.Error)
+	}
+	unhealthy := make(map[[2]string]bool)
+	for _, e := range h.Errors {
+		unhealthy[[2]string{e.Account, e.Stream}] = true
+	}
+	found, err := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true})
+	if err != nil {
+		return nil, false, err
+	}
+	raftDirs, err := m.opts.raftDirs()
+	if err != nil {
+		return nil, false, err
+	}
+	for _, r := range found {
+		if !unhealthy[[2]string{r.account, r.Name}] || r.Cluster.Leader == "" || r.Cluster.Leader == m.opts.Name {
+			continue
+		}
+		target, err := snapshotLast(raftDirs, r.RaftGroup)
+		if err != nil {
+			return nil, false, err
+		}
+		if s := r.State; target > s.LastSeq {
+			all = append(all, CatchUp{Account: r.account, Stream: r.Name, Copied: s.Msgs, Remaining: target - s.LastSeq, Reached: s.LastTime})
+		}
+	}
+	return all, len(all) == len(unhealthy), nil
 }

@@ -1,25 +1,29 @@
 package engine
 
 import (
+	"bytes"
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nkeys"
 )
 
 const (
-	// tokenFile is the end of the names of files with accounts, and deletedFile that of what the server
-	// leaves of one that was deleted.
+	// File name suffixes of a stored account, and of the tombstone that nats-server leaves for a deleted one.
 	tokenFile   = ".jwt"
 	deletedFile = tokenFile + ".deleted"
 )
 
-// resolver has the member's copy of the accounts.
+// resolver is the server's local store of account JWTs.
 type resolver struct {
 	*server.DirAccResolver
 	dir string
@@ -27,10 +31,9 @@ type resolver struct {
 
 var errDeleted = errors.New("the account was deleted")
 
-// Fetch returns an account. The server asks the other members for one that is not here, and waits for up to
-// two seconds, also while it decides where streams lie and reads from the others. So requests that are still
-// on their way for a deleted project would hold up all others. Nobody is asked for that one: if it is made
-// anew, the others send it within syncAccounts.
+// Fetch returns an account's JWT, and fails immediately for a deleted account. nats-server would query its peers for up
+// to 2 s, blocking stream placement and route reads, so late requests for a deleted project would delay all other
+// projects. If the account is recreated, peers send it within syncAccounts.
 func (r resolver) Fetch(public string) (string, error) {
 	if token, err := r.LoadAcc(public); err == nil && token != "" {
 		return token, nil
@@ -43,21 +46,21 @@ func (r resolver) Fetch(public string) (string, error) {
 
 func (o Options) accountsDir() string { return filepath.Join(o.Dir, "accounts") }
 
-// openResolver opens the member's copy of the accounts, and adds those that the member can make
-// itself. It also returns which accounts there are.
+// openResolver opens the local account store and adds missing built-in accounts. It also returns the public keys of all
+// stored accounts.
 func openResolver(o Options, budget int64) (*resolver, map[string]bool, error) {
 	dir := o.accountsDir()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, fmt.Errorf("create accounts directory: %w", err)
 	}
-	if err := keepSynced(dir); err != nil {
+	if err := enableSyncWrites(dir); err != nil {
 		o.Log.LogAttrs(context.Background(), slog.LevelWarn, "cannot enable synchronous writes for account files; any lost in a power cut are restored at startup", slog.Any("err", err))
 	}
-	had, err := readAccounts(dir, o.Log)
+	known, err := readAccounts(dir, o.Log)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read accounts: %w", err)
 	}
-	own, err := o.ownAccounts(budget)
+	own, err := o.builtinAccounts(budget)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -66,21 +69,20 @@ func openResolver(o Options, budget int64) (*resolver, map[string]bool, error) {
 		return nil, nil, fmt.Errorf("open accounts: %w", err)
 	}
 	for public, token := range own {
-		if had[public] {
+		if known[public] {
 			continue
 		}
 		if err := r.Store(public, token); err != nil {
 			r.Close()
 			return nil, nil, fmt.Errorf("store account: %w", err)
 		}
-		had[public] = true
+		known[public] = true
 	}
-	return &resolver{r, dir}, had, nil
+	return &resolver{r, dir}, known, nil
 }
 
-// ownAccounts returns the tokens of the accounts that a member needs before it has peers, by public
-// key.
-func (o Options) ownAccounts(budget int64) (map[string]string, error) {
+// builtinAccounts returns the JWTs of the accounts that a server needs before it reaches its peers, by public key.
+func (o Options) builtinAccounts(budget int64) (map[string]string, error) {
 	all := make(map[string]string)
 	if o.Accounts != nil {
 		more, err := o.Accounts(budget)
@@ -104,4 +106,35 @@ func (o Options) ownAccounts(budget int64) (map[string]string, error) {
 		}
 	}
 	return all, nil
+}
+
+// signUndated re-signs an account JWT with a fixed issue time, so that all servers generate the same token and any
+// other token is newer. Otherwise servers that start at different times would adopt each other's tokens, and update
+// accounts that are in use.
+// Source: nats-server v2.15.3, server/dirstore.go, saveIfNewer.
+func signUndated(token string, signing nkeys.KeyPair) (string, error) {
+	parts := strings.Split(token, ".") // header, claims, signature
+	if len(parts) != 3 {
+		return "", errors.New("re-sign account: malformed JWT")
+	}
+	text, err := base64.RawURLEncoding.DecodeString(parts[1])
+	if err != nil {
+		return "", fmt.Errorf("re-sign account: %w", err)
+	}
+	var claims map[string]any
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber() // account limits can exceed the precision of float64
+	if err := d.Decode(&claims); err != nil {
+		return "", fmt.Errorf("re-sign account: %w", err)
+	}
+	claims["iat"], claims["jti"] = 1, claims["sub"]
+	if text, err = json.Marshal(claims); err != nil {
+		return "", fmt.Errorf("re-sign account: %w", err)
+	}
+	signed := parts[0] + "." + base64.RawURLEncoding.EncodeToString(text)
+	signature, err := signing.Sign([]byte(signed))
+	if err != nil {
+		return "", fmt.Errorf("re-sign account: %w", err)
+	}
+	return signed + "." + base64.RawURLEncoding.EncodeToString(signature), nil
 }

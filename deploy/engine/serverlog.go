@@ -13,40 +13,40 @@ import (
 	"time"
 )
 
-// bridge passes the server's log lines to slog. After a fatal line the server goes on, but cannot
-// work any more. So fatal lines also go to fatal.
-type bridge struct {
+// serverLogger forwards nats-server's log to slog, and reacts to lines that signal faults. After a fatal line the
+// server keeps running but cannot work, so such lines are also passed to the fatal callback.
+type serverLogger struct {
 	log   *slog.Logger
 	fatal func(error)
-	stall func() // when a replica waits in vain for a leader; nil is nobody
-	// unreadable is told that a consumer cannot read a message of a stream; nil is nobody.
-	unreadable func(stream string)
-	unopened   chan<- unopened // nil is nobody
-	diverged   chan<- string   // takes Raft groups; nil is nobody
-	raftLogs   *raftLogGuard   // nil is nobody
-	refused    *refusedRoutes  // nil is nobody
-	replayed   *replayedGroups // optional
-	repeats    *repeats        // nil logs every line
-	started    time.Time       // of the member
+	stall func() // optional; called when a catch-up fails for lack of a leader
+	// unreadable, if set, is called when a consumer hits a corrupt message in a stream.
+	unreadable   func(stream string)
+	openFailures chan<- corruptStream // optional; receives the streams that fail to open because of corruption
+	diverged     chan<- string        // optional; receives the names of Raft groups whose logs have diverged
+	raftLogs     *raftLogGuard        // optional; protects Raft logs when the disk is full
+	rejected     *rejectedRoutes      // optional; records why a route was rejected
+	replayed     *replayedGroups      // optional; records the Raft groups that replayed a snapshot
+	logLimiter   *logLimiter          // rate-limits warnings and errors; nil logs every line
+	started      time.Time            // when the server started
 }
 
-// waitsInVain is in the line that the server logs every 5 s for a stalled replica.
-const waitsInVain = "catchup aborted, no leader"
+// noLeaderLine is part of the line that nats-server logs every 5 s for a replica that has no leader to catch up from.
+const noLeaderLine = "catchup aborted, no leader"
 
-// cannotRead matches the line that the server logs when a consumer comes to a damaged message, and
-// again after every AckWait. The consumer goes on without the message while the same member leads.
-// Source: nats-server v2.15.3, server/consumer.go, loopAndGatherMsgs; server/filestore.go,
-// errBadMsg.
+// cannotRead matches the line that nats-server logs when a consumer hits a corrupt message, and again after each
+// AckWait. The consumer skips that message for as long as its leader is unchanged.
+// Source: nats-server v2.15.3, server/consumer.go, loopAndGatherMsgs; server/filestore.go, errBadMsg.
 var cannotRead = regexp.MustCompile(`^Received an error looking up message .*for consumer '\S+ > (\S+) > \S+': malformed or corrupt message`)
 
-// cannotWrite is in the line with which a stream or Raft group gives up for good, while the server runs on. It does not hand over
-// what it has led, and stays away when the disk is well again.
+// cannotWrite is part of the line that nats-server logs when a write error permanently stops a stream or Raft group.
+// The server keeps running, but the replica neither transfers leadership nor resumes when the disk recovers.
 // Source: nats-server v2.15.3, server/raft.go and server/filestore.go, setWriteErrLocked and setWriteErr.
 const cannotWrite = "Critical write error: "
 
-// ofTheMachine reports whether an argument of such a line is a fault of the disk or the process, and not of one file. A file that cannot
-// be read would end each member that is started after this one. A full disk has the server switch its storage off by itself.
-func ofTheMachine(arg any) bool {
+// isSystemFault reports whether a log argument is an error of the disk or process, which warrants a server restart. It
+// excludes read errors, since one unreadable file would fail every restart, and a full disk, on which nats-server
+// disables JetStream itself.
+func isSystemFault(arg any) bool {
 	err, _ := arg.(error)
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "read" {
 		return false
@@ -55,40 +55,40 @@ func ofTheMachine(arg any) bool {
 	return ok && slices.Contains([]syscall.Errno{syscall.EIO, syscall.EROFS, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE}, code)
 }
 
-func (b bridge) Noticef(format string, v ...any) {
+func (b serverLogger) Noticef(format string, v ...any) {
 	b.write(slog.LevelInfo, format, v)
 	if b.raftLogs != nil {
-		b.raftLogs.heard(fmt.Sprintf(format, v...))
+		b.raftLogs.observe(fmt.Sprintf(format, v...))
 	}
 }
 
-func (b bridge) Warnf(format string, v ...any) {
+func (b serverLogger) Warnf(format string, v ...any) {
 	b.write(slog.LevelWarn, format, v)
 	text := fmt.Sprintf(format, v...)
 	if b.replayed != nil {
 		b.replayed.observe(text)
 	}
-	if m := hasDiverged.FindStringSubmatch(text); m != nil {
+	if m := divergedLine.FindStringSubmatch(text); m != nil {
 		select {
 		case b.diverged <- m[1]:
-		default: // the server says it again
+		default: // safe to drop: the server repeats the warning
 		}
 	}
 	if m := cannotOpen.FindStringSubmatch(text); m != nil {
 		select {
-		case b.unopened <- unopened{m[1], m[2]}:
-		default: // the next member says it again
+		case b.openFailures <- corruptStream{m[1], m[2]}:
+		default: // safe to drop: the warning recurs after the next restart
 		}
 	}
 }
 
-func (b bridge) Errorf(format string, v ...any) {
+func (b serverLogger) Errorf(format string, v ...any) {
 	b.write(slog.LevelError, format, v)
 	text := fmt.Sprintf(format, v...)
-	if strings.Contains(format, cannotWrite) && slices.ContainsFunc(v, ofTheMachine) {
-		b.fatal(refuse(ErrStorageLost, "%s", text))
+	if strings.Contains(format, cannotWrite) && slices.ContainsFunc(v, isSystemFault) {
+		b.fatal(wrapf(ErrStorageLost, "%s", text))
 	}
-	if b.stall != nil && strings.Contains(text, waitsInVain) {
+	if b.stall != nil && strings.Contains(text, noLeaderLine) {
 		b.stall()
 	}
 	if b.unreadable != nil {
@@ -97,19 +97,19 @@ func (b bridge) Errorf(format string, v ...any) {
 		}
 	}
 	if b.raftLogs != nil {
-		b.raftLogs.heard(text)
+		b.raftLogs.observe(text)
 	}
-	if b.refused != nil {
-		b.refused.heard(text)
+	if b.rejected != nil {
+		b.rejected.observe(text)
 	}
 }
 
-func (b bridge) Debugf(format string, v ...any) { b.write(slog.LevelDebug, format, v) }
+func (b serverLogger) Debugf(format string, v ...any) { b.write(slog.LevelDebug, format, v) }
 
 // Tracef logs nothing, because traces show payloads.
-func (b bridge) Tracef(string, ...any) {}
+func (b serverLogger) Tracef(string, ...any) {}
 
-func (b bridge) Fatalf(format string, v ...any) {
+func (b serverLogger) Fatalf(format string, v ...any) {
 	b.write(slog.LevelError, format, v)
 	text := strings.TrimSpace(fmt.Sprintf(format, v...))
 	reason := ErrFailed
@@ -118,10 +118,10 @@ func (b bridge) Fatalf(format string, v ...any) {
 			reason = ErrPortTaken
 		}
 	}
-	b.fatal(refuse(reason, "%s", text))
+	b.fatal(wrapf(reason, "%s", text))
 }
 
-func (b bridge) write(level slog.Level, format string, v []any) {
+func (b serverLogger) write(level slog.Level, format string, v []any) {
 	ctx := context.Background()
 	if !b.log.Enabled(ctx, level) {
 		return
@@ -130,8 +130,34 @@ func (b bridge) write(level slog.Level, format string, v []any) {
 	if time.Since(b.started) < startupPeriod {
 		level = startupLevel(level, text)
 	}
-	if b.repeats != nil && level >= slog.LevelWarn && !b.log.Enabled(ctx, slog.LevelDebug) && !b.repeats.admit(time.Now(), level, text) {
+	if b.logLimiter != nil && level >= slog.LevelWarn && !b.log.Enabled(ctx, slog.LevelDebug) && !b.logLimiter.admit(time.Now(), level, text) {
 		return
 	}
 	b.log.LogAttrs(ctx, level, "engine", slog.String("text", text))
+}
+
+// startupPeriod is how long after a member's start the routine lines of the server are logged at a lower level.
+const startupPeriod = time.Minute
+
+// Routine log lines of a starting server.
+// Source: the log of nats-server v2.15.3 on a first start.
+var (
+	leaderChange  = regexp.MustCompile(`new stream leader for |^Self is new JetStream cluster metadata leader`)
+	routineAtOpen = regexp.MustCompile(`^Waiting for routing to be established|^JetStream has not established contact with a meta leader|TTL state is outdated`)
+	peerNotUpYet  = regexp.MustCompile(`^Error trying to connect to route \(attempt 1\): dial tcp (127\.0\.0\.1)?\S*: connect: connection refused$`)
+)
+
+// startupLevel returns the level of a line that the server logs while a member starts. Members start one after another, so each
+// first finds no peer and no leader.
+func startupLevel(level slog.Level, text string) slog.Level {
+	if level == slog.LevelInfo && !leaderChange.MatchString(text) || level == slog.LevelWarn && routineAtOpen.MatchString(text) {
+		return slog.LevelDebug
+	}
+	switch m := peerNotUpYet.FindStringSubmatch(text); {
+	case m == nil:
+		return level
+	case m[1] != "": // the peer is on this machine
+		return slog.LevelDebug
+	}
+	return slog.LevelInfo // keep the line visible, because the peer's address may be misconfigured
 }

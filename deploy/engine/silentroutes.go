@@ -18,7 +18,7 @@ const (
 	// A peer is silent after silentChecks checks in a row without a sign of life. Checks are counted, and not time, since this
 	// process may have been paused.
 	silentChecks     = 4
-	silentCheckEvery = pingRoutes / silentChecks
+	silentCheckEvery = routePingInterval / silentChecks
 )
 
 // closeSilentRoutes detects hung and partitioned peers. An overloaded member leaves that to the server's timeout.
@@ -49,13 +49,14 @@ func (m *Member) closeSilentRoutes(ctx context.Context) {
 	}
 }
 
-// routeHistory is what the checks have seen of a route.
+// routeHistory is the activity of a route as of the last liveness check.
 type routeHistory struct {
-	received int64 // bytes
+	received int64 // total bytes received on the route
 	silent   int   // checks since the peer's last sign of life
 }
 
-// expireIfSilent checks the routes to one peer, and records in now what it has seen.
+// expireIfSilent makes the routes to one peer time out early if none has shown activity for silentChecks checks. It
+// reads their history from before, and writes the updated history to now.
 func expireIfSilent[R routeConn](routes []R, before, now map[uint64]routeHistory) {
 	alive := false
 	for _, r := range routes {
@@ -69,12 +70,12 @@ func expireIfSilent[R routeConn](routes []R, before, now map[uint64]routeHistory
 		case alive:
 			now[r.ID()] = routeHistory{received: h.received}
 		case h.silent >= silentChecks:
-			r.Expire(mostPings, maxPingsOut)
+			r.Expire(maxMissedPings, maxPingsOut)
 		}
 	}
 }
 
-// routeConn is a natspriv.Route.
+// routeConn is the interface of natspriv.Route. Tests substitute it.
 type routeConn interface {
 	ID() uint64
 	Received() int64

@@ -12,17 +12,17 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// swallowing is a connection whose writes never arrive.
-type swallowing struct{ net.Conn }
+// blackholeConn is a connection whose writes never arrive.
+type blackholeConn struct{ net.Conn }
 
-func (swallowing) Write(b []byte) (int, error) { return len(b), nil }
+func (blackholeConn) Write(b []byte) (int, error) { return len(b), nil }
 
-func TestARouteWithoutAnswersIsKeptForSomeTimeWhileItsMemberIsThere(t *testing.T) {
+func TestSilentRouteToALivePeerGetsTheLongTimeout(t *testing.T) {
 	t.Parallel()
 	cluster := start(t)
 	waitReady(t, cluster)
 	s := cluster.Member(0).server
-	list := func() []*server.RouteInfo { return (&routeList{server: s}).look(time.Now()) }
+	list := func() []*server.RouteInfo { return (&routeList{server: s}).get(time.Now()) }
 	var route reflect.Value
 	wait(t, func() string {
 		all := list()
@@ -43,7 +43,7 @@ func TestARouteWithoutAnswersIsKeptForSomeTimeWhileItsMemberIsThere(t *testing.T
 	}
 	begin := time.Now()
 	lock.Lock()
-	*conn = swallowing{*conn}
+	*conn = blackholeConn{*conn}
 	lock.Unlock()
 	wait(t, func() string {
 		if slices.ContainsFunc(list(), func(r *server.RouteInfo) bool { return r.Rid == route.FieldByName("cid").Uint() }) {
@@ -51,7 +51,7 @@ func TestARouteWithoutAnswersIsKeptForSomeTimeWhileItsMemberIsThere(t *testing.T
 		}
 		return ""
 	})
-	if took, least := time.Since(begin), (mostPings+2)*pingRoutes; took < least {
+	if took, least := time.Since(begin), (maxMissedPings+2)*routePingInterval; took < least {
 		t.Errorf("the route was closed after %v, want more than %v", took, least)
 	}
 }
@@ -75,16 +75,16 @@ func (r *fakeRoute) Expire(from, limit int) {
 func TestOnlyRoutesToASilentPeerExpireEarly(t *testing.T) {
 	for name, row := range map[string]struct {
 		checks     int
-		unanswered int   // pings on the other route
-		receives   int64 // bytes on it
+		unanswered int   // unanswered pings on the peer's second route
+		receives   int64 // bytes received on the second route per check
 		want       int
 	}{
 		"silent":                  {1 + silentChecks, 1, 0, maxPingsOut},
-		"silent for a moment":     {silentChecks, 1, 0, mostPings},
-		"answers on another one":  {50, 0, 0, mostPings},
-		"is heard on another one": {50, 1, 100, mostPings},
+		"silent for a moment":     {silentChecks, 1, 0, maxMissedPings},
+		"answers on another one":  {50, 0, 0, maxMissedPings},
+		"is heard on another one": {50, 1, 100, maxMissedPings},
 	} {
-		slow, other := &fakeRoute{1, 5, mostPings}, &fakeRoute{2, 5, row.unanswered}
+		slow, other := &fakeRoute{1, 5, maxMissedPings}, &fakeRoute{2, 5, row.unanswered}
 		var before map[uint64]routeHistory
 		for range row.checks {
 			other.received += row.receives

@@ -11,13 +11,12 @@ import (
 	"github.com/minio/highwayhash"
 )
 
-// leastSnapshot is the size of a snapshot without content: two numbers, a length and a checksum.
-const leastSnapshot = 28
+// minSnapshotSize is the size in bytes of an empty Raft snapshot: term, index, length and checksum.
+const minSnapshotSize = 28
 
-// wholeSnapshot checks the checksum at the end of a snapshot. Its key is made from the name of the
-// Raft group.
-func wholeSnapshot(group string, text []byte) (bool, error) {
-	if len(text) < leastSnapshot {
+// validSnapshot verifies the trailing checksum of a Raft snapshot. The hash key derives from the group's name.
+func validSnapshot(group string, text []byte) (bool, error) {
+	if len(text) < minSnapshotSize {
 		return false, nil
 	}
 	key := sha256.Sum256([]byte(group))
@@ -30,9 +29,8 @@ func wholeSnapshot(group string, text []byte) (bool, error) {
 	return bytes.Equal(text[end:], sum.Sum(nil)), nil
 }
 
-// MoveSnapshots moves the snapshots of a Raft group out of a store that no member uses. Then the
-// log begins with what the leader has. The snapshots of a damaged replica would say that what it
-// lacks was removed.
+// MoveSnapshots moves a Raft group's snapshots out of a stopped server's store, so that the replica is rebuilt from the
+// leader. The snapshots of a corrupt replica would record its missing messages as deleted.
 func MoveSnapshots(store, group, to string) error {
 	from := filepath.Join(store, "jetstream", "*", "_js_", group, "snapshots")
 	all, err := filepath.Glob(filepath.Join(from, "snap.*"))

@@ -1,52 +1,55 @@
 package engine
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"dms/deploy/engine/internal/natspriv"
-
 	"github.com/nats-io/nats-server/v2/server"
+
+	"dms/deploy/engine/internal/natspriv"
 )
 
-// Stalled is a replica that cannot go on: the snapshot of its Raft log ends after its last message,
-// and there is no leader that could send it the rest. See DESIGN.md.
+// Stalled is a replica that cannot make progress: its Raft snapshot ends after its last message, and no leader exists
+// to send the missing ones. See DESIGN.md.
 type Stalled struct {
 	Account  string `json:"account"`
 	Stream   string `json:"stream"`
-	Last     uint64 `json:"last"`     // sequence up to which it holds messages
-	Snapshot uint64 `json:"snapshot"` // sequence up to which the snapshot reaches
+	Last     uint64 `json:"last"`     // last sequence that the replica stores
+	Snapshot uint64 `json:"snapshot"` // last sequence that the snapshot covers
 }
 
-// waitedLately is for how long a replica counts as waiting after the server has said so.
-const waitedLately = 30 * time.Second
+// stallTTL is how long a logged catch-up failure makes Stalled search for stalled replicas.
+const stallTTL = 30 * time.Second
 
-// Stalled lists the stalled replicas of the member. It reads all snapshots, but only if the server
-// says that a replica waits in vain.
+// Stalled lists the server's stalled replicas. That requires reading snapshots, so it searches only if a catch-up
+// recently failed for lack of a leader.
 func (m *Member) Stalled() ([]Stalled, error) {
-	if time.Since(time.Unix(0, m.waited.Load())) > waitedLately {
+	if time.Since(time.Unix(0, m.lastStall.Load())) > stallTTL {
 		return nil, nil
 	}
 	stalled, _, err := m.Leaderless()
 	return stalled, err
 }
 
-// Whole is a replica that has all that its snapshot says, of a stream without a leader. It cannot be elected while those that
-// are stalled have longer Raft logs.
+// Whole is an intact replica of a leaderless stream: it holds every message that its snapshot covers. It cannot win an
+// election while stalled replicas have longer Raft logs.
 type Whole struct {
 	Account string `json:"account"`
 	Stream  string `json:"stream"`
-	First   uint64 `json:"first"` // sequence of its oldest message; it has none if that is after Last
+	First   uint64 `json:"first"` // sequence of the oldest message; greater than Last if the replica is empty
 	Last    uint64 `json:"last"`
 }
 
-// Leaderless lists the replicas of the member that know no leader. It reads their snapshots.
+// Leaderless lists the local replicas without a leader, split into stalled and intact ones. It reads their snapshots
+// from disk.
 func (m *Member) Leaderless() (stalled []Stalled, whole []Whole, err error) {
 	found, err := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true})
 	if err != nil {
@@ -97,12 +100,12 @@ func snapshotLast(raftDirs []string, group string) (uint64, error) {
 	for _, path := range all {
 		text, err := os.ReadFile(path)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // a newer one has taken its place
+			continue // a newer snapshot has replaced this one
 		}
 		if err != nil {
 			return 0, fmt.Errorf("read a snapshot: %w", err)
 		}
-		whole, err := wholeSnapshot(group, text)
+		whole, err := validSnapshot(group, text)
 		if err != nil {
 			return 0, err
 		}
@@ -123,8 +126,8 @@ func snapshotLast(raftDirs []string, group string) (uint64, error) {
 	return last, nil
 }
 
-// After returns the part of a whole replica that begins with its first message after a sequence. If that cannot be read, it
-// returns all.
+// After narrows the range of the intact replica w to start at its first message after sequence. If the stream cannot be
+// read, it returns w unchanged.
 func (m *Member) After(w Whole, sequence uint64) Whole {
 	s, err := natspriv.OpenStream(m.server, w.Account, w.Stream)
 	if err != nil {
@@ -166,4 +169,41 @@ func (m *Member) PeersOf(account, stream string) ([]string, error) {
 	}
 	slices.Sort(peers)
 	return slices.Compact(peers), nil
+}
+
+// ErrNotStalled means that a replica has gained a leader or more messages since it was reported as stalled.
+var ErrNotStalled = errors.New("the replica is no longer stalled")
+
+// Forward skips the gap between each stalled replica's last message and its snapshot, by marking the missing sequences
+// as deleted. Call it only if no other replica holds any of those messages.
+func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
+	m := s.Member()
+	if m == nil {
+		return wrapf(ErrStopped, "member %s is down", s.opts.Name)
+	}
+	var errs []error
+	for _, one := range all {
+		if err := m.skipGap(one); err != nil {
+			errs = append(errs, fmt.Errorf("stream %s: %w", one.Stream, err))
+			continue
+		}
+		s.log.LogAttrs(ctx, slog.LevelError, "skipped a gap that no replica could fill; the stalled stream resumes", slog.String("account", one.Account),
+			slog.String("stream", one.Stream), slog.Uint64("from", one.Last), slog.Uint64("to", one.Snapshot))
+	}
+	return errors.Join(errs...)
+}
+
+// skipGap marks a replica's missing sequences as deleted, as nats-server does when a leader reports a deleted range.
+// Within 5 s the server rechecks the snapshot, finds nothing missing, and syncs the store.
+// Source: nats-server v2.15.3, server/jetstream_cluster.go, processCatchupMsg and processSnapshot.
+func (m *Member) skipGap(one Stalled) error {
+	s, err := natspriv.OpenStream(m.server, one.Account, one.Stream)
+	if err != nil {
+		return err
+	}
+	skipped, err := s.Skip(one.Last, one.Snapshot)
+	if err == nil && !skipped {
+		return ErrNotStalled
+	}
+	return err
 }

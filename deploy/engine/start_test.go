@@ -20,7 +20,7 @@ import (
 	"dms/tenancy/seal"
 )
 
-func TestStartRefusesWithAReason(t *testing.T) {
+func TestStartRejectsInvalidOptionsAndData(t *testing.T) {
 	write := func(o *Options, name, text string) error {
 		if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 			return err
@@ -77,7 +77,7 @@ func TestStartRefusesWithAReason(t *testing.T) {
 	}
 }
 
-func TestStartRefusesATakenPort(t *testing.T) {
+func TestStartFailsIfThePortIsInUse(t *testing.T) {
 	o := lone(t)
 	l, err := net.Listen("tcp", o.RouteAddr)
 	if err != nil {
@@ -99,8 +99,8 @@ func TestStartRefusesATakenPort(t *testing.T) {
 	m.Abort()
 }
 
-// spoiled builds a member from options that Start never produces.
-func spoiled(t *testing.T, o Options) (*Member, error) {
+// startWithoutFsync starts a server with fsync disabled, which Start never does.
+func startWithoutFsync(t *testing.T, o Options) (*Member, error) {
 	t.Helper()
 	o.Log = discard()
 	resolver, _, err := openResolver(o, o.MaxStore)
@@ -116,8 +116,8 @@ func spoiled(t *testing.T, o Options) (*Member, error) {
 	return m, m.run(so)
 }
 
-func TestAServerThatDoesNotSyncIsRefused(t *testing.T) {
-	m, err := spoiled(t, lone(t))
+func TestStartFailsWithoutFsync(t *testing.T) {
+	m, err := startWithoutFsync(t, lone(t))
 	if err == nil {
 		m.Abort()
 	}
@@ -126,14 +126,14 @@ func TestAServerThatDoesNotSyncIsRefused(t *testing.T) {
 	}
 }
 
-func TestAPortTakenAfterTheProbeIsRefused(t *testing.T) {
+func TestStartFailsIfThePortIsTakenAfterTheProbe(t *testing.T) {
 	o := lone(t)
 	l, err := net.Listen("tcp", o.RouteAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close() //nolint:errcheck // the test has ended
-	m, err := spoiled(t, o)
+	m, err := startWithoutFsync(t, o)
 	if err == nil {
 		m.Abort()
 	}
@@ -142,7 +142,7 @@ func TestAPortTakenAfterTheProbeIsRefused(t *testing.T) {
 	}
 }
 
-func TestALoneMemberIsNotReadyAndSaysWhy(t *testing.T) {
+func TestServerWithoutPeersIsNotReady(t *testing.T) {
 	m, err := Start(lone(t))
 	if err != nil {
 		t.Fatalf("start: %v", err)
@@ -171,7 +171,7 @@ func TestTheDiskIsSharedAmongItsMembers(t *testing.T) {
 	}
 }
 
-func TestAFolderMarkedByACutShortStartIsUsable(t *testing.T) {
+func TestDataDirectoryIsUsableAfterAnInterruptedStart(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, identityFile+".new"), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
@@ -187,7 +187,7 @@ func TestAFolderMarkedByACutShortStartIsUsable(t *testing.T) {
 	}
 }
 
-func TestAnEncryptedFolderKeepsItsKey(t *testing.T) {
+func TestEncryptedDirectoryKeepsItsKey(t *testing.T) {
 	dir := t.TempDir()
 	first := identity{Cluster: "c", Name: "n", Encrypted: true}
 	newer := first
@@ -237,11 +237,11 @@ func (l logLines) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-func TestAStartWaitsForAStoreThatTakesLongToRead(t *testing.T) {
+func TestStartWaitsForSlowStoreRecovery(t *testing.T) {
 	t.Parallel()
 	o := lone(t)
-	o.listenWithin = 5 * time.Second
-	reading, said := context.WithTimeout(t.Context(), within)
+	o.listenTimeout = 5 * time.Second
+	reading, said := context.WithTimeout(t.Context(), waitTimeout)
 	defer said()
 	o.Log = slog.New(logLines{slog.DiscardHandler, func(line string) {
 		switch {
@@ -261,14 +261,14 @@ func TestAStartWaitsForAStoreThatTakesLongToRead(t *testing.T) {
 	}
 }
 
-// The other nodes of a machine, and the reading of the store, need the processor.
+// Waiting for startup must not busy-wait: store recovery and other nodes on the machine need the CPU.
 func TestAStartDoesNotSpinWhileItWaits(t *testing.T) {
 	t.Parallel()
 	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true}) // never started
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Member{opts: Options{listenWithin: time.Second}, server: s}
+	m := &Member{opts: Options{listenTimeout: time.Second}, server: s}
 	started := make(chan struct{})
 	close(started)
 	runtime.LockOSThread()
@@ -277,12 +277,12 @@ func TestAStartDoesNotSpinWhileItWaits(t *testing.T) {
 	if err := m.awaitListeners(started); !errors.Is(err, ErrFailed) {
 		t.Fatalf("got %v, want %v", err, ErrFailed)
 	}
-	if used := threadTime(t) - before; used > m.opts.listenWithin/20 {
-		t.Errorf("a wait of %v took %v of a processor", m.opts.listenWithin, used)
+	if used := threadTime(t) - before; used > m.opts.listenTimeout/20 {
+		t.Errorf("a wait of %v took %v of a processor", m.opts.listenTimeout, used)
 	}
 }
 
-// threadTime is how much of a processor this thread has used.
+// threadTime returns the CPU time that the current thread has used.
 func threadTime(t *testing.T) time.Duration {
 	t.Helper()
 	var ts unix.Timespec

@@ -13,17 +13,19 @@ const (
 	delayWindow = 5 * time.Second
 	// maxDelaySample keeps one long pause, such as a suspended machine, from counting for minutes.
 	maxDelaySample = 5 * time.Second
-	// A member is starved from this delay on, until the delay is below half of it.
+	// starvedDelay is the scheduling delay at which a server counts as CPU-starved. It stays so until the delay falls
+	// below half of this value.
 	starvedDelay = 200 * time.Millisecond
 )
 
-// Load says how far a member is from keeping up with its work.
+// Load describes the CPU pressure and election backlog of a server.
 type Load struct {
 	// SchedulingDelay is how long a goroutine has recently waited for a CPU, in the kernel and in the Go runtime.
 	SchedulingDelay time.Duration
 	// PacedElections is the number of Raft groups whose election is postponed or paced.
 	PacedElections int
-	// Overloaded is true while the member is starved of CPU or recovers from many elections. Work that can wait should.
+	// Overloaded is true while the server is starved of CPU or recovering from many elections. Callers should defer
+	// work that is not urgent.
 	Overloaded bool
 }
 
@@ -36,7 +38,7 @@ func (m *Member) Load() Load {
 	}
 }
 
-// measureDelay measures how late a timer is served.
+// measureDelay estimates the scheduling delay from the lateness of a periodic timer, until ctx ends.
 func (m *Member) measureDelay(ctx context.Context) {
 	var s starvation
 	t := time.NewTimer(delayEvery)

@@ -16,7 +16,7 @@ import (
 // replaysSnapshot matches the line that the server logs when it empties the apply queue of a Raft group.
 var replaysSnapshot = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Draining and replaying snapshot`)
 
-// replayedGroups is the set of Raft groups that have logged that line.
+// replayedGroups is the set of Raft groups that have drained their apply queue and replayed a snapshot.
 type replayedGroups struct{ names sync.Map }
 
 func (g *replayedGroups) observe(line string) {

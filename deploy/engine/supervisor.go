@@ -17,61 +17,59 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Pauses between attempts to run a member again, and how long it must have run before the next
-// failure counts as the first.
+// Bounds of the restart backoff, and the uptime after which the backoff is reset.
 const (
-	firstRestart = 500 * time.Millisecond
-	lastRestart  = 10 * time.Second
-	settled      = time.Minute
-	// restartFree is how many bytes must be free before a member starts again after a full disk. It
-	// must store what it wrote last, and its recovery also writes.
+	minRestartDelay = 500 * time.Millisecond
+	maxRestartDelay = 10 * time.Second
+	stableUptime    = time.Minute
+	// restartFree is the free space in bytes that a restart after a full disk requires. The server must store its last
+	// writes, and recovery also writes.
 	restartFree = 32 << 20
-	// handOver is how long a member may take to stop for work on its folder.
-	handOver = 10 * time.Second
-	// noticeFor is how long others may prepare for that.
-	noticeFor = 3 * time.Second
-	// lookEvery is the pause between checks whether a member could run again.
-	lookEvery = time.Second
-	// mostUnreadable is how many streams with unreadable messages can wait.
-	mostUnreadable = 16
+	// maintenanceStopTimeout limits the graceful shutdown before maintenance of the store directory.
+	maintenanceStopTimeout = 10 * time.Second
+	// beforeWorkTimeout limits the BeforeWork hook, which runs before the server stops for maintenance.
+	beforeWorkTimeout = 3 * time.Second
+	// recheckInterval is the interval of slow checks, such as whether a failed server can restart.
+	recheckInterval = time.Second
+	// maxUnreadable is the capacity of the channels that report corrupt streams.
+	maxUnreadable = 16
 )
 
-// Supervisor keeps one member running. If it fails, the supervisor waits until the cause is gone,
-// and runs another on the same data. Connections through the supervisor always use the member that
-// runs.
+// Supervisor keeps one embedded server running. After a failure it waits until the cause is resolved, and starts a new
+// server on the same data. Its connections always use the current server.
 type Supervisor struct {
 	opts Options
 	log  *slog.Logger
 	stop context.CancelFunc
 	jobs chan job
-	work sync.WaitGroup // the keeper, owned by Stop
-	// unreadable gets the streams in which the member could not read a message.
+	work sync.WaitGroup // the supervisor's goroutines; Stop waits for them
+	// unreadable receives the names of streams in which the server hit a corrupt message.
 	unreadable chan string
 	failed     chan error
 
-	mu       sync.Mutex
-	member   *Member // nil while it is down
-	down     error   // why it is down
-	restarts int
-	notice   func(context.Context) (end func()) // see BeforeWork
+	mu         sync.Mutex
+	member     *Member // nil while the server is down
+	down       error   // the reason why the server is down
+	restarts   int
+	beforeWork func(context.Context) (end func()) // the hook that BeforeWork registered
 }
 
-// job is work on the folder of a member that does not run.
+// job is a maintenance task that runs on the store directory while the server is stopped.
 type job struct {
 	f    func(store string) error
 	done chan error
 }
 
-// Supervise runs a member as Start does, and keeps it running.
+// Supervise starts a server as Start does, and restarts it when it fails.
 func Supervise(o Options) (*Supervisor, error) {
-	unreadable := make(chan string, mostUnreadable)
+	unreadable := make(chan string, maxUnreadable)
 	o.onUnreadable = func(stream string) {
 		select {
 		case unreadable <- stream:
-		default: // it is said again
+		default: // safe to drop: the server reports the corrupt message again
 		}
 	}
-	o.unopened = make(chan unopened, mostUnreadable)
+	o.openFailures = make(chan corruptStream, maxUnreadable)
 	m, err := Start(o)
 	if err != nil {
 		return nil, err
@@ -81,14 +79,14 @@ func Supervise(o Options) (*Supervisor, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Supervisor{opts: o, log: m.log, stop: cancel, jobs: make(chan job), member: m, unreadable: unreadable, failed: o.failed}
-	s.work.Go(func() { s.keep(ctx) })
-	s.work.Go(func() { s.reopen(ctx, o.unopened) })
+	s.work.Go(func() { s.run(ctx) })
+	s.work.Go(func() { s.reopen(ctx, o.openFailures) })
 	return s, nil
 }
 
-// keep waits for failures and for work on the folder, until ctx ends.
-func (s *Supervisor) keep(ctx context.Context) {
-	pause := firstRestart
+// run restarts the server after failures and executes maintenance jobs, until ctx ends.
+func (s *Supervisor) run(ctx context.Context) {
+	pause := minRestartDelay
 	for {
 		began := time.Now()
 		m := s.Member()
@@ -98,7 +96,7 @@ func (s *Supervisor) keep(ctx context.Context) {
 			return
 		case err := <-m.Failed():
 			s.log.LogAttrs(ctx, slog.LevelError, "embedded server failed; it will restart when its disk is usable", slog.Any("err", err))
-			s.leave(err)
+			s.markDown(err)
 			if !errors.Is(err, ErrStuck) {
 				err = m.Abort()
 			}
@@ -107,8 +105,8 @@ func (s *Supervisor) keep(ctx context.Context) {
 				return
 			}
 		case j := <-s.jobs:
-			s.leave(errors.New("stopped for repair"))
-			stopping, cancel := context.WithTimeout(ctx, handOver)
+			s.markDown(errors.New("stopped for repair"))
+			stopping, cancel := context.WithTimeout(ctx, maintenanceStopTimeout)
 			err := m.Stop(stopping)
 			cancel()
 			if errors.Is(err, ErrStuck) {
@@ -122,45 +120,43 @@ func (s *Supervisor) keep(ctx context.Context) {
 			j.done <- j.f(s.opts.storeDir())
 			atOnce = true
 		}
-		if time.Since(began) > settled || atOnce {
-			pause = firstRestart
+		if time.Since(began) > stableUptime || atOnce {
+			pause = minRestartDelay
 		}
-		if !s.fill(ctx, &pause, atOnce) {
+		if !s.restart(ctx, &pause, atOnce) {
 			return
 		}
 	}
 }
 
-// giveUp leaves a member that does not end. No other member can run beside it in this process, so
-// the supervisor fails. It waits until a member could run there again, because the next process
-// would not start either.
-func (s *Supervisor) giveUp(ctx context.Context, why error) {
-	s.leave(why)
-	t := time.NewTicker(lookEvery)
+// giveUp abandons a server that does not shut down, and reports that on Failed, since no replacement can run in this
+// process. It first waits until the disk is usable, because a new process could not start before then.
+func (s *Supervisor) giveUp(ctx context.Context, reason error) {
+	s.markDown(reason)
+	t := time.NewTicker(recheckInterval)
 	defer t.Stop()
-	for s.opts.fit() != nil {
+	for s.opts.checkRestart() != nil {
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.C:
 		}
 	}
-	s.failed <- why // never blocks: one place, written once
+	s.failed <- reason // never blocks: the channel has one slot per supervisor
 }
 
-// Failed yields one error, ErrStuck, when a member could run here again, but only in another
-// process.
+// Failed delivers ErrStuck once, when the disk is usable but only a restart of the process can replace the server.
 func (s *Supervisor) Failed() <-chan error { return s.failed }
 
-// leave notes that no member runs, and why.
-func (s *Supervisor) leave(why error) {
+// markDown records that no server is running, and the reason.
+func (s *Supervisor) markDown(reason error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.member, s.down = nil, why
+	s.member, s.down = nil, reason
 }
 
-// fill starts members until one runs. It returns false when ctx has ended.
-func (s *Supervisor) fill(ctx context.Context, pause *time.Duration, atOnce bool) bool {
+// restart tries to start a server, with backoff, until it succeeds. It returns false if ctx ends first.
+func (s *Supervisor) restart(ctx context.Context, pause *time.Duration, atOnce bool) bool {
 	for {
 		if !atOnce {
 			select {
@@ -168,16 +164,16 @@ func (s *Supervisor) fill(ctx context.Context, pause *time.Duration, atOnce bool
 				return false
 			case <-time.After(*pause):
 			}
-			*pause = min(2**pause, lastRestart)
+			*pause = min(2**pause, maxRestartDelay)
 		}
 		atOnce = false
-		err := s.opts.fit()
+		err := s.opts.checkRestart()
 		var m *Member
 		if err == nil {
 			m, err = Start(s.opts)
 		}
 		if err == nil && ctx.Err() != nil {
-			m.Abort() //nolint:errcheck // nobody would stop it, or notice that it does not end
+			m.Abort() //nolint:errcheck // the supervisor is stopping, so nothing else would stop this server or handle the error
 			return false
 		}
 		if err == nil {
@@ -186,84 +182,83 @@ func (s *Supervisor) fill(ctx context.Context, pause *time.Duration, atOnce bool
 			s.restarts++
 			s.mu.Unlock()
 			s.log.LogAttrs(ctx, slog.LevelWarn, "embedded server restarted")
-			if len(m.unowned) > 0 {
+			if len(m.lostAccounts) > 0 {
 				s.work.Go(func() { s.awaitAccounts(ctx, m) })
 			}
 			return true
 		}
-		s.leave(err)
+		s.markDown(err)
 		s.log.LogAttrs(ctx, slog.LevelWarn, "failed to restart the embedded server; will retry", slog.Any("err", err), slog.Duration("next", *pause))
 	}
 }
 
 func (o Options) storeDir() string { return filepath.Join(o.Dir, "store") }
 
-// fit returns why a member could not run again now. If the folder has lost its mark, its disk is
-// not mounted. A member that began with an empty folder would be one replica less, and nobody would
-// know.
-func (o Options) fit() error {
+// checkRestart returns an error if the data directory is not usable for a restart. A missing identity file means that
+// the disk is not mounted; starting on an empty directory would silently lose a replica.
+func (o Options) checkRestart() error {
 	if _, err := os.Stat(filepath.Join(o.Dir, identityFile)); err != nil {
-		return refuse(ErrForeignData, "cannot read member.json; check that the disk is mounted: %v", err)
+		return wrapf(ErrForeignData, "cannot read member.json; check that the disk is mounted: %v", err)
 	}
 	space, err := disk.Look(o.Dir)
 	if err != nil {
 		return err
 	}
 	if space.Free < restartFree {
-		return refuse(ErrStorageLost, "%d MiB are free; %d MiB are required to start", space.Free>>20, int64(restartFree)>>20)
+		return wrapf(ErrStorageLost, "%d MiB are free; %d MiB are required to start", space.Free>>20, int64(restartFree)>>20)
 	}
 	path := filepath.Join(o.Dir, "try")
 	if err := errors.Join(files.Write(path, make([]byte, 4096)), os.Remove(path)); err != nil {
-		return refuse(ErrStorageLost, "the data directory is not writable: %v", err)
+		return wrapf(ErrStorageLost, "the data directory is not writable: %v", err)
 	}
 	return nil
 }
 
 func (s *Supervisor) Name() string { return s.opts.Name }
 
-// Member returns the member, or nil while it is down.
+// Member returns the current server, or nil while it is down.
 func (s *Supervisor) Member() *Member {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.member
 }
 
-// Down returns why no member runs, or nil while one does.
+// Down returns the reason why the server is down, or nil while it runs.
 func (s *Supervisor) Down() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.down
 }
 
-// Restarts returns how often a member was started again.
+// Restarts returns the number of times that the server has been restarted.
 func (s *Supervisor) Restarts() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.restarts
 }
 
-// Unreadable yields the streams in which a consumer that this member leads has come to a damaged
-// message. The same stream comes again while that lasts.
+// Unreadable delivers the names of streams in which a consumer led by this server hit a corrupt message. A name is
+// repeated while the corruption lasts.
 func (s *Supervisor) Unreadable() <-chan string { return s.unreadable }
 
-// Serving returns why nothing can be stored through the member, or nil.
+// Serving returns nil if the server can accept writes, and otherwise the reason.
 func (s *Supervisor) Serving() error {
 	m := s.Member()
 	if m == nil {
-		return refuse(ErrStopped, "member %s is down: %v", s.opts.Name, s.Down())
+		return wrapf(ErrStopped, "member %s is down: %v", s.opts.Name, s.Down())
 	}
 	return m.Serving()
 }
 
-// Ready waits until the member is ready, also if another one has taken its place meanwhile.
+// Ready waits until the server is ready. It keeps waiting across restarts.
 func (s *Supervisor) Ready(ctx context.Context) error { return s.await(ctx, (*Member).Ready) }
 
-// ReadyToServe is Ready for Member.ReadyToServe.
+// ReadyToServe is like Ready, but ignores leaderless streams once patience has elapsed.
 func (s *Supervisor) ReadyToServe(ctx context.Context, patience time.Duration) error {
 	return s.await(ctx, func(m *Member, ctx context.Context) error { return m.ReadyToServe(ctx, patience) })
 }
 
-// Joined is Ready for Member.Joined.
+// Joined waits until the server has joined the cluster. It keeps waiting across restarts.
 func (s *Supervisor) Joined(ctx context.Context) error { return s.await(ctx, (*Member).Joined) }
 
 func (s *Supervisor) await(ctx context.Context, condition func(*Member, context.Context) error) error {
@@ -287,42 +282,41 @@ func (s *Supervisor) await(ctx context.Context, condition func(*Member, context.
 	}
 }
 
-// Work stops the member, calls f with the folder of its store, and starts a member again. It
-// returns the error of f, and Ready waits for the new member. If ctx ends before the work has
-// begun, f is not called. If it ends later, Work still waits for f, so that the caller holds its
-// lock long enough.
+// Work performs offline maintenance: it stops the server, calls f with the store directory, and triggers a restart. It
+// returns the error of f; use Ready to wait for the new server. If ctx ends before the job begins, f is not called. If
+// it ends later, Work still waits for f, so that the caller does not release a lock too early.
 func (s *Supervisor) Work(ctx context.Context, f func(store string) error) error {
-	defer s.giveNotice(ctx)()
+	defer s.runBeforeWork(ctx)()
 	j := job{f: f, done: make(chan error, 1)}
 	select {
 	case s.jobs <- j:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	return <-j.done // the keeper bounds the stopping, and f bounds itself
+	return <-j.done // the shutdown has a timeout, and f must limit its own duration
 }
 
-// BeforeWork has notice called whenever the member is about to be stopped for work on its folder. The member serves until
-// notice returns, which it must when its context ends. end is called after the work.
+// BeforeWork registers a hook that runs before each stop for maintenance. The server keeps serving until notice
+// returns, which it must do when its context ends. The returned end function is called after the maintenance.
 func (s *Supervisor) BeforeWork(notice func(context.Context) (end func())) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.notice = notice
+	s.beforeWork = notice
 }
 
-func (s *Supervisor) giveNotice(ctx context.Context) (end func()) {
+func (s *Supervisor) runBeforeWork(ctx context.Context) (end func()) {
 	s.mu.Lock()
-	notice := s.notice
+	notice := s.beforeWork
 	s.mu.Unlock()
 	if notice == nil {
 		return func() {}
 	}
-	ctx, cancel := context.WithTimeout(ctx, noticeFor)
+	ctx, cancel := context.WithTimeout(ctx, beforeWorkTimeout)
 	defer cancel()
 	return notice(ctx)
 }
 
-// Conn returns a connection inside the process. It connects again when a new member runs.
+// Conn returns an in-process connection that reconnects after the server restarts.
 func (s *Supervisor) Conn(opts ...nats.Option) (*nats.Conn, error) { return dial(s, opts) }
 
 // SystemConn is Conn with the credentials of the system account.
@@ -334,27 +328,26 @@ func (s *Supervisor) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 func (s *Supervisor) InProcessConn() (net.Conn, error) {
 	m := s.Member()
 	if m == nil {
-		return nil, refuse(ErrStopped, "member %s is down", s.opts.Name)
+		return nil, wrapf(ErrStopped, "member %s is down", s.opts.Name)
 	}
 	return openInProcess(m.server)
 }
 
-// Abort ends the supervisor and its member, as Member.Abort does.
+// Abort stops the supervisor and its server without transferring leadership.
 func (s *Supervisor) Abort() {
 	s.stop()
 	s.work.Wait()
 	if m := s.Member(); m != nil {
-		m.Abort() //nolint:errcheck // it is logged, and the process ends
+		m.Abort() //nolint:errcheck // Abort logs its error, and the process is exiting
 	}
 }
 
-// Stop ends the supervisor and its member, as Member.Stop does. If a member is just starting, Stop
-// waits until it has read its store. If ctx ends first, the member
-// stops as soon as it runs.
+// Stop stops the supervisor and shuts its server down gracefully. If the server is starting, Stop waits until it has
+// recovered its store. If ctx ends first, the server stops as soon as it has started.
 func (s *Supervisor) Stop(ctx context.Context) error {
 	s.stop()
 	kept := make(chan struct{})
-	go func() { // ends with the keeper
+	go func() { // ends when the supervisor's goroutines have returned
 		defer close(kept)
 		s.work.Wait()
 	}()

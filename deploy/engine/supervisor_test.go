@@ -17,7 +17,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// supervised runs three members that are kept running, until the test's end.
+// supervised starts three supervised servers, and stops them when the test ends.
 func supervised(t *testing.T) [replicas]*Supervisor {
 	t.Helper()
 	set, dir, addrs := newKeys(t), t.TempDir(), porttest.Addresses(t, replicas)
@@ -32,7 +32,7 @@ func supervised(t *testing.T) [replicas]*Supervisor {
 		}
 		all[i] = s
 		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), within)
+			ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 			defer cancel()
 			if err := s.Stop(ctx); err != nil {
 				t.Errorf("stop: %v", err)
@@ -44,14 +44,14 @@ func supervised(t *testing.T) [replicas]*Supervisor {
 
 func waitSupervised(t *testing.T, s *Supervisor) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := s.Ready(ctx); err != nil {
 		t.Fatalf("wait until ready: %v", err)
 	}
 }
 
-func TestAMemberThatLostItsStorageRunsAgainOnceItCan(t *testing.T) {
+func TestServerRestartsWhenItsStorageRecovers(t *testing.T) {
 	t.Parallel()
 	all := supervised(t)
 	s := all[0]
@@ -101,7 +101,7 @@ func TestAMemberThatLostItsStorageRunsAgainOnceItCan(t *testing.T) {
 	if s.Restarts() != 1 || s.Down() != nil {
 		t.Errorf("after %d restarts: %v", s.Restarts(), s.Down())
 	}
-	// What was connected is connected again.
+	// The existing connection reconnects to the new server.
 	wait(t, func() string {
 		if err := conn.FlushTimeout(time.Second); err != nil {
 			return err.Error()
@@ -110,7 +110,7 @@ func TestAMemberThatLostItsStorageRunsAgainOnceItCan(t *testing.T) {
 	})
 }
 
-func TestAFolderIsWorkedOnWhileNobodyUsesIt(t *testing.T) {
+func TestMaintenanceRunsWhileTheServerIsStopped(t *testing.T) {
 	t.Parallel()
 	all := supervised(t)
 	for _, s := range all {
@@ -118,7 +118,7 @@ func TestAFolderIsWorkedOnWhileNobodyUsesIt(t *testing.T) {
 	}
 	s := all[1]
 	first := s.Member()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	broken := errors.New("broken")
 	var steps []string
@@ -151,27 +151,27 @@ func TestAFolderIsWorkedOnWhileNobodyUsesIt(t *testing.T) {
 	}
 }
 
-func TestAFolderWithoutItsMarkIsNotRunOn(t *testing.T) {
+func TestRestartRequiresTheIdentityFile(t *testing.T) {
 	o := lone(t)
 	m, err := Start(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	m.Abort()
-	if err := o.fit(); err != nil {
+	if err := o.checkRestart(); err != nil {
 		t.Errorf("a folder that was used cannot be: %v", err)
 	}
 	if err := os.Remove(filepath.Join(o.Dir, identityFile)); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.fit(); !errors.Is(err, ErrForeignData) {
+	if err := o.checkRestart(); !errors.Is(err, ErrForeignData) {
 		t.Errorf("without its mark the folder is fit: %v", err)
 	}
 }
 
-// A server that waits for itself cannot be ended, nor another one run beside it: the supervisor
-// says so, once another process could have the place.
-func TestASupervisorFailsWhenItsMemberDoesNotEnd(t *testing.T) {
+// A deadlocked server can be neither stopped nor replaced in its process. The supervisor reports that once a new
+// process could start.
+func TestSupervisorFailsWhenShutdownHangs(t *testing.T) {
 	t.Parallel()
 	for name, begin := range map[string]func(*testing.T, *Supervisor) error{
 		"after a failure": func(_ *testing.T, s *Supervisor) error { return s.Member().server.DisableJetStream() },
@@ -195,7 +195,7 @@ func TestASupervisorFailsWhenItsMemberDoesNotEnd(t *testing.T) {
 				close(free)
 				m.server.WaitForShutdown()
 			})
-			m.opts.onShut, m.opts.shutWithin = func() { <-free }, 50*time.Millisecond
+			m.opts.onShutdown, m.opts.shutdownTimeout = func() { <-free }, 50*time.Millisecond
 			mark := filepath.Join(s.opts.Dir, identityFile)
 			if err := os.Rename(mark, mark+".away"); err != nil {
 				t.Fatal(err)
@@ -222,7 +222,7 @@ func TestASupervisorFailsWhenItsMemberDoesNotEnd(t *testing.T) {
 				if !errors.Is(err, ErrStuck) {
 					t.Errorf("it failed with %v, want %v", err, ErrStuck)
 				}
-			case <-time.After(within):
+			case <-time.After(waitTimeout):
 				t.Error("it did not fail")
 			}
 			if s.Member() != nil || s.Restarts() != 0 {
@@ -232,7 +232,7 @@ func TestASupervisorFailsWhenItsMemberDoesNotEnd(t *testing.T) {
 	}
 }
 
-func TestAMemberThatRanAgainWithoutAnAccountRunsAnewWithIt(t *testing.T) {
+func TestServerRestartsWhenALostAccountArrives(t *testing.T) {
 	t.Parallel()
 	o := lone(t)
 	s, err := Supervise(o)
@@ -267,11 +267,11 @@ func TestAMemberThatRanAgainWithoutAnAccountRunsAnewWithIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitRestarts(1)
-	if err := s.Member().server.AccountResolver().Store(public, token); err != nil { // as when another member sends it
+	if err := s.Member().server.AccountResolver().Store(public, token); err != nil { // simulates a peer that sends the account
 		t.Fatal(err)
 	}
 	waitRestarts(2)
-	if left := s.Member().unowned; len(left) > 0 {
+	if left := s.Member().lostAccounts; len(left) > 0 {
 		t.Errorf("the member still lacks the accounts %v", left)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// SystemConn returns a connection inside the process to the system account, in which accounts are
-// administered. The caller closes it.
+// SystemConn returns an in-process connection to the system account, which administers the other accounts. The caller
+// closes it.
 func (m *Member) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(provider{m}, m.opts.Keys, opts)
 }
@@ -34,7 +34,7 @@ func dialSystem(p nats.InProcessConnProvider, set *keys.Set, opts []nats.Option)
 	return dial(p, append([]nats.Option{nats.UserJWT(mint, user.Sign), nats.Name("system")}, opts...))
 }
 
-// Jsz describes what the member stores.
+// Jsz returns the server's JetStream statistics.
 func (m *Member) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -46,15 +46,14 @@ func (m *Member) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
 	return info, err
 }
 
-// replica is one of the member's replicas.
+// replica is a local stream replica with the account that owns it.
 type replica struct {
-	account string // public key
-	name    string // of the account
+	account string // the account's public key
+	name    string // the account's name
 	server.StreamDetail
 }
 
-// replicas lists the replicas of the member, with the details that the options ask for. It reads
-// from memory.
+// replicas lists the local stream replicas with the details that o selects. It does not read the disk.
 func (m *Member) replicas(o server.JSzOptions) (all []replica, err error) {
 	o.Streams, o.Limit = true, 1<<20
 	info, err := m.Jsz(&o)
@@ -71,7 +70,7 @@ func (m *Member) replicas(o server.JSzOptions) (all []replica, err error) {
 	return all, nil
 }
 
-// Varz describes the member.
+// Varz returns the server's general settings and statistics.
 func (m *Member) Varz() (*server.Varz, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -79,16 +78,17 @@ func (m *Member) Varz() (*server.Varz, error) {
 	return m.server.Varz(nil)
 }
 
-// Full reports whether the member has as many replicated streams and consumers as it may have.
+// Full reports whether the server has reached its limit on replicated streams and consumers.
 func (m *Member) Full() bool { return m.Fuller(100) }
 
-// Fuller reports whether it has as many percent of them.
+// Fuller reports whether the server uses at least the given percentage of its limit on replicated streams and
+// consumers.
 func (m *Member) Fuller(percent int) bool {
-	nodes, err := raftNodesOf(m.server) // Varz tells that too, but reads much else
+	nodes, err := raftNodesOf(m.server) // Varz also counts Raft groups, but is much more expensive
 	if err != nil || m.storage() != nil {
 		return false
 	}
-	return 100*(nodes.Count()-1) >= percent*m.opts.mostAssets() // the cluster's own Raft group is counted, and free
+	return 100*(nodes.Count()-1) >= percent*m.opts.maxAssets() // the meta group does not count towards the limit
 }
 
 // Raftz describes the Raft groups of the account on this member, by account and name. The account
@@ -103,22 +103,20 @@ func (m *Member) Raftz(account string) (server.RaftzStatus, error) {
 	return nil, nil
 }
 
-// IsClusterLeader reports whether the member leads the cluster, and so decides where streams are
-// placed.
+// IsClusterLeader reports whether the server is the meta leader, which places streams.
 func (m *Member) IsClusterLeader() bool { return m.storage() == nil && m.server.JetStreamIsLeader() }
 
-// LeadsStream reports whether the member leads the stream. The account is a public key.
+// LeadsStream reports whether this server is the stream's leader. account is a public key.
 func (m *Member) LeadsStream(account, stream string) bool {
 	return m.storage() == nil && m.server.JetStreamIsStreamLeader(account, stream)
 }
 
-// LeadsConsumer reports whether the member leads the consumer.
+// LeadsConsumer reports whether this server is the consumer's leader.
 func (m *Member) LeadsConsumer(account, stream, consumer string) bool {
 	return m.storage() == nil && m.server.JetStreamIsConsumerLeader(account, stream, consumer)
 }
 
-// StepDown makes the member give up the lead of the stream. It is an error if the member does not
-// lead it.
+// StepDown gives up the leadership of the stream. It fails if this server is not the leader.
 func (m *Member) StepDown(account, stream string) error {
 	if err := m.storage(); err != nil {
 		return err
@@ -129,7 +127,7 @@ func (m *Member) StepDown(account, stream string) error {
 	return nil
 }
 
-// StepDownConsumer is StepDown for a consumer of the stream.
+// StepDownConsumer gives up the leadership of a consumer of the stream.
 func (m *Member) StepDownConsumer(account, stream, consumer string) error {
 	if err := m.storage(); err != nil {
 		return err

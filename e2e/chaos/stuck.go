@@ -15,9 +15,9 @@ import (
 func sticks() []overlay.Change {
 	const member = "deploy/engine/member.go"
 	return []overlay.Change{
-		{File: member, Old: "shutLimit = 30 * time.Second", New: "shutLimit = 2 * time.Second"},
+		{File: member, Old: "shutdownLimit = 30 * time.Second", New: "shutdownLimit = 2 * time.Second"},
 		overlay.Before(member, "		m.server.Shutdown()\n		m.server.WaitForShutdown()\n		if also", "if planted.Told() { select {} }"),
-		overlay.Before("deploy/engine/storagelost.go", "!m.server.JetStreamEnabled():", "planted.Told() ||"),
+		overlay.Before("deploy/engine/storagehealth.go", "!m.server.JetStreamEnabled():", "planted.Told() ||"),
 	}
 }
 

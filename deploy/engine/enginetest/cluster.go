@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	maxStore = 1 << 30 // bytes per member; files are sparse
-	within   = 60 * time.Second
+	maxStore    = 1 << 30 // bytes per member; files are sparse
+	waitTimeout = 60 * time.Second
 )
 
-// Cluster is three members in this process, and the accounts in them.
+// Cluster is a test cluster of three embedded NATS servers in this process, with their accounts.
 type Cluster struct {
 	local    *engine.LocalCluster
 	systems  [3]*nats.Conn
@@ -38,7 +38,7 @@ type Cluster struct {
 // Start runs a cluster for one test and stops it at the test's end.
 func Start(t testing.TB) *Cluster { return StartCarrying(t, 0) }
 
-// StartCarrying is Start with room for that many replicated streams and consumers.
+// StartCarrying is like Start, but limits each server to the given number of replicated streams and consumers.
 func StartCarrying(t testing.TB, assets int) *Cluster {
 	t.Helper()
 	c, err := open(engine.LocalClusterOptions{Dir: t.TempDir(), MaxStore: maxStore, MaxAssets: assets})
@@ -67,7 +67,7 @@ func StartCarrying(t testing.TB, assets int) *Cluster {
 // Tests keep apart by using a project each: see NewProject.
 func Open() (*Cluster, error) { return OpenSized(maxStore, false) }
 
-// OpenSized is Open with room for that many bytes on each member, encrypted or not.
+// OpenSized is like Open, but sets each server's storage limit and whether its data is encrypted.
 func OpenSized(bytes int64, encrypted bool) (*Cluster, error) {
 	dir, err := os.MkdirTemp("", "dms-cluster-")
 	if err != nil {
@@ -96,7 +96,7 @@ func open(o engine.LocalClusterOptions) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{local: local, dir: o.Dir, keys: set}
-	ctx, cancel := context.WithTimeout(context.Background(), within)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	if err := local.Ready(ctx); err != nil {
 		c.Stop()
@@ -124,8 +124,8 @@ func open(o engine.LocalClusterOptions) (*Cluster, error) {
 	return c, nil
 }
 
-// awaitPlacement waits until a stream with three replicas can be made. That needs what each member has
-// room for, which it tells the others a moment after it has joined.
+// awaitPlacement waits until a stream with three replicas can be created. Placement needs each server's capacity, which
+// the server announces shortly after it joins.
 func (c *Cluster) awaitPlacement(ctx context.Context) error {
 	p := NewProject()
 	if err := c.ProvisionVia(ctx, 0, p); err != nil {
@@ -140,13 +140,13 @@ func (c *Cluster) awaitPlacement(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := repeat(ctx, func(ctx context.Context) error {
+	if err := retry(ctx, func(ctx context.Context) error {
 		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "placed", Subjects: []string{"q.placed"}, Replicas: 3})
 		return err
 	}); err != nil {
 		return fmt.Errorf("wait until three replicas can be placed: %w", err)
 	}
-	return repeat(ctx, func(ctx context.Context) error {
+	return retry(ctx, func(ctx context.Context) error {
 		if err := js.DeleteStream(ctx, "placed"); !errors.Is(err, jetstream.ErrStreamNotFound) {
 			return err
 		}
@@ -154,8 +154,8 @@ func (c *Cluster) awaitPlacement(ctx context.Context) error {
 	})
 }
 
-// repeat asks until that succeeds. A request may be lost while new members drop the routes that they have twice.
-func repeat(ctx context.Context, ask func(context.Context) error) error {
+// retry repeats a request until it succeeds or ctx ends. Requests can be lost while new servers close duplicate routes.
+func retry(ctx context.Context, ask func(context.Context) error) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
 		err := ask(attempt)
@@ -171,7 +171,7 @@ func repeat(ctx context.Context, ask func(context.Context) error) error {
 	}
 }
 
-// Stop stops the cluster and removes its folder if Open made it.
+// Stop stops the cluster, and removes its directory if Open created it.
 func (c *Cluster) Stop() {
 	for i := range c.accounts {
 		if c.accounts[i] != nil {
@@ -187,7 +187,7 @@ func (c *Cluster) Stop() {
 	}
 }
 
-// NewProject returns a project that nobody else uses, with limits that fit the cluster.
+// NewProject returns a project with a random ID, and limits that fit the test cluster.
 func NewProject() tenancy.Project {
 	var b [16]byte
 	rand.Read(b[:])
@@ -196,13 +196,13 @@ func NewProject() tenancy.Project {
 	return tenancy.Project{ID: tenancy.ProjectID(hex.EncodeToString(b[:])), Name: "test", Limits: limits}
 }
 
-// Trio returns the members.
+// Trio returns the underlying three-server cluster.
 func (c *Cluster) Trio() *engine.LocalCluster { return c.local }
 
-// Members returns the members that run.
+// Members returns the running servers.
 func (c *Cluster) Members() []*engine.Member { return c.local.Members() }
 
-// Replicas returns what all members store of the project's streams.
+// Replicas returns the replicas of the project's streams on all running servers.
 func (c *Cluster) Replicas(id tenancy.ProjectID) (all []engine.Replica, err error) {
 	account, err := c.Accounts().ID(id)
 	if err != nil {
@@ -218,10 +218,10 @@ func (c *Cluster) Replicas(id tenancy.ProjectID) (all []engine.Replica, err erro
 	return all, nil
 }
 
-// Accounts returns the accounts as the node of the first member sees them.
+// Accounts returns the account manager that is connected to the first server.
 func (c *Cluster) Accounts() *accounts.Accounts { return c.accounts[0] }
 
-// AccountsVia returns the accounts as the node of the member i, from 0, sees them.
+// AccountsVia returns the account manager that is connected to server i, counted from 0.
 func (c *Cluster) AccountsVia(i int) *accounts.Accounts { return c.accounts[i] }
 
 // ConnTCP connects to the project's account through the first member's listener on
@@ -249,12 +249,12 @@ func (c *Cluster) Conn(t testing.TB, id tenancy.ProjectID) *nats.Conn {
 	return c.ConnVia(t, 0, id)
 }
 
-// ConnVia is Conn through the member i.
+// ConnVia is like Conn, but connects through server i.
 func (c *Cluster) ConnVia(t testing.TB, i int, id tenancy.ProjectID) *nats.Conn {
 	t.Helper()
 	p := NewProject()
 	p.ID = id
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := c.ProvisionVia(ctx, i, p); err != nil {
 		t.Fatalf("provision project: %v", err)
@@ -267,10 +267,10 @@ func (c *Cluster) ConnVia(t testing.TB, i int, id tenancy.ProjectID) *nats.Conn 
 	return nc
 }
 
-// Kill stops the member i as if its process had died.
+// Kill stops server i as if its process had crashed.
 func (c *Cluster) Kill(i int) { c.local.Kill(i) }
 
-// Restart runs the member i again on its data and waits until it is ready.
+// Restart starts server i again with its existing data, and waits until it is ready.
 func (c *Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
 	if err := c.local.Restart(i); err != nil {
@@ -279,10 +279,10 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 	c.WaitReady(t)
 }
 
-// WaitReady waits until the members that run are ready.
+// WaitReady waits until all running servers are ready.
 func (c *Cluster) WaitReady(t testing.TB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := c.local.Ready(ctx); err != nil {
 		t.Fatalf("wait for cluster: %v", err)

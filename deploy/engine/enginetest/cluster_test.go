@@ -27,7 +27,7 @@ func startWithStream(t *testing.T) (*Cluster, tenancy.Project, jetstream.JetStre
 	return c, p, js
 }
 
-// publish stores messages in that stream.
+// publish stores messages in the stream q_1.
 func publish(t *testing.T, js jetstream.JetStream, messages int) {
 	t.Helper()
 	for range messages {
@@ -46,7 +46,7 @@ func TestAProjectStoresAndReadsThroughEveryMember(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		Wait(t, func() string { // another member learns a moment later who answers for a new stream
+		Wait(t, func() string { // interest in a new stream takes a moment to reach the other servers
 			s, err := via.Stream(t.Context(), "q_1")
 			if err != nil {
 				return err.Error()
@@ -90,8 +90,8 @@ func TestAStreamFindsANewLeader(t *testing.T) {
 	}
 }
 
-// A stream that is never quiet has another leader in the end, too.
-func TestAMemberHandsOverWhatIsBusy(t *testing.T) {
+// The leadership of a stream is eventually transferred even if its writes never pause.
+func TestLeadershipOfABusyStreamIsTransferred(t *testing.T) {
 	t.Parallel()
 	c, p, js := startWithStream(t)
 	account, err := c.Accounts().ID(p.ID)
@@ -106,7 +106,7 @@ func TestAMemberHandsOverWhatIsBusy(t *testing.T) {
 	for range 32 {
 		senders.Go(func() {
 			for load.Err() == nil {
-				_, _ = js.Publish(load, "q.1.a", nil) // nobody answers while the leader changes
+				_, _ = js.Publish(load, "q.1.a", nil) // publishes fail during the leader change
 			}
 		})
 	}
@@ -124,9 +124,8 @@ func TestAMemberHandsOverWhatIsBusy(t *testing.T) {
 	}
 }
 
-// Right after a member has handed over, everything that it led has another leader: the
-// others need not elect one when it stops.
-func TestAMemberHandsOverAllThatItLeads(t *testing.T) {
+// When HandOver returns, all of the server's groups have new leaders, so stopping it causes no elections.
+func TestLeadershipTransferCoversAllGroups(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	p := NewProject()
@@ -151,7 +150,7 @@ func TestAMemberHandsOverAllThatItLeads(t *testing.T) {
 	if err := m.HandOver(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	// Nothing is left with the member, and everything has been promised to another one.
+	// The server leads no group any more, and knows the new leader of each.
 	for i := range streams {
 		if m.LeadsStream(account, name(i)) || m.LeadsConsumer(account, name(i), "g_1") {
 			t.Errorf("the member still leads stream %d or its consumer", i)
@@ -176,7 +175,7 @@ func TestAMemberHandsOverAllThatItLeads(t *testing.T) {
 		t.Errorf("the member tells of %d leaders, want at least %d", others, 2*streams)
 	}
 	for i := range streams {
-		Wait(t, func() string { // they are elected, and are about to begin
+		Wait(t, func() string { // the new leaders are elected, but may not be serving yet
 			led, read := 0, 0
 			for _, other := range c.Members() {
 				if other.LeadsStream(account, name(i)) && other != m {
@@ -201,16 +200,15 @@ func consumersOf(s server.StreamDetail) (all []*server.ClusterInfo) {
 	return all
 }
 
-// A member whose snapshots are cut short, those of the cluster's own Raft group among them, is
-// ready again and has everything.
-func TestAMemberWithDamagedSnapshotsComesBack(t *testing.T) {
+// A server with truncated snapshots, including the meta group's, becomes ready again with all messages.
+func TestServerRecoversFromCorruptSnapshots(t *testing.T) {
 	t.Parallel()
 	c, p, js := startWithStream(t)
 	const messages = 50
 	publish(t, js, messages)
 	c.WaitReady(t)
 	const victim = 2
-	if err := c.Trio().StopMember(t.Context(), victim); err != nil { // it writes snapshots
+	if err := c.Trio().StopMember(t.Context(), victim); err != nil { // a graceful shutdown writes snapshots
 		t.Fatal(err)
 	}
 	all, err := filepath.Glob(filepath.Join(c.dir, engine.LocalName(victim), "store", "jetstream", "*", "_js_", "*", "snapshots", "snap.*"))
@@ -233,7 +231,7 @@ func TestAMemberWithDamagedSnapshotsComesBack(t *testing.T) {
 	}
 	c.Restart(t, victim)
 	c.WaitReady(t)
-	c.Kill(1) // nothing is stored now but on the member that was damaged, too
+	c.Kill(1) // every quorum now needs the repaired server
 	c.WaitStreamLeader(t, p.ID, "q_1")
 	publish(t, js, messages)
 	stream, err := js.Stream(t.Context(), "q_1")
@@ -245,9 +243,9 @@ func TestAMemberWithDamagedSnapshotsComesBack(t *testing.T) {
 	}
 }
 
-// A member whose file of a consumer is cut short is ready again, and knows from the Raft log
-// what was acknowledged.
-func TestAMemberWithDamagedConsumersComesBack(t *testing.T) {
+// A server with a truncated consumer state file becomes ready again, and recovers the acknowledgements from the Raft
+// log.
+func TestServerRecoversFromCorruptConsumerState(t *testing.T) {
 	t.Parallel()
 	c, p, js := startWithStream(t)
 	reader, err := js.CreateConsumer(t.Context(), "q_1", jetstream.ConsumerConfig{Durable: "g_1", Replicas: 3, AckPolicy: jetstream.AckExplicitPolicy})
@@ -281,7 +279,7 @@ func TestAMemberWithDamagedConsumersComesBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	Wait(t, func() string { // the victim leads
+	Wait(t, func() string { // move the consumer's leadership to the repaired server
 		for i, m := range c.Members() {
 			if i != victim && m.LeadsConsumer(account, "q_1", "g_1") {
 				if err := m.StepDownConsumer(account, "q_1", "g_1"); err != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Left to the engine it takes up to 2 s for each entry that only it has, and this test waits in vain.
-func TestALeaderThatWroteAloneCatchesUpAsAFollower(t *testing.T) {
+// Without the workaround, nats-server needs up to 2 s per diverged entry, and this test times out.
+func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 	t.Parallel()
 	const alone = 100
 	c, p, js := startWithStream(t)
@@ -57,10 +57,10 @@ func TestALeaderThatWroteAloneCatchesUpAsAFollower(t *testing.T) {
 	load, stop := context.WithCancel(t.Context())
 	var sender sync.WaitGroup
 	defer func() { stop(); sender.Wait() }()
-	sender.Go(func() { // a follower asks when it hears of an entry
+	sender.Go(func() { // a follower requests a catch-up only when it receives a new entry
 		for load.Err() == nil {
 			attempt, cancel := context.WithTimeout(load, time.Second)
-			_, _ = js.Publish(attempt, "q.1.m", nil) // nobody answers while the leader changes
+			_, _ = js.Publish(attempt, "q.1.m", nil) // publishes fail during the leader change
 			cancel()
 		}
 	})

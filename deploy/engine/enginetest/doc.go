@@ -1,3 +1,2 @@
-// Package enginetest runs a real cluster of three members for tests. It leaves what is
-// stored in the cluster to the tests.
+// Package enginetest runs a real cluster of three embedded NATS servers for tests. Tests create their own streams.
 package enginetest

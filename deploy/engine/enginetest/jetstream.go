@@ -3,6 +3,7 @@ package enginetest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -10,20 +11,21 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// JetStream is for tests that make streams. For a moment after a route between members was made anew, one does not know what the
-// other has room for, and makes none: see reunion.go in deploy/engine. Such a request is repeated, as the service does.
+// JetStream returns a client that retries the creation of streams after placement errors, as the service does.
+// Placement fails briefly after a route reconnects, until the peer has announced its capacity; see
+// deploy/engine/placement.go.
 func JetStream(t testing.TB, nc *nats.Conn) jetstream.JetStream {
 	t.Helper()
 	js, err := jetstream.New(nc)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return patient{js}
+	return retryingJetStream{js}
 }
 
-type patient struct{ jetstream.JetStream }
+type retryingJetStream struct{ jetstream.JetStream }
 
-// noPeers is how JetStream says that no member has room.
+// noPeers is JetStream's error code for a stream that cannot be placed on any server.
 const noPeers = 10005
 
 func repeated[T any](ctx context.Context, do func() (T, error)) (made T, err error) {
@@ -41,10 +43,30 @@ func repeated[T any](ctx context.Context, do func() (T, error)) (made T, err err
 	}
 }
 
-func (p patient) CreateStream(ctx context.Context, c jetstream.StreamConfig) (jetstream.Stream, error) {
+func (p retryingJetStream) CreateStream(ctx context.Context, c jetstream.StreamConfig) (jetstream.Stream, error) {
 	return repeated(ctx, func() (jetstream.Stream, error) { return p.JetStream.CreateStream(ctx, c) })
 }
 
-func (p patient) CreateKeyValue(ctx context.Context, c jetstream.KeyValueConfig) (jetstream.KeyValue, error) {
+func (p retryingJetStream) CreateKeyValue(ctx context.Context, c jetstream.KeyValueConfig) (jetstream.KeyValue, error) {
 	return repeated(ctx, func() (jetstream.KeyValue, error) { return p.JetStream.CreateKeyValue(ctx, c) })
+}
+
+// Fetch receives n messages from a consumer. It retries, because requests get no response until all servers know a new
+// consumer.
+func Fetch(t testing.TB, c jetstream.Consumer, n int) (got []jetstream.Msg) {
+	t.Helper()
+	Wait(t, func() string {
+		batch, err := c.Fetch(n-len(got), jetstream.FetchMaxWait(20*time.Second))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for m := range batch.Messages() {
+			got = append(got, m)
+		}
+		if len(got) < n {
+			return fmt.Sprintf("%d of %d messages are handed out: %v", len(got), n, batch.Error())
+		}
+		return ""
+	})
+	return got
 }

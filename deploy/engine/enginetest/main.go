@@ -1,16 +1,18 @@
 package enginetest
 
 import (
+	"flag"
 	"fmt"
 	"os"
+	"strconv"
 	"testing"
 )
 
-// Main is what TestMain does in a package whose tests share a cluster, which it puts
-// where shared points. Each test uses projects of its own. It ends the process.
+// Main implements TestMain for a package whose tests share a cluster: it stores the cluster in *shared, runs the tests
+// and exits. Each test must use its own projects.
 func Main(m *testing.M, shared **Cluster) { runWith(m, shared, Open) }
 
-// MainSized is Main with room for that many bytes on each member.
+// MainSized is like Main, but sets each server's storage limit in bytes.
 func MainSized(m *testing.M, shared **Cluster, bytes int64) {
 	runWith(m, shared, func() (*Cluster, error) { return OpenSized(bytes, false) })
 }
@@ -25,4 +27,17 @@ func runWith(m *testing.M, shared **Cluster, start func() (*Cluster, error)) {
 	code := m.Run()
 	c.Stop()
 	os.Exit(code)
+}
+
+// RunBeside sets the test parallelism to n unless -test.parallel was given, because cluster tests mostly wait. Call it
+// first in TestMain.
+func RunBeside(n int) {
+	flag.Parse()
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
+	if !given {
+		if err := flag.Set("test.parallel", strconv.Itoa(n)); err != nil {
+			panic(err) // the flag is missing only outside a test binary
+		}
+	}
 }

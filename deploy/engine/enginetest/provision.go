@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/accounts"
 )
 
-// Provision creates the project's account, or gives it the project's limits.
+// Provision creates the project's account, or updates its limits.
 func (c *Cluster) Provision(t testing.TB, p tenancy.Project) {
 	t.Helper()
 	if err := c.ProvisionVia(t.Context(), 0, p); err != nil {
@@ -18,10 +18,10 @@ func (c *Cluster) Provision(t testing.TB, p tenancy.Project) {
 	}
 }
 
-// ProvisionVia is Provision through the member i. Like the service and its clients it asks again while too few members
-// answer: each syncs the account before it does, and a disk that other tests use may take seconds for that.
+// ProvisionVia is like Provision, but uses server i. Like the service, it retries while too few servers respond: each
+// one fsyncs the account first, which can take seconds on a shared disk.
 func (c *Cluster) ProvisionVia(ctx context.Context, i int, p tenancy.Project) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
 		err := c.accounts[i].Provision(ctx, p)
@@ -34,4 +34,18 @@ func (c *Cluster) ProvisionVia(ctx context.Context, i int, p tenancy.Project) er
 			return err
 		}
 	}
+}
+
+// TempProject provisions a new project and deletes it when the test ends. Without that, a shared
+// cluster collects hundreds of idle Raft groups, whose elections stall later tests on a busy machine.
+func (c *Cluster) TempProject(t testing.TB) tenancy.Project {
+	t.Helper()
+	p := NewProject()
+	c.Provision(t, p)
+	t.Cleanup(func() {
+		if err := c.Accounts().Delete(context.Background(), p.ID); err != nil {
+			t.Logf("the test's project was not deleted: %v", err)
+		}
+	})
+	return p
 }

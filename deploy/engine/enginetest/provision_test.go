@@ -2,7 +2,7 @@ package enginetest
 
 import "testing"
 
-func TestAProjectIsProvisionedWhenAMajorityAnswersAgain(t *testing.T) {
+func TestProvisionRetriesUntilAMajorityResponds(t *testing.T) {
 	t.Parallel()
 	c, p := Start(t), NewProject()
 	account, err := c.Accounts().ID(p.ID)
@@ -17,7 +17,7 @@ func TestAProjectIsProvisionedWhenAMajorityAnswersAgain(t *testing.T) {
 	}
 	provisioned := make(chan error, 1)
 	go func() { provisioned <- c.ProvisionVia(t.Context(), 0, p) }()
-	if _, err := asked.NextMsg(within); err != nil { // only one member hears this attempt
+	if _, err := asked.NextMsg(waitTimeout); err != nil { // this attempt reaches only one server
 		t.Fatal(err)
 	}
 	if err := c.Trio().Restart(1); err != nil {

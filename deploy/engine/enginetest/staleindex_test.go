@@ -59,7 +59,7 @@ func TestAStreamThatWasEmptyHasItsMessagesAfterAPowerCut(t *testing.T) {
 		}
 	}
 	for i := range victim {
-		c.Kill(i) // nobody gives it what it has lost
+		c.Kill(i) // no peer may supply the lost messages
 	}
 	if err := c.Trio().Restart(victim); err != nil {
 		t.Fatal(err)

@@ -8,15 +8,13 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// Wait polls the condition until it returns "", and fails the test with what it
-// returned last when that takes longer than a minute.
+// Wait polls condition until it returns "". After a minute it fails the test with the last returned problem.
 func Wait(t testing.TB, condition func() (problem string)) {
 	t.Helper()
 	testkit.Wait(t, condition)
 }
 
-// WaitStreamLeader waits until a running member leads the project's stream, and returns
-// the place of that member.
+// WaitStreamLeader waits until a running server leads the project's stream, and returns that server's index.
 func (c *Cluster) WaitStreamLeader(t testing.TB, id tenancy.ProjectID, stream string) int {
 	t.Helper()
 	account, err := c.accounts[0].ID(id)
@@ -26,7 +24,7 @@ func (c *Cluster) WaitStreamLeader(t testing.TB, id tenancy.ProjectID, stream st
 	return c.waitLeader(t, "stream "+stream, func(m *engine.Member) bool { return m.LeadsStream(account, stream) })
 }
 
-// WaitConsumerLeader is WaitStreamLeader for a consumer.
+// WaitConsumerLeader waits until a running server leads the consumer, and returns that server's index.
 func (c *Cluster) WaitConsumerLeader(t testing.TB, id tenancy.ProjectID, stream, consumer string) int {
 	t.Helper()
 	account, err := c.accounts[0].ID(id)
@@ -38,7 +36,7 @@ func (c *Cluster) WaitConsumerLeader(t testing.TB, id tenancy.ProjectID, stream,
 	})
 }
 
-// WaitClusterLeader waits until a running member leads the cluster, and returns its place.
+// WaitClusterLeader waits until a running server is the meta leader, and returns that server's index.
 func (c *Cluster) WaitClusterLeader(t testing.TB) int {
 	t.Helper()
 	return c.waitLeader(t, "cluster", (*engine.Member).IsClusterLeader)
@@ -59,7 +57,7 @@ func (c *Cluster) waitLeader(t testing.TB, what string, leads func(*engine.Membe
 	return leader
 }
 
-// StepDown makes the leader of the project's stream give it up.
+// StepDown makes the leader of the project's stream step down.
 func (c *Cluster) StepDown(t testing.TB, id tenancy.ProjectID, stream string) {
 	t.Helper()
 	account, err := c.accounts[0].ID(id)

@@ -10,16 +10,16 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// ApplyQueue has what a Raft group has decided, until the server has acted on it.
+// ApplyQueue holds the committed entries of a Raft group until the server has applied them.
 // Source: nats-server v2.15.3, server/ipqueue.go, ipQueue.
 type ApplyQueue struct {
 	lock    sync.Locker
 	entries *[]*server.CommittedEntry
-	next    *int   // the first of them that was not taken
-	taken   *int64 // how many the server works on; atomic
+	next    *int   // index of the first entry that is still queued
+	taken   *int64 // number of entries being applied; accessed atomically
 }
 
-// OpenApplyQueue locates the queue of a node.
+// OpenApplyQueue locates the apply queue of a Raft node by reflection.
 func OpenApplyQueue(n server.RaftNode) (ApplyQueue, error) {
 	q := ApplyQueue{lock: n.ApplyQ()}
 	v := reflect.ValueOf(n.ApplyQ()).Elem()

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// fieldOf points to a field that the server does not export.
+// fieldOf returns a pointer to an unexported struct field, or an error if no field has that name and type T.
 func fieldOf[T any](of reflect.Value, name string) (*T, error) {
 	f := fieldNamed(of, name)
 	if !f.IsValid() || f.Type() != reflect.TypeFor[T]() {
@@ -16,19 +16,20 @@ func fieldOf[T any](of reflect.Value, name string) (*T, error) {
 	return (*T)(f.Addr().UnsafePointer()), nil
 }
 
-// fieldPlace is where a struct has a field.
-type fieldPlace struct {
+// fieldLocation is the cached reflection index of a struct field.
+type fieldLocation struct {
 	of    reflect.Type
 	name  string
 	index []int
 }
 
-// fieldPlaces are the few that were looked for. Roll calls need a dozen for each group, and a list is faster than hashing a type.
-var fieldPlaces atomic.Value // []fieldPlace
+// fieldCache holds the few fields that have been looked up. A coalesced heartbeat needs a dozen lookups per Raft group,
+// and scanning a list is faster than hashing a type.
+var fieldCache atomic.Value // holds a []fieldLocation
 
-// fieldNamed is FieldByName, which goes through the ninety fields of a Raft node each time.
+// fieldNamed is a cached FieldByName, which would otherwise scan the ninety fields of a Raft node on each call.
 func fieldNamed(of reflect.Value, name string) reflect.Value {
-	known, _ := fieldPlaces.Load().([]fieldPlace)
+	known, _ := fieldCache.Load().([]fieldLocation)
 	for i := range known {
 		if p := &known[i]; p.name == name && p.of == of.Type() {
 			return of.FieldByIndex(p.index)
@@ -38,6 +39,6 @@ func fieldNamed(of reflect.Value, name string) reflect.Value {
 	if !ok {
 		return reflect.Value{}
 	}
-	fieldPlaces.Store(append(slices.Clip(known), fieldPlace{of.Type(), name, f.Index})) // one that was added meanwhile is looked for again
+	fieldCache.Store(append(slices.Clip(known), fieldLocation{of.Type(), name, f.Index})) // a concurrent addition may be lost, which costs another lookup
 	return of.FieldByIndex(f.Index)
 }

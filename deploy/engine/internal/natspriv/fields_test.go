@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestAFieldThatIsGoneIsNamed(t *testing.T) {
+func TestErrorNamesTheMissingField(t *testing.T) {
 	v := reflect.ValueOf(&struct{ elect int }{elect: 1}).Elem()
 	for name, want := range map[string]bool{"elect": false, "timer": true} {
 		if _, err := fieldOf[int](v, name); (err != nil && strings.Contains(err.Error(), name)) != want {
@@ -23,7 +23,7 @@ func TestAFieldThatIsGoneIsNamed(t *testing.T) {
 
 func TestNoOtherPackageUsesPrivateState(t *testing.T) {
 	private := regexp.MustCompile(`"unsafe"|UnsafePointer|UnsafeAddr|FieldByName|go:linkname`)
-	deploy, checked := os.DirFS("../../.."), 0 // the layer rules keep the server out of other directories
+	deploy, checked := os.DirFS("../../.."), 0 // the import rules forbid nats-server outside deploy
 	err := fs.WalkDir(deploy, ".", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/natspriv/") {
 			return err

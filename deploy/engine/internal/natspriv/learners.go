@@ -40,14 +40,14 @@ func ExpectLearners(node server.RaftNode, members []string, silence time.Duratio
 		if !learner.IsValid() {
 			learner = reflect.New(learners.Type().Elem().Elem())
 		}
-		heard, noTime := fieldOf[time.Time](learner.Elem(), "ts")
+		contact, noTime := fieldOf[time.Time](learner.Elem(), "ts")
 		has, noIndex := fieldOf[uint64](learner.Elem(), "li")
 		needs, noGoal := fieldOf[uint64](learner.Elem(), "ci")
 		if err := errors.Join(noTime, noIndex, noGoal); err != nil {
 			return err
 		}
-		if time.Since(*heard) > silence {
-			*heard, *has, *needs = time.Now(), 0, *n.last
+		if time.Since(*contact) > silence {
+			*contact, *has, *needs = time.Now(), 0, *n.last
 			learners.SetMapIndex(id, learner)
 		}
 	}

@@ -16,11 +16,11 @@ import (
 type Raft struct {
 	lock         raftLock
 	node         server.RaftNode
-	elect        **time.Timer // has the node ask for votes
+	elect        **time.Timer // starts a campaign when it fires
 	term         *uint64
-	last, commit *uint64 // entries of the Raft log
+	last, commit *uint64 // last and committed index of the Raft log
 	leader, vote *string
-	peers        reflect.Value // by Raft ID
+	peers        reflect.Value // map of the group's peers, by Raft ID
 	log          raftLog
 }
 
@@ -54,7 +54,7 @@ func OpenRaft(n server.RaftNode) (*Raft, error) {
 	return r, errors.Join(errs[:]...)
 }
 
-// raftLog is the state of a node's Raft log. A log in files has the same names for it as one in memory.
+// raftLog points to the state of a node's Raft log. The file store and the memory store use the same field names.
 // Source: nats-server v2.15.3, server/filestore.go, fileStore, and server/memstore.go, memStore.
 type raftLog struct {
 	lock  *sync.RWMutex
@@ -75,8 +75,8 @@ func openRaftLog(node reflect.Value) (raftLog, error) {
 	return raftLog{lock, state}, errors.Join(noLock, none)
 }
 
-// wrote returns when the log got its last entry, which is now while it is being written.
-func (l raftLog) wrote(now time.Time) time.Time {
+// lastAppend returns the time of the log's last entry, or now if a writer holds the log's lock.
+func (l raftLog) lastAppend(now time.Time) time.Time {
 	if !l.lock.TryRLock() {
 		return now
 	}
@@ -96,13 +96,13 @@ func (n *Raft) election() Election { return Election{*n.term, *n.leader, *n.vote
 type RaftState struct {
 	Election
 	Role         server.RaftState
-	Serving      bool      // it leads, and a quorum has confirmed its first entry
+	Serving      bool      // the node is the leader, and a quorum has confirmed its first entry
 	Peers        []string  // Raft IDs, including its own
 	Last, Commit uint64    // log indexes
 	Wrote        time.Time // when the last entry was appended
 }
 
-// State reports false while the node is busy.
+// State returns the node's current state, or false if the node is locked.
 //
 // Reads raft.term, leader, vote, pindex, commit and peers, and the log's state under the log's mu.
 func (n *Raft) State() (s RaftState, ok bool) {
@@ -112,7 +112,7 @@ func (n *Raft) State() (s RaftState, ok bool) {
 	defer n.lock.RUnlock()
 	s = RaftState{
 		Election: n.election(), Role: n.node.State(), Serving: n.node.Leader(),
-		Last: *n.last, Commit: *n.commit, Wrote: n.log.wrote(time.Now()),
+		Last: *n.last, Commit: *n.commit, Wrote: n.log.lastAppend(time.Now()),
 	}
 	for each := n.peers.MapRange(); each.Next(); {
 		s.Peers = append(s.Peers, each.Key().String())
@@ -157,8 +157,8 @@ func (n *Raft) GiveUpCatchup(askedBefore time.Time) bool {
 	return n.stallCatchup(askedBefore)
 }
 
-// stallCatchup has a node that has asked to be caught up before a time take that for stalled, as it would after 2 s without an answer.
-// Until then it asks neither again nor for votes. It reports whether that is news. The caller holds the lock.
+// stallCatchup marks a catch-up that has been idle since askedBefore as stalled, as nats-server would after 2 s. Until
+// then the node neither retries nor campaigns. It reports whether the state changed. The caller holds the lock.
 // Source: nats-server v2.15.3, server/raft.go, runAsFollower and catchupStalled.
 func (n *Raft) stallCatchup(askedBefore time.Time) bool {
 	catchup := fieldNamed(reflect.ValueOf(n.node).Elem(), "catchup")
@@ -170,7 +170,7 @@ func (n *Raft) stallCatchup(askedBefore time.Time) bool {
 	if noIndex != nil || noTime != nil || active.After(askedBefore) {
 		return false
 	}
-	news := !active.IsZero() || *index != *n.last
+	changed := !active.IsZero() || *index != *n.last
 	*index, *active = *n.last, time.Time{}
-	return news
+	return changed
 }

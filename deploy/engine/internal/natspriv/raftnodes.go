@@ -15,10 +15,10 @@ import (
 // Source: nats-server v2.15.3, server/server.go, Server.
 type RaftNodes struct {
 	lock *sync.RWMutex
-	all  *map[string]server.RaftNode // by group
+	all  *map[string]server.RaftNode // keyed by Raft group name
 }
 
-// RaftNodesOf opens the list of a server.
+// RaftNodesOf locates the server's table of Raft nodes by reflection.
 func RaftNodesOf(s *server.Server) (RaftNodes, error) {
 	v := reflect.ValueOf(s).Elem()
 	lock, noLock := fieldOf[sync.RWMutex](v, "rnMu")

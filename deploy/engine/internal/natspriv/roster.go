@@ -10,11 +10,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Roster is what a server knows of each member, by Raft ID. It is Server.nodeToInfo, a sync.Map.
+// Roster is a server's table of known cluster members, by Raft ID. It is Server.nodeToInfo, a sync.Map.
 // Source: nats-server v2.15.3, server/server.go, nodeInfo.
 type Roster struct{ all *sync.Map }
 
-// RosterOf opens the roster of a server.
+// RosterOf locates the server's table of cluster members by reflection.
 func RosterOf(s *server.Server) (Roster, error) {
 	all, err := fieldOf[sync.Map](reflect.ValueOf(s).Elem(), "nodeToInfo")
 	return Roster{all}, err

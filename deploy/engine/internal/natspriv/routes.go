@@ -15,8 +15,8 @@ import (
 type Route struct {
 	lock       *sync.RWMutex
 	id         *uint64
-	received   *int64 // bytes of messages; atomic
-	unanswered *int   // pings
+	received   *int64 // message bytes received; accessed atomically
+	unanswered *int   // number of pings without a response
 }
 
 // RoutesOf returns the pooled routes, grouped by remote server.

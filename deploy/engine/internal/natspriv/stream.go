@@ -9,13 +9,13 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Stream is the member's replica of a stream, as the server has it in memory.
+// Stream points to the in-memory state of a local stream replica.
 // Source: nats-server v2.15.3, server/stream.go, stream and lookupStream.
 type Stream struct {
-	lock  *sync.RWMutex // guards the others
+	lock  *sync.RWMutex // guards the values that the other fields point to
 	store *server.StreamStore
 	node  *server.RaftNode
-	last  *uint64 // sequence
+	last  *uint64 // the stream's last sequence number
 }
 
 // OpenStream locates a replica. It reads Account.js and jsAccount.streams, each under its owner's mu.

@@ -1,0 +1,91 @@
+package engine
+
+import (
+	"context"
+	"regexp"
+	"time"
+)
+
+// A partitioned or crashed leader may hold log entries that no other replica has. As a follower it discards one of them
+// per catch-up request. The rest of the response triggers another request, but on a subject where the leader ignores
+// it, so each entry costs a 2 s timeout. Meanwhile the group's quorum depends on the other follower.
+// Source: nats-server v2.15.3, server/raft.go, processAppendEntry and runCatchup.
+
+// divergedLine matches the warning that nats-server logs, at most once a second, when a follower's Raft log has
+// diverged.
+var divergedLine = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Expected first catchup entry to be a snapshot`)
+
+const (
+	// maxDiverged limits the queue of diverged Raft groups. A dropped group is queued again with the server's next
+	// warning.
+	maxDiverged   = 1024
+	divergedEvery = 10 * time.Millisecond
+	// initialCatchupTimeout is the first timeout of a catch-up request. It doubles until a response arrives, to allow
+	// for a slow leader.
+	initialCatchupTimeout = 20 * time.Millisecond
+	// divergedFor is how long a follower is monitored after it last discarded an entry. It exceeds the heartbeat
+	// interval.
+	divergedFor = 3 * heartbeatInterval
+)
+
+// repairDivergedLogs makes followers with diverged Raft logs retry a catch-up request as soon as it seems lost.
+func (m *Member) repairDivergedLogs(ctx context.Context, groups <-chan string) {
+	nodes, err := raftNodesOf(m.server)
+	if err != nil {
+		return // runFailover logs the error, which means an incompatible nats-server
+	}
+	watched := make(map[string]*divergence)
+	var tick <-chan time.Time // nil while no group is monitored
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case group := <-groups:
+			if node, err := openRaftNode(nodes.Of(group)); err == nil && watched[group] == nil {
+				watched[group] = &divergence{node: node}
+			}
+		case now := <-tick:
+			tick = nil
+			for group, d := range watched {
+				if !d.poll(now) {
+					delete(watched, group)
+				}
+			}
+		}
+		if tick == nil && len(watched) > 0 {
+			tick = time.After(divergedEvery)
+		}
+	}
+}
+
+// follower is the part of raftNode that the repair of a diverged log uses. Tests substitute it.
+type follower interface {
+	view() (raftView, bool)
+	giveUpCatchup(askedBefore time.Time) bool
+}
+
+// divergence is a follower that drops entries until its Raft log matches that of the leader.
+type divergence struct {
+	node    follower
+	last    uint64    // index of the follower's last log entry
+	dropped time.Time // when the follower last discarded an entry
+	timeout time.Duration
+}
+
+// poll retries a timed-out catch-up request, and reports whether the follower still needs monitoring. A growing log
+// matches the leader's again.
+func (d *divergence) poll(now time.Time) bool {
+	view, ok := d.node.view()
+	switch {
+	case !ok:
+		return true // the node is locked; retry at the next poll
+	case d.dropped.IsZero() || view.last < d.last:
+		d.last, d.dropped, d.timeout = view.last, now, initialCatchupTimeout
+	case view.last > d.last || now.Sub(d.dropped) > divergedFor:
+		return false
+	}
+	if d.node.giveUpCatchup(now.Add(-d.timeout)) {
+		d.timeout *= 2
+	}
+	return true
+}

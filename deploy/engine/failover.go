@@ -1,0 +1,319 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"hash/fnv"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+const (
+	// turnFor is how long one replica may campaign before the next replica takes its turn. No campaign starts in the
+	// final turnPause of a turn, because servers detect a failure at different times, and simultaneous campaigns can
+	// split the vote.
+	turnFor   = time.Second
+	turnPause = turnFor / 5
+	// campaignRetry is the delay before a campaign is triggered again on a node that did not start it, because the node
+	// was applying or catching up its log.
+	campaignRetry = 100 * time.Millisecond
+	// maxElections limits a server's concurrent campaigns, so that active Raft groups do not compete with all others
+	// for the disks.
+	maxElections = 32
+	// maxIdleElections limits the concurrent campaigns of idle groups while more than maxElections groups are
+	// leaderless. Each election writes to disk several times, which delays active queues.
+	maxIdleElections = 8
+	// After a peer failure, the search for the groups that it led is repeated, because its last messages may not have
+	// been processed at first.
+	searchEvery = time.Second
+	searchFor   = 3 * time.Second
+)
+
+// runFailover detects failed peers, and immediately starts elections in the Raft groups that they led. Each group would
+// otherwise wait for its election timeout of 4 to 9 s.
+func (m *Member) runFailover(ctx context.Context) {
+	nodes, err := raftNodesOf(m.server)
+	if err == nil {
+		_, err = nodes.followers()
+	}
+	if err != nil {
+		m.log.LogAttrs(ctx, slog.LevelWarn, "fast failover unavailable: cannot read nats-server Raft state; using the 4-9 s election timeout", slog.Any("err", err))
+		return
+	}
+	detector := failureDetector{size: len(m.opts.Routes)}
+	s := failover{self: m.server.Node(), log: m.log, groups: nodes.followers}
+	p := pacer{self: s.self, log: m.log, list: nodes.leaderless, open: nodes.paced, requested: s.isRequested}
+	s.paced = p.owns
+	quorums := quorumWatch{groups: nodes.leaders}
+	reelect := reelection{groups: nodes.leaders}
+	routes := routeList{server: m.server}
+	t := time.NewTimer(routesEvery)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		now := time.Now()
+		connected := routes.members(now)
+		p.poll(ctx, now, connected, time.Duration(m.delay.Load()))
+		m.paced.Store(int64(len(p.paced)))
+		m.electing.Store(p.recovering(now))
+		died, majority := detector.poll(now, connected)
+		for _, name := range died {
+			m.log.LogAttrs(ctx, slog.LevelInfo, "peer is down or unreachable", slog.String("gone", name))
+		}
+		reelect.add(s.poll(ctx, now, &detector, majority, len(died) > 0))
+		quorums.poll(now, len(died) > 0)
+		reelect.poll(now, majority, detector.disconnected())
+		t.Reset(s.pollInterval(now, &detector) - time.Since(now))
+		switch {
+		case (s.backlogged() || p.backlogged()) && s.requested == nil:
+			s.requested = m.trackRequests(ctx)
+		case len(s.leaderless) == 0 && !p.backlogged() && s.requested != nil:
+			s.requested.stop()
+			s.requested = nil
+		}
+	}
+}
+
+// voter is the part of raftNode that fast failover uses. Tests substitute it.
+type voter interface {
+	view() (raftView, bool)
+	campaign(seen raftView) bool
+	heartbeat()
+}
+
+// failover schedules the elections of Raft groups whose leader has failed.
+type failover struct {
+	self         string // this server's Raft ID
+	log          *slog.Logger
+	groups       func() (map[string]voter, error) // lists the Raft groups that this server does not lead
+	paced        func(group string) bool          // optional; reports whether the pacer controls the group's election
+	failedAt     time.Time                        // when a peer last failed, or the majority was last regained
+	hadMajority  bool                             // whether this server has ever been connected to a majority
+	lostMajority bool                             // whether this server had a majority and is now without one
+	searched     time.Time
+	leaderless   map[string]*leaderlessGroup // groups that may need a new leader, by name
+	requested    *requestedGroups            // groups that clients wait for; nil unless many groups are leaderless
+	since        time.Time                   // when the current failover began
+	campaigns    int                         // number of groups in which this server has campaigned during this failover
+}
+
+// poll starts campaigns in the leaderless groups where it is this server's turn. It returns the groups that this server
+// has won since the last poll.
+func (s *failover) poll(ctx context.Context, now time.Time, detector *failureDetector, majority, died bool) (won []*leaderlessGroup) {
+	if !majority {
+		s.leaderless, s.lostMajority = nil, s.hadMajority
+		return nil
+	}
+	died = died || s.lostMajority // treat a regained majority like a failure, since groups lost their leaders meanwhile
+	s.hadMajority, s.lostMajority = true, false
+	if died {
+		s.failedAt = now
+	}
+	if died || now.Sub(s.failedAt) < searchFor && now.Sub(s.searched) >= searchEvery {
+		s.search(ctx, now)
+	}
+	if len(s.leaderless) == 0 {
+		return nil
+	}
+	var due []*leaderlessGroup
+	inProgress, needed := 0, false
+	for group, v := range s.leaderless {
+		if s.paced != nil && s.paced(group) || !v.update(now, detector) {
+			delete(s.leaderless, group)
+			if v.role == server.Leader {
+				won = append(won, v)
+			}
+			continue
+		}
+		v.idle = s.isIdle(v)
+		needed = needed || !v.idle
+		switch {
+		case v.unconfirmed:
+			v.node.heartbeat()
+		case v.isTurn(s.self, now):
+			due = append(due, v)
+		case now.Sub(v.campaignedAt) < turnFor:
+			inProgress++
+		}
+	}
+	slices.SortFunc(due, func(a, b *leaderlessGroup) int { return a.compare(b) })
+	for _, v := range due {
+		if inProgress >= s.electionLimit(v, now, needed) && !v.denied() {
+			break
+		}
+		if now.Sub(v.campaignedAt) >= campaignRetry && v.node.campaign(v.raftView) {
+			if v.campaignedAt.IsZero() {
+				s.campaigns++
+			}
+			v.campaignedAt = now
+		}
+		inProgress++
+	}
+	if len(s.leaderless) == 0 && s.campaigns > 0 {
+		s.log.LogAttrs(ctx, slog.LevelInfo, "leader failover complete", slog.Int("asked_for", s.campaigns), slog.Duration("after", now.Sub(s.since)))
+	}
+	return won
+}
+
+// pollInterval returns the delay until the next poll. It is short around a failure, because recovery takes several
+// polls: to detect the failure, notice a denied vote and send the first heartbeat. With hundreds of elections, faster
+// polling does not help.
+func (s *failover) pollInterval(now time.Time, detector *failureDetector) time.Duration {
+	if detector.suspecting() || len(s.leaderless) > 0 && !s.backlogged() && now.Sub(s.failedAt) < turnFor {
+		return urgentEvery
+	}
+	return routesEvery
+}
+
+func (s *failover) backlogged() bool { return len(s.leaderless) > maxElections }
+
+// isIdle reports whether a group had no writes for idleAfter before its leader failed, and no client has requested it
+// since.
+func (s *failover) isIdle(v *leaderlessGroup) bool {
+	return v.group != metaGroup && s.failedAt.Sub(v.lastWrite) > idleAfter && !s.isRequested(v.group)
+}
+
+func (s *failover) isRequested(group string) bool {
+	return s.requested != nil && s.requested.has(group)
+}
+
+// electionLimit returns the limit on concurrent elections that applies when v campaigns. Idle groups first wait for
+// active ones, and then run a few at a time. Both restrictions expire, since an election may never succeed.
+func (s *failover) electionLimit(v *leaderlessGroup, now time.Time, needed bool) int {
+	switch {
+	case !v.idle || !s.backlogged() || now.Sub(s.failedAt) >= searchFor:
+		return maxElections
+	case needed && now.Sub(s.failedAt) < turnFor/2:
+		return 0
+	}
+	return maxIdleElections
+}
+
+// search adds every group that this server does not lead to the failover candidates. poll then removes those with a
+// live leader.
+func (s *failover) search(ctx context.Context, now time.Time) {
+	s.searched = now
+	groups, err := s.groups()
+	if err != nil {
+		s.log.LogAttrs(ctx, slog.LevelWarn, "fast failover unavailable: cannot read nats-server Raft state; using the 4-9 s election timeout", slog.Any("err", err))
+		return
+	}
+	if len(s.leaderless) == 0 {
+		s.leaderless, s.since, s.campaigns = make(map[string]*leaderlessGroup), now, 0
+	}
+	for group, node := range groups {
+		if s.leaderless[group] == nil {
+			s.leaderless[group] = &leaderlessGroup{group: group, node: node, late: !now.Equal(s.failedAt)}
+		}
+	}
+}
+
+// leaderlessGroup is the local failover state of a Raft group whose leader has failed.
+type leaderlessGroup struct {
+	group string
+	node  voter
+	late  bool // the group was found by a repeated search, after the failure was detected
+	raftView
+	seen         bool      // the group's Raft state has been read at least once
+	failedLeader string    // Raft ID of the failed leader; empty if unknown
+	serverID     string    // server ID of the leader's failed instance
+	lastWrite    time.Time // time of the failed leader's last write
+	candidates   []string  // Raft IDs of the surviving replicas, in campaign order
+	changedAt    time.Time // when the term or the leader last changed
+	campaignedAt time.Time // when this server last campaigned
+
+	idle bool // the group has no recent writes and no waiting client
+}
+
+// update refreshes the group's state, and reports whether the group still lacks a serving leader.
+func (v *leaderlessGroup) update(now time.Time, detector *failureDetector) bool {
+	view, ok := v.node.view()
+	if !ok {
+		return true // the node is locked; retry at the next poll
+	}
+	moved := !v.seen || view.term != v.term || view.leader != v.leader
+	v.raftView, v.seen = view, true
+	if moved {
+		v.changedAt = now
+	}
+	switch {
+	case v.role == server.Closed:
+		return false
+	case v.role == server.Leader:
+		return v.unconfirmed
+	case v.leader == "" && v.failedLeader == "" && v.late:
+		return false // the group is new, or has just started on this server
+	case v.leader != "":
+		serverID, dead := detector.dead(v.leader)
+		switch {
+		case dead && moved:
+			v.failedLeader, v.serverID, v.lastWrite = v.leader, serverID, v.lastAppend
+		case dead:
+		case moved || serverID == v.serverID:
+			return false // a live leader exists, or the suspected leader had not failed
+		}
+	}
+	v.candidates = v.candidates[:0]
+	for _, id := range v.peers {
+		if _, dead := detector.dead(id); !dead && id != v.failedLeader {
+			v.candidates = append(v.candidates, id)
+		}
+	}
+	slices.SortFunc(v.candidates, func(a, b string) int { return cmp.Compare(rank(v.group, a), rank(v.group, b)) })
+	return true
+}
+
+// rank hashes a group and a Raft ID, so that servers campaign in a different order in each group.
+func rank(group, id string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(group))
+	h.Write([]byte(id))
+	return h.Sum64()
+}
+
+// isTurn reports whether this server should campaign now. The first candidate campaigns immediately, and the others
+// follow one turn apart while the term is unchanged. Once an election has begun, all wait one turn for its result.
+func (v *leaderlessGroup) isTurn(self string, now time.Time) bool {
+	if !v.seen || 2*len(v.candidates) <= len(v.peers) || !slices.Contains(v.candidates, self) {
+		return false
+	}
+	if v.denied() {
+		return true
+	}
+	since := now.Sub(v.changedAt)
+	turn := int(since / turnFor)
+	if turn == 0 && v.leader == "" || since%turnFor >= turnFor-turnPause {
+		return false
+	}
+	return v.candidates[turn%len(v.candidates)] == self
+}
+
+// denied reports whether this node has denied its vote to a candidate with a shorter log. The node should then campaign
+// itself.
+func (v raftView) denied() bool {
+	return v.role == server.Follower && v.leader == "" && v.vote == "" && v.term > 0
+}
+
+// compare orders groups by election priority: groups in which this node denied a vote, the meta group, active groups,
+// idle groups. Within a class, the most recently written group comes first.
+func (v *leaderlessGroup) compare(other *leaderlessGroup) int {
+	first := func(v *leaderlessGroup) int {
+		switch {
+		case v.denied():
+			return 0
+		case v.group == metaGroup:
+			return 1
+		case !v.idle:
+			return 2
+		}
+		return 3
+	}
+	return cmp.Or(cmp.Compare(first(v), first(other)), other.lastWrite.Compare(v.lastWrite), cmp.Compare(v.group, other.group))
+}

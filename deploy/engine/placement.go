@@ -1,0 +1,117 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"dms/deploy/engine/internal/natspriv"
+)
+
+const (
+	announceEvery = 100 * time.Millisecond
+	// announceFor is how long a server repeats its capacity announcement after a route opens. Subscriptions may not
+	// have propagated at first.
+	announceFor = time.Second
+)
+
+// announceCapacity broadcasts the server's storage capacity whenever a route opens. nats-server discards a peer's
+// capacity with its route, and places no streams there until the next report. Reports come every 10 s, and immediately
+// only for restarted peers. This loop also registers offline peers with the meta leader.
+func (m *Member) announceCapacity(ctx context.Context) {
+	system, err := m.SystemConn()
+	if err != nil {
+		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot announce capacity; queue creation may fail for up to 10 s after a partition", slog.Any("err", err))
+		return
+	}
+	defer system.Close()
+	t := time.NewTicker(announceEvery)
+	defer t.Stop()
+	routes := routeList{server: m.server}
+	var newest, noticed time.Time
+	var rosterErr error // set once nats-server's peer table proves unreadable
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case now := <-t.C:
+			if rosterErr == nil {
+				if rosterErr = m.registerOfflinePeers(&routes); rosterErr != nil {
+					m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read the nats-server member list; queues may not resume while a node has been down since startup", slog.Any("err", rosterErr))
+				}
+			}
+			if made := routes.newest(now); made.After(newest) {
+				newest, noticed = made, now
+			}
+			if now.Sub(noticed) > announceFor {
+				continue
+			}
+			// A STATSZ request without a reply subject makes the server broadcast its statistics. A failure only delays
+			// the announcement.
+			_ = system.Publish("$SYS.REQ.SERVER."+m.server.ID()+".STATSZ", nil)
+		}
+	}
+}
+
+// The meta leader places replicas of a new stream on a server that is down only if that server has reported its
+// capacity since the leader started. Two of three servers that started without the third could thus create no stream,
+// and no hibernated queue could resume. DMS therefore registers the missing peer as if it had just stopped. The peer's
+// own report replaces that entry.
+
+// registerOfflinePeers registers as many unseen peers with the meta leader as a new stream needs for three replicas.
+func (m *Member) registerOfflinePeers(routes *routeList) error {
+	if !m.server.JetStreamIsLeader() {
+		return nil
+	}
+	known, noRoster := natspriv.RosterOf(m.server)
+	nodes, noNodes := raftNodesOf(m.server)
+	if err := errors.Join(noRoster, noNodes); err != nil {
+		return err
+	}
+	own, err := known.Get(raftID(m.opts.Name))
+	cluster := nodes.Of(metaGroup)
+	if err != nil || !own.Reported || cluster == nil {
+		return err
+	}
+	domains := make(map[Peer]bool)
+	entries := make(map[Peer]natspriv.RosterEntry)
+	var absent []Peer
+	for _, p := range m.opts.Peers {
+		entry, err := known.Get(raftID(p.Name))
+		if err != nil {
+			return err
+		}
+		entries[p] = entry
+		if entry.Reported {
+			domains[p.failureDomain()] = true
+		} else if !slices.ContainsFunc(routes.members(time.Now()), func(r route) bool { return r.name == p.Name }) {
+			absent = append(absent, p)
+		}
+	}
+	node, err := openRaftNode(cluster)
+	if err != nil {
+		return err
+	}
+	joined, _ := node.view() // lists no peers while the Raft node is locked
+	for _, p := range absent {
+		if len(domains) >= replicas || domains[p.failureDomain()] || !slices.Contains(joined.peers, raftID(p.Name)) {
+			continue
+		}
+		if err := known.MarkOffline(entries[p], own, p.Name, zoneTags(p.Zone)); err != nil {
+			return err
+		}
+		domains[p.failureDomain()] = true
+	}
+	return nil
+}
+
+// failureDomain returns a key that is equal for all peers in one zone. Each domain holds at most one replica of a
+// stream.
+func (p Peer) failureDomain() Peer {
+	if p.Zone != "" {
+		p.Name = ""
+	}
+	return p
+}

@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Log lines of the server.
+// Source: nats-server v2.15.3, server/jetstream.go, handleOutOfSpace and shutdownJetStream;
+// server/jetstream_cluster.go, monitorStream and resetClusteredState.
+const (
+	// outOfSpaceLine is logged when the disk is full and JetStream is about to shut down.
+	outOfSpaceLine = "resources, will be DISABLED"
+	// shutdownLine is logged when the JetStream shutdown begins.
+	shutdownLine = "Initiating JetStream Shutdown..."
+	// A log line with this prefix and suffix means that a stream received an entry after failing to store the previous
+	// one. nats-server then deletes the stream's Raft log.
+	applyErrorPrefix = "Error applying stream entries to "
+	mismatchSuffix   = ": last sequence mismatch"
+)
+
+// holdLimit limits how long a stream's goroutine is blocked while it waits for the JetStream shutdown, which normally
+// begins within 3 s.
+const holdLimit = 15 * time.Second
+
+// raftLogGuard prevents nats-server from deleting Raft logs when the disk is full, since they hold the only local copy
+// of recently confirmed messages. It blocks the stream's goroutine inside the logger until JetStream has begun to shut
+// down, after which nothing is deleted.
+type raftLogGuard struct {
+	// accounts returns the number of accounts with JetStream enabled. A shutdown disables them one by one.
+	accounts func() int
+
+	off   atomic.Bool
+	once  sync.Once
+	begun chan struct{} // closed when the server logs the start of the shutdown
+	open  int           // number of accounts when the shutdown began; read only after begun is closed
+}
+
+func newRaftLogGuard(accounts func() int) *raftLogGuard {
+	return &raftLogGuard{accounts: accounts, begun: make(chan struct{})}
+}
+
+// observe is called synchronously with the server's log lines. It blocks on a line that precedes the deletion of a Raft
+// log.
+func (g *raftLogGuard) observe(text string) {
+	switch {
+	case strings.Contains(text, outOfSpaceLine):
+		g.off.Store(true)
+	case text == shutdownLine:
+		g.once.Do(func() {
+			g.open = g.accounts()
+			close(g.begun)
+		})
+	case g.off.Load() && strings.HasPrefix(text, applyErrorPrefix) && strings.HasSuffix(text, mismatchSuffix):
+		g.hold()
+	}
+}
+
+// hold blocks until the JetStream shutdown has closed its first account, or for holdLimit.
+func (g *raftLogGuard) hold() {
+	limit := time.NewTimer(holdLimit)
+	defer limit.Stop()
+	select {
+	case <-g.begun:
+	case <-limit.C:
+		return
+	}
+	t := time.NewTicker(time.Millisecond)
+	defer t.Stop()
+	for g.accounts() >= max(g.open, 1) {
+		select {
+		case <-t.C:
+		case <-limit.C:
+			return
+		}
+	}
+}

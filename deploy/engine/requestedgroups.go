@@ -1,0 +1,72 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+)
+
+// requestedGroups is the set of Raft groups whose streams clients are waiting for. A client whose write times out
+// checks that the stream still exists, and every server receives those requests from all accounts.
+type requestedGroups struct {
+	groups sync.Map // set of Raft group names
+	stop   context.CancelFunc
+}
+
+func (a *requestedGroups) has(group string) bool {
+	_, ok := a.groups.Load(group)
+	return ok
+}
+
+// trackRequests collects the Raft groups of streams that clients request, until ctx ends or the result is stopped.
+func (m *Member) trackRequests(ctx context.Context) *requestedGroups {
+	a := &requestedGroups{}
+	ctx, a.stop = context.WithCancel(ctx)
+	m.watcher.Go(func() {
+		if err := m.recordRequests(ctx, a); err != nil {
+			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot observe stream requests; failover will not prioritize requested queues", slog.Any("err", err))
+		}
+	})
+	return a
+}
+
+func (m *Member) recordRequests(ctx context.Context, a *requestedGroups) error {
+	system, err := m.SystemConn()
+	if err != nil {
+		return err
+	}
+	defer system.Close()
+	groups := sync.OnceValue(m.groupsOfStreams) // called lazily by the subscriptions, because it blocks while a disk hangs
+	record := func(request *nats.Msg) {
+		var caller server.ClientInfo
+		if json.Unmarshal([]byte(request.Header.Get(server.ClientInfoHdr)), &caller) != nil {
+			return
+		}
+		stream := request.Subject[strings.LastIndexByte(request.Subject, '.')+1:]
+		if group, ok := groups()[[2]string{caller.Account, stream}]; ok {
+			a.groups.Store(group, nil)
+		}
+	}
+	for _, subject := range []string{server.JSApiStreamInfo, server.JSApiMsgGet} {
+		if _, err := system.Subscribe(subject, record); err != nil {
+			return err
+		}
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// groupsOfStreams maps the account and stream of each local replica to the name of its Raft group.
+func (m *Member) groupsOfStreams() map[[2]string]string {
+	all, _ := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true}) // a server whose storage has failed has no replicas
+	groups := make(map[[2]string]string, len(all))
+	for _, r := range all {
+		groups[[2]string{r.account, r.Name}] = r.RaftGroup
+	}
+	return groups
+}

@@ -1,0 +1,99 @@
+package engine
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// routeCacheTTL is how long the list of routes is cached while their number is unchanged. A closed route is redialled
+// after a second.
+const routeCacheTTL = 500 * time.Millisecond
+
+// routeList caches the routes to peers for frequent polling, because Routez is slow. It is not safe for concurrent use.
+type routeList struct {
+	server *server.Server
+	all    []*server.RouteInfo // cached routes, newest first
+	read   time.Time
+}
+
+func (l *routeList) get(now time.Time) []*server.RouteInfo {
+	if now.Sub(l.read) >= routeCacheTTL || l.server.NumRoutes() != len(l.all) {
+		l.all, l.read = nil, now
+		if info, err := l.server.Routez(nil); err == nil {
+			l.all = info.Routes
+		}
+		slices.SortFunc(l.all, func(a, b *server.RouteInfo) int { return b.Start.Compare(a.Start) })
+	}
+	return l.all
+}
+
+// members lists each connected peer once, by its newest route, since routes from before a restart may linger. It
+// ignores the system account's dedicated route, which closeSilentRoutes cannot close.
+func (l *routeList) members(now time.Time) (all []route) {
+	for _, r := range l.get(now) {
+		if r.RemoteName != "" && r.Account == "" && !slices.ContainsFunc(all, func(other route) bool { return other.name == r.RemoteName }) {
+			all = append(all, route{r.RemoteName, r.RemoteID})
+		}
+	}
+	return all
+}
+
+// newest returns when the most recent route was opened.
+func (l *routeList) newest(now time.Time) time.Time {
+	if all := l.get(now); len(all) > 0 {
+		return all[0].Start
+	}
+	return time.Time{}
+}
+
+// routes lists the currently connected peers.
+func (m *Member) routes() []route { return (&routeList{server: m.server}).members(time.Now()) }
+
+// rejectedRoutes records why a peer's route was last rejected. nats-server reports that only in its log.
+type rejectedRoutes struct {
+	mu     sync.Mutex
+	reason string
+	at     time.Time
+}
+
+// rejectionTTL is how long a rejected route is reported. Peers redial every second.
+const rejectionTTL = 10 * time.Second
+
+var rejectionReasons = []struct {
+	pattern *regexp.Regexp
+	reason  string
+}{
+	{regexp.MustCompile(`TLS route handshake error: `), "a node has other keys, or none: all nodes need the same keys directory"},
+	{regexp.MustCompile(`Remote server has a duplicate name: "(.*)"`), "two nodes have the name $1"},
+}
+
+func (r *rejectedRoutes) observe(text string) {
+	if strings.Contains(text, "i/o timeout") { // a timeout indicates a slow peer, not wrong keys
+		return
+	}
+	for _, one := range rejectionReasons {
+		if m := one.pattern.FindStringSubmatchIndex(text); m != nil {
+			r.mu.Lock()
+			r.reason, r.at = string(one.pattern.ExpandString(nil, one.reason, text, m)), time.Now()
+			r.mu.Unlock()
+		}
+	}
+}
+
+// Neighbours returns the names of the connected peers, and the reason for a recently rejected route, or "".
+func (m *Member) Neighbours() (names []string, refused string) {
+	for _, r := range m.routes() {
+		names = append(names, r.name)
+	}
+	m.rejected.mu.Lock()
+	defer m.rejected.mu.Unlock()
+	if time.Since(m.rejected.at) < rejectionTTL {
+		refused = m.rejected.reason
+	}
+	return names, refused
+}

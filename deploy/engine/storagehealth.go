@@ -1,0 +1,85 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+)
+
+const watchEvery = time.Second
+
+// watch polls for failed or unresponsive storage. nats-server does not notify the embedding program, for example of a
+// full disk.
+func (m *Member) watch(ctx context.Context) {
+	t := time.NewTicker(watchEvery)
+	defer t.Stop()
+	probe := storageProbe{probe: func() { _, _ = m.server.Jsz(nil) }} // Jsz visits every stream; only its completion matters
+	var reads runawayScan
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		m.logLimiter.expire(time.Now())
+		if err := m.storage(); err != nil {
+			m.fail(err)
+			return
+		}
+		silent := probe.poll()
+		m.unresponsive.Store(silent >= unresponsivePolls)
+		if silent == unresponsivePolls {
+			m.log.LogAttrs(ctx, slog.LevelWarn, "storage is not responding")
+		}
+		if reads.poll(silent >= unresponsivePolls, heapSize()) {
+			err := wrapf(ErrStuck, "a corrupt sequence number caused an unbounded scan")
+			m.fail(errors.Join(err, m.opts.requestFullScan()))
+			return
+		}
+	}
+}
+
+// storage returns an error if the server has stopped or JetStream is disabled. Call it before querying the server,
+// because some nats-server methods panic in that state.
+func (m *Member) storage() error {
+	switch {
+	case !m.server.Running():
+		return wrapf(ErrStopped, "the embedded server is not running")
+	case !m.server.JetStreamEnabled():
+		return wrapf(ErrStorageLost, "JetStream was disabled, usually because the disk is full or failing")
+	}
+	return nil
+}
+
+// unresponsivePolls is the number of polls, a second apart, after which storage counts as unresponsive and goroutines
+// are inspected. A probe normally takes milliseconds.
+const unresponsivePolls = 2
+
+// storageProbe measures how long storage has been unresponsive. One lock that is never released eventually blocks all
+// storage, while the Raft groups keep their leadership, so no peer takes over.
+type storageProbe struct {
+	probe func()        // blocks until storage responds
+	done  chan struct{} // closed when the current probe returns; nil before the first probe
+	polls int           // number of polls since the pending probe started
+}
+
+// poll returns the number of polls for which the current probe has been pending. If that probe has finished, poll
+// starts another and returns 0.
+func (s *storageProbe) poll() int {
+	if s.done != nil {
+		select {
+		case <-s.done:
+		default:
+			s.polls++
+			return s.polls
+		}
+	}
+	done := make(chan struct{})
+	s.done, s.polls = done, 0
+	go func() { // ends when storage responds, or with the process
+		defer close(done)
+		s.probe()
+	}()
+	return 0
+}
