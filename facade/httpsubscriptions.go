@@ -1,9 +1,6 @@
 package facade
 
 import (
-	"context"
-	"crypto"
-
 	"dms/facade/internal/confirm"
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
@@ -17,14 +14,6 @@ type HTTPSubscriptions struct {
 	TokenKeys []seal.Key // seal the confirmation tokens
 	// LocalURL is the scheme and host of the API for the subscriptions that Preload creates without Options.PublicURL.
 	LocalURL string
-}
-
-// SigningKeys has the RSA keys that sign the messages of SNS subscriptions over HTTP.
-type SigningKeys interface {
-	// SigningKey returns the current key, and the ID of its certificate: 32 hexadecimal digits.
-	SigningKey(context.Context) (key crypto.Signer, certificateID string, err error)
-	// Certificate returns a current or earlier certificate, or nil if there is none with this ID.
-	Certificate(ctx context.Context, id string) (pem []byte, err error)
 }
 
 // NewEndpointCompiler returns the dms.EndpointCompiler for the subscriptions that this API creates. publicURL is Options.PublicURL.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
+	"dms/facade/internal/ports"
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
@@ -26,7 +27,7 @@ func (g *Gate) authenticate(ctx context.Context, c *Call) (tenancy.Identity, err
 		return id, err
 	}
 	scheme, rest, _ := strings.Cut(h.Get("Authorization"), " ")
-	basic, _ := g.o.Signatures.(BasicAuth)
+	basic, _ := g.o.Signatures.(ports.BasicAuth)
 	switch {
 	case scheme == "SDK-HMAC-SHA256" || scheme == "V11-HMAC-SHA256":
 		return g.VerifySignature(c)

@@ -6,14 +6,10 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
+	"dms/facade/internal/ports"
 	"dms/mapping/dms"
 	"dms/tenancy"
 )
-
-// BasicAuth is facade.BasicAuth.
-type BasicAuth interface {
-	VerifyBasic(keyID, secret, source string) (tenancy.Identity, error)
-}
 
 func usesBasic(r *http.Request) bool {
 	scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " ")
@@ -22,7 +18,7 @@ func usesBasic(r *http.Request) bool {
 
 // verifyBasic verifies an access key that is sent as user name and password. Browsers attach such credentials to cross-site
 // requests once they know them, so their requests are rejected, and no response asks for Basic authentication.
-func (c *Call) verifyBasic(keys BasicAuth) (tenancy.Identity, error) {
+func (c *Call) verifyBasic(keys ports.BasicAuth) (tenancy.Identity, error) {
 	r := c.Request
 	keyID, secret, ok := r.BasicAuth()
 	switch {

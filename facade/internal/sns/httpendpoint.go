@@ -5,13 +5,14 @@ import (
 	"context"
 	"time"
 
+	"dms/facade/internal/ports"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 )
 
 // Service is what the messages of all HTTP subscriptions have in common.
 type Service struct {
-	Keys      SigningKeys
+	Keys      ports.SigningKeys
 	PublicURL string // "" means the URL at which each subscription was created
 }
 

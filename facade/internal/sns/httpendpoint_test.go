@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"dms/facade/internal/ports"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 
@@ -29,7 +30,7 @@ var (
 )
 
 type testKeys struct {
-	SigningKeys
+	ports.SigningKeys
 	err error
 }
 

@@ -9,14 +9,9 @@ import (
 	"io"
 	"regexp"
 
+	"dms/facade/internal/ports"
 	"dms/mapping/dms"
 )
-
-// SigningKeys is facade.SigningKeys.
-type SigningKeys interface {
-	SigningKey(context.Context) (key crypto.Signer, certificateID string, err error)
-	Certificate(ctx context.Context, id string) (pem []byte, err error)
-}
 
 const certificatePrefix, certificateSuffix = "/SimpleNotificationService-", ".pem"
 
@@ -41,7 +36,7 @@ type signature struct {
 }
 
 type signer struct {
-	keys          SigningKeys
+	keys          ports.SigningKeys
 	version, base string
 }
 
