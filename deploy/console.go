@@ -9,6 +9,8 @@ import (
 	"net/url"
 
 	"dms/deploy/config"
+	"dms/deploy/internal/auth"
+	"dms/deploy/internal/task"
 	"dms/facade/console"
 	"dms/tenancy/registry"
 	"dms/tenancy/session"
@@ -20,7 +22,7 @@ func (n *Node) openSessions(ctx context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, retry(ctx, n.log, "open sessions", func(ctx context.Context) (err error) {
+	return nil, task.Retry(ctx, n.log, "open sessions", func(ctx context.Context) (err error) {
 		n.sessions, err = session.Open(ctx, session.Options{
 			Conn: n.own, Sealing: sealing, Idle: n.config.Console.SessionIdle, Life: n.config.Console.SessionLife,
 		})
@@ -44,7 +46,7 @@ func (n *Node) makeConsole(context.Context) (stop, error) {
 	}
 	if s := n.config.Console.AccessKeySignIn; s == "true" || s != "false" && len(n.providers) == 0 {
 		o.AccessKeys = struct {
-			*credentials
+			*auth.Credentials
 			*registry.Registry
 		}{n.credentials, n.tenants.registry}
 	}
@@ -83,7 +85,7 @@ func consoleProvider(p IdentityProvider) (one console.Provider, err error) {
 		ID: p.ID, Name: p.Console.Name, Issuer: p.Issuer, ClientID: p.Console.ClientID, Scopes: p.Console.Scopes,
 		UserInfo: p.Console.UserInfo, SkipConsent: p.Console.SkipConsent, SignOutByGET: p.Console.SignOut == "get",
 	}
-	if one.Client, err = providerClient(p); err != nil {
+	if one.Client, err = auth.ProviderClient(p); err != nil {
 		return one, err
 	}
 	if p.Console.ClientSecretFile != "" {

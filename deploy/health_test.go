@@ -1,8 +1,6 @@
 package deploy
 
 import (
-	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -10,34 +8,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dms/deploy/disk"
 	"dms/deploy/engine"
+	"dms/deploy/internal/space"
+	"dms/tenancy/streams"
 )
-
-func TestAnElectionIsNoTroubleAndLostStorageIsAtOnce(t *testing.T) {
-	start := time.Now()
-	at := func(s time.Duration) time.Time { return start.Add(s * time.Second) }
-	leaderless := errors.New("no leader")
-	lost := fmt.Errorf("%w: disk full", engine.ErrStorageLost)
-	var h health
-	for _, step := range []struct {
-		second time.Duration
-		why    error
-		want   bool
-	}{
-		{0, nil, false}, {1, leaderless, false}, {9, leaderless, false}, {10, nil, false},
-		{20, leaderless, false}, {31, leaderless, false}, {32, leaderless, true}, {60, leaderless, true}, {61, nil, false},
-		{70, lost, true}, {71, leaderless, false}, {82, leaderless, true}, {83, nil, false},
-		{90, engine.ErrAlone, false}, {91, nil, false}, {92, engine.ErrAlone, false}, {94, engine.ErrAlone, true}, {95, nil, false},
-	} {
-		h.look(step.why, at(step.second))
-		if err := h.trouble(at(step.second)); (err != nil) != step.want {
-			t.Errorf("second %d, %v: trouble %v, want %v", step.second, step.why, err, step.want)
-		}
-	}
-}
 
 func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 	w, err := disk.Open(disk.Options{
@@ -49,7 +27,7 @@ func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	n := &Node{disks: disks{{Watch: w, members: []string{"n1"}}}}
+	n := &Node{disks: space.Disks{{Watch: w, Servers: []string{"n1"}}}}
 	serving := http.NotFoundHandler()
 	n.handler.Store(&serving)
 	for end := time.Now().Add(time.Minute); ; {
@@ -64,7 +42,7 @@ func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 	}
 	// While its storage runs, it serves who asks all the same. Without, nobody is kept waiting.
 	for storage, want := range map[error]int{nil: http.StatusNotFound, engine.ErrStopped: http.StatusServiceUnavailable} {
-		n.health.look(storage, time.Now())
+		n.health.Observe(storage, time.Now())
 		answer := httptest.NewRecorder()
 		n.serveAPI(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v2/p/queues", nil))
 		if answer.Code != want {
@@ -111,4 +89,34 @@ func TestReadyzCanTellDrainingFromDown(t *testing.T) {
 			t.Errorf("%+v: got %d", c, w.Code)
 		}
 	}
+}
+
+func TestAnIsolatedNodeFailsRequestsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n Node
+		var api http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !streams.Sleep(r.Context(), streams.HoldFor) {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		})
+		n.handler.Store(&api)
+		want := func(path string, status int, after time.Duration) {
+			w, begin := httptest.NewRecorder(), time.Now()
+			n.serveAPI(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
+			if took := time.Since(begin); w.Code != status || took != after {
+				t.Errorf("%s: got %d after %v, want %d after %v", path, w.Code, took, status, after)
+			}
+		}
+		n.isolation.Observe(false, time.Now())
+		go want("/v2/p/queues", http.StatusServiceUnavailable, 5*time.Second)
+		for _, alone := range []bool{true, false, true, true, true} { // the first loss is too short to count
+			time.Sleep(time.Second)
+			n.isolation.Observe(alone, time.Now())
+		}
+		want("/v2/p/queues", http.StatusServiceUnavailable, 0)
+		want("/?Action=ListQueues", http.StatusServiceUnavailable, 0)
+		want("/admin/v1/cluster", http.StatusOK, streams.HoldFor)
+		n.isolation.Observe(false, time.Now())
+		want("/v2/p/queues", http.StatusOK, streams.HoldFor)
+	})
 }

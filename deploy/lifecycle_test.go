@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/internal/servers"
 	"dms/deploy/keys"
 	"dms/deploy/porttest"
 	"dms/tenancy"
@@ -221,7 +222,7 @@ func TestRunEndsWhenAskedWhileStarting(t *testing.T) {
 
 // failingStorage has failed for good.
 type failingStorage struct {
-	storage
+	servers.Set
 	failed chan error
 }
 

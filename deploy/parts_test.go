@@ -2,15 +2,23 @@ package deploy
 
 import (
 	"context"
+	"errors"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"dms/tenancy/streams"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func TestAStartSaysWhichPartTakesLong(t *testing.T) {
@@ -31,5 +39,60 @@ func TestAStartSaysWhichPartTakesLong(t *testing.T) {
 	said, err := os.ReadFile(log.Name())
 	if err != nil || !strings.Contains(string(said), "part=slow") || strings.Contains(string(said), "part=quick") {
 		t.Errorf("the log says %q, %v, want it to name the slow part only", said, err)
+	}
+}
+
+func TestTeardownRunsEveryStepOnceAndBackwards(t *testing.T) {
+	var ran []string
+	td := teardown{log: slog.New(slog.DiscardHandler)}
+	broken := errors.New("stuck")
+	for _, name := range []string{"first", "second", "third"} {
+		td.add(name, func(context.Context) error {
+			ran = append(ran, name)
+			if name == "second" {
+				return broken
+			}
+			return nil
+		})
+	}
+	err := td.run(t.Context())
+	if diff := cmp.Diff([]string{"third", "second", "first"}, ran); diff != "" {
+		t.Errorf("order (-want +got):\n%s", diff)
+	}
+	if !errors.Is(err, broken) || err.Error() != "stop second: stuck" {
+		t.Errorf("error is %v, want the failed step by name", err)
+	}
+	if err := td.run(t.Context()); err != nil || len(ran) != 3 {
+		t.Errorf("a second run answered %v after %q", err, ran)
+	}
+}
+
+// A goroutine that starts elsewhere would be forgotten when the node stops.
+func TestGoroutinesStartInOnePlace(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	if err != nil || len(files) < 20 {
+		t.Fatal(len(files), err)
+	}
+	for _, pkg := range []string{"auth", "backupservice", "maintenance", "readiness", "servers", "space", "stats", "upgrade"} {
+		more, _ := filepath.Glob("internal/" + pkg + "/*.go")
+		files = append(files, more...)
+	}
+	taskGroup := regexp.MustCompile(`(background|[tT]asks)$`)
+	for _, name := range files {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		fset := token.NewFileSet()
+		f, err := parser.ParseFile(fset, name, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(f, func(node ast.Node) bool {
+			call, _ := node.(*ast.SelectorExpr)
+			if _, ok := node.(*ast.GoStmt); ok || call != nil && call.Sel.Name == "Go" && !taskGroup.MatchString(types.ExprString(call.X)) {
+				t.Errorf("%s: start goroutines with task.Group", fset.Position(node.Pos()))
+			}
+			return true
+		})
 	}
 }

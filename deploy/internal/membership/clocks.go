@@ -9,11 +9,9 @@ import (
 	"time"
 
 	"dms/deploy/internal/noderpc"
-	"dms/mapping/control"
 )
 
 const (
-	clockTopic = "clock"
 	// ClockEvery is the interval between calls of Clock.Compare.
 	ClockEvery = 10 * time.Second
 	// clockOff is how far a clock may differ from two others that agree. Each node judges the times
@@ -34,39 +32,33 @@ type Clock struct {
 	behind atomic.Pointer[time.Duration]
 }
 
-// ClockOptions name the nodes that compare their clocks.
-type ClockOptions struct {
-	Store *control.Store
-	Node  string // name of this node
-	Nodes int
-	Log   *slog.Logger
-}
+var clockTopic = noderpc.Topic[struct{}, clockReport]{Name: "clock"}
 
 // ServeClock reports this node's time to the others until stop is called.
-func ServeClock(o ClockOptions) (stop func(), err error) {
-	return noderpc.Serve(o.Store, o.Node, o.Log, clockTopic, func(context.Context, struct{}) (clockReport, error) {
-		return clockReport{o.Node, time.Now().UnixNano()}, nil
+func ServeClock(nodes *noderpc.Endpoint) (stop func(), err error) {
+	return clockTopic.Serve(nodes, func(struct{}) (clockReport, error) {
+		return clockReport{nodes.Name, time.Now().UnixNano()}, nil
 	})
 }
 
 // Compare asks the others for the time. Without enough answers the verdict stays as it is.
-func (c *Clock) Compare(ctx context.Context, o ClockOptions) {
+func (c *Clock) Compare(ctx context.Context, nodes *noderpc.Endpoint) {
 	asked := time.Now()
-	all, err := noderpc.Ask[clockReport](ctx, o.Store, o.Nodes, clockTopic, struct{}{})
+	all, err := clockTopic.Ask(ctx, nodes, struct{}{})
 	if err != nil {
-		o.Log.Debug("failed to compare clocks", "err", err)
+		nodes.Log.Debug("failed to compare clocks", "err", err)
 		return
 	}
 	// An answer was given at some time between the question and now. The middle is wrong by half a
 	// second at most.
 	middle := asked.Add(time.Since(asked) / 2).UnixNano()
 	var ahead []time.Duration
-	for _, a := range all {
-		if a.Node != o.Node {
+	for _, a := range all.All {
+		if a.Node != nodes.Name {
 			ahead = append(ahead, time.Duration(a.At-middle))
 		}
 	}
-	c.Observe(ctx, ahead, o.Log)
+	c.Observe(ctx, ahead, nodes.Log)
 }
 
 // Observe updates the verdict, given how far the clock of each other node is ahead.

@@ -3,17 +3,17 @@ package membership
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/memory"
-	"dms/mapping/control"
+	"dms/deploy/internal/noderpc"
 	"dms/monitor/cluster"
 	"dms/tenancy/streams"
 
@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	clusterTopic = "cluster"
 	// PollEvery is how often nodes ask each other, and clusterWithin how long they wait for
 	// answers.
 	PollEvery     = 5 * time.Second
@@ -30,13 +29,15 @@ const (
 	recently = time.Minute
 )
 
+var clusterTopic = noderpc.Topic[noderpc.Raw, report]{
+	Name: "cluster", Timeout: clusterWithin, Failure: "failed to report the node's state", Level: slog.LevelWarn,
+}
+
 // TrackerOptions configure a Tracker.
 type TrackerOptions struct {
-	Store   *control.Store
+	Nodes   *noderpc.Endpoint
 	System  *nats.Conn        // connection to the system account
-	Node    string            // name of this node
-	Nodes   int               // number of nodes; 1 if all members run in this process
-	Members []string          // names of the configured members
+	Servers noderpc.Members   // the embedded servers of the cluster; a single machine has three
 	Zones   map[string]string // by member name
 	// Describe returns the report of this node. A brief report omits members and findings.
 	Describe func(brief bool) cluster.Node
@@ -74,15 +75,14 @@ func NewTracker(o TrackerOptions) *Tracker { return &Tracker{o: o, heard: make(m
 
 // Serve responds to the trackers of all nodes until stop is called.
 func (p *Tracker) Serve() (stop func(), err error) {
-	return p.o.Store.ServeAbout(clusterTopic, p.o.Node, func(_ context.Context, about string) ([][]byte, error) {
-		b, err := json.Marshal(report{p.o.Describe(about == aboutDisk), p.o.Memory()})
-		return [][]byte{b}, err
-	}, func(err error) { p.o.Log.Warn("failed to report the node's state", "err", err) })
+	return clusterTopic.Serve(p.o.Nodes, func(about noderpc.Raw) (report, error) {
+		return report{p.o.Describe(string(about) == aboutDisk), p.o.Memory()}, nil
+	})
 }
 
 // Poll refreshes the reports that Room and HearMemory depend on. Call it every PollEvery.
 func (p *Tracker) Poll(ctx context.Context) {
-	if _, err := p.hear(ctx, aboutDisk, p.o.Nodes); err != nil && ctx.Err() == nil {
+	if _, err := p.hear(ctx, aboutDisk, 0); err != nil && ctx.Err() == nil {
 		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to poll the other nodes", slog.Any("err", err))
 	}
 }
@@ -93,12 +93,11 @@ const aboutDisk = "disk"
 
 // hear asks all nodes, and waits for so many answers. The report of this node is always there, even if no node can be asked.
 func (p *Tracker) hear(ctx context.Context, about string, nodes int) ([]cluster.Node, error) {
-	answers, err := p.o.Store.AskAbout(ctx, clusterTopic, about, nodes, clusterWithin)
+	answers, err := clusterTopic.AskAllBut(ctx, p.o.Nodes, nodes, noderpc.Raw(about))
 	own := p.o.Describe(about == aboutDisk)
 	all := []cluster.Node{own}
-	for _, a := range answers {
-		var n report
-		if len(a.Parts) != 1 || json.Unmarshal(a.Parts[0], &n) != nil || n.Name == own.Name {
+	for _, n := range answers.All {
+		if n.Name == own.Name {
 			continue
 		}
 		all = append(all, n.Node)
@@ -115,7 +114,7 @@ func (p *Tracker) hear(ctx context.Context, about string, nodes int) ([]cluster.
 
 // Cluster implements facade.Cluster.
 func (p *Tracker) Cluster(ctx context.Context) (cluster.State, error) {
-	return p.sum(ctx, p.o.Nodes)
+	return p.sum(ctx, 0)
 }
 
 // sum asks the nodes, and waits for so many answers.
@@ -124,11 +123,11 @@ func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
 	if err != nil && ctx.Err() != nil {
 		return cluster.State{}, err
 	}
-	names, leaving := p.o.Members, departures(nil)
-	if p.o.Nodes > 1 {
+	names, leaving := p.o.Servers.Names(), departures(nil)
+	if p.o.Nodes.Count() > 1 {
 		known, cancel := context.WithTimeout(ctx, clusterWithin) // without a leader nobody answers
 		defer cancel()
-		if leaving, _, err = readDepartures(known, p.o.Store); err != nil {
+		if leaving, _, err = readDepartures(known, p.o.Nodes.Store); err != nil {
 			p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to read the list of retired nodes", slog.Any("err", err))
 		}
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return leaving[name].Left })
@@ -141,7 +140,7 @@ func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
 		}
 	}
 	s := cluster.Sum(names, nodes, p.others(time.Now()) != nil)
-	if p.o.Nodes == 1 && s.CanLose > 0 {
+	if p.o.Nodes.Count() == 1 && s.CanLose > 0 {
 		s.CanLose, s.Verdict = 0, "one machine: no redundancy if its disks are lost"
 	}
 	return s, nil
@@ -149,7 +148,7 @@ func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
 
 // everybody has a question wait for all who may answer in time, also those who are not in the
 // configuration.
-const everybody = 1 << 10
+const everybody = -1 << 10
 
 // RemoveMember implements facade.Cluster. If the member was removed before, the error says that
 // there is none.
@@ -164,7 +163,7 @@ func (p *Tracker) RemoveMember(ctx context.Context, name string) error {
 	if err := p.forget(ctx, name); err != nil {
 		return err
 	}
-	return changeDepartures(ctx, p.o.Store, func(d departures) error { d.leave(name); return nil })
+	return changeDepartures(ctx, p.o.Nodes.Store, func(d departures) error { d.leave(name); return nil })
 }
 
 // RetireMember implements facade.Cluster.
@@ -176,7 +175,7 @@ func (p *Tracker) RetireMember(ctx context.Context, name string) error {
 	if err := s.MayRetire(name); err != nil {
 		return err
 	}
-	return changeDepartures(ctx, p.o.Store, func(d departures) error {
+	return changeDepartures(ctx, p.o.Nodes.Store, func(d departures) error {
 		if _, leaves := d[name]; !leaves {
 			d[name] = departure{Since: time.Now().UTC()}
 		}
@@ -214,7 +213,7 @@ func (p *Tracker) Room() error {
 // without a recent report counts as one that could not store. One node at its disk.limit is enough, since nothing else
 // keeps its replicas from growing.
 func (p *Tracker) others(now time.Time) error {
-	if p.o.Nodes == 1 {
+	if p.o.Nodes.Count() == 1 {
 		return p.o.DiskFull()
 	}
 	p.mu.Lock()
@@ -230,8 +229,8 @@ func (p *Tracker) others(now time.Time) error {
 			roomy++
 		}
 	}
-	if atLimit || full > 0 && roomy < p.o.Nodes-1 {
-		return fmt.Errorf("%w: %d of %d have free space", errOthersFull, roomy, p.o.Nodes)
+	if atLimit || full > 0 && roomy < p.o.Nodes.Count()-1 {
+		return fmt.Errorf("%w: %d of %d have free space", errOthersFull, roomy, p.o.Nodes.Count())
 	}
 	return nil
 }
@@ -241,14 +240,15 @@ func (p *Tracker) PeerLimitUsed() (percent int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for name, h := range p.heard {
-		if name != p.o.Node && time.Since(h.at) <= recently {
+		if name != p.o.Nodes.Name && time.Since(h.at) <= recently {
 			percent = max(percent, h.limitUsed)
 		}
 	}
 	return percent
 }
 
-// Ping returns one response from each running node, of any version. It waits for at most nodes responses.
-func Ping(ctx context.Context, store *control.Store, nodes int) ([]control.Answer, error) {
-	return store.AskAbout(ctx, clusterTopic, aboutDisk, nodes, clusterWithin)
+// Running returns the names of the nodes that respond, whichever version they run.
+func Running(ctx context.Context, nodes *noderpc.Endpoint) ([]string, error) {
+	r, err := clusterTopic.Ask(ctx, nodes, noderpc.Raw(aboutDisk))
+	return slices.Collect(maps.Keys(r.ByNode)), err
 }

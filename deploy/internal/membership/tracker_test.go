@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/disk"
+	"dms/deploy/internal/noderpc"
 )
 
 func TestSendsAreRefusedWhenTheRestWouldBeNoQuorum(t *testing.T) {
@@ -30,7 +31,7 @@ func TestSendsAreRefusedWhenTheRestWouldBeNoQuorum(t *testing.T) {
 		{said(true, true, false), true},
 		{said(true, true, true), true},
 	} {
-		p := &Tracker{o: TrackerOptions{Nodes: 3}, heard: c.heard}
+		p := &Tracker{o: TrackerOptions{Nodes: &noderpc.Endpoint{Members: noderpc.Fixed{"n0", "n1", "n2"}}}, heard: c.heard}
 		if err := p.others(now); (err != nil) != c.full {
 			t.Errorf("%+v: %v, want full %v", c.heard, err, c.full)
 		}
@@ -49,7 +50,7 @@ func TestOneProcessAsksItsOwnDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	p := NewTracker(TrackerOptions{Nodes: 1, DiskFull: w.Full})
+	p := NewTracker(TrackerOptions{Nodes: &noderpc.Endpoint{Members: noderpc.Fixed{"n0"}}, DiskFull: w.Full})
 	if err := p.Room(); !errors.Is(err, disk.ErrFull) {
 		t.Errorf("a full disk has room: %v", err)
 	}

@@ -8,12 +8,13 @@ import (
 
 	"dms/deploy/disk"
 	"dms/deploy/engine"
+	"dms/deploy/internal/noderpc"
 )
 
 // Options configure a Repairer.
 type Options struct {
 	Supervisors []*engine.Supervisor // of the members in this process; none in dms dev
-	Members     int                  // in the whole cluster
+	Members     noderpc.Members      // all embedded servers of the cluster
 	Encrypted   bool                 // the stored files cannot be parsed
 	// Disk returns the state of the disk that holds a member's data.
 	Disk func(member string) disk.State

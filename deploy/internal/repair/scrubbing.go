@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -21,8 +22,6 @@ import (
 )
 
 const (
-	scrubTopic   = "scrub"
-	suspectTopic = "suspect"
 	suspectEvery = 5 * time.Second
 	scrubWithin  = 5 * time.Second
 	askToRead    = "/read" // ends a question about a stream that is to be read soon
@@ -34,13 +33,19 @@ const (
 	queuePrefix = "q_"
 )
 
+var (
+	// scrubTopic asks for the state of all replicas or, with "account/stream", for the checksums of one.
+	scrubTopic = noderpc.Topic[noderpc.Raw, scrubReport]{Name: "scrub", Timeout: scrubWithin, Failure: "failed to report replica state", Level: slog.LevelDebug}
+	// suspectTopic starts a scrub on all nodes.
+	suspectTopic = noderpc.Topic[noderpc.Raw, noderpc.Raw]{Name: "suspect", Timeout: scrubWithin}
+)
+
 // scrubbing connects package scrub to the member of this node, and to the other nodes.
 type scrubbing struct {
 	supervisor *engine.Supervisor
 	disk       func(member string) disk.State
-	store      *control.Store
 	node       string
-	nodes      int
+	nodes      *noderpc.Endpoint
 	lock       *clusterLock
 }
 
@@ -76,13 +81,14 @@ type memberScrub struct {
 }
 
 func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.Scrubber, func(), error) {
-	b := &scrubbing{supervisor: one, disk: r.o.Disk, store: o.Store, node: one.Name(), nodes: r.o.Members, lock: newClusterLock(o.Store, one.Name(), o.Run)}
+	nodes := &noderpc.Endpoint{Store: o.Store, Name: one.Name(), Members: r.o.Members, Log: r.o.Log}
+	b := &scrubbing{supervisor: one, disk: r.o.Disk, node: one.Name(), nodes: nodes, lock: newClusterLock(o.Store, one.Name(), o.Run)}
 	// The member is ready, so the replicas of an earlier rebuild are whole.
 	if err := os.RemoveAll(b.allAside()); err != nil {
 		return nil, nil, fmt.Errorf("remove quarantined replicas: %w", err)
 	}
 	s, err := scrub.Start(scrub.Options{
-		Replicas: b.replicas, Store: one.Store(), Others: b.others, Nodes: b.nodes - 1,
+		Replicas: b.replicas, Store: one.Store(), Others: b.others, Nodes: nodes.Count() - 1,
 		StepDown: b.stepDown, Rebuild: b.rebuild, Discard: b.discard,
 		Busy: o.Busy, CursorFile: filepath.Join(filepath.Dir(one.Store()), "scrub.json"),
 		AtStart: o.AtStart, Every: o.Every, ReadEvery: o.ReadEvery, BytesPerSecond: o.BytesPerSecond, Unreadable: r.o.Encrypted, Log: r.o.Log,
@@ -90,23 +96,22 @@ func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.S
 	if err != nil {
 		return nil, nil, err
 	}
-	answered, err := o.Store.ServeAbout(scrubTopic, b.node, func(_ context.Context, about string) ([][]byte, error) { return encodeReport(s, about) },
-		func(err error) { r.o.Log.Debug("failed to report replica state", "err", err) })
+	answered, err := scrubTopic.ServeParts(nodes, func(about noderpc.Raw) ([]scrubReport, error) { return report(s, string(about)) })
 	if err != nil {
 		s.Close()
 		return nil, nil, err
 	}
-	heard, err := o.Store.Serve(suspectTopic, b.node, func(context.Context) ([][]byte, error) {
+	heard, err := suspectTopic.Serve(nodes, func(noderpc.Raw) (noderpc.Raw, error) {
 		s.Now()
 		s.ReadNow() // counts do not show a damaged message
-		return [][]byte{nil}, nil
-	}, func(error) {})
+		return nil, nil
+	})
 	if err != nil {
 		s.Close()
 		answered()
 		return nil, nil, err
 	}
-	wait := r.o.Go(func(ctx context.Context) { r.passOn(ctx, o.Store, s, one.Unreadable()) })
+	wait := r.o.Go(func(ctx context.Context) { r.passOn(ctx, nodes, s, one.Unreadable()) })
 	waitRecovery := r.o.Go(func(ctx context.Context) { b.watchRecovery(ctx, r.o.Log) })
 	return s, func() {
 		waitRecovery()
@@ -124,9 +129,9 @@ type scrubReport struct {
 	Suspect  []scrub.Key     `json:"x,omitempty"`
 }
 
-// encodeReport answers with the sums of one stream. If the question names none, it answers with all
+// report answers with the sums of one stream. If the question names none, it answers with all
 // replicas.
-func encodeReport(s *scrub.Scrubber, about string) ([][]byte, error) {
+func report(s *scrub.Scrubber, about string) ([]scrubReport, error) {
 	var one *scrub.Question
 	if account, stream, ok := strings.Cut(about, "/"); ok {
 		one = &scrub.Question{}
@@ -144,7 +149,7 @@ func encodeReport(s *scrub.Scrubber, about string) ([][]byte, error) {
 	for chunk := range slices.Chunk(all.Sums, sumsOfPart) {
 		parts = append(parts, scrubReport{Sums: chunk})
 	}
-	return noderpc.EncodeParts(parts)
+	return parts, nil
 }
 
 func (b *scrubbing) replicas() ([]scrub.Replica, error) {
@@ -175,18 +180,14 @@ func (b *scrubbing) others(ctx context.Context, q *scrub.Question) ([]scrub.Word
 			about += askToRead
 		}
 	}
-	answers, err := b.store.AskAbout(ctx, scrubTopic, about, b.nodes, scrubWithin)
+	answers, err := scrubTopic.Ask(ctx, b.nodes, noderpc.Raw(about))
 	if err != nil {
 		return nil, err
 	}
 	var all []scrub.Words
-	for _, a := range answers {
-		if a.Node == b.node {
+	for node, parts := range answers.ByNode {
+		if node == b.node {
 			continue
-		}
-		parts, err := noderpc.DecodeParts[scrubReport](a)
-		if err != nil {
-			return nil, err
 		}
 		w := scrub.Words{Suspect: make(map[scrub.Key]bool)}
 		for _, p := range parts {
@@ -221,7 +222,7 @@ func (r *Repairer) Suspect() {
 // passOn passes on what is found until the node stops. A stream that the storage cannot read is
 // read by the scrubber. If a reader misses something, all nodes compare their replicas, but not
 // more often than every few seconds.
-func (r *Repairer) passOn(ctx context.Context, store *control.Store, s *scrub.Scrubber, unreadable <-chan string) {
+func (r *Repairer) passOn(ctx context.Context, nodes *noderpc.Endpoint, s *scrub.Scrubber, unreadable <-chan string) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -231,7 +232,7 @@ func (r *Repairer) passOn(ctx context.Context, store *control.Store, s *scrub.Sc
 			continue
 		case <-r.suspects:
 		}
-		if _, err := store.Ask(ctx, suspectTopic, r.o.Members, scrubWithin); err != nil && ctx.Err() == nil {
+		if _, err := suspectTopic.Ask(ctx, nodes, nil); err != nil && ctx.Err() == nil {
 			r.o.Log.Warn("failed to request a scrub on all nodes", "err", err)
 		}
 		if !streams.Sleep(ctx, suspectEvery) {

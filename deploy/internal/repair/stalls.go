@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
+	"dms/deploy/internal/noderpc"
 
 	"github.com/nats-io/nats.go"
 )
@@ -35,7 +36,7 @@ type stalls struct {
 	supervisor *engine.Supervisor
 	conn       *nats.Conn
 	node       string
-	nodes      int
+	nodes      noderpc.Members
 	log        *slog.Logger
 	lastSkip   *atomic.Int64 // of the Repairer
 	// Only one goroutine uses it: the one that looks also answers.
@@ -259,7 +260,7 @@ func mayGoOn(all map[string]stallReport, peers []string, own engine.Stalled) boo
 // ask collects the reports that come in time, by node. Meanwhile it answers others, which may ask
 // at the same moment.
 func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]stallReport, error) {
-	answers := make(chan *nats.Msg, max(64, 2*s.nodes))
+	answers := make(chan *nats.Msg, max(64, 2*len(s.nodes.Names())))
 	inbox := s.conn.NewInbox()
 	sub, err := s.conn.ChanSubscribe(inbox, answers)
 	if err != nil {

@@ -64,7 +64,7 @@ func (b *scrubbing) mayRestart(ctx context.Context, stuck []engine.StuckReplica,
 		return true
 	}
 	others, err := b.others(ctx, nil) // a node responds only after it has caught up
-	return err == nil && len(others) >= b.nodes-1
+	return err == nil && len(others) >= b.nodes.Count()-1
 }
 
 func longestWait(stuck []engine.StuckReplica) time.Duration {

@@ -1,0 +1,2 @@
+// Package devtest runs the development service for tests.
+package devtest

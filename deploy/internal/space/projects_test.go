@@ -1,0 +1,46 @@
+package space
+
+import (
+	"context"
+	"encoding/json"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/deploy/internal/noderpc"
+	"dms/mapping/control"
+	"dms/tenancy"
+	"dms/tenancy/accounts"
+)
+
+// A node of an earlier version, or one that is down, says nothing of what it stores.
+func TestAMajorityTellsWhatTheFullestNodeStores(t *testing.T) {
+	c := enginetest.Start(t)
+	p := tenancy.Project{ID: accounts.Control, Limits: tenancy.Limits{Queues: 16, GroupsPerQueue: 1, StoredBytes: 64 << 20}}
+	c.Provision(t, p)
+	store, err := control.Open(t.Context(), c.Conn(t, accounts.Control))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ask := (&Usage{Nodes: &noderpc.Endpoint{Store: store, Members: noderpc.Fixed{"a", "b", "c"}}}).Fullest
+	for _, step := range []struct {
+		node string
+		held int64
+		want int64 // of those so far; 0: too few
+	}{{"a", 7, 0}, {"b", 9, 9}} {
+		stop, err := store.ServeAbout(totalTopic.Name, step.node, func(context.Context, string) ([][]byte, error) {
+			b, err := json.Marshal(step.held)
+			return [][]byte{b}, err
+		}, func(err error) { t.Error(err) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(stop)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		got, err := ask(ctx, "p")
+		cancel()
+		if (err != nil) != (step.want == 0) || err == nil && got != step.want {
+			t.Errorf("once %s answers: %d, %v, want %d", step.node, got, err, step.want)
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package stats
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"dms/mapping"
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/monitor/history"
+	"dms/monitor/sample"
+	"dms/tenancy"
+)
+
+func TestFiguresOfManySubscriptionsFitIntoMessages(t *testing.T) {
+	const topics, largestPart = 250, 1 << 20
+	group := home.GroupSummary{ID: dms.NewGroupID(), Live: home.LineSummary{Begun: true, Floor: 1e9}, Totals: &home.Totals{}}
+	logs := slices.Repeat([]mapping.LogFigures{{Groups: slices.Repeat([]home.GroupSummary{group}, dms.MaxTargetGroups)}}, topics)
+	n := 0
+	for i, p := range splitReport("run", logs, nil) {
+		encoded, err := json.Marshal(p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n += len(p.Logs); len(encoded) > largestPart {
+			t.Errorf("part %d has %d bytes, want at most %d", i, len(encoded), largestPart)
+		}
+	}
+	if n != topics {
+		t.Errorf("the parts have %d topics, want %d", n, topics)
+	}
+}
+
+// benchLogs are what three members say of projects with queues of three groups each.
+func benchLogs(queues int) (logs []mapping.LogFigures, figures []dms.QueueFigures, project tenancy.ProjectID) {
+	project = "d3500000000000000000000000000001"
+	for range queues {
+		q := dms.QueueFigures{
+			Ref: dms.QueueRef{Project: project, Queue: dms.NewQueueID()}, Name: "orders", Complete: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000,
+		}
+		l := mapping.LogFigures{Project: project, Name: "q_" + string(q.Ref.Queue), Led: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000}
+		for range 3 {
+			g := dms.GroupFigures{ID: dms.NewGroupID(), Name: "billing", Available: 100, Outstanding: 10, Oldest: time.Now()}
+			q.Groups = append(q.Groups, g)
+		}
+		logs, figures = append(logs, l), append(figures, q)
+	}
+	return logs, figures, project
+}
+
+// discard is a stream that keeps nothing.
+type discard struct{ bytes int }
+
+func (d *discard) Append(_ context.Context, _, _ string, value []byte) error {
+	d.bytes = len(value)
+	return nil
+}
+
+func (d *discard) Read(context.Context, string, time.Time, func(time.Time, []byte) error) error {
+	return nil
+}
+
+func (d *discard) Last(context.Context, string) (at time.Time, value []byte, ok bool, err error) {
+	return at, nil, false, nil
+}
+
+// BenchmarkSamplingPass is what a pass costs beside reading the members: their answers in
+// transit, and the sample and its stored form. Divide by the period of 10 s for the share
+// of a core.
+func BenchmarkSamplingPass(b *testing.B) {
+	for _, queues := range []int{200, 1000} {
+		b.Run(fmt.Sprintf("%d queues of 3 groups", queues), func(b *testing.B) {
+			logs, figures, project := benchLogs(queues)
+			tracker := sample.NewTracker(project)
+			store := &discard{}
+			recorder := history.New(store, store).Recorder()
+			at := time.Now()
+			b.ReportAllocs()
+			for b.Loop() {
+				if err := transit(logs); err != nil {
+					b.Fatal(err)
+				}
+				at = at.Add(10 * time.Second)
+				if err := recorder.Record(b.Context(), tracker.Advance(at, figures, nil)); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(float64(store.bytes), "bytes/sample")
+		})
+	}
+}
+
+// transit encodes and decodes a report.
+func transit(logs []mapping.LogFigures) error {
+	for _, p := range splitReport("run", logs, nil) {
+		raw, err := json.Marshal(p)
+		if err := errors.Join(err, json.Unmarshal(raw, new(figuresPart))); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package stats
+
+import (
+	"fmt"
+	"time"
+
+	"dms/deploy/config"
+	"dms/deploy/engine"
+	"dms/deploy/internal/servers"
+	"dms/mapping"
+	"dms/monitor"
+	"dms/monitor/cluster"
+	"dms/tenancy"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// AddServer adds the state of an embedded server to a node's metrics.
+func AddServer(m *engine.Member, state *monitor.Node) error {
+	_, err := readServer(m, "", state)
+	return err
+}
+
+// DescribeServer fills in an embedded server's entry in the cluster status. It fails if the server cannot store.
+func DescribeServer(p servers.State, to *cluster.Member) error {
+	if p.Member == nil {
+		return fmt.Errorf("down: %w", p.Down)
+	}
+	if err := p.Member.Serving(); err != nil {
+		return err
+	}
+	var s monitor.Node
+	if err := AddServer(p.Member, &s); err != nil {
+		return err
+	}
+	to.Sees, to.Groups, to.Streams, to.Consumers = s.MetaSees, s.RaftGroups, s.LedStreams, s.LedConsumers
+	to.Current, to.Behind, to.Offline, to.Used, to.Limit = s.Current, s.Behind, s.Offline, s.StoreUsed, s.StoreLimit
+	return nil
+}
+
+// ReadMember reads from memory what a member stores for projects. If state is not nil, it also adds
+// the member's figures to it.
+func readServer(m *engine.Member, account string, state *monitor.Node) ([]mapping.LogFigures, error) {
+	info, err := m.Jsz(&server.JSzOptions{Account: account, Streams: true, Consumer: true, Limit: 1 << 20})
+	if err != nil {
+		return nil, fmt.Errorf("read state of member %s: %w", m.Name(), err)
+	}
+	if state != nil {
+		state.StoreUsed += int64(info.Store)
+		state.StoreLimit += info.Config.MaxStore
+		state.RaftGroups++ // the one of the cluster itself
+		if info.Limits != nil {
+			state.RaftLimit += 1 + info.Limits.MaxHAAssets
+		}
+		if info.Meta != nil {
+			state.MetaLeader = state.MetaLeader || info.Meta.Leader == m.Name()
+			state.MetaQuorum = state.MetaQuorum || info.Meta.Leader != ""
+			state.MetaSees = info.Meta.Leader
+		}
+	}
+	var all []mapping.LogFigures
+	for _, account := range info.AccountDetails {
+		project, err := tenancy.ParseProjectID(account.Name)
+		for _, s := range account.Streams {
+			led := countReplicas(state, s.Cluster, m.Name(), config.Replicas)
+			if state != nil && led {
+				state.LedStreams++
+			}
+			log := mapping.LogFigures{
+				Project: project, Name: s.Name, Led: led, Messages: s.State.Msgs, Bytes: s.State.Bytes,
+				First: s.State.FirstSeq, Last: s.State.LastSeq, FirstAt: millis(s.State.FirstTime), LastAt: millis(s.State.LastTime),
+			}
+			for _, c := range s.Consumer {
+				replicated := c.Cluster != nil && c.Cluster.RaftGroup != "" // only consumers from 0.1.0 are
+				if replicated && countReplicas(state, c.Cluster, m.Name(), 0) && state != nil {
+					state.LedConsumers++
+				}
+			}
+			if !led {
+				// Others must know of the stream even while nobody leads it.
+				log = mapping.LogFigures{Project: project, Name: s.Name, First: s.State.FirstSeq}
+			}
+			if err == nil && log.OfQuota() {
+				all = append(all, log)
+			}
+		}
+	}
+	return all, nil
+}
+
+// countReplicas reports whether the member leads a stream or consumer, and adds the group and its
+// replicas to the state. A replica is behind if it is missing, or if nobody leads.
+func countReplicas(state *monitor.Node, c *server.ClusterInfo, member string, least int) bool {
+	if c == nil {
+		return true // not replicated, so there is no other leader
+	}
+	led := c.Leader == member
+	if state == nil {
+		return led
+	}
+	state.RaftGroups++
+	if c.Leader == "" {
+		state.Behind++
+	}
+	if !led {
+		return false
+	}
+	for _, p := range c.Replicas {
+		switch {
+		case p.Offline:
+			state.Offline++
+		case p.Current || followsClosely(p):
+			state.Current++
+		default:
+			state.Behind++
+		}
+	}
+	missing := max(least-1-len(c.Replicas), 0)
+	if c.Desired != nil { // another one is to take part, or one of these no more
+		missing = max(missing, 1)
+	}
+	state.Behind += missing
+	return true
+}
+
+// followsClosely reports whether the replica lacks only what has just been written. Of a stream that is written to,
+// some replica does at most moments. What is confirmed is on two, so one can be lost all the same.
+func followsClosely(p *server.PeerInfo) bool {
+	const entries, heard = 1000, 3 * time.Second
+	return p.Lag > 0 && p.Lag <= entries && p.Active > 0 && p.Active < heard // 0: it was never heard
+}
+
+func millis(t time.Time) int64 {
+	if t.IsZero() || t.Unix() <= 0 {
+		return 0
+	}
+	return t.UnixMilli()
+}
