@@ -39,7 +39,7 @@ func newCheck() *cobra.Command {
 		return c, err
 	}
 	cmd := configuredBy(load, "check", "Validate a configuration file and report all errors", func(cmd *cobra.Command, path string, c deploy.Config) error {
-		for _, warning := range deploy.EnvironmentWarnings() {
+		for _, warning := range append(c.Warnings(path), deploy.EnvironmentWarnings()...) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 		}
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %s, data in %s\n", path, c.Node, c.DataFolder)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dms/facade/client"
+	"dms/tenancy/textfile"
 
 	"github.com/spf13/cobra"
 )
@@ -29,7 +30,7 @@ func (p profile) httpClient() (*http.Client, error) {
 	if p.CA == "" {
 		return c, nil
 	}
-	pem, err := readFile(p.CA, http.NoBody)
+	pem, err := textfile.ReadPEMFile(p.CA)
 	if err != nil {
 		return nil, fmt.Errorf("CA file %s must be readable and in PEM format: %w", p.CA, err)
 	}
@@ -37,7 +38,7 @@ func (p profile) httpClient() (*http.Client, error) {
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
-	if !roots.AppendCertsFromPEM([]byte(pem)) {
+	if !roots.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("CA file %s contains no PEM certificate", p.CA)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()

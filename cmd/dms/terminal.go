@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"dms/tenancy/textfile"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -40,7 +43,8 @@ func readSecret(cmd *cobra.Command) (string, error) {
 	if !isTerminal(stdin) {
 		return interruptible(cmd.Context(), func() (string, error) {
 			for in := range readLines(stdin) {
-				return strings.TrimSpace(in.text), in.err
+				secret, err := textfile.Read(strings.NewReader(in.text), maxSecretFile)
+				return string(secret), cmp.Or(in.err, err)
 			}
 			return "", errors.New("standard input is empty")
 		})

@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"time"
 
 	"dms/deploy/keys"
+	"dms/tenancy/textfile"
 )
 
 // Address says where a service is.
@@ -72,7 +72,7 @@ func Reach(a Address) (*Client, error) {
 // trust adds the certificates of a file to those of the system. A service that is reached by an IP address may have a certificate
 // for a name. It is known by that if the file has its own certificate.
 func trust(file, host string) (pool *x509.CertPool, name string, err error) {
-	text, err := os.ReadFile(file)
+	text, err := textfile.ReadPEMFile(file)
 	if err != nil {
 		return nil, "", err
 	}

@@ -14,6 +14,8 @@ import (
 	"path"
 	"strings"
 
+	"dms/tenancy/textfile"
+
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
@@ -75,7 +77,7 @@ func s3Transport(caFiles ...string) (*http.Transport, error) {
 		if file == "" {
 			continue
 		}
-		text, err := os.ReadFile(file)
+		text, err := textfile.ReadPEMFile(file)
 		if err != nil {
 			return nil, err
 		}

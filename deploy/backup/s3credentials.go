@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/tenancy/textfile"
+
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
@@ -40,10 +42,10 @@ type credentialChain struct {
 func newCredentialChain(transport http.RoundTripper) *credentialChain {
 	c := &credentialChain{sources: []credentialSource{
 		{"environment", &credentials.EnvAWS{}, true},
-		{"shared credentials file", &credentials.FileAWSCredentials{}, os.Getenv("AWS_PROFILE") == ""},
+		{"shared credentials file", &sharedFile{}, os.Getenv("AWS_PROFILE") == ""},
 	}}
 	addRole := func(name, endpoint string) {
-		role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: roleTimeout}, Endpoint: endpoint}
+		role := &credentials.IAM{Client: &http.Client{Transport: tokenDecoder{transport}, Timeout: roleTimeout}, Endpoint: endpoint}
 		c.sources = append(c.sources, credentialSource{name: name, Provider: role})
 	}
 	switch {
@@ -96,6 +98,8 @@ func (s credentialSource) retrieve(cc *credentials.CredContext) (credentials.Val
 		return credentials.Value{}, err
 	case (value.AccessKeyID == "") != (value.SecretAccessKey == ""):
 		return credentials.Value{}, errors.New("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set together")
+	case textfile.IsVariable(value.AccessKeyID) || textfile.IsVariable(value.SecretAccessKey):
+		return credentials.Value{}, errors.New("the access key is a template variable instead of its value")
 	case value.AccessKeyID == "" && !s.optional:
 		return credentials.Value{}, errors.New("it has no access key")
 	}

@@ -1,15 +1,15 @@
 package config
 
 import (
+	"bytes"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
 
 	"dms/deploy/files"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/textfile"
 )
 
 // ReadAccessKeys returns the configured access keys with their secrets.
@@ -59,22 +59,11 @@ func ReadSecret(path string) (string, error) {
 	if !files.Private(info) {
 		return "", fmt.Errorf("%s can be read by other users (mode %04o); run: chmod 600 %s", path, info.Mode().Perm(), path)
 	}
-	data, err := io.ReadAll(io.LimitReader(f, maxSecret+1))
-	if err != nil {
-		return "", err
-	}
-	if len(data) > maxSecret {
-		return "", fmt.Errorf("%s is larger than %d bytes", path, maxSecret)
-	}
-	text, err := decodeText(data)
+	secret, err := textfile.Read(f, maxSecret)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
-	secret := strings.TrimSpace(string(text))
-	if secret == "" {
-		return "", fmt.Errorf("%s is empty", path)
-	}
-	return secret, nil
+	return string(secret), nil
 }
 
 // maxCAFile bounds a file of certificate authorities.
@@ -85,6 +74,9 @@ func ReadAuthorities(path string) (*x509.CertPool, error) {
 	b, err := ReadBounded(path, maxCAFile)
 	if err != nil {
 		return nil, err
+	}
+	if b, err = textfile.ReadPEM(bytes.NewReader(b)); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(b) {

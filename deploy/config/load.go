@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"dms/facade/strictjson"
+	"dms/tenancy/textfile"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -83,7 +84,7 @@ func apart(err error) []error {
 // parse reads a configuration over the defaults. It also returns the text as a tree, which is nil if it is no YAML.
 func parse(data []byte) (c Config, root *yaml.Node, found faults) {
 	c = Default()
-	text, err := decodeText(data)
+	text, err := textfile.Decode(data)
 	if err != nil {
 		return c, nil, faults{err.Error()}
 	}

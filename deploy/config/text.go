@@ -7,11 +7,6 @@ import (
 	"os"
 	"syscall"
 	"time"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // pipeLimit is how long a pipe may keep silent.
@@ -44,25 +39,4 @@ func open(path string) (*os.File, error) {
 	}
 	_ = f.SetReadDeadline(time.Now().Add(pipeLimit)) // only pipes have one
 	return f, nil
-}
-
-// decodeText returns text as UTF-8. Editors and shells of Windows write a byte order mark, and often UTF-16.
-func decodeText(data []byte) ([]byte, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data)
-	if err != nil {
-		return nil, err
-	}
-	for line, rest := 1, text; len(rest) > 0; {
-		r, n := utf8.DecodeRune(rest)
-		switch {
-		case r == utf8.RuneError && n == 1:
-			return nil, fmt.Errorf("line %d: invalid UTF-8: save the file as UTF-8", line)
-		case r == 0:
-			return nil, fmt.Errorf("line %d: binary data: save the file as UTF-8 text", line)
-		case r == '\n':
-			line++
-		}
-		rest = rest[n:]
-	}
-	return text, nil
 }

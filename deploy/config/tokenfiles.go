@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dms/tenancy/oidc"
+	"dms/tenancy/textfile"
 )
 
 const (
@@ -31,15 +32,12 @@ func ReadToken(path string) (string, error) {
 
 // ParseToken returns the token in the contents of a token file.
 func ParseToken(data []byte) (string, error) {
-	text, err := decodeText(data)
+	text, err := textfile.Read(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
 		return "", err
 	}
-	// Some DOS tools end a file with Ctrl-Z.
-	token := strings.TrimSpace(strings.TrimSuffix(string(text), "\x1a"))
+	token := string(text)
 	switch {
-	case token == "":
-		return "", errors.New("the file is empty")
 	case strings.ContainsAny(token, "\r\n"):
 		return "", errors.New("the file has several lines; it must contain only the token, on one line")
 	case strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"',;{`, r) }):
@@ -54,7 +52,7 @@ func ReadJWKS(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := decodeText(data)
+	text, err := textfile.Read(bytes.NewReader(data), maxJWKSFile)
 	if err == nil {
 		err = checkJWKS(text)
 	}

@@ -53,7 +53,7 @@ func TestReadJWKS(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "line 1", "{\n\"keys\": [,]}": "line 2", `{"keys": []}`: "no keys", `{"issuer": "x"}`: "no keys", "[]": "no keys",
+		"": "empty", "{\n\"keys\": [,]}": "line 2", `{"keys": []}`: "no keys", `{"issuer": "x"}`: "no keys", "[]": "no keys",
 		"-----BEGIN PUBLIC KEY-----\n": "PEM is not supported", set(key): "expected a public",
 	} {
 		if _, err := ReadJWKS(worldReadable(t, text)); err == nil || !strings.Contains(err.Error(), want) {

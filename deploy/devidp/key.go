@@ -1,6 +1,7 @@
 package devidp
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -15,6 +16,7 @@ import (
 	"path/filepath"
 
 	"dms/deploy/files"
+	"dms/tenancy/textfile"
 
 	jose "github.com/go-jose/go-jose/v4"
 )
@@ -68,6 +70,9 @@ func parseKey(path string, b []byte) (signingKey, error) {
 	}
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
 		return signingKey{}, fmt.Errorf("%s has mode %#o: others can read it, expected 0600", path, mode)
+	}
+	if b, err = textfile.ReadPEM(bytes.NewReader(b)); err != nil {
+		return signingKey{}, fmt.Errorf("%s: %w", path, err)
 	}
 	block, rest := pem.Decode(b)
 	if block == nil || len(rest) != 0 {

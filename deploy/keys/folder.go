@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/files"
+	"dms/tenancy/textfile"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nkeys"
@@ -193,6 +195,15 @@ func read(path string) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("read key material: %w", err)
+	}
+	switch filepath.Base(path) {
+	case fileCA, fileCert, fileCertKey:
+		data, err = textfile.ReadPEM(bytes.NewReader(data))
+	default:
+		data, err = textfile.Read(bytes.NewReader(data), maxFile)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
 	}
 	return data, nil
 }

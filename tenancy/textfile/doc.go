@@ -1,3 +1,3 @@
-// Package textfile reads secret, token and key files as editors, shells and templates leave them. Callers open the files, because
-// their rules for file modes and pipes differ. No error quotes a file's content.
+// Package textfile reads secret, token and key files as editors, shells and templates leave them. Rules for file modes and
+// pipes are left to the callers. No error quotes a file's content.
 package textfile

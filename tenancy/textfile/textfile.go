@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"regexp"
 	"strings"
 	"unicode"
@@ -28,6 +30,20 @@ func Read(r io.Reader, limit int64) ([]byte, error) { return read(r, limit, Deco
 // ReadPEM is Read for certificates and private keys. It also accepts indented and concatenated files, and comments in any encoding.
 // It rejects a corrupt block, which the standard library would skip.
 func ReadPEM(r io.Reader) ([]byte, error) { return read(r, maxPEM, decodePEM) }
+
+// ReadPEMFile is ReadPEM for a path. Every error is an *fs.PathError.
+func ReadPEMFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // read only
+	text, err := ReadPEM(f)
+	if _, named := errors.AsType[*fs.PathError](err); err != nil && !named {
+		err = &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	return text, err
+}
 
 func read(r io.Reader, limit int64, decode func([]byte) ([]byte, error)) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, limit+1))

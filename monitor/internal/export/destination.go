@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"dms/tenancy/textfile"
 )
 
 const otlpPrefix = "OTEL_EXPORTER_OTLP_"
@@ -164,7 +166,7 @@ func (e *environment) tlsConfig(s signal) (config *tls.Config, used []string) {
 
 // readFile leaves the name out of its error, because a common mistake is to put the key itself into the variable.
 func readFile(name string) ([]byte, error) {
-	text, err := os.ReadFile(name)
+	text, err := textfile.ReadPEMFile(name)
 	if path, ok := errors.AsType[*os.PathError](err); ok {
 		return nil, errors.New("cannot read the file: " + path.Err.Error())
 	}
