@@ -73,6 +73,9 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 		endpoint.Sealed, endpoint.SealedAuthorization = old.HTTP.Sealed, old.HTTP.SealedAuthorization
 	}
 	if endpoint.Secret != "" && !s.b.HasTargetSecret(s.ID, &endpoint, endpoint.Secret) {
+		if err := dms.CheckNewSecret("target.secret", string(endpoint.Secret)); err != nil {
+			return nil, err
+		}
 		endpoint.Sealed = s.b.Pushing.Secrets.Seal(s.ID, []byte(endpoint.Secret))
 	}
 	switch value := endpoint.Authorization; {

@@ -20,11 +20,15 @@ func (r *Rules) HasWebhook(ctx context.Context, project tenancy.ProjectID, id al
 	if err != nil {
 		return false, err
 	}
+	return r.hasWebhook(project, rule, want), nil
+}
+
+func (r *Rules) hasWebhook(project tenancy.ProjectID, rule alarm.Rule, want alarm.Webhook) bool {
 	for _, w := range rule.Webhooks {
-		secret, err := r.sealer.open(project, id, w.Secret)
+		secret, err := r.sealer.open(project, rule.ID, w.Secret)
 		if err == nil && w.URL == want.URL && subtle.ConstantTimeCompare(secret, []byte(want.Secret)) == 1 {
-			return true, nil
+			return true
 		}
 	}
-	return false, nil
+	return false
 }

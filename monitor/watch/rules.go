@@ -139,7 +139,7 @@ func (r *Rules) CreateAlarm(ctx context.Context, project tenancy.ProjectID, rule
 	rule.ID = alarm.NewID()
 	rule.Created = r.now().UTC().Truncate(time.Millisecond)
 	rule.Changed = rule.Created
-	if err := r.check(rule); err != nil {
+	if err := cmp.Or(r.check(rule), r.checkNewSecrets(project, rule, alarm.Rule{})); err != nil {
 		return alarm.Rule{}, err
 	}
 	have, _, err := r.Alarms(ctx, project)
@@ -177,7 +177,7 @@ func (r *Rules) ReplaceAlarm(ctx context.Context, project tenancy.ProjectID, id 
 				next.Webhooks[i].Secret = alarm.Secret(secret)
 			}
 		}
-		if err := r.check(next); err != nil {
+		if err := cmp.Or(r.check(next), r.checkNewSecrets(project, next, *old)); err != nil {
 			return err
 		}
 		next.Changed = r.now().UTC().Truncate(time.Millisecond)
@@ -262,6 +262,17 @@ func (r *Rules) get(ctx context.Context, project tenancy.ProjectID, id alarm.ID)
 		err = &dms.Error{Code: dms.AlarmNotFound}
 	}
 	return stored.Rule, record, unavailable(err)
+}
+
+// checkNewSecrets validates the secrets that differ from those of the stored rule old.
+func (r *Rules) checkNewSecrets(project tenancy.ProjectID, rule, old alarm.Rule) error {
+	for i, w := range rule.Webhooks {
+		err := dms.CheckNewSecret(fmt.Sprintf("element %d of webhooks: secret", i+1), string(w.Secret))
+		if err != nil && !r.hasWebhook(project, old, w) {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *Rules) sealSecrets(project tenancy.ProjectID, rule *alarm.Rule) {

@@ -181,6 +181,7 @@ func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Ru
 		case i < 0 && w.Secret == "":
 			it.warn("webhook %d is not added: set its secret in the file", n+1)
 		case i < 0:
+			it.check(fmt.Sprintf("webhook %d", n+1), dms.CheckNewSecret("secret", string(w.Secret)))
 			all = append(all, w)
 			it.note("add webhook %d", n+1)
 		case w.Secret != "":
@@ -189,6 +190,7 @@ func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Ru
 				return nil, err
 			}
 			if !same {
+				it.check(fmt.Sprintf("webhook %d", n+1), dms.CheckNewSecret("secret", string(w.Secret)))
 				all[i] = w
 				it.note("replace the secret of webhook %d", n+1)
 			}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	"dms/tenancy/textfile"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -77,6 +79,9 @@ func resolved(node *yaml.Node) *yaml.Node {
 func (d *decoder) visit(node *yaml.Node) *yaml.Node {
 	if node = resolved(node); !d.spend(node.Line, nodeSize+len(node.Value), 0) || node.Tag == nullTag {
 		return nil
+	}
+	if textfile.HasVariable(node.Value) {
+		d.warn(node.Line, "the value contains a template variable, which DMS does not expand")
 	}
 	return node
 }
@@ -164,10 +169,13 @@ func (d *decoder) object(name string, node *yaml.Node, into reflect.Value) {
 		switch i := slices.Index(fields.names, key.Value); {
 		case i >= 0:
 			d.checkValue(key, value)
+			d.checkEmpty(key, value, into.Field(fields.indexes[i]).Kind())
 			d.decode(key.Value, value, into.Field(fields.indexes[i]))
 		case into.Type() == reflect.TypeFor[File]() && strings.HasPrefix(key.Value, "x-"): // holds anchors
 		case slices.Contains([]string{"rabbit_version", "vhosts", "exchanges"}, key.Value):
 			d.add(key.Line, "unknown field %q: RabbitMQ definitions cannot be imported", key.Value)
+		case isBlank(value) && slices.Contains(fields.names, "secret"): // as in {secret: a,b} or {secret:a}
+			d.add(key.Line, "unknown field without a value: expected %s; add a space after a colon, and put a secret in quotes", fields.listed)
 		default:
 			d.add(key.Line, "unknown field %.64q: expected %s", key.Value, fields.listed)
 		}
@@ -217,12 +225,28 @@ func (d *decoder) checkValue(key, value *yaml.Node) {
 	}
 }
 
+// checkEmpty warns of a setting that counts as omitted because it is empty, as after a template with an unset variable. In a
+// pointer field, "" is a value.
+func (d *decoder) checkEmpty(key, value *yaml.Node, kind reflect.Kind) {
+	switch {
+	case kind == reflect.Slice, kind == reflect.Map, key.Value == "description":
+	case isBlank(value), kind == reflect.String && resolved(value).Tag == strTag && resolved(value).Value == "":
+		d.warn(key.Line, "%s has no value and counts as omitted: add a value, or remove the field", key.Value)
+	}
+}
+
+func (d *decoder) warn(line int, format string, args ...any) {
+	if len(d.warnings) < maxProblems {
+		d.warnings = append(d.warnings, fmt.Sprintf("line %d: %s", line, fmt.Sprintf(format, args...)))
+	}
+}
+
 // checkComment warns of free text that a comment may have cut short, as in "description: Order #1".
 func (d *decoder) checkComment(key, value *yaml.Node) {
 	comment := cmp.Or(value.LineComment, key.LineComment)
-	if value.Kind == yaml.ScalarNode && value.Style == 0 && len(comment) > 1 && !strings.Contains("# \t", comment[1:2]) && len(d.warnings) < maxProblems {
-		d.warnings = append(d.warnings, fmt.Sprintf(`line %d: the value of %.64q ends before " #", which starts a comment: `+
-			`put the value in quotes, or add a space after "#"`, value.Line, key.Value))
+	if value.Kind == yaml.ScalarNode && value.Style == 0 && len(comment) > 1 && !strings.Contains("# \t", comment[1:2]) {
+		d.warn(value.Line, `the value of %.64q ends before " #", which starts a comment: `+
+			`put the value in quotes, or add a space after "#"`, key.Value)
 	}
 }
 

@@ -67,6 +67,9 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *dms.Group) (changed 
 	if changed = next.URL != was.URL; changed {
 		it.note("push %s to %s", g.Name, next.Origin())
 	}
+	if !p.Broker.HasTargetSecret(p.ID, &was, d.Secret) {
+		it.check(field, dms.CheckNewSecret("target.secret", string(d.Secret)))
+	}
 	switch {
 	case d.Secret == "" && was.Sealed == "":
 		it.warn("%s delivers nothing until its target has a secret: set it in the file", field)

@@ -105,6 +105,9 @@ func (r contextReader) Read(p []byte) (int, error) {
 // withAdvice adds the usual fix to an error of the library.
 func withAdvice(err error) error {
 	text := fmt.Sprintf("%.200s", strings.TrimPrefix(err.Error(), "yaml: "))
+	if before, _, found := strings.Cut(text, "unknown anchor"); found {
+		text = before + "unknown anchor" // its name may be a secret
+	}
 	for _, known := range []struct{ problem, advice string }{
 		{"cannot start any token", "indent with spaces, and put a value that starts with a special character such as @ in quotes"},
 		{"mapping values are not allowed", `check the indentation, and put a value that contains ": " in quotes`},
