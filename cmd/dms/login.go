@@ -180,6 +180,9 @@ func newLogin() *cobra.Command {
 		if err := p.login(cmd, provider); err != nil {
 			return err
 		}
+		if err := p.revokeReplaced(cmd, name); err != nil {
+			return err
+		}
 		return useProfile(cmd, name, func(all *profiles) error {
 			all.All[name] = p
 			return nil

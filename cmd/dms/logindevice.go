@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	"github.com/spf13/cobra"
 	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
 )
 
 // pollFailures is the number of transient errors after which the device flow gives up.
@@ -93,20 +95,48 @@ func deviceFlow(ctx context.Context, cmd *cobra.Command, config *oauth2.Config) 
 	}
 	cmd.PrintErrf("To sign in, open this page in a browser:\n\n  %s\n\nand enter or confirm the code %s\n",
 		plain(cmp.Or(code.VerificationURIComplete, code.VerificationURI)), plain(code.UserCode))
-	for failures := 1; ; failures++ {
-		token, err := config.DeviceAccessToken(ctx, code)
-		rejected, _ := errors.AsType[*oauth2.RetrieveError](err)
+	if code.VerificationURIComplete != "" && code.VerificationURI != "" {
+		cmd.PrintErrf("You can also enter the code at %s\n", plain(code.VerificationURI))
+	}
+	return pollForToken(ctx, config, code)
+}
+
+// pollForToken replaces oauth2's DeviceAccessToken, which loses the interval that slow_down has set when a poll fails.
+func pollForToken(ctx context.Context, config *oauth2.Config, code *oauth2.DeviceAuthResponse) (*oauth2.Token, error) {
+	expired := errors.New(`the code has expired; run "dms login" again`)
+	if !code.Expiry.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadlineCause(ctx, code.Expiry, expired)
+		defer cancel()
+	}
+	poll := clientcredentials.Config{ // sends a single token request of any grant type
+		ClientID: config.ClientID, TokenURL: config.Endpoint.TokenURL, AuthStyle: config.Endpoint.AuthStyle, Scopes: config.Scopes,
+		EndpointParams: url.Values{"grant_type": {"urn:ietf:params:oauth:grant-type:device_code"}, "device_code": {code.DeviceCode}},
+	}
+	for interval, failures := time.Duration(cmp.Or(code.Interval, 5))*time.Second, 0; ; {
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+		token, err := poll.Token(ctx)
+		var reason string
+		if rejected, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+			reason = rejected.ErrorCode
+		}
 		switch {
 		case err == nil:
 			return token, nil
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
-		case rejected != nil && rejected.ErrorCode == "expired_token", !code.Expiry.IsZero() && time.Now().After(code.Expiry):
-			return nil, errors.New(`the code has expired; run "dms login" again`)
-		case isRejection(err), failures == pollFailures:
+		case ctx.Err() != nil, reason == "authorization_pending":
+		case reason == "slow_down":
+			interval += 5 * time.Second
+		case reason == "expired_token":
+			return nil, expired
+		case isRejection(err), failures+1 == pollFailures:
 			return nil, providerError(err)
+		default: // section 3.5 requires slower polling after a failure
+			interval, failures = 2*interval, failures+1
 		}
-		code.Interval = cmp.Or(code.Interval, 5) * 2 // section 3.5 requires slower polling after a failure
 	}
 }
 

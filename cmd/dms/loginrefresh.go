@@ -14,6 +14,7 @@ import (
 
 	"dms/tenancy/oidc"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/oauth2"
 )
 
@@ -144,8 +145,7 @@ func (p profile) refresh(ctx context.Context, c *http.Client) error {
 		if l.RefreshToken == "" {
 			return errors.New("the sign-in has expired; " + again)
 		}
-		// An interrupt must not lose the new refresh token.
-		token, err := l.config().TokenSource(providerContext(context.WithoutCancel(ctx), c), &oauth2.Token{RefreshToken: l.RefreshToken}).Token()
+		token, err := l.renew(ctx, c)
 		if isRejection(err) {
 			return fmt.Errorf("the sign-in has expired or was revoked (%w); %s", providerError(err), again)
 		} else if err != nil {
@@ -156,6 +156,40 @@ func (p profile) refresh(ctx context.Context, c *http.Client) error {
 		return nil
 	})
 	return cmp.Or(err, failed)
+}
+
+// revokeReplaced revokes the refresh token of the saved profile that p is about to replace. RFC 7009 lets a provider revoke related
+// tokens too, so it then tests the new refresh token, and signs in once more if necessary.
+func (p *profile) revokeReplaced(cmd *cobra.Command, name string) error {
+	all, err := readProfiles()
+	old, l := all.All[name], p.OIDC
+	if err != nil || old.OIDC == nil || old.OIDC.RevocationURL == "" || l != nil && l.RefreshToken == old.OIDC.RefreshToken {
+		return err
+	}
+	if err := old.revoke(cmd.Context()); err != nil {
+		cmd.PrintErrln(plain(fmt.Sprintf("warning: the refresh token of the previous sign-in was not revoked: %v", err)))
+		return nil
+	}
+	if l == nil || l.RefreshToken == "" || l.TokenURL != old.OIDC.TokenURL {
+		return nil
+	}
+	c, err := p.httpClient()
+	if err != nil {
+		return err
+	}
+	switch token, err := l.renew(cmd.Context(), c); {
+	case isRejection(err):
+		cmd.PrintErrln("The identity provider revoked the new sign-in together with the previous one.")
+		return p.loginWithDeviceFlow(cmd, c, l.Provider)
+	case err == nil:
+		_ = p.accept(cmd.Context(), c, token) // after an error, the token of the sign-in stays in use
+	}
+	return nil
+}
+
+// renew uses the refresh token. It ignores interrupts, which would lose the next refresh token.
+func (l *oidcLogin) renew(ctx context.Context, c *http.Client) (*oauth2.Token, error) {
+	return l.config().TokenSource(providerContext(context.WithoutCancel(ctx), c), &oauth2.Token{RefreshToken: l.RefreshToken}).Token()
 }
 
 // revoke asks the provider to revoke the profile's refresh token (RFC 7009), if there is one.
