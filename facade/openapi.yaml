@@ -2756,7 +2756,7 @@ paths:
       - name: message_id
         in: path
         required: true
-        description: The ID that a REST, SQS or SNS send returned, or the ID of a copy.
+        description: The ID that a REST, SQS or SNS send returned, or the ID of a copy, in lower or upper case.
         schema: {type: string}
     get:
       operationId: locateMessage

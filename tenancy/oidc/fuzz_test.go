@@ -105,6 +105,9 @@ func FuzzReadKeys(f *testing.F) {
 			t.Errorf("%q has %d keys", body, len(keys))
 		}
 		for _, key := range keys {
+			if key.unusable != nil && key.Key == nil {
+				continue
+			}
 			if !key.IsPublic() || !key.Valid() || !usable(key.JSONWebKey) || key.name == "" || key.print == "" {
 				t.Errorf("%q has the key %+v", body, key)
 			}

@@ -6,10 +6,12 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rsa"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	jose "github.com/go-jose/go-jose/v4"
@@ -21,11 +23,12 @@ const maxKeys = 64 // of one provider
 // algorithm and the hash of the key.
 type keyName string
 
-// providerKey is a key that can verify tokens.
+// providerKey is a key that can verify tokens or, with unusable, only the ID of one that cannot.
 type providerKey struct {
 	jose.JSONWebKey
-	name  keyName
-	print string // hash of the key
+	name     keyName
+	print    string // hash of the key
+	unusable error
 }
 
 // CheckKeys returns an error unless the text is a JSON Web Key Set with a usable public key.
@@ -34,8 +37,7 @@ func CheckKeys(text []byte) error {
 	return err
 }
 
-// readKeys reads a key set. It leaves out keys that cannot be used, for example those for
-// encryption.
+// readKeys reads a key set. Keys that cannot be used, for example those for encryption, come last and have no key material.
 func readKeys(body []byte) ([]providerKey, error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
@@ -46,11 +48,12 @@ func readKeys(body []byte) ([]providerKey, error) {
 	if len(set.Keys) > maxKeys {
 		return nil, fmt.Errorf("keys: there are %d, more than %d", len(set.Keys), maxKeys)
 	}
-	var keys []providerKey
+	var keys, skipped []providerKey
 	seen := make(map[keyName]bool)
 	for _, raw := range set.Keys {
 		var key jose.JSONWebKey
 		if err := json.Unmarshal(raw, &key); err != nil || !usable(key) {
+			skipped = append(skipped, unusableKey(raw, key, err))
 			continue
 		}
 		sum, err := key.Thumbprint(crypto.SHA256)
@@ -59,14 +62,44 @@ func readKeys(body []byte) ([]providerKey, error) {
 		}
 		name := keyName(fmt.Sprintf("%q %q %x", key.KeyID, key.Algorithm, sum))
 		if !seen[name] {
-			keys = append(keys, providerKey{key, name, string(sum)})
+			keys = append(keys, providerKey{JSONWebKey: key, name: name, print: string(sum)})
 		}
 		seen[name] = true
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("keys: none of %d is usable: expected a public RSA (2048 to 8192 bits), EC or Ed25519 signing key", len(set.Keys))
+		err := fmt.Errorf("keys: none of %d is usable: expected a public RSA (2048 to 8192 bits), EC or Ed25519 signing key", len(set.Keys))
+		for _, key := range skipped[:min(len(skipped), 3)] {
+			err = fmt.Errorf("%w; %w", err, key.unusable)
+		}
+		return nil, err
 	}
-	return keys, nil
+	return append(keys, skipped...), nil
+}
+
+// unusableKey explains why a key is skipped. key and parseErr are the results of parsing raw.
+func unusableKey(raw []byte, key jose.JSONWebKey, parseErr error) providerKey {
+	var fields map[string]any
+	_ = json.Unmarshal(raw, &fields) // parseErr has the error
+	reason := `"kty" or "crv" is not supported`
+	switch public, isRSA := key.Key.(*rsa.PublicKey); {
+	case parseErr != nil:
+		reason = fmt.Sprintf("%.200s", strings.TrimPrefix(parseErr.Error(), "go-jose/go-jose: "))
+	case key.Use != "" && key.Use != "sig":
+		reason = `"use" is not "sig"`
+	case !key.IsPublic():
+		reason = `"d" or "k" makes it a private key`
+	case isRSA:
+		reason = fmt.Sprintf(`"n" must have 2048 to 8192 bits and has %d; "e" must be 3 to 2^31-1 and is %d`, public.N.BitLen(), public.E)
+	}
+	for _, name := range []string{"n", "e", "x", "y"} {
+		value, _ := fields[name].(string)
+		if _, err := base64.RawURLEncoding.DecodeString(value); err != nil {
+			reason = fmt.Sprintf("%q is not base64url without padding", name)
+			break
+		}
+	}
+	id, _ := fields["kid"].(string)
+	return providerKey{JSONWebKey: jose.JSONWebKey{KeyID: id}, unusable: fmt.Errorf("key %.64q is unusable: %s", id, reason)}
 }
 
 func usable(key jose.JSONWebKey) bool {
@@ -117,6 +150,10 @@ func fits(key jose.JSONWebKey, algorithm string) bool {
 // choose returns the key that the header names. If the header names none, there must be only one
 // key. If two keys have the same name, the token is refused.
 func choose(keys []providerKey, h header) (providerKey, error) {
+	var skipped []providerKey
+	if i := slices.IndexFunc(keys, func(key providerKey) bool { return key.unusable != nil }); i >= 0 {
+		keys, skipped = keys[:i], keys[i:]
+	}
 	if h.KeyID == "" {
 		if len(keys) == 1 && fits(keys[0].JSONWebKey, h.Algorithm) {
 			return keys[0], nil
@@ -134,6 +171,9 @@ func choose(keys []providerKey, h header) (providerKey, error) {
 		found = key
 	}
 	if found.print == "" {
+		if i := slices.IndexFunc(skipped, func(key providerKey) bool { return key.KeyID == h.KeyID }); i >= 0 {
+			return providerKey{}, skipped[i].unusable
+		}
 		return providerKey{}, errors.New("the key is unknown: the provider has no signing key with the token's kid and algorithm")
 	}
 	return found, nil

@@ -20,11 +20,18 @@ const (
 	unknownSNSAction = "SNSRequest"
 )
 
-var sqsQueuePath = regexp.MustCompile(`^/[0-9]{12}/[^/]+/?$`)
+var (
+	sqsQueuePath = regexp.MustCompile(`^/[0-9]{12}/[^/]+/?$`)
+	accountPath  = regexp.MustCompile(`^/[0-9]{12}/?$`)
+)
+
+// isRoot reports whether the path is that of the endpoint itself. Setups for emulators append an account number, which is ignored:
+// the credential selects the project.
+func isRoot(r *http.Request) bool { return r.URL.Path == "/" || accountPath.MatchString(r.URL.Path) }
 
 // Matches reports whether a request is for the AWS endpoint. No other route has these URLs.
 func Matches(r *http.Request) bool {
-	return sqsQueuePath.MatchString(r.URL.Path) || r.URL.Path == "/" && (r.Method == http.MethodPost || r.URL.Query().Has("Action"))
+	return sqsQueuePath.MatchString(r.URL.Path) || isRoot(r) && (r.Method == http.MethodPost || r.URL.Query().Has("Action"))
 }
 
 // Middleware serves the requests for the AWS endpoint, and passes all others to next.
@@ -39,7 +46,7 @@ func (a *Adapter) Middleware(next http.Handler) http.Handler {
 		}
 		protocol := &Protocol{}
 		rt := gate.Route{Method: http.MethodPost, Pattern: "/", Action: unknownSQSAction, MaxBody: maxBody, SignedBody: true, Protocol: protocol}
-		if r.URL.Path != "/" {
+		if !isRoot(r) {
 			rt.Pattern = "/{account}/{queue}"
 		}
 		if sqs.SigningService(r) == "sns" { // the body, which has the version, is parsed only after authentication
@@ -75,6 +82,9 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 		return err
 	}
 	protocol.version = request.Version
+	if isRoot(c.Request) {
+		request.Path = ""
+	}
 	name := request.Action
 	act, ok := a.actions.find(request)
 	if !ok || !request.JSON && request.Path != "" && (name == "CreateQueue" || name == "ListQueues") {

@@ -1,7 +1,11 @@
 package aws
 
 import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -15,6 +19,7 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/textfile"
 )
 
 const (
@@ -50,12 +55,18 @@ type exchangeResult struct {
 	ARN      string `xml:"AssumedRoleUser>Arn"`
 	RoleID   string `xml:"AssumedRoleUser>AssumedRoleId"`
 	Provider string
+	Audience string `xml:",omitempty"`
 }
 
 // runUnsigned serves a request without a signature. Only the token exchange and the confirmation of a subscription need none.
 func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
 	missing := &dms.Error{Code: dms.TokenMissing}
-	if a.o.WebIdentity == nil && a.o.Confirmations == nil || sqs.IsJSON(c.Request) || c.Request.URL.Path != "/" || c.Request.ContentLength > maxExchangeBody {
+	if a.o.WebIdentity == nil && a.o.Confirmations == nil || sqs.IsJSON(c.Request) || !isRoot(c.Request) {
+		return missing
+	}
+	if c.Request.ContentLength > maxExchangeBody {
+		// The body is not read, so the action is unknown.
+		missing.Message = fmt.Sprintf("the request has no signature, and exceeds the %d bytes that %s allows", maxExchangeBody, assumeRole)
 		return missing
 	}
 	c.Route.Public, c.Route.MaxBody = true, maxExchangeBody
@@ -125,22 +136,41 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 	if err != nil {
 		return nil, gate.TokenError(err)
 	}
-	out := exchangeResult{Subject: id.Subject, Provider: id.Issuer}
+	out := exchangeResult{Subject: id.Subject, Provider: id.Issuer, Audience: audienceOf(in.token)}
 	out.ARN, out.RoleID = assumedRole(id, in.sessionName)
 	keys := &out.Credentials
 	keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, keys.Expiration = issued.KeyID, issued.Secret, issued.SessionToken, issued.Expires
 	return out, nil
 }
 
+// audienceOf returns the first audience of a verified token, or else its client ID.
+func audienceOf(token string) string {
+	_, rest, _ := strings.Cut(token, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	var claims map[string]any
+	if payload, err := base64.RawURLEncoding.DecodeString(encoded); err != nil || json.Unmarshal(payload, &claims) != nil {
+		return ""
+	}
+	if list, _ := claims["aud"].([]any); len(list) > 0 {
+		claims["aud"] = list[0]
+	}
+	audience, _ := claims["aud"].(string)
+	client, _ := claims["client_id"].(string)
+	return cmp.Or(audience, client)
+}
+
 func parseExchange(form url.Values) (exchangeRequest, error) {
-	// SDKs send the content of the token file, including a final newline.
-	in := exchangeRequest{sessionName: form.Get("RoleSessionName"), token: strings.TrimSpace(form.Get("WebIdentityToken")), duration: defaultDuration}
+	// SDKs send the content of the token file as it is.
+	token, undecodable := textfile.Decode([]byte(form.Get("WebIdentityToken")))
+	in := exchangeRequest{sessionName: form.Get("RoleSessionName"), token: textfile.Trim(string(token)), duration: defaultDuration}
 	arn := roleARN.FindStringSubmatch(form.Get("RoleArn"))
 	switch {
 	case arn == nil:
 		return in, sqs.Errorf(sns.ValidationError, "RoleArn must have the form arn:aws:iam::ACCOUNT:role/ROLE, where ACCOUNT is a project ID or its 12-digit account number.")
 	case !sessionName.MatchString(in.sessionName):
 		return in, sqs.Errorf(sns.ValidationError, "RoleSessionName must have 2 to 64 letters, digits or characters of _+=,.@-")
+	case undecodable != nil:
+		return in, sqs.Errorf(invalidIdentityToken, "WebIdentityToken is not text. Save the token file as UTF-8.")
 	case in.token == "":
 		return in, sqs.Errorf(sns.ValidationError, "WebIdentityToken is missing or empty.")
 	}

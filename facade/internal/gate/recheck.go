@@ -3,9 +3,11 @@ package gate
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/accesskey"
 )
 
 // Long polls and event streams can outlast their credential, so they check it again before they send anything.
@@ -37,6 +39,9 @@ func (g *Gate) reauthenticate(c *Call) (tenancy.Identity, error) {
 	}
 	caller, err := g.o.Current(c.Caller())
 	if errors.Is(err, tenancy.ErrUnauthenticated) {
+		if c.Caller().Session != nil {
+			err = fmt.Errorf("%w: %w", accesskey.ErrSessionToken, err) // as for a new request with these credentials
+		}
 		err = &dms.Error{Code: dms.SignatureBad, Message: "the access key is no longer valid", Err: err}
 	}
 	return caller, err

@@ -2,11 +2,11 @@ package keystone
 
 import (
 	"slices"
-	"strings"
 
 	"dms/facade/internal/decode"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/textfile"
 )
 
 // Methods of authentication.
@@ -67,7 +67,7 @@ func parseAuth(body []byte) (authRequest, error) {
 	if !slices.Equal(given, methods) {
 		return req, dms.Errorf(dms.BadManageBody, "auth.identity must contain methods and %s", req.method)
 	}
-	if req.secret = strings.TrimSpace(req.secret); req.secret == "" || req.method != methodToken && req.user == "" {
+	if req.secret = textfile.Trim(req.secret); req.secret == "" || req.method != methodToken && req.user == "" {
 		return req, dms.Errorf(dms.BadManageBody, "auth.identity.%s is not complete", req.method)
 	}
 	return req, nil
@@ -90,7 +90,7 @@ func parseExchange(body []byte) (idToken string, s scope, err error) {
 		return "", s, err
 	}
 	// Clients send the content of a file, including its final newline.
-	if idToken = strings.TrimSpace(idToken); idToken == "" {
+	if idToken = textfile.Trim(idToken); idToken == "" {
 		err = dms.Errorf(dms.BadManageBody, "auth.id_token.id is missing")
 	}
 	return idToken, s, err

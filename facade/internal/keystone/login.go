@@ -11,6 +11,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/textfile"
 	"dms/tenancy/token"
 
 	"github.com/go-chi/chi/v5"
@@ -48,7 +49,7 @@ func (a *Adapter) createToken(c *gate.Call) error {
 // federate exchanges an identity provider's token for an unscoped token, which can then be exchanged for a project's token.
 func (a *Adapter) federate(c *gate.Call) error {
 	scheme, raw, _ := strings.Cut(c.Request.Header.Get("Authorization"), " ")
-	if raw = strings.TrimSpace(raw); !strings.EqualFold(scheme, "Bearer") || raw == "" || len(c.Request.Header.Values("Authorization")) != 1 {
+	if raw = textfile.Trim(raw); !strings.EqualFold(scheme, "Bearer") || raw == "" || len(c.Request.Header.Values("Authorization")) != 1 {
 		return &dms.Error{Code: dms.TokenMissing}
 	}
 	return a.exchange(c, raw, chi.URLParam(c.Request, "idp"), chi.URLParam(c.Request, "protocol"), scope{unscoped: true})

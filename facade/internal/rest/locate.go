@@ -3,6 +3,7 @@ package rest
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
@@ -72,7 +73,7 @@ func (a *messageAPI) locateMessage(c *gate.Call) error {
 		return err
 	}
 	c.Info.Inspects = true
-	id, err := dms.ParseMessageID(c.Item)
+	id, err := dms.ParseMessageID(strings.ToLower(c.Item))
 	c.Query.Reject(err)
 	req := dms.Locate{ID: id, Cursor: c.Query.Single("cursor")}
 	if c.Query.Err != nil {

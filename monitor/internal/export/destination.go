@@ -88,6 +88,9 @@ func (e *environment) destination(s signal) *Destination {
 		e.report(name, "%s are not pushed: %v", strings.ToLower(string(s)), err)
 		return nil
 	}
+	if u, err := url.Parse(endpoint); err == nil && d.Endpoint != endpoint && (u.User != nil || u.RawQuery != "") {
+		e.report(name, "the URL's user name, password and query are ignored; put credentials in %sHEADERS", otlpPrefix)
+	}
 	if insecure != "" && insecure != strconv.FormatBool(plaintext) {
 		e.report(insecureName, "ignored: the endpoint's scheme decides whether TLS is used")
 	}
