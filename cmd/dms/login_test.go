@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -10,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dms/deploy/porttest"
@@ -17,6 +20,7 @@ import (
 	"dms/tenancy/testkit"
 
 	jose "github.com/go-jose/go-jose/v4"
+	"golang.org/x/oauth2"
 )
 
 // deviceLogin runs "dms login", approves its code at the development provider, and returns the command's output.
@@ -118,7 +122,15 @@ func TestLoginWithOIDC(t *testing.T) {
 		succeeds(t, "orders", "queue list")
 		changeLogin(t, expire)
 		fails(t, `run "dms login default"`, "queue list")
-		deviceLogin(t, "viewer", exitOK, "login")
+		deviceLogin(t, "demo", exitOK, "login")
+		replaced := changeLogin(t, func(*oidcLogin) {})
+		if out := deviceLogin(t, "viewer", exitOK, "login"); !strings.Contains(out, "enter the code at "+endpoint) {
+			t.Errorf("verification_uri is missing: %s", out)
+		}
+		if _, err := replaced.config().TokenSource(t.Context(), &oauth2.Token{RefreshToken: replaced.RefreshToken}).Token(); !isRejection(err) {
+			t.Errorf("the refresh token of a replaced sign-in: %v", err)
+		}
+		changeLogin(t, expire)
 		fails(t, "403", "queue delete orders")
 
 		last := changeLogin(t, func(*oidcLogin) {})
@@ -196,4 +208,42 @@ identity_providers:
 	token := writeTemp(t, sign(oidctest.M{"iss": down}))
 	fails(t, "connection refused", config(down, "")+" --token", token)
 	succeeds(t, "accepted", config(down, "jwks_file: "+writeTemp(t, oidctest.JSON(t, jose.JSONWebKeySet{Keys: p.Keys})))+" --token", token)
+}
+
+// inProcess is a transport that works with a fake clock.
+type inProcess http.HandlerFunc
+
+func (serve inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	w.Header().Set("Content-Type", "application/json")
+	serve(w, r)
+	return w.Result(), nil
+}
+
+func TestDeviceFlowStaysSlowAfterAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var gaps []time.Duration
+		last := time.Now()
+		provider := inProcess(func(w http.ResponseWriter, _ *http.Request) {
+			switch gaps, last = append(gaps, time.Since(last)), time.Now(); len(gaps) {
+			case 1:
+				fmt.Fprint(w, `{"device_code":"d","interval":1,"expires_in":40}`)
+			case 2:
+				w.WriteHeader(http.StatusBadRequest)
+				fmt.Fprint(w, `{"error":"slow_down"}`)
+			case 3:
+				w.WriteHeader(http.StatusServiceUnavailable)
+			default:
+				w.WriteHeader(http.StatusBadRequest)
+				fmt.Fprint(w, `{"error":"authorization_pending"}`)
+			}
+		})
+		cmd, config := newLogin(), (&oidcLogin{TokenURL: "/token"}).config()
+		cmd.SetErr(io.Discard)
+		config.Endpoint.DeviceAuthURL = "/device"
+		_, err := deviceFlow(providerContext(t.Context(), &http.Client{Transport: provider}), cmd, config)
+		if got, want := fmt.Sprint(gaps, err), "[0s 1s 6s 12s 12s] the code has expired"; !strings.HasPrefix(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
 }

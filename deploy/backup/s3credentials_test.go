@@ -11,6 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"dms/tenancy/certtest"
+	"dms/tenancy/testkit"
 )
 
 // mockOnly is a transport that reaches one test server and nothing else.
@@ -36,7 +39,7 @@ func newIssuer(t *testing.T) *httptest.Server {
 			w.WriteHeader(http.StatusBadRequest)
 			fmt.Fprint(w, `<ErrorResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><Error><Code>InvalidIdentityToken</Code>
 				<Message>wrong audience</Message></Error></ErrorResponse>`)
-		case r.URL.Path == "/container":
+		case r.URL.Path == "/container", r.Header.Get("Authorization") == "good":
 			fmt.Fprintf(w, `{"AccessKeyId":"container","SecretAccessKey":"s","Expiration":%q}`, expiry)
 		case r.URL.Path == "/empty":
 			fmt.Fprint(w, "{}")
@@ -136,6 +139,49 @@ func TestMissingCredentialsAreNotReportedAsMissingPermissions(t *testing.T) {
 		}
 		if n := requests.Swap(0); n != c.requests {
 			t.Errorf("%s: S3 received %d requests, want %d", c.want, n, c.requests)
+		}
+	}
+}
+
+func TestCredentialFilesAsPeopleSaveThem(t *testing.T) {
+	issuer, ca := newIssuer(t), string(certtest.NewAuthority(t).PEM())
+	through := func(variable, other string) func(string) error {
+		return func(path string) error {
+			setAWS(t, variable+"="+path, other)
+			_, err := newCredentialChain(mockOnly{issuer}).Retrieve()
+			return err
+		}
+	}
+	for _, input := range []struct {
+		name, text string
+		use        func(path string) error
+	}{
+		{"web identity", "good", through("AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ENDPOINT_URL_STS="+issuer.URL)},
+		{"container token", "good", through("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI="+issuer.URL+"/pod")},
+		{"CA of S3", ca, func(path string) error { _, err := s3Transport(path); return err }},
+		{"CA of the service", ca, func(path string) error { _, _, err := trust(path, "127.0.0.1"); return err }},
+	} {
+		intact, broken := testkit.SavedFiles(input.text)
+		for name, file := range intact {
+			if err := input.use(tempFile(t, file)); err != nil {
+				t.Errorf("%s, %s: %v", input.name, name, err)
+			}
+		}
+		for name, file := range broken {
+			if input.use(tempFile(t, file)) == nil {
+				t.Errorf("%s, %s: accepted", input.name, name)
+			}
+		}
+	}
+
+	const start = "[default]\naws_access_key_id=file\n"
+	saved, _ := testkit.SavedFiles(start + "aws_secret_access_key=canary")
+	for file, want := range map[string]string{
+		saved["BOM"]: "<nil>", saved["UTF-16LE"]: "save it as UTF-8", saved["UTF-16BE"]: "save it as UTF-8",
+		start + "aws_secret_access_key=${SECRET}": "template variable", start + "aws_secret_access_key=\ncanary": "invalid syntax",
+	} {
+		if got := fmt.Sprint(through("AWS_SHARED_CREDENTIALS_FILE", "AWS_PROFILE=")(tempFile(t, file))); !strings.Contains(got, want) || strings.Contains(got, "canary") {
+			t.Errorf("%q: got %s, want %s", file, got, want)
 		}
 	}
 }

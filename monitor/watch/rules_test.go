@@ -124,3 +124,29 @@ func TestProjectsHaveALimitedNumberOfAlarms(t *testing.T) {
 		t.Error("another project sees the alarm")
 	}
 }
+
+func TestOnlyNewSecretsMustDecode(t *testing.T) {
+	const stored = "whsec_this is not base64 "
+	w := newWorld(t)
+	n := w.node("n1", nil)
+	rules, r := n.Rules(), w.alarm(n, nil)
+	if _, err := rules.edit(t.Context(), project, r.ID, func(old *alarm.Rule) error { // as an earlier version has stored it
+		old.Webhooks[0].Secret = rules.sealer.seal(project, r.ID, stored)
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for given, valid := range map[alarm.Secret]bool{"": true, stored: true, stored + "either": false} {
+		r.Webhooks[0].Secret = given
+		if _, err := rules.ReplaceAlarm(t.Context(), project, r.ID, r); (err == nil) != valid {
+			t.Errorf("%q: got %v", string(given), err)
+		}
+	}
+	r.Webhooks[0].Secret = stored
+	if kept, err := rules.HasWebhook(t.Context(), project, r.ID, r.Webhooks[0]); !kept {
+		t.Errorf("the stored secret has changed: %v", err)
+	}
+	if _, err := rules.CreateAlarm(t.Context(), project, r); !strings.Contains(fmt.Sprint(err), "base64") {
+		t.Errorf("a new alarm: got %v", err)
+	}
+}

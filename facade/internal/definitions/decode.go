@@ -174,8 +174,6 @@ func (d *decoder) object(name string, node *yaml.Node, into reflect.Value) {
 		case into.Type() == reflect.TypeFor[File]() && strings.HasPrefix(key.Value, "x-"): // holds anchors
 		case slices.Contains([]string{"rabbit_version", "vhosts", "exchanges"}, key.Value):
 			d.add(key.Line, "unknown field %q: RabbitMQ definitions cannot be imported", key.Value)
-		case isBlank(value) && slices.Contains(fields.names, "secret"): // as in {secret: a,b} or {secret:a}
-			d.add(key.Line, "unknown field without a value: expected %s; add a space after a colon, and put a secret in quotes", fields.listed)
 		default:
 			d.add(key.Line, "unknown field %.64q: expected %s", key.Value, fields.listed)
 		}

@@ -118,3 +118,31 @@ func TestParseWarnsOfTextThatACommentCuts(t *testing.T) {
 		}
 	}
 }
+
+func TestParseWarnsOfWhatTemplatesLeave(t *testing.T) {
+	t.Parallel()
+	const target = "groups:\n  - target:\n      "
+	for line, want := range map[string]string{
+		"retention_hours:": "line 3: retention_hours has no value", `dead_letter_queue: ""`: "has no value",
+		target + "secret:": "line 5: secret has no value", target + `secret: ""`: "has no value", target + "url:": "has no value",
+		target + "url: https://a.example/${PATH}": "template variable", "tags: {env: '{{ .Values.env }}'}": "template variable",
+		"groups:\n  - filter: body.env == '${ENV}'": "template variable",
+		"groups:": "[]", "keep: null": "[]", `description: ""`: "[]", "description: $5, or 5%": "[]", `groups: [{filter: ""}]`: "[]",
+	} {
+		if f, err := parse(t.Context(), []byte("queues:\n- name: a\n  "+line+"\n"), new(meter)); err != nil || !strings.Contains(fmt.Sprint(f.warnings), want) {
+			t.Errorf("%s: got %q, %v; want %s", line, f.warnings, err, want)
+		}
+	}
+}
+
+func TestParseNeverQuotesASecret(t *testing.T) {
+	t.Parallel()
+	for _, symbol := range "*&!|>%@`[]{},#?:-'\"\\" {
+		for _, form := range []string{"secret: %ccanary", "secret: a%ccanary", "{secret: %ccanary}", "{secret: a%ccanary}"} {
+			line := fmt.Sprintf(form, symbol)
+			if f, err := parse(t.Context(), []byte("alarms:\n- webhooks:\n  - "+line), new(meter)); strings.Contains(fmt.Sprint(f.warnings, err), "canary") {
+				t.Errorf("%s: got %q, %v", line, f.warnings, err)
+			}
+		}
+	}
+}
