@@ -19,7 +19,8 @@ import (
 // It holds the Unix time in milliseconds, in six bytes, and five random bytes.
 type BatchID [11]byte
 
-// batchHeaderLength tells a BatchID from the IDs of other batches, which have up to 13 characters, or 36 in earlier versions.
+// batchHeaderLength is the length of an encoded BatchID. It distinguishes a BatchID from the IDs of other atomic
+// batches, which have up to 13 characters, or 36 in earlier versions.
 const batchHeaderLength = 16
 
 // NewBatchID returns the ID for a request that arrives at the given time.
@@ -29,8 +30,8 @@ func NewBatchID(now time.Time) (b BatchID) {
 	return b
 }
 
-// Header returns the ID under which an attempt is published. Attempts need different IDs, because the leader may still hold the
-// beginning of an earlier one.
+// Header returns the JetStream batch ID for one publish attempt. Each attempt needs its own ID, because the stream
+// leader may still buffer the first messages of an earlier attempt.
 func (b BatchID) Header(attempt int) string {
 	return base64.RawURLEncoding.EncodeToString(append(b[:], byte(attempt)))
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// The literal values are part of the data format.
+// The literal header values in this test pin the stored format.
 func TestMessageIDComesFromTheFirstHeaderThatHasOne(t *testing.T) {
 	const batch, own, deduplication = "AaMAAAABAQIDBAUA", "own", "deduplication"
 	for name, c := range map[string]struct {

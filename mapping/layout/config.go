@@ -13,21 +13,21 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The configurations of all streams that the service makes in a project's account. A test compares them
-// with a file, since a change here changes what is on disk.
+// This file defines the configuration of every stream in a project's account. A golden test pins them, because a change
+// here changes the on-disk format.
 
 const (
 	Replicas     = 3
 	dedupeWindow = 2 * time.Minute
-	// MaxStored bounds one stored message. SQS clients send up to 1 MiB of text, in which JSON may write each
-	// byte as two. The rest is for the JSON around body and attributes, labels and headers.
+	// MaxStored is the maximum size of a stored message. SQS clients send up to 1 MiB of text, which JSON escaping may
+	// double. The rest is for the JSON envelope, tags and headers.
 	MaxStored = 2<<20 + 64<<10
-	// FormerMaxStored is what the streams of format 2 and before take.
+	// FormerMaxStored is the maximum message size of streams created with data format 2 or earlier.
 	FormerMaxStored = dms.MaxMessageSize + 64<<10
-	// LargestPayload leaves room in that for the headers of a delayed message.
+	// LargestPayload is the maximum payload size. It leaves room within MaxStored for the headers of a delayed message.
 	LargestPayload = MaxStored - 4<<10
-	// ConsumerAckWait is how long JetStream waited for an acknowledgement when its consumers served groups:
-	// one second more than the default ack_wait, so that a handle ended before the message came again.
+	// ConsumerAckWait is the AckWait of the JetStream consumers that served groups in earlier versions. It exceeds the
+	// default visibility timeout by a second, so that a receipt handle expired before its message was redelivered.
 	ConsumerAckWait = dms.DefaultAckWait + time.Second
 )
 
@@ -39,12 +39,12 @@ const (
 	metaMaxConsume  = "dms.max-consume-count"
 	metaKeep        = "dms.keep"
 	metaSQS         = "dms.sqs"     // a JSON object
-	metaCreated     = "dms.created" // epoch milliseconds; the order of a listing
+	metaCreated     = "dms.created" // epoch milliseconds; the sort key of queue listings
 )
 
-// replicated is what all streams of the service have in common: three replicas on disk,
-// messages of limited size, the oldest of which go first if anything must go.
-func replicated(name string, subjects ...string) jetstream.StreamConfig {
+// baseConfig returns the base configuration of all streams: three replicas on disk, a message size limit, and
+// discarding of the oldest messages when a limit is reached.
+func baseConfig(name string, subjects ...string) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:              name,
 		Subjects:          subjects,
@@ -62,10 +62,10 @@ func replicated(name string, subjects ...string) jetstream.StreamConfig {
 	}
 }
 
-// QueueConfig is for the stream of a queue. It holds the messages and nothing else, so that its sequences
-// have no gaps, but where messages have expired at its front.
+// QueueConfig returns the configuration of a queue's stream. The stream holds only the queue's messages, and they
+// expire from the front, so its sequence numbers have no gaps.
 func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.StreamConfig {
-	c := replicated(StreamName(id), QueueSubjects(id), NameSubject(q.Name))
+	c := baseConfig(StreamName(id), QueueSubjects(id), NameSubject(q.Name))
 	c.AllowAtomicPublish = true
 	c.Metadata = map[string]string{
 		metaName:    q.Name,
@@ -86,7 +86,7 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 	}
 	c = WithRetention(c, cmp.Or(q.KeepFor, dms.Retention))
 	if q.Mode == dms.FIFO {
-		// JetStream tells all nodes of each new message, so that polls need not ask.
+		// JetStream notifies all nodes of each new message, so waiting consumers need not poll the stream.
 		c.RePublish = &jetstream.RePublish{
 			Source:      QueueSubjects(id),
 			Destination: WakeQueue + QueueToken(id) + ".>",
@@ -133,10 +133,11 @@ func ParseQueueConfig(ref dms.QueueRef, c jetstream.StreamConfig) (dms.Queue, er
 	return q, nil
 }
 
-// CtlConfig is for the bucket of records, which are changed by compare-and-set. It has no age limit, since
-// records must outlive messages, and no direct reads, since a follower may answer with an old record.
+// CtlConfig returns the configuration of the control bucket, which stores metadata records that are updated by
+// compare-and-set. It has no age limit, because records must outlive messages. Direct reads are off, because a follower
+// may return a stale record.
 func CtlConfig() jetstream.StreamConfig {
-	c := replicated(CtlStream, CtlPrefix+">")
+	c := baseConfig(CtlStream, CtlPrefix+">")
 	c.MaxMsgSize = 0
 	c.MaxMsgsPerSubject = 1
 	c.Discard = jetstream.DiscardNew
@@ -144,31 +145,33 @@ func CtlConfig() jetstream.StreamConfig {
 	c.AllowRollup = true
 	c.DenyDelete = true
 	c.AllowMsgTTL = true
-	c.AllowAtomicPublish = true // which those of earlier versions get when it is needed
+	c.AllowAtomicPublish = true // enabled on demand in buckets that earlier versions created
 	c.RePublish = &jetstream.RePublish{Source: CtlPrefix + ">", Destination: WakeCtl + ">"}
 	return c
 }
 
-// DeadConfig is for the stream that holds the dead letters of all groups of a project, 72 h each.
+// DeadConfig returns the configuration of the stream that stores the dead letters of all groups of a project for 72
+// hours.
 func DeadConfig() jetstream.StreamConfig {
-	c := replicated(DeadStream, "dead.>")
+	c := baseConfig(DeadStream, "dead.>")
 	c.MaxAge = dms.Retention
 	c.RePublish = &jetstream.RePublish{Source: "dead.>", Destination: WakeDead + ">", HeadersOnly: true}
 	return c
 }
 
-// DelayConfig is for the stream that holds delayed messages until they are due. It has no age limit: a delay
-// may be longer than the retention, which starts when the message comes to its queue.
+// DelayConfig returns the configuration of the stream that stores delayed messages until they are due. It has no age
+// limit: a delay may exceed the retention period, which starts when the message enters its queue.
 func DelayConfig() jetstream.StreamConfig {
-	c := replicated(DelayStream, "dly.>", "due.>")
+	c := baseConfig(DelayStream, "dly.>", "due.>")
 	c.AllowMsgTTL = true
 	c.AllowMsgSchedules = true
 	return c
 }
 
-// GroupsConfig is for the stream that holds the journals of all queues of a project.
+// GroupsConfig returns the configuration of the stream that stores the consumer-group journals of all queues of a
+// project.
 func GroupsConfig() jetstream.StreamConfig {
-	c := replicated(GroupsStream, JournalPrefix+"*")
+	c := baseConfig(GroupsStream, JournalPrefix+"*")
 	c.Discard = jetstream.DiscardNew
 	c.AllowRollup = true
 	c.AllowAtomicPublish = true

@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 var epoch = time.UnixMilli(1767225600000)
 
-func pinned() map[string]any {
+func pinnedConfigs() map[string]any {
 	text := "all orders"
 	return map[string]any{
 		"queue NORMAL": QueueConfig(queueA, dms.NewQueue{Name: "orders", Mode: dms.Normal}, epoch),
@@ -34,11 +34,11 @@ func pinned() map[string]any {
 	}
 }
 
-// What is on disk was made with these configurations: a difference needs a way to
-// bring existing streams and consumers there.
-func TestConfigurationsAreThoseOnDisk(t *testing.T) {
+// Existing data was created with these configurations, so any change needs a migration for existing streams and
+// consumers.
+func TestStreamConfigsMatchGoldenFile(t *testing.T) {
 	path := filepath.Join("testdata", "streams.golden")
-	configs := pinned()
+	configs := pinnedConfigs()
 	if *update {
 		b, err := json.MarshalIndent(configs, "", "  ")
 		if err != nil {
@@ -79,7 +79,7 @@ func asJSON(t *testing.T, v any) []byte {
 	return b
 }
 
-func TestAQueueIsReadBackFromItsStream(t *testing.T) {
+func TestQueueConfigRoundTrip(t *testing.T) {
 	empty, text := "", "größer & mehr"
 	for name, q := range map[string]dms.NewQueue{
 		"plain":             {Name: "orders", Mode: dms.Normal},
@@ -104,7 +104,7 @@ func TestAQueueIsReadBackFromItsStream(t *testing.T) {
 	}
 }
 
-func TestAStreamWithoutAQueuesAttributesIsRefused(t *testing.T) {
+func TestParseQueueConfigRejectsMissingAttributes(t *testing.T) {
 	for name, change := range map[string]func(map[string]string){
 		"no creation time":          func(m map[string]string) { delete(m, metaCreated) },
 		"creation time of words":    func(m map[string]string) { m[metaCreated] = "today" },

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Letter is a message that becomes a dead letter.
+// Letter is a message that is about to be dead-lettered.
 type Letter struct {
 	At          GroupGeneration
 	Seq         uint64
@@ -21,12 +21,12 @@ type Letter struct {
 	Payload     []byte
 	Failures    int
 	Reason      string
-	RedrivenSeq uint64 // its sequence as a redriven dead letter, if it was one
+	RedrivenSeq uint64 // sequence of the redriven copy that failed; 0 if the message was never redriven
 	Lineage     Lineage
 }
 
-// InQueue is the letter as another queue stores it, and its id. from is the name of the queue that it comes from, and m the
-// message as it was stored there.
+// InQueue returns the message to publish to the dead-letter queue target, and its deduplication ID. from is the name of
+// the source queue, and m is the message as stored there.
 func (l Letter) InQueue(target dms.QueueID, from string, m streams.Message) (letter *nats.Msg, id string) {
 	letter, id = l.Message()
 	letter.Subject = MessageSubject(target, SubjectLabels(m.Subject))
@@ -40,27 +40,29 @@ func (l Letter) InQueue(target dms.QueueID, from string, m streams.Message) (let
 	return letter, id
 }
 
-// FailedElsewhere is for a dead letter in a queue: the name of the queue that it comes from, and how often it has failed
-// there.
+// FailedElsewhere returns the source queue's name and the failure count of a message in a dead-letter queue. For other
+// messages it returns "" and 0.
 func FailedElsewhere(f streams.Message) (queue string, failures int) {
 	if queue = f.Header.Get(headerDeadFrom); queue != "" {
-		failures, _ = strconv.Atoi(f.Header.Get(headerFailures)) // written by Message
+		failures, _ = strconv.Atoi(f.Header.Get(headerFailures)) // Letter.Message always writes a valid number
 	}
 	return queue, failures
 }
 
-// mark is part of the names of a redriven message that has failed again: it is another dead letter then.
-func (l Letter) mark() string {
+// redriveSuffix returns the subject and ID suffix for a redriven message that failed again, so that it is not a duplicate of its
+// earlier dead letter.
+func (l Letter) redriveSuffix() string {
 	if l.RedrivenSeq == 0 {
 		return ""
 	}
 	return "-again-" + strconv.FormatUint(l.RedrivenSeq, 10)
 }
 
-// Message is the letter as it is stored, and its id. JetStream refuses a second one under its subject.
+// Message returns the message to publish to DeadStream, and its deduplication ID. JetStream rejects a second message
+// with the same subject.
 func (l Letter) Message() (m *nats.Msg, id string) {
 	m = &nats.Msg{
-		Subject: DeadSubject(l.At, l.Seq) + l.mark(),
+		Subject: DeadSubject(l.At, l.Seq) + l.redriveSuffix(),
 		Data:    l.Payload,
 		Header: nats.Header{
 			jetstream.ExpectedLastSubjSeqHeader: {"0"},
@@ -73,14 +75,14 @@ func (l Letter) Message() (m *nats.Msg, id string) {
 	if l.ID != "" {
 		m.Header.Set(HeaderID, string(l.ID))
 	}
-	id = "dead-" + GroupToken(l.At.Group) + "-" + strconv.FormatUint(l.Seq, 10) + generation("-", l.At.Gen) + l.mark()
+	id = "dead-" + GroupToken(l.At.Group) + "-" + strconv.FormatUint(l.Seq, 10) + generationSuffix("-", l.At.Gen) + l.redriveSuffix()
 	return m, id
 }
 
-// DeadLetterOf is what a stored dead letter says of itself.
+// DeadLetterOf parses the metadata of a stored dead letter from its subject and headers.
 func DeadLetterOf(f streams.Message) (l dms.DeadLetter, ok bool) {
 	l.Group, l.Sequence, ok = ParseDeadSubject(f.Subject)
-	l.Deliveries, _ = strconv.Atoi(f.Header.Get(headerFailures)) // 0 when it is not there
+	l.Deliveries, _ = strconv.Atoi(f.Header.Get(headerFailures)) // 0 if the header is missing
 	if reason, err := url.QueryUnescape(f.Header.Get(headerReason)); err == nil {
 		l.Reason = reason
 	}

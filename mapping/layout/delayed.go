@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The subject of a delayed message says in which hour it is due, and in which slot of that hour. So the home
-// of its queue reads what is due soon, and nothing else.
+// The subject of a delayed message encodes the hour in which it is due, and a slot within that hour. The queue
+// coordinator can therefore read only the messages that are due soon.
 const (
 	SlotLength = 10 * time.Second
 	SlotHour   = time.Hour
@@ -22,15 +22,15 @@ const (
 // HeaderDue is when the message becomes visible, in epoch milliseconds.
 const HeaderDue = "Dms-Due"
 
-// With these headers JetStream itself stores a message under another subject when it is due. Nodes of earlier
-// versions look for it there.
+// These headers make JetStream republish a delayed message under another subject when it is due. Nodes of earlier
+// versions expect due messages under that subject.
 const (
 	ScheduleAt     = "Nats-Schedule"
 	scheduleTarget = "Nats-Schedule-Target"
 )
 
-// Delayed is the message as the stream of delayed messages stores it. Its id is in a header of its own, too,
-// since the one that JetStream goes by is another one if the message was sent with an Idempotency-Key.
+// Delayed returns the message to publish to DelayStream. The message ID is repeated in HeaderID, because the
+// deduplication ID differs from it if the request has an Idempotency-Key.
 func Delayed(queue dms.QueueID, id dms.MessageID, target string, m dms.Message, now time.Time) *nats.Msg {
 	due := now.Add(m.Delay)
 	return &nats.Msg{
@@ -45,14 +45,15 @@ func Delayed(queue dms.QueueID, id dms.MessageID, target string, m dms.Message, 
 	}
 }
 
-// Schedule has JetStream move a delayed message when it is due, for nodes of earlier versions.
+// Schedule adds the headers that make JetStream republish a delayed message when it is due. Nodes of earlier versions
+// depend on this.
 func Schedule(queue dms.QueueID, id dms.MessageID, m *nats.Msg) {
-	at, _ := strconv.ParseInt(m.Header.Get(HeaderDue), 10, 64) // which Delayed has written
+	at, _ := strconv.ParseInt(m.Header.Get(HeaderDue), 10, 64) // Delayed always writes a valid number
 	m.Header[ScheduleAt] = []string{"@at " + time.UnixMilli(at).UTC().Format(time.RFC3339Nano)}
 	m.Header[scheduleTarget] = []string{DueSubject(queue, id)}
 }
 
-// DueMessage is a message on its way from the stream of delayed messages to its queue.
+// DueMessage is a delayed message that is being moved from DelayStream to its queue.
 type DueMessage struct {
 	streams.Message
 	Queue dms.QueueID
@@ -72,7 +73,7 @@ func NewDueMessage(f streams.Message) (*DueMessage, error) {
 	return &DueMessage{Message: f, Queue: queue, Due: time.UnixMilli(at)}, nil
 }
 
-// InQueue is the message as the queue stores it.
+// InQueue returns the message to publish to the queue's stream.
 func (d *DueMessage) InQueue() *nats.Msg {
 	m := &nats.Msg{Subject: d.Header.Get(HeaderSubject), Data: d.Payload, Header: nats.Header{jetstream.MsgIDHeader: {d.Header.Get(HeaderID)}}}
 	for _, name := range [...]string{HeaderTrace, HeaderKey, HeaderForwarded} {

@@ -63,7 +63,8 @@ func (t *HTTPTarget) get() *dms.HTTPTarget {
 	}
 }
 
-// with returns a copy that stores to, or nil if that is nil.
+// with returns a copy of t with the given settings, preserving unknown JSON fields. It returns nil if the argument is
+// nil.
 func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
 	if to == nil {
 		return nil

@@ -1,5 +1,4 @@
-// Package layout says where the service stores everything in the account of a project, and in what form:
-// names of streams, subjects, headers, configurations, records, and the handles that consumers keep. It
-// reads and writes nothing itself. All of these formats are on disk somewhere, so whoever changes one must
-// see to it that nodes still read what was stored before.
+// Package layout defines the storage formats of a project's account: stream names, subjects, headers, stream
+// configurations, metadata records and receipt handles. It does no I/O. All of these formats are persisted, so every
+// change must keep existing data readable.
 package layout

@@ -12,18 +12,17 @@ import (
 	"dms/tenancy/seal"
 )
 
-// A handle is an encrypted record of one delivery. Any node can open it, and no client can make or change
-// one. It cannot be opened for another project, since the project's id is authenticated with it. The first
-// byte is the version, the second the id of the key:
+// A receipt handle is an encrypted record of one delivery. Any node can decrypt it, and clients cannot forge or modify
+// it. It is valid in one project only, because the project ID is authenticated with it. The format, with sizes in
+// bytes:
 //
-//	version 1 | key id | nonce 24 | sealed: queue 16, group 16, kind 1, place 1,
-//	size 1, batch 16, node 8, deliveries 4, sequence 8, consumer sequence 8, deadline 8
+//	version 1 | key ID 1 | nonce 24 | sealed: queue 16, group 16, kind 1, index 1, size 1,
+//	batch 16, node 8, deliveries 4, sequence 8, consumer sequence 8, deadline 8
 //
-// base64url without padding and strictly decoded, so that one delivery has one handle.
+// The encoding is unpadded base64url. Decoding is strict, so each handle has exactly one valid spelling.
 //
-// Version 2 has two more: the generation of the group's position 4, and the origin 8.
-// It is used only if one of them is not 0, so that nodes of an earlier version can open all
-// other handles.
+// Version 2 appends the group's generation (4) and the origin (8). It is used only if one of them is nonzero, so that
+// nodes of earlier versions can decrypt all other handles.
 const (
 	handleVersion  = 1
 	handleVersion2 = 2
@@ -31,22 +30,22 @@ const (
 	receiptSize2   = receiptSize + 4 + 8
 )
 
-// Receipt is what a handle says.
+// Receipt is the decrypted content of a receipt handle.
 type Receipt struct {
 	Ref         dms.GroupRef
 	Kind        dms.Kind
-	Batch       [16]byte // the call that consumed
-	Place, Size byte     // position in the batch, from 0, and number of its deliveries
-	Node        [8]byte  // the run of the node that handed it out
+	Batch       [16]byte // ID of the consume request
+	Place, Size byte     // zero-based index in the batch, and the batch size
+	Node        [8]byte  // ID of the node process that delivered the message
 	Deliveries  uint32
-	Seq         uint64 // in the stream that it was read from
-	ConsumerSeq uint64 // 0 but in handles of earlier versions
+	Seq         uint64 // sequence in the stream that the message was read from
+	ConsumerSeq uint64 // nonzero only in receipt handles of earlier versions
 	Deadline    time.Time
-	Gen         uint32    // how often the position had been moved
+	Gen         uint32    // the group's generation, which each seek increments
 	origin      time.Time // when the queue was last restored; in earlier versions, when an extended delivery began
 }
 
-// version is that of the handle that says all of it.
+// version returns the lowest handle format version that can encode r, and its plaintext size.
 func (r Receipt) version() (version byte, size int) {
 	if r.Gen == 0 && r.origin.IsZero() {
 		return handleVersion, receiptSize
@@ -56,7 +55,7 @@ func (r Receipt) version() (version byte, size int) {
 
 func (r Receipt) BatchKey() string { return hex.EncodeToString(r.Batch[:]) }
 
-// Sealer makes handles and opens them.
+// Sealer encrypts and decrypts receipt handles.
 type Sealer struct{ *seal.Sealer }
 
 var handleEncoding = base64.RawURLEncoding.Strict()
@@ -67,12 +66,12 @@ func (s Sealer) Seal(r Receipt) dms.Handle {
 	r.put(plain[:0])
 	b := make([]byte, 1, 1+seal.Overhead+receiptSize2)
 	b[0] = version
-	b = s.Append(b, plain[:size], bound(r.Ref.Project, version))
+	b = s.Append(b, plain[:size], associatedData(r.Ref.Project, version))
 	return dms.Handle(handleEncoding.EncodeToString(b))
 }
 
-// bound ties a handle to its project and version.
-func bound(project tenancy.ProjectID, version byte) []byte {
+// associatedData returns the authenticated data that binds a receipt handle to its project and format version.
+func associatedData(project tenancy.ProjectID, version byte) []byte {
 	return append([]byte(project), version)
 }
 
@@ -104,21 +103,20 @@ func appendHex(b []byte, s string) []byte {
 
 var errHandle = errors.New("the receipt handle does not belong to this project")
 
-// Open returns what the handle says, or errHandle for anything that Seal did not make for this project. The
-// caller checks deadline, queue and group.
+// Open decrypts a receipt handle. It returns errHandle unless Seal created the handle for this project. The caller
+// checks the deadline, queue and group.
 func (s Sealer) Open(project tenancy.ProjectID, h dms.Handle) (Receipt, error) {
 	const whole = 1 + seal.Overhead + receiptSize
 	const whole2 = 1 + seal.Overhead + receiptSize2
 	if n := len(h); n != handleEncoding.EncodedLen(whole) && n != handleEncoding.EncodedLen(whole2) {
 		return Receipt{}, errHandle
 	}
-	// The decoder skips line breaks even when it is strict, so the length is looked at
-	// again.
+	// Even the strict decoder skips line breaks, so check the decoded length too.
 	b, err := handleEncoding.DecodeString(string(h))
 	if err != nil || !(len(b) == whole && b[0] == handleVersion || len(b) == whole2 && b[0] == handleVersion2) {
 		return Receipt{}, errHandle
 	}
-	p, err := s.Sealer.Open(b[1:], bound(project, b[0]))
+	p, err := s.Sealer.Open(b[1:], associatedData(project, b[0]))
 	if err != nil {
 		return Receipt{}, errHandle
 	}

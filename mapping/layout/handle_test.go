@@ -42,14 +42,14 @@ func sampleReceipt() Receipt {
 	}
 }
 
-func wantRefused(t *testing.T, s Sealer, p tenancy.ProjectID, h dms.Handle, what string) {
+func wantRejected(t *testing.T, s Sealer, p tenancy.ProjectID, h dms.Handle, what string) {
 	t.Helper()
 	if r, err := s.Open(p, h); !errors.Is(err, errHandle) || r != (Receipt{}) {
 		t.Errorf("%s: open(%q) = %+v, %v, want nothing and %v", what, h, r, err, errHandle)
 	}
 }
 
-func TestAHandleSaysWhatWasSealed(t *testing.T) {
+func TestHandleRoundTrip(t *testing.T) {
 	s := testSealer(t, 1)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	receipts := []Receipt{
@@ -86,18 +86,18 @@ func TestAHandleSaysWhatWasSealed(t *testing.T) {
 	}
 }
 
-// recorded is sampleReceipt as version 1 sealed it once. Nodes of two releases run
-// side by side during an upgrade and open each other's handles.
-const recorded = "AQHtIgHY_l1bx71V-f1e8cm5M8IiPL86VJ_KUqa-uU7TOkEs_hVIZqk0-e4HuQUkL08dKlF4bvTtNkXQJS7lvDlUQLbm9UzglGuWNHfE_V52tUUTFTWlhnzoVI6mMPpx1fJqZny8tN6bCUaDp7k-8knVYkr8kzgoPFhEC9z-7xVK"
+// version1Handle is sampleReceipt as a version 1 receipt handle. During an upgrade, nodes of two releases must decrypt each
+// other's handles.
+const version1Handle = "AQHtIgHY_l1bx71V-f1e8cm5M8IiPL86VJ_KUqa-uU7TOkEs_hVIZqk0-e4HuQUkL08dKlF4bvTtNkXQJS7lvDlUQLbm9UzglGuWNHfE_V52tUUTFTWlhnzoVI6mMPpx1fJqZny8tN6bCUaDp7k-8knVYkr8kzgoPFhEC9z-7xVK"
 
-func TestARecordedHandleStillOpens(t *testing.T) {
+func TestVersion1HandleStillOpens(t *testing.T) {
 	want := sampleReceipt()
-	if got, err := testSealer(t, 1).Open(want.Ref.Project, recorded); err != nil || got != want {
+	if got, err := testSealer(t, 1).Open(want.Ref.Project, version1Handle); err != nil || got != want {
 		t.Errorf("opened %+v, %v, want %+v", got, err, want)
 	}
 }
 
-func TestADeadlineLosesPartsOfAMillisecondOnly(t *testing.T) {
+func TestHandleDeadlineHasMillisecondPrecision(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
 	r.Deadline = r.Deadline.Add(999 * time.Microsecond)
 	got, err := s.Open(r.Ref.Project, s.Seal(r))
@@ -106,7 +106,7 @@ func TestADeadlineLosesPartsOfAMillisecondOnly(t *testing.T) {
 	}
 }
 
-func TestHandlesOfOneDeliveryTellNothingOfEachOther(t *testing.T) {
+func TestHandlesOfOneDeliveryAreUnlinkable(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
 	a, b := string(s.Seal(r)), string(s.Seal(r))
 	if a[4:] == b[4:] {
@@ -114,7 +114,7 @@ func TestHandlesOfOneDeliveryTellNothingOfEachOther(t *testing.T) {
 	}
 }
 
-func TestEveryChangeOfAHandleIsRefused(t *testing.T) {
+func TestModifiedHandleIsRejected(t *testing.T) {
 	s, r := testSealer(t, 1, 2), sampleReceipt()
 	project, h := r.Ref.Project, string(s.Seal(r))
 	raw, err := handleEncoding.DecodeString(h)
@@ -123,29 +123,29 @@ func TestEveryChangeOfAHandleIsRefused(t *testing.T) {
 	}
 	for bit := range 8 * len(raw) {
 		raw[bit/8] ^= 1 << (bit % 8)
-		wantRefused(t, s, project, dms.Handle(handleEncoding.EncodeToString(raw)), "flipped bit")
+		wantRejected(t, s, project, dms.Handle(handleEncoding.EncodeToString(raw)), "flipped bit")
 		raw[bit/8] ^= 1 << (bit % 8)
 	}
 	for i := range len(h) {
 		for _, c := range []byte(alphabet64 + "=+/. ~\r\n\t\x00\xff") {
 			if c != h[i] {
-				wantRefused(t, s, project, dms.Handle(h[:i]+string(rune(c))+h[i+1:]), "changed character")
-				wantRefused(t, s, project, dms.Handle(h[:i]+string([]byte{c})+h[i+1:]), "changed byte")
+				wantRejected(t, s, project, dms.Handle(h[:i]+string(rune(c))+h[i+1:]), "changed character")
+				wantRejected(t, s, project, dms.Handle(h[:i]+string([]byte{c})+h[i+1:]), "changed byte")
 			}
 		}
-		wantRefused(t, s, project, dms.Handle(h[:i]), "truncated")
-		wantRefused(t, s, project, dms.Handle(h[i+1:]), "beheaded")
-		wantRefused(t, s, project, dms.Handle(h[:i]+h[i+1:]), "character left out")
+		wantRejected(t, s, project, dms.Handle(h[:i]), "truncated")
+		wantRejected(t, s, project, dms.Handle(h[i+1:]), "beheaded")
+		wantRejected(t, s, project, dms.Handle(h[:i]+h[i+1:]), "character left out")
 		for _, more := range []string{"A", "=", "\n", "\r\n", " "} {
-			wantRefused(t, s, project, dms.Handle(h[:i]+more+h[i:]), "longer")
+			wantRejected(t, s, project, dms.Handle(h[:i]+more+h[i:]), "longer")
 		}
 	}
 }
 
-func TestOnlyTheOneSpellingOfAHandleIsAccepted(t *testing.T) {
+func TestNonCanonicalHandleIsRejected(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
 	project := r.Ref.Project
-	// Both 62 and 63 must occur, so that the other alphabet spells it differently.
+	// The handle must contain "-" or "_", so that standard base64 encodes it differently.
 	h := string(s.Seal(r))
 	for !strings.ContainsAny(h, "-_") {
 		h = string(s.Seal(r))
@@ -170,22 +170,22 @@ func TestOnlyTheOneSpellingOfAHandleIsAccepted(t *testing.T) {
 		"empty":             "",
 		"line at the end":   h + "\n",
 	} {
-		wantRefused(t, s, project, dms.Handle(other), what)
+		wantRejected(t, s, project, dms.Handle(other), what)
 	}
 	if got, err := s.Open(project, dms.Handle(h)); err != nil || got != r {
 		t.Errorf("the handle itself gives %+v, %v", got, err)
 	}
 }
 
-func TestAHandleIsWorthNothingInAnotherProject(t *testing.T) {
+func TestHandleIsRejectedInAnotherProject(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
 	h := s.Seal(r)
 	for _, p := range []tenancy.ProjectID{"", "1123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcde", "0123456789ABCDEF0123456789ABCDEF"} {
-		wantRefused(t, s, p, h, "other project "+string(p))
+		wantRejected(t, s, p, h, "other project "+string(p))
 	}
 }
 
-func TestKeysCanBeRenewed(t *testing.T) {
+func TestHandleKeyRotation(t *testing.T) {
 	r := sampleReceipt()
 	old, both, fresh := testSealer(t, 1), testSealer(t, 2, 1), testSealer(t, 2)
 	before, after := old.Seal(r), both.Seal(r)
@@ -197,17 +197,17 @@ func TestKeysCanBeRenewed(t *testing.T) {
 			t.Errorf("%s: %+v, %v", what, got, err)
 		}
 	}
-	wantRefused(t, fresh, r.Ref.Project, before, "key taken away")
-	wantRefused(t, old, r.Ref.Project, after, "key not known yet")
+	wantRejected(t, fresh, r.Ref.Project, before, "key taken away")
+	wantRejected(t, old, r.Ref.Project, after, "key not known yet")
 
 	same, err := seal.New([]seal.Key{{ID: 1, Secret: [32]byte{42}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantRefused(t, Sealer{same}, r.Ref.Project, before, "other key under the same id")
+	wantRejected(t, Sealer{same}, r.Ref.Project, before, "other key under the same id")
 }
 
-func TestMadeUpHandlesAreRefused(t *testing.T) {
+func TestForgedHandlesAreRejected(t *testing.T) {
 	s := testSealer(t, 1)
 	project := sampleReceipt().Ref.Project
 	rnd := rand.New(rand.NewPCG(3, 4))
@@ -220,27 +220,27 @@ func TestMadeUpHandlesAreRefused(t *testing.T) {
 	for range 5_000 {
 		raw := fill(make([]byte, handleSize))
 		raw[0], raw[1] = handleVersion, 1
-		wantRefused(t, s, project, dms.Handle(handleEncoding.EncodeToString(raw)), "right form")
-		wantRefused(t, s, project, dms.Handle(fill(make([]byte, rnd.IntN(2*handleSize)))), "any bytes")
+		wantRejected(t, s, project, dms.Handle(handleEncoding.EncodeToString(raw)), "right form")
+		wantRejected(t, s, project, dms.Handle(fill(make([]byte, rnd.IntN(2*handleSize)))), "any bytes")
 	}
 }
 
 func FuzzOpenHandle(f *testing.F) {
 	s, r := testSealer(f, 1), sampleReceipt()
-	f.Add(recorded)
-	f.Add(strings.Repeat("\n", len(recorded)))
+	f.Add(version1Handle)
+	f.Add(strings.Repeat("\n", len(version1Handle)))
 	f.Add("")
-	f.Add(strings.Repeat("A", len(recorded)))
-	f.Add(strings.Repeat("AQE", len(recorded)/3+1)[:len(recorded)])
-	f.Add(recorded[:len(recorded)-4] + "\n\n\n\n")
+	f.Add(strings.Repeat("A", len(version1Handle)))
+	f.Add(strings.Repeat("AQE", len(version1Handle)/3+1)[:len(version1Handle)])
+	f.Add(version1Handle[:len(version1Handle)-4] + "\n\n\n\n")
 	f.Fuzz(func(t *testing.T, h string) {
 		got, err := s.Open(r.Ref.Project, dms.Handle(h))
 		switch {
-		case h == recorded:
+		case h == version1Handle:
 			if err != nil || got != r {
 				t.Errorf("the recorded handle gives %+v, %v", got, err)
 			}
-		case !errors.Is(err, errHandle) || got != Receipt{}: // anything else is a forgery
+		case !errors.Is(err, errHandle) || got != Receipt{}: // any other result means that a forged handle was accepted
 			t.Errorf("open(%q) = %+v, %v", h, got, err)
 		}
 	})
@@ -265,11 +265,11 @@ func BenchmarkOpenHandle(b *testing.B) {
 	}
 }
 
-func TestLineBreaksDoNotMakeUpAHandle(t *testing.T) {
+func TestHandlePaddedWithLineBreaksIsRejected(t *testing.T) {
 	s, project := testSealer(t, 1), sampleReceipt().Ref.Project
-	for n := range recorded {
+	for n := range version1Handle {
 		for _, end := range []string{"\n", "\r"} {
-			wantRefused(t, s, project, dms.Handle(recorded[:n]+strings.Repeat(end, len(recorded)-n)), "filled up with line breaks")
+			wantRejected(t, s, project, dms.Handle(version1Handle[:n]+strings.Repeat(end, len(version1Handle)-n)), "filled up with line breaks")
 		}
 	}
 }

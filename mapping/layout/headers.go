@@ -2,23 +2,25 @@ package layout
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
-	"dms/tenancy/streams"
-
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"dms/mapping/dms"
+	"dms/tenancy/streams"
 )
 
-// What the headers of stored messages say.
+// Accessors for the headers of stored messages.
 
-// TraceOf is the trace the message was sent in, "" for most. Headers come parsed, so that it costs
-// nothing.
+// TraceOf returns the message's W3C traceparent header, or "" if it has none, as is usual. It is cheap, because headers
+// are already parsed.
 func TraceOf(f streams.Message) string {
 	if v := f.Header[HeaderTrace]; len(v) == 1 {
 		return v[0]
@@ -26,8 +28,8 @@ func TraceOf(f streams.Message) string {
 	return ""
 }
 
-// IDOf is the message's ID. Batched and delayed messages and dead letters have it in a header of their own. Messages of bulk requests
-// derive it from their BatchID.
+// IDOf returns the ID of a stored message. Batched messages, delayed messages and dead letters carry it in HeaderID.
+// Messages of bulk requests derive it from their BatchID.
 func IDOf(f streams.Message) dms.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
 		return dms.MessageID(id)
@@ -42,23 +44,23 @@ func IDOf(f streams.Message) dms.MessageID {
 	return dms.MessageID(id)
 }
 
-// OncePrefix begins the ids by which JetStream finds messages that an SQS client has sent twice.
+// OncePrefix is the prefix of JetStream deduplication IDs that derive from an SQS deduplication ID.
 const OncePrefix = "once-"
 
-// OnceID is such an id. The text may be of any length.
+// OnceID converts an SQS deduplication ID of any length to a JetStream deduplication ID.
 func OnceID(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return OncePrefix + hex.EncodeToString(sum[:])
 }
 
-// SequenceID is the id of a message with an id of JetStream that may be used again. It is made of the message's place, which
-// JetStream also tells whoever sends the message twice.
+// SequenceID derives a message ID from the queue and sequence number, for messages whose deduplication ID is reusable.
+// A duplicate send gets the same ID, because JetStream reports the original's sequence.
 func SequenceID(queue dms.QueueID, seq uint64) dms.MessageID {
 	return dms.MessageID(uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s %d", queue, seq)).String())
 }
 
-// OriginOf is when the message was sent. Dead letters are stored anew, so a header says it, unless an earlier
-// version has stored them.
+// OriginOf returns the time at which a message was originally sent. Dead letters carry it in a header. For other
+// messages, and dead letters of earlier versions, it is the time of storage.
 func OriginOf(f streams.Message) time.Time {
 	if at, err := strconv.ParseInt(f.Header.Get(HeaderOrigin), 10, 64); err == nil {
 		return time.Unix(0, at)
@@ -68,12 +70,53 @@ func OriginOf(f streams.Message) time.Time {
 
 func OriginHeader(sent time.Time) []string { return []string{strconv.FormatInt(sent.UnixNano(), 10)} }
 
-// GroupKeyHash is the hash of the message's group key, by which its home tells keys apart; 0 is no key.
+// GroupKeyHash returns the hash by which the queue coordinator identifies the message's group key, or 0 if the message
+// has no key.
 func GroupKeyHash(f streams.Message) uint64 {
 	text := f.Header[HeaderKey]
 	if len(text) != 1 {
 		return 0
 	}
-	key, _ := strconv.ParseUint(text[0], 16, 64) // stored by no send of ours otherwise
+	key, _ := strconv.ParseUint(text[0], 16, 64) // DMS always writes a valid hash
 	return key
+}
+
+// A message's group key is stored in its payload. A header carries a 64-bit hash of the key, which the queue
+// coordinator uses to distinguish keys. Two keys with the same hash would be ordered as one key.
+
+// GroupKeyHeader returns the hash of a group key, encoded as the value of HeaderKey.
+func GroupKeyHeader(key string) string { return strconv.FormatUint(hashKey(key), 16) }
+
+// PayloadKeyHash returns the hash of the group key in a payload, or 0 if it has none. It is for messages stored without
+// HeaderKey.
+func PayloadKeyHash(payload []byte) uint64 {
+	if key := GroupKeyOf(payload); key != "" {
+		return hashKey(key)
+	}
+	return 0
+}
+
+func hashKey(key string) uint64 {
+	sum := sha256.Sum256([]byte(key))
+	return binary.BigEndian.Uint64(sum[:]) | 1 // 0 is reserved for messages without a key
+}
+
+// GroupKeyOf reads the group key out of a payload.
+func GroupKeyOf(payload []byte) string {
+	var m struct {
+		GroupKey string `json:"group_key"`
+	}
+	_ = json.Unmarshal(payload, &m) // every payload that DMS stores is valid JSON
+	return m.GroupKey
+}
+
+// LabelsOf returns the message tags in a payload.
+func LabelsOf(payload []byte) []string {
+	var m struct {
+		Tags []string `json:"tags"`
+	}
+	if json.Unmarshal(payload, &m) != nil {
+		return nil // DMS never stores an invalid payload
+	}
+	return m.Tags
 }

@@ -7,16 +7,16 @@ import (
 	"dms/tenancy/stored"
 )
 
-// Job is a job as it is kept in the control bucket. It is changed by compare-and-set
-// only, so that it is worked on by whoever changed it last and by nobody else for long.
+// Job is the record of a redrive job in the control bucket. It is updated only by compare-and-set: the last writer owns
+// the job, and a previous owner stops at its next update.
 type Job struct {
 	Queue   dms.QueueID  `json:"queue"`
 	Group   dms.GroupID  `json:"group"`
 	Request JobRequest   `json:"request"`
 	State   dms.JobState `json:"state"`
-	Owner   string       `json:"owner"`   // the run of the node that works on it
-	Through uint64       `json:"through"` // everything up to this place of the dead letters is dealt with
-	End     uint64       `json:"end"`     // the last place that belongs to the job
+	Owner   string       `json:"owner"`   // ID of the node process that runs the job
+	Through uint64       `json:"through"` // dead letters up to this sequence have been processed
+	End     uint64       `json:"end"`     // sequence of the last dead letter that the job covers
 	Total   int64        `json:"total"`
 	Moved   int64        `json:"moved"`
 	Skipped int64        `json:"skipped"`
@@ -30,8 +30,8 @@ type Job struct {
 	stored.Members `json:"-"`
 }
 
-// JobRequest is what was asked for. It never changes, and is kept as it was written: whoever
-// takes the job over may be of an older version.
+// JobRequest holds the immutable parameters of a job. It preserves the original JSON, because a node of an older
+// version, which would drop unknown fields, may take the job over.
 type JobRequest struct {
 	dms.Redrive
 	text string
@@ -49,5 +49,5 @@ func (r JobRequest) MarshalJSON() ([]byte, error) {
 	return json.Marshal(r.Redrive)
 }
 
-// Ended reports whether nobody works on it any more.
+// Ended reports whether the job is no longer running.
 func (j Job) Ended() bool { return j.State != dms.JobRunning }

@@ -4,7 +4,7 @@ import (
 	"dms/tenancy/stored"
 )
 
-// How what is on record is read and written: with the members that a newer version added.
+// JSON encoding of stored records. These methods preserve unknown fields that a newer version has added.
 
 type plainRecord Record
 

@@ -13,17 +13,18 @@ import (
 )
 
 const (
-	headerAccepted  = "Dms-Accepted"   // of a message that was delayed: when it was sent, in epoch nanoseconds
-	headerFormerIDs = "Dms-Former-Ids" // see FormerIDs
+	headerAccepted  = "Dms-Accepted"   // send time of a delayed message, in epoch nanoseconds
+	headerFormerIDs = "Dms-Former-Ids" // see Lineage.FormerIDs
 )
 
-// maxFormerIDs bounds the header of a message that is redriven again and again.
+// maxFormerIDs limits the number of previous message IDs in the header of a message that is redriven repeatedly.
 const maxFormerIDs = 4
 
-// Lineage is the part of a message's past that it keeps when it is stored again, for example as a dead letter.
+// Lineage is the history that a message keeps when it is stored again, for example as a dead letter.
 type Lineage struct {
-	Accepted time.Time // when it was sent; zero unless it was delayed
-	// FormerIDs are the IDs that it had before it was copied to a target or redriven to a queue, oldest first, separated by commas.
+	Accepted time.Time // send time; zero unless the message was delayed
+	// FormerIDs lists the IDs that the message had before it was copied to a target or redriven to a queue, oldest
+	// first, separated by commas.
 	FormerIDs string
 }
 
@@ -38,8 +39,8 @@ func LineageOf(m streams.Message) Lineage {
 	return l
 }
 
-// Renamed returns the lineage of a new message that continues the one with the given ID. It keeps the two oldest IDs, which the
-// producer and the first consumer know, and the latest ones.
+// Renamed returns the lineage for a copy that gets a new message ID, by appending the previous ID. A full list keeps
+// the two oldest IDs, which the producer and the first consumer know, and the latest ones.
 func (l Lineage) Renamed(previous dms.MessageID) Lineage {
 	ids := strings.FieldsFunc(l.FormerIDs+","+string(previous), func(r rune) bool { return r == ',' })
 	if len(ids) > maxFormerIDs {

@@ -11,8 +11,8 @@ import (
 	"dms/mapping/dms"
 )
 
-// This file makes the names of all streams, and all subjects. They hold no text of a tenant but the
-// labels of messages, whose characters are checked.
+// This file builds all stream names and subjects. The only tenant-supplied text in them is message tags, whose
+// characters are validated.
 
 const (
 	CtlStream     = "KV_ctl" // compare-and-set records of a project; the name makes it a KV bucket
@@ -21,33 +21,32 @@ const (
 	DelayStream   = "delay"
 	GroupsStream  = "groups" // the journals of all queues
 	JournalPrefix = "n.groups."
-	AuditStream   = "audit" // kept by tenancy/audit/trail, and no part of the quota
+	AuditStream   = "audit" // managed by tenancy/audit/trail; does not count towards the quota
 	queuePrefix   = "q_"
-	noLabel       = "~"
-	// QueuePrefixSubject is used by the streams of all queues and no others.
+	noTag         = "~"
+	// QueuePrefixSubject matches the subjects of all queue streams, and of no other stream.
 	QueuePrefixSubject = "q.*.>"
 	MaxLabelSets       = 1000
 	WakeCtl            = "wake.ctl."
 	WakeQueue          = "wake.q."
 	WakeDead           = "wake.dead."
 	HeaderID           = "Dms-Id"     // message ID; see IDOf
-	HeaderSubject      = "Dms-Target" // where a delayed message goes when it is due
-	// HeaderTrace is the trace that the message was sent in, as the W3C writes it. Most
-	// messages have none.
+	HeaderSubject      = "Dms-Target" // subject to which a delayed message is moved when it is due
+	// HeaderTrace carries the W3C trace context of the send request. Most messages have none.
 	HeaderTrace    = "traceparent"
-	HeaderRequest  = "Dms-Request" // of a message that was sent with an Idempotency-Key: which request it came with
-	HeaderKey      = "Dms-Key"     // of a message with a group key: the hash of it
-	headerReason   = "Dms-Reason"  // of a dead letter: why it failed last, escaped as in a URL
+	HeaderRequest  = "Dms-Request" // fingerprint of the send request, if it had an Idempotency-Key
+	HeaderKey      = "Dms-Key"     // hash of the message's group key, if it has one
+	headerReason   = "Dms-Reason"  // a dead letter's last failure reason, URL-escaped
 	headerFailures = "Dms-Failures"
-	headerDeadFrom = "Dms-Dead-From" // of a dead letter in another queue: the name of the queue it comes from
-	HeaderSource   = "Dms-Source"    // of what a redrive gave back to a group: its sequence in the queue
-	HeaderOrigin   = "Dms-Origin"    // of a dead letter: when its message was sent, in epoch nanoseconds
+	headerDeadFrom = "Dms-Dead-From" // name of the source queue, on a message in a dead-letter queue
+	HeaderSource   = "Dms-Source"    // original queue sequence of a message that was redriven to its group
+	HeaderOrigin   = "Dms-Origin"    // a dead letter's original send time, in epoch nanoseconds
 )
 
-// QueueToken is how a subject names a queue: its id without hyphens, 32 hexadecimal digits.
+// QueueToken returns the subject token for a queue: its ID without hyphens, 32 hexadecimal digits.
 func QueueToken(id dms.QueueID) string { return strings.ReplaceAll(string(id), "-", "") }
 
-// GroupToken is how a subject names a group: its id without prefix and hyphens, 32 hexadecimal digits.
+// GroupToken returns the subject token for a consumer group: its ID without prefix and hyphens, 32 hexadecimal digits.
 func GroupToken(id dms.GroupID) string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(id), "g-"), "-", "")
 }
@@ -56,11 +55,12 @@ func Hyphenate(key string) string {
 	return key[:8] + "-" + key[8:12] + "-" + key[12:16] + "-" + key[16:20] + "-" + key[20:]
 }
 
-// StreamName is the name of the stream that a queue is made with. A project takes it for the present one.
+// StreamName returns the name of a queue's initial stream. Package project resolves this name to the queue's current
+// stream.
 func StreamName(id dms.QueueID) string { return queuePrefix + QueueToken(id) }
 
-// NumberedStream is the name of a queue's stream. That which it is made with has the number 0, and each time it wakes it gets
-// the next one.
+// NumberedStream returns the name of one of a queue's streams. The initial stream has number 0, and each resume from
+// hibernation increments the number.
 func NumberedStream(id dms.QueueID, number uint32) string {
 	if number == 0 {
 		return StreamName(id)
@@ -91,22 +91,23 @@ func ParseNumberedStream(s string) (id dms.QueueID, number uint32, ok bool) {
 	return id, number, err == nil
 }
 
-// GroupGeneration is a group between two moves of its position. A move ends all deliveries, and
-// forgets all failures. So the number of moves is part of the names of dead letters, unless it is 0.
+// GroupGeneration identifies a consumer group between two seeks. A seek ends all deliveries and resets all failure
+// counts, so a message can be dead-lettered again. Dead-letter subjects and IDs therefore include a nonzero generation.
 type GroupGeneration struct {
 	dms.GroupRef
-	Gen uint32 // moves so far
+	Gen uint32 // number of seeks so far
 }
 
-func generation(mark string, gen uint32) string {
+func generationSuffix(mark string, gen uint32) string {
 	if gen == 0 {
 		return ""
 	}
 	return mark + strconv.FormatUint(uint64(gen), 10)
 }
 
-// NameSubject is a subject of the queue's stream that nobody publishes to. JetStream refuses two streams
-// that share a subject. So of two nodes that create queues with one name, one is refused.
+// NameSubject returns the subject by which a queue's stream reserves the queue's name. Nothing is published to it.
+// JetStream rejects streams with overlapping subjects, so only one of two concurrent creations with the same name
+// succeeds.
 func NameSubject(name string) string { return "n." + nameHash(name) }
 
 func nameHash(name string) string {
@@ -116,12 +117,12 @@ func nameHash(name string) string {
 
 func QueueSubjects(id dms.QueueID) string { return "q." + QueueToken(id) + ".>" }
 
-// MessageSubject carries a message's labels: sorted, each once, filled up with "~".
-// Distinct sets of labels give distinct subjects.
+// MessageSubject returns the subject for a message with the given tags. The tags are sorted, deduplicated and padded
+// with "~", so each distinct tag set has its own subject.
 func MessageSubject(id dms.QueueID, labels []string) string {
 	sorted := slices.Compact(slices.Sorted(slices.Values(labels)))
 	for len(sorted) < dms.MaxLabels {
-		sorted = append(sorted, noLabel)
+		sorted = append(sorted, noTag)
 	}
 	return "q." + QueueToken(id) + "." + strings.Join(sorted, ".")
 }
@@ -136,7 +137,7 @@ func QueueOfSubject(subject string) (dms.QueueID, bool) {
 	return id, err == nil
 }
 
-// SubjectLabels is the inverse of MessageSubject, as far as labels go.
+// SubjectLabels returns the message tags that MessageSubject encoded in a subject.
 func SubjectLabels(subject string) []string {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) != 2+dms.MaxLabels {
@@ -144,15 +145,15 @@ func SubjectLabels(subject string) []string {
 	}
 	var labels []string
 	for _, t := range tokens[2:] {
-		if t != noLabel {
+		if t != noTag {
 			labels = append(labels, t)
 		}
 	}
 	return labels
 }
 
-// LabelFilters are the subjects that a group with these labels reads. A message may match several of
-// them: JetStream delivers it once. No labels, no filter.
+// LabelFilters returns the subject filters that implement a consumer group's tag filter, or nil if there are no tags.
+// JetStream delivers a message once even if it matches several filters.
 func LabelFilters(id dms.QueueID, labels []string, match dms.Match) []string {
 	if len(labels) == 0 {
 		return nil
@@ -168,8 +169,8 @@ func LabelFilters(id dms.QueueID, labels []string, match dms.Match) []string {
 	return filters
 }
 
-// LabelSubjects gives one subject for every way in which the sorted labels can stand in a subject, which has
-// three tokens for them. No message matches two of the subjects.
+// LabelSubjects returns subject filters for the messages that have all the given tags: one filter for each way to place
+// the sorted tags in the subject's three tag tokens. No message matches two filters.
 func LabelSubjects(id dms.QueueID, sorted []string) []string {
 	var filters []string
 	places := make([]string, dms.MaxLabels)
@@ -193,7 +194,7 @@ func LabelSubjects(id dms.QueueID, sorted []string) []string {
 	return filters
 }
 
-// MatchesLabels reports whether a message with these labels passes the filter.
+// MatchesLabels reports whether a message with the given tags passes a tag filter.
 func MatchesLabels(filter []string, match dms.Match, labels []string) bool {
 	if len(filter) == 0 {
 		return true
@@ -210,22 +211,24 @@ func MatchesLabels(filter []string, match dms.Match, labels []string) bool {
 	return match == dms.AllLabels
 }
 
-// Keys of the control bucket.
+// Keys in the control bucket, the key-value store for a project's metadata.
 
-// RecordPrefix begins the keys of the records of queues.
+// RecordPrefix is the key prefix of queue records in the control bucket.
 const RecordPrefix = "queue."
 
 func RecordKey(id dms.QueueID) string { return RecordPrefix + QueueToken(id) }
 
-// NameKey is the key of the record that says which queue has a name. A queue has one since it slept for the first time.
+// NameKey returns the key of the record that maps a name to a queue ID. A queue gets this record when it first
+// hibernates.
 func NameKey(name string) string { return "name." + nameHash(name) }
 
-// SleptPrefix begins the keys of records that only queues have that have slept. So those can be listed that have no stream.
+// SleptPrefix is the key prefix of the marker records of queues that have ever hibernated. The markers allow queues
+// without a stream to be listed.
 const SleptPrefix = "slept."
 
 func SleptKey(id dms.QueueID) string { return SleptPrefix + QueueToken(id) }
 
-// ParseSleptSubject returns the queue that such a record is about.
+// ParseSleptSubject returns the queue ID in the subject of a hibernation marker (see SleptPrefix).
 func ParseSleptSubject(subject string) (dms.QueueID, bool) {
 	key, ok := strings.CutPrefix(subject, CtlPrefix+SleptPrefix)
 	if !ok || len(key) != 32 {
@@ -235,7 +238,7 @@ func ParseSleptSubject(subject string) (dms.QueueID, bool) {
 	return id, err == nil
 }
 
-// QueueCtlKeys match every record of the queue, but that of its name.
+// QueueCtlKeys returns key patterns that match all control-bucket records of a queue, except its name record.
 func QueueCtlKeys(id dms.QueueID) []string {
 	return append(EarlierKeys(id), RecordKey(id), SleptKey(id), DelayedLabelsKey(id))
 }
@@ -243,19 +246,19 @@ func QueueCtlKeys(id dms.QueueID) []string {
 // DelayedLabelsKey is the key of the record that lists the tag sets of a queue's delayed messages.
 func DelayedLabelsKey(id dms.QueueID) string { return "delayedtags." + QueueToken(id) }
 
-// LockKey is the key of a record that one node at a time holds.
+// LockKey returns the key of the record that implements the named cluster-wide lock.
 func LockKey(name string) string { return "lock." + name }
 
-// Subjects of dead and delayed messages.
+// Subjects of dead letters and delayed messages.
 
-// DeadSubject is the subject of a dead letter. One message is stored there at most: a message becomes a
-// dead letter of a group once, unless the position of the group is moved.
+// DeadSubject returns the subject of a dead letter. The subject holds at most one message, because a group dead-letters
+// a message only once between seeks.
 func DeadSubject(at GroupGeneration, seq uint64) string {
-	return deadFilterPrefix(at.GroupRef) + strconv.FormatUint(seq, 10) + generation("-", at.Gen)
+	return deadFilterPrefix(at.GroupRef) + strconv.FormatUint(seq, 10) + generationSuffix("-", at.Gen)
 }
 
-// ParseDeadSubject is the inverse of DeadSubject, but for the project. A message that a redrive gave
-// back, and that failed again, has more text after a hyphen.
+// ParseDeadSubject returns the group and the message sequence in a subject built by DeadSubject. It ignores a suffix
+// after a hyphen, such as that of a redriven message that failed again.
 func ParseDeadSubject(subject string) (group dms.GroupID, seq uint64, ok bool) {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) != 4 || tokens[0] != "dead" || len(tokens[2]) != 32 {
@@ -278,8 +281,8 @@ func deadFilterPrefix(ref dms.GroupRef) string {
 
 func DeadQueueFilter(id dms.QueueID) string { return "dead." + QueueToken(id) + ".>" }
 
-// redrivenPrefix begins the subjects of dead letters that a redrive gave back to their group. They stay in
-// the stream of dead letters: in the queue's stream all groups would read them.
+// redrivenPrefix is the subject prefix of dead letters that were redriven to their own consumer group. They stay in the
+// dead-letter stream, because all groups would read them in the queue's stream.
 const redrivenPrefix = "dead.again."
 
 func redrivenFilterPrefix(ref dms.GroupRef) string {
@@ -302,12 +305,13 @@ func RedrivenGroup(subject string) dms.GroupID {
 
 func RedrivenQueueFilter(id dms.QueueID) string { return redrivenPrefix + QueueToken(id) + ".>" }
 
-// DelaySubject is where a message waits until it is due.
+// DelaySubject returns the subject under which a delayed message is stored until it is due.
 func DelaySubject(id dms.QueueID, msg dms.MessageID, due time.Time) string {
 	return strings.TrimSuffix(DelaySlot(id, due), ">") + string(msg)
 }
 
-// DelaySlot matches what of the queue is due within the same SlotLength as the time.
+// DelaySlot returns the subject filter for the queue's delayed messages that are due in the same SlotLength interval as
+// due.
 func DelaySlot(id dms.QueueID, due time.Time) string {
 	return delaySlots(due) + QueueToken(id) + ".>"
 }
@@ -317,19 +321,20 @@ func delaySlots(due time.Time) string {
 	return delayHours(due) + strconv.Itoa(int(within/SlotLength)) + "."
 }
 
-// AllOfSlot is DelaySlot for all queues.
+// AllOfSlot returns the subject filter for the delayed messages of all queues that are due in the same SlotLength
+// interval as due.
 func AllOfSlot(due time.Time) string { return delaySlots(due) + ">" }
 
-// AllOfHour is DelayHour for all queues.
+// AllOfHour returns the subject filter for the delayed messages of all queues that are due in the same hour as due.
 func AllOfHour(due time.Time) string { return delayHours(due) + ">" }
 
-// AllDelayed is DelayFilter for all queues.
+// AllDelayed matches the delayed messages of all queues.
 const AllDelayed = "dly.>"
 
-// AllDue is DueFilter for all queues.
+// AllDue matches the delayed messages of all queues that JetStream has republished as due.
 const AllDue = "due.>"
 
-// DelayHour matches what of the queue is due within the same hour as the time.
+// DelayHour returns the subject filter for the queue's delayed messages that are due in the same hour as due.
 func DelayHour(id dms.QueueID, due time.Time) string {
 	return delayHours(due) + "*." + QueueToken(id) + ".>"
 }
@@ -338,10 +343,10 @@ func delayHours(due time.Time) string {
 	return "dly." + strconv.FormatInt(due.Unix()/int64(SlotHour/time.Second), 10) + "."
 }
 
-// DelayFilter matches what waits for the queue.
+// DelayFilter returns the subject filter for all delayed messages of a queue.
 func DelayFilter(id dms.QueueID) string { return "dly.*.*." + QueueToken(id) + ".>" }
 
-// DelayedWithID matches one delayed message, whenever it is due.
+// DelayedWithID returns the subject filter for one delayed message, regardless of its due time.
 func DelayedWithID(id dms.QueueID, msg dms.MessageID) string {
 	return strings.TrimSuffix(DelayFilter(id), ">") + string(msg)
 }
@@ -352,7 +357,7 @@ func DueSubject(id dms.QueueID, msg dms.MessageID) string {
 	return "due." + QueueToken(id) + "." + string(msg)
 }
 
-// StreamOf is the stream that stores what is published under a subject.
+// StreamOf returns the name of the stream that stores a subject, or "" if there is none.
 func StreamOf(subject string) string {
 	first, rest, _ := strings.Cut(subject, ".")
 	switch first {
@@ -376,7 +381,8 @@ func StreamOf(subject string) string {
 	return ""
 }
 
-// OwnSubject is a subject that the stream of a queue alone uses. The other streams are never deleted.
+// OwnSubject returns a subject filter that only the given queue stream uses, for checking whether the stream still
+// exists. It returns "" for other streams, which are never deleted.
 func OwnSubject(stream string) string {
 	if id, ok := ParseStreamName(stream); ok {
 		return QueueSubjects(id)

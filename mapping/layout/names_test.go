@@ -25,7 +25,7 @@ func refOf(q dms.QueueID, g dms.GroupID) dms.GroupRef {
 	return dms.GroupRef{QueueRef: dms.QueueRef{Project: "0123456789abcdef0123456789abcdef", Queue: q}, Group: g}
 }
 
-// subjectMatches is the rule of NATS: "*" is one token, a last ">" is one or more.
+// subjectMatches implements NATS wildcard matching: "*" matches one token, and a final ">" matches one or more.
 func subjectMatches(filter, subject string) bool {
 	want, have := strings.Split(filter, "."), strings.Split(subject, ".")
 	for i, w := range want {
@@ -50,7 +50,7 @@ func matching(filters []string, subject string) (n int) {
 
 func setOf(labels []string) []string { return slices.Compact(slices.Sorted(slices.Values(labels))) }
 
-func TestStreamNamesAreReadBackAndOthersRefused(t *testing.T) {
+func TestParseStreamName(t *testing.T) {
 	for _, id := range []dms.QueueID{queueA, queueB, dms.NewQueueID()} {
 		if got, ok := ParseStreamName(StreamName(id)); !ok || got != id {
 			t.Errorf("parseStreamName(streamName(%s)) = %s, %t", id, got, ok)
@@ -67,7 +67,7 @@ func TestStreamNamesAreReadBackAndOthersRefused(t *testing.T) {
 	}
 }
 
-func TestIdsBecomeKeysOf32DigitsAndBack(t *testing.T) {
+func TestIDTokenRoundTrip(t *testing.T) {
 	if got := Hyphenate(QueueToken(queueA)); got != string(queueA) {
 		t.Errorf("queue id came back as %s", got)
 	}
@@ -79,7 +79,7 @@ func TestIdsBecomeKeysOf32DigitsAndBack(t *testing.T) {
 	}
 }
 
-func TestMessageSubjectsCarryLabelsAsASet(t *testing.T) {
+func TestMessageSubjectEncodesTagSet(t *testing.T) {
 	prefix := "q." + QueueToken(queueA) + "."
 	for _, c := range []struct {
 		labels []string
@@ -108,7 +108,7 @@ func TestMessageSubjectsCarryLabelsAsASet(t *testing.T) {
 	}
 }
 
-func TestSubjectsThatAreNoMessagesAreRefused(t *testing.T) {
+func TestNonMessageSubjectsAreRejected(t *testing.T) {
 	key := QueueToken(queueA)
 	for _, s := range []string{
 		"", "q", "q." + key, "q." + key + ".a.b", "q." + key + ".a.b.c.d", "n." + key + ".a.b.c",
@@ -158,7 +158,7 @@ func FuzzNamesOfStreamsAndSubjects(f *testing.F) {
 		if id, ok := QueueOfSubject(s); ok && !subjectMatches(QueueSubjects(id), s) {
 			t.Errorf("subject %q is taken for one of %s", s, id)
 		}
-		SubjectLabels(s) // must not fail on anything
+		SubjectLabels(s) // must not panic on any input
 	})
 }
 
@@ -191,9 +191,8 @@ func FuzzNameSubject(f *testing.F) {
 	})
 }
 
-// Six labels are enough for every way in which three of a filter and three of a
-// message can be ordered among each other, so this is all there is.
-func TestLabelFiltersSelectWhatMatchesLabelsSelects(t *testing.T) {
+// The test is exhaustive: six tags cover every relative order of three filter tags and three message tags.
+func TestLabelFiltersAgreeWithMatchesLabels(t *testing.T) {
 	alphabet := []string{"-", "B", "_", "a", "ab", "b"}
 	tuples := [][]string{nil}
 	for from := 0; len(tuples[from]) < dms.MaxLabels; from++ {
@@ -224,7 +223,7 @@ func TestLabelFiltersSelectWhatMatchesLabelsSelects(t *testing.T) {
 					t.Errorf("all of %q read %q, of which %d match %s", filter, subjects, n, subject)
 				}
 			}
-			// JetStream refuses a consumer with a filter that another one includes.
+			// JetStream rejects a consumer if one of its subject filters is a subset of another.
 			for i, f := range subjects {
 				if matching(subjects, f) != 1 {
 					t.Errorf("labels %q (match %d): filter %s is part of another one of %q", filter, match, subjects[i], subjects)
@@ -237,7 +236,7 @@ func TestLabelFiltersSelectWhatMatchesLabelsSelects(t *testing.T) {
 	}
 }
 
-func TestAckSubjectsAreThoseOfJetStream(t *testing.T) {
+func TestAckSubjectMatchesJetStreamFormat(t *testing.T) {
 	want := "$JS.ACK." + StreamName(queueA) + "." + GroupGeneration{GroupRef: refOf(queueA, groupA)}.Consumer() + ".3.18446744073709551615.12.0.0"
 	if got := AckSubject(StreamName(queueA), GroupGeneration{GroupRef: refOf(queueA, groupA)}.Consumer(), 3, math.MaxUint64, 12); got != want {
 		t.Errorf("a delivery is acknowledged to %s, want %s", got, want)
@@ -321,8 +320,8 @@ func TestDelayedMessagesAreFoundByTheirQueueHourAndSlot(t *testing.T) {
 	}
 }
 
-// Whoever waits for an answer hears when the stream that is to give it has another leader.
-func TestEverySubjectIsThatOfAStream(t *testing.T) {
+// A pending publish is retried when its stream's leader changes, so StreamOf must know the stream of every subject.
+func TestEverySubjectMapsToItsStream(t *testing.T) {
 	at := GroupGeneration{GroupRef: refOf(queueA, groupA)}
 	for stream, subjects := range map[string][]string{
 		StreamName(queueA):  {MessageSubject(queueA, nil), MessageSubject(queueA, []string{"a"})},

@@ -10,12 +10,12 @@ import (
 	"dms/tenancy/stored"
 )
 
-// Record has what may change of a queue: its groups, its tags, and changed attributes. It is changed by compare-and-set, so
-// that no node undoes the change of another one. A queue without a record has no groups and no tags.
+// Record holds a queue's mutable metadata: consumer groups, tags and updated attributes. It is written by
+// compare-and-set, so concurrent updates are not lost. A queue without a record has no groups and no tags.
 type Record struct {
 	Groups []Group     `json:"groups,omitempty"`
 	Tags   []tagRecord `json:"tags,omitempty"`
-	// What was changed of the attributes the queue was made with.
+	// Attributes overrides the attributes that the queue was created with.
 	Attributes Attributes `json:"attributes,omitzero"`
 	Stream     Stream     `json:"stream,omitzero"`
 	Restored   *Restored  `json:"restored,omitempty"`
@@ -23,19 +23,19 @@ type Record struct {
 	stored.Members `json:"-"`
 }
 
-// Attributes are those of a queue's attributes that were changed; nil is unchanged.
+// Attributes holds the queue attributes that were updated after creation. A nil field is unchanged.
 type Attributes struct {
 	Description *string           `json:"description,omitempty"`
-	MaxConsume  *int              `json:"max_consume_count,omitempty"` // 0: no dead letters
+	MaxConsume  *int              `json:"max_consume_count,omitempty"` // 0 disables dead-lettering
 	Retention   *int              `json:"retention_hours,omitempty"`
-	Seconds     *int              `json:"retention_seconds,omitempty"` // exactly, if the retention is not whole hours
+	Seconds     *int              `json:"retention_seconds,omitempty"` // exact retention period, if it is not a whole number of hours
 	Keep        *dms.Keep         `json:"keep,omitempty"`
 	SQS         map[string]string `json:"sqs,omitempty"`
 
 	stored.Members `json:"-"`
 }
 
-// Apply puts the changed attributes into a queue that was read from its stream.
+// Apply overwrites the creation-time attributes in q with the updated ones.
 func (a Attributes) Apply(q *dms.Queue) {
 	if a.Description != nil {
 		q.Description = a.Description
@@ -54,7 +54,7 @@ func (a Attributes) Apply(q *dms.Queue) {
 	}
 }
 
-// KeptFor is the retention, if it was changed.
+// KeptFor returns the updated retention period, or false if it was never updated.
 func (a Attributes) KeptFor() (time.Duration, bool) {
 	switch {
 	case a.Seconds != nil:
@@ -65,14 +65,14 @@ func (a Attributes) KeptFor() (time.Duration, bool) {
 	return 0, false
 }
 
-// ChangeSQS notes what an SQS client has changed.
+// ChangeSQS records an attribute update from the SQS API.
 func (a *Attributes) ChangeSQS(c dms.SQSChange) {
 	a.SQS = c.Attributes
 	if c.MaxConsumeCount != nil {
 		a.MaxConsume = c.MaxConsumeCount
 	}
 	if c.Retention != nil {
-		hours := int((*c.Retention + time.Hour - 1) / time.Hour) // which earlier versions read
+		hours := int((*c.Retention + time.Hour - 1) / time.Hour) // earlier versions read only the hours
 		a.Retention, a.Seconds = &hours, nil
 		if seconds := int(*c.Retention / time.Second); seconds%3600 != 0 {
 			a.Seconds = &seconds
@@ -80,7 +80,7 @@ func (a *Attributes) ChangeSQS(c dms.SQSChange) {
 	}
 }
 
-// Change notes changed attributes.
+// Change records an attribute update. Nil fields of c leave their attributes unchanged.
 func (a *Attributes) Change(c dms.QueueChange) {
 	if c.Description != nil {
 		a.Description = c.Description
@@ -108,25 +108,27 @@ type Group struct {
 	ID      dms.GroupID `json:"id"`
 	Name    string      `json:"name"`
 	Created int64       `json:"created"` // epoch milliseconds
-	// Used is set by the first consume, which also fixes the labels until the position is
-	// moved.
+	// Used is set by the first consume request, which also locks the group's tag filter until the next seek.
 	Used   bool      `json:"used,omitempty"`
-	Labels []string  `json:"labels,omitempty"` // sorted
+	Labels []string  `json:"labels,omitempty"` // the tag filter, sorted
 	Match  dms.Match `json:"match,omitempty"`
-	// Freed is how often the position was moved, so that the next consume fixed the labels anew. The group's line has the
-	// same count, by which the home notices a node that remembers an old record.
+	// Freed counts the seeks that unlocked the tag filter, so that the next consume request could set a new one. The
+	// coordinator keeps the same count, and uses it to detect a node with a stale cached record.
 	Freed uint32 `json:"freed,omitempty"`
-	// Start is the sequence at which the group begins to read; 0 and 1 mean all. Gen is from earlier versions: how often
-	// the position of a group of a NORMAL queue was moved.
+	// Start is the sequence at which the group starts reading; 0 and 1 mean the beginning. Gen is a legacy field: the
+	// number of seeks of a group of a NORMAL queue.
 	Gen   uint32 `json:"gen,omitempty"`
 	Start uint64 `json:"start,omitempty"`
-	// Since is the queue's first sequence when a group without a Start was created, and 0 if that is unknown. Outcomes count from there.
+	// Since is the queue's first sequence at the time a group without a Start was created, or 0 if unknown. The group's
+	// outcome counters (acknowledged, expired and so on) start at this sequence.
 	Since uint64 `json:"since,omitempty"`
-	// DefaultStart means that a target was added without a position. It does not free the messages before its Start.
+	// DefaultStart means that the group was created with a target and no explicit start position. Messages before Start
+	// then do not count as consumed, so the group does not cause their deletion.
 	DefaultStart bool `json:"default_start,omitempty"`
-	// Redriven says that a redrive has given dead letters back to the group.
+	// Redriven is set once dead letters have been redriven to this group.
 	Redriven bool `json:"again,omitempty"`
-	// SQS says that SQS clients receive from the group: each message counts by itself.
+	// SQS marks the group from which SQS clients receive. Its failed attempts are counted for each message
+	// independently of its batch.
 	SQS bool `json:"sqs,omitempty"`
 	// Revision counts the changes of Filter, Target and Delivery, so that a coordinator never goes back to older ones.
 	Revision uint32    `json:"revision,omitempty"`
@@ -146,13 +148,14 @@ func (r *Record) Find(id dms.GroupID) *Group {
 	return nil
 }
 
-// AddGroups is AddGroupsWithin with the default limit of groups that have a target.
+// AddGroups calls AddGroupsWithin with the given limit for ordinary groups, and the default limit for groups with a
+// target.
 func (r *Record) AddGroups(groups []Group, limit int) error {
 	return r.AddGroupsWithin(groups, tenancy.Limits{GroupsPerQueue: limit})
 }
 
-// AddGroupsWithin adds all groups or none. It skips a group whose ID exists, so that the change can be repeated. Groups with and
-// without a target have separate limits, and a kind that exceeds a lowered limit does not block the other.
+// AddGroupsWithin adds all groups or none. It skips a group whose ID exists, so it is idempotent. Groups with and
+// without a target have separate limits, and exceeding one limit does not block groups of the other kind.
 func (r *Record) AddGroupsWithin(groups []Group, limits tenancy.Limits) error {
 	added := slices.Clone(r.Groups)
 	for _, g := range groups {
@@ -196,7 +199,7 @@ func (r *Record) RemoveGroup(id dms.GroupID) error {
 	return nil
 }
 
-// LockLabels marks the group as used and fixes its labels.
+// LockLabels sets the group's tag filter on first use. Later calls must pass the same filter.
 func (r *Record) LockLabels(id dms.GroupID, labels []string, match dms.Match) error {
 	g := r.Find(id)
 	if g == nil {
@@ -209,9 +212,9 @@ func (r *Record) LockLabels(id dms.GroupID, labels []string, match dms.Match) er
 	return nil
 }
 
-// CheckLabels refuses labels other than the group's own; they must be sorted.
+// CheckLabels returns an error unless the tag filter equals the group's. labels must be sorted.
 func (g *Group) CheckLabels(labels []string, match dms.Match) error {
-	// With one label both ways to combine mean the same.
+	// With a single tag, "any" and "all" are equivalent.
 	if slices.Equal(g.Labels, labels) && (g.Match == match || len(labels) < 2) {
 		return nil
 	}
@@ -221,10 +224,10 @@ func (g *Group) CheckLabels(labels []string, match dms.Match) error {
 	return dms.Errorf(dms.ConsumeFailed, "the consumer group filters by the tags %s; reset its position to change them", strings.Join(g.Labels, ", "))
 }
 
-// PutTags adds tags, replacing the values of keys that are there.
+// PutTags adds queue tags, and overwrites the values of existing keys.
 func (r *Record) PutTags(tags []dms.Tag) error { return r.PutTagsUpTo(tags, dms.MaxTags) }
 
-// PutTagsUpTo is PutTags for a queue that can have so many.
+// PutTagsUpTo is like PutTags, with a custom limit on the number of tags.
 func (r *Record) PutTagsUpTo(tags []dms.Tag, most int) error {
 	for _, t := range tags {
 		i := slices.IndexFunc(r.Tags, func(have tagRecord) bool { return have.Key == t.Key })
@@ -240,7 +243,7 @@ func (r *Record) PutTagsUpTo(tags []dms.Tag, most int) error {
 	return nil
 }
 
-// RemoveTags takes tags away and returns how many there were.
+// RemoveTags removes the matching queue tags and returns how many it removed.
 func (r *Record) RemoveTags(tags []dms.TagRemoval) int {
 	n := len(r.Tags)
 	for _, t := range tags {
@@ -259,7 +262,7 @@ func (r *Record) AllTags() []dms.Tag {
 	return tags
 }
 
-// NewGroup is a group without a past.
+// NewGroup returns the record of a new consumer group with a random ID.
 func NewGroup(name string, now time.Time) Group {
 	return Group{ID: dms.NewGroupID(), Name: name, Created: now.UnixMilli()}
 }

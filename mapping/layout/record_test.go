@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func refused(t *testing.T, err error, want dms.Code) {
+func wantCode(t *testing.T, err error, want dms.Code) {
 	t.Helper()
 	if !errors.Is(err, &dms.Error{Code: want}) {
 		t.Errorf("it is refused with %v, want %s", err, want)
@@ -61,7 +61,7 @@ func TestAGroupIsRemovedOnce(t *testing.T) {
 	if err := r.RemoveGroup("g-a"); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, r.RemoveGroup("g-a"), dms.GroupNotFound)
+	wantCode(t, r.RemoveGroup("g-a"), dms.GroupNotFound)
 	if r.Find("g-a") != nil || r.Find("g-b") == nil {
 		t.Errorf("groups are %+v, want g-b alone", r.Groups)
 	}
@@ -70,7 +70,7 @@ func TestAGroupIsRemovedOnce(t *testing.T) {
 	}
 }
 
-func TestTheFirstConsumeFixesTheLabels(t *testing.T) {
+func TestFirstConsumeLocksTagFilter(t *testing.T) {
 	type consume struct {
 		labels []string
 		match  dms.Match
@@ -110,7 +110,7 @@ func TestTheFirstConsumeFixesTheLabels(t *testing.T) {
 			first := r.Groups[1]
 			err := r.LockLabels("g-a", row.second.labels, row.second.match)
 			if row.refused {
-				refused(t, err, dms.ConsumeFailed)
+				wantCode(t, err, dms.ConsumeFailed)
 			} else if err != nil {
 				t.Errorf("second consume: %v", err)
 			}
@@ -119,7 +119,7 @@ func TestTheFirstConsumeFixesTheLabels(t *testing.T) {
 			}
 		})
 	}
-	refused(t, (&Record{}).LockLabels("g-a", nil, dms.AnyLabel), dms.GroupNotFound)
+	wantCode(t, (&Record{}).LockLabels("g-a", nil, dms.AnyLabel), dms.GroupNotFound)
 }
 
 func numberedTags(from, to int) (tags []dms.Tag) {
@@ -150,7 +150,7 @@ func TestTagsArePutInOrderUpToTheirLimit(t *testing.T) {
 			}
 			err := r.PutTags(row.put)
 			if row.code != "" {
-				refused(t, err, row.code) // the changed record is then not written
+				wantCode(t, err, row.code) // callers discard the modified record after an error
 				return
 			}
 			if err != nil {
@@ -189,7 +189,7 @@ func TestTagsAreRemovedByKeyOrByKeyAndValue(t *testing.T) {
 	}
 }
 
-func TestRecordsAreStoredAsTheyWere(t *testing.T) {
+func TestRecordFormatIsStable(t *testing.T) {
 	r := &Record{
 		Groups: []Group{
 			{ID: groupA, Name: "a", Created: 1},
@@ -205,7 +205,7 @@ func TestRecordsAreStoredAsTheyWere(t *testing.T) {
 	if d := cmp.Diff(r, &back); d != "" {
 		t.Errorf("record (-want +got):\n%s", d)
 	}
-	// Spelled out, since records of this form are on disk.
+	// The literal JSON pins the on-disk format.
 	want := `{"groups":[{"id":"` + string(groupA) + `","name":"a","created":1},` +
 		`{"id":"` + string(groupB) + `","name":"b","created":2,"used":true,"labels":["x","y"],"match":1}],` +
 		`"tags":[{"k":"k","v":""},{"k":"größe","v":"\u003c\u0026\u003e"}]}`
@@ -217,7 +217,7 @@ func TestRecordsAreStoredAsTheyWere(t *testing.T) {
 	}
 }
 
-func TestNewGroupsHaveIdsOfTheirOwn(t *testing.T) {
+func TestNewGroupsHaveUniqueIDs(t *testing.T) {
 	a, b := NewGroup("a", epoch), NewGroup("a", epoch)
 	if a.ID == b.ID {
 		t.Errorf("two groups have the id %s", a.ID)

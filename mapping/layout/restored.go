@@ -38,7 +38,8 @@ func (r *Restored) Stamp(receipt *Receipt) {
 	}
 }
 
-// Outdates reports whether the receipt was issued before the restore, for a sequence that may now be another message's.
+// Outdates reports whether a receipt is invalid because it was issued before the restore, for a sequence that may now
+// belong to another message.
 func (r *Restored) Outdates(receipt Receipt) bool {
 	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != dms.Live || receipt.Seq > r.Last)
 }
@@ -62,16 +63,17 @@ func LetterSource(m streams.Message) (group dms.GroupID, seq uint64, ok bool) {
 	return dms.GroupID("g-" + Hyphenate(parts[1])), seq, err == nil
 }
 
-const detached = "-restored"
+const restoredSuffix = "-restored"
 
-// Detach keeps later messages from being discarded as duplicates of m. The message ID that clients see does not change.
+// Detach removes the deduplication ID of a restored message, so that later messages are not discarded as its
+// duplicates. The message ID that clients see does not change.
 func Detach(m *streams.Message) {
 	if id := IDOf(*m); id != "" {
 		m.Header.Set(HeaderID, string(id))
 	}
 	m.Header.Del(jetstream.MsgIDHeader)
-	if _, _, isLetter := ParseDeadSubject(m.Subject); isLetter && !strings.HasSuffix(m.Subject, detached) {
-		m.Subject += detached
+	if _, _, isLetter := ParseDeadSubject(m.Subject); isLetter && !strings.HasSuffix(m.Subject, restoredSuffix) {
+		m.Subject += restoredSuffix
 	}
 }
 
@@ -83,8 +85,8 @@ func HasClientID(m streams.Message) bool {
 // RestoringKey is the key of the record that holds the ID under which the named queue is being restored.
 func RestoringKey(name string) string { return "restoring." + nameHash(name) }
 
-// RestoredConfig returns the configuration of a queue's stream for a new ID and name. The stream has the number 1, so the queue
-// is invisible until it has a record.
+// RestoredConfig returns the stream configuration for restoring a queue under a new ID and name. It uses stream number
+// 1, which nodes find only through the queue's record, so the queue is invisible until that record is written.
 func RestoredConfig(c jetstream.StreamConfig, id dms.QueueID, name string) jetstream.StreamConfig {
 	c.Name, c.Subjects, c.FirstSeq, c.Placement = NumberedStream(id, 1), []string{QueueSubjects(id)}, 0, nil
 	c.Metadata = maps.Clone(c.Metadata)

@@ -25,8 +25,9 @@ const (
 	metaEpoch    = "dms.epoch"
 )
 
-// AsideConfig has no age limit, because each queue has its own retention period.
-func AsideConfig() jetstream.StreamConfig { return replicated(AsideStream, asidePrefix+">") }
+// AsideConfig returns the configuration of AsideStream. It has no age limit, because each queue has its own retention
+// period.
+func AsideConfig() jetstream.StreamConfig { return baseConfig(AsideStream, asidePrefix+">") }
 
 // RestoredAside returns the configuration for a restored AsideStream. Its new epoch tells queue coordinators that the
 // stream and their journals were read at different times.
@@ -38,13 +39,13 @@ func RestoredAside(c jetstream.StreamConfig) jetstream.StreamConfig {
 	return c
 }
 
-// AsideEpoch identifies the latest restore of the stream. It is empty if there was none.
+// AsideEpoch returns the ID of the latest restore of AsideStream, or "" if the stream was never restored.
 func AsideEpoch(c jetstream.StreamConfig) string { return c.Metadata[metaEpoch] }
 
-// CopiesFilter matches all copies of a queue's messages.
+// CopiesFilter returns the subject filter for all copies of a queue's messages in AsideStream.
 func CopiesFilter(id dms.QueueID) string { return asidePrefix + QueueToken(id) + ".>" }
 
-// CopyFilter matches the copy of one message.
+// CopyFilter returns the subject filter for the copy of one message in AsideStream.
 func CopyFilter(id dms.QueueID, seq uint64) string { return copyPrefix(id, seq) + ">" }
 
 func copyPrefix(id dms.QueueID, seq uint64) string {
@@ -77,7 +78,7 @@ func CopyOf(id dms.QueueID, m streams.Message) *nats.Msg {
 	return c
 }
 
-// OriginalOf is the inverse of CopyOf.
+// OriginalOf reconstructs the original queue message from its copy in AsideStream. It is the inverse of CopyOf.
 func OriginalOf(c streams.Message) (streams.Message, error) {
 	seq, subject, ok := ParseCopySubject(c.Subject)
 	stored, err := strconv.ParseInt(c.Header.Get(headerStored), 10, 64)

@@ -6,17 +6,17 @@ import (
 	"dms/mapping/dms"
 )
 
-// Names that versions up to ca962f0 use. In them a consumer of JetStream served each group of a NORMAL queue,
-// and records, called cursors, said how far the other groups were. The home of a queue takes over from both.
+// Names used by versions up to ca962f0. Those versions served each group of a NORMAL queue with a JetStream consumer,
+// and stored the positions of other groups in cursor records. The queue coordinator migrates both.
 
 const (
 	MoverName = "mover"
 	ackPrefix = "$JS.ACK."
 )
 
-// Consumer is the name of the consumer that served the group.
+// Consumer returns the name of the JetStream consumer that served the group in earlier versions.
 func (r GroupGeneration) Consumer() string {
-	return "g_" + GroupToken(r.Group) + generation("_", r.Gen)
+	return "g_" + GroupToken(r.Group) + generationSuffix("_", r.Gen)
 }
 
 func CursorKey(ref dms.GroupRef, kind dms.Kind) string {
@@ -30,19 +30,20 @@ func CursorKey(ref dms.GroupRef, kind dms.Kind) string {
 	return store + QueueToken(ref.Queue) + "." + GroupToken(ref.Group)
 }
 
-// TallyKey is the key of the record that says which deliveries of a message count as failures.
+// TallyKey returns the key of the legacy record that lists which deliveries of a message count as failed attempts.
 func TallyKey(at GroupGeneration, seq uint64) string {
-	return "tally." + QueueToken(at.Queue) + "." + GroupToken(at.Group) + "." + strconv.FormatUint(seq, 10) + generation("-", at.Gen)
+	return "tally." + QueueToken(at.Queue) + "." + GroupToken(at.Group) + "." + strconv.FormatUint(seq, 10) + generationSuffix("-", at.Gen)
 }
 
-// EarlierKeys match all records that these versions keep of the queue's groups.
+// EarlierKeys returns key patterns that match all legacy records (versions up to ca962f0) of the queue's consumer
+// groups.
 func EarlierKeys(id dms.QueueID) []string {
 	k := QueueToken(id)
 	return []string{"cursor." + k + ".*", "deadcursor." + k + ".*", "againcursor." + k + ".*", "failed." + k + ".*.*", "tally." + k + ".*.*"}
 }
 
-// AckSubject is the subject to which a consumer acknowledges or returns a delivery. Of an acknowledgement
-// JetStream reads the stream sequence, and of a return the consumer sequence, too.
+// AckSubject returns the JetStream subject for an ACK or NAK of a delivery. JetStream uses the stream sequence for an
+// ACK, and also the consumer sequence for a NAK.
 func AckSubject(stream, consumer string, deliveries, streamSeq, consumerSeq uint64) string {
 	b := make([]byte, 0, 160)
 	b = append(b, ackPrefix...)
