@@ -19,16 +19,16 @@ TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
 P ?= 4
 
-# RELEASE is the last released commit. The exported Go API must stay compatible with it.
-RELEASE := 07dd1fe8109f0bd6918763186feb8abaa929a6e7
+# RELEASE is the last released commit. The exported Go API must stay compatible with it, as it was with all earlier releases.
+RELEASE := 0cd36d45ce2471510200694a3c29addd46c679ca
 # TAGS are the build tags of all test tiers; see deploy/docs/development/testing.md.
 TAGS := compat,recorded,durability,soak,chaos,perf
 # The binary, the tests and the programs that tests build use the same settings, and so share one build cache.
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
-test-race soak-race: export CGO_ENABLED := 1
+test-race sample-race soak-race: export CGO_ENABLED := 1
 GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
-# CONCURRENT are the packages of "make test-race". "make soak" runs the race detector on the others.
+# CONCURRENT are the packages of "make test-race". "make soak-race" runs the race detector on the others.
 CONCURRENT := ./facade ./facade/internal/gate ./facade/limit ./facade/live ./mapping ./mapping/consumers ./mapping/control ./mapping/home \
 	./mapping/internal/... ./mapping/project ./monitor/... ./tenancy/streams
 
@@ -87,13 +87,15 @@ release: tools console ## Build archives and Debian packages for amd64 and arm64
 run: build ## Run the whole service on this machine, with its data in ./.dms
 	@exec bin/dms dev
 
+# A pipeline tests both modules concurrently; unlike a background job, it stops on Ctrl-C.
+# The build comes first, so that they do not both compile the same packages.
 .PHONY: test
 test: tools ## Run the unit, cluster and API tests (needs only Go)
-	@failed=0; .ci/in-memory $(GOTEST) -p $(P) ./... || failed=1; \
-	for m in $(filter-out .,$(MODULES)); do (cd $$m && $(GOTEST) -p $(P) ./...) || failed=1; done; exit $$failed
+	@go build -buildvcs=false ./...
+	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && $(GOTEST) -p 2 ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) ./...
 
 .PHONY: check
-check: lint-go api-check lint-js console-test ## Run the linters, the API check and the console's unit tests
+check: lint-go api-check ci-selftest lint-js console-test ## Run the linters, the API check and the console's unit tests
 
 .PHONY: test-race
 test-race: tools ## Run the race detector on the concurrent packages (needs gcc)
@@ -118,14 +120,54 @@ test-durability: tools ## Test power cuts, backups and upgrades with fixed seeds
 	@.ci/packages --check durability
 	@SEED=$(if $(filter 0,$(SEED)),1,$(SEED)) .ci/tier durability
 
-.PHONY: soak
-soak: tools ## Run the long tests that CI omits: outages, packages, load balancers (needs root)
-	@.ci/packages --check
-	@$(MAKE) --no-print-directory -kj1 soak-go soak-race console-soak
+# The samples that .ci/run takes from the tiers. Each fails if a test or package that it names is gone.
+RACE_SAMPLE := ./facade/internal/gate ./facade/limit ./facade/live ./mapping/consumers ./mapping/internal/delay \
+	./mapping/internal/peer ./mapping/internal/pull ./mapping/internal/push ./monitor/webhook
 
-.PHONY: soak-go soak-race
+.PHONY: sample-upgrade sample-durability sample-soak sample-compat sample-race sample-browser
+sample-upgrade: tools
+	@TESTS='TestTheDataOfAReleaseIsOpenedWhole TestNodesOfAReleaseAreReplacedUnderLoad' .ci/tier durability -upgrade.from=$(RELEASE)
+sample-durability: tools
+	@.ci/packages --check durability
+	@SEED=1 TESTS='TestAcknowledgedMessagesSurvive TestABackupUnderLoadBringsADestroyedClusterBack' .ci/tier durability
+sample-soak: tools
+	@TESTS=TestStreamsAcceptWritesSoonAfterLeaderFailure .ci/tier soak
+sample-compat: tools
+	@.ci/packages --check sample-compat
+	@TESTS='TestSQSClientsInPython TestSNSClientsInPython TestCommandsDoWhatThePagesShow' .ci/tier compat
+sample-race: tools
+	@.ci/packages --check race
+	@for p in $(RACE_SAMPLE); do ls $$p/*_test.go >/dev/null; done
+	@.ci/in-memory $(GOTEST) $(RACE) -p 2 $(RACE_SAMPLE)
+sample-browser: browser build
+	cd $(CONSOLE) && node e2e/run.mjs queues.test
+
+# The directories of the soak tier's parts. soak-other runs all remaining directories.
+DIRS.soak-outage := deploy/outage
+DIRS.soak-faults := e2e/(chaos|faults)
+DIRS.soak-noisy := e2e/noisy
+DIRS.soak-load := e2e/(cluster|overload|scale)
+DIRS.soak-release := e2e/(balancer|release)
+SOAK_BY_DIR := soak-outage soak-faults soak-noisy soak-load soak-release
+SOAK_GO := $(SOAK_BY_DIR) soak-model-1 soak-model-2 soak-other
+# PARTS are the targets that "make soak" runs. With ONLY, it runs the soak tier in the matching directories.
+PARTS ?= $(if $(ONLY),soak-go,test-race test-compat test-browser test-durability $(SOAK_GO) soak-race console-soak)
+
+.PHONY: soak
+soak: tools ## Run all tests that CI omits or samples (needs root; make soak PARTS="test-race soak-outage")
+	@$(if $(filter file,$(origin PARTS)),.ci/packages --check)
+	@. .ci/parts; for name in $(PARTS); do part $$name; done; finish
+
+.PHONY: soak-go soak-race $(SOAK_GO)
 soak-go:
 	@SEED=$(SEED) .ci/tier soak
+$(SOAK_BY_DIR):
+	@.ci/packages --check durability $(if $(filter soak-release,$@),soak)
+	@SEED=$(SEED) ONLY='$(DIRS.$@)' .ci/tier soak
+soak-model-1 soak-model-2: soak-model-%:
+	@ONLY=mapping/modeltest SHARD=$*/2 .ci/tier soak
+soak-other:
+	@EXCEPT='$(subst | ,|,$(foreach p,$(SOAK_BY_DIR),$(DIRS.$p)|))mapping/modeltest' .ci/tier soak
 # mapping/line has no goroutines, and most of e2e tests a binary that is built without the race detector.
 # deploy/engine accesses private state of nats-server, so the detector watches the server there, too.
 soak-race:
@@ -160,6 +202,10 @@ staticcheck: tools
 .PHONY: api-check
 api-check: tools
 	@.ci/apidiff $(RELEASE)
+
+.PHONY: ci-selftest
+ci-selftest: api-check
+	@.ci/selftest
 
 .PHONY: lint-js
 lint-js: console

@@ -17,7 +17,7 @@ type row struct {
 	// limits are the entries of reference/limits.md that the row exceeds, as "section: first column".
 	limits []string
 	quota  object // of the noisy project, over defaultQuota
-	quick  bool   // the row runs in CI
+	quick  bool   // the row runs in the durability tier
 	// restart has the nodes stop and start while the noise goes on. Rows without it are covered by the stop at the end.
 	restart bool
 	// noise goes to the limit and past it. What it stores, and the work that it passes to repeat, stay for the checks.

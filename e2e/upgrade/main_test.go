@@ -20,6 +20,8 @@ var (
 	released = make(map[string]string)
 )
 
+var onlyFrom = flag.String("upgrade.from", "", "build only the release with this commit; use it with tests that cover every release")
+
 func TestMain(m *testing.M) {
 	flag.Parse()
 	code, err := withPrograms(m.Run)
@@ -33,9 +35,15 @@ func TestMain(m *testing.M) {
 func withPrograms(tests func() int) (code int, err error) {
 	ctx := context.Background()
 	for _, r := range releases() {
+		if *onlyFrom != "" && r.commit != *onlyFrom {
+			continue
+		}
 		if released[r.name], err = e2e.BuildRelease(ctx, r.commit); err != nil {
 			return 1, err
 		}
+	}
+	if len(released) == 0 {
+		return 1, fmt.Errorf("-upgrade.from: no release has the commit %q", *onlyFrom)
 	}
 	folder, err := os.MkdirTemp("", "dms-upgrade-")
 	if err != nil {
