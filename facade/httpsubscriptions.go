@@ -31,7 +31,7 @@ func newConfirmations(o Options) (*confirm.Service, error) {
 		return nil, nil
 	}
 	return confirm.New(confirm.Options{
-		Queue: o.Queues.Queue, Routes: o.Targets.Routes, Pusher: h.Pusher, TokenKeys: h.TokenKeys,
+		Queue: o.Queues.Queue, Routes: o.Targets.Routes, Update: o.Targets.UpdateGroup, Pusher: h.Pusher, TokenKeys: h.TokenKeys,
 		Messages: sns.Service{Keys: h.Keys, PublicURL: o.PublicURL}, Log: o.Log, Now: o.Now,
 	})
 }

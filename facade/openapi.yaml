@@ -4837,7 +4837,7 @@ components:
             filtered: {type: integer, format: int64, description: Messages that did not match.}
             discarded: {type: integer, format: int64, description: Messages that a subscription dropped because its queue was missing.}
             dead_lettered: {type: integer, format: int64, description: Messages that went to the group's dead letters or the subscription's dead-letter queue.}
-            failing: {type: boolean, description: The latest attempt failed and will be retried.}
+            failing: {type: boolean, description: 'The latest attempt failed and will be retried. For a pending subscription, the latest confirmation request failed.'}
             last_success_at: {type: string, format: date-time}
             last_error: {type: string}
             last_error_at: {type: string, format: date-time}

@@ -28,7 +28,7 @@ type subscriberTest struct {
 	pushTest
 	arn, url string // of the topic and the endpoint
 	requests chan snsRequest
-	status   *atomic.Int64 // of the responses to notifications
+	status   *atomic.Int64 // of the responses to notifications, and to all requests for /guarded
 }
 
 type snsRequest struct {
@@ -46,7 +46,8 @@ func TestSNSOverHTTP(t *testing.T) {
 		"confirmation": subscriberTest.testConfirmation, "tokens": subscriberTest.testTokens, "invalid subscriptions": subscriberTest.testInvalid,
 		"topic attributes": subscriberTest.testTopicChanges, "failures": subscriberTest.testFailures, "secrecy": subscriberTest.testURLSecrecy,
 		"definitions": subscriberTest.testDefinedSubscription, "restore": subscriberTest.testRestoredSubscription,
-		"link of a new project": subscriberTest.testLinkOfNewProject,
+		"link of a new project": subscriberTest.testLinkOfNewProject, "failed confirmation": subscriberTest.testFailedConfirmation,
+		"unsigned requests": subscriberTest.testUnsignedRequests,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -109,7 +110,7 @@ func (s subscriberTest) receive(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	got := snsRequest{header: r.Header, body: string(body)}
 	_ = json.Unmarshal(body, &got) // a raw message need not be JSON
-	if got.Token == "" {
+	if got.Token == "" || r.URL.Path == "/guarded" {
 		w.WriteHeader(int(s.status.Load()))
 	}
 	s.requests <- got
@@ -187,6 +188,36 @@ func (s subscriberTest) testConfirmation() {
 	s.equal("unsigned Unsubscribe", s.open(s.cluster.URL(s.T, 0)+"/?Action=Unsubscribe&SubscriptionArn="+arn).Code, "MissingAuthenticationToken")
 	s.sns("Unsubscribe", "SubscriptionArn", arn)
 	s.equal("token of a deleted subscription", s.open(first.SubscribeURL).Code, "InvalidParameter")
+}
+
+func (s subscriberTest) testFailedConfirmation() {
+	s.url = s.endpoint + "/guarded"
+	groups := s.pathOf("topic:events") + "/groups"
+	var link string
+	for _, status := range []int64{401, 301, 503} {
+		s.status.Store(status)
+		arn := s.sns("Subscribe", append(s.parameters(), "ReturnSubscriptionArn", "true")...).SubscriptionArn
+		link = s.next().SubscribeURL
+		s.awaitText(groups, fmt.Sprintf(`"failing":true,"last_error":"the confirmation request failed: the endpoint returned HTTP %d"`, status))
+		s.awaitText(groups, fmt.Sprintf(`"last_status":%d`, status))
+		attributes := fmt.Sprint(s.sns("GetSubscriptionAttributes", "SubscriptionArn", arn).Keys) + s.body("/definitions") + s.body(groups)
+		s.equal("the failure is shown as an attribute", strings.Contains(attributes, "PendingFailure"), false)
+	}
+	s.equal("error of the confirmation", s.open(link).Code, "")
+	s.awaitText(groups, `"failing":false}`)
+}
+
+func (s subscriberTest) testUnsignedRequests() {
+	for query, namespace := range map[string]string{
+		"Unsubscribe&SubscriptionArn=" + s.arn: "//sns.", "ListTopics&Version=2010-03-31": "//sns.", "GetCallerIdentity&Version=2011-06-15": "//sts.", "ListQueues": "//queue.",
+	} {
+		response, err := s.rest.Client.Get(s.cluster.URL(s.T, 0) + "/?Action=" + query)
+		s.check(err)
+		body, err := io.ReadAll(response.Body)
+		s.check(err)
+		s.check(response.Body.Close())
+		s.equal(fmt.Sprintf("%s has the namespace %s", body, namespace), strings.Contains(string(body), namespace), true)
+	}
 }
 
 // A node accepts a link before its cache has the project.

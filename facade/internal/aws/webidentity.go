@@ -77,15 +77,14 @@ func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
 	if err != nil {
 		return missing
 	}
+	protocol.version = request.Version
 	if request.Action == confirmAction && request.Version == sqs.SNSVersion {
-		protocol.version = request.Version
 		return a.runConfirmation(c, request)
 	}
 	act, _ := a.actions.find(request)
 	if !act.login || a.o.WebIdentity == nil {
 		return missing
 	}
-	protocol.version = request.Version
 	return a.runLogin(c, act, request)
 }
 

@@ -35,6 +35,7 @@ const (
 type Options struct {
 	Queue     func(context.Context, dms.QueueRef) (dms.Queue, error)
 	Routes    func(context.Context, dms.QueueRef) ([]dms.Group, error)
+	Update    func(context.Context, dms.GroupRef, func(*dms.Routing) error) (dms.Group, error)
 	Pusher    dms.Pusher
 	Messages  sns.Service
 	TokenKeys []seal.Key
@@ -187,9 +188,31 @@ func (s *Service) attempt(c *confirmation) (retry bool, err error) {
 	request.URL, request.Timeout = groups[i].Routing.Target.HTTP.URL, timeout
 	result := s.o.Pusher.Push(s.ctx, request)
 	if class := endpoint.Classify(result); class != dms.PushDelivered {
+		s.record(c.group, &sns.ConfirmationFailure{At: s.o.Now(), Status: result.Status, Reason: result.Reason})
 		return class != dms.PushRejected, errors.New(result.Reason)
 	}
+	if subscription.Failure() != nil {
+		s.record(c.group, nil)
+	}
 	return false, nil
+}
+
+// record stores the result of a request for the owner of a pending subscription. A nil failure is a success.
+func (s *Service) record(group dms.GroupRef, failure *sns.ConfirmationFailure) {
+	if s.ctx.Err() != nil { // the request was cancelled
+		return
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	defer cancel()
+	_, err := s.o.Update(ctx, group, func(r *dms.Routing) error {
+		if subscription := sns.SubscriptionOf(*r); subscription.Pending() {
+			r.Target.SNS = subscription.WithFailure(failure)
+		}
+		return nil
+	})
+	if err != nil {
+		s.o.Log.Info("failed to store the result of an SNS subscription confirmation", "project", group.Project, "queue", group.Queue, "group", group.Group, "err", err)
+	}
 }
 
 func (s *Service) sleep(d time.Duration) {

@@ -44,7 +44,7 @@ func newFixture(t *testing.T, status int, latency time.Duration) *fixture {
 		Routes: func(_ context.Context, q dms.QueueRef) ([]dms.Group, error) {
 			return []dms.Group{f.group(q.Project)}, nil
 		},
-		Pusher: f, TokenKeys: []seal.Key{{Secret: [32]byte{1}}}, Log: slog.New(slog.DiscardHandler), Now: time.Now,
+		Update: f.update, Pusher: f, TokenKeys: []seal.Key{{Secret: [32]byte{1}}}, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -67,6 +67,12 @@ func (f *fixture) group(p tenancy.ProjectID) dms.Group {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return dms.Group{Ref: dms.GroupRef{QueueRef: dms.QueueRef{Project: p, Queue: "q"}, Group: "g"}, Routing: dms.Routing{Target: new(*f.target)}}
+}
+
+func (f *fixture) update(_ context.Context, _ dms.GroupRef, change func(*dms.Routing) error) (dms.Group, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return dms.Group{}, change(&dms.Routing{Target: f.target})
 }
 
 func (f *fixture) subscribe(p tenancy.ProjectID) error {
@@ -93,6 +99,22 @@ func TestRetries(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestASuccessfulRetryClearsTheFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, 500, 0)
+		err := f.subscribe("p")
+		f.sentAfter(time.Second)
+		first := sns.SubscriptionOf(f.group("p").Routing).Failure()
+		f.mu.Lock()
+		f.status = 200
+		f.mu.Unlock()
+		f.sentAfter(time.Hour)
+		if last := sns.SubscriptionOf(f.group("p").Routing).Failure(); err != nil || first == nil || first.Status != 500 || last != nil {
+			t.Errorf("error %v, failures %+v and then %+v", err, first, last)
+		}
+	})
 }
 
 func TestConfirmationEndsRetries(t *testing.T) {

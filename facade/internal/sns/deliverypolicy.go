@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,8 +16,7 @@ import (
 const (
 	maxRetries, defaultRetries = 100, 3
 	maxDelay, defaultDelay     = 3600, 20 // the maximum also limits the sum of all delays
-	utf8Suffix                 = "; charset=UTF-8"
-	defaultContentType         = "text/plain" + utf8Suffix
+	defaultContentType         = "text/plain; charset=UTF-8"
 )
 
 var contentTypes = []string{
@@ -61,6 +61,13 @@ type throttlePolicy struct {
 
 type requestPolicy struct {
 	ContentType string `json:"headerContentType"`
+}
+
+var utf8Suffix = regexp.MustCompile(` *; *charset=(utf-8|"utf-8")$`)
+
+// mediaType returns the content type in lower case, without a charset of UTF-8.
+func (p *requestPolicy) mediaType() string {
+	return utf8Suffix.ReplaceAllString(strings.ToLower(p.ContentType), "")
 }
 
 func parseHTTPPolicy(text string) (p httpPolicy, err error) {
@@ -113,7 +120,7 @@ func (p httpPolicy) validate() error {
 	switch r := p.Retry; {
 	case p.Throttle != nil && p.Throttle.Rate != nil && *p.Throttle.Rate < 1:
 		return errors.New("maxReceivesPerSecond must be at least 1")
-	case !slices.Contains(contentTypes, strings.TrimSuffix(p.Request.ContentType, utf8Suffix)):
+	case !slices.Contains(contentTypes, p.Request.mediaType()):
 		return fmt.Errorf("headerContentType must be one of %s", strings.Join(contentTypes, ", "))
 	case *r.Retries < 0 || *r.Retries > maxRetries:
 		return fmt.Errorf("numRetries must be from 0 to %d", maxRetries)
@@ -124,15 +131,14 @@ func (p httpPolicy) validate() error {
 	case !slices.Contains([]string{"linear", "arithmetic", "geometric", "exponential"}, r.Curve):
 		return errors.New("backoffFunction must be linear, arithmetic, geometric or exponential")
 	}
-	var total time.Duration
-	for retry := range *p.Retry.Retries {
-		total += p.Retry.delay(retry + 1)
-	}
-	if total.Round(time.Second) > maxDelay*time.Second {
-		return fmt.Errorf("the delays of all retries must be at most %d seconds in total, got %.0f", maxDelay, total.Seconds())
+	if total := p.Retry.leastTotal(); total > maxDelay {
+		return fmt.Errorf("the delays of all retries must be at most %d seconds in total, got %d or more", maxDelay, total)
 	}
 	return nil
 }
+
+// leastTotal returns the lowest sum of delays that any curve could give. Amazon limits the sum, but does not publish its curves.
+func (r *retryPolicy) leastTotal() int { return *r.Min*(r.AtMin+r.onCurve()) + *r.Max*r.AtMax }
 
 func (r *retryPolicy) onCurve() int { return *r.Retries - r.Immediate - r.AtMin - r.AtMax }
 

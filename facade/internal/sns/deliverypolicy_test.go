@@ -77,3 +77,35 @@ func TestDeliveryPolicyPrecedence(t *testing.T) {
 		}
 	}
 }
+
+func TestDeliveryPoliciesThatAmazonMayAccept(t *testing.T) {
+	for _, curve := range []string{"linear", "arithmetic", "geometric", "exponential"} {
+		for fields, valid := range map[string]bool{
+			`"minDelayTarget":1,"maxDelayTarget":2399,"numNoDelayRetries":1`:  true,
+			`"minDelayTarget":720,"maxDelayTarget":3600`:                      true,
+			`"minDelayTarget":721,"maxDelayTarget":3600`:                      false,
+			`"minDelayTarget":1,"maxDelayTarget":1800,"numMaxDelayRetries":2`: false,
+		} {
+			retry := fmt.Sprintf(`{"numRetries":5,"backoffFunction":%q,%s}`, curve, fields)
+			topic := map[string]string{deliveryPolicy: `{"http":{"defaultHealthyRetryPolicy":` + retry + `}}`}
+			_, ofSubscription := httpSubscription(t).With(map[string]string{deliveryPolicy: `{"healthyRetryPolicy":` + retry + `}`})
+			_, ofTopic := NewTopic("t", "", topic)
+			if applies := endpointOf(t, topic, nil).MaxAttempts() == 6; (ofSubscription == nil) != valid || (ofTopic == nil) != valid || applies != valid {
+				t.Errorf("%s: got %v and %v; applies when stored: %t", retry, ofSubscription, ofTopic, applies)
+			}
+		}
+	}
+}
+
+func TestContentTypes(t *testing.T) {
+	for given, ofConfirmation := range map[string]string{
+		"application/json": "application/json", "application/json; charset=utf-8": "application/json; charset=utf-8",
+		"Text/Plain;charset=UTF-8": "Text/Plain;charset=UTF-8", "application/x-www-form-urlencoded": defaultContentType, "text/xml": defaultContentType,
+	} {
+		e := endpointOf(t, nil, map[string]string{deliveryPolicy: `{"requestPolicy":{"headerContentType":"` + given + `"}}`})
+		confirmation, err := e.Confirmation(t.Context(), "id", "token", subscribed)
+		if got := confirmation.Header["Content-Type"]; err != nil || got != ofConfirmation || e.header("", "")["Content-Type"] != given {
+			t.Errorf("%s: a confirmation has %q, %v", given, got, err)
+		}
+	}
+}

@@ -80,7 +80,11 @@ func (e *HTTPEndpoint) Confirmation(ctx context.Context, id, token string, now t
 	}
 	m.signature, err = e.signer.sign(ctx, "Message", m.Message, "MessageId", id, "SubscribeURL", m.SubscribeURL, "Timestamp", m.Timestamp,
 		"Token", token, "TopicArn", m.TopicArn, "Type", m.Type)
-	return dms.PushRequest{Header: e.header(m.Type, id), Body: []byte(jsonText(m))}, err
+	header := e.header(m.Type, id)
+	if t := e.policy.Request.mediaType(); t != "application/json" && t != "text/plain" { // a framework would parse the JSON as that type
+		header["Content-Type"] = defaultContentType
+	}
+	return dms.PushRequest{Header: header, Body: []byte(jsonText(m))}, err
 }
 
 // Classify implements dms.Endpoint. As in SNS, only server errors, 429 and requests without a response are retried.

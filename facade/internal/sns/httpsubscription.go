@@ -1,6 +1,7 @@
 package sns
 
 import (
+	"encoding/json"
 	"maps"
 	"net/url"
 	"regexp"
@@ -12,11 +13,12 @@ import (
 
 // Attributes that only subscriptions over HTTP store.
 const (
-	protocol      = "Protocol"
-	authenticated = "ConfirmationWasAuthenticated"
-	pending       = "PendingConfirmation"
-	pendingUntil  = "PendingUntil" // Unix seconds, until the confirmation; not an SNS attribute
-	signMessages  = "SignMessages" // settable; not an SNS attribute
+	protocol       = "Protocol"
+	authenticated  = "ConfirmationWasAuthenticated"
+	pending        = "PendingConfirmation"
+	pendingUntil   = "PendingUntil"   // Unix seconds, until the confirmation; not an SNS attribute
+	pendingFailure = "PendingFailure" // a ConfirmationFailure in JSON; not an SNS attribute
+	signMessages   = "SignMessages"   // settable; not an SNS attribute
 )
 
 // IsHTTPProtocol reports whether the endpoints of a protocol are URLs.
@@ -76,19 +78,43 @@ func (s Subscription) Expired(now time.Time) bool {
 
 // Renewed returns a copy that is pending for the full time. base is the scheme and host of the service.
 func (s Subscription) Renewed(base string, now time.Time) Subscription {
-	next := maps.Clone(s)
+	next := s.WithFailure(nil)
 	next[pending], next[pendingUntil], next[baseURL] = "true", strconv.FormatInt(now.Add(dms.ConfirmationLife).Unix(), 10), base
 	return next
 }
 
 // Confirmed returns a copy that is not pending. An earlier confirmation is kept.
 func (s Subscription) Confirmed(withAuthentication bool) Subscription {
-	next := maps.Clone(s)
+	next := s.WithFailure(nil)
 	if s.Pending() {
 		delete(next, pendingUntil)
 		next[pending], next[authenticated] = "false", strconv.FormatBool(withAuthentication)
 	}
 	return next
+}
+
+// ConfirmationFailure describes a failed confirmation request. It is stored with the subscription, because any node may send the request.
+type ConfirmationFailure struct {
+	At     time.Time `json:"at"`
+	Status int       `json:"status,omitempty"`
+	Reason string    `json:"reason"`
+}
+
+// WithFailure returns a copy with the failure, or without one if f is nil.
+func (s Subscription) WithFailure(f *ConfirmationFailure) Subscription {
+	next := maps.Clone(s)
+	if delete(next, pendingFailure); f != nil {
+		next[pendingFailure] = jsonText(f)
+	}
+	return next
+}
+
+// Failure returns nil unless the subscription is pending, and its latest confirmation request has failed.
+func (s Subscription) Failure() (f *ConfirmationFailure) {
+	if !s.Pending() || json.Unmarshal([]byte(s[pendingFailure]), &f) != nil {
+		return nil
+	}
+	return f
 }
 
 // ARN returns the subscription's ARN as its messages have it.

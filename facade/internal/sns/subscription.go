@@ -134,6 +134,7 @@ func (s Subscription) Describe(topic ARN, settings Topic, group dms.GroupID) Att
 	maps.Copy(all, s.InAccount(topic.Account))
 	delete(all, baseURL)
 	delete(all, pendingUntil)
+	delete(all, pendingFailure)
 	if s.IsHTTP() {
 		all["EffectiveDeliveryPolicy"] = jsonText(s.effectivePolicy(settings))
 	}
