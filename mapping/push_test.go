@@ -281,8 +281,8 @@ func TestPushOutageSparesTheBacklogAndOtherTargets(t *testing.T) {
 	}
 	ps.wantCauses(g, "5 the endpoint returned HTTP 503")
 	got := down.await(0)
-	if pauses := got[failures].at.Sub(got[4].at); len(got) != 102 || pauses < 7*time.Second || got[5].body == got[6].body {
-		t.Errorf("%d requests; the probes took %v and had the messages %s and %s", len(got), pauses, got[5].body, got[6].body)
+	if pauses := got[failures].at.Sub(got[4].at); len(got) != 102 || pauses < 3*time.Second {
+		t.Errorf("%d requests; the probes took %v", len(got), pauses)
 	}
 	if totals := ps.b.RoutingTotals(); totals.PushFailures != failures || totals.PushRequests != 202 || totals.PushInFlight < 64 {
 		t.Errorf("totals: %+v", totals)

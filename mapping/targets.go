@@ -70,9 +70,7 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 // delivery that starts after it.
 func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (updated dms.Group, err error) {
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *layout.Record) error {
-		if reroutes(current.Find(ref.Group), change) {
-			s.drainTargets(ctx, ref)
-		}
+		s.beforeUpdate(ctx, q, current, ref, change)
 		var rejection error
 		r, err := s.Change(ctx, q, func(r *layout.Record) error {
 			g := r.Find(ref.Group)
@@ -106,15 +104,30 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(
 	return updated, err
 }
 
-// reroutes reports whether change affects the filter or target of g, which can be nil. A new policy must not wait for the backlog.
-func reroutes(g *layout.Group, change func(*dms.Routing) error) bool {
+// beforeUpdate lets a target catch up before its filter or destination queue changes. A new delivery policy does not wait for the backlog,
+// and neither does a change that pauses an HTTP target or alters its settings.
+func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.Record, ref dms.GroupRef, change func(*dms.Routing) error) {
+	g := r.Find(ref.Group)
 	if g == nil {
-		return false
+		return
 	}
 	old, next := g.Routing(), g.Routing()
 	err := change(&next)
+	if err == nil {
+		next.Target, err = s.sealTarget(old.Target, next.Target)
+	}
+	pauses := next.Delivery.Paused
 	next.Delivery = old.Delivery
-	return err == nil && !reflect.DeepEqual(old, next)
+	switch {
+	case err != nil, reflect.DeepEqual(old, next):
+	case old.Target.IsHTTP() && *old.Target.HTTP != *next.Target.HTTP:
+		// Only a coordinator that knows the previous URL and secret ends their retry delays. Without one, the delays run out.
+		ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
+		defer cancel()
+		_ = s.announceRoutes(ctx, q, r, g.Redriven)
+	case !old.Target.IsHTTP() || !pauses && !next.Target.Paused:
+		s.drainTargets(ctx, ref)
+	}
 }
 
 // setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged destinations, so a

@@ -2,6 +2,7 @@ package home
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"dms/mapping/dms"
@@ -10,12 +11,14 @@ import (
 )
 
 // The first node to get a request for a queue becomes its coordinator, so a restarted node has none. Nodes therefore
-// announce how many queues they coordinate, and an overloaded node hands some over to whichever node gets the next request.
+// announce how many queues they coordinate, and an overloaded node hands some over to the nodes whose clients poll them.
 // Idle coordinators stop too.
 
 const (
 	// balanceEvery is how often a node announces its load and hands queues over.
 	balanceEvery = 20 * time.Second
+	// yieldFor is how long a node leaves a queue to the others after such a handover. Its own clients would otherwise take it back.
+	yieldFor = 500 * time.Millisecond
 	// idleTimeout is how long a coordinator may be idle.
 	idleTimeout = 5 * time.Minute
 )
@@ -30,6 +33,9 @@ func (n *Node) recordLoad(l peer.Load) {
 	if l.Node != n.Name() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
+		if _, known := n.others[l.Node]; !known {
+			n.handedOver = nil
+		}
 		n.others[l.Node] = peerLoad{l.Queues, time.Now()}
 	}
 }
@@ -41,13 +47,43 @@ func (n *Node) Balance() {
 		if n.peers != nil {
 			n.peers.AnnounceLoad(peer.Load{Node: n.Name(), Queues: len(all)})
 		}
-		for range n.excessCoordinators(len(all)) {
-			all[rand.IntN(len(all))].handOverIf(func(h *Home) bool { return h.hasPolls() })
-		}
+		n.rebalance(all, n.excessCoordinators(len(all)))
 		for _, h := range all {
 			h.stopIfIdle(idleTimeout)
 		}
 	}
+}
+
+// rebalance hands over at most excess of this node's coordinators, and returns how many. It chooses queues that are polled through
+// another node, because only that node would take over. A queue that has come back stays here until another node starts.
+func (n *Node) rebalance(all []*Home, excess int) (started int) {
+	n.mu.Lock()
+	before := n.handedOver
+	n.mu.Unlock()
+	handedOver := make(map[dms.QueueRef]bool)
+	for _, i := range rand.Perm(len(all)) {
+		if h := all[i]; before[h.Q.Ref] {
+			handedOver[h.Q.Ref] = true
+		} else if started < excess && h.handOverIf((*Home).yieldToRemotePoll) {
+			handedOver[h.Q.Ref] = true
+			started++
+		}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.handedOver = handedOver
+	return started
+}
+
+// yieldToRemotePoll reports whether a client of another node is waiting for messages, and if so gives that node precedence as the
+// successor. The caller holds h.mu.
+func (h *Home) yieldToRemotePoll() bool {
+	for _, g := range h.groups {
+		for _, polls := range g.polls {
+			h.yields = h.yields || slices.ContainsFunc(polls, func(p *poll) bool { return p.request.sender != nil })
+		}
+	}
+	return h.yields
 }
 
 // AllHomes returns the coordinators on this node.

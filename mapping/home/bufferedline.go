@@ -108,7 +108,11 @@ func (v *bufferedLine) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bo
 		return nil, false
 	}
 	limit := v.g.batchLimit(p, now)
-	seqs = v.Next(now.UnixMilli(), limit)
+	if pusher := v.g.pusher(); pusher != nil && p.underPolicy() {
+		seqs = pusher.next(v, now)
+	} else {
+		seqs = v.Next(now.UnixMilli(), limit)
+	}
 	v.next = seqs
 	if oldest, at := v.nextExpiryCheck(); oldest != 0 && !now.Before(at) {
 		if !slices.Contains(seqs, oldest) {

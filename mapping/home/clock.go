@@ -11,6 +11,6 @@ func (n *Node) SetClockWrong(wrong bool) {
 		return
 	}
 	for _, h := range n.AllHomes() {
-		h.handOverIf(func(*Home) bool { return true })
+		h.handOverNow()
 	}
 }

@@ -26,7 +26,8 @@ func (h *Home) stopIfFenced() {
 	}
 	h.lastCheck = time.Now()
 	h.s.Spawn(func() {
-		last, seq, err := h.s.lastPage(h.base, h.Q.Ref.Queue)
-		h.handOverIf(func(h *Home) bool { return err == nil && seq > 0 && last.Writer != h.journal.ID() })
+		if last, seq, err := h.s.lastPage(h.base, h.Q.Ref.Queue); err == nil && seq > 0 && last.Writer != h.journal.ID() {
+			h.handOverNow()
+		}
 	})
 }

@@ -148,6 +148,9 @@ func (f *forwarder) continues() bool {
 	}
 	if f.running = f.hasWork(); !f.running {
 		f.status.FailingSince = time.Time{}
+		if f.http != nil {
+			f.http.breaker.ForgetMessages()
+		}
 	}
 	return f.running
 }

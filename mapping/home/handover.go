@@ -21,7 +21,10 @@ import (
 
 // handover is the state with which a coordinator ends. Home.mu guards it.
 type handover struct {
-	leaving bool // the coordinator ends after its next write
+	draining   bool          // the coordinator leaves once its requests to HTTP targets have finished
+	drainLimit time.Duration // see drainRequests
+	yields     bool          // the successor should be another node
+	leaving    bool          // the coordinator ends after its next write
 	// Messages that clients received ahead of the journal: since the latest write began, and in that write.
 	leasesUnwritten, leasesInWrite int
 }
@@ -34,12 +37,39 @@ func (g *servedGroup) noteUnsavedLeases(v *bufferedLine, messages int) {
 	}
 }
 
-// handOverIf starts a handover if may, which runs under h.mu, returns true. The coordinator keeps serving until the journal
-// has every lease, however slow storage is. Its successor serves the polls that wait here.
-func (h *Home) handOverIf(may func(*Home) bool) {
+// handOverIf starts a handover if may, which runs under h.mu, returns true. The coordinator keeps serving until its requests to HTTP
+// targets have finished, and the journal has every lease, however slow storage is. Its successor serves the polls that wait here.
+func (h *Home) handOverIf(may func(*Home) bool) (started bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.endedBy == nil && !h.leaving && may(h) {
+	if h.endedBy != nil || h.draining || h.leaving || !may(h) {
+		return false
+	}
+	if h.draining = h.slowestRequest() > 0; !h.draining {
+		h.leave()
+		return true
+	}
+	h.s.Spawn(func() {
+		drainRequests(h.base, func() []*Home { return []*Home{h} }, func(limit time.Duration) {
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			h.drainLimit = limit
+		})
+		h.handOverNow()
+	})
+	return true
+}
+
+// handOverNow is a handover that cancels the running requests to HTTP targets, for a coordinator that must not keep serving.
+func (h *Home) handOverNow() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.leave()
+}
+
+// leave ends the coordinator after its next write. The caller holds h.mu.
+func (h *Home) leave() {
+	if h.endedBy == nil && !h.leaving {
 		h.leaving = true
 		h.whenJournaled(func(error) { h.stop(peer.ErrElsewhere) }) // after an error, the coordinator has already ended
 	}
@@ -89,6 +119,9 @@ func (h *Home) finishEnding(err error) {
 	}
 	h.releaseStream()
 	h.s.mu.Lock()
+	if l := h.s.lookups[h.Q.Ref.Queue]; l != nil && h.yields {
+		l.yieldsUntil.Store(new(time.Now().Add(yieldFor)))
+	}
 	if h.s.ending[h.Q.Ref.Queue] == h {
 		delete(h.s.ending, h.Q.Ref.Queue)
 	}

@@ -3,9 +3,11 @@ package home
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/internal/journal"
+	"dms/mapping/internal/peer"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
@@ -13,9 +15,10 @@ import (
 
 // coordinatorLookup caches the location of one queue's coordinator.
 type coordinatorLookup struct {
-	turn        streams.Turn // held during a lookup, and while a coordinator opens on this node
-	node        atomic.Value // a string: the name of the coordinator's node; empty if unknown
-	takingOver  atomic.Bool  // this node is taking the queue over
+	turn        streams.Turn              // held during a lookup, and while a coordinator opens on this node
+	node        atomic.Value              // a string: the name of the coordinator's node; empty if unknown
+	takingOver  atomic.Bool               // this node is taking the queue over
+	yieldsUntil atomic.Pointer[time.Time] // see yieldFor
 	startChecks startChecks
 }
 
@@ -57,6 +60,9 @@ func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, er
 	}
 	if s.n.clockWrong.Load() {
 		return nil, "", errClockWrong
+	}
+	if until := l.yieldsUntil.Load(); until != nil && time.Now().Before(*until) {
+		return nil, "", peer.ErrElsewhere
 	}
 	l.takingOver.Store(true)
 	defer l.takingOver.Store(false)

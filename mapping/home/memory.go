@@ -51,6 +51,9 @@ func (g *servedGroup) chargeState() {
 	if g.forwarder != nil {
 		bytes += forwarderCost
 	}
+	if p := g.pusher(); p != nil && p.breaker != nil {
+		bytes += p.breaker.Footprint()
+	}
 	if r := g.route.Load(); r != nil && r.Target != nil {
 		if r.Target.IsHTTP() {
 			bytes += forwarderCost + int64(len(r.Target.HTTP.URL)+2*len(r.Target.HTTP.Sealed)+2*len(r.Target.HTTP.SealedAuthorization))

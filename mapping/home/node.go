@@ -54,12 +54,14 @@ type Node struct {
 	routed     forward.Totals
 
 	pushSlots            *push.Slots
-	pushed, pushFailures atomic.Int64 // requests
+	pushed, pushFailures atomic.Int64                  // requests
+	stoppingLimit        atomic.Pointer[time.Duration] // see drainRequests; nil until FinishPushRequests is called
 
-	// mu guards the two maps, but not the Homes in them. See Home.mu for the lock order.
-	mu       sync.Mutex
-	projects map[tenancy.ProjectID]*Homes // those that are open
-	others   map[string]peerLoad          // by node name
+	// mu guards the maps, but not the Homes in them. See Home.mu for the lock order.
+	mu         sync.Mutex
+	projects   map[tenancy.ProjectID]*Homes // those that are open
+	others     map[string]peerLoad          // by node name
+	handedOver map[dms.QueueRef]bool        // see rebalance
 }
 
 // NewNode returns a node that accepts requests from other nodes on toNodes, which is nil if there are none.

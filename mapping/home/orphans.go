@@ -2,12 +2,14 @@ package home
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
+	"dms/mapping/internal/peer"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
 )
@@ -73,7 +75,7 @@ func (s *Homes) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error
 		if err != nil {
 			continue // deleted meanwhile
 		}
-		if _, _, err := s.locate(ctx, q); err != nil {
+		if _, _, err := s.locate(ctx, q); err != nil && !errors.Is(err, peer.ErrElsewhere) {
 			return 0, err
 		}
 	}

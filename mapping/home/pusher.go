@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/internal/push"
+	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
@@ -28,11 +29,13 @@ const (
 // pusher is the forwarder of a group with an HTTP target. Home.mu guards its fields, except share.
 type pusher struct {
 	*forwarder
-	current  *pushTarget
-	breaker  *push.Breaker // replaced when the URL or the secret changes
-	requests int           // goroutines that have a lease
-	settled  int           // since the last afterBatch
-	share    push.Share
+	current       *pushTarget
+	breaker       *push.Breaker  // replaced when the URL or a secret changes
+	requests      []*pushRequest // those that have a lease, oldest first
+	leasing       bool           // the dispatcher is about to add one
+	recentLatency time.Duration  // the longest duration of the latest requests
+	settled       int            // since the last afterBatch
+	share         push.Share
 	// deadLetterQueue has the latest dead letter of a subscription. It is empty if the group has kept that.
 	deadLetterQueue dms.QueueID
 }
@@ -62,8 +65,29 @@ func (p *pusher) configure(topic map[string]string) {
 	t.authorization, p.status.NeedsAuthorization = config.Secrets.OpenAuthorization(p.g.ref.Project, r.Target.HTTP)
 	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) || old.authorization != t.authorization {
 		p.breaker, p.status.Probing = new(push.Breaker), false
+		if old != nil {
+			p.retryNow()
+		}
 	}
 	p.current, p.status.NeedsSecret = t, t.secret == nil && !r.Target.IsSubscription()
+}
+
+// retryNow ends the retry delays, which the previous URL or secret has caused. The caller holds h.mu.
+func (p *pusher) retryNow() {
+	for _, v := range p.lines() {
+		v.RetryNow(time.Now().UnixMilli())
+		p.g.h.noteChange(v)
+	}
+}
+
+// concurrent counts the running requests to the current URL. The caller holds h.mu.
+func (p *pusher) concurrent() (n int) {
+	for _, r := range p.requests {
+		if r.url == "" || r.url == p.current.URL {
+			n++
+		}
+	}
+	return n
 }
 
 // run starts requests until no work is left.
@@ -100,7 +124,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 
 	h.mu.Lock()
 	admitted, wake := p.admits(endpoint)
-	size, probe := int64(p.g.line(dms.Live).meanSize), p.breaker.Open()
+	size, probe := int64(p.g.line(dms.Live).meanSize), p.breaker.Throttled()
 	h.mu.Unlock()
 	if !admitted {
 		return false, wake
@@ -113,32 +137,43 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !started {
+	if p.leasing = false; !started {
 		r.slot.Release()
-		return false, p.nextChange()
+		return false, p.nextChange(wake)
 	}
-	p.requests++
+	r.began, p.requests = time.Now(), append(p.requests, r)
 	go r.run() // Spawn would drop it, and so the slot, in a project that is closing; it ends with p.ctx
 	return true, wake
 }
 
-// admits reports whether the concurrency, the breaker, the project's memory and the delivery policy allow another request. The caller
-// holds h.mu.
+// admits reports whether a handover, the concurrency, the breaker, the project's memory and the delivery policy allow another request.
+// wake is when time alone may allow more, or zero. The caller holds h.mu.
 func (p *pusher) admits(endpoint dms.Endpoint) (ok bool, wake time.Time) {
-	now := time.Now()
-	if ok, wake = p.breaker.Admit(now, p.requests, p.current.Concurrency); !ok {
+	now, running := time.Now(), p.concurrent()
+	if p.isDraining() {
+		return false, now.Add(shortDrain)
+	}
+	if ok, wake = p.breaker.Admit(now, running); !ok || running >= p.current.Concurrency {
 		return false, wake
 	}
-	if p.requests > 0 && int64(p.requests)*requestCost >= p.g.h.s.Memory.Free(tenancy.MemoryGroups) {
+	if n := int64(len(p.requests)); n > 0 && n*requestCost >= p.g.h.s.Memory.Free(tenancy.MemoryGroups) {
 		return false, wake
 	}
 	p.g.gate.setDefaultRate(endpoint.Rate(), now)
-	n, wake := p.g.allowance(now)
-	return n > 0 && p.hasWork(), wake
+	if n, tokenAt := p.g.allowance(now); n == 0 {
+		return false, tokenAt
+	}
+	return p.hasWork(), wake
 }
 
-// nextChange returns when the next delay or lease ends, or zero. It also has a running read wake the dispatcher. The caller holds h.mu.
-func (p *pusher) nextChange() (next time.Time) {
+// next returns the message that the breaker chooses, if it is in this line. The caller holds h.mu.
+func (p *pusher) next(v *bufferedLine, now time.Time) []uint64 {
+	return p.breaker.Next(now, func(kind dms.Kind) *line.Line { return p.g.line(kind).Line }, v.kind, p.concurrent())
+}
+
+// nextChange returns when the next delay or lease ends, or next if that is earlier and not zero. It also has a running read wake the
+// dispatcher. The caller holds h.mu.
+func (p *pusher) nextChange(next time.Time) time.Time {
 	for _, v := range p.lines() {
 		if v.reading && len(v.whenIdle) == 0 {
 			v.whenIdle = append(v.whenIdle, func() { signal(p.arrived) })
@@ -159,10 +194,7 @@ func (r *pushRequest) lease(endpoint dms.Endpoint) bool {
 		g.h.mu.Unlock()
 		return false
 	}
-	r.probe = r.breaker.Open()
-	for _, v := range r.lines() {
-		v.PreferFresh(r.probe)
-	}
+	r.leasing = true
 	poll, responses := r.startPoll(1, r.current.Timeout+pushLeaseMargin)
 	r.batch, r.granted = poll.request.id(), responses
 	r.journaled = len(responses) == 0 && !slices.Contains(g.polls[dms.Live], poll)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,7 +28,8 @@ var errUnconvertible = errors.New(forward.ReasonFormat)
 type pushRequest struct {
 	*pusher
 	slot      *push.Slot
-	probe     bool
+	began     time.Time
+	url       string // empty until the request is prepared; Home.mu guards it
 	batch     uint64
 	granted   <-chan response[Granted] // nil once it has been read
 	journaled bool                     // the grant waits for the journal
@@ -56,10 +58,12 @@ func (r *pushRequest) run() {
 	}
 	r.slot.Release()
 
-	g, now := r.g, time.Now()
+	g := r.g
 	g.h.mu.Lock()
 	defer g.h.mu.Unlock()
-	r.requests--
+	now := time.Now()
+	r.requests = slices.DeleteFunc(r.requests, func(other *pushRequest) bool { return other == r })
+	r.recentLatency = max(now.Sub(r.began), r.recentLatency*7/8)
 	signal(r.arrived)
 	if len(r.grant.Messages) == 0 || r.ctx.Err() != nil {
 		return
@@ -77,7 +81,7 @@ func (r *pushRequest) run() {
 	g.h.lastUsed = now
 	g.h.noteChange(v)
 	g.serve()
-	if r.requests == 0 || r.settled >= forwardBatch {
+	if len(r.requests) == 0 || r.settled >= forwardBatch {
 		r.afterBatch(v, r.settled, now)
 		r.settled = 0
 	}
@@ -104,6 +108,10 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	h, m := r.g.h, r.grant.Messages[0]
 	h.mu.Lock()
 	t, breaker, hasWork := r.current, r.breaker, r.hasWork() // read after the lease, so that no message meets a replaced target
+	attempt := push.Attempt{Message: push.Message{Kind: r.grant.Kind, Gen: r.grant.Gen, Seq: m.Seq}, Failures: m.Failures, Began: r.began}
+	attempt.Retry, _ = r.g.line(r.grant.Kind).RetryState(m.Seq)
+	failures := breaker.Failures(attempt.Message, m.Failures)
+	r.url = t.URL
 	h.mu.Unlock()
 	if !hasWork {
 		return nil
@@ -125,7 +133,7 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	}
 	if req.URL, req.Timeout = t.URL, t.Timeout; t.secret != nil {
 		req.ID, req.Secret = string(forward.CopyID(r.g.ref.Group, r.grant.Gen, r.grant.Kind, m.Found, "")), t.secret
-		req.Header["Dms-Attempt"] = strconv.Itoa(m.Failures + 1)
+		req.Header["Dms-Attempt"] = strconv.Itoa(failures + 1)
 	}
 	if t.authorization != "" {
 		req.Header["Authorization"] = string(t.authorization)
@@ -140,27 +148,16 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	result := h.s.n.Pushing.Pusher.Push(r.ctx, req)
 	h.s.Memory.Add(tenancy.MemoryGroups, -requestCost-size)
 	h.s.n.pushed.Add(1)
-	attempt := push.Attempt{
-		Message: push.Message{Kind: r.grant.Kind, Seq: m.Seq}, Failures: m.Failures, Probe: r.probe, Class: endpoint.Classify(result), RetryAfter: result.RetryAfter,
-	}
+	attempt.Status, attempt.Class, attempt.RetryAfter = result.Status, endpoint.Classify(result), result.RetryAfter
 	return func(v *bufferedLine, now time.Time) {
+		if breaker != r.breaker && attempt.Class != dms.PushDelivered { // the failure belongs to the previous URL or secret
+			h.s.n.pushFailures.Add(1)
+			v.ReturnBatch(r.batch)
+			return
+		}
 		action, delay := push.Rules{Endpoint: endpoint, Policy: r.current.routing.Delivery.Retry}.Decide(breaker, now, attempt, rand.Float64())
-		r.apply(v, action, now.Add(delay), result.Reason)
+		action.Apply(v.Line, r.batch, m.Seq, now.Add(delay), result.Reason)
 		r.record(action, result, now)
-	}
-}
-
-// apply ends the lease. The caller holds h.mu.
-func (r *pushRequest) apply(v *bufferedLine, action push.Action, retryAt time.Time, reason string) {
-	switch seq := r.grant.Messages[0].Seq; action {
-	case push.Acknowledge:
-		v.Settle(r.batch, seq)
-	case push.Retry:
-		v.Fail(r.batch, seq, retryAt.UnixMilli(), reason)
-	case push.Release:
-		v.Release(r.batch, seq, retryAt.UnixMilli())
-	case push.DeadLetter:
-		v.GiveUp(r.batch, seq, reason)
 	}
 }
 
@@ -168,7 +165,7 @@ func (r *pushRequest) apply(v *bufferedLine, action push.Action, retryAt time.Ti
 func (r *pushRequest) record(action push.Action, result dms.PushResult, now time.Time) {
 	n := r.g.h.s.n
 	report := dms.Settlement{Group: r.g.ref, Kind: dms.Live, Begin: now, Entries: 1, Forwarded: true}
-	r.status.LastStatus, r.status.Probing = result.Status, r.breaker.Open()
+	r.status.LastStatus, r.status.Probing = result.Status, r.breaker.Probing()
 	if action == push.Acknowledge {
 		r.settled++
 		report.Settled, r.status.LastSuccess, r.status.FailingSince = 1, now, time.Time{}

@@ -187,7 +187,7 @@ func (l *Line) SetLimit(n int) {
 	l.limit = n
 	l.dying = nil
 	for _, m := range l.known {
-		if m.in == nil && m.failures > 0 {
+		if m.in == nil && m.hasFailed() {
 			l.reschedule(m)
 			l.checkFailures(m)
 		}

@@ -23,16 +23,21 @@ const promptStrikes = 3
 
 // Next returns messages that can be delivered together, in order. Only Lease advances the order.
 func (l *Line) Next(now int64, most int) []uint64 {
+	switch {
+	case l.preferFresh:
+		return l.nextFrom(now, most, fresh, prompt, retry) // retries last, because only they never leave their list
+	case l.retryOwed:
+		return l.nextFrom(now, most, prompt, retry, fresh)
+	}
+	return l.nextFrom(now, most, prompt, fresh, retry)
+}
+
+// nextFrom fills a batch from the given lists, in that order.
+func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
 	if l.Held(now) {
 		return nil
 	}
 	l.prepare(now, most)
-	order := []listID{prompt, fresh, retry}
-	if l.preferFresh {
-		order = []listID{fresh, prompt, retry} // retries last, because only they never leave their list
-	} else if l.retryOwed {
-		order = []listID{prompt, retry, fresh}
-	}
 	peer := l.peer != nil && !l.peer.Held(now) && !l.BlocksPeer()
 	if peer {
 		l.peer.prepare(now, most)
@@ -159,6 +164,10 @@ func (l *Line) classify(m *message) (listID, int64) {
 		return delayed, m.offeredFrom()
 	case m.ticket == 0 && !l.redriven:
 		return fresh, 0
+	case l.limit == GiveUpOnly:
+		if !m.hasFailed() {
+			return prompt, 0
+		}
 	case m.strikes == 0 || m.strikes <= promptStrikes && !l.each:
 		return prompt, 0
 	}

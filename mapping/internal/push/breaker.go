@@ -4,83 +4,113 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/line"
 )
 
-const (
-	// openAfter consecutive failures open a breaker, unless they all belong to one message. That message follows its own backoff.
-	openAfter = 5
-
-	// brokenAfter failed responses to an open breaker mean that the endpoint is at fault, not a run of bad messages.
-	brokenAfter = 60
-
-	firstProbePause   = time.Second
-	longestProbePause = 30 * time.Second
-	// countEvery is how often an unavailable or broken endpoint costs an attempt. If it never did, a message that makes the endpoint time out
-	// would block its FIFO key forever.
-	countEvery = 10 * time.Minute
-)
-
-// Breaker slows a group down to single probes while its endpoint fails. The zero value is closed.
+// Breaker chooses the next message of a group, and distinguishes bad messages from an outage of the endpoint. The zero value assumes
+// a healthy endpoint. DESIGN.md explains the rules.
 type Breaker struct {
-	failures int     // consecutive, up to openAfter
-	first    Message // of those failures
-	several  bool    // they involve another message too
-	blamed   int     // failed responses that have counted since it opened, up to brokenAfter
-
-	pause     time.Duration // after the latest unavailable probe
-	nextProbe time.Time
-	counted   time.Time // when the breaker opened, or last counted a failure
+	history history
+	streak  streak
 }
 
 // Message identifies a message within its group.
 type Message struct {
 	Kind dms.Kind
+	Gen  uint32 // of its line, which a seek changes
 	Seq  uint64
 }
 
-// Open reports whether requests are probes.
-func (b *Breaker) Open() bool { return b.failures == openAfter && b.several }
+// Lines returns a group's state for its live or redriven messages.
+type Lines func(dms.Kind) *line.Line
 
-// Admit reports whether another request may start. If only time is missing, wake is when it may.
-func (b *Breaker) Admit(now time.Time, running, concurrency int) (ok bool, wake time.Time) {
-	switch {
-	case !b.Open():
-		return running < concurrency, time.Time{}
-	case running > 0:
-		return false, time.Time{}
-	case now.Before(b.nextProbe):
-		return false, b.nextProbe
+// Probing reports whether the breaker assumes an outage.
+func (b *Breaker) Probing() bool { return b.streak.probing() }
+
+// Throttled reports whether even untried messages are sent one at a time.
+func (b *Breaker) Throttled() bool { return b.streak.untried.active() }
+
+// Admit reports whether a request may start beside the running ones. wake is when the next pause ends, or zero.
+func (b *Breaker) Admit(now time.Time, running int) (ok bool, wake time.Time) {
+	for _, p := range [...]pacer{b.streak.untried, b.streak.retries} {
+		if ok = ok || p.admits(now, running); p.next.After(now) && (wake.IsZero() || p.next.Before(wake)) {
+			wake = p.next
+		}
 	}
-	return true, time.Time{}
+	return ok || b.streak.wantsSuspect(now, running), wake
 }
 
-// record takes the result of a request, and reports whether a failure counts against its message.
-func (b *Breaker) record(now time.Time, a Attempt) (counts bool) {
+// Next returns the message to send next, if there is one and it is of the given kind.
+func (b *Breaker) Next(now time.Time, lines Lines, kind dms.Kind, running int) []uint64 {
+	s := &b.streak
+	untried, retries, suspectDue := s.untried.admits(now, running), s.retries.admits(now, running), b.checkSuspect(lines)
 	switch {
-	case a.Class == dms.PushDelivered || a.Class == dms.PushRejected:
-		*b = Breaker{}
-		return true
-	case !b.Open():
-		if b.failures == 0 {
-			b.first = a.Message
+	case suspectDue && s.wantsSuspect(now, running):
+		if s.suspect.Kind == kind {
+			return []uint64{s.suspect.Seq}
 		}
-		b.failures, b.several = min(b.failures+1, openAfter), b.several || a.Message != b.first
-		b.counted, counts = now, true
-	case a.Class == dms.PushFailed && b.blamed < brokenAfter: // the endpoint is up, so the message may be at fault
-		b.blamed++
-		b.pause, b.counted, counts = 0, now, true
-	default:
-		if a.Class == dms.PushFailed {
-			b.pause = 0 // a good message may be next
-		} else if a.Probe {
-			b.pause = min(2*max(b.pause, firstProbePause), longestProbePause)
-		}
-		if counts = now.Sub(b.counted) >= countEvery; counts {
-			b.counted = now
-		}
+	case untried && retries:
+		return lines(kind).Next(now.UnixMilli(), 1)
+	case untried || retries:
+		return lines(kind).NextOf(now.UnixMilli(), retries)
 	}
-	if next := now.Add(max(b.pause, firstProbePause, min(a.RetryAfter, DefaultRetry.Max))); b.Open() && next.After(b.nextProbe) {
-		b.nextProbe = next
+	return nil
+}
+
+// checkSuspect reports whether the suspect's retry is due. It drops a suspect that cannot be retried, as after a purge or a seek.
+func (b *Breaker) checkSuspect(lines Lines) bool {
+	m := b.streak.suspect
+	if m == (Message{}) {
+		return false
 	}
-	return counts
+	l := lines(m.Kind)
+	retrying, due := l.RetryState(m.Seq)
+	if !retrying || l.Gen() != m.Gen {
+		b.streak.suspect = Message{}
+		return false
+	}
+	return due
+}
+
+// Failures returns the counted failures of a message, given the number in the journal.
+func (b *Breaker) Failures(m Message, journaled int) int {
+	if r := b.history.failed[m]; r.bad {
+		return journaled + int(r.deferred)
+	}
+	return journaled
+}
+
+// Footprint estimates the bytes that the breaker holds.
+func (b *Breaker) Footprint() int64 { return int64(len(b.history.failed)) * recordCost }
+
+// ForgetMessages frees the history of a group that has no messages left.
+func (b *Breaker) ForgetMessages() { b.history.failed = nil }
+
+// recordFailure reports whether a failure counts against its message, and how many of the message's failures in a row have not.
+func (b *Breaker) recordFailure(now time.Time, a Attempt) (counts bool, uncounted int) {
+	previous := b.history.failed[a.Message]
+	r := b.history.after(previous, now, a)
+	if counts = r.bad && !b.Probing(); !counts {
+		b.streak.add(now, a, previous.at)
+		counts = !b.history.isRateLimit(a) && b.streak.charge(now, a)
+	}
+	if r.uncounted++; counts {
+		r.uncounted = 0
+	}
+	b.history.store(a.Message, r)
+	return counts, int(r.uncounted)
+}
+
+func (b *Breaker) recordSuccess(now time.Time, a Attempt) {
+	b.history.noteSuccess(now, a)
+	b.streak = streak{}
+}
+
+func (b *Breaker) recordDeadLetter(a Attempt) {
+	delete(b.history.failed, a.Message)
+	if a.Class == dms.PushRejected { // the endpoint is up
+		b.streak = streak{}
+	} else if b.streak.suspect == a.Message {
+		b.streak.suspect = Message{}
+	}
 }

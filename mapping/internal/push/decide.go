@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/line"
 )
 
 // DefaultRetry is the backoff of a REST target whose group has no policy for retries.
@@ -13,8 +14,10 @@ var DefaultRetry = dms.Backoff{Min: dms.MinRetryDelay, Max: 10 * time.Minute}
 // Attempt is a request that has ended.
 type Attempt struct {
 	Message    Message
-	Failures   int  // of the message, before this attempt
-	Probe      bool // the breaker was open when the request began
+	Failures   int  // of the message in the journal, before this attempt
+	Retry      bool // an earlier request for the message has failed, whether or not that counted
+	Began      time.Time
+	Status     int
 	Class      dms.PushClass
 	RetryAfter time.Duration
 }
@@ -29,6 +32,21 @@ const (
 	DeadLetter
 )
 
+// Apply ends the lease of a message.
+func (a Action) Apply(l *line.Line, batch, seq uint64, retryAt time.Time, reason string) {
+	at := retryAt.Add(time.Millisecond - 1).UnixMilli() // rounded up, so that no retry is early
+	switch a {
+	case Acknowledge:
+		l.Settle(batch, seq)
+	case Retry:
+		l.Fail(batch, seq, at, reason)
+	case Release:
+		l.Release(batch, seq, at)
+	case DeadLetter:
+		l.GiveUp(batch, seq, reason)
+	}
+}
+
 // Rules say how a target retries.
 type Rules struct {
 	Endpoint dms.Endpoint
@@ -37,22 +55,27 @@ type Rules struct {
 
 // Decide records an attempt in the breaker, and returns what happens to its message and after which delay. random is from 0 to 1.
 func (r Rules) Decide(b *Breaker, now time.Time, a Attempt, random float64) (Action, time.Duration) {
-	counts, failures := b.record(now, a), a.Failures+1
-	var requested time.Duration
-	if bounds := cmp.Or(r.Policy, DefaultRetry); a.RetryAfter > 0 {
-		requested = min(max(a.RetryAfter, bounds.Min), bounds.Max)
-	}
-	switch {
-	case a.Class == dms.PushDelivered:
+	switch a.Class {
+	case dms.PushDelivered:
+		b.recordSuccess(now, a)
 		return Acknowledge, 0
-	case !counts && a.Class == dms.PushFailed: // the breaker's pause stays short, so the message backs off
-		return Release, cmp.Or(requested, r.backoff(failures, random))
-	case !counts:
-		return Release, requested
-	case a.Class == dms.PushRejected || failures >= r.Endpoint.MaxAttempts():
+	case dms.PushRejected:
+		b.recordDeadLetter(a)
 		return DeadLetter, 0
 	}
-	return Retry, cmp.Or(requested, r.backoff(failures, random))
+	a.RetryAfter = min(a.RetryAfter, cmp.Or(r.Policy, DefaultRetry).Max)
+	counts, uncounted := b.recordFailure(now, a)
+	failures, limit := b.Failures(a.Message, a.Failures)+1, r.Endpoint.MaxAttempts()
+	switch {
+	case !counts:
+		// Uncounted failures lengthen the backoff only a little, so that the backlog is due soon after an outage.
+		grown := min(r.backoff(failures-1+uncounted, random), longestProbePause)
+		return Release, max(a.RetryAfter, r.backoff(failures, random), grown, firstProbePause)
+	case failures >= limit:
+		b.recordDeadLetter(a)
+		return DeadLetter, 0
+	}
+	return Retry, max(a.RetryAfter, r.backoff(failures, random))
 }
 
 func (r Rules) backoff(failures int, random float64) time.Duration {

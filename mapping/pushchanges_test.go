@@ -1,0 +1,124 @@
+package mapping
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy/testkit"
+)
+
+func rejectBad(r hookRequest) int {
+	if strings.HasPrefix(r.body, "bad") {
+		return http.StatusBadRequest
+	}
+	return http.StatusOK
+}
+
+func TestPushFindsAGoodMessageBehindBadOnes(t *testing.T) {
+	ps := newPushing(t)
+	h, source := newHook(t, rejectBad), ps.queue("source", dms.Normal)
+	g := ps.group(source, "g", h.target(dms.HTTPTarget{MaxAttempts: 1}))
+	send(t, ps.b, source, append(series("bad", 300), "good")...)
+	if s := ps.awaitSettled(g, 300); s.Delivered != 1 || s.Probing {
+		t.Errorf("status: %+v", s)
+	}
+}
+
+func TestPushUnblocksKeysThatAllBeginWithABadMessage(t *testing.T) {
+	ps := newPushing(t)
+	h, source := newHook(t, rejectBad), ps.queue("source", dms.FIFO)
+	r := h.target(dms.HTTPTarget{MaxAttempts: 3, Concurrency: 4})
+	r.Delivery.Retry = dms.Backoff{Min: time.Second, Max: time.Second}
+	g := ps.group(source, "g", r)
+	const keys = 40
+	for _, body := range []string{"bad", "good"} {
+		for key := range keys {
+			_, err := ps.b.Send(t.Context(), source, dms.Send{Messages: []dms.Message{{Payload: payload(body), GroupKey: fmt.Sprint(key)}}})
+			ps.check(err)
+		}
+	}
+	if s := ps.awaitSettled(g, keys); s.Delivered != keys {
+		t.Errorf("status: %+v", s)
+	}
+}
+
+func TestPushChangesDoNotWaitForTheBacklog(t *testing.T) {
+	ps := newPushing(t)
+	ps.b.drainFor = time.Hour
+	other := newHook(t, nil)
+	for name, change := range map[string]func(*dms.Routing){
+		"pause":  func(r *dms.Routing) { r.Target.Paused = true },
+		"both":   func(r *dms.Routing) { r.Delivery.Paused, r.Filter = true, `body == "none"` },
+		"url":    func(r *dms.Routing) { r.Target.HTTP.URL = other.url },
+		"secret": func(r *dms.Routing) { r.Target.HTTP.Secret = hookSecret + ", changed" },
+	} {
+		release := make(chan struct{})
+		h, source := newHook(t, stallUntil(release, http.StatusUnauthorized)), ps.queue(name, dms.Normal)
+		g := ps.group(source, "g", h.target(dms.HTTPTarget{MaxAttempts: 1, Timeout: time.Minute}))
+		send(t, ps.b, source, "first", "second")
+		running := h.await(1)[0].Context()
+		if ps.update(g, change); name == "url" {
+			other.want("second")
+		}
+		if running.Err() != nil {
+			t.Errorf("%s: the change waited for the running request", name)
+		}
+		if close(release); name == "url" {
+			other.want("second", "first") // the previous URL's failure costs no attempt
+		}
+	}
+}
+
+func TestPushRetriesAtOnceWithANewURLOrSecret(t *testing.T) {
+	ps := newPushing(t)
+	for name, change := range map[string]func(*dms.Routing){
+		"url":    func(r *dms.Routing) { r.Target.HTTP.URL += "/corrected" },
+		"secret": func(r *dms.Routing) { r.Target.HTTP.Secret = hookSecret + ", changed" },
+	} {
+		for _, restarts := range []bool{false, true} {
+			var failed atomic.Bool
+			h := newHook(t, func(hookRequest) int {
+				if failed.Swap(true) {
+					return http.StatusOK
+				}
+				return http.StatusServiceUnavailable
+			})
+			source, r := ps.queue(fmt.Sprint(name, restarts), dms.FIFO), h.target(dms.HTTPTarget{})
+			r.Delivery.Retry = dms.Backoff{Min: time.Hour, Max: time.Hour}
+			g := ps.group(source, "g", r)
+			send(t, ps.b, source, "first", "second")
+			ps.await(g, func(g dms.Group) bool { return g.TargetStatus.LastStatus == http.StatusServiceUnavailable })
+			if ps.pause(g, true); restarts {
+				ps.restart()
+			}
+			ps.update(g, change)
+			ps.pause(g, false)
+			h.want("first", "first", "second")
+		}
+	}
+}
+
+func TestGracefulStopFinishesPushRequests(t *testing.T) {
+	ps := newPushing(t)
+	release := make(chan struct{})
+	h, source := newHook(t, stallUntil(release, http.StatusOK)), ps.queue("source", dms.FIFO)
+	g := ps.group(source, "g", h.target(dms.HTTPTarget{Timeout: time.Minute}))
+	send(t, ps.b, source, "first", "second")
+	h.await(1)
+	expired, cancel := context.WithCancel(t.Context())
+	cancel()
+	ps.b.FinishPushRequests(expired) // returns although the request is running
+	close(release)
+	ps.b.FinishPushRequests(testkit.Context(t))
+	h.want("first")
+	ps.restart()
+	ps.awaitCaughtUp(source, 2)
+	ps.awaitSettled(g, 0)
+	h.want("first", "second")
+}
