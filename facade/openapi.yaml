@@ -4842,7 +4842,7 @@ components:
             last_error: {type: string}
             last_error_at: {type: string, format: date-time}
             last_status: {type: integer, description: The HTTP status of the latest request. Absent if it got no response.}
-            probing: {type: boolean, description: 'The endpoint keeps failing, so it gets one request at a time.'}
+            probing: {type: boolean, description: 'The endpoint keeps failing, so it gets one retry at a time.'}
             needs_secret: {type: boolean, description: Nothing is delivered until `target.secret` is set.}
     CreatedGroups:
       type: object

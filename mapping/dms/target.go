@@ -73,7 +73,7 @@ type TargetStatus struct {
 
 	// For HTTP targets only.
 	LastStatus  int  `json:",omitempty"` // of the latest response; 0 if there was none
-	Probing     bool `json:",omitempty"` // the endpoint is failing, so it receives one request at a time
+	Probing     bool `json:",omitempty"` // the endpoint is failing, so it receives one retry at a time
 	NeedsSecret bool `json:",omitempty"` // the stored secret cannot be opened
 
 	NeedsAuthorization bool `json:",omitempty"` // the stored Authorization value cannot be opened

@@ -53,7 +53,7 @@ func TestFailuresCountAndSlowNothingWhileOthersSucceed(t *testing.T) {
 	for name, share := range map[string]float64{"none": 0, "a few": 0.005, "a tenth": 0.1} {
 		eachCase(t, name, allStatuses, c, func(s *simulation, _ dms.PushResult) {
 			for i := range 2000 {
-				s.send(time.Duration(i)*50*time.Millisecond, i, i < 1500 && s.random.Float64() < share)
+				s.send(time.Duration(i)*50*time.Millisecond, i, i < 1500 && i%5 > 0 && s.random.Float64() < share*5/4) // five in a row look like an outage
 			}
 			s.run(2 * time.Minute)
 			s.wantSorted()

@@ -33,7 +33,7 @@ export const targets = {
   'http.status': ['Last HTTP status', 'Dernier statut HTTP'],
   'http.unconfirmed': ['The endpoint has not confirmed the subscription.', 'Le destinataire n’a pas confirmé l’abonnement.'],
   'http.nosecret': ['Delivery starts once a signing secret is set.', 'La livraison commencera dès qu’un secret de signature sera défini.'],
-  'http.probing': ['The endpoint keeps failing, and gets one request at a time.', 'Le destinataire échoue en continu et ne reçoit qu’une requête à la fois.'],
+  'http.probing': ['The endpoint keeps failing, and gets one retry at a time.', 'Le destinataire échoue en continu et ne reçoit qu’une nouvelle tentative à la fois.'],
   'trial.title': ['Try the filter', 'Essayer le filtre'],
   'trial.attributes': ['Sample attributes (JSON)', 'Attributs d’essai (JSON)'],
   'trial.body': ['Sample body', 'Corps d’essai'],
