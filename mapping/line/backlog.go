@@ -1,34 +1,38 @@
 package line
 
-// A group key with many messages that wait must not fill the line, or it would never read up to those of other keys. So the line
-// knows the first messages of such a key one by one, and of the rest only where they lie: the key's backlog. It is not stored, since
-// whoever reads the stream again finds it again.
+// One group key with many waiting messages must not use up the limit on tracked messages, or reading would never reach
+// other keys. Only the first messages of such a key are tracked individually. The rest are kept as sequence ranges: the
+// key's backlog. Backlogs are not journaled, because rereading the stream rebuilds them.
 
-// MaxBacklog is how many messages the backlogs of a line have at most. Each new home reads them anew, to learn their keys.
+// MaxBacklog limits the total number of messages in a group's per-key backlogs. Each new coordinator must reread them
+// to learn their keys.
 const MaxBacklog = 2_000_000
 
-// backlogs are those of all keys of a line.
+// backlogs holds, for each group key, the sequence ranges of the waiting messages that are not tracked individually.
 type backlogs struct {
-	of       map[uint64]Runs // by key; none is empty
+	byKey    map[uint64]Runs // sequence ranges by group key; never empty
 	runs     int
 	messages uint64
 }
 
-// crowding says when a key gets a backlog.
-type crowding struct {
-	known  int // the line knows so many messages,
-	perKey int // and so many of the key wait
+// backlogThresholds holds the two thresholds that must both be reached before a key's further messages are kept only as sequence
+// ranges.
+type backlogThresholds struct {
+	tracked int // threshold for the tracked messages of all keys
+	perKey  int // threshold for the waiting messages of one key
 }
 
-// HasBacklog reports whether some key has one.
+// HasBacklog reports whether any group key has waiting messages that are kept only as sequence ranges.
 func (l *Line) HasBacklog() bool { return l.backlogs.runs > 0 }
 
-// joinsBacklog reports whether the next message of the key goes into its backlog. Without keys there is nothing to find behind one.
+// joinsBacklog reports whether the key's next message is added to its backlog ranges instead of being tracked
+// individually. A queue without group keys needs no backlog, because there are no other keys to read ahead for.
 func (l *Line) joinsBacklog(key uint64) bool {
-	return l.backlogs.of[key] != nil || l.keyed && len(l.known) >= min(l.crowding.known, l.Room()/2) && l.waitingBefore(key, l.read) >= l.crowding.perKey
+	return l.backlogs.byKey[key] != nil || l.keyed && len(l.tracked) >= min(l.thresholds.tracked, l.Room()/2) && l.waitingBefore(key, l.read) >= l.thresholds.perKey
 }
 
-// waitingBefore is how many known messages of the key wait. In an ordered line only those before the sequence count.
+// waitingBefore returns how many tracked messages of the key await delivery. In a FIFO group, only those before seq
+// count.
 func (l *Line) waitingBefore(key, seq uint64) int {
 	if k := l.orderedKeys[key]; k != nil {
 		return k.waitingBefore(seq)
@@ -39,59 +43,60 @@ func (l *Line) waitingBefore(key, seq uint64) int {
 	return 0
 }
 
-// drawOnBacklogs has the line know the next messages of keys of which few are left, enough for a batch of that size.
-func (l *Line) drawOnBacklogs(batch int) {
-	for key, runs := range l.backlogs.of {
-		// An ordered key has one batch handed out, so it never takes more room than when its backlog began.
-		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.crowding.perKey, batch) && (l.ordered || len(l.known) < MaxKnown && len(l.known)-len(l.ahead) < l.Room()) {
+// refillFromBacklogs moves messages from the backlog ranges to individual tracking, for keys with few tracked messages
+// left, so that a batch of the given size can be filled.
+func (l *Line) refillFromBacklogs(batch int) {
+	for key, runs := range l.backlogs.byKey {
+		// A FIFO key has only one batch in flight, so it never needs more capacity than when its backlog began.
+		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.thresholds.perKey, batch) && (l.ordered || len(l.tracked) < MaxKnown && len(l.tracked)-len(l.ahead) < l.Room()) {
 			seq := runs[0][0]
 			l.backlogs.removeOf(key, Run{seq, seq})
-			l.makeAvailable(l.remember(seq, key))
-			runs = l.backlogs.of[key]
+			l.makeAvailable(l.track(seq, key))
+			runs = l.backlogs.byKey[key]
 		}
 	}
 }
 
 // add adds a message to the backlog of its key.
 func (b *backlogs) add(key, seq uint64) {
-	if b.of == nil {
-		b.of = make(map[uint64]Runs)
+	if b.byKey == nil {
+		b.byKey = make(map[uint64]Runs)
 	}
-	runs := b.of[key]
+	runs := b.byKey[key]
 	b.runs -= len(runs)
 	runs.Add(seq, seq)
-	b.of[key], b.runs, b.messages = runs, b.runs+len(runs), b.messages+1
+	b.byKey[key], b.runs, b.messages = runs, b.runs+len(runs), b.messages+1
 }
 
-// remove removes messages, whichever keys they have.
+// remove removes a sequence range from the backlogs of all keys.
 func (b *backlogs) remove(r Run) {
-	for key := range b.of {
+	for key := range b.byKey {
 		b.removeOf(key, r)
 	}
 }
 
 func (b *backlogs) removeOf(key uint64, r Run) {
-	runs := b.of[key]
+	runs := b.byKey[key]
 	b.runs -= len(runs)
 	b.messages -= runs.remove(r)
 	if b.runs += len(runs); len(runs) == 0 {
-		delete(b.of, key)
+		delete(b.byKey, key)
 	} else {
-		b.of[key] = runs
+		b.byKey[key] = runs
 	}
 }
 
-// from is how many messages they have from the sequence on.
-func (b *backlogs) from(first uint64) (n uint64) {
-	for _, runs := range b.of {
+// countFrom returns the number of backlog messages with a sequence of at least first.
+func (b *backlogs) countFrom(first uint64) (n uint64) {
+	for _, runs := range b.byKey {
 		n += runs.Count(first)
 	}
 	return n
 }
 
-// upTo returns their runs as far as the sequence, in no order.
+// upTo returns the backlog ranges of all keys up to sequence last, in no particular order.
 func (b *backlogs) upTo(last uint64) (all []Run) {
-	for _, runs := range b.of {
+	for _, runs := range b.byKey {
 		for _, r := range runs {
 			if r[0] > last {
 				break

@@ -6,23 +6,24 @@ import (
 	"testing"
 )
 
-// NewCrowded returns a line whose keys get backlogs after two messages.
+// NewCrowded returns a Line that tracks only two waiting messages per key individually, and keeps the rest as backlog
+// ranges.
 func NewCrowded(ordered bool) *Line {
 	l := New(ordered)
-	l.crowding = crowding{perKey: 2}
+	l.thresholds = backlogThresholds{perKey: 2}
 	return l
 }
 
 const noisy, quiet = 1, 2
 
-// behindAMillion returns a line that has read as far as it may. Each hundredth of a million messages is of the quiet key. The first
-// one has failed, and comes again at the time 100.
-func behindAMillion(t *testing.T, ordered bool) (l *Line, others []uint64) {
+// withLargeBacklog returns a Line that has read up to a million messages, as far as its limits allow. Every hundredth
+// message has the low-traffic key. The first message has failed, and is redeliverable at time 100.
+func withLargeBacklog(t *testing.T, ordered bool) (l *Line, others []uint64) {
 	t.Helper()
 	l = New(ordered)
 	l.Begin(0, 1)
 	l.Read(1, noisy, true)
-	handOut(t, l, firstKnownBatch, 0, 1, 1)
+	deliver(t, l, firstKnownBatch, 0, 1, 1)
 	l.Fail(firstKnownBatch, 1, 100, "")
 	for seq := uint64(2); seq <= 1_000_000; seq++ {
 		if l.Full() {
@@ -37,7 +38,7 @@ func behindAMillion(t *testing.T, ordered bool) (l *Line, others []uint64) {
 	return l, others
 }
 
-// drain settles what is offered at a time, at most so many batches, and returns it.
+// drain delivers and acknowledges up to the given number of batches at time now, and returns their sequences.
 func drain(l *Line, now int64, batches int) (all []uint64) {
 	for range batches {
 		seqs := l.Next(now, 10)
@@ -55,8 +56,8 @@ func drain(l *Line, now int64, batches int) (all []uint64) {
 	return all
 }
 
-func TestAMillionMessagesBehindAFailureKeepNoOtherKeyWaiting(t *testing.T) {
-	l, others := behindAMillion(t, true)
+func TestBlockedKeyWithLargeBacklogDoesNotBlockOtherKeys(t *testing.T) {
+	l, others := withLargeBacklog(t, true)
 	if got := drain(l, 0, 1<<20); !slices.Equal(got, others) {
 		t.Fatalf("%d messages of the other key have come, want %d", len(got), len(others))
 	}
@@ -73,8 +74,8 @@ func TestAMillionMessagesBehindAFailureKeepNoOtherKeyWaiting(t *testing.T) {
 	}
 }
 
-func TestAKeyGetsItsTurnsBehindAMillionMessages(t *testing.T) {
-	l, others := behindAMillion(t, false)
+func TestKeyIsServedBehindALargeBacklog(t *testing.T) {
+	l, others := withLargeBacklog(t, false)
 	got := drain(l, 0, 2*len(others)/10)
 	if got = slices.DeleteFunc(got, func(seq uint64) bool { return seq%100 != 0 }); !slices.Equal(got, others) {
 		t.Errorf("the quiet key has had %d turns, want %d", len(got), len(others))
@@ -83,7 +84,7 @@ func TestAKeyGetsItsTurnsBehindAMillionMessages(t *testing.T) {
 
 func TestABacklogIsPurged(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
-		l, _ := behindAMillion(t, ordered)
+		l, _ := withLargeBacklog(t, ordered)
 		l.Purged(999_990)
 		if n, _ := l.KnownFrom(0); n != 10 || l.Floor() != 999_990 {
 			t.Errorf("%d messages are left after %d, want 10 after 999990", n, l.Floor())
@@ -94,8 +95,9 @@ func TestABacklogIsPurged(t *testing.T) {
 	}
 }
 
-// What a line stores grows with the gaps between settled messages, and what a new home reads with the messages.
-func TestBacklogsEnd(t *testing.T) {
+// Backlogs need two limits: the journal grows with the gaps between settled messages, and a new coordinator's reads
+// grow with the number of messages.
+func TestBacklogsAreBounded(t *testing.T) {
 	for name, c := range map[string]struct{ step, want uint64 }{
 		"in a row":       {1, MaxKnown/2 + MaxBacklog},
 		"each by itself": {2, MaxKnown},
@@ -112,8 +114,8 @@ func TestBacklogsEnd(t *testing.T) {
 	}
 }
 
-func TestABacklogHandsOutNoMoreThanALineMayKnow(t *testing.T) {
-	l, _ := behindAMillion(t, false)
+func TestBacklogDeliveryRespectsTrackingLimit(t *testing.T) {
+	l, _ := withLargeBacklog(t, false)
 	for id := uint64(firstKnownBatch + 1); l.Out() <= MaxKnown; id++ {
 		seqs := l.Next(0, 10)
 		if len(seqs) == 0 {
@@ -121,7 +123,7 @@ func TestABacklogHandsOutNoMoreThanALineMayKnow(t *testing.T) {
 		}
 		l.Lease(id, 0, 10, seqs)
 	}
-	if l.Out() != MaxKnown-1 { // one has failed
+	if l.Out() != MaxKnown-1 { // one tracked message has failed and is not in flight
 		t.Errorf("%d are handed out", l.Out())
 	}
 }
@@ -169,7 +171,7 @@ func TestRunsAreASet(t *testing.T) {
 	}
 }
 
-// One consumer takes the batches of a key, while another one has had the line read far ahead.
+// One consumer receives the batches of a single key, after another consumer's polls have caused reading far ahead.
 func BenchmarkFirstOfMany(b *testing.B) {
 	l := New(true)
 	l.Begin(0, 1)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// backingOff returns a line with messages 1 to 3 of one key. A timeout delays a message by 100 ms for each of its failures.
+// backingOff returns a Line with messages 1 to 3 of one key. A timeout delays a message by 100 ms for each of its
+// failures.
 func backingOff(ordered, each bool) *Line {
 	l := New(ordered)
 	if each {
@@ -19,14 +20,14 @@ func backingOff(ordered, each bool) *Line {
 	return l
 }
 
-// wantDue checks which messages are deliverable at a time. So it does for successors that have no backoff, and replay the journal
-// or a snapshot.
+// wantDue checks which messages are deliverable at time now, both in l and in copies that are rebuilt from its journal
+// and its snapshot without a backoff function.
 func wantDue(t *testing.T, l *Line, now int64, want ...uint64) {
 	t.Helper()
 	lines := map[string]*Line{"coordinator": l}
 	for name, ops := range map[string][]Op{"journal": l.ops, "snapshot": l.Snapshot()} {
 		next := New(l.ordered)
-		if l.each {
+		if l.perMessage {
 			next.CountEach()
 		}
 		for _, o := range ops {
@@ -51,9 +52,9 @@ func TestTimeoutsBackOff(t *testing.T) {
 		play          func(*testing.T, *Line)
 	}{
 		"each message by its own failures": {play: func(t *testing.T, l *Line) {
-			handOut(t, l, a, 0, 1, 1)
+			deliver(t, l, a, 0, 1, 1)
 			l.Fail(a, 1, 0, "")
-			handOut(t, l, b, 0, 2, 1, 2)
+			deliver(t, l, b, 0, 2, 1, 2)
 			l.Reached(b, "")
 			l.Tick(10, "")
 			wantDue(t, l, 109, 3)
@@ -62,35 +63,35 @@ func TestTimeoutsBackOff(t *testing.T) {
 			wantDue(t, l, 210, 1, 2, 3)
 		}},
 		"before the batch is known to have reached its client": {play: func(t *testing.T, l *Line) {
-			handOut(t, l, a, 0, 1, 1)
+			deliver(t, l, a, 0, 1, 1)
 			l.Tick(10, "")
 			l.Reached(a, "")
 			wantDue(t, l, 109, 2, 3)
 			wantDue(t, l, 110, 1, 2, 3)
 		}},
 		"an extension is no delay": {play: func(t *testing.T, l *Line) {
-			handOut(t, l, a, 0, 1, 1)
+			deliver(t, l, a, 0, 1, 1)
 			l.Extend(a, 1, 50)
 			l.Tick(50, "")
 			wantDue(t, l, 149, 2, 3)
 			wantDue(t, l, 150, 1, 2, 3)
 		}},
 		"an SQS visibility timeout replaces the backoff": {each: true, play: func(t *testing.T, l *Line) {
-			handOut(t, l, a, 0, 2, 1, 2)
+			deliver(t, l, a, 0, 2, 1, 2)
 			l.Extend(a, 1, 10)
 			l.Tick(10, "")
 			wantDue(t, l, 10, 1, 3)
 			wantDue(t, l, 110, 1, 2, 3)
 		}},
 		"a delayed head blocks its key": {ordered: true, play: func(t *testing.T, l *Line) {
-			handOut(t, l, a, 0, 2, 1, 2)
+			deliver(t, l, a, 0, 2, 1, 2)
 			l.Reached(a, "")
 			l.Tick(10, "")
 			wantDue(t, l, 109)
 			wantDue(t, l, 110, 1, 2, 3)
 		}},
 		"a delayed head blocks its SQS message group": {ordered: true, each: true, play: func(t *testing.T, l *Line) {
-			handOut(t, l, a, 0, 2, 1, 2)
+			deliver(t, l, a, 0, 2, 1, 2)
 			l.Extend(a, 2, 10)
 			l.Tick(10, "")
 			wantDue(t, l, 109)
@@ -98,13 +99,13 @@ func TestTimeoutsBackOff(t *testing.T) {
 		}},
 		"the last failure is not delayed": {each: true, play: func(t *testing.T, l *Line) {
 			l.SetLimit(1)
-			handOut(t, l, a, 0, 1, 1)
+			deliver(t, l, a, 0, 1, 1)
 			if l.Tick(10, ""); !l.IsDying(1) {
 				t.Error("the message is not dead-lettered")
 			}
 		}},
 		"a returned batch is not delayed": {play: func(t *testing.T, l *Line) {
-			handOut(t, l, a, 0, 2, 1, 2)
+			deliver(t, l, a, 0, 2, 1, 2)
 			l.ReturnBatch(a)
 			wantDue(t, l, 0, 1, 2, 3)
 		}},
@@ -115,15 +116,15 @@ func TestTimeoutsBackOff(t *testing.T) {
 
 func TestPreferFreshPassesOverRetries(t *testing.T) {
 	l := backingOff(false, false)
-	handOut(t, l, firstKnownBatch, 0, 1, 1)
+	deliver(t, l, firstKnownBatch, 0, 1, 1)
 	l.Fail(firstKnownBatch, 1, 0, "")
 	l.PreferFresh(true)
-	handOut(t, l, firstKnownBatch+1, 0, 9, 2, 3, 1)
+	deliver(t, l, firstKnownBatch+1, 0, 9, 2, 3, 1)
 }
 
-func TestPreferFreshGivesEveryFailedMessageATurn(t *testing.T) {
+func TestPreferFreshStarvesNoFailedMessage(t *testing.T) {
 	l, id := backingOff(false, false), uint64(firstKnownBatch)
-	handOut(t, l, id, 0, 3, 1, 2, 3)
+	deliver(t, l, id, 0, 3, 1, 2, 3)
 	for seq := range uint64(3) {
 		l.Fail(id, seq+1, 0, "")
 	}
@@ -144,9 +145,9 @@ func TestPreferFreshGivesEveryFailedMessageATurn(t *testing.T) {
 func TestPacedSurvivesReplayAndSeek(t *testing.T) {
 	l := backingOff(false, false)
 	l.Unsaved()
-	handOut(t, l, firstKnownBatch, 40, 1, 1)
+	deliver(t, l, firstKnownBatch, 40, 1, 1)
 	l.NotePaced(40)
-	l.Settle(firstKnownBatch, 1) // the journal then omits the lease
+	l.Settle(firstKnownBatch, 1) // the journal omits a lease that is already settled
 	l.Begin(1, 1)
 	for name, ops := range map[string][]Op{"journal": l.Unsaved(), "snapshot": l.Snapshot()} {
 		next := New(false)

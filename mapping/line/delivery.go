@@ -4,7 +4,8 @@ import (
 	"slices"
 )
 
-// Lease hands messages out that Next has returned, or the first of them.
+// Lease marks messages as in flight in batch id, with a visibility timeout that expires at until. seqs must be the
+// result of Next, or a prefix of it.
 func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
 	l.advance(seqs)
 	for part := range slices.Chunk(seqs, partSize) {
@@ -14,9 +15,9 @@ func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
 }
 
 func (l *Line) leasePart(id uint64, now, until int64, seqs []uint64) {
-	o := Op{Do: lease, Batch: id, At: now, Until: until, Seqs: seqs, Reached: l.each}
+	o := Op{Do: opLease, Batch: id, At: now, Until: until, Seqs: seqs, Reached: l.perMessage}
 	for i, seq := range seqs {
-		if key := l.known[seq].key; key != 0 {
+		if key := l.tracked[seq].key; key != 0 {
 			if o.Keys == nil {
 				o.Keys = make([]uint64, len(seqs))
 			}
@@ -26,60 +27,60 @@ func (l *Line) leasePart(id uint64, now, until int64, seqs []uint64) {
 	l.do(o)
 }
 
-// Delivery is what is known of a message that is handed out.
+// Delivery describes an in-flight message.
 type Delivery struct {
 	Seq      uint64
-	Failures int   // before
-	First    int64 // when it was first handed out
+	Failures int   // failed attempts before this delivery
+	First    int64 // time of the first delivery
 }
 
-// Leased returns a batch, if all of it is still handed out.
+// Leased returns a batch's messages and visibility deadline, or nil unless all of them are still in flight.
 func (l *Line) Leased(id uint64) (all []Delivery, until int64) {
 	if l.batches[id] == nil {
 		return nil, 0
 	}
 	for b := range l.parts(id) {
-		if b.out != allPlaces(len(b.seqs)) {
+		if b.inFlight != fullMask(len(b.seqs)) {
 			return nil, 0
 		}
 		for _, seq := range b.seqs {
-			m := l.known[seq]
-			all = append(all, Delivery{seq, m.failures, m.first})
+			m := l.tracked[seq]
+			all = append(all, Delivery{seq, m.failures, m.firstDelivered})
 		}
 	}
 	return all, l.batches[id].until
 }
 
-// Given is when a message was handed out; 0 if its batch is not known.
+// Given returns the time at which a message was delivered in batch id, or 0 if the batch is unknown.
 func (l *Line) Given(id, seq uint64) int64 {
 	if b, _ := l.find(id, seq); b != nil {
-		return b.given
+		return b.delivered
 	}
 	return 0
 }
 
 // BatchOf returns the batch in which a message is in flight.
 func (l *Line) BatchOf(seq uint64) (id uint64, inFlight bool) {
-	if m := l.known[seq]; m != nil && m.in != nil {
-		return m.in.id, true
+	if m := l.tracked[seq]; m != nil && m.batch != nil {
+		return m.batch.id, true
 	}
 	return 0, false
 }
 
-func allPlaces(n int) uint16 { return 1<<n - 1 }
+func fullMask(n int) uint16 { return 1<<n - 1 }
 
-// Fate is what has become of a delivery.
+// Fate is the status of a delivery.
 type Fate int
 
 const (
-	Ended   Fate = iota // its time is over, or it went back
-	Held                // it is outstanding
-	Settled             // by its own handle
-	Failed              // its client has said so
+	Ended   Fate = iota // timed out or requeued
+	Held                // still in flight
+	Settled             // acknowledged with this delivery's receipt handle
+	Failed              // failed or released by the client
 )
 
-// find returns the batch of a delivery, and its place there as a bit. What consumers of earlier versions have
-// handed out is found by its message, since the id of its batch is not known.
+// find returns the batch of a delivery, and a bitmask with the message's index in it. Deliveries migrated from the
+// JetStream consumers of earlier versions are looked up by sequence, because their batch IDs are unknown.
 func (l *Line) find(id, seq uint64) (*batch, uint16) {
 	for offset := range maxParts {
 		if b := l.batches[partID(id, offset)]; b != nil {
@@ -89,13 +90,13 @@ func (l *Line) find(id, seq uint64) (*batch, uint16) {
 		}
 	}
 	b := l.batches[id]
-	if m := l.known[seq]; b == nil && m != nil && m.in != nil && m.in.id < firstKnownBatch {
-		return m.in, 1 << slices.Index(m.in.seqs, seq)
+	if m := l.tracked[seq]; b == nil && m != nil && m.batch != nil && m.batch.id < firstKnownBatch {
+		return m.batch, 1 << slices.Index(m.batch.seqs, seq)
 	}
 	return b, 0
 }
 
-// Fate tells what has become of a delivery.
+// Fate returns the status of the delivery of message seq in batch id.
 func (l *Line) Fate(id, seq uint64) Fate {
 	b, bit := l.find(id, seq)
 	switch {
@@ -103,17 +104,18 @@ func (l *Line) Fate(id, seq uint64) Fate {
 		return Settled
 	case bit == 0:
 		return Ended
-	case b.out&bit != 0:
+	case b.inFlight&bit != 0:
 		return Held
-	case b.told&bit != 0:
+	case b.reported&bit != 0:
 		return Failed
-	case b.ended&bit != 0:
+	case b.requeued&bit != 0:
 		return Ended
 	}
 	return Settled
 }
 
-// Knows reports whether the line remembers the batch, as it does until all of it is settled by its own handles.
+// Knows reports whether the batch is still tracked. A batch is dropped as soon as all its messages are acknowledged
+// with its own receipt handles.
 func (l *Line) Knows(id uint64) bool {
 	for range l.parts(id) {
 		return true
@@ -121,114 +123,118 @@ func (l *Line) Knows(id uint64) bool {
 	return false
 }
 
-// First reports whether a delivery is the first of its key that is still handed out in its batch.
+// First reports whether a message is the first in-flight message of its group key in its batch.
 func (l *Line) First(id, seq uint64) bool {
 	m := l.firstOfKey(id, seq)
 	return m != nil && m.seq == seq
 }
 
-// CanSettleUnknown reports whether a delivery can be settled although the line does not know its batch: the message
-// is not handed out to anybody else. An earlier version has handed it out, or a home that died before it had
-// stored that.
+// CanSettleUnknown reports whether a delivery from an unknown batch can be acknowledged, which requires that the
+// message is not in flight to another consumer. Such a delivery comes from an earlier version, or from a coordinator
+// that crashed before journaling it.
 func (l *Line) CanSettleUnknown(id, seq uint64) bool {
-	m := l.known[seq]
-	return !l.ordered && m != nil && m.in == nil && !l.dies(m) && !l.Knows(id)
+	m := l.tracked[seq]
+	return !l.ordered && m != nil && m.batch == nil && !l.isExhausted(m) && !l.Knows(id)
 }
 
-// FailuresOf is how often a known message has failed.
+// FailuresOf returns a message's number of failed attempts, or 0 if it is not tracked.
 func (l *Line) FailuresOf(seq uint64) int {
-	if m := l.known[seq]; m != nil {
+	if m := l.tracked[seq]; m != nil {
 		return m.failures
 	}
 	return 0
 }
 
-// Settle takes a message as acknowledged.
+// Settle acknowledges the delivery of message seq in batch id.
 func (l *Line) Settle(id, seq uint64) { l.SettleAs(id, seq, Acknowledged) }
 
-// SettleAs is Settle with another outcome.
+// SettleAs is like Settle, but counts the message under outcome o instead of Acknowledged.
 func (l *Line) SettleAs(id, seq uint64, o Outcome) {
-	if b, bit := l.find(id, seq); bit != 0 && b.out&bit != 0 {
-		l.do(Op{Do: settle, Batch: b.id, Places: bit, outcome: o})
+	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		l.do(Op{Do: opSettle, Batch: b.id, Places: bit, outcome: o})
 	} else if l.CanSettleUnknown(id, seq) {
 		l.FinishAs(Runs{{seq, seq}}, o)
 	}
 }
 
-// Fail takes a delivery as failed by its client. The message is offered again from the given time on.
+// Fail records that the client reported a delivery as failed. The message can be redelivered at time from.
 func (l *Line) Fail(id, seq uint64, from int64, reason string) {
-	if b, bit := l.find(id, seq); bit != 0 && b.out&bit != 0 {
-		l.do(Op{Do: back, Batch: b.id, Places: bit, Charged: bit, Told: bit, From: from, Reason: reason})
+	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Charged: bit, Told: bit, From: from, Reason: reason})
 	}
 }
 
-// Return ends a delivery, which does not count as a failure: it did not reach a client, or the client has not
-// failed it.
+// Return requeues an in-flight message without counting a failed attempt. It is for deliveries that did not reach a
+// client, or that the client did not fail.
 func (l *Line) Return(id, seq uint64) {
-	if b, bit := l.find(id, seq); bit != 0 && b.out&bit != 0 {
-		l.do(Op{Do: back, Batch: b.id, Places: bit})
+	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit})
 	}
 }
 
-// Release is Return for a client that asks for it. The message is offered again from the given time on.
+// Release requeues an in-flight message at the client's request, without counting a failed attempt. The message can be
+// redelivered at time from.
 func (l *Line) Release(id, seq uint64, from int64) {
-	if b, bit := l.find(id, seq); bit != 0 && b.out&bit != 0 {
-		l.do(Op{Do: back, Batch: b.id, Places: bit, Told: bit, From: from})
+	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Told: bit, From: from})
 	}
 }
 
-// ReturnAll is Return for all that is still handed out of the delivery's batch.
+// ReturnAll requeues all in-flight messages of the batch that contains the given delivery, without counting failed
+// attempts.
 func (l *Line) ReturnAll(id, seq uint64) {
 	if b, bit := l.find(id, seq); bit != 0 {
 		l.ReturnBatch(b.id)
 	}
 }
 
-// ReturnBatch is Return for all that is still handed out of a batch.
+// ReturnBatch requeues all in-flight messages of a batch, without counting failed attempts.
 func (l *Line) ReturnBatch(id uint64) {
 	for b := range l.parts(id) {
-		if b.out != 0 {
-			l.do(Op{Do: back, Batch: b.id, Places: b.out})
+		if b.inFlight != 0 {
+			l.do(Op{Do: opRequeue, Batch: b.id, Places: b.inFlight})
 		}
 	}
 }
 
-// Extend changes when a delivery ends.
+// Extend sets the time at which a delivery's visibility timeout expires.
 func (l *Line) Extend(id, seq uint64, until int64) {
-	if b, bit := l.find(id, seq); bit != 0 && b.out&bit != 0 {
-		l.do(Op{Do: extend, Batch: b.id, Places: bit, Until: until})
+	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		l.do(Op{Do: opExtend, Batch: b.id, Places: bit, Until: until})
 	}
 }
 
-// Hide offers a message that waits not before a time.
+// Hide delays the delivery of a waiting message until time from.
 func (l *Line) Hide(seq uint64, from int64) {
-	if m := l.known[seq]; m != nil && m.in == nil {
+	if m := l.tracked[seq]; m != nil && m.batch == nil {
 		o := m.state()
 		o.From = from
 		l.do(o)
 	}
 }
 
-// Reached says that a batch has reached its client, so that what is not settled in time counts as failed. If the
-// time is over, it counts now, with the reason given. It returns false if that was known.
+// Reached records that the client has received a batch, so that its visibility timeouts count as failed attempts.
+// Timeouts that have already expired are counted now, with the given reason. It returns false if the receipt was
+// already recorded.
 func (l *Line) Reached(id uint64, reason string) bool {
 	changed := false
 	for b := range l.parts(id) {
-		if !b.reached {
-			l.do(Op{Do: reached, Batch: b.id, Reason: reason})
+		if !b.received {
+			l.do(Op{Do: opReceived, Batch: b.id, Reason: reason})
 			changed = true
 		}
 	}
 	return changed
 }
 
-// Withdraw skips a message without a receipt handle, whether it is unread, waiting or in flight.
+// Withdraw settles a message as skipped, without needing a receipt handle. The message may be unread, waiting or in
+// flight.
 func (l *Line) Withdraw(seq uint64) { l.WithdrawAs(seq, Skipped) }
 
-// WithdrawAs is Withdraw with another outcome.
+// WithdrawAs is like Withdraw, but counts the message under outcome o instead of Skipped.
 func (l *Line) WithdrawAs(seq uint64, o Outcome) {
-	if m := l.known[seq]; m != nil && m.in != nil {
-		m.in.withdrawn |= 1 << slices.Index(m.in.seqs, seq)
+	if m := l.tracked[seq]; m != nil && m.batch != nil {
+		m.batch.withdrawn |= 1 << slices.Index(m.batch.seqs, seq)
 	}
 	l.FinishAs(Runs{{seq, seq}}, o)
 }

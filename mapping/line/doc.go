@@ -1,7 +1,10 @@
-// Package line keeps what one consumer group has done with the messages of one stream: which are handed
-// out and until when, which are offered again, and which are done. A line has no clock, no locks and no
-// storage. The home of the queue tells it the time, and which messages the stream has, in their order. It
-// also stores the operations of the line, from which another node makes the same line.
+// Package line tracks one consumer group's progress in one stream: which messages are in flight and until when, which
+// await redelivery, and which are settled. A message is settled once the group has finished with it: it was
+// acknowledged, dead-lettered, filtered out or skipped, or has expired.
 //
-// A message is known by its sequence in the stream. A place is a position in a batch, from 0.
+// A Line is a state machine without a clock, locks or storage. The queue coordinator passes it the time and the
+// stream's messages in order, and journals its operations, from which another node can rebuild the same state.
+//
+// Messages are identified by their stream sequence. In exported names, "done" means settled, and a "place" is a
+// zero-based index in a batch.
 package line

@@ -2,34 +2,36 @@ package line
 
 import "slices"
 
-// Tick ends the deliveries whose time is over, with the reason given, and offers messages whose delay is over.
+// Tick advances the time. It requeues deliveries whose visibility timeout has expired, with the given failure reason,
+// and makes messages deliverable whose delay has ended.
 func (l *Line) Tick(now int64, reason string) {
 	l.now = now
 	l.pruneEnded()
-	l.pruneMoments()
-	for len(l.moments) > 0 && l.moments[0].at <= now {
-		m := l.moments.pop()
+	l.pruneTimers()
+	for len(l.timers) > 0 && l.timers[0].at <= now {
+		m := l.timers.pop()
 		l.endDelays(m.at)
 		if !m.batch {
 			continue
 		}
-		b := l.batches[m.of]
+		b := l.batches[m.batchID]
 		switch {
 		case b == nil:
-		case b.out == 0 && now >= b.handlesEnd()+keepEnded:
+		case b.inFlight == 0 && now >= b.lastDeadline()+keepEnded:
 			delete(l.batches, b.id)
-		case b.out == 0:
-			l.moments.push(moment{b.handlesEnd() + keepEnded, b.id, true})
+		case b.inFlight == 0:
+			l.timers.push(timer{b.lastDeadline() + keepEnded, b.id, true})
 		default:
 			l.timeOut(b.id, now, reason)
-			l.moments.push(moment{b.nextMoment(), b.id, true})
+			l.timers.push(timer{b.nextTimer(), b.id, true})
 		}
 	}
 	l.endDelays(now)
 }
 
-// A batch with nothing in flight is remembered only to answer retried requests and to reject its used receipt handles. The latest
-// minEnded are kept until their handles expire, others for keepEnded, and never more than maxEnded, or its share in a smaller room.
+// A batch with nothing in flight is kept only to respond to retried requests and to reject its used receipt handles.
+// The latest minEnded batches are kept until their handles expire, and others for keepEnded. At most maxEnded are kept,
+// or proportionally fewer if SetRoom has lowered the capacity.
 const (
 	minEnded = 256
 	maxEnded = 10_000
@@ -37,8 +39,8 @@ const (
 
 // noteIfEnded queues a batch for pruneEnded once it has nothing in flight.
 func (l *Line) noteIfEnded(b *batch) {
-	if b.out == 0 && b.keepUntil == 0 {
-		b.keepUntil = max(l.now, b.given) + keepEnded
+	if b.inFlight == 0 && b.keepUntil == 0 {
+		b.keepUntil = max(l.now, b.delivered) + keepEnded
 		l.ended = append(l.ended, b)
 	}
 }
@@ -54,26 +56,27 @@ func (l *Line) pruneEnded() {
 	}
 }
 
-// spareMoments is how many moments are not worth pruning.
-const spareMoments = 1000
+// minTimersToPrune is the number of timer entries below which pruning is not worthwhile.
+const minTimersToPrune = 1000
 
-// pruneMoments leaves one moment per batch whenever their number has doubled. Obsolete ones may be twelve hours away.
-func (l *Line) pruneMoments() {
-	if len(l.moments) < 2*l.keptMoments+spareMoments {
+// pruneTimers reduces the timer heap to one entry per batch whenever its size has doubled. Obsolete entries could
+// otherwise stay for up to twelve hours.
+func (l *Line) pruneTimers() {
+	if len(l.timers) < 2*l.keptTimers+minTimersToPrune {
 		return
 	}
-	l.moments = slices.DeleteFunc(l.moments, func(m moment) bool { return m.batch })
+	l.timers = slices.DeleteFunc(l.timers, func(m timer) bool { return m.batch })
 	for id, b := range l.batches {
-		l.moments = append(l.moments, moment{b.nextMoment(), id, true})
+		l.timers = append(l.timers, timer{b.nextTimer(), id, true})
 	}
-	slices.SortFunc(l.moments, moment.compare) // which makes it a heap again
-	l.keptMoments = len(l.moments)
+	slices.SortFunc(l.timers, timer.compare) // a sorted slice is a valid heap
+	l.keptTimers = len(l.timers)
 }
 
-// Wakes is when Tick has something to do next; 0 is never.
+// Wakes returns the next time at which Tick must be called, or 0 if nothing is scheduled.
 func (l *Line) Wakes() (at int64) {
-	if len(l.moments) > 0 {
-		at = l.moments[0].at
+	if len(l.timers) > 0 {
+		at = l.timers[0].at
 	}
 	if l.has(delayed) && (at == 0 || l.lists[delayed][0].rank < at) {
 		at = l.lists[delayed][0].rank
@@ -81,39 +84,40 @@ func (l *Line) Wakes() (at int64) {
 	return at
 }
 
-// over returns the places whose time has ended.
-func (b *batch) over(now int64) (places uint16) {
+// timedOut returns a bitmask of the batch's in-flight messages whose visibility timeout has expired.
+func (b *batch) timedOut(now int64) (places uint16) {
 	for i := range b.seqs {
-		if bit := uint16(1) << i; b.out&bit != 0 && b.ends(i) <= now {
+		if bit := uint16(1) << i; b.inFlight&bit != 0 && b.deadline(i) <= now {
 			places |= bit
 		}
 	}
 	return places
 }
 
-func (b *batch) ends(place int) int64 {
+func (b *batch) deadline(place int) int64 {
 	if until, ok := b.extended[place]; ok {
 		return until
 	}
 	return b.until
 }
 
-// nextMoment is when the next delivery of the batch ends, or when the batch can be forgotten.
-func (b *batch) nextMoment() int64 {
-	if b.out == 0 {
-		return b.handlesEnd() + keepEnded
+// nextTimer returns the batch's next visibility deadline or, if nothing is in flight, the time at which the batch can
+// be dropped.
+func (b *batch) nextTimer() int64 {
+	if b.inFlight == 0 {
+		return b.lastDeadline() + keepEnded
 	}
 	next := int64(0)
 	for i := range b.seqs {
-		if b.out&(1<<i) != 0 && (next == 0 || b.ends(i) < next) {
-			next = b.ends(i)
+		if b.inFlight&(1<<i) != 0 && (next == 0 || b.deadline(i) < next) {
+			next = b.deadline(i)
 		}
 	}
 	return next
 }
 
-// handlesEnd is when the last handle of the batch ends.
-func (b *batch) handlesEnd() int64 {
+// lastDeadline returns the time at which the batch's last receipt handle expires.
+func (b *batch) lastDeadline() int64 {
 	last := b.until
 	for _, until := range b.extended {
 		last = max(last, until)
@@ -121,18 +125,19 @@ func (b *batch) handlesEnd() int64 {
 	return last
 }
 
-// chargedWhenOver returns those of the places that count as failed when their time ends. In an ordered line
-// that is the first message of each key, since the client did not come to the others. seen has the keys of earlier parts.
-func (l *Line) chargedWhenOver(b *batch, over uint16, seen map[uint64]bool) uint16 {
-	if !l.ordered || l.each {
+// failedOnTimeout reduces a bitmask of timed-out messages to those that count as failed attempts. In a FIFO group that
+// is only the first message of each key, because the client never got to the others. seen holds the keys from earlier
+// batches of the same lease.
+func (l *Line) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
+	if !l.ordered || l.perMessage {
 		return over
 	}
 	for i, seq := range b.seqs {
 		bit := uint16(1) << i
-		if b.out&bit == 0 {
+		if b.inFlight&bit == 0 {
 			continue
 		}
-		if key := l.known[seq].key; seen[key] {
+		if key := l.tracked[seq].key; seen[key] {
 			over &^= bit
 		} else {
 			seen[key] = true
@@ -141,39 +146,57 @@ func (l *Line) chargedWhenOver(b *batch, over uint16, seen map[uint64]bool) uint
 	return over
 }
 
-// Dying returns the messages that have failed as often as they may. They are not handed out any more. The home
-// makes dead letters of them, and then calls Buried.
-func (l *Line) Dying() []Dying { return l.FirstDying(len(l.dying)) }
+// Dying returns the messages that have exhausted their attempts and are no longer delivered. The coordinator
+// dead-letters them and then calls Buried.
+func (l *Line) Dying() []Dying { return l.FirstDying(len(l.exhausted)) }
 
-// FirstDying returns the first of them, at most so many.
+// FirstDying returns the first messages that await dead-lettering, up to the given number.
 func (l *Line) FirstDying(most int) (all []Dying) {
-	for len(l.dying) > 0 && !l.IsDying(l.dying[0]) {
-		l.dying = l.dying[1:]
+	for len(l.exhausted) > 0 && !l.IsDying(l.exhausted[0]) {
+		l.exhausted = l.exhausted[1:]
 	}
-	for _, seq := range l.dying {
+	for _, seq := range l.exhausted {
 		if len(all) == most {
 			break
 		}
-		// A message is listed again whenever it becomes available, as when it is read after a replay.
-		if m := l.known[seq]; l.IsDying(seq) && !slices.ContainsFunc(all, func(d Dying) bool { return d.Seq == seq }) {
+		// Skip duplicates: a message is appended each time it becomes available, for example when it is read after a
+		// journal replay.
+		if m := l.tracked[seq]; l.IsDying(seq) && !slices.ContainsFunc(all, func(d Dying) bool { return d.Seq == seq }) {
 			all = append(all, Dying{m.seq, m.failures, m.reason})
 		}
 	}
 	return all
 }
 
-// IsDying reports whether a message is one of them.
+// IsDying reports whether a message has exhausted its attempts and awaits dead-lettering.
 func (l *Line) IsDying(seq uint64) bool {
-	m := l.known[seq]
-	return m != nil && m.in == nil && l.dies(m)
+	m := l.tracked[seq]
+	return m != nil && m.batch == nil && l.isExhausted(m)
 }
 
-// Dying is a message that is to become a dead letter.
+// Dying is a message that has exhausted its attempts and awaits dead-lettering.
 type Dying struct {
 	Seq      uint64
 	Failures int
 	Reason   string
 }
 
-// Buried says that a dying message is a dead letter.
+// Buried settles a message after it has been dead-lettered.
 func (l *Line) Buried(seq uint64) { l.finishWaiting(seq, DeadLettered) }
+
+// GiveUpOnly is an attempt limit (see SetLimit) so high that only GiveUp dead-letters messages.
+const GiveUpOnly = 1 << 30
+
+// GiveUp fails a delivery permanently: the message will be dead-lettered regardless of its failure count. The attempt
+// limit must be GiveUpOnly.
+func (l *Line) GiveUp(id, seq uint64, reason string) {
+	if l.Fate(id, seq) != Held {
+		return
+	}
+	l.Fail(id, seq, 0, reason)
+	if m := l.tracked[seq]; m != nil { // nil if the message was purged
+		o := m.state()
+		o.Exempt = -GiveUpOnly
+		l.do(o)
+	}
+}

@@ -6,14 +6,15 @@ import (
 	"slices"
 )
 
-// unitHeap orders units by rank, then by sequence. Each unit knows its index, so any of them can be removed.
-type unitHeap []*message
+// messageHeap is a min-heap of scheduled messages, ordered by rank and then by sequence. Each message stores its heap
+// index, so any of them can be removed.
+type messageHeap []*message
 
-func (h *unitHeap) add(m *message)    { heap.Push(h, m) }
-func (h *unitHeap) remove(m *message) { heap.Remove(h, int(m.index)) }
+func (h *messageHeap) add(m *message)    { heap.Push(h, m) }
+func (h *messageHeap) remove(m *message) { heap.Remove(h, int(m.index)) }
 
-// ascending yields the units in order without changing the heap. It is meant for the first few.
-func (h unitHeap) ascending(yield func(*message) bool) {
+// ascending yields the messages in order without modifying the heap. It is efficient only for the first few.
+func (h messageHeap) ascending(yield func(*message) bool) {
 	if len(h) == 0 {
 		return
 	}
@@ -35,44 +36,44 @@ func (h unitHeap) ascending(yield func(*message) bool) {
 	}
 }
 
-func (h unitHeap) Len() int { return len(h) }
+func (h messageHeap) Len() int { return len(h) }
 
-func (h unitHeap) Less(i, j int) bool {
+func (h messageHeap) Less(i, j int) bool {
 	return h[i].rank < h[j].rank || h[i].rank == h[j].rank && h[i].seq < h[j].seq
 }
 
-func (h unitHeap) Swap(i, j int) {
+func (h messageHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
 	h[i].index, h[j].index = int32(i), int32(j)
 }
 
-func (h *unitHeap) Push(x any) {
+func (h *messageHeap) Push(x any) {
 	m := x.(*message)
 	m.index, *h = int32(len(*h)), append(*h, m)
 }
 
-func (h *unitHeap) Pop() any {
+func (h *messageHeap) Pop() any {
 	last := len(*h) - 1
 	m := (*h)[last]
 	*h = slices.Delete(*h, last, last+1)
 	return m
 }
 
-// moment is a time at which Tick has something to do: a batch or a pause ends.
-type moment struct {
-	at    int64
-	of    uint64 // the id of the batch
-	batch bool
+// timer is a time at which Tick has work to do: a batch or a pause expires.
+type timer struct {
+	at      int64
+	batchID uint64 // ID of the batch that expires
+	batch   bool
 }
 
-// momentHeap is a heap, the earliest first.
-type momentHeap []moment
+// timerHeap is a min-heap of timers, earliest first.
+type timerHeap []timer
 
-func (m moment) compare(o moment) int { return cmp.Compare(m.at, o.at) }
-func (m moment) before(o moment) bool { return m.at < o.at }
+func (m timer) compare(o timer) int { return cmp.Compare(m.at, o.at) }
+func (m timer) before(o timer) bool { return m.at < o.at }
 
-func (h *momentHeap) push(m moment) { push((*[]moment)(h), m, moment.before) }
-func (h *momentHeap) pop() moment   { return pop((*[]moment)(h), moment.before) }
+func (h *timerHeap) push(m timer) { push((*[]timer)(h), m, timer.before) }
+func (h *timerHeap) pop() timer   { return pop((*[]timer)(h), timer.before) }
 
 func push[T any](h *[]T, x T, less func(a, b T) bool) {
 	*h = append(*h, x)

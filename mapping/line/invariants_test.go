@@ -23,7 +23,7 @@ type simBatch struct {
 	messages []*simMessage
 }
 
-// simulation checks two linked lines against a brute-force reference.
+// simulation checks a linked pair of live and redriven Lines against a brute-force reference.
 type simulation struct {
 	*testing.T
 	rng           *rand.Rand
@@ -235,12 +235,13 @@ func (s *simulation) checkMemory(l *Line) {
 	for _, k := range l.ring.byKey {
 		entries += len(k.seqs)
 	}
-	if n := max(entries, l.ring.order.Len(), len(l.orderedKeys)); n > len(l.known) {
-		s.Fatalf("the scheduler has %d entries for %d messages", n, len(l.known))
+	if n := max(entries, l.ring.order.Len(), len(l.orderedKeys)); n > len(l.tracked) {
+		s.Fatalf("the scheduler has %d entries for %d messages", n, len(l.tracked))
 	}
 }
 
-// answer ends a batch. A REST acknowledgement stops at the first failure, and an SQS FIFO client at the first of each key.
+// answer simulates a client's response to a batch. A REST acknowledgement stops at the first failure, and an SQS FIFO
+// client at the first failure of each key.
 func (s *simulation) answer(i int) {
 	b := s.held[i]
 	s.held = slices.Delete(s.held, i, i+1)

@@ -13,10 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// store are the messages of a queue, with their keys.
+// store models a queue's stream as the group key of each message.
 type store []uint64
 
-// feed reads some messages into the line, those it does not want among them.
+// feed reads up to the given number of messages into l, including some that the group filters out.
 func (s store) feed(l *line.Line, most int) {
 	for range most {
 		at := l.ReadFrom()
@@ -36,12 +36,11 @@ type handle struct {
 	until int64
 }
 
-// Whatever is done in whatever order: no message is in two hands, order holds within a key,
-// what is settled or dead does not come again, everything else does, and the operations or a
-// snapshot make the same line again.
-func TestALineKeepsItsPromises(t *testing.T) { playSeeds(t, 7) }
+// For any sequence of operations: no message is in flight twice, each key stays in order, settled and dead-lettered
+// messages are never redelivered, all others are, and the journal or a snapshot rebuilds the same state.
+func TestLineInvariants(t *testing.T) { playSeeds(t, 7) }
 
-// playSeeds plays every step-th of 200 seeds. An odd step covers all kinds of lines.
+// playSeeds runs the randomized test for every step-th of 200 seeds. An odd step covers all Line configurations.
 func playSeeds(t *testing.T, step uint64) {
 	for seed := uint64(0); seed < 200; seed += step {
 		newLine := line.New
@@ -144,7 +143,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *line.Line, ordered, ea
 			case n == 2 && each:
 				l.Hide(h.seq, now+r.Int64N(50))
 				continue
-			case n == 3 && each: // whoever has it now
+			case n == 3 && each: // settle by sequence, regardless of which consumer now holds the message
 				l.Finish(line.Runs{{h.seq, h.seq}})
 				done[h.seq] = true
 			default:
@@ -169,7 +168,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *line.Line, ordered, ea
 				ops = l.Snapshot()
 			}
 			if r.IntN(3) == 0 {
-				l = again // another node goes on
+				l = again // simulate a failover
 			}
 		}
 	}
@@ -208,7 +207,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *line.Line, ordered, ea
 	}
 }
 
-// copied is what comes of operations that are stored and read.
+// copied returns the operations after a JSON round trip.
 func copied(t *testing.T, ops []line.Op) (again []line.Op) {
 	t.Helper()
 	b, err := json.Marshal(ops)
@@ -242,8 +241,8 @@ func same(t *testing.T, a, b *line.Line) {
 	}
 }
 
-// A key with a large backlog does not keep others waiting, and those take turns.
-func TestKeysTakeTurns(t *testing.T) {
+// A key with a large backlog does not starve other keys, which are served round-robin.
+func TestKeysAreServedRoundRobin(t *testing.T) {
 	l := line.New(false)
 	l.Begin(0, 1)
 	seq := uint64(0)
@@ -256,7 +255,7 @@ func TestKeysTakeTurns(t *testing.T) {
 	arrives(1, 1000)
 	batch := uint64(1 << 40)
 	take := func(n int) (got []uint64) {
-		for range 3 { // to look changes nothing
+		for range 3 { // Next does not change the state
 			got = l.Next(0, n)
 		}
 		batch++

@@ -2,14 +2,15 @@ package line
 
 import "testing"
 
-// Operations wait for as long as the journal cannot be written, and the line goes on meanwhile.
-func TestWhatIsNotSettledIsNotStoredAsDone(t *testing.T) {
+// Unsaved operations accumulate while the journal is unavailable. A batch that is dropped meanwhile must not be
+// journaled as settled.
+func TestUnsettledMessagesAreNotJournaledAsSettled(t *testing.T) {
 	for name, forget := range map[string]func(*Line){
 		"the group moves":     func(l *Line) { l.Begin(1, 1) },
 		"the batch has ended": func(l *Line) { l.Tick(10+keepEnded, "") },
 	} {
-		l := each(t)
-		handOut(t, l, firstKnownBatch, 0, 2, 1, 2)
+		l := newPerMessage(t)
+		deliver(t, l, firstKnownBatch, 0, 2, 1, 2)
 		l.Settle(firstKnownBatch, 1)
 		forget(l)
 		next := New(true)
@@ -22,7 +23,7 @@ func TestWhatIsNotSettledIsNotStoredAsDone(t *testing.T) {
 	}
 }
 
-func TestALineKeepsNothingOfWhatIsDone(t *testing.T) {
+func TestSettledMessagesUseNoMemory(t *testing.T) {
 	const messages, long = 20_000, 1 << 40
 	l := New(false)
 	l.SetLimit(1)
@@ -31,7 +32,7 @@ func TestALineKeepsNothingOfWhatIsDone(t *testing.T) {
 		l.Read(seq, 0, true)
 		l.Lease(firstKnownBatch+seq, 0, long, l.Next(0, 1))
 		switch {
-		case seq == 1: // it stays with its client
+		case seq == 1: // this message stays in flight
 		case seq%100 == 0:
 			l.Fail(firstKnownBatch+seq, seq, 0, "")
 			l.Buried(l.Dying()[0].Seq)
@@ -40,8 +41,8 @@ func TestALineKeepsNothingOfWhatIsDone(t *testing.T) {
 		}
 		l.Tick(0, "")
 	}
-	if len(l.dying) > 1 || len(l.moments) > messages/10 {
-		t.Errorf("%d dying messages and %d moments are left", len(l.dying), len(l.moments))
+	if len(l.exhausted) > 1 || len(l.timers) > messages/10 {
+		t.Errorf("%d dying messages and %d moments are left", len(l.exhausted), len(l.timers))
 	}
 	if l.Tick(long, ""); l.Out() != 0 {
 		t.Error("the first delivery does not end")

@@ -5,100 +5,101 @@ import (
 	"slices"
 )
 
-// Op is something that a line has done. Whoever applies all operations in their order gets the same line, but for
-// what it had read and not handed out.
+// Op is a journaled change of consumer-group state. Applying all operations in order rebuilds the state, except for
+// messages that were read but never delivered.
 type Op struct {
 	Do      string   `json:"do"`
 	Batch   uint64   `json:"batch,omitempty"`
 	Seqs    []uint64 `json:"seqs,omitempty"`
-	Keys    []uint64 `json:"keys,omitempty"`    // of the messages, if one has any
-	At      int64    `json:"at,omitempty"`      // when it was handed out
-	Until   int64    `json:"until,omitempty"`   // when its time ends
-	Places  uint16   `json:"places,omitempty"`  // in the batch, as bits, as are the next ones
-	Charged uint16   `json:"charged,omitempty"` // failures that count
-	Told    uint16   `json:"told,omitempty"`    // that the client has told
-	Late    uint16   `json:"late,omitempty"`    // that count once the batch is known to have reached a client
+	Keys    []uint64 `json:"keys,omitempty"`    // group key hash for each of Seqs; nil if no message has a key
+	At      int64    `json:"at,omitempty"`      // delivery time
+	Until   int64    `json:"until,omitempty"`   // visibility deadline
+	Places  uint16   `json:"places,omitempty"`  // bitmask of the affected messages, by index in the batch
+	Charged uint16   `json:"charged,omitempty"` // bitmask of the deliveries that count as failed attempts
+	Told    uint16   `json:"told,omitempty"`    // bitmask of the deliveries that the client failed or released
+	Late    uint16   `json:"late,omitempty"`    // bitmask of timeouts that count as failures once the client is known to have received the batch
 	Ended   uint16   `json:"ended,omitempty"`
 	Reached bool     `json:"reached,omitempty"`
-	From    int64    `json:"from,omitempty"` // when it is offered again
+	From    int64    `json:"from,omitempty"` // earliest time of redelivery
 	Reason  string   `json:"reason,omitempty"`
 	Runs    []Run    `json:"runs,omitempty"`
 	Gen     uint32   `json:"gen,omitempty"`
 	Floor   uint64   `json:"floor,omitempty"`
-	Count   int      `json:"count,omitempty"` // of failures
+	Count   int      `json:"count,omitempty"` // number of failed attempts
 	Labels  *Labels  `json:"labels,omitempty"`
 	Longer  []Longer `json:"longer,omitempty"`
 	Pause   *Pause   `json:"pause,omitempty"`
 
-	// Earlier versions reject unknown operations but ignore unknown fields, so these extend existing operations.
-	Purged    uint64 `json:"purged,omitempty"`    // see Line.Purged
-	Unlimited *bool  `json:"unlimited,omitempty"` // dead-lettering was disabled or enabled
+	// Earlier versions reject unknown operations but ignore unknown fields, so the fields below extend existing
+	// operations.
+	Purged    uint64 `json:"purged,omitempty"`    // the stream has no messages up to this sequence
+	Unlimited *bool  `json:"unlimited,omitempty"` // set when dead-lettering is disabled (true) or enabled (false)
 	Exempt    int    `json:"exempt,omitempty"`    // failures in Count that do not count towards the limit
-	Tally     *Tally `json:"tally,omitempty"`     // the counts after this operation
-	Expected  []Run  `json:"expected,omitempty"`  // see Line.Expect
-	Paced     int64  `json:"paced,omitempty"`     // see Line.NotePaced
+	Tally     *Tally `json:"tally,omitempty"`     // the outcome counters after this operation
+	Expected  []Run  `json:"expected,omitempty"`  // sequences of redriven messages; see Line.Expect
+	Paced     int64  `json:"paced,omitempty"`     // time of the latest rate-limited delivery
 
-	outcome Outcome // of the messages that it settles; replay finds it in Tally
+	outcome Outcome // outcome of the messages that the operation settles; journaled only as part of Tally
 }
 
-// Longer is another time for a place of a batch.
+// Longer is an extended visibility deadline for the message at index Place of a batch.
 type Longer struct {
 	Place int   `json:"place"`
 	Until int64 `json:"until"`
 }
 
-// What can be done.
+// Operation types (Op.Do), each with the fields of Op that it uses.
 const (
-	begin   = "begin"   // Gen, Floor
-	choose  = "choose"  // Labels
-	hold    = "hold"    // Pause
-	finish  = "finish"  // Runs, Purged, Unlimited
-	lease   = "lease"   // Batch, At, Until, Seqs, Keys
-	settle  = "settle"  // Batch, Places
-	back    = "back"    // Batch, Places, Charged, Told, Late, From, Reason
-	extend  = "extend"  // Batch, Places, Until
-	reached = "reached" // Batch, Reason
-	// These two are in snapshots, and in what is taken over from earlier versions.
-	batchState   = "handed" // as lease, with what has become of its places, and the Reason of Late
-	messageState = "past"   // Seqs, Keys, Count, Exempt, At, From, Reason
+	opSeek     = "begin"   // seek; uses Gen, Floor
+	opSetTags  = "choose"  // set the tag filter; uses Labels
+	opPause    = "hold"    // pause delivery; uses Pause
+	opFinish   = "finish"  // settle sequence ranges; uses Runs, Purged, Unlimited
+	opLease    = "lease"   // deliver a batch; uses Batch, At, Until, Seqs, Keys
+	opSettle   = "settle"  // acknowledge deliveries; uses Batch, Places
+	opRequeue  = "back"    // requeue deliveries; uses Batch, Places, Charged, Told, Late, From, Reason
+	opExtend   = "extend"  // change visibility timeouts; uses Batch, Places, Until
+	opReceived = "reached" // confirm that the client received a batch; uses Batch, Reason
+	// The next two operations appear in snapshots and in state migrated from earlier versions.
+	opBatchState   = "handed" // restore a batch; uses the fields of a lease, the bitmasks, and Reason (for Late)
+	opMessageState = "past"   // restore failure counts and delays; uses Seqs, Keys, Count, Exempt, At, From, Reason
 )
 
-// Known reports whether this version knows the operation.
+// Known reports whether this version supports the operation type.
 func (o Op) Known() bool {
-	return slices.Contains([]string{begin, choose, hold, finish, lease, settle, back, extend, reached, batchState, messageState}, o.Do)
+	return slices.Contains([]string{opSeek, opSetTags, opPause, opFinish, opLease, opSettle, opRequeue, opExtend, opReceived, opBatchState, opMessageState}, o.Do)
 }
 
 func (l *Line) do(o Op) {
 	l.Apply(o)
 	o.outcome = Unknown
-	if last := len(l.ops) - 1; o.Do == settle && last >= 0 && l.ops[last].Do == settle && l.ops[last].Batch == o.Batch {
+	if last := len(l.ops) - 1; o.Do == opSettle && last >= 0 && l.ops[last].Do == opSettle && l.ops[last].Batch == o.Batch {
 		l.ops[last].Places |= o.Places
 		return
 	}
 	l.ops = append(l.ops, o)
 }
 
-// Unsaved returns what the line has done since it was last called, in order.
+// Unsaved returns the operations since the previous call, in order, for the caller to journal.
 func (l *Line) Unsaved() []Op {
 	ops := l.withoutSettled(l.ops)
 	l.ops = nil
 	if len(l.skipped) > 0 {
-		ops = append(ops, Op{Do: finish, Runs: l.skipped})
+		ops = append(ops, Op{Do: opFinish, Runs: l.skipped})
 		l.skipped = nil
 	}
 	if l.pacedUnsaved {
-		ops, l.pacedUnsaved = append(ops, Op{Do: finish, Paced: l.paced}), false
+		ops, l.pacedUnsaved = append(ops, Op{Do: opFinish, Paced: l.paced}), false
 	}
 	l.ledger.appendTo(ops)
 	return ops
 }
 
-// withoutSettled leaves out batches that were handed out and settled since the last call. It is enough to store
-// that their messages are done.
+// withoutSettled drops the operations of batches that were both delivered and fully settled since the last journal
+// write. Only their settled sequences need to be stored.
 func (l *Line) withoutSettled(ops []Op) []Op {
 	settled := make(map[uint64]bool)
 	for _, o := range ops {
-		if o.Do == settle && l.batches[o.Batch] == nil {
+		if o.Do == opSettle && l.batches[o.Batch] == nil {
 			settled[o.Batch] = true
 		}
 	}
@@ -107,8 +108,9 @@ func (l *Line) withoutSettled(ops []Op) []Op {
 	}
 	whole := make(map[uint64]bool)
 	return slices.DeleteFunc(ops, func(o Op) bool {
-		// A batch is also forgotten when the group moves, and some time after it has ended.
-		if o.Do == lease && settled[o.Batch] && !slices.ContainsFunc(o.Seqs, func(seq uint64) bool { return !l.Done(seq) }) {
+		// A missing batch does not prove that its messages are settled: batches are also dropped by a seek, and some
+		// time after they expire.
+		if o.Do == opLease && settled[o.Batch] && !slices.ContainsFunc(o.Seqs, func(seq uint64) bool { return !l.Done(seq) }) {
 			whole[o.Batch] = true
 			for _, seq := range o.Seqs {
 				l.skipped.Add(seq, seq)
@@ -118,28 +120,28 @@ func (l *Line) withoutSettled(ops []Op) []Op {
 	})
 }
 
-// Apply does what an operation says.
+// Apply applies an operation to the state without journaling it.
 func (l *Line) Apply(o Op) {
 	switch o.Do {
-	case begin:
+	case opSeek:
 		if o.Gen != l.gen {
 			l.ledger = l.ledger.afterSeek(o.Floor)
 		}
 		*l = Line{
-			ordered: l.ordered, each: l.each, limit: l.limit, begun: true, labels: l.labels, pause: l.pause, crowding: l.crowding, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
+			ordered: l.ordered, perMessage: l.perMessage, limit: l.limit, begun: true, tagFilter: l.tagFilter, pause: l.pause, thresholds: l.thresholds, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
 			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven, ledger: l.ledger,
 			backoff: l.backoff, preferFresh: l.preferFresh, paced: l.paced, pacedUnsaved: l.pacedUnsaved,
 		}
-		l.empty()
+		l.resetMaps()
 		if l.peer != nil {
 			l.peer.rescheduleKeys()
 		}
-	case choose:
-		l.labels = *o.Labels
-	case hold:
+	case opSetTags:
+		l.tagFilter = *o.Labels
+	case opPause:
 		l.pause = *o.Pause
-		l.moments.push(moment{l.pause.Until, 0, false}) // Next finds out what can be handed out then
-	case finish:
+		l.timers.push(timer{l.pause.Until, 0, false}) // wake the coordinator when the pause ends, so that it calls Next
+	case opFinish:
 		l.paced = max(l.paced, o.Paced)
 		for _, r := range o.Runs {
 			l.applyFinish(r, o.outcome)
@@ -151,23 +153,23 @@ func (l *Line) Apply(o Op) {
 		if o.Unlimited != nil {
 			l.applyUnlimited(*o.Unlimited)
 		}
-	case lease:
-		l.applyLease(o, allPlaces(len(o.Seqs)))
-	case batchState:
+	case opLease:
+		l.applyLease(o, fullMask(len(o.Seqs)))
+	case opBatchState:
 		b := l.applyLease(o, o.Places)
-		b.ended, b.told, b.late, b.reached, b.lateReason = o.Ended, o.Told, o.Late, o.Reached, o.Reason
+		b.requeued, b.reported, b.late, b.received, b.lateReason = o.Ended, o.Told, o.Late, o.Reached, o.Reason
 		for _, longer := range o.Longer {
 			b.extend(1<<longer.Place, longer.Until)
 		}
 		l.noteIfEnded(b)
-	case messageState:
+	case opMessageState:
 		for i, seq := range o.Seqs {
-			m := l.remember(seq, keyAt(o, i))
-			m.failures, m.first, m.from = o.Count, o.At, o.From
+			m := l.track(seq, keyAt(o, i))
+			m.failures, m.firstDelivered, m.notBefore = o.Count, o.At, o.From
 			l.setReason(m, o.Reason)
 			m.exempt, m.strikes = o.Exempt, max(m.strikes, uint8(min(o.Count, promptStrikes+1)))
-			l.noteReturn(m, false)
-			if m.in == nil {
+			l.noteRequeue(m, false)
+			if m.batch == nil {
 				l.makeAvailable(m)
 			}
 		}
@@ -179,12 +181,12 @@ func (l *Line) Apply(o Op) {
 	l.ledger.apply(o)
 }
 
-// applyFinish takes messages as done, also those that are handed out.
+// applyFinish settles all messages in a range, including those in flight.
 func (l *Line) applyFinish(r Run, o Outcome) {
-	if r[0] == r[1] || len(l.known) > 0 {
-		for _, seq := range l.knownIn(r) {
-			b := l.known[seq].in
-			if l.forget(seq); b != nil {
+	if r[0] == r[1] || len(l.tracked) > 0 {
+		for _, seq := range l.trackedIn(r) {
+			b := l.tracked[seq].batch
+			if l.untrack(seq); b != nil {
 				l.noteIfEnded(b)
 			}
 		}
@@ -193,35 +195,35 @@ func (l *Line) applyFinish(r Run, o Outcome) {
 	l.finish(r[0], r[1], o)
 }
 
-func (l *Line) knownIn(r Run) []uint64 {
-	if r[1]-r[0] < uint64(len(l.known)) {
+func (l *Line) trackedIn(r Run) []uint64 {
+	if r[1]-r[0] < uint64(len(l.tracked)) {
 		var some []uint64
 		for seq := r[0]; seq <= r[1]; seq++ {
-			if l.known[seq] != nil {
+			if l.tracked[seq] != nil {
 				some = append(some, seq)
 			}
 		}
 		return some
 	}
-	some := slices.DeleteFunc(slices.Collect(maps.Keys(l.known)), func(seq uint64) bool { return seq < r[0] || seq > r[1] })
+	some := slices.DeleteFunc(slices.Collect(maps.Keys(l.tracked)), func(seq uint64) bool { return seq < r[0] || seq > r[1] })
 	slices.Sort(some)
 	return some
 }
 
-// forget drops a message that is done.
-func (l *Line) forget(seq uint64) {
-	m := l.known[seq]
+// untrack removes a message from all in-memory tracking.
+func (l *Line) untrack(seq uint64) {
+	m := l.tracked[seq]
 	if m == nil {
 		return
 	}
-	delete(l.known, seq)
+	delete(l.tracked, seq)
 	l.window.reasons -= len(m.reason)
 	if i, waits := slices.BinarySearch(l.ahead, seq); waits {
 		l.ahead = slices.Delete(l.ahead, i, i+1)
 	}
-	if b := m.in; b != nil {
-		b.out &^= 1 << slices.Index(b.seqs, seq)
-		l.out--
+	if b := m.batch; b != nil {
+		b.inFlight &^= 1 << slices.Index(b.seqs, seq)
+		l.inFlight--
 	}
 	l.unlist(m)
 	l.leaveKey(m)
@@ -235,89 +237,90 @@ func keyAt(o Op, i int) uint64 {
 }
 
 func (l *Line) applyLease(o Op, out uint16) *batch {
-	l.begun = true // a poll may have waited since before Begin
-	b := &batch{id: o.Batch, given: o.At, until: o.Until, seqs: o.Seqs, out: out, reached: o.Reached}
+	l.begun = true // a poll that was already waiting can get a lease before Begin is called
+	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.Reached}
 	for i, seq := range o.Seqs {
 		if out&(1<<i) == 0 {
 			continue
 		}
-		m := l.remember(seq, keyAt(o, i))
+		m := l.track(seq, keyAt(o, i))
 		if l.unlist(m); l.ordered {
 			l.occupyKey(m)
 		}
-		m.in = b
-		if m.first == 0 {
-			m.first = o.At
+		m.batch = b
+		if m.firstDelivered == 0 {
+			m.firstDelivered = o.At
 		}
-		l.out++
+		l.inFlight++
 	}
 	l.batches[b.id] = b
-	l.moments.push(moment{b.nextMoment(), b.id, true})
+	l.timers.push(timer{b.nextTimer(), b.id, true})
 	return b
 }
 
 func (l *Line) applyTo(b *batch, o Op) {
-	// A client that settles or extends something has got the batch. What earlier versions have handed out is in one
-	// batch here, though it is with several clients.
-	if b.id >= firstKnownBatch && (o.Do == settle || o.Do == extend || o.Told != 0) {
-		l.clientHas(b, b.lateReason)
+	// Any acknowledgement, failure or extension proves that the client received the batch. Migrated batches are
+	// excluded, because they combine deliveries to several clients.
+	if b.id >= firstKnownBatch && (o.Do == opSettle || o.Do == opExtend || o.Told != 0) {
+		l.markReceived(b, b.lateReason)
 	}
 	switch o.Do {
-	case settle:
+	case opSettle:
 		for i, seq := range b.seqs {
-			if o.Places&(1<<i) != 0 && b.out&(1<<i) != 0 {
-				l.forget(seq)
+			if o.Places&(1<<i) != 0 && b.inFlight&(1<<i) != 0 {
+				l.untrack(seq)
 				l.finish(seq, seq, o.outcome)
 			}
 		}
-	case back:
-		b.ended, b.told, b.late = b.ended|o.Places, b.told|o.Told, b.late|o.Late
+	case opRequeue:
+		b.requeued, b.reported, b.late = b.requeued|o.Places, b.reported|o.Told, b.late|o.Late
 		if o.Late != 0 {
 			b.lateReason = o.Reason
 		}
 		for i, seq := range b.seqs {
 			bit := uint16(1) << i
-			if o.Places&b.out&bit == 0 {
+			if o.Places&b.inFlight&bit == 0 {
 				continue
 			}
 			if seq <= l.purged {
-				l.forget(seq)
-				l.finish(seq, seq, Unknown) // counted with the purge
+				l.untrack(seq)
+				l.finish(seq, seq, Unknown) // the purge has already counted its outcome
 				continue
 			}
-			m := l.known[seq]
+			m := l.tracked[seq]
 			l.leaveKey(m)
-			l.noteReturn(m, (o.Charged|o.Told|o.Late)&bit != 0)
-			b.out &^= bit
-			l.out--
-			m.from = max(m.from, o.From)
+			l.noteRequeue(m, (o.Charged|o.Told|o.Late)&bit != 0)
+			b.inFlight &^= bit
+			l.inFlight--
+			m.notBefore = max(m.notBefore, o.From)
 			if o.Charged&bit != 0 {
-				l.charge(m, o.Reason)
+				l.countFailure(m, o.Reason)
 			} else if m.failures == 0 {
-				m.first = 0 // it reached no client
+				m.firstDelivered = 0 // the message never reached a client
 			}
 			l.makeAvailable(m)
 		}
-	case extend:
+	case opExtend:
 		b.extend(o.Places, o.Until)
-		l.moments.push(moment{b.nextMoment(), b.id, true})
-	case reached:
-		l.clientHas(b, o.Reason)
+		l.timers.push(timer{b.nextTimer(), b.id, true})
+	case opReceived:
+		l.markReceived(b, o.Reason)
 	}
-	if b.out|b.ended == 0 {
-		delete(l.batches, b.id) // all settled by their own handles, which is known without it
+	if b.inFlight|b.requeued == 0 {
+		delete(l.batches, b.id) // fully acknowledged, so the settled ranges suffice to handle retries
 	} else {
 		l.noteIfEnded(b)
 	}
 }
 
-// clientHas notes that a batch has reached its client: deliveries whose time is over count as failed now.
-func (l *Line) clientHas(b *batch, reason string) {
-	b.reached = true
+// markReceived records that the client received a batch. Its deliveries that have already timed out now count as failed
+// attempts.
+func (l *Line) markReceived(b *batch, reason string) {
+	b.received = true
 	for i, seq := range b.seqs {
-		if m := l.known[seq]; b.late&(1<<i) != 0 && m != nil {
-			l.charge(m, reason)
-			if m.in == nil {
+		if m := l.tracked[seq]; b.late&(1<<i) != 0 && m != nil {
+			l.countFailure(m, reason)
+			if m.batch == nil {
 				l.reschedule(m)
 				l.checkFailures(m)
 			}
@@ -326,7 +329,7 @@ func (l *Line) clientHas(b *batch, reason string) {
 	b.late = 0
 }
 
-func (l *Line) charge(m *message, reason string) {
+func (l *Line) countFailure(m *message, reason string) {
 	m.failures++
 	l.setReason(m, reason)
 	l.lastFailure = Failure{l.now, reason}
@@ -343,23 +346,23 @@ func (b *batch) extend(places uint16, until int64) {
 	}
 }
 
-// Snapshot returns operations that make the line as it is.
+// Snapshot returns operations that rebuild the current state.
 func (l *Line) Snapshot() []Op {
-	ops := []Op{{Do: choose, Labels: new(l.labels)}}
+	ops := []Op{{Do: opSetTags, Labels: new(l.tagFilter)}}
 	if l.begun {
-		ops = append(ops, Op{Do: begin, Gen: l.gen, Floor: l.floor})
+		ops = append(ops, Op{Do: opSeek, Gen: l.gen, Floor: l.floor})
 	}
 	if l.pause != (Pause{}) {
-		ops = append(ops, Op{Do: hold, Pause: new(l.pause)})
+		ops = append(ops, Op{Do: opPause, Pause: new(l.pause)})
 	}
-	if len(l.done) > 0 {
-		ops = append(ops, Op{Do: finish, Runs: slices.Clone(l.done)})
+	if len(l.settled) > 0 {
+		ops = append(ops, Op{Do: opFinish, Runs: slices.Clone(l.settled)})
 	}
 	for _, id := range slices.Sorted(maps.Keys(l.batches)) {
 		b := l.batches[id]
-		o := Op{Do: batchState, Batch: id, At: b.given, Until: b.until, Seqs: b.seqs, Places: b.out, Ended: b.ended, Told: b.told, Late: b.late, Reached: b.reached, Reason: b.lateReason}
+		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Places: b.inFlight, Ended: b.requeued, Told: b.reported, Late: b.late, Reached: b.received, Reason: b.lateReason}
 		for i, seq := range b.seqs {
-			if m := l.known[seq]; m != nil && m.key != 0 {
+			if m := l.tracked[seq]; m != nil && m.key != 0 {
 				if o.Keys == nil {
 					o.Keys = make([]uint64, len(b.seqs))
 				}
@@ -371,33 +374,48 @@ func (l *Line) Snapshot() []Op {
 		}
 		ops = append(ops, o)
 	}
-	for _, seq := range slices.Sorted(maps.Keys(l.known)) {
-		m := l.known[seq]
-		if m.failures == 0 && m.from == 0 {
+	for _, seq := range slices.Sorted(maps.Keys(l.tracked)) {
+		m := l.tracked[seq]
+		if m.failures == 0 && m.notBefore == 0 {
 			continue
 		}
 		ops = appendState(ops, m.state())
 	}
 	if l.purged > l.floor {
-		ops = append(ops, Op{Do: finish, Purged: l.purged})
+		ops = append(ops, Op{Do: opFinish, Purged: l.purged})
 	}
 	if l.unlimited {
-		ops = append(ops, Op{Do: finish, Unlimited: new(true)})
+		ops = append(ops, Op{Do: opFinish, Unlimited: new(true)})
 	}
 	if l.paced > 0 {
-		ops = append(ops, Op{Do: finish, Paced: l.paced})
+		ops = append(ops, Op{Do: opFinish, Paced: l.paced})
 	}
 	if l.ledger.open {
-		ops = append(ops, Op{Do: finish, Tally: new(l.ledger.Tally), Expected: slices.Clone(l.ledger.expected)})
+		ops = append(ops, Op{Do: opFinish, Tally: new(l.ledger.Tally), Expected: slices.Clone(l.ledger.expected)})
 	}
 	return ops
 }
 
 // state returns the operation that restores a message's failures and delay.
 func (m *message) state() Op {
-	o := Op{Do: messageState, Seqs: []uint64{m.seq}, Count: m.failures, Exempt: m.exempt, At: m.first, From: m.from, Reason: m.reason}
+	o := Op{Do: opMessageState, Seqs: []uint64{m.seq}, Count: m.failures, Exempt: m.exempt, At: m.firstDelivered, From: m.notBefore, Reason: m.reason}
 	if m.key != 0 {
 		o.Keys = []uint64{m.key}
 	}
 	return o
+}
+
+// maxMerged limits the messages in one operation of a snapshot, which has to fit into a journal page.
+const maxMerged = 1000
+
+// appendState appends the state of a message to a snapshot. Consecutive messages that failed together share one operation, and so
+// one copy of their reason.
+func appendState(ops []Op, state Op) []Op {
+	last := &ops[len(ops)-1]
+	if last.Do != opMessageState || len(last.Seqs) == maxMerged || (last.Keys == nil) != (state.Keys == nil) || last.Count != state.Count ||
+		last.Exempt != state.Exempt || last.At != state.At || last.From != state.From || last.Reason != state.Reason {
+		return append(ops, state)
+	}
+	last.Seqs, last.Keys = append(last.Seqs, state.Seqs...), append(last.Keys, state.Keys...)
+	return ops
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Every message gets one outcome when it leaves the backlog. The counts are journaled as totals, with every write that finishes sequences.
+// Every message gets one outcome when it leaves the backlog. The counts are journaled as totals, with every write that settles messages.
 // Replay counts each settlement as Unknown until the totals that follow correct it, so only the work of a coordinator that wrote no
 // totals stays unknown.
 
@@ -24,28 +24,32 @@ const (
 
 	// Absent is for sequences that were not in the queue when the group started. They are not counted.
 	Absent Outcome = 255
-	// unread is Expired for sequences that a read did not find.
+	// unread marks sequences that a read of the stream did not find. They are counted as Expired.
 	unread Outcome = 254
 )
 
 // Counts has the number of messages by Outcome.
 type Counts [outcomeCount]uint64
 
-// Tally is the journaled state of the counts.
+// Tally is the journaled state of a consumer group's outcome counters.
 type Tally struct {
 	Total  Counts `json:"total"`            // since the group was created
-	AtSeek Counts `json:"at_seek,omitzero"` // Total at the last seek
-	// Counted is the sequence up to which every message has its outcome, even if it is still in flight or unread.
+	AtSeek Counts `json:"at_seek,omitzero"` // value of Total at the last seek
+	// Counted is the sequence up to which every message's outcome has been counted, even if the message is still in
+	// flight or unread.
 	Counted uint64 `json:"counted,omitempty"`
-	// Purge is the sequence up to which missing messages were purged, and have not expired.
+	// Purge is the sequence up to which missing messages count as purged rather than expired.
 	Purge uint64 `json:"purge,omitempty"`
-	// Unsure means that the messages missing before the first stored one may have been gone before the group was created.
+	// Unsure means that the group's first sequence is unknown: messages missing from the front of the stream may have
+	// been removed before the group was created.
 	Unsure bool `json:"unsure,omitempty"`
-	// Shared means that most sequences of the stream belong to other groups. Unrecorded outcomes cannot be counted then, and set Partial.
+	// Shared means that the stream also holds other groups' messages, so outcomes cannot be inferred from sequence
+	// ranges. An unrecorded outcome then sets Partial instead of being counted.
 	Shared  bool `json:"shared,omitempty"`
 	Partial bool `json:"partial,omitempty"`
 
-	// Spared is the last message that was in the queue when the group began at its end by default. The group has not consumed those.
+	// Spared is the queue's last sequence at the time the group started, by default, at the end of the queue. Messages
+	// up to it do not count as consumed by the group.
 	Spared uint64 `json:"spared,omitempty"`
 
 	FilterErrors uint64 `json:"filter_errors,omitempty"`
@@ -59,22 +63,24 @@ func (t Tally) SinceSeek() (c Counts) {
 	return c
 }
 
-// maxExpected bounds the runs that Expect remembers. Messages beyond that are counted once they are read.
+// maxExpected limits the sequence ranges of redriven messages that Expect keeps. Messages beyond the limit are counted
+// once they are read.
 const maxExpected = 1000
 
-// ledger is a line's Tally, with the state that maintains it.
+// ledger holds a group's outcome counters and the in-memory state that maintains them.
 type ledger struct {
 	Tally
 	open, unsaved bool
-	expected      Runs // see Expect
+	expected      Runs // redriven messages that have no outcome yet; see Expect
 	observer      func(Run, Outcome)
 }
 
-// Observe has f called for each run of messages that gets an outcome.
+// Observe registers f to be called for each range of messages whose outcome is counted.
 func (l *Line) Observe(f func(Run, Outcome)) { l.ledger.observer = f }
 
-// OpenTally starts counting at sequence first, unless the journal had a tally. Messages that are already settled count as Unknown.
-// Without sure, first may be lower than the group's first message. With spare, the earlier messages are Spared.
+// OpenTally starts counting outcomes at sequence first, unless the journal already has counters. Messages that are
+// already settled count as Unknown. If sure is false, first may be lower than the group's real first message. If spare
+// is true, earlier messages do not count as consumed (see Tally.Spared).
 func (l *Line) OpenTally(first uint64, sure, spare bool) {
 	if l.ledger.open {
 		return
@@ -86,18 +92,19 @@ func (l *Line) OpenTally(first uint64, sure, spare bool) {
 	if settled := max(l.floor, l.purged); settled > t.Counted {
 		t.Total[Unknown], t.Counted = settled-t.Counted, settled
 	}
-	t.Total[Unknown] += l.done.Count(t.Counted + 1)
+	t.Total[Unknown] += l.settled.Count(t.Counted + 1)
 	t.Unsure = !sure && l.LastKnown() <= max(first, 1)-1
 	l.ledger.Tally, l.ledger.open, l.ledger.unsaved = t, true, true
 }
 
-// Spared returns Tally.Spared.
+// Spared returns the last sequence that the group passed over, without consuming it, by starting at the end of the
+// queue by default.
 func (l *Line) Spared() uint64 { return l.ledger.Spared }
 
-// OpenSharedTally is OpenTally for a line of redriven messages.
+// OpenSharedTally starts counting the outcomes of redriven messages, whose stream is shared with other groups.
 func (l *Line) OpenSharedTally() {
 	if !l.ledger.open {
-		l.ledger.Tally = Tally{Shared: true, Partial: l.floor > 0 || len(l.done) > 0}
+		l.ledger.Tally = Tally{Shared: true, Partial: l.floor > 0 || len(l.settled) > 0}
 		l.ledger.open, l.ledger.unsaved = true, true
 	}
 }
@@ -109,7 +116,7 @@ func (l *Line) Expect(stored Runs) {
 		left = slices.AppendSeq(left, l.uncounted(r[0], r[1]))
 	}
 	if len(left) > 0 {
-		l.do(Op{Do: finish, Expected: left})
+		l.do(Op{Do: opFinish, Expected: left})
 	}
 }
 
@@ -129,14 +136,16 @@ func (l *Line) ExpectPurge(last uint64) {
 	}
 }
 
-// CountRemoved gives an outcome to the unsettled messages up to last, except the absent ones. It does not affect their delivery.
+// CountRemoved counts the unsettled messages up to sequence last under outcome o, except those in absent. It does not
+// affect their delivery.
 func (l *Line) CountRemoved(last uint64, absent Runs, o Outcome) {
 	if l.countThrough(last, absent, o) {
 		l.SaveTally()
 	}
 }
 
-// countThrough reports whether the tally has changed.
+// countThrough counts all uncounted messages up to sequence last under outcome o, except those in absent. It reports
+// whether the counters changed.
 func (l *Line) countThrough(last uint64, absent Runs, o Outcome) bool {
 	if !l.ledger.open || last <= max(l.ledger.Counted, l.floor) {
 		return false
@@ -148,14 +157,15 @@ func (l *Line) countThrough(last uint64, absent Runs, o Outcome) bool {
 	return true
 }
 
-// SaveTally has the tally journaled, although no message was settled.
+// SaveTally adds the outcome counters to the next journal write, even if no message was settled.
 func (l *Line) SaveTally() {
 	l.ledger.unsaved = true
-	l.do(Op{Do: finish})
+	l.do(Op{Do: opFinish})
 }
 
-// Account returns the tally and the size of the backlog, given the first and last sequence that the stream retains. Unsettled messages
-// before the first have expired, whether or not the line has noticed. It returns false if the line does not count.
+// Account returns the outcome counters and the backlog size, given the first and last sequence that the stream retains.
+// Unsettled messages before first count as expired, even if no read has detected that yet. ok is false if counting has
+// not started.
 func (l *Line) Account(first, last uint64, absent Runs) (t Tally, backlog uint64, ok bool) {
 	first = max(first, 1)
 	preview := ledger{Tally: l.ledger.Tally}
@@ -171,30 +181,31 @@ func (l *Line) HasUncountedDelivery(last uint64) bool {
 	if !l.ledger.open || last <= counted {
 		return false
 	}
-	for seq, m := range l.known {
-		if counted < seq && seq <= last && m.first != 0 {
+	for seq, m := range l.tracked {
+		if counted < seq && seq <= last && m.firstDelivered != 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// SkipTo is Begin for a purge of the backlog: the counts go on, and later messages that are settled stay so.
+// SkipTo seeks forward to purge the group's backlog. Unlike Begin, it does not restart the outcome counters, and later
+// messages that are settled stay settled.
 func (l *Line) SkipTo(gen uint32, from uint64) {
-	before, later := l.ledger.Tally, l.Settled(len(l.done)).Within(max(from, 1), l.LastKnown())
+	before, later := l.ledger.Tally, l.Settled(len(l.settled)).Within(max(from, 1), l.LastKnown())
 	l.Begin(gen, from)
 	l.ledger.AtSeek, l.ledger.Spared = before.AtSeek, before.Spared
 	l.FinishAs(later, Absent)
 }
 
-// backlogIn returns the messages in a range that have no outcome.
+// backlogIn returns the messages in [from, to] whose outcome has not been counted yet.
 func (l *Line) backlogIn(from, to uint64, absent Runs) (all Runs) {
 	all = slices.Collect(l.uncounted(from, to))
 	switch {
 	case len(all) == 0:
 	case l.ledger.Shared:
 		var known Runs
-		for _, seq := range l.knownIn(Run{from, to}) {
+		for _, seq := range l.trackedIn(Run{from, to}) {
 			known.Add(seq, seq)
 		}
 		all = all.Intersect(known.Union(l.ledger.expected))
@@ -204,11 +215,11 @@ func (l *Line) backlogIn(from, to uint64, absent Runs) (all Runs) {
 	return all
 }
 
-// uncounted yields the sequences in a range that are neither done nor counted.
+// uncounted yields the ranges in [from, to] that are neither settled nor included in the outcome counters.
 func (l *Line) uncounted(from, to uint64) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
 		from := max(from, l.floor+1, l.ledger.Counted+1)
-		for _, done := range l.done[l.done.after(from):] {
+		for _, done := range l.settled[l.settled.after(from):] {
 			if done[0] > to {
 				break
 			}
@@ -223,7 +234,7 @@ func (l *Line) uncounted(from, to uint64) iter.Seq[Run] {
 	}
 }
 
-// count gives an outcome to the messages in a range that are about to be done.
+// count records outcome o for the messages in [from, to], which are about to be settled.
 func (l *Line) count(from, to uint64, o Outcome) {
 	g := &l.ledger
 	for r := range l.uncounted(from, to) {
@@ -242,7 +253,7 @@ func (l *Line) count(from, to uint64, o Outcome) {
 	g.expected.remove(Run{from, to})
 }
 
-// add is the only place where a message gets its outcome.
+// add counts a range of messages under an outcome. All counting goes through it.
 func (g *ledger) add(r Run, o Outcome) {
 	if o == Absent {
 		return
@@ -265,13 +276,13 @@ func (g *ledger) add(r Run, o Outcome) {
 	}
 }
 
-// afterSeek returns the ledger of a group that goes on behind floor.
+// afterSeek returns the outcome counters for a group that seeks to the sequence after floor.
 func (g ledger) afterSeek(floor uint64) ledger {
 	g.AtSeek, g.Counted, g.Spared, g.Unsure, g.unsaved = g.Total, floor, 0, false, true
 	return g
 }
 
-// apply takes the parts of an operation that concern the counts.
+// apply applies the fields of an operation that affect the outcome counters.
 func (g *ledger) apply(o Op) {
 	for _, r := range o.Expected {
 		g.expected.Add(r[0], r[1])
@@ -283,17 +294,18 @@ func (g *ledger) apply(o Op) {
 	g.expected = g.expected[:min(len(g.expected), maxExpected)]
 }
 
-// appendTo adds the tally to the last of the operations, if replay needs it.
+// appendTo attaches the outcome counters to the last operation, if a journal replay needs them.
 func (g *ledger) appendTo(ops []Op) {
 	if g.open && g.unsaved && len(ops) > 0 {
 		ops[len(ops)-1].Tally, g.unsaved = new(g.Tally), false
 	}
 }
 
-// TallySnapshot returns operations that restore only the counts of a line of redriven messages, for a stream with other sequences.
+// TallySnapshot returns operations that restore only the outcome counters of redriven messages, for use with a stream
+// whose sequences differ.
 func (l *Line) TallySnapshot() []Op {
 	l.OpenSharedTally()
 	t := l.ledger.Tally
 	t.Counted, t.Purge = 0, 0
-	return []Op{{Do: finish, Tally: &t}}
+	return []Op{{Do: opFinish, Tally: &t}}
 }

@@ -8,7 +8,7 @@ import (
 	"dms/mapping/line"
 )
 
-// countedLine is a line with its journal, and the expected outcome of each message from its start on.
+// countedLine is a Line with its journal, and the expected outcome of each message since the group's start.
 type countedLine struct {
 	*line.Line
 	t        *testing.T
@@ -27,7 +27,8 @@ func (c *countedLine) settle(from, to uint64, o line.Outcome) {
 	}
 }
 
-// takeOver replays the journal. An earlier version ignores the counts, and writes none.
+// takeOver simulates a failover by replaying the journal. An earlier version ignores the outcome counters and writes
+// none.
 func (c *countedLine) takeOver(earlierVersion bool) {
 	c.journal = append(c.journal, copied(c.t, c.Unsaved())...)
 	c.Line = line.New(c.Ordered())

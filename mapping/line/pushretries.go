@@ -4,7 +4,7 @@ package line
 // that has failed in the retry list.
 
 // hasFailed reports whether a request for the message has failed, with or without counting. It gives the same result after a replay.
-func (m *message) hasFailed() bool { return m.failures > 0 || m.from != 0 }
+func (m *message) hasFailed() bool { return m.failures > 0 || m.notBefore != 0 }
 
 // NextOf is Next for one message, which is a retry if retries is true, and otherwise untried.
 func (l *Line) NextOf(now int64, retries bool) []uint64 {
@@ -17,18 +17,18 @@ func (l *Line) NextOf(now int64, retries bool) []uint64 {
 // RetryState reports whether a message that has failed is in flight or scheduled for a retry, and whether it could be leased at the
 // latest Tick. A message that waits for redriven messages is not scheduled.
 func (l *Line) RetryState(seq uint64) (retrying, due bool) {
-	m := l.known[seq]
+	m := l.tracked[seq]
 	if m == nil || !m.hasFailed() {
 		return false, false
 	}
 	scheduled := m.list != unlisted && (l.peer == nil || !l.peer.BlocksPeer())
-	return m.in != nil || scheduled, scheduled && m.list == retry && !l.Held(l.now)
+	return m.batch != nil || scheduled, scheduled && m.list == retry && !l.Held(l.now)
 }
 
 // RetryNow ends the retry delays of all messages.
 func (l *Line) RetryNow(now int64) {
-	for _, seq := range l.knownIn(Run{l.floor + 1, max(l.LastKnown(), l.floor+1)}) {
-		if l.known[seq].from > now {
+	for _, seq := range l.trackedIn(Run{l.floor + 1, max(l.LastKnown(), l.floor+1)}) {
+		if l.tracked[seq].notBefore > now {
 			l.Hide(seq, now)
 		}
 	}

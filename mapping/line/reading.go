@@ -1,22 +1,22 @@
 package line
 
-// ReadFrom is the sequence from which the home has to read next.
-func (l *Line) ReadFrom() uint64 { return l.notDoneAfter(l.read) }
+// ReadFrom returns the next stream sequence that the coordinator must read.
+func (l *Line) ReadFrom() uint64 { return l.nextUnsettled(l.read) }
 
-// notDoneAfter returns the first later sequence that is not done.
-func (l *Line) notDoneAfter(seq uint64) uint64 {
+// nextUnsettled returns the first unsettled sequence after seq.
+func (l *Line) nextUnsettled(seq uint64) uint64 {
 	next := max(seq, l.floor) + 1
-	if i := l.done.after(next); i < len(l.done) && l.done[i][0] <= next {
-		next = l.done[i][1] + 1
+	if i := l.settled.after(next); i < len(l.settled) && l.settled[i][0] <= next {
+		next = l.settled[i][1] + 1
 	}
 	return next
 }
 
-// Read takes the next message of the stream. Those between it and the one before have expired, or are not for
-// the group.
+// Read adds the next message of the stream. Sequences between the previous message and this one are settled: they have
+// expired or are not for this group.
 func (l *Line) Read(seq, key uint64, wanted bool) { l.ReadDelayed(seq, key, wanted, 0) }
 
-// ReadDelayed is Read for a message of an ordered line that is not handed out before a time; 0 is at once.
+// ReadDelayed is like Read for a FIFO message that must not be delivered before time due. 0 means no delay.
 func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	if seq <= l.read {
 		return
@@ -27,22 +27,22 @@ func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 		l.correctKey(seq, key)
 	}
 	switch {
-	case l.reachKnown(seq):
+	case l.reachTracked(seq):
 	case l.Done(seq):
 	case !wanted:
 		l.skip(seq, seq, Filtered)
-	case due == 0 && l.joinsBacklog(key): // which has no room for a time
+	case due == 0 && l.joinsBacklog(key): // backlog ranges cannot store a due time
 		l.backlogs.add(key, seq)
 	default:
-		l.makeAvailable(l.remember(seq, key))
+		l.makeAvailable(l.track(seq, key))
 	}
-	if m := l.known[seq]; m != nil && due > 0 {
+	if m := l.tracked[seq]; m != nil && due > 0 {
 		m.due = due
 		l.reschedule(m)
 	}
 }
 
-// ReadTo says that there is nothing more to read up to the sequence.
+// ReadTo advances the read position to last. The stream has no more messages for the group up to that sequence.
 func (l *Line) ReadTo(last uint64) {
 	at := max(l.read, l.floor) + 1
 	if last < at {
@@ -52,27 +52,27 @@ func (l *Line) ReadTo(last uint64) {
 	for len(l.ahead) > 0 && l.ahead[0] <= last {
 		next := l.ahead[0]
 		l.skip(at, next-1, unread)
-		l.reachKnown(next)
+		l.reachTracked(next)
 		at = next + 1
 	}
 	l.skip(at, last, unread)
 }
 
-// reachKnown reports whether the line knew the message before it was read. In an ordered line such a message
-// is not offered before that.
-func (l *Line) reachKnown(seq uint64) bool {
+// reachTracked reports whether a message that was just read was already tracked from the journal. In a FIFO group, such a
+// message becomes deliverable only now.
+func (l *Line) reachTracked(seq uint64) bool {
 	if len(l.ahead) == 0 || l.ahead[0] != seq {
 		return false
 	}
 	l.ahead = l.ahead[1:]
-	if m := l.known[seq]; l.ordered && m.in == nil {
+	if m := l.tracked[seq]; l.ordered && m.batch == nil {
 		l.makeAvailable(m)
 	}
 	return true
 }
 
-// skip takes sequences as done that the group does not want. That need not be stored at once: a home that reads
-// them again skips them again.
+// skip settles a range of messages that the group will not receive. This need not be journaled immediately, because a
+// new coordinator would skip them again.
 func (l *Line) skip(from, to uint64, o Outcome) {
 	if from > to {
 		return
@@ -87,15 +87,15 @@ func (l *Line) finish(from, to uint64, o Outcome) {
 	}
 	l.count(from, to, o)
 	if from > l.floor+1 {
-		l.done.Add(from, to)
+		l.settled.Add(from, to)
 		return
 	}
-	for l.floor = to; len(l.done) > 0 && l.done[0][0] <= l.floor+1; l.done = l.done[1:] {
-		l.floor = max(l.floor, l.done[0][1])
+	for l.floor = to; len(l.settled) > 0 && l.settled[0][0] <= l.floor+1; l.settled = l.settled[1:] {
+		l.floor = max(l.floor, l.settled[0][1])
 	}
 }
 
-// Expired says that a message is not in the stream any more.
+// Expired settles a waiting message that is no longer in the stream.
 func (l *Line) Expired(seq uint64) { l.finishWaiting(seq, Expired) }
 
 func (l *Line) finishWaiting(seq uint64, o Outcome) {
@@ -107,9 +107,9 @@ func (l *Line) finishWaiting(seq uint64, o Outcome) {
 // Finish settles messages as acknowledged, including those in flight.
 func (l *Line) Finish(all Runs) { l.FinishAs(all, Acknowledged) }
 
-// FinishAs is Finish with another outcome.
+// FinishAs settles messages with outcome o, including those in flight.
 func (l *Line) FinishAs(all Runs, o Outcome) {
 	if len(all) > 0 {
-		l.do(Op{Do: finish, Runs: all, outcome: o})
+		l.do(Op{Do: opFinish, Runs: all, outcome: o})
 	}
 }

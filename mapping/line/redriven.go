@@ -1,25 +1,27 @@
 package line
 
-// Link schedules a group's live line together with the line of its redriven messages. Afterwards Next returns messages from at most one
-// of the two: the line with the first unit. In ordered lines a redriven message waits for the in-flight messages of its key, and blocks
-// that key's live messages until it is settled. The caller reads all redriven messages before it asks the live line.
+// Link schedules a group's live messages together with its redriven messages. Afterwards, Next returns messages from at
+// most one of the two Lines: the one whose next message has priority. In a FIFO group, a redriven message waits for the
+// in-flight messages of its key, and blocks that key's live messages until it is settled. The caller must read all
+// redriven messages before calling live.Next.
 func Link(live, redriven *Line) {
 	if live.peer == redriven {
 		return
 	}
 	live.peer, redriven.peer = redriven, live
 	redriven.redriven, redriven.retryOwed = true, live.retryOwed
-	for _, m := range redriven.known {
+	for _, m := range redriven.tracked {
 		redriven.reschedule(m)
 	}
 	live.rescheduleKeys()
 }
 
-// BlocksPeer reports whether this is an ordered line of redriven messages that has no room to read more. Unread ones may have any key, so
-// the caller must not ask the live line while there may be some. Next therefore gives the live line no turn.
+// BlocksPeer reports whether l tracks the redriven messages of a FIFO group and has no capacity to read more. Unread
+// redriven messages could have any key, so the caller must not deliver live messages while some may exist. Next
+// therefore stops yielding to live messages.
 func (l *Line) BlocksPeer() bool { return l.redriven && l.ordered && l.Full() }
 
-// peerLeads reports whether the first unit of a list belongs to the peer.
+// peerLeads reports whether the linked Line (see Link) has the highest-priority message in the given scheduler list.
 func (l *Line) peerLeads(id listID) bool {
 	switch {
 	case !l.peer.has(id):
@@ -32,25 +34,25 @@ func (l *Line) peerLeads(id listID) bool {
 	return l.peer.redriven
 }
 
-// peerBlocks reports whether the key must wait for messages of the peer.
+// peerBlocks reports whether a FIFO key is blocked by messages with the same key in the linked Line (see Link).
 func (l *Line) peerBlocks(key uint64) bool {
 	if l.peer == nil {
 		return false
 	}
 	k := l.peer.orderedKeys[key]
-	return k != nil && (l.peer.redriven || len(k.out) > 0)
+	return k != nil && (l.peer.redriven || len(k.inFlight) > 0)
 }
 
 // correctKey sets the key of a message that is known from the journal and has not been read yet. Earlier versions journal redriven
 // messages without their keys.
 func (l *Line) correctKey(seq, key uint64) {
-	m := l.known[seq]
+	m := l.tracked[seq]
 	if m == nil || m.key == key || !l.ordered {
 		return
 	}
 	l.leaveKey(m)
 	m.key, l.keyed = key, l.keyed || key != 0
-	if m.in != nil && seq > l.purged {
+	if m.batch != nil && seq > l.purged {
 		l.occupyKey(m)
 	}
 }

@@ -4,7 +4,7 @@ import "testing"
 
 func TestARedrivenMessageJournaledWithoutItsKeyBlocksThatKey(t *testing.T) {
 	live, redriven := drive(true, false, "ab"), drive(true, false, "")
-	redriven.Apply(Op{Do: lease, Batch: firstKnownBatch, Until: twelveHours, Seqs: []uint64{1}})
+	redriven.Apply(Op{Do: opLease, Batch: firstKnownBatch, Until: twelveHours, Seqs: []uint64{1}})
 	Link(live.Line, redriven.Line)
 	redriven.Read(1, 'a', true)
 	live.want(t, 10, "b")
@@ -21,7 +21,7 @@ func TestSeekingFreesTheKeysThatRedrivenMessagesWaitFor(t *testing.T) {
 	redriven.want(t, 1, "a")
 }
 
-func TestAFullLineOfRedrivenMessagesGivesTheLiveLineNoTurn(t *testing.T) {
+func TestFullRedrivenStateBlocksLiveMessages(t *testing.T) {
 	live, redriven := drive(true, true, "b"), drive(true, true, "a")
 	Link(live.Line, redriven.Line)
 	redriven.want(t, 1, "a")

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// Purged records that the stream has no messages up to the sequence. In-flight messages among them free their keys and are never
-// redelivered, but their receipt handles stay valid. The messages count as expired unless ExpectPurge has covered them.
+// Purged records that the stream has no messages up to sequence last. In-flight messages among them unblock their FIFO
+// keys and are never redelivered, but their receipt handles stay valid. The messages count as expired unless
+// ExpectPurge has covered them.
 func (l *Line) Purged(last uint64) {
 	l.ReadTo(last)
 	gone := l.backlogs.upTo(last)
-	for seq, m := range l.known {
-		if seq <= last && m.in == nil {
+	for seq, m := range l.tracked {
+		if seq <= last && m.batch == nil {
 			gone = append(gone, Run{seq, seq})
 		}
 	}
@@ -22,14 +23,14 @@ func (l *Line) Purged(last uint64) {
 	}
 	l.FinishAs(all, Expired)
 	if last > max(l.floor, l.purged) {
-		l.do(Op{Do: finish, Purged: last, outcome: Expired})
+		l.do(Op{Do: opFinish, Purged: last, outcome: Expired})
 	}
 }
 
 func (l *Line) applyPurged(last uint64) {
 	l.purged = last
-	for seq, m := range l.known {
-		if seq <= last && m.in != nil {
+	for seq, m := range l.tracked {
+		if seq <= last && m.batch != nil {
 			l.leaveKey(m)
 		}
 	}
@@ -37,21 +38,21 @@ func (l *Line) applyPurged(last uint64) {
 
 // NoteStored records when a message was stored. It reports whether the message waits for delivery.
 func (l *Line) NoteStored(seq uint64, at int64) (waits bool) {
-	m := l.known[seq]
+	m := l.tracked[seq]
 	if m == nil {
 		return false
 	}
 	if m.stored = at; l.delay > 0 {
 		l.applyDelay(m)
 	}
-	return m.in == nil
+	return m.batch == nil
 }
 
-// Oldest returns the first message that has been read and is neither done nor purged, and when it was stored. The sequence is 0 if there
-// is none, and the time is 0 if it is unknown.
+// Oldest returns the first message that has been read and is neither settled nor purged, and when it was stored. The
+// sequence is 0 if there is none, and the time is 0 if it is unknown.
 func (l *Line) Oldest() (seq uint64, stored int64) {
-	seq = l.notDoneAfter(l.purged)
-	if m := l.known[seq]; m != nil && seq <= l.read {
+	seq = l.nextUnsettled(l.purged)
+	if m := l.tracked[seq]; m != nil && seq <= l.read {
 		return seq, m.stored
 	}
 	return 0, 0
@@ -59,7 +60,7 @@ func (l *Line) Oldest() (seq uint64, stored int64) {
 
 // LastStoredBefore returns the last message known to have been stored before the time, or 0.
 func (l *Line) LastStoredBefore(at int64) (last uint64) {
-	for seq, m := range l.known {
+	for seq, m := range l.tracked {
 		if m.stored != 0 && m.stored < at {
 			last = max(last, seq)
 		}
@@ -73,7 +74,7 @@ func (l *Line) SetDelay(delay int64) {
 		return
 	}
 	l.delay = delay
-	for _, m := range l.known {
+	for _, m := range l.tracked {
 		l.applyDelay(m)
 	}
 }

@@ -1,31 +1,34 @@
 package line
 
-// The scheduler orders units. A unit is a deliverable message of an unordered line, or the first message of a deliverable key of an
-// ordered one. A strike is a message's own failure, release or timeout.
+// The scheduler orders units. A unit is a deliverable message of a non-FIFO group, or the first message of a
+// deliverable key of a FIFO group. A strike is a message's own failure, release or timeout.
 //
-// A batch is filled from the prompt, fresh and retry lists, in that order. After a batch that took fresh units and left all retries
-// waiting, retries precede fresh units. The order is not stored: replaying the journal rebuilds it from failures and sequences.
+// A batch is filled from the prompt, fresh and retry lists, in that order. After a batch that took fresh units and left
+// all retries waiting, retries precede fresh units. The order is not stored: replaying the journal rebuilds it from
+// failures and sequences.
 
-// listID names the list that holds a unit.
+// listID identifies the scheduler list that holds a waiting message.
 type listID uint8
 
 const (
 	unlisted listID = iota
-	prompt          // returned with few strikes, or newly redriven; by sequence
-	fresh           // never delivered; by sequence if the line is ordered, otherwise in the keyRing
-	retry           // other returned units; by ticket
-	delayed         // not deliverable yet; by time
+	prompt          // delivered first: newly redriven, or requeued only a few times; ordered by sequence
+	fresh           // never delivered; ordered by sequence if FIFO, otherwise round-robin by key
+	retry           // all other requeued messages, in the order in which they became available
+	delayed         // not deliverable yet; ordered by due time
 	listCount
 )
 
-// promptStrikes is how many strikes a message may have and still be redelivered first. With CountEach it is zero.
+// promptStrikes is how many failures, releases or timeouts a message may have and still be redelivered ahead of new
+// messages. With CountEach, the limit is zero.
 const promptStrikes = 3
 
-// Next returns messages that can be delivered together, in order. Only Lease advances the order.
+// Next returns the sequences of the next batch to deliver, in order. The messages stay scheduled until they are passed
+// to Lease.
 func (l *Line) Next(now int64, most int) []uint64 {
 	switch {
 	case l.preferFresh:
-		return l.nextFrom(now, most, fresh, prompt, retry) // retries last, because only they never leave their list
+		return l.nextFrom(now, most, fresh, prompt, retry) // retries go last: they rejoin their list after each failure, and could starve the others
 	case l.retryOwed:
 		return l.nextFrom(now, most, prompt, retry, fresh)
 	}
@@ -60,18 +63,18 @@ func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
 	return seqs
 }
 
-// prepare brings the lists up to date for a batch of the given size.
+// prepare updates the scheduler lists before a batch of the given size is selected.
 func (l *Line) prepare(now int64, most int) {
 	l.now = now
 	l.endDelays(now)
-	l.drawOnBacklogs(most)
+	l.refillFromBacklogs(most)
 }
 
 func (l *Line) has(id listID) bool {
 	return len(l.lists[id]) > 0 || id == fresh && len(l.ring.byKey) > 0
 }
 
-// fill appends messages from one list until there are most.
+// fill appends messages from one scheduler list to seqs until its length reaches the limit.
 func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
 	if id == fresh && !l.ordered {
 		return l.ring.fill(seqs, most)
@@ -80,7 +83,7 @@ func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
 		seqs = append(seqs, m.seq)
 		if k := l.orderedKeys[m.key]; k != nil {
 			for _, seq := range k.waiting[1:] {
-				if n := l.known[seq]; len(seqs) == most || n.offeredFrom() > l.now || l.dies(n) || !l.canFollow(k, seq) {
+				if n := l.tracked[seq]; len(seqs) == most || n.deliverableAt() > l.now || l.isExhausted(n) || !l.canFollow(k, seq) {
 					break
 				}
 				seqs = append(seqs, seq)
@@ -93,11 +96,12 @@ func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
 	return seqs
 }
 
-// advance records the turns taken by a batch that is about to be leased.
+// advance updates the fairness state for a batch that is about to be leased: the round-robin order of keys, and whether
+// retries go first next time.
 func (l *Line) advance(seqs []uint64) {
 	var took [listCount]bool
 	for _, seq := range seqs {
-		m := l.known[seq]
+		m := l.tracked[seq]
 		if took[m.list] = true; m.list == fresh && !l.ordered {
 			l.ring.moveToBack(m.key)
 		}
@@ -113,7 +117,7 @@ func (l *Line) retriesWait() bool { return l.has(retry) || l.peer != nil && l.pe
 // NeedsFresh reports whether retries would fill the next batches unless more messages are read.
 func (l *Line) NeedsFresh() bool { return l.retriesWait() && !l.has(fresh) }
 
-// reschedule updates the lists after the state of a message has changed.
+// reschedule updates the scheduler lists after the state of a message has changed.
 func (l *Line) reschedule(m *message) {
 	if !l.ordered {
 		l.enlist(m)
@@ -128,11 +132,11 @@ func (l *Line) rescheduleKeys() {
 	}
 }
 
-// scheduleKey lists the first message of a key if the key is deliverable.
+// scheduleKey schedules the first waiting message of a FIFO key, or unschedules it if the key is blocked.
 func (l *Line) scheduleKey(key uint64, k *orderedKey) {
 	var head *message
 	if len(k.waiting) > 0 && l.canFollow(k, k.waiting[0]) && !l.peerBlocks(key) {
-		head = l.known[k.waiting[0]]
+		head = l.tracked[k.waiting[0]]
 	}
 	if k.head != nil && k.head != head {
 		l.unlist(k.head)
@@ -142,10 +146,11 @@ func (l *Line) scheduleKey(key uint64, k *orderedKey) {
 	}
 }
 
-// keyChanged updates the lists of this line and its peer after a key has gained, lost or leased a message.
+// keyChanged reschedules a FIFO key, here and in the linked Line, after one of its messages was added, removed or
+// leased.
 func (l *Line) keyChanged(key uint64, k *orderedKey) {
 	l.scheduleKey(key, k)
-	if len(k.waiting)+len(k.out) == 0 {
+	if len(k.waiting)+len(k.inFlight) == 0 {
 		delete(l.orderedKeys, key)
 	}
 	if l.peer != nil {
@@ -155,20 +160,20 @@ func (l *Line) keyChanged(key uint64, k *orderedKey) {
 	}
 }
 
-// classify returns the list for a unit, and its rank there. Equal ranks are ordered by sequence.
+// classify returns the scheduler list for a message, and its sort key in that list. Ties are ordered by sequence.
 func (l *Line) classify(m *message) (listID, int64) {
 	switch {
-	case m.in != nil || l.dies(m):
+	case m.batch != nil || l.isExhausted(m):
 		return unlisted, 0
-	case m.offeredFrom() > l.now:
-		return delayed, m.offeredFrom()
+	case m.deliverableAt() > l.now:
+		return delayed, m.deliverableAt()
 	case m.ticket == 0 && !l.redriven:
 		return fresh, 0
 	case l.limit == GiveUpOnly:
 		if !m.hasFailed() {
 			return prompt, 0
 		}
-	case m.strikes == 0 || m.strikes <= promptStrikes && !l.each:
+	case m.strikes == 0 || m.strikes <= promptStrikes && !l.perMessage:
 		return prompt, 0
 	}
 	return retry, m.ticket
@@ -198,7 +203,7 @@ func (l *Line) unlist(m *message) {
 	m.list, m.rank = unlisted, 0
 }
 
-// endDelays makes the units deliverable whose delay ends by the given time, which is not after l.now.
+// endDelays makes messages deliverable whose delay ends by the given time, which must not be after l.now.
 func (l *Line) endDelays(by int64) {
 	for l.has(delayed) && l.lists[delayed][0].rank <= by {
 		m := l.lists[delayed][0]
@@ -209,9 +214,10 @@ func (l *Line) endDelays(by int64) {
 	}
 }
 
-// noteReturn records that a delivery has ended. Without a strike the message keeps its ticket, and so gets ahead of the message that
-// caused its return.
-func (l *Line) noteReturn(m *message, strike bool) {
+// noteRequeue updates the retry order of a requeued message. strike means that the message itself failed, was released
+// or timed out, which moves it to the back. Otherwise it keeps its position, ahead of the message that caused the
+// requeue.
+func (l *Line) noteRequeue(m *message, strike bool) {
 	if strike {
 		m.strikes = min(m.strikes, promptStrikes) + 1
 	}
@@ -228,10 +234,11 @@ func (l *Line) nextTicket() int64 {
 	return l.ticket
 }
 
-// OutOfTurn records that a client has answered for a delivery but skipped an earlier one of the same key and batch. The skipped message
-// gets a strike, or a client that always skips it would receive the same batch forever.
+// OutOfTurn records that a client responded to a delivery but skipped an earlier one with the same key in the same
+// batch. The skipped message loses scheduling priority as if it had failed. Otherwise a client that always skips it
+// would receive the same batch forever.
 func (l *Line) OutOfTurn(id, seq uint64) {
 	if m := l.firstOfKey(id, seq); m != nil && m.seq != seq {
-		l.noteReturn(m, true)
+		l.noteRequeue(m, true)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// driver plays the coordinator of one line. Each byte of keys is the key of a message.
+// driver simulates the coordinator of one Line. Each byte of keys is the group key of one message.
 type driver struct {
 	*Line
 	keys  string
@@ -51,10 +51,10 @@ func (d *driver) want(t *testing.T, most int, want string) {
 	}
 }
 
-func (d *driver) fail(seq uint64)   { d.Fail(d.known[seq].in.id, seq, 0, "") }
-func (d *driver) settle(seq uint64) { d.Settle(d.known[seq].in.id, seq) }
+func (d *driver) fail(seq uint64)   { d.Fail(d.tracked[seq].batch.id, seq, 0, "") }
+func (d *driver) settle(seq uint64) { d.Settle(d.tracked[seq].batch.id, seq) }
 
-// replay builds a line from serialized operations, as a new coordinator does.
+// replay builds a Line from serialized operations, as a new coordinator does.
 func replay(t *testing.T, ordered bool, ops []Op) *Line {
 	t.Helper()
 	var stored []Op
@@ -72,7 +72,8 @@ func replay(t *testing.T, ordered bool, ops []Op) *Line {
 	return l
 }
 
-// successors returns the driver, and those of coordinators that take over from its journal and from its snapshot.
+// successors returns d and two drivers that simulate a failover: one rebuilt from d's journal, and one from its
+// snapshot.
 func (d *driver) successors(t *testing.T) []*driver {
 	t.Helper()
 	all := []*driver{d}
@@ -117,7 +118,7 @@ func TestFIFOOrderMatchesAmazonSQS(t *testing.T) {
 	}
 }
 
-func TestAFailingMessageAlternatesWithFreshOnesAfterItsStrikes(t *testing.T) {
+func TestRepeatedlyFailingMessageAlternatesWithNewOnes(t *testing.T) {
 	for name, strike := range map[string]func(*driver){
 		"failure": func(d *driver) { d.fail(1) },
 		"release": func(d *driver) { d.Release(d.batch, 1, 0) },
@@ -147,7 +148,7 @@ func TestNewKeysDoNotStarveEarlierMessages(t *testing.T) {
 		if delivered > 2*backlog {
 			t.Fatalf("message %d still waits after two rounds", d.Floor()+1)
 		}
-		for len(d.known) < backlog {
+		for len(d.tracked) < backlog {
 			d.Read(d.ReadFrom(), 1000+d.ReadFrom(), true)
 		}
 		seqs := d.Next(0, 1)
@@ -222,11 +223,11 @@ func TestEndedBatchesAreBounded(t *testing.T) {
 func TestExtensionsDoNotAccumulate(t *testing.T) {
 	d := drive(false, false, "x")
 	d.poll(1)
-	for now := range int64(5 * spareMoments) {
+	for now := range int64(5 * minTimersToPrune) {
 		d.Extend(d.batch, 1, now+twelveHours)
 		d.Tick(now, "")
 	}
-	if len(d.moments) > 2*spareMoments {
-		t.Errorf("one delivery has %d timers", len(d.moments))
+	if len(d.timers) > 2*minTimersToPrune {
+		t.Errorf("one delivery has %d timers", len(d.timers))
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestGiveUpSurvivesAReplayAndBlocksItsKeyUntilBuried(t *testing.T) {
+func TestGiveUpSurvivesReplayAndBlocksKeyUntilDeadLettered(t *testing.T) {
 	read := func(l *Line) *Line {
 		l.SetLimit(GiveUpOnly)
 		l.Read(1, 7, true)

@@ -2,8 +2,9 @@ package line
 
 import "iter"
 
-// The journal addresses the messages of a batch with 16 bits. A larger lease is stored as several batches, its parts, which
-// every version can replay. The first part has the lease's random ID, and the IDs of the others follow at a fixed stride.
+// The journal addresses the messages of a batch with a 16-bit mask. A larger lease is stored as several batches, its
+// parts, which every version can replay. The first part has the lease's random ID, and the IDs of the others follow at
+// a fixed stride.
 const (
 	partSize   = 16
 	maxParts   = 7
@@ -15,7 +16,7 @@ const (
 
 func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStride }
 
-// parts yields the remembered parts of a lease in order, given the ID of any of them.
+// parts yields, in order, the tracked batches into which a lease was split, given the ID of any of them.
 func (l *Line) parts(id uint64) iter.Seq[*batch] {
 	return func(yield func(*batch) bool) {
 		for offset := 1 - maxParts; offset < maxParts; offset++ {
@@ -26,17 +27,18 @@ func (l *Line) parts(id uint64) iter.Seq[*batch] {
 	}
 }
 
-// firstOfKey returns the first in-flight message of the lease with the key of a delivery, or nil if that delivery has ended.
+// firstOfKey returns the lease's first in-flight message with the same group key as message seq, or nil if seq is no
+// longer in flight in that lease.
 func (l *Line) firstOfKey(id, seq uint64) *message {
 	own, bit := l.find(id, seq)
-	if bit == 0 || own.out&bit == 0 {
+	if bit == 0 || own.inFlight&bit == 0 {
 		return nil
 	}
-	key := l.known[seq].key
+	key := l.tracked[seq].key
 	for b := range l.parts(own.id) {
 		for i, other := range b.seqs {
-			if b.out&(1<<i) != 0 && l.known[other].key == key {
-				return l.known[other]
+			if b.inFlight&(1<<i) != 0 && l.tracked[other].key == key {
+				return l.tracked[other]
 			}
 		}
 	}
@@ -47,9 +49,9 @@ func (l *Line) firstOfKey(id, seq uint64) *message {
 func (l *Line) timeOut(id uint64, now int64, reason string) {
 	seenKeys := make(map[uint64]bool, 1)
 	for b := range l.parts(id) {
-		over := b.over(now)
-		o := Op{Do: back, Batch: b.id, Places: over, Charged: l.chargedWhenOver(b, over, seenKeys), Reason: reason}
-		if !b.reached {
+		over := b.timedOut(now)
+		o := Op{Do: opRequeue, Batch: b.id, Places: over, Charged: l.failedOnTimeout(b, over, seenKeys), Reason: reason}
+		if !b.received {
 			o.Late, o.Charged = o.Charged, 0
 		}
 		if o = l.backOff(b, o, now); o.Places != 0 {

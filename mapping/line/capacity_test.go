@@ -8,7 +8,7 @@ import (
 	"dms/mapping/line"
 )
 
-// shed sheds messages, and checks that the line still accounts for all that it has read.
+// shed evicts messages, and checks that l still accounts for every message that it has read.
 func shed(t *testing.T, l *line.Line, keep int) {
 	t.Helper()
 	count := func() [2]uint64 {
@@ -59,8 +59,8 @@ func TestTheFootprintFollowsTheHeap(t *testing.T) {
 	}
 }
 
-// A successor with less room than its predecessor must still read up to the failed messages that it knows from the journal.
-func TestFailuresFromTheJournalDoNotFillASmallRoom(t *testing.T) {
+// A new coordinator with less capacity than the previous one must still read up to the failed messages in the journal.
+func TestReplayedFailuresDoNotUseUpCapacity(t *testing.T) {
 	const n = 50
 	old := line.New(true)
 	old.Begin(0, 1)
@@ -109,7 +109,7 @@ func TestFailureReasonsCountUntilTheirMessagesAreSettled(t *testing.T) {
 	}
 }
 
-func TestABlockedKeyLeavesASmallRoomToOthers(t *testing.T) {
+func TestBlockedKeyLeavesCapacityForOtherKeys(t *testing.T) {
 	const blocked, other, n = 1, 2, 100_000
 	l := line.New(true)
 	l.Begin(0, 1)

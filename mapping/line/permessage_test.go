@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// each returns an ordered line whose messages count by themselves. It has messages 1 to 4 of one key.
-func each(t *testing.T) *Line {
+// newPerMessage returns a FIFO Line with SQS semantics (CountEach) and messages 1 to 4 of one key.
+func newPerMessage(t *testing.T) *Line {
 	t.Helper()
 	l := New(true)
 	l.CountEach()
@@ -17,8 +17,8 @@ func each(t *testing.T) *Line {
 	return l
 }
 
-// handOut hands out what is next, which must be the given messages.
-func handOut(t *testing.T, l *Line, id uint64, now int64, most int, want ...uint64) {
+// deliver leases the next batch, and checks that it consists of the wanted messages.
+func deliver(t *testing.T, l *Line, id uint64, now int64, most int, want ...uint64) {
 	t.Helper()
 	got := l.Next(now, most)
 	if !slices.Equal(got, want) {
@@ -29,55 +29,55 @@ func handOut(t *testing.T, l *Line, id uint64, now int64, most int, want ...uint
 	}
 }
 
-func TestTheFrontOfAKeyIsOfferedUpToTheFirstThatIsHandedOut(t *testing.T) {
+func TestKeyIsDeliverableUpToItsFirstInFlightMessage(t *testing.T) {
 	const a, b, c = firstKnownBatch, firstKnownBatch + 1, firstKnownBatch + 2
 	for name, f := range map[string]func(*Line){
 		"one is out, and nothing behind it is offered": func(l *Line) {
-			handOut(t, l, a, 0, 1, 1)
-			handOut(t, l, b, 0, 9)
+			deliver(t, l, a, 0, 1, 1)
+			deliver(t, l, b, 0, 9)
 		},
 		"the first is given back": func(l *Line) {
-			handOut(t, l, a, 0, 2, 1, 2)
+			deliver(t, l, a, 0, 2, 1, 2)
 			l.Fail(a, 1, 0, "")
-			handOut(t, l, b, 0, 9, 1)
+			deliver(t, l, b, 0, 9, 1)
 		},
 		"the first is done": func(l *Line) {
-			handOut(t, l, a, 0, 3, 1, 2, 3)
+			deliver(t, l, a, 0, 3, 1, 2, 3)
 			l.Settle(a, 1)
-			handOut(t, l, b, 0, 9)
+			deliver(t, l, b, 0, 9)
 			l.Settle(a, 3)
 			l.Settle(a, 2)
-			handOut(t, l, b, 0, 9, 4)
+			deliver(t, l, b, 0, 9, 4)
 		},
 		"the second is extended, and the others expire": func(l *Line) {
-			handOut(t, l, a, 0, 3, 1, 2, 3)
+			deliver(t, l, a, 0, 3, 1, 2, 3)
 			l.Extend(a, 2, 100)
 			l.Tick(10, "")
-			handOut(t, l, b, 10, 9, 1)
+			deliver(t, l, b, 10, 9, 1)
 			l.Settle(b, 1)
-			handOut(t, l, c, 10, 9)
+			deliver(t, l, c, 10, 9)
 		},
 		"all expire, and all count": func(l *Line) {
-			handOut(t, l, a, 0, 3, 1, 2, 3)
+			deliver(t, l, a, 0, 3, 1, 2, 3)
 			l.Tick(10, "")
-			handOut(t, l, b, 10, 9, 1, 2, 3, 4)
+			deliver(t, l, b, 10, 9, 1, 2, 3, 4)
 			if l.FailuresOf(3) != 1 {
 				t.Error("message 3 was received once")
 			}
 		},
 		"a message that failed too often makes room": func(l *Line) {
 			l.SetLimit(1)
-			handOut(t, l, a, 0, 1, 1)
+			deliver(t, l, a, 0, 1, 1)
 			l.Fail(a, 1, 0, "")
-			handOut(t, l, b, 0, 9)
+			deliver(t, l, b, 0, 9)
 			l.Buried(1)
-			handOut(t, l, b, 0, 9, 2, 3, 4)
+			deliver(t, l, b, 0, 9, 2, 3, 4)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := each(t)
+			l := newPerMessage(t)
 			f(l)
-			// Another home makes the same line of the snapshot, and offers the same.
+			// A new coordinator that restores the snapshot must deliver the same messages.
 			o := New(true)
 			for _, op := range l.Snapshot() {
 				o.Apply(op)
@@ -94,12 +94,12 @@ func TestTheFrontOfAKeyIsOfferedUpToTheFirstThatIsHandedOut(t *testing.T) {
 	}
 }
 
-func TestADelayedMessageOfAnOrderedLineWaits(t *testing.T) {
+func TestDelayedFIFOMessageWaits(t *testing.T) {
 	l := New(true)
 	l.Begin(0, 1)
 	l.ReadDelayed(1, 7, true, 10)
 	l.ReadDelayed(2, 7, true, 20)
-	handOut(t, l, firstKnownBatch, 9, 9)
+	deliver(t, l, firstKnownBatch, 9, 9)
 	l.Tick(10, "")
-	handOut(t, l, firstKnownBatch, 10, 9, 1)
+	deliver(t, l, firstKnownBatch, 10, 9, 1)
 }

@@ -2,12 +2,12 @@ package line
 
 import "testing"
 
-// A lease of one FIFO key that spans several parts behaves like one batch, also after the journal is replayed.
+// A lease of one FIFO key that is stored as several batches behaves like one batch, even after a journal replay.
 func TestLeaseInParts(t *testing.T) {
 	const id, size, settled, until = 1 << 40, 100, 20, 1000
 	for name, c := range map[string]struct {
 		end      func(*Line)
-		failures int // of the first unsettled message
+		failures int // expected failure count of the first unsettled message
 	}{
 		"timeout":            {func(l *Line) { l.Reached(id, "late"); l.Tick(until, "late") }, 1},
 		"late confirmation":  {func(l *Line) { l.Tick(until, "late"); l.Reached(id, "late") }, 1},

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// keyRing holds the fresh messages of an unordered line. Group keys are served round-robin, one message per turn, and a new key joins
-// at the back. Messages without a key share one.
+// keyRing holds the never-delivered messages of a non-FIFO group. Group keys are served round-robin, one message at a
+// time, and a new key joins at the back. Messages without a key are treated as one key.
 type keyRing struct {
-	order list.List // of *ringKey
+	order list.List // *ringKey elements in round-robin order
 	byKey map[uint64]*ringKey
 }
 
@@ -36,7 +36,7 @@ func (r *keyRing) remove(m *message) {
 
 func (r *keyRing) moveToBack(key uint64) { r.order.MoveToBack(r.byKey[key].element) }
 
-// fill appends the messages of the next turns until there are most. It does not change the ring.
+// fill appends messages to seqs in round-robin order until its length reaches the limit. It does not modify the ring.
 func (r *keyRing) fill(seqs []uint64, most int) []uint64 {
 	for round, found := 0, true; found; round++ {
 		found = false

@@ -1,0 +1,58 @@
+package line
+
+import (
+	"slices"
+)
+
+// firstKnownBatch is greater than every synthetic batch ID that Migrate assigns to deliveries whose real batch ID is
+// unknown.
+const firstKnownBatch = 1 << 32
+
+// EarlierState is the consumer-group state that versions up to ca962f0 stored.
+type EarlierState struct {
+	Gen    uint32
+	Floor  uint64
+	Labels Labels
+	Done   Runs // settled ranges above Floor
+	Out    []Handed
+	Failed []Op
+	Pause  Pause
+}
+
+// Handed is a batch of in-flight messages in the state of an earlier version.
+type Handed struct {
+	Batch   uint64 // batch ID; 0 if unknown
+	Seqs    []uint64
+	Until   int64
+	Reached bool // the client received the batch, so a timeout counts as a failed attempt
+}
+
+// Migrate initializes l from the state that an earlier version stored.
+func (l *Line) Migrate(now int64, p EarlierState) {
+	l.Begin(p.Gen, p.Floor+1)
+	l.Choose(p.Labels)
+	if len(p.Done) > 0 {
+		l.do(Op{Do: opFinish, Runs: p.Done})
+	}
+	next := uint64(1)
+	for _, h := range p.Out {
+		for seqs := range slices.Chunk(h.Seqs, 16) {
+			id := h.Batch
+			if id == 0 {
+				id, next = next, next+1
+			}
+			l.do(Op{Do: opBatchState, Batch: id, At: now, Until: h.Until, Seqs: seqs, Places: fullMask(len(seqs)), Reached: h.Reached})
+		}
+	}
+	for _, f := range p.Failed {
+		l.do(f)
+	}
+	if p.Pause != (Pause{}) {
+		l.do(Op{Do: opPause, Pause: &p.Pause})
+	}
+}
+
+// Failures returns the operation that restores a message's failure count, for use in EarlierState.Failed.
+func Failures(seq uint64, count int, first int64, reason string) Op {
+	return Op{Do: opMessageState, Seqs: []uint64{seq}, Count: count, At: first, Reason: reason}
+}
