@@ -4659,6 +4659,7 @@ components:
                   queue_id: {$ref: '#/components/schemas/QueueID'}
                   url: {$ref: '#/components/schemas/TargetURL'}
                   secret: {$ref: '#/components/schemas/TargetSecret'}
+                  authorization: {$ref: '#/components/schemas/TargetAuthorization'}
                   concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
                   timeout: {$ref: '#/components/schemas/TargetTimeout'}
                   max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
@@ -4672,6 +4673,12 @@ components:
       minLength: 16
       maxLength: 256
       description: Signs the requests as in Standard Webhooks. It is never returned.
+    TargetAuthorization:
+      type: string
+      maxLength: 4096
+      description: |
+        The value of the `Authorization` header of each request, such as `Bearer TOKEN`, in printable ASCII. It is never
+        returned. The empty string removes it. An update that changes the URL's scheme, host or port must set or remove it.
     TargetConcurrency:
       type: integer
       minimum: 1
@@ -4757,6 +4764,7 @@ components:
             queue_id: {$ref: '#/components/schemas/QueueID'}
             url: {$ref: '#/components/schemas/TargetURL'}
             secret: {$ref: '#/components/schemas/TargetSecret'}
+            authorization: {$ref: '#/components/schemas/TargetAuthorization'}
             concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
             timeout: {$ref: '#/components/schemas/TargetTimeout'}
             max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
@@ -4819,6 +4827,7 @@ components:
         queue_name: {type: string}
         host: {type: string, description: 'Scheme, host and port of the URL.'}
         url: {type: string, description: Only for callers with `manage` on the queue.}
+        has_authorization: {type: boolean, description: Requests have an `Authorization` header.}
         protocol: {type: string, enum: [http, https], description: Only for an SNS subscription over HTTP.}
         pending_until: {type: string, format: date-time, description: Present until the endpoint confirms the subscription. After this time it cannot.}
         concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
@@ -4844,6 +4853,7 @@ components:
             last_status: {type: integer, description: The HTTP status of the latest request. Absent if it got no response.}
             probing: {type: boolean, description: 'The endpoint keeps failing, so it gets one retry at a time.'}
             needs_secret: {type: boolean, description: Nothing is delivered until `target.secret` is set.}
+            needs_authorization: {type: boolean, description: Nothing is delivered until `target.authorization` is set again or removed.}
     CreatedGroups:
       type: object
       additionalProperties: false
@@ -5959,6 +5969,8 @@ components:
                   queue: {type: string, description: Queue name.}
                   url: {$ref: '#/components/schemas/TargetURL'}
                   secret: {$ref: '#/components/schemas/TargetSecret'}
+                  authorization: {type: string, minLength: 1, maxLength: 4096, description: The value of the `Authorization` header. Exports omit it.}
+                  remove_authorization: {type: boolean, description: Removes the stored value.}
                   concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
                   timeout: {$ref: '#/components/schemas/TargetTimeout'}
                   max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}

@@ -41,6 +41,8 @@ type Project struct {
 	// Delivery is set permanently before the project stores data of format 6: a delivery policy, an HTTP target, or a message whose
 	// ID derives from its bulk request.
 	Delivery bool
+	// TargetAuthorization is set permanently before the project stores data of format 7: the Authorization value of an HTTP target.
+	TargetAuthorization bool
 }
 
 // Limits are what a project may use. They are checked before anything is stored.

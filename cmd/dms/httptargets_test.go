@@ -15,6 +15,8 @@ func testHTTPTargets(t *testing.T, q string) {
 		body, _ := io.ReadAll(r.Body)
 		if r.Header.Get("Webhook-Signature") != webhook.Sign([]byte(secret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body) {
 			w.WriteHeader(http.StatusUnauthorized)
+		} else if r.Header.Get("Authorization") != "Bearer token" {
+			w.WriteHeader(http.StatusForbidden)
 		}
 	}))
 	defer endpoint.Close()
@@ -28,10 +30,18 @@ func testHTTPTargets(t *testing.T, q string) {
 	succeeds(t, "1 sent", "message send", q, "first")
 	eventually(t, "the endpoint returned HTTP 401", "group targets "+q)
 	eventually(t, "first", "message list --dead "+q) // it is stored after the status shows the failure
-	succeeds(t, "", update+" --secret-file", writeTemp(t, secret+"\n"))
+	succeeds(t, "", update+" --secret-file", writeTemp(t, secret+"\n"), "--authorization-file", writeTemp(t, "\ufeffBearer token \r\n"))
 	succeeds(t, "1 sent", "message send", q, "second")
 	eventually(t, endpoint.URL+"  false   1 ", "group targets "+q)
 	succeeds(t, `"timeout": 60`, "group targets -o json", q)
 	succeeds(t, "", "message redrive", q, "hook")
 	eventually(t, endpoint.URL+"  false   2 ", "group targets "+q)
+
+	expect(t, "\n", exitUsage, "the file is empty", update+" --authorization-file -")
+	expect(t, secret, exitUsage, "only one of", update+" --authorization-file - --secret-file -")
+	expect(t, "Bearer other", exitUsage, "cannot be combined", update+" --authorization-file - --remove-authorization")
+	succeeds(t, `"has_authorization": true`, "group targets -o json", q)
+	succeeds(t, "", update+" --remove-authorization")
+	succeeds(t, "1 sent", "message send", q, "third")
+	eventually(t, "the endpoint returned HTTP 403", "group targets "+q)
 }

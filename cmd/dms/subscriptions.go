@@ -109,6 +109,8 @@ func subscriptionRow(g client.Group, h groupHealth) []string {
 		state = "pending"
 	case t.Status.NeedsSecret:
 		state = "needs_secret"
+	case t.Status.NeedsAuthorization:
+		state = "needs_authorization"
 	case isPaused(g):
 		state = "paused"
 	}
@@ -124,7 +126,8 @@ func filterOf(g client.Group) string { return cmp.Or(g.Filter, g.Target.Subscrip
 type subscribeFlags struct {
 	queue, policy, scope, deadQueue string
 	raw, sns                        bool
-	url, secretFile, filter         string
+	url, filter                     string
+	secretFile, authorizationFile   string
 }
 
 func newSubscribe() *cobra.Command {
@@ -149,6 +152,7 @@ Change the rate and retries with "dms group update topic:TOPIC ENDPOINT".`
 	f.StringVar(&o.url, "url", "", "deliver to this `URL`")
 	f.BoolVar(&o.sns, "sns", false, "use the SNS protocol for the URL")
 	f.StringVar(&o.secretFile, "secret-file", "", "for an HTTP target: sign the requests with the secret in this `file`; - reads standard input")
+	f.StringVar(&o.authorizationFile, "authorization-file", "", "for an HTTP target: "+authorizationUsage)
 	f.StringVar(&o.filter, "filter", "", "for an HTTP target: deliver only messages that match this CEL `expression`")
 	return cmd
 }
@@ -170,7 +174,7 @@ func (o *subscribeFlags) run(s *session, topic client.Queue, _ []string) error {
 	if (o.queue == "") == (o.url == "") {
 		return usage("set either --queue or --url")
 	}
-	subscribe, other, flags := o.subscribeSNS, "--url without --sns", []string{"secret-file", "filter"}
+	subscribe, other, flags := o.subscribeSNS, "--url without --sns", []string{"secret-file", "authorization-file", "filter"}
 	if o.url != "" && !o.sns {
 		subscribe, other, flags = o.subscribeURL, "--queue or --sns", []string{"filter-policy", "filter-scope", "raw", "dead-letter-queue"}
 	}
@@ -251,7 +255,7 @@ func (o *subscribeFlags) subscribeURL(s *session, topic client.Queue) error {
 		return usage("--filter must not be empty")
 	}
 	r := client.Routing{Filter: ifChanged(s, "filter", o.filter), Target: client.RoutingTarget{URL: o.url}}
-	if r.Target.Secret, err = readSecretFile(s.cmd, "secret-file", o.secretFile); err != nil {
+	if err := readTargetSecrets(s.cmd, o.secretFile, o.authorizationFile, &r.Target); err != nil {
 		return err
 	}
 	sum := sha256.Sum256([]byte(o.url))

@@ -49,10 +49,17 @@ func (f *routingFlags) routing(s *session) (r client.Routing, err error) {
 
 func newGroupUpdate() *cobra.Command {
 	var flags routingFlags
+	var removeAuthorization bool
 	cmd := call("update QUEUE GROUP", "Change a group's filter, target or delivery policy", func(s *session, args []string) error {
 		r, err := flags.routing(s)
 		if err != nil {
 			return err
+		}
+		if removeAuthorization {
+			if r.Target.Authorization != nil {
+				return usage("--remove-authorization cannot be combined with --authorization-file")
+			}
+			r.Target.Authorization = new("")
 		}
 		if r == (client.Routing{}) {
 			return usage("nothing to update: set --filter, --target, --target-url, --paused, or a delivery flag such as --rate")
@@ -69,6 +76,7 @@ func newGroupUpdate() *cobra.Command {
 	}, `dms group update orders eu --filter 'attributes.region == "eu"'`, "dms group update orders eu --paused=false",
 		"dms group update orders billing --rate 50 --max-in-flight 20 --retry-min 1s --retry-max 10m")
 	flags.addTo(cmd)
+	cmd.Flags().BoolVar(&removeAuthorization, "remove-authorization", false, "stop sending an Authorization header to the target")
 	return cmd
 }
 
@@ -124,6 +132,8 @@ func lastFailure(t *client.GroupTarget) string {
 	switch {
 	case t.Status.NeedsSecret:
 		return "the target needs a secret; set it with --secret-file"
+	case t.Status.NeedsAuthorization:
+		return "the target needs its Authorization value; set it with --authorization-file"
 	case t.Status.LastError != "":
 		return moment(t.Status.LastErrorAt) + " " + t.Status.LastError
 	}

@@ -21,7 +21,8 @@ import (
 
 const targetSecret = "SECRET of the target"
 
-// pushTest has a project of its own, and shares one allowed endpoint. That fails requests for /failing.
+// pushTest has a project of its own, and shares one allowed endpoint. That fails requests for /failing, and those that
+// lack targetAuthorization for /guarded or have it for another path.
 type pushTest struct {
 	twoAPIs
 	project  tenancy.ProjectID
@@ -33,7 +34,8 @@ func TestHTTPTargets(t *testing.T) {
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		signature := webhook.Sign([]byte(targetSecret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body)
-		if r.URL.Path == "/failing" || r.Header.Get("Webhook-Signature") != signature {
+		authorized := r.Header.Get("Authorization") == map[string]string{"/guarded": targetAuthorization}[r.URL.Path]
+		if r.URL.Path == "/failing" || !authorized || r.Header.Get("Webhook-Signature") != signature {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	}))
@@ -42,7 +44,8 @@ func TestHTTPTargets(t *testing.T) {
 	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, func(o *deploy.Config) { o.Targets.Allow = []string{endpoint.URL} })
 	for name, test := range map[string]func(pushTest){
 		"validation": pushTest.testValidation, "permissions and secrecy": pushTest.testSecrecy, "failing": pushTest.testFailing,
-		"definitions": pushTest.testDefinitions, "restore": pushTest.testRestore,
+		"definitions": pushTest.testDefinitions, "restore": pushTest.testRestore, "authorization": pushTest.testAuthorization,
+		"defined authorization": pushTest.testDefinedAuthorization, "restored authorization": pushTest.testRestoredAuthorization,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -144,22 +147,19 @@ func (p pushTest) apply(file string) string {
 }
 
 func (p pushTest) testDefinitions() {
-	file := func(target string) string {
-		return `{"queues":[{"name":"orders","groups":[{"name":"hook","target":{` + target + `}}]}]}`
-	}
 	has := func(result, part string) {
 		p.Helper()
 		p.equal(result+" has "+part+" and no secret", strings.Contains(result, part) && !strings.Contains(result, "SECRET"), true)
 	}
-	full := file(p.target("/") + `,"max_attempts":3`)
+	full := definedTarget(p.target("/") + `,"max_attempts":3`)
 	has(p.apply(full), "push hook to "+p.endpoint)
 	unchanged := p.apply(`{"queues":["orders"]}`)
 	exported := p.body("/definitions")
 	p.equal("the second plan", p.apply(full), unchanged)
 	p.equal("the plan of the export", p.apply(exported), unchanged)
-	has(p.apply(file(`"timeout":5`)), "timeout")
+	has(p.apply(definedTarget(`"timeout":5`)), "timeout")
 	for _, invalid := range []string{`"concurrency":0`, `"secret":"short"`, `"url":"ftp://example.test"`} {
-		p.rest.Must(400, "POST", "/definitions", file(invalid), nil)
+		p.rest.Must(400, "POST", "/definitions", definedTarget(invalid), nil)
 	}
 
 	p = p.inNewProject()

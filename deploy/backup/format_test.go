@@ -31,3 +31,10 @@ func TestDeliveryPoliciesNeedBackupFormat5(t *testing.T) {
 		t.Errorf("the index is %+v, %v; want format 5", read, err)
 	}
 }
+
+func TestEarlierClientCannotBackUpAuthorizationValues(t *testing.T) {
+	h := &server{service: listedProjects{projects: []Project{{ID: "p", PubSub: true, Delivery: true, TargetAuthorization: true}}}}
+	if _, err := h.projectFor(t.Context(), "p", formatDelivery); err == nil {
+		t.Error("the project was served")
+	}
+}

@@ -15,24 +15,38 @@ type DeliveryService interface {
 	AllowDelivery(ctx context.Context) error
 }
 
-// deliveryFormatPath is below Path. Earlier versions read it as the upload of a stream, and reject the project ID "formats".
-var deliveryFormatPath = "/formats/" + strconv.Itoa(formatDelivery)
-
-func (h *server) allowDelivery(w http.ResponseWriter, r *http.Request) error {
-	service, ok := h.service.(DeliveryService)
-	if !ok {
-		return errors.ErrUnsupported
-	}
-	if err := service.AllowDelivery(r.Context()); err != nil {
-		return err
-	}
-	return answerJSON(w, struct{}{})
+// authorizationService is a Service that can restore the Authorization values of HTTP targets.
+type authorizationService interface {
+	AllowAuthorization(ctx context.Context) error
 }
 
-// requireDelivery must succeed before data of format 6 is uploaded. An earlier version would accept and misread it.
-func (c *Client) requireDelivery(ctx context.Context) error {
-	if err := c.ask(ctx, http.MethodPut, deliveryFormatPath, struct{}{}, &struct{}{}); err != nil {
-		return fmt.Errorf("the backup has delivery policies, HTTP targets or compact bulk messages, which require that all nodes are upgraded and running: %w", err)
+// formatPath is below Path. A version without the format reads it as the upload of a stream, and rejects the project ID "formats".
+func formatPath(format int) string { return "/formats/" + strconv.Itoa(format) }
+
+// allowFormat returns the handler of a formatPath. allow is a method of the optional interface S.
+func allowFormat[S any](service Service, allow func(S, context.Context) error) func(http.ResponseWriter, *http.Request) error {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		s, ok := service.(S)
+		if !ok {
+			return errors.ErrUnsupported
+		}
+		if err := allow(s, r.Context()); err != nil {
+			return err
+		}
+		return answerJSON(w, struct{}{})
+	}
+}
+
+// requireFormat must succeed before data with these features is uploaded. An earlier version would accept and misread it.
+func (c *Client) requireFormat(ctx context.Context, delivery, authorization bool) error {
+	format, features := formatDelivery, "delivery policies, HTTP targets or compact bulk messages"
+	if authorization {
+		format, features = formatAuthorization, "HTTP targets with an Authorization value"
+	} else if !delivery {
+		return nil
+	}
+	if err := c.ask(ctx, http.MethodPut, formatPath(format), struct{}{}, &struct{}{}); err != nil {
+		return fmt.Errorf("the backup has %s, which require that all nodes are upgraded and running: %w", features, err)
 	}
 	return nil
 }

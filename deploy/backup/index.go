@@ -31,6 +31,13 @@ const formatPartial = 4
 // would misread them.
 const formatDelivery = 5
 
+// formatAuthorization is the format of backups that may contain Authorization values of HTTP targets. Earlier versions would send
+// requests without them.
+const formatAuthorization = 6
+
+// newestFormat is the highest format that this version reads and writes.
+const newestFormat = formatAuthorization
+
 const (
 	indexName = "backup.json"
 	// unfinishedName is the index of a backup that goes on.
@@ -65,6 +72,8 @@ type Project struct {
 	Streams   []*Stream         `json:"streams"`
 	// Settings are records of the service about the project: access keys and alarms, with secrets that are sealed.
 	Settings []Setting `json:"settings,omitempty"`
+	// TargetAuthorization is that of tenancy.Project.
+	TargetAuthorization bool `json:"target_authorization,omitempty"`
 
 	revocations []Setting // of the index
 }
@@ -161,6 +170,9 @@ func (x *Index) encode() []byte {
 		if p.Delivery {
 			x.Format = max(x.Format, formatDelivery)
 		}
+		if p.TargetAuthorization {
+			x.Format = max(x.Format, formatAuthorization)
+		}
 	}
 	if len(x.Missing) > 0 {
 		x.Format = max(x.Format, formatPartial)
@@ -174,8 +186,8 @@ func parseIndex(data []byte) (*Index, error) {
 	if err := json.Unmarshal(data, x); err != nil {
 		return nil, fmt.Errorf("the backup index is corrupt: %w", err)
 	}
-	if x.Format < 1 || x.Format > formatDelivery {
-		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, formatDelivery)
+	if x.Format < 1 || x.Format > newestFormat {
+		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, newestFormat)
 	}
 	var compact bytes.Buffer
 	if x.Sum != "" && (json.Compact(&compact, data) != nil || sum(bytes.Replace(compact.Bytes(), []byte(x.Sum), nil, 1)) != x.Sum) {

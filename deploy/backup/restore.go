@@ -63,10 +63,8 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 	}
 	head := queueHead{Name: cmp.Or(name, v.only.name), Stream: *v.only.stream, Record: v.only.record, Bytes: v.Bytes(), BatchIDs: v.batchIDs}
 	head.Stream.Parts = nil
-	if head.Record.UsesDelivery() || head.BatchIDs {
-		if err := c.requireDelivery(ctx); err != nil {
-			return restored, fmt.Errorf("queue %q: %w", head.Name, err)
-		}
+	if err := c.requireFormat(ctx, head.Record.UsesDelivery() || head.BatchIDs, head.Record.UsesAuthorization()); err != nil {
+		return restored, fmt.Errorf("queue %q: %w", head.Name, err)
 	}
 	r := c.newRestoring(v, id)
 	if err := r.upload(ctx, http.MethodPost, "queues", head, v.streams, &restored); err != nil {
@@ -100,10 +98,8 @@ func (r *restoring) tell(format string, args ...any) {
 
 func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	req := r.request(later)
-	if req.Delivery {
-		if err := r.requireDelivery(ctx); err != nil {
-			return err
-		}
+	if err := r.requireFormat(ctx, req.Delivery, req.TargetAuthorization); err != nil {
+		return err
 	}
 	var plan RestorePlan
 	if err := r.ask(ctx, http.MethodPut, "/"+string(r.id), req, &plan); err != nil {
@@ -132,7 +128,8 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	}
 	r.tell("restored %s, %s", counted(len(r.queues), "queue", "queues"), megabytes(r.Bytes()))
 	if n := r.httpTargets(); n > 0 && r.isCopy {
-		r.tell(`paused %s; resume each with "dms group update --paused=false", and give a target its secret with --secret-file`,
+		r.tell(`paused %s; resume each with "dms group update --paused=false", and give a target its secret with --secret-file, `+
+			"and any Authorization value with --authorization-file",
 			counted(n, "HTTP target or subscription", "HTTP targets and subscriptions"))
 	}
 	if n := len(r.project.Settings) - end.Left; n > 0 && r.id == r.project.ID && !plan.KeepsSettings {
@@ -151,8 +148,11 @@ func countedSettings(n int) string {
 func (r *restoring) request(later []*Verified) RestoreRequest {
 	p := r.project
 	req := RestoreRequest{
-		Project: Project{ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, Ended: p.Ended},
-		Bytes:   r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
+		Project: Project{
+			ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, Ended: p.Ended,
+			PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, TargetAuthorization: p.TargetAuthorization,
+		},
+		Bytes: r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
 	}
 	for _, s := range r.streams {
 		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && !layout.IsTopicStream(s.Config) {

@@ -93,7 +93,8 @@ func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http
 	mux.Handle("GET "+Path, h.route(ActionBackup, h.projects))
 	mux.Handle("GET "+Path+"/revocations", h.route(ActionBackup, h.revocations))
 	mux.Handle("POST "+Path+"/{project}", h.route(ActionBackup, h.take))
-	mux.Handle("PUT "+Path+deliveryFormatPath, h.route(ActionStartRestore, h.allowDelivery))
+	mux.Handle("PUT "+Path+formatPath(formatDelivery), h.route(ActionStartRestore, allowFormat(h.service, DeliveryService.AllowDelivery)))
+	mux.Handle("PUT "+Path+formatPath(formatAuthorization), h.route(ActionStartRestore, allowFormat(h.service, authorizationService.AllowAuthorization)))
 	mux.Handle("PUT "+Path+"/{project}", h.route(ActionStartRestore, h.begin))
 	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.restore))
 	mux.Handle("POST "+Path+"/{project}/{$}", h.route(ActionRestore, h.finish))
@@ -178,6 +179,8 @@ func (h *server) projectFor(ctx context.Context, id tenancy.ProjectID, format in
 	for _, p := range all {
 		switch {
 		case p.ID != id:
+		case p.TargetAuthorization && format < formatAuthorization:
+			return p, dms.Errorf(dms.BadParameters, "the project uses HTTP targets with an Authorization value; back it up with a newer version of dms")
 		case p.Delivery && format < formatDelivery:
 			return p, dms.Errorf(dms.BadParameters, "the project uses delivery policies, HTTP targets or compact bulk messages; back it up with a newer version of dms")
 		case p.PubSub && format < formatPubSub:

@@ -249,7 +249,7 @@ func (p *Project) copiedUpTo() map[string]uint64 {
 
 // fetch requests the missing data of a project once.
 func (t *taking) fetch(ctx context.Context, c *Client, p *Project) error {
-	answer, err := c.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(streams.JSON(map[string]any{"have": p.copiedUpTo(), "format": formatDelivery})))
+	answer, err := c.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(streams.JSON(map[string]any{"have": p.copiedUpTo(), "format": newestFormat})))
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Format is the newest format of a data directory that this build reads. The cluster's records have a format too, which is
-// raised only when no node runs an older build. This build reads those up to FormatDelivery.
+// raised only when no node runs an older build. Package upgrade lists those that this build reads.
 const Format = 3
 
 // FormatHomes is the first format in which a queue's coordinator ("home") serves its consumer groups.

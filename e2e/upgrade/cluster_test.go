@@ -17,11 +17,11 @@ import (
 const stopLimit = time.Minute
 
 // startCluster runs three nodes of a build until the test ends.
-func startCluster(t *testing.T, build string) *cluster.Cluster {
+func startCluster(t *testing.T, build string, settings map[string]any) *cluster.Cluster {
 	t.Helper()
 	c, err := cluster.Start(t.Context(), cluster.Options{
 		Binary: build, Network: fmt.Sprintf("127.%d.%d", 100+rand.IntN(150), rand.IntN(256)),
-		Projects: 3, Queues: 30, Stored: 1 << 30, Operator: true, SampleEvery: time.Second,
+		Projects: 3, Queues: 30, Stored: 1 << 30, Operator: true, SampleEvery: time.Second, Settings: settings,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -3,26 +3,109 @@
 package upgrade
 
 import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+
+	"dms/monitor/webhook"
 )
 
-// The last release would ignore a delivery policy, so neither its nodes nor its command line may handle one.
-func TestTheLastReleaseRefusesDeliveryPolicies(t *testing.T) {
+const targetSecret = "a secret of the endpoint"
+
+// An HTTP target of 0.5.0 continues, and takes an Authorization value only once no node would send without it.
+func TestAuthorizationNeedsAllNodesUpgraded(t *testing.T) {
 	t.Parallel()
+	var received sync.Map // the Authorization header of signed requests, by body
+	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.Header.Get("Webhook-Signature") == webhook.Sign([]byte(targetSecret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body) {
+			received.LoadOrStore(string(body), r.Header.Get("Authorization"))
+		}
+	}))
+	t.Cleanup(endpoint.Close)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := startCluster(t, released[lastRelease], map[string]any{"targets": map[string]any{"allow": []string{endpoint.URL}}})
+	user := func() customer {
+		return newCustomer(t, "http://"+c.Nodes[0].Address, c.Projects[0].ID, c.Projects[0].Token)
+	}
+	user().call(nil, "POST", "/definitions", ordersWith(fmt.Sprintf(`"target":{"url":%q,"secret":%q}`, endpoint.URL, targetSecret)))
+	paths := user().pathsByName()
+	authorize := func(status int, text string) {
+		t.Helper()
+		u := user()
+		must(await(t.Context(), waitLimit, func() error {
+			a, err := u.client.Do(t.Context(), "PATCH", u.base+paths["orders/g"], `{"target":{"authorization":"Bearer token"}}`)
+			if err == nil && (a.Status != status || !strings.Contains(string(a.Body), text)) {
+				err = fmt.Errorf("got %v, want %d with %q", a, status, text)
+			}
+			return err
+		}))
+	}
+	deliver := func(text, want string) {
+		t.Helper()
+		user().send(paths["orders"], "", text)
+		must(await(t.Context(), waitLimit, func() error {
+			if got, _ := received.Load(fmt.Sprintf(`{"body":%q}`, text)); got != want {
+				return fmt.Errorf("%s: the Authorization header is %v, want %q", text, got, want)
+			}
+			return nil
+		}))
+	}
+
+	authorize(http.StatusBadRequest, "authorization")
+	must(c.Replace(t.Context(), 0, present))
+	must(c.Replace(t.Context(), 1, present))
+	authorize(http.StatusServiceUnavailable, "only 2 of 3 nodes support data format 7")
+	deliver("mixed", "")
+	must(c.Nodes[2].Process.Stop(t.Context()))
+	authorize(http.StatusServiceUnavailable, "only 2 of 3 nodes support data format 7")
+	must(c.Replace(t.Context(), 2, present))
+	authorize(http.StatusOK, `"has_authorization":true`)
+	deliver("upgraded", "Bearer token")
+	goBack(t, c, released[lastRelease], false)
+}
+
+// ordersWith returns the definition of a queue whose group has these fields.
+func ordersWith(fields string) string {
+	return `{"queues":[{"name":"orders","groups":[{"name":"g",` + fields + `}]}]}`
+}
+
+// A release that would ignore a setting must neither take nor restore a backup that has it.
+func TestReleasesRejectBackupsOfLaterFormats(t *testing.T) {
+	t.Parallel()
+	t.Run(routingRelease, func(t *testing.T) {
+		rejectBackup(t, released[routingRelease], "has format 5", `"delivery":{"paused":true}`)
+	})
+	t.Run(lastRelease, func(t *testing.T) {
+		endpoint := httptest.NewServer(http.NotFoundHandler())
+		defer endpoint.Close()
+		rejectBackup(t, released[lastRelease], "has format 6", fmt.Sprintf(`"target":{"url":%q,"authorization":"Bearer token"}`, endpoint.URL))
+	})
+}
+
+func rejectBackup(t *testing.T, release, formatError, groupFields string) {
 	folder, oldFolder, backup := t.TempDir(), t.TempDir(), t.TempDir()
-	p, old := startDev(t, present, folder), startDev(t, released[lastRelease], oldFolder)
-	firstCustomer(t, p).call(nil, "POST", "/definitions", `{"queues":[{"name":"orders","groups":[{"name":"g","delivery":{"paused":true}}]}]}`)
+	p, old := startDev(t, present, folder), startDev(t, release, oldFolder)
+	firstCustomer(t, p).call(nil, "POST", "/definitions", ordersWith(groupFields))
 	runCLI(t, present, p, folder, "backup", "--to", backup)
 
 	for _, c := range []struct {
 		program, url, folder, want string
 		args                       []string
 	}{
-		{released[lastRelease], p.Env.Endpoint, folder, "newer version of dms", []string{"backup", "--to", t.TempDir()}},
-		{released[lastRelease], old.Env.Endpoint, oldFolder, "has format 5", []string{"restore", "--from", backup}},
+		{release, p.Env.Endpoint, folder, "newer version of dms", []string{"backup", "--to", t.TempDir()}},
+		{release, old.Env.Endpoint, oldFolder, formatError, []string{"restore", "--from", backup}},
 		{present, old.Env.Endpoint, oldFolder, "all nodes are upgraded", []string{"restore", "--from", backup}},
 	} {
 		args := append(c.args, "--url", c.url, "--keys", filepath.Join(c.folder, "keys"))

@@ -25,11 +25,11 @@ const routingDefinitions = `{
 	]}]
 }`
 
-// Filters, targets and topics of the last release continue from its data directory, and from its backup.
-func TestRoutingOfTheLastReleaseContinues(t *testing.T) {
+// Filters, targets and topics of 0.4.0 continue from its data directory, and from its backup.
+func TestRoutingOfAnEarlierReleaseContinues(t *testing.T) {
 	t.Parallel()
 	folder, backup := t.TempDir(), t.TempDir()
-	p := startDev(t, released[lastRelease], folder)
+	p := startDev(t, released[routingRelease], folder)
 	c := firstCustomer(t, p)
 	c.call(nil, "POST", "/definitions", routingDefinitions)
 	paths := c.pathsByName()
@@ -40,7 +40,7 @@ func TestRoutingOfTheLastReleaseContinues(t *testing.T) {
 		c.send(paths[queue], `,"attributes":{"region":"us"}`, "u1")
 	}
 	c.settle(paths["orders/all"], "success", c.take(1, paths["orders/all"]+"/messages"+usual)...)
-	runCLI(t, released[lastRelease], p, folder, "backup", "--to", backup)
+	runCLI(t, released[routingRelease], p, folder, "backup", "--to", backup)
 	if err := p.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func (c customer) pathsByName() map[string]string {
 	return paths
 }
 
-// checkEarlierOutcomesAreUnknown expects the one message that the group "all" settled under the last release.
+// checkEarlierOutcomesAreUnknown expects the one message that the group "all" settled under 0.4.0.
 func (c customer) checkEarlierOutcomesAreUnknown(queue string) {
 	c.t.Helper()
 	var list struct {

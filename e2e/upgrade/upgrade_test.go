@@ -71,7 +71,7 @@ const (
 
 // replaceNodes replaces the nodes of an earlier build. back says that one may go back to it in the end, too.
 func replaceNodes(t *testing.T, before string, back bool) {
-	c := startCluster(t, before)
+	c := startCluster(t, before, nil)
 	url, own := "http://"+c.Nodes[0].Address, c.Projects[0]
 	e := newEstate(newCustomer(t, url, own.ID, own.Token), url, own.Key, c.Secret)
 

@@ -24,6 +24,8 @@ type RoutingTarget struct {
 	Concurrency int    `json:"concurrency,omitempty"`
 	Timeout     int    `json:"timeout,omitempty"` // seconds
 	MaxAttempts int    `json:"max_attempts,omitempty"`
+	// Authorization is the value of that request header, such as "Bearer TOKEN"; "" removes it.
+	Authorization *string `json:"authorization,omitempty"`
 }
 
 // GroupTarget is the queue or URL that a group delivers to.
@@ -41,6 +43,8 @@ type GroupTarget struct {
 	Concurrency int    `json:"concurrency,omitempty"`
 	Timeout     int    `json:"timeout,omitempty"` // seconds
 	MaxAttempts int    `json:"max_attempts,omitempty"`
+
+	HasAuthorization bool `json:"has_authorization,omitempty"`
 }
 
 // TargetStatus describes delivery since the queue's coordinator started.
@@ -56,6 +60,8 @@ type TargetStatus struct {
 	LastStatus   int       `json:"last_status,omitempty"`
 	Probing      bool      `json:"probing,omitempty"`
 	NeedsSecret  bool      `json:"needs_secret,omitempty"`
+
+	NeedsAuthorization bool `json:"needs_authorization,omitempty"`
 }
 
 // CreateRoutedGroup is CreateGroup with a filter or a target. A group with a target begins after the newest message by default.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dms/tenancy/textfile"
 )
 
 // Limits of HTTP targets.
@@ -109,6 +111,8 @@ func (t *HTTPTarget) validateAuthorization() error {
 		problem = "must not start or end with a space"
 	case strings.HasPrefix(strings.ToLower(value), "authorization:"):
 		problem = "must not include the header's name"
+	case textfile.HasVariable(value), textfile.IsVariable(value[strings.IndexByte(value, ' ')+1:]):
+		problem = "contains a template variable, which DMS does not expand"
 	default:
 		return nil
 	}

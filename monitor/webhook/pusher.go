@@ -83,7 +83,7 @@ func (p *Pusher) CheckURL(raw string) error {
 	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http":
 		return reject("must have the form https://HOST/PATH")
 	case u.User != nil:
-		return reject("must not contain a user name or password")
+		return reject("must not contain a user name or password; an HTTP target takes them in target.authorization")
 	case strings.ContainsFunc(raw, func(r rune) bool { return r == '#' || r <= ' ' || r > '~' }):
 		return reject("must not contain a fragment, spaces or characters outside ASCII")
 	}

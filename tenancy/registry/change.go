@@ -128,6 +128,7 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 	rec.Name, rec.Limits = p.Name, rec.Limits.as(p.Limits)
 	rec.Limits.PubSub = rec.Limits.PubSub || p.PubSub
 	rec.Delivery = rec.Delivery || p.Delivery
+	rec.TargetAuthorization = rec.TargetAuthorization || p.TargetAuthorization
 	written, err := r.write(ctx, p.ID, e.revision, rec)
 	if err != nil {
 		return err
@@ -136,7 +137,7 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 	if errors.Is(err, ErrFull) && e.rec != nil {
 		// The old record is restored, unless another node has changed the record since.
 		old := *e.rec
-		old.Delivery = rec.Delivery // other nodes may have acted on it already
+		old.Delivery, old.TargetAuthorization = rec.Delivery, rec.TargetAuthorization // other nodes may have acted on them already
 		if _, undo := r.write(ctx, p.ID, written.revision, old); undo != nil && !errors.Is(undo, records.ErrConflict) {
 			return fmt.Errorf("%w; and the record could not be restored: %w", err, undo)
 		}

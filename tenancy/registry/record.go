@@ -19,12 +19,13 @@ type record struct {
 	Deleting bool    `json:"deleting,omitempty"`
 	// BoundOnly is that of tenancy.Project. A version that does not know it would admit too many
 	// callers. So it may be set only when all nodes know it.
-	BoundOnly bool      `json:"bound_only,omitempty"`
-	Delivery  bool      `json:"delivery,omitempty"`   // of tenancy.Project
-	Restoring bool      `json:"restoring,omitempty"`  // from a backup; nobody is admitted until that has ended
-	RestoreID string    `json:"restore_id,omitempty"` // random, of the latest restore
-	Kept      Kept      `json:"kept,omitzero"`        // while Restoring
-	Created   time.Time `json:"created"`
+	BoundOnly           bool      `json:"bound_only,omitempty"`
+	Delivery            bool      `json:"delivery,omitempty"`             // of tenancy.Project
+	TargetAuthorization bool      `json:"target_authorization,omitempty"` // of tenancy.Project
+	Restoring           bool      `json:"restoring,omitempty"`            // from a backup; nobody is admitted until that has ended
+	RestoreID           string    `json:"restore_id,omitempty"`           // random, of the latest restore
+	Kept                Kept      `json:"kept,omitzero"`                  // while Restoring
+	Created             time.Time `json:"created"`
 
 	stored.Members `json:"-"`
 }
@@ -102,12 +103,18 @@ func (e entry) fits() bool {
 
 // project returns the project with the limits that it has now.
 func (e entry) project(id tenancy.ProjectID) tenancy.Project {
-	return tenancy.Project{ID: id, Name: e.rec.Name, Limits: e.rec.Applied.known(), BoundOnly: e.rec.BoundOnly, PubSub: e.rec.Applied.PubSub, Delivery: e.rec.Delivery}
+	return tenancy.Project{
+		ID: id, Name: e.rec.Name, Limits: e.rec.Applied.known(), BoundOnly: e.rec.BoundOnly,
+		PubSub: e.rec.Applied.PubSub, Delivery: e.rec.Delivery, TargetAuthorization: e.rec.TargetAuthorization,
+	}
 }
 
 // wanted returns the project with the limits that it is to have.
 func (e entry) wanted(id tenancy.ProjectID) tenancy.Project {
-	return tenancy.Project{ID: id, Name: e.rec.Name, Limits: e.rec.Limits.known(), BoundOnly: e.rec.BoundOnly, PubSub: e.rec.Limits.PubSub, Delivery: e.rec.Delivery}
+	return tenancy.Project{
+		ID: id, Name: e.rec.Name, Limits: e.rec.Limits.known(), BoundOnly: e.rec.BoundOnly,
+		PubSub: e.rec.Limits.PubSub, Delivery: e.rec.Delivery, TargetAuthorization: e.rec.TargetAuthorization,
+	}
 }
 
 // footprint returns the most bytes that the project may hold, before or after a change of its

@@ -77,6 +77,7 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 		rec.Name, rec.Limits, rec.BoundOnly, rec.Applied = p.Name, rec.Limits.as(p.Limits), p.BoundOnly, nil
 		p.PubSub = p.PubSub || rec.Limits.PubSub
 		rec.Limits.PubSub, rec.Delivery = p.PubSub, rec.Delivery || p.Delivery
+		rec.TargetAuthorization = rec.TargetAuthorization || p.TargetAuthorization
 		rec.Restoring, rec.RestoreID, rec.Kept = true, rand.Text(), kept
 		closed, err := r.write(ctx, id, e.revision, rec)
 		if err != nil {

@@ -20,7 +20,10 @@ type Planner struct {
 // Plan returns the project as it will be after the restore, and what it keeps.
 func (p Planner) Plan(t registry.RestoreTarget) (_ tenancy.Project, _ registry.Kept, err error) {
 	req, kept := p.Request, p.kept(t)
-	project := tenancy.Project{ID: req.ID, Name: req.Name, Limits: tenancy.Limits(req.Limits), BoundOnly: req.BoundOnly, PubSub: req.PubSub, Delivery: req.Delivery}
+	project := tenancy.Project{
+		ID: req.ID, Name: req.Name, Limits: tenancy.Limits(req.Limits), BoundOnly: req.BoundOnly,
+		PubSub: req.PubSub, Delivery: req.Delivery, TargetAuthorization: req.TargetAuthorization,
+	}
 	if t.Current != nil {
 		project.Name = cmp.Or(t.Current.Name, req.Name)
 		project.BoundOnly = t.Current.BoundOnly || req.BoundOnly && !kept.Settings

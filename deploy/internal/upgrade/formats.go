@@ -43,6 +43,12 @@ var (
 		number: engine.FormatDelivery, topic: "delivery", features: "delivery policies and HTTP targets",
 		mark: func(p *tenancy.Project) bool { return set(&p.PubSub, &p.Delivery) },
 	})
+
+	// Earlier releases send the requests of an HTTP target without its Authorization value. The mark also protects backups.
+	Authorization = define(Format{
+		number: 7, topic: "authorization", features: "Authorization values of HTTP targets",
+		mark: func(p *tenancy.Project) bool { return set(&p.PubSub, &p.Delivery, &p.TargetAuthorization) },
+	})
 )
 
 // formats lists all formats. It is constant after initialization.

@@ -212,13 +212,13 @@ func (d *decoder) checkValue(key, value *yaml.Node) {
 		if resolved(value).Tag == nullTag {
 			d.add(key.Line, "sqs_attributes has no value: write {} for an SQS queue with default settings, or remove the field")
 		}
-	case "filter", "target", "delivery", "retry", "dead_letter_queue", "queue", "group":
+	case "filter", "target", "delivery", "retry", "dead_letter_queue", "queue", "group", "authorization":
 		if isBlank(value) {
 			d.add(key.Line, "%s has no value: add one, or remove the field", key.Value)
 		}
 	}
 	switch key.Value {
-	case "description", "filter", "name", "url", "secret", "value":
+	case "description", "filter", "name", "url", "secret", "authorization", "value":
 		d.checkComment(key, value)
 	}
 }

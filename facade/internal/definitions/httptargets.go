@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 )
 
-// describeHTTP leaves out the secret, and the settings that follow their defaults.
+// describeHTTP leaves out the secret, the Authorization value, and the settings that follow their defaults.
 func describeHTTP(t *dms.HTTPTarget) *Target {
 	given := func(n int) *int {
 		if n == 0 {
@@ -29,6 +29,8 @@ func (f *File) omitHTTPTargets(q *queueState, manager bool) {
 			return true
 		case !t.IsHTTP() || t.IsSubscription() && manager:
 			return false
+		case manager && t.HTTP.SealedAuthorization != "":
+			f.omit("queue %q: group %s: the secret and the authorization of its target", q.Name, g.Name)
 		case manager:
 			f.omit("queue %q: group %s: the secret of its target", q.Name, g.Name)
 		default:
@@ -39,7 +41,8 @@ func (f *File) omitHTTPTargets(q *queueState, manager bool) {
 }
 
 func (d *Target) hasHTTPFields() bool {
-	return d.URL != "" || d.Secret != "" || d.Concurrency != nil || d.Timeout != nil || d.MaxAttempts != nil
+	return d.URL != "" || d.Secret != "" || d.Concurrency != nil || d.Timeout != nil || d.MaxAttempts != nil ||
+		d.Authorization != nil || d.RemoveAuthorization
 }
 
 // mergeHTTP applies the definition to a target, which is nil for a new group.
@@ -48,6 +51,9 @@ func (d *Target) mergeHTTP(old *dms.HTTPTarget) *dms.HTTPTarget {
 	t.URL, t.Secret = cmp.Or(d.URL, t.URL), d.Secret
 	t.Concurrency, t.MaxAttempts = valueOr(d.Concurrency, t.Concurrency), valueOr(d.MaxAttempts, t.MaxAttempts)
 	t.Timeout = time.Duration(valueOr(d.Timeout, int(t.Timeout/time.Second))) * time.Second
+	if t.Authorization = d.Authorization; d.RemoveAuthorization {
+		t.Authorization = new(dms.TargetSecret)
+	}
 	return &t
 }
 
@@ -78,9 +84,26 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *dms.Group) (changed 
 		changed = true
 	}
 	return slices.Contains([]bool{
-		changed, changes(it, field+": concurrency", was.Concurrency, next.Concurrency),
+		changed, it.checkAuthorization(field, d, &was), changes(it, field+": concurrency", was.Concurrency, next.Concurrency),
 		changes(it, field+": timeout", int(was.Timeout/time.Second), int(next.Timeout/time.Second)),
 		changes(it, field+": max_attempts", was.MaxAttempts, next.MaxAttempts),
 		changes(it, field+": paused", old.Paused, valueOr(d.Paused, old.Paused)),
 	}, true)
+}
+
+// checkAuthorization reports whether the Authorization value of a target changes.
+func (it *item) checkAuthorization(field string, d *Target, stored *dms.HTTPTarget) (changed bool) {
+	switch p, given := it.plan, d.Authorization != nil; {
+	case given && d.RemoveAuthorization:
+		it.reject("%s: set either authorization or remove_authorization", field)
+	case given && *d.Authorization == "":
+		it.reject("%s: authorization is empty: add a value, or set remove_authorization to true", field)
+	case given && !p.Broker.HasTargetAuthorization(p.ID, stored, *d.Authorization):
+		it.note("set the authorization of %s", field)
+		return true
+	case d.RemoveAuthorization && stored.SealedAuthorization != "":
+		it.note("remove the authorization of %s", field)
+		return true
+	}
+	return false
 }

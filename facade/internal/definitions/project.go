@@ -38,6 +38,7 @@ type Broker interface {
 	CheckRoutingSize([]dms.NewGroup) error
 	CheckHTTPTarget(old, next *dms.GroupTarget) error
 	HasTargetSecret(tenancy.ProjectID, *dms.HTTPTarget, dms.TargetSecret) bool
+	HasTargetAuthorization(tenancy.ProjectID, *dms.HTTPTarget, dms.TargetSecret) bool
 	PutSQSTags(context.Context, dms.QueueRef, []dms.Tag) error
 }
 

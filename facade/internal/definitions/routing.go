@@ -17,6 +17,10 @@ type Target struct {
 	Timeout     *int             `json:"timeout,omitempty"`
 	MaxAttempts *int             `json:"max_attempts,omitempty"`
 
+	// An empty Authorization is an error, because an unset variable of a template must not remove the value.
+	Authorization       *dms.TargetSecret `json:"authorization,omitempty"`
+	RemoveAuthorization bool              `json:"remove_authorization,omitempty"`
+
 	Paused *bool `json:"paused,omitempty"`
 }
 

@@ -11,13 +11,15 @@ import (
 	"dms/tenancy"
 )
 
-// httpTargetItem is the part of a response that describes an HTTP target. It never has the secret.
+// httpTargetItem is the part of a response that describes an HTTP target. It never has the secret or the Authorization value.
 type httpTargetItem struct {
 	Host        string `json:"host,omitempty"`
 	URL         string `json:"url,omitempty"`
 	Concurrency int    `json:"concurrency,omitempty"`
 	Timeout     int    `json:"timeout,omitempty"`
 	MaxAttempts int    `json:"max_attempts,omitempty"`
+
+	HasAuthorization bool `json:"has_authorization,omitempty"`
 
 	// For SNS subscriptions:
 	Protocol     string     `json:"protocol,omitempty"`
@@ -31,6 +33,7 @@ func newHTTPTargetItem(c *gate.Call, r dms.Routing) (item httpTargetItem) {
 	}
 	t := r.EffectiveHTTP()
 	item = httpTargetItem{Host: t.Origin(), Concurrency: t.Concurrency, Timeout: int(t.Timeout / time.Second), MaxAttempts: t.MaxAttempts}
+	item.HasAuthorization = t.SealedAuthorization != ""
 	if s := sns.SubscriptionOf(r); s != nil {
 		item.Protocol, item.PendingUntil = s.Protocol(), timestampOrNil(s.PendingUntil())
 	}
@@ -43,7 +46,7 @@ func newHTTPTargetItem(c *gate.Call, r dms.Routing) (item httpTargetItem) {
 // httpTargetFields are the fields of a request that set an HTTP target. Absent ones are nil.
 type httpTargetFields struct {
 	url                               *string
-	secret                            *dms.TargetSecret
+	secret, authorization             *dms.TargetSecret
 	concurrency, timeout, maxAttempts *int
 }
 
@@ -52,7 +55,7 @@ func (f *httpTargetFields) fields() decode.Fields {
 	return decode.Fields{
 		{"url", decode.IntoNew(&f.url, decode.Text[string])}, {"secret", decode.IntoNew(&f.secret, decode.Text[dms.TargetSecret])},
 		{"concurrency", decode.IntoNew(&f.concurrency, number)}, {"timeout", decode.IntoNew(&f.timeout, number)},
-		{"max_attempts", decode.IntoNew(&f.maxAttempts, number)},
+		{"max_attempts", decode.IntoNew(&f.maxAttempts, number)}, {"authorization", decode.IntoNew(&f.authorization, decode.Text[dms.TargetSecret])},
 	}
 }
 
@@ -72,11 +75,23 @@ func (f httpTargetFields) applyTo(target *dms.GroupTarget) {
 		return
 	}
 	t := target.HTTP
-	t.URL, t.Secret = *cmp.Or(f.url, &t.URL), *cmp.Or(f.secret, &t.Secret)
+	t.URL, t.Secret, t.Authorization = *cmp.Or(f.url, &t.URL), *cmp.Or(f.secret, &t.Secret), f.authorization
 	t.Concurrency, t.MaxAttempts = *cmp.Or(f.concurrency, &t.Concurrency), *cmp.Or(f.maxAttempts, &t.MaxAttempts)
 	if f.timeout != nil {
 		t.Timeout = time.Duration(*f.timeout) * time.Second
 	}
+}
+
+// auditAuthorization records that a request has set or removed the Authorization value of a target.
+func auditAuthorization(c *gate.Call, value *dms.TargetSecret) {
+	if value == nil {
+		return
+	}
+	change := "authorization=set"
+	if *value == "" {
+		change = "authorization=none"
+	}
+	c.Info.Object.Attributes = append(c.Info.Object.Attributes, change)
 }
 
 // checkKind rejects fields that belong to the other kind of target.
@@ -85,7 +100,7 @@ func (t targetFields) checkKind(target *dms.GroupTarget) error {
 	case target.IsHTTP() && t.queue != "":
 		return dms.Errorf(dms.BadManageBody, "a target with a url cannot have a queue_id; create another group to deliver to a queue")
 	case !target.IsHTTP() && t.http.given():
-		return dms.Errorf(dms.BadManageBody, "a target with a queue_id cannot have url, secret, concurrency, timeout or max_attempts; create another group to deliver to a URL")
+		return dms.Errorf(dms.BadManageBody, "a target with a queue_id cannot have url, secret, authorization, concurrency, timeout or max_attempts; create another group to deliver to a URL")
 	}
 	return nil
 }

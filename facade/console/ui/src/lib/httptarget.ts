@@ -1,15 +1,23 @@
-// The form of an HTTP target. An empty number keeps the service's default, and an empty secret the current one.
+// The form of an HTTP target. An empty number keeps the service's default, and an empty secret or Authorization value the current one.
 import type { Target } from '../api/types';
 
 export const httpLimits = { concurrency: 64, timeout: 60, max_attempts: 1000 } as const;
 
 export type HTTPNumber = keyof typeof httpLimits;
-export type HTTPForm = Record<'url' | 'secret' | HTTPNumber, string>;
+export type HTTPText = 'url' | 'secret' | 'authorization' | HTTPNumber;
+export type HTTPForm = Record<HTTPText, string> & {
+  /** The origin for which an Authorization value is stored. */
+  authorizedHost?: string;
+  removeAuthorization?: boolean;
+};
 
 export const httpNumbers = Object.keys(httpLimits) as HTTPNumber[];
 
 export function httpForm(target?: Target): HTTPForm {
-  return { url: target?.url ?? '', secret: '', concurrency: String(target?.concurrency ?? ''), timeout: String(target?.timeout ?? ''), max_attempts: String(target?.max_attempts ?? '') };
+  return {
+    url: target?.url ?? '', secret: '', authorization: '', authorizedHost: target?.has_authorization ? target.host : undefined,
+    concurrency: String(target?.concurrency ?? ''), timeout: String(target?.timeout ?? ''), max_attempts: String(target?.max_attempts ?? ''),
+  };
 }
 
 /** newSecret returns 192 random bits in the form that Standard Webhooks libraries expect. */
@@ -19,14 +27,30 @@ export const isURL = (text: string) => /^https?:\/\/[^\s/]\S*$/i.test(text);
 
 export const isSecret = (text: string) => text.length >= 16 && text.length <= 256;
 
+function originOf(url: string): string {
+  try {
+    return new URL(url).origin;
+  } catch {
+    return url;
+  }
+}
+
+export function authorizationProblem({ url, authorization, authorizedHost, removeAuthorization }: HTTPForm): 'http.badauthorization' | 'http.neworigin' | undefined {
+  if (removeAuthorization) return undefined;
+  if (authorization.trim() !== '') return /^[ -~]{1,4096}$/.test(authorization.trim()) ? undefined : 'http.badauthorization';
+  return authorizedHost && originOf(url) !== originOf(authorizedHost) ? 'http.neworigin' : undefined;
+}
+
 export const inRange = (form: HTTPForm, name: HTTPNumber) => form[name] === '' || (/^[1-9]\d*$/.test(form[name]) && Number(form[name]) <= httpLimits[name]);
 
 export function isComplete(form: HTTPForm, creating: boolean): boolean {
-  return isURL(form.url) && (isSecret(form.secret) || (!creating && form.secret === '')) && httpNumbers.every((name) => inRange(form, name));
+  return isURL(form.url) && (isSecret(form.secret) || (!creating && form.secret === '')) && !authorizationProblem(form) && httpNumbers.every((name) => inRange(form, name));
 }
 
-/** httpChange contains the fields that were edited and are not empty. */
+/** httpChange contains the fields that were edited and are not empty. An empty `authorization` removes the stored value. */
 export function httpChange(before: HTTPForm, form: HTTPForm): Record<string, string | number> {
-  const edited = (Object.keys(form) as (keyof HTTPForm)[]).filter((name) => form[name] !== '' && form[name] !== before[name]);
-  return Object.fromEntries(edited.map((name) => [name, name in httpLimits ? Number(form[name]) : form[name]]));
+  const edited = (['url', 'secret', ...httpNumbers] as const).filter((name) => form[name] !== '' && form[name] !== before[name]);
+  const change = Object.fromEntries(edited.map((name) => [name, name in httpLimits ? Number(form[name]) : form[name]]));
+  const authorization = form.removeAuthorization ? '' : form.authorization.trim();
+  return authorization || form.removeAuthorization ? { ...change, authorization } : change;
 }

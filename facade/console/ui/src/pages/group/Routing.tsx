@@ -38,7 +38,8 @@ export function FilterText({ group }: { group: Group }) {
 /** obstacle returns the condition that holds back deliveries to a target. */
 export function obstacle(target?: Target): Key | undefined {
   if (target?.subscription?.PendingConfirmation === 'true') return 'http.unconfirmed';
-  return target?.status?.needs_secret ? 'http.nosecret' : target?.status?.probing ? 'http.probing' : undefined;
+  if (target?.status?.needs_secret) return 'http.nosecret';
+  return target?.status?.needs_authorization ? 'http.noauthorization' : target?.status?.probing ? 'http.probing' : undefined;
 }
 
 function useTargetFacts(group: Group): { label: string; value: ReactNode }[] {
@@ -54,6 +55,7 @@ function useTargetFacts(group: Group): { label: string; value: ReactNode }[] {
     ['target.success', status?.last_success_at ? <Ago at={status.last_success_at} /> : noTime(countOf(group, 'acknowledged').n)],
     ['target.error', status?.last_error ? <><span className="cell"><Visible text={status.last_error} /></span> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></> : noTime(countOf(group, 'discarded').n)],
     ['http.status', target.host && (status?.last_status ?? '–')],
+    ['http.authorization', target.has_authorization && t('http.authorizationset')],
     ['http.concurrency', target.concurrency],
     ['http.timeoutshort', target.timeout && f.duration(target.timeout)],
     ['http.max_attempts', target.max_attempts],

@@ -1,4 +1,5 @@
 import Button from '@cloudscape-design/components/button';
+import Checkbox from '@cloudscape-design/components/checkbox';
 import ExpandableSection from '@cloudscape-design/components/expandable-section';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
@@ -8,7 +9,7 @@ import { listQueues } from '../../api/queries';
 import type { Queue } from '../../api/types';
 import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
-import { httpLimits, httpNumbers, inRange, isSecret, isURL, newSecret, type HTTPForm } from '../../lib/httptarget';
+import { authorizationProblem, httpLimits, httpNumbers, inRange, isSecret, isURL, newSecret, type HTTPForm, type HTTPText } from '../../lib/httptarget';
 import { isTopic } from '../../lib/queuekind';
 import { Choice } from '../../parts/choice';
 import { Copy } from '../../parts/copy';
@@ -26,7 +27,8 @@ export function TargetQueueField({ source, value, onChange }: { source: Queue; v
 
 export function HTTPFields({ form, creating, onChange }: { form: HTTPForm; creating: boolean; onChange: (form: HTTPForm) => void }) {
   const t = useT();
-  const input = (name: keyof HTTPForm, placeholder?: string) => (
+  const problem = authorizationProblem(form);
+  const input = (name: HTTPText, placeholder?: string) => (
     <Input value={form[name]} placeholder={placeholder} spellcheck={false} autoComplete={false} onChange={(e) => onChange({ ...form, [name]: e.detail.value.trim() })} />
   );
   return (
@@ -38,6 +40,10 @@ export function HTTPFields({ form, creating, onChange }: { form: HTTPForm; creat
           {form.secret ? <Copy text={form.secret} label={t('code.copy', { what: t('http.secret') })} /> : <Button formAction="none" variant="link" onClick={() => onChange({ ...form, secret: newSecret() })}>{t('http.generate')}</Button>}
         </div>
       </FormField>
+      <FormField label={<>{t('http.authorization')} <i>– {t('create.optional')}</i></>} constraintText={t(form.authorizedHost ? 'http.keepauthorization' : 'http.authorizationhint')} errorText={problem && t(problem)} stretch>
+        <Input value={form.authorization} placeholder="Bearer TOKEN" disabled={form.removeAuthorization} spellcheck={false} autoComplete={false} onChange={(e) => onChange({ ...form, authorization: e.detail.value })} />
+      </FormField>
+      {form.authorizedHost && <Checkbox checked={Boolean(form.removeAuthorization)} onChange={(e) => onChange({ ...form, removeAuthorization: e.detail.checked })}>{t('http.removeauthorization')}</Checkbox>}
       <ExpandableSection headerText={t('send.more')} defaultExpanded={!creating}>
         <div className="pair">
           {httpNumbers.map((name) => (
