@@ -15,7 +15,6 @@ import (
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"
 	"dms/facade/internal/sns"
-	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
 )
@@ -95,7 +94,7 @@ func (a *API) Close() {
 	a.confirmations.Close()
 }
 
-// CompileSubscription is the dms.SubscriptionCompiler for the subscriptions that this API creates.
+// CompileSubscription is the dms.SubscriptionCompiler of NewCompilers without keys, so it rejects SignMessages for queues.
 func CompileSubscription(group dms.GroupRef, topic dms.Mode, attributes map[string]string) (dms.Subscription, error) {
-	return sns.Subscription(attributes).InAccount(sqs.Account(string(group.Project))).Compile(group.Group, topic)
+	return sns.Service{}.Compile(group, topic, attributes)
 }

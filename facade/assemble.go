@@ -26,7 +26,7 @@ func assemble(o Options) (a *API, err error) {
 	ops := &queueops.Ops{Gate: a.gate, Queues: o.Queues, Messages: o.Messages, Workbench: o.Workbench, SQS: o.SQS, Draining: draining}
 	a.aws = aws.New(a.gate, ops, aws.Options{
 		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Workbench: o.Workbench, Targets: o.Targets, SQS: o.SQS, WebIdentity: o.WebIdentity,
-		AnyCaller: o.AnyCaller, KeyIdentity: o.KeyIdentity, PublicURL: o.PublicURL, Region: o.Region, Encrypted: o.Encrypted,
+		AnyCaller: o.AnyCaller, Accounts: o.Accounts, KeyIdentity: o.KeyIdentity, PublicURL: o.PublicURL, Region: o.Region, Encrypted: o.Encrypted,
 		Confirmations: a.confirmations, Log: o.Log, Now: o.Now,
 	})
 	a.keystone = keystone.New(a.gate, keystone.Options{
@@ -69,7 +69,7 @@ func gateOptions(o Options) gate.Options {
 
 // definitionsTemplate leaves Broker or Alarms nil if the options lack the operations that definitions need.
 func definitionsTemplate(o Options, confirmations *confirm.Service) definitions.Project {
-	template := definitions.Project{Region: o.Region, PublicURL: o.PublicURL, Encrypted: o.Encrypted, Confirmations: confirmations}
+	template := definitions.Project{Accounts: o.Accounts, Region: o.Region, PublicURL: o.PublicURL, Encrypted: o.Encrypted, Confirmations: confirmations}
 	if o.HTTPSubscriptions != nil {
 		template.BaseURL = o.HTTPSubscriptions.LocalURL
 	}

@@ -4,6 +4,7 @@ import (
 	"dms/facade/internal/confirm"
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
+	"dms/tenancy"
 	"dms/tenancy/seal"
 )
 
@@ -16,10 +17,16 @@ type HTTPSubscriptions struct {
 	LocalURL string
 }
 
-// NewEndpointCompiler returns the dms.EndpointCompiler for the subscriptions that this API creates. publicURL is Options.PublicURL.
+// NewEndpointCompiler returns the second result of NewCompilers, with derived account numbers.
 func NewEndpointCompiler(keys SigningKeys, publicURL string) dms.EndpointCompiler {
-	service := sns.Service{Keys: keys, PublicURL: publicURL}
-	return func(group dms.GroupRef, attributes, topic map[string]string) (dms.Endpoint, error) {
+	_, endpoints := NewCompilers(keys, publicURL, nil)
+	return endpoints
+}
+
+// NewCompilers returns the compilers for the subscriptions that this API creates. publicURL and accounts are those of Options.
+func NewCompilers(keys SigningKeys, publicURL string, accounts map[tenancy.ProjectID]string) (dms.SubscriptionCompiler, dms.EndpointCompiler) {
+	service := sns.Service{Keys: keys, PublicURL: publicURL, Accounts: accounts}
+	return service.Compile, func(group dms.GroupRef, attributes, topic map[string]string) (dms.Endpoint, error) {
 		return service.Endpoint(group, attributes, sns.TopicOf(dms.NewQueue{SQS: topic})), nil
 	}
 }
@@ -32,6 +39,6 @@ func newConfirmations(o Options) (*confirm.Service, error) {
 	}
 	return confirm.New(confirm.Options{
 		Queue: o.Queues.Queue, Routes: o.Targets.Routes, Update: o.Targets.UpdateGroup, Pusher: h.Pusher, TokenKeys: h.TokenKeys,
-		Messages: sns.Service{Keys: h.Keys, PublicURL: o.PublicURL}, Log: o.Log, Now: o.Now,
+		Messages: sns.Service{Keys: h.Keys, PublicURL: o.PublicURL, Accounts: o.Accounts}, Log: o.Log, Now: o.Now,
 	})
 }

@@ -81,6 +81,8 @@ type Options struct {
 
 	// SQS serves the AWS endpoint; nil disables it.
 	SQS SQS
+	// Accounts sets the AWS account numbers of projects, for development. Other numbers are derived from the project IDs.
+	Accounts map[tenancy.ProjectID]string
 	// AnyCaller is the caller of all AWS requests, regardless of their credentials. It is for development only; nil means that
 	// requests must be signed.
 	AnyCaller *tenancy.Identity

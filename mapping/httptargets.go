@@ -163,11 +163,11 @@ func (s *session) reseal(g *layout.Group) (changed bool) {
 	return changed
 }
 
-// reviseHTTPSubscriptions gives the subscriptions over HTTP a new revision, and reports whether there are any. Their requests depend
+// reviseSubscriptions gives signed and HTTP subscriptions a new revision, and reports whether there are any. Their messages depend
 // on the topic's attributes, which the coordinator reads only with a new revision.
-func reviseHTTPSubscriptions(r *layout.Record) (revised bool) {
+func reviseSubscriptions(r *layout.Record) (revised bool) {
 	for i := range r.Groups {
-		if routing := r.Groups[i].Routing(); routing.Target.IsHTTP() && routing.Target.IsSubscription() {
+		if routing := r.Groups[i].Routing(); routing.Target.IsSubscription() && (routing.Target.IsHTTP() || routing.Target.SNS["SignMessages"] == "true") {
 			r.Groups[i].SetRouting(routing)
 			revised = true
 		}

@@ -122,7 +122,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[str
 		}
 		if err == nil {
 			r.Attributes.ChangeSQS(change)
-			revised = reviseHTTPSubscriptions(r)
+			revised = reviseSubscriptions(r)
 		}
 		return err
 	})

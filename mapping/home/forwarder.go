@@ -211,6 +211,9 @@ func (f *forwarder) deliver(b *forward.Batch) error {
 	if err := f.g.h.s.slots.FilterBatch(f.ctx, s, b); err != nil {
 		return err
 	}
+	if err := f.g.h.s.slots.SignBatch(f.ctx, s, b, r.topic); err != nil {
+		return err
+	}
 	return f.target.Deliver(f.ctx, b, s, r.Target)
 }
 

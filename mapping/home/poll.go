@@ -84,7 +84,7 @@ func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
 	defer h.mu.Unlock()
 	g := h.group(request.Group)
 	g.hasRedriven = g.hasRedriven || request.Redriven
-	if g.setRoute(request.Revision, dms.Routing{Filter: request.Filter, Delivery: request.Delivery}) {
+	if g.setRoute(request.Revision, dms.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil) {
 		defer g.serve() // the new policy may allow waiting polls
 	}
 	if request.SQS && !g.forSQS {

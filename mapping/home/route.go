@@ -13,6 +13,7 @@ import (
 type route struct {
 	*forward.Route
 	revision uint32
+	topic    map[string]string // the Queue.SQS of the queue at this revision; only targets use it
 	g        *servedGroup
 	ctx      context.Context // ends with the revision, the group or the coordinator
 	cancel   context.CancelFunc
@@ -28,11 +29,11 @@ func (g *servedGroup) revision() uint32 {
 }
 
 // setRoute reports whether the revision was newer than the group's. The caller holds h.mu.
-func (g *servedGroup) setRoute(revision uint32, routing dms.Routing) bool {
+func (g *servedGroup) setRoute(revision uint32, routing dms.Routing, topic map[string]string) bool {
 	if revision <= g.revision() {
 		return false
 	}
-	r := &route{revision: revision, g: g}
+	r := &route{revision: revision, topic: topic, g: g}
 	r.ctx, r.cancel = context.WithCancel(g.h.base)
 	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.noteFailure})
 	g.route.Swap(r).stop()

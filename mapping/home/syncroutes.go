@@ -96,13 +96,14 @@ func (h *Home) ApplyRoutes(r *layout.Record) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.openOrigins(originsOf(r.Groups))
+	topic := h.Q.Settings(r).SQS
 	for _, stored := range r.Groups {
 		if _, deleted := h.deletedAt[stored.ID]; deleted || stored.Revision == 0 || h.endedBy != nil {
 			continue
 		}
 		g := h.group(stored.ID)
 		g.hasRedriven = g.hasRedriven || stored.Redriven
-		if !g.setRoute(stored.Revision, stored.Routing()) {
+		if !g.setRoute(stored.Revision, stored.Routing(), topic) {
 			continue
 		}
 		if stored.Target == nil {

@@ -69,7 +69,7 @@ func (a *Adapter) maskSubscription(c *gate.Call, topic dms.QueueID, s sns.Subscr
 	}
 	masked := maps.Clone(a.MaskAttributes(c, s))
 	masked[sns.Endpoint] = a.maskEndpoint(c, topic, s)
-	if creator := s[sns.Principal]; c.QueueScoped && creator != "" && creator != callerARN(c) {
+	if creator := s[sns.Principal]; c.QueueScoped && creator != "" && creator != a.callerARN(c) {
 		masked[sns.Principal] = creator[:strings.IndexByte(creator, '/')+1] + hiddenName
 	}
 	return masked

@@ -68,7 +68,7 @@ func (a *Adapter) runConfirmation(c *gate.Call, request sqs.Request) error {
 		if err != nil {
 			return missingAsInvalidToken(err)
 		}
-		result := sns.SubscribeResult{SubscriptionArn: s.InAccount(sqs.Account(string(c.Project.ID))).ARN(group.Group)}
+		result := sns.SubscribeResult{SubscriptionArn: s.InAccount(a.account(c)).ARN(group.Group)}
 		if !s.Pending() { // repeating a token must not fill the audit trail
 			return request.Write(c.Writer, result, c.Info.RequestID)
 		}

@@ -40,7 +40,7 @@ func (a *Adapter) subscribe(c *gate.Call, in snsRequest) (any, error) {
 }
 
 func (a *Adapter) subscribeQueue(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g dms.Group, err error) {
-	target := &dms.GroupTarget{SNS: sns.NewSubscription(topic, endpoint, callerARN(c), a.baseURL(c.Request))}
+	target := &dms.GroupTarget{SNS: sns.NewSubscription(topic, endpoint, a.callerARN(c), a.baseURL(c.Request))}
 	if target.Queue, err = a.bindQueue(c, sns.Endpoint, endpoint); err != nil {
 		return g, err
 	}
@@ -55,7 +55,7 @@ func (a *Adapter) subscribeURL(c *gate.Call, topic sns.ARN, endpoint string, att
 	if a.o.Confirmations == nil {
 		return g, sns.Invalid("Protocol", "subscriptions over HTTP are not enabled on this service")
 	}
-	target, err := sns.NewHTTPTarget(topic, endpoint, callerARN(c), a.baseURL(c.Request), a.o.Now())
+	target, err := sns.NewHTTPTarget(topic, endpoint, a.callerARN(c), a.baseURL(c.Request), a.o.Now())
 	if err != nil {
 		return g, err
 	}
@@ -108,7 +108,7 @@ func (a *Adapter) deleteExpired(c *gate.Call) (remaining []dms.Group, err error)
 // resubscribe compares the attributes of a repeated Subscribe. It renews a pending subscription, and bindings by ID, whose queues may
 // have been recreated.
 func (a *Adapter) resubscribe(c *gate.Call, name string, r *dms.Routing, wanted *dms.GroupTarget, attributes map[string]string) error {
-	have := sns.SubscriptionOf(*r).InAccount(sqs.Account(string(c.Project.ID)))
+	have := sns.SubscriptionOf(*r).InAccount(a.account(c))
 	if have == nil {
 		return sns.Invalid(sns.Endpoint, "the consumer group %s is not a subscription; delete it first", name)
 	}

@@ -9,13 +9,12 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
-	"dms/facade/sqs"
 	"dms/mapping/dms"
 )
 
 // configureSubscription changes attributes, and checks that the caller may route the topic c.Queue to the resulting queues.
 func (a *Adapter) configureSubscription(c *gate.Call, target *dms.GroupTarget, changes map[string]string) error {
-	next, err := sns.Subscription(target.SNS).InAccount(sqs.Account(string(c.Project.ID))).With(changes)
+	next, err := sns.Subscription(target.SNS).InAccount(a.account(c)).With(changes)
 	if err != nil {
 		return err
 	}

@@ -82,7 +82,7 @@ func (a *Adapter) receivedMessage(c *gate.Call, request sqs.Request, in sqs.Rece
 		content.GroupID = cmp.Or(content.GroupID, defaultMessageGroup)
 	}
 	system := sqs.Attributes{
-		"SenderId": sqs.Account(string(c.Project.ID)), "SentTimestamp": strconv.FormatInt(cmp.Or(d.Meta.Accepted, d.Meta.Sent).UnixMilli(), 10),
+		"SenderId": a.account(c), "SentTimestamp": strconv.FormatInt(cmp.Or(d.Meta.Accepted, d.Meta.Sent).UnixMilli(), 10),
 		"ApproximateReceiveCount": strconv.Itoa(d.Meta.Deliveries), "ApproximateFirstReceiveTimestamp": strconv.FormatInt(d.Meta.First.UnixMilli(), 10),
 		"MessageGroupId": content.GroupID, "MessageDeduplicationId": content.DeduplicationID, "AWSTraceHeader": content.Trace,
 	}

@@ -16,13 +16,13 @@ func stsActions() map[string]action {
 // credentials and to learn the account ID.
 func (a *Adapter) getCallerIdentity(c *gate.Call, _ sqs.Request) (any, error) {
 	caller := c.Caller()
-	arn, userID := callerARN(c), caller.Subject
+	arn, userID := a.callerARN(c), caller.Subject
 	if caller.Session != nil {
-		arn, userID = assumedRole(caller, caller.Session.Name)
+		arn, userID = a.assumedRole(caller, caller.Session.Name)
 	}
 	return struct {
 		ARN     string `xml:"Arn"`
 		UserID  string `xml:"UserId"`
 		Account string
-	}{arn, userID, sqs.Account(string(c.Project.ID))}, nil
+	}{arn, userID, a.account(c)}, nil
 }

@@ -114,7 +114,7 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 		return nil, gate.TokenError(err)
 	}
 	c.SetCaller(id)
-	if id, err = narrowToRole(id, in.account, in.role); err != nil {
+	if id, err = a.narrowToRole(id, in.account, in.role); err != nil {
 		return nil, err
 	}
 	c.SetCaller(id)
@@ -136,7 +136,7 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 		return nil, gate.TokenError(err)
 	}
 	out := exchangeResult{Subject: id.Subject, Provider: id.Issuer, Audience: audienceOf(in.token)}
-	out.ARN, out.RoleID = assumedRole(id, in.sessionName)
+	out.ARN, out.RoleID = a.assumedRole(id, in.sessionName)
 	keys := &out.Credentials
 	keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, keys.Expiration = issued.KeyID, issued.Secret, issued.SessionToken, issued.Expires
 	return out, nil
@@ -191,11 +191,11 @@ func parseExchange(form url.Values) (exchangeRequest, error) {
 
 // narrowToRole returns the identity with only the project and the roles that a role ARN names. Several roles are joined with "+".
 // The identity must have all their permissions.
-func narrowToRole(id tenancy.Identity, account, name string) (tenancy.Identity, error) {
+func (a *Adapter) narrowToRole(id tenancy.Identity, account, name string) (tenancy.Identity, error) {
 	const denied = "Not authorized to perform sts:" + assumeRole + ": "
 	var projects []tenancy.ProjectID
 	for project := range id.Grants {
-		if account == string(project) || account == sqs.Account(string(project)) {
+		if account == string(project) || account == a.o.Accounts.Of(project) {
 			projects = append(projects, project)
 		}
 	}
@@ -218,14 +218,14 @@ func narrowToRole(id tenancy.Identity, account, name string) (tenancy.Identity, 
 }
 
 // assumedRole returns the ARN and the user ID of a role session.
-func assumedRole(id tenancy.Identity, sessionName string) (arn, userID string) {
+func (a *Adapter) assumedRole(id tenancy.Identity, sessionName string) (arn, userID string) {
 	project, _ := gate.OnlyProject(id)
 	var roles []string
 	for _, role := range id.Grants[project].Roles {
 		roles = append(roles, string(role))
 	}
 	name := strings.Join(roles, "+")
-	return "arn:aws:sts::" + sqs.Account(string(project)) + ":assumed-role/" + name + "/" + sessionName, name + ":" + sessionName
+	return "arn:aws:sts::" + a.o.Accounts.Of(project) + ":assumed-role/" + name + "/" + sessionName, name + ":" + sessionName
 }
 
 // The error kinds of the token exchange and of temporary credentials.

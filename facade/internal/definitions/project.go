@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"dms/facade/internal/confirm"
+	"dms/facade/internal/sns"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
@@ -58,6 +59,7 @@ type Project struct {
 	Broker    Broker
 	Alarms    Alarms
 	Turns     *Turns
+	Accounts  sns.Accounts
 	Region    string // of new ARNs
 	PublicURL string // of the API, if it is configured
 	BaseURL   string // at which the caller has reached the API

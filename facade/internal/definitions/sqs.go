@@ -53,7 +53,7 @@ func (it *item) normalizeAttributes(w *wantedQueue) {
 	}
 	// The file may come from another project, which has another account number.
 	if policy, old := given[sqs.RedriveAllowPolicy], it.plan.queues[w.Name]; policy != "" {
-		given[sqs.RedriveAllowPolicy] = inAccount(policy, sqs.Account(string(it.plan.ID)))
+		given[sqs.RedriveAllowPolicy] = inAccount(policy, it.plan.Accounts.Of(it.plan.ID))
 		if old != nil && (policy == old.attributes[sqs.RedriveAllowPolicy] || policy == old.exportedAttributes()[sqs.RedriveAllowPolicy]) {
 			given[sqs.RedriveAllowPolicy] = old.attributes[sqs.RedriveAllowPolicy]
 		}
@@ -131,7 +131,7 @@ func (it *item) linkDeadLetterQueue(w wantedQueue) {
 	case count == 0:
 		it.reject("dead_letter_queue requires a max_consume_count of 1 or more")
 	case changes(it, "dead_letter_queue", q.deadLetterQueue, target.Name):
-		arn, err := deadLetterARN(q, target.attributes, target.Name, sqs.ARN(p.Region, sqs.Account(string(p.ID)), ""))
+		arn, err := deadLetterARN(q, target.attributes, target.Name, sqs.ARN(p.Region, p.Accounts.Of(p.ID), ""))
 		if err != nil {
 			it.reject("dead_letter_queue %q %v", target.Name, err)
 			return

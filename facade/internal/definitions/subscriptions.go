@@ -121,7 +121,7 @@ func (it *item) checkSubscriber(name string) bool {
 func canSubscribe(q, topic *queueState) bool { return q.Mode != dms.FIFO || topic.Mode == dms.FIFO }
 
 func (it *item) topicARN() sns.ARN {
-	return sns.ARN{Region: sns.TopicOf(it.queue.NewQueue).Region, Account: sqs.Account(string(it.plan.ID)), Topic: it.Name}
+	return sns.ARN{Region: sns.TopicOf(it.queue.NewQueue).Region, Account: it.plan.Accounts.Of(it.plan.ID), Topic: it.Name}
 }
 
 // rootPrincipal is the creator of the subscriptions of a file.
@@ -131,7 +131,7 @@ func (it *item) queueSubscriber(name string) *dms.GroupTarget {
 	arn := it.topicARN()
 	return &dms.GroupTarget{
 		Queue: dms.Destination{Name: name, ByName: true},
-		SNS:   sns.NewSubscription(arn, sqs.ARN(arn.Region, arn.Account, name), rootPrincipal(arn), it.plan.PublicURL),
+		SNS:   sns.NewSubscription(arn, sqs.ARN(arn.Region, arn.Account, name), rootPrincipal(arn), it.baseURL()),
 	}
 }
 

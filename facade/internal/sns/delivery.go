@@ -18,9 +18,23 @@ type delivery struct {
 	raw, fifo, pending       bool
 	bodyProtocol             string // set if a body policy must see the text for HTTP subscribers
 	topicARN, unsubscribeURL string
+	signature                signature // set in a copy that renders one message
 }
 
-// Compile prepares the subscription for the topic's coordinator.
+// Compile prepares a subscription for the topic's coordinator.
+func (v Service) Compile(group dms.GroupRef, topic dms.Mode, attributes map[string]string) (dms.Subscription, error) {
+	s := Subscription(attributes).InAccount(v.Accounts.Of(group.Project))
+	d, err := s.Compile(group.Group, topic)
+	switch {
+	case err != nil || s[signMessages] != "true" || s.IsHTTP() || s[RawMessageDelivery] == "true":
+		return d, err
+	case v.Keys == nil:
+		return nil, Invalid(signMessages, "this service has no signing key")
+	}
+	return signedDelivery{d.(*delivery), v.Keys, cmp.Or(v.PublicURL, s[baseURL])}, nil
+}
+
+// Compile prepares the subscription's filter and its unsigned format.
 func (s Subscription) Compile(group dms.GroupID, topic dms.Mode) (dms.Subscription, error) {
 	f, err := parseFilter(s[FilterPolicy], s[FilterPolicyScope])
 	if err != nil {
@@ -76,6 +90,7 @@ func (d *delivery) Render(m dms.Published, target dms.Mode) (dms.Message, error)
 		out.Body, out.Attributes = in.Body, in.Attributes
 	} else {
 		n := newNotification(m, in, d.topicARN, d.unsubscribeURL)
+		n.signature = d.signature
 		if d.fifo {
 			n.SequenceNumber = SequenceNumber(m.Sequence)
 		}
@@ -101,7 +116,7 @@ const maxEscapedEnvelope = 2 << 20
 // escapeForXML escapes the characters that JSON permits and XML does not, so that an envelope is intact in both SQS protocols.
 var escapeForXML = strings.NewReplacer("\ufffe", `\ufffe`, "\uffff", `\uffff`)
 
-// notification is the envelope. For queues it is unsigned, because some client libraries accept only certificates that Amazon hosts.
+// notification is the envelope. For queues it is unsigned by default, because some libraries accept only certificates that Amazon hosts.
 type notification struct {
 	Type           string
 	MessageID      string `json:"MessageId"`

@@ -10,9 +10,10 @@ import (
 	"dms/mapping/dms"
 )
 
-// Service is what the messages of all HTTP subscriptions have in common.
+// Service is what the messages of all subscriptions have in common.
 type Service struct {
 	Keys      ports.SigningKeys
+	Accounts  Accounts
 	PublicURL string // "" means the URL at which each subscription was created
 }
 
@@ -26,13 +27,13 @@ type HTTPEndpoint struct {
 
 // Endpoint prepares an HTTP subscription of a topic for delivery.
 func (v Service) Endpoint(group dms.GroupRef, s Subscription, t Topic) *HTTPEndpoint {
-	s = s.InAccount(sqs.Account(string(group.Project)))
+	s = s.InAccount(v.Accounts.Of(group.Project))
 	e := &HTTPEndpoint{
 		policy: s.effectivePolicy(t), raw: s[RawMessageDelivery] == "true", protocol: s.Protocol(),
 		topicARN: s[topicARN], subscriptionARN: s.ARN(group.Group), base: cmp.Or(v.PublicURL, s[baseURL]),
 	}
 	if s[signMessages] != "false" {
-		e.signer = &signer{keys: v.Keys, version: cmp.Or(t.Attributes[signatureVersion], "1"), base: e.base}
+		e.signer = newSigner(v.Keys, t, e.base)
 	}
 	return e
 }
@@ -58,11 +59,7 @@ func (e *HTTPEndpoint) Request(ctx context.Context, m dms.Published) (dms.PushRe
 		header["X-Amz-Sns-Rawdelivery"] = "true"
 		return dms.PushRequest{Header: header, Body: []byte(c.Body)}, nil
 	}
-	fields := []string{"Message", n.Message, "MessageId", n.MessageID}
-	if n.Subject != "" {
-		fields = append(fields, "Subject", n.Subject)
-	}
-	n.signature, err = e.signer.sign(ctx, append(fields, "Timestamp", n.Timestamp, "TopicArn", n.TopicArn, "Type", n.Type)...)
+	n.signature, err = e.signer.sign(ctx, n.signedFields()...)
 	return dms.PushRequest{Header: header, Body: []byte(jsonText(n))}, err
 }
 

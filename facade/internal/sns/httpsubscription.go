@@ -18,7 +18,6 @@ const (
 	pending        = "PendingConfirmation"
 	pendingUntil   = "PendingUntil"   // Unix seconds, until the confirmation; not an SNS attribute
 	pendingFailure = "PendingFailure" // a ConfirmationFailure in JSON; not an SNS attribute
-	signMessages   = "SignMessages"   // settable; not an SNS attribute
 )
 
 // IsHTTPProtocol reports whether the endpoints of a protocol are URLs.

@@ -1,6 +1,7 @@
 package sns
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"regexp"
@@ -8,6 +9,7 @@ import (
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy"
 )
 
 const maxName = 256
@@ -17,6 +19,14 @@ var topicName = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.fifo)?$`)
 func validName(name string) bool { return len(name) <= maxName && topicName.MatchString(name) }
 
 func isFIFO(name string) bool { return strings.HasSuffix(name, sqs.FIFO) }
+
+// Accounts holds the account numbers that replace those derived from project IDs. It is nil except in development.
+type Accounts map[tenancy.ProjectID]string
+
+// Of returns the account number of a project.
+func (a Accounts) Of(project tenancy.ProjectID) string {
+	return cmp.Or(a[project], sqs.Account(string(project)))
+}
 
 // ARN names a topic.
 type ARN struct{ Region, Account, Topic string }

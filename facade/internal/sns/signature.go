@@ -1,6 +1,7 @@
 package sns
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/rand"
@@ -10,6 +11,7 @@ import (
 	"regexp"
 
 	"dms/facade/internal/ports"
+	"dms/facade/sqs"
 	"dms/mapping/dms"
 )
 
@@ -40,14 +42,26 @@ type signer struct {
 	version, base string
 }
 
+func newSigner(keys ports.SigningKeys, t Topic, base string) *signer {
+	return &signer{keys: keys, version: cmp.Or(t.Attributes[signatureVersion], "1"), base: base}
+}
+
+func (s *signer) key(ctx context.Context) (crypto.Signer, string, error) {
+	key, id, err := s.keys.SigningKey(ctx)
+	if err != nil {
+		return nil, "", &dms.Error{Code: dms.Unavailable, Message: "the signing key is temporarily unavailable", Err: err}
+	}
+	return key, id, nil
+}
+
 // sign signs names and values, which must be in the alphabetical order of the names. A nil signer returns no fields.
 func (s *signer) sign(ctx context.Context, fields ...string) (signature, error) {
 	if s == nil {
 		return signature{}, nil
 	}
-	key, id, err := s.keys.SigningKey(ctx)
+	key, id, err := s.key(ctx)
 	if err != nil {
-		return signature{}, &dms.Error{Code: dms.Unavailable, Message: "the signing key is temporarily unavailable", Err: err}
+		return signature{}, err
 	}
 	algorithm, digest := crypto.SHA1, sha1.New()
 	if s.version == "2" {
@@ -58,4 +72,35 @@ func (s *signer) sign(ctx context.Context, fields ...string) (signature, error) 
 	}
 	value, err := key.Sign(rand.Reader, digest.Sum(nil), algorithm) // PKCS #1 v1.5 is deterministic
 	return signature{s.version, value, s.base + certificatePrefix + id + certificateSuffix}, err
+}
+
+func (n notification) signedFields() []string {
+	fields := []string{"Message", n.Message, "MessageId", n.MessageID}
+	if n.Subject != "" {
+		fields = append(fields, "Subject", n.Subject)
+	}
+	return append(fields, "Timestamp", n.Timestamp, "TopicArn", n.TopicArn, "Type", n.Type)
+}
+
+// signedDelivery is a subscription of a queue with SignMessages.
+type signedDelivery struct {
+	*delivery
+	keys ports.SigningKeys
+	base string
+}
+
+// Signer loads the key, and returns a function that signs one message. The result of that function renders only this message.
+// The topic's coordinator calls it with the topic's Queue.SQS.
+func (d signedDelivery) Signer(ctx context.Context, topic map[string]string) (func(dms.Published) (dms.Subscription, error), error) {
+	s := newSigner(d.keys, TopicOf(dms.NewQueue{SQS: topic}), d.base)
+	if _, _, err := s.key(ctx); err != nil {
+		return nil, err
+	}
+	return func(m dms.Published) (_ dms.Subscription, err error) {
+		signed := *d.delivery
+		if c, invalid := sqs.ReadContent(m.Payload); invalid == nil { // otherwise Render fails, which dead-letters the message
+			signed.signature, err = s.sign(ctx, newNotification(m, c, d.topicARN, d.unsubscribeURL).signedFields()...)
+		}
+		return &signed, err
+	}, nil
 }

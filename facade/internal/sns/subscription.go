@@ -16,6 +16,7 @@ const (
 	FilterPolicy       = "FilterPolicy"
 	FilterPolicyScope  = "FilterPolicyScope"
 	RedrivePolicy      = "RedrivePolicy"
+	signMessages       = "SignMessages" // not an SNS attribute
 )
 
 // Subscription attributes that are fixed at creation.
@@ -97,8 +98,6 @@ func (s Subscription) With(changes map[string]string) (next Subscription, err er
 		return nil, Invalid(Endpoint, "a FIFO queue cannot subscribe to a standard topic")
 	case dead != "" && isFIFO(dead) != toFIFO:
 		return nil, Invalid(RedrivePolicy, "the dead-letter queue must be a FIFO queue if and only if the subscribed queue is one")
-	case next[signMessages] != "" && !next.IsHTTP():
-		return nil, Invalid(signMessages, "valid only for the protocols http and https")
 	}
 	if next.IsHTTP() {
 		if _, err := parseHTTPPolicy(next[deliveryPolicy]); err != nil {
@@ -122,7 +121,11 @@ func (s Subscription) DeadLetterARN() string {
 
 // Differences returns the names of the settable attributes in which two subscriptions differ.
 func (s Subscription) Differences(other Subscription) []string {
-	return subscriptionRules.differences(s, other)
+	own := maps.Clone(subscriptionRules)
+	if !s.IsHTTP() {
+		own[signMessages] = boolean // off by default
+	}
+	return own.differences(s, other)
 }
 
 // Describe returns the result of GetSubscriptionAttributes. Only a subscription over HTTP needs the settings of its topic.

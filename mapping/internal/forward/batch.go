@@ -37,6 +37,8 @@ type Batch struct {
 	Reasons       []string    // why a message did not reach the target; never contains message content
 	TargetMissing bool        // the target queue does not exist
 	Destination   dms.QueueID // the queue in which copies were stored
+
+	signed []dms.Subscription // renders each message after SignBatch; nil for unsigned copies
 }
 
 // NewBatch returns a batch whose messages are all Undelivered.
@@ -51,6 +53,11 @@ func (b *Batch) remaining(yield func(int, streams.Message) bool) {
 			return
 		}
 	}
+}
+
+// shorten keeps the first n messages. The others return to the group when the lease ends.
+func (b *Batch) shorten(n int) {
+	b.Messages, b.Results, b.Reasons = b.Messages[:n], b.Results[:n], b.Reasons[:n]
 }
 
 func (b *Batch) reject(i int, reason string) { b.Results[i], b.Reasons[i] = Undeliverable, reason }

@@ -3,6 +3,7 @@ package forward
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,4 +90,31 @@ func TestForwardedCopiesAreFilteredButGetNoSecondHop(t *testing.T) {
 			t.Errorf("kind %d: results %v, totals %+v, status %+v, %v", kind, b.Results, got, status, err)
 		}
 	}
+}
+
+// slowSigner needs a fifth of the time limit for each signature.
+type slowSigner struct {
+	dms.Subscription
+	keyError error
+}
+
+func (s slowSigner) Signer(context.Context, map[string]string) (func(dms.Published) (dms.Subscription, error), error) {
+	return func(dms.Published) (dms.Subscription, error) {
+		time.Sleep(maxFilterTime / 5)
+		return s, nil
+	}, s.keyError
+}
+
+func TestUnsignedMessagesStayInTheirGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := NewNodeSlots()
+		node.TryAcquire(1)
+		for keyError, want := range map[error]int{nil: 5, errors.New("no key"): 100} {
+			b := NewBatch(1, dms.Live, 0, make([]streams.Message, 100))
+			err := NewSlots(node, nil).SignBatch(t.Context(), Selector{subscription: slowSigner{keyError: keyError}}, b, nil)
+			if !errors.Is(err, keyError) || !slices.Equal(b.Results, slices.Repeat([]Result{Undelivered}, want)) {
+				t.Errorf("got %v and %v, want %v and %d undelivered messages", err, b.Results, keyError, want)
+			}
+		}
+	})
 }

@@ -118,6 +118,9 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 	var indexes []int
 	check := t.Project.CheckBatch(to)
 	for i, m := range b.remaining {
+		if b.signed != nil {
+			s.subscription = b.signed[i]
+		}
 		rendered, err := s.render(m, b.Kind, to.Mode)
 		if err != nil {
 			b.reject(i, ReasonFormat)

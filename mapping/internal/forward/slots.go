@@ -123,7 +123,7 @@ func (s *Slots) FilterBatch(ctx context.Context, by Selector, b *Batch) error {
 	}
 	defer s.lendNodeSlot(b.payloadBytes())()
 	n, rejected, err := s.FilterPrefix(ctx, by, b.Messages)
-	b.Messages, b.Results, b.Reasons = b.Messages[:n], b.Results[:n], b.Reasons[:n]
+	b.shorten(n)
 	if err != nil {
 		return err
 	}
