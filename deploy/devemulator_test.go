@@ -55,3 +55,33 @@ func TestDevAllowsWildcardAddressesOnRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestDevAccountNumber(t *testing.T) {
+	t.Parallel()
+	for _, account := range []string{"0", "0000-0000-00", "0000000000000"} {
+		if _, _, err := (DevOptions{Account: account}).config(); err == nil {
+			t.Errorf("the account %q is accepted", account)
+		}
+	}
+	d, _ := startDev(t, t.TempDir(), func(o *DevOptions) {
+		o.AnyCredentials, o.Account = true, "000000000000"
+		o.Definitions = new(`queues: [{name: q, sqs_attributes: {}}, {name: signed, sqs_attributes: {}}]
+topics: [{name: t, subscriptions: [{queue: q}, {queue: signed, attributes: {SignMessages: true}}]}]`)
+	})
+	const sns, topic, queue = "Version=2010-03-31&Action=", "arn:aws:sns:local-1:000000000000:t", "arn:aws:sqs:local-1:000000000000:q"
+	for _, path := range []string{"", "/000000000000", "/000000000000/"} {
+		for _, call := range [][2]string{
+			{"Action=GetCallerIdentity&Version=2011-06-15", "<Account>000000000000<"},
+			{"Action=CreateQueue&QueueName=jobs", d.URL() + "/000000000000/jobs<"},
+			{"Action=ListQueues", d.URL() + "/000000000000/q<"},
+			{"Action=GetQueueAttributes&AttributeName.1=All&QueueUrl=q", queue},
+			{sns + "CreateTopic&Name=t", topic},
+			{sns + "ListSubscriptions", queue},
+			{sns + "Publish&Message=m&TopicArn=" + topic, "<MessageId>"},
+			{"Action=ReceiveMessage&WaitTimeSeconds=20&QueueUrl=q", topic},
+			{"Action=ReceiveMessage&WaitTimeSeconds=20&QueueUrl=signed", d.URL() + "/SimpleNotificationService-"},
+		} {
+			expectQuery(t, d.URL()+path, call[0], call[1])
+		}
+	}
+}

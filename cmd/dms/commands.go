@@ -54,6 +54,7 @@ and credentials are written to dev.env in that directory.`,
 	}
 	cmd.Flags().StringVar(&o.Listen, "listen", "127.0.0.1:8080", "API listen address; port 0 picks a free port")
 	cmd.Flags().BoolVar(&o.AnyCredentials, "any-credentials", false, "accept any SQS credentials and account number, for the demo project")
+	cmd.Flags().StringVar(&o.Account, "account", "", "AWS account `number` of the demo project in URLs and ARNs, such as 000000000000")
 	cmd.Flags().StringVar(&definitions, "definitions", "", "apply this definitions `file` to the demo project before serving requests")
 	cmd.Flags().BoolVar(&o.AllowRemote, "allow-remote", false, "allow listening on 0.0.0.0, for other containers; anyone who can connect gets full access")
 	cmd.Flags().StringVar(&o.Admin, "admin", "127.0.0.1:9090", "listen address for /metrics, /livez and /readyz")
