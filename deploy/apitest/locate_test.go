@@ -97,6 +97,7 @@ func (a twoAPIs) testLocateREST() {
 	good := a.sendForID(queue+"/messages", `{"body":"good","delay_time":1}`)
 	settle("success")
 	a.awaitLocation(queue, filtered, "stored: filtered")
+	a.awaitLocation(queue, strings.ToUpper(filtered), "stored: filtered")
 	a.awaitLocation(queue, skipped, "stored: skipped")
 	a.equal("body", string(a.awaitLocation(queue, good, "stored: acknowledged").Message.Body), `"good"`)
 	for i, want := range []string{"acked filtered", "acked skipped", "acked acknowledged"} {
@@ -122,7 +123,7 @@ func (a twoAPIs) testLocateREST() {
 	redrive("queue")
 	a.equal("same ID after a redrive", a.awaitLocation(queue, worse, "stored: pending").Message.ID == worse, false)
 
-	for _, invalid := range []string{"1", "*", strings.ToUpper(good), good + "?cursor=AAAA"} {
+	for _, invalid := range []string{"1", "*", good + "?cursor=AAAA"} {
 		a.rest.Must(400, "GET", queue+"/messages/by-id/"+invalid, "", nil)
 	}
 }

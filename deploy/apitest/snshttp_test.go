@@ -1,7 +1,11 @@
 package apitest
 
 import (
+	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -47,7 +51,8 @@ func TestSNSOverHTTP(t *testing.T) {
 		"topic attributes": subscriberTest.testTopicChanges, "failures": subscriberTest.testFailures, "secrecy": subscriberTest.testURLSecrecy,
 		"definitions": subscriberTest.testDefinedSubscription, "restore": subscriberTest.testRestoredSubscription,
 		"link of a new project": subscriberTest.testLinkOfNewProject, "failed confirmation": subscriberTest.testFailedConfirmation,
-		"unsigned requests": subscriberTest.testUnsignedRequests,
+		"unsigned requests":     subscriberTest.testUnsignedRequests,
+		"signatures for queues": subscriberTest.testSignedQueue,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -250,7 +255,7 @@ func (s subscriberTest) testInvalid() {
 		"FIFO topic":              append(s.parameters(), "TopicArn", s.topic("t.fifo", "FifoTopic", "true")),
 		"numRetries":              s.parameters("DeliveryPolicy", `{"healthyRetryPolicy":{"numRetries":101}}`),
 		"FIFO queue":              s.parameters("RedrivePolicy", redriveTo(s.arn, "dead.fifo")),
-		"only for the protocols":  subscription(s.arn, "q", "SignMessages", "true"),
+		"SignMessages":            subscription(s.arn, "q", "SignMessages", "yes"),
 	} {
 		got := s.snsFails("InvalidParameter", "Subscribe", parameters...).Message
 		s.equal(got+" contains "+reason, strings.Contains(got, reason) && !strings.Contains(got, "SECRET"), true)
@@ -366,4 +371,58 @@ func (s subscriberTest) testRestoredSubscription() {
 	s.rest.Must(200, "PATCH", groups+"/"+groupOfARN(arn), `{"target":{"paused":false}}`, nil)
 	got := s.next()
 	s.equal("notification of the copy", got.TopicArn+" "+got.Message, s.arn+" m")
+}
+
+// verifiedVersion verifies the next envelope of a queue, and returns its SignatureVersion.
+func (s subscriberTest) verifiedVersion(queue string) string {
+	s.Helper()
+	var m map[string]string
+	if s.check(json.Unmarshal([]byte(s.take(queue).Body), &m)); m["Signature"] == "" {
+		return "unsigned"
+	}
+	response, err := s.rest.Client.Get(m["SigningCertURL"])
+	s.check(err)
+	text, err := io.ReadAll(response.Body)
+	s.check(errors.Join(err, response.Body.Close()))
+	s.equal("status of the certificate", response.StatusCode, http.StatusOK)
+	block, _ := pem.Decode(text)
+	certificate, err := x509.ParseCertificate(block.Bytes)
+	s.check(err)
+	var signed []byte
+	for _, name := range []string{"Message", "MessageId", "Subject", "Timestamp", "TopicArn", "Type"} {
+		if m[name] != "" {
+			signed = fmt.Appendf(signed, "%s\n%s\n", name, m[name])
+		}
+	}
+	signature, err := base64.StdEncoding.DecodeString(m["Signature"])
+	s.check(err)
+	algorithms := map[string]x509.SignatureAlgorithm{"1": x509.SHA1WithRSA, "2": x509.SHA256WithRSA}
+	s.check(certificate.CheckSignature(algorithms[m["SignatureVersion"]], signed, signature))
+	return m["SignatureVersion"]
+}
+
+func (s subscriberTest) testSignedQueue() {
+	for _, queue := range []string{"plain", "signed", "raw", "signed.fifo", "dead"} {
+		s.create(queue)
+	}
+	plain := s.sns("Subscribe", subscription(s.arn, "plain")...).SubscriptionArn
+	s.sns("Subscribe", subscription(s.arn, "signed", "SignMessages", "true", "RedrivePolicy", redriveTo(s.arn, "dead"))...)
+	s.subscribeRaw(s.arn, "raw", "SignMessages", "true")
+	s.publish("<é>", "Subject", "s")
+	s.equal("by default", s.verifiedVersion("plain"), "unsigned")
+	s.equal("with SignMessages", s.verifiedVersion("signed"), "1")
+	s.equal("raw body", s.take("raw").Body, "<é>")
+	s.equal("exported", strings.Contains(s.body("/definitions"), "SignMessages"), true)
+
+	s.sns("SetSubscriptionAttributes", "SubscriptionArn", plain, "AttributeName", "SignMessages", "AttributeValue", "true")
+	s.sns("SetTopicAttributes", "TopicArn", s.arn, "AttributeName", "SignatureVersion", "AttributeValue", "2")
+	s.do("DeleteQueue", "QueueUrl", "signed")
+	s.publish("m")
+	s.equal("after the changes", s.verifiedVersion("plain"), "2")
+	s.equal("dead letter", s.verifiedVersion("dead"), "2")
+
+	s.arn = s.topic("t.fifo", "FifoTopic", "true")
+	s.sns("Subscribe", subscription(s.arn, "signed.fifo", "SignMessages", "true")...)
+	s.publish("m", "MessageGroupId", "g", "MessageDeduplicationId", "d")
+	s.equal("FIFO", s.verifiedVersion("signed.fifo"), "1")
 }

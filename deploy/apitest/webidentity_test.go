@@ -20,6 +20,7 @@ import (
 	"dms/tenancy/accesskey"
 	"dms/tenancy/certtest"
 	"dms/tenancy/oidc/oidctest"
+	"dms/tenancy/testkit"
 )
 
 // workload calls one node like an AWS SDK.
@@ -174,6 +175,8 @@ func TestWebIdentity(t *testing.T) {
 	run("the shortest lifetime counts", "", workload.testLifetime)
 	run("the credentials expire", "", workload.testExpiry)
 	run("the credentials can be revoked", "", workload.testRevocation)
+	run("a revocation ends a poll", "", workload.testRevokedPoll)
+	run("token files are decoded", "", workload.testTokenFiles)
 	run("failed exchanges are limited", "", workload.testFailureLimit)
 	run("the credentials end with their project", "d0000000000000000000000000000067", workload.testDeletedProject)
 	run("basic_auth needs a key that can only send", "", workload.testBasicAuthKeys)
@@ -360,4 +363,42 @@ func (w workload) testDeletedProject() {
 	w.rest(operator, "GET", admin, "", 404)
 	w.awaitEverywhere(w.assume(token, "manager"), "") // provisions the project again
 	w.awaitEverywhere(old, "InvalidClientTokenId")
+}
+
+func (w workload) testRevokedPoll() {
+	token := w.token(tenancy.Manager, nil)
+	lasting, revoked := w.assume(token, "manager"), w.assume(token, "consumer")
+	w.expect("create", w.signed(lasting, "Action=CreateQueue&QueueName=revoked"), 200, "")
+	const receive = "Action=ReceiveMessage&QueueUrl=revoked&WaitTimeSeconds="
+	polled := make(chan awsResponse, 1)
+	go func() {
+		defer close(polled)
+		polled <- w.signed(revoked, receive+"20")
+	}()
+	w.expect("a shorter poll beside it", w.signed(lasting, receive+"1"), 200, "")
+	w.rest(token, "DELETE", "/v2/"+string(w.project)+"/access-keys/"+revoked.ID, "", 204)
+	w.expect("send", w.signed(lasting, "Action=SendMessage&QueueUrl=revoked&MessageBody=m"), 200, "")
+	w.expect("the poll", <-polled, 403, "InvalidClientTokenId")
+}
+
+func (w workload) testTokenFiles() {
+	token := w.token(tenancy.Producer, nil)
+	intact, _ := testkit.SavedFiles(token)
+	for name, file := range intact {
+		if got := w.exchange(file, "producer"); !strings.Contains(got.body, "<Audience>"+oidctest.Audience+"</Audience>") {
+			w.Errorf("%s: got %d %s without the audience", name, got.status, got.Code)
+		}
+	}
+	if got := w.exchange(strings.Repeat("x", 65<<10), "producer"); !strings.Contains(got.body, "exceeds the 65536 bytes") {
+		w.Errorf("a large file: %s", got.body)
+	}
+	w.expect("the exchange for a DMS token", w.do("POST", "/v3/OS-FEDERATION/identity_providers/idp/protocols/openid/auth", "", func(r *http.Request) {
+		r.Header.Set("Authorization", "Bearer \ufeff"+token)
+	}), 201, "")
+	w.expect("a signed request to an endpoint with an account number", w.do("POST", "/000000000000", "Action=ListQueues", func(r *http.Request) {
+		k := w.cluster.AccessKey(0)
+		if err := accesskey.SignAmazon(r, []byte("Action=ListQueues"), k.ID, k.Secret, "local-1", "sqs", time.Now()); err != nil {
+			w.Fatal(err)
+		}
+	}), 200, "")
 }
