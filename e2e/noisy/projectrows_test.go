@@ -24,6 +24,16 @@ func projectRows() []row {
 			n.rejected(n.sqs("CreateQueue", "QueueName", "sqs"))
 			n.rejected(n.apply("queues: [defined]", false))
 		}),
+		{name: "status requests", noise: func(n *tenant) {
+			n.accepted(n.send(n.queue, plain(0)))
+			for _, url := range []string{"/health", "/quotas?include_storage=true"} {
+				n.repeat(32, n.rest("GET", url, ""))
+				quiet := &quietWork{quietTenant: &quietTenant{c: n.c}, ctx: n.ctx}
+				for range 20 {
+					check(n.T, quiet.call(0, "GET", "/v2/"+n.c.Projects[quietProject].ID+url, "", new(any)))
+				}
+			}
+		}},
 		limitRow("queues that come and go", section+"Queues", churnQueues).inCI(),
 		limitRow("groups per queue", section+"Groups per queue", func(n *tenant) {
 			n.count(19, func(i int) request { return n.groupRequest(n.queue, object{"name": fmt.Sprint("g", i)}) })
