@@ -3,6 +3,10 @@ package deploy
 import (
 	"context"
 
+	"dms/deploy/internal/maintenance"
+	"dms/deploy/internal/noderpc"
+	"dms/deploy/internal/repair"
+	"dms/deploy/internal/stats"
 	"dms/deploy/internal/upgrade"
 	"dms/mapping"
 	"dms/mapping/control"
@@ -20,4 +24,18 @@ func (n *Node) FormatGate() (*control.Store, func(context.Context) error) {
 func (n *Node) ProjectStorage(ctx context.Context, id tenancy.ProjectID) (*mapping.Broker, *nats.Conn, error) {
 	conn, err := n.tenants.accounts.Connect(ctx, id)
 	return n.broker, conn, err
+}
+
+// Services are the parts of a node that send requests to all nodes.
+type Services struct {
+	Nodes      *noderpc.Endpoint
+	Formats    *upgrade.Gate
+	Stats      *stats.Queues
+	Hibernator *maintenance.Hibernator
+	Rotation   *maintenance.KeyRotation
+	Repair     *repair.Repairer
+}
+
+func (n *Node) Services() Services {
+	return Services{n.nodes, &n.formats, &n.stats, &n.hibernator, n.rotation, n.repair}
 }

@@ -30,7 +30,9 @@ type Options struct {
 	SealingKeys []seal.Key // newest first, the same on all nodes
 	// Nodes is how many brokers serve the same projects; 0 means 1.
 	Nodes int
-	Log   *slog.Logger
+	// CurrentNodes, if set, replaces Nodes in a cluster whose members can change. It must not block.
+	CurrentNodes func() int
+	Log          *slog.Logger
 	// MaxSessions bounds the projects connected at one time; 0 means 2,000.
 	MaxSessions int
 	// IdleClose is after which time without use a project's connection is closed;
@@ -148,7 +150,7 @@ func New(o Options) (*Broker, error) {
 	}
 	b := &Broker{
 		Host: project.NewHost(project.Host{
-			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), Damaged: o.Damaged, Unreadable: o.Unreadable,
+			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), CurrentNodes: o.CurrentNodes, Damaged: o.Damaged, Unreadable: o.Unreadable,
 			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
 			Overloaded: o.Overloaded,
 			Memory:     o.Memory,

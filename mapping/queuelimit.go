@@ -118,10 +118,10 @@ func (s *session) countBeforeMaking(ctx context.Context, limit queueLimit, aslee
 			done()
 			return 0, nil, err
 		}
-		share := int64(max((limit.most-existing)/max(s.Host.Nodes, 1), 1)) // of this node in the room that is left
+		share := int64(max((limit.most-existing)/s.Host.NodeCount(), 1)) // of this node in the room that is left
 		needed := (madeAtOnce + share - 1) / share
 		switch {
-		case existing >= limit.most || needed <= weight && (share > 1 || s.Host.Nodes < 2):
+		case existing >= limit.most || needed <= weight && (share > 1 || s.Host.NodeCount() < 2):
 			return existing, done, nil
 		case needed <= weight:
 			return s.countUnderLock(ctx, limit, done)
@@ -159,7 +159,7 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool
 			defer s.counting.Release(1)
 		}
 	}
-	if n := s.queueCount.take(); asleep && n > 0 && limit.most-n >= countedRoom*max(s.Host.Nodes, 1) {
+	if n := s.queueCount.take(); asleep && n > 0 && limit.most-n >= countedRoom*s.Host.NodeCount() {
 		return n, nil
 	}
 	counted := s.queueCount.begin()

@@ -151,7 +151,7 @@ func (r *queueRestore) store(ctx context.Context) error {
 	if err := r.checkLimits(ctx); err != nil {
 		return err
 	}
-	settle, err := r.s.Quota.Reserve(ctx, r.Bytes/int64(r.s.Host.Nodes)) // Reserve counts the size once for each node
+	settle, err := r.s.Quota.Reserve(ctx, r.Bytes/int64(r.s.Host.NodeCount())) // Reserve counts the size once for each node
 	if err != nil {
 		return err
 	}

@@ -125,5 +125,5 @@ func (b *Broker) Consumers(ctx context.Context, ref dms.GroupRef) (dms.Consumers
 			told = all
 		}
 	}
-	return consumers.Merge(told, b.Nodes), nil
+	return consumers.Merge(told, b.NodeCount()), nil
 }

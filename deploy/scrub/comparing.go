@@ -119,8 +119,12 @@ var errSilent = errors.New("not all nodes reported their replicas")
 // others asks the other nodes. With errSilent it returns the answers that have come.
 func (s *Scrubber) others(ctx context.Context, about *Question) ([]Words, error) {
 	others, err := s.o.Others(ctx, about)
-	if err == nil && len(others) != s.o.Nodes {
-		err = fmt.Errorf("%w: %d of %d peers responded", errSilent, len(others), s.o.Nodes)
+	want := s.o.Nodes
+	if s.o.CurrentNodes != nil {
+		want = s.o.CurrentNodes()
+	}
+	if err == nil && len(others) != want {
+		err = fmt.Errorf("%w: %d of %d peers responded", errSilent, len(others), want)
 	}
 	return others, err
 }

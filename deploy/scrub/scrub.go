@@ -36,6 +36,8 @@ type Options struct {
 	// replica must answer before it is judged.
 	Others func(ctx context.Context, about *Question) ([]Words, error)
 	Nodes  int // the others
+	// CurrentNodes, if set, replaces Nodes in a cluster whose members can change.
+	CurrentNodes func() int
 
 	// StepDown makes this node give up the lead of a stream and of its consumers.
 	StepDown func(Key) error

@@ -60,7 +60,7 @@ func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first 
 	if err != nil {
 		return 0, err
 	}
-	if len(fronts) < min(minReplicasAsked, s.Host.Nodes) {
+	if len(fronts) < min(minReplicasAsked, s.Host.NodeCount()) {
 		return 0, errTooFewReplicas
 	}
 	for _, f := range fronts {

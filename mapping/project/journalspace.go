@@ -31,7 +31,7 @@ type journalSpace struct {
 // room returns how many bytes this node may add before the journals are tight. The other nodes may be adding as many.
 func (j *journalSpace) room() int64 {
 	reserve := tenancy.Limits{StoredBytes: j.quota}.Footprint() - tenancy.AuditBytes - j.quota
-	return (reserve/8-j.stored)/int64(max(j.s.Host.Nodes, 1)) - j.written
+	return (reserve/8-j.stored)/int64(j.s.Host.NodeCount()) - j.written
 }
 
 // JournalsTight reports whether the project's journals must be kept small.

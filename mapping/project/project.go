@@ -32,18 +32,20 @@ type Tenants interface {
 
 // Host is what all projects on a node have in common.
 type Host struct {
-	Tenants    Tenants
-	Nodes      int
-	Damaged    func()
-	Unreadable *stored.Unreadable
-	Fronts     func(context.Context, dms.QueueRef) ([]uint64, error)
-	Held       func(tenancy.ProjectID) (int64, error)
-	Fullest    func(context.Context, tenancy.ProjectID) (int64, error)
-	Full       func() bool
-	Overloaded func() bool
-	HasSpace   func(size int64) bool
-	Node       string // its name, the same after each start
-	Process    string // another one after each start
+	Tenants Tenants
+	Nodes   int
+	// CurrentNodes, if set, replaces Nodes.
+	CurrentNodes func() int
+	Damaged      func()
+	Unreadable   *stored.Unreadable
+	Fronts       func(context.Context, dms.QueueRef) ([]uint64, error)
+	Held         func(tenancy.ProjectID) (int64, error)
+	Fullest      func(context.Context, tenancy.ProjectID) (int64, error)
+	Full         func() bool
+	Overloaded   func() bool
+	HasSpace     func(size int64) bool
+	Node         string // its name, the same after each start
+	Process      string // another one after each start
 
 	// AllowCopies, if set, must succeed before a project gets its layout.AsideStream.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
@@ -82,6 +84,14 @@ func NewHost(h Host) *Host {
 	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
 	h.turns, h.upgrades, h.creations = semaphore.NewWeighted(nodeTurns), semaphore.NewWeighted(1), &streams.ResponseTimes{}
 	return &h
+}
+
+// NodeCount returns how many nodes currently serve the same projects, at least 1.
+func (h *Host) NodeCount() int {
+	if h.CurrentNodes != nil {
+		return max(h.CurrentNodes(), 1)
+	}
+	return max(h.Nodes, 1)
 }
 
 // Project is what a node knows of one, and how it reads and stores there. Everything in it can be

@@ -50,7 +50,7 @@ func newQuota(s *Project) *quota {
 // Reserve takes room for a send, or returns QuotaExceeded. The caller calls the returned function when the send has
 // ended. While there is plenty of room, a send does not wait for the usage to be asked for.
 func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err error) {
-	if err := q.checkSpace(size * int64(q.s.Host.Nodes)); err != nil {
+	if err := q.checkSpace(size * int64(q.s.Host.NodeCount())); err != nil {
 		return nil, err
 	}
 	return q.reserve(ctx, size, func() bool { return q.expected(size) <= q.limit })
@@ -94,7 +94,9 @@ func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (sett
 	}, nil
 }
 
-func (q *quota) expected(size int64) int64 { return q.used + (q.since+size)*int64(q.s.Host.Nodes) }
+func (q *quota) expected(size int64) int64 {
+	return q.used + (q.since+size)*int64(q.s.Host.NodeCount())
+}
 
 // ask reads the project's usage and limit. The usage may or may not include what was sent a moment ago or is on its way,
 // so that goes on counting.
@@ -127,7 +129,7 @@ func (q *quota) ask(ctx context.Context) error {
 	if behind != nil {
 		own = 0 // this node may store more than it says
 	}
-	if mayMissReplica(all, own, project.Limits.StoredBytes, q.s.Host.Nodes) {
+	if mayMissReplica(all, own, project.Limits.StoredBytes, q.s.Host.NodeCount()) {
 		used = max(used, q.fullest.ask())
 	}
 	q.mu.Lock()

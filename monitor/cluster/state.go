@@ -87,15 +87,15 @@ type State struct {
 	Verdict string   `json:"verdict"` // for people: how many members store, and how many can be lost
 	Stores  bool     `json:"stores"`  // the service stores messages
 	CanLose int      `json:"can_lose"`
-	Size    int      `json:"size"`   // of the configured cluster; one more while a member is being replaced
+	Size    int      `json:"size"`   // current members, including those that are down
 	Up      int      `json:"up"`     // members that store
 	Leader  string   `json:"leader"` // of the cluster, or ""
 	Nodes   []Node   `json:"nodes"`
-	Silent  []string `json:"silent_members"`   // members of the configuration that no node reports
+	Silent  []string `json:"silent_members"`   // members that no node reports
 	Advice  string   `json:"advice,omitempty"` // for people: how the cluster would carry more
 }
 
-// Sum returns the state of a cluster. names are the members of the configuration. full means that
+// Sum returns the state of a cluster. names are its current members. full means that
 // messages are refused because of the disks.
 func Sum(names []string, nodes []Node, full bool) State {
 	s := State{Size: len(names), Nodes: slices.Clone(nodes), Silent: []string{}}

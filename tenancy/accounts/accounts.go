@@ -37,8 +37,10 @@ type Options struct {
 	Signing nkeys.KeyPair
 	// Master is the secret of 32 bytes from which the keys of all accounts are derived.
 	Master []byte
-	// Nodes is the number of nodes in the cluster.
+	// Nodes is the configured number of nodes.
 	Nodes int
+	// Members, if set, returns the server names of the current members. Requests to all nodes then wait for these instead.
+	Members func() []string
 	// Node is the name of this node. It must be one word, because it is part of the subjects for
 	// replies.
 	Node string

@@ -41,7 +41,8 @@ func (a *Accounts) Delete(ctx context.Context, id tenancy.ProjectID) error {
 	if err != nil {
 		return fmt.Errorf("delete account of project %s: %w", id, err)
 	}
-	if len(known) == 0 && nodes == a.opts.Nodes {
+	// Responses to a lookup are anonymous, so they cannot prove that each named member lacks the account.
+	if len(known) == 0 && nodes == a.nodes() && a.opts.Members == nil {
 		return nil
 	}
 	if len(known) > 0 {
@@ -93,8 +94,8 @@ func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public strin
 			return false, err
 		case left > 0:
 			return false, fmt.Errorf("streams left: %d", left)
-		case nodes < a.opts.Nodes && time.Now().Before(patience):
-			return false, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.opts.Nodes)
+		case nodes < a.nodes() && time.Now().Before(patience):
+			return false, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.nodes())
 		}
 		return true, nil
 	})
@@ -159,7 +160,7 @@ func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, 
 		return nil, nodes, err
 	}
 	if nodes -= silent; nodes < a.majority() {
-		return nil, nodes, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.opts.Nodes)
+		return nil, nodes, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.nodes())
 	}
 	return all, nodes, nil
 }
@@ -177,5 +178,5 @@ func (a *Accounts) remove(ctx context.Context, public string) error {
 	if err != nil {
 		return fmt.Errorf("sign deletion: %w", err)
 	}
-	return a.tell(ctx, subjectDelete, []byte(token), a.opts.Nodes)
+	return a.tell(ctx, subjectDelete, []byte(token), a.nodes())
 }

@@ -71,7 +71,25 @@ func (a *Accounts) Exists(ctx context.Context, id tenancy.ProjectID) (bool, erro
 	return len(known) > 0, nil
 }
 
-func (a *Accounts) majority() int { return a.opts.Nodes/2 + 1 }
+// nodes returns the current number of members.
+func (a *Accounts) nodes() int {
+	if a.opts.Members == nil {
+		return a.opts.Nodes
+	}
+	return len(a.opts.Members())
+}
+
+// fromNonMember reports whether a response names a server that is not a member, such as a retired one that still runs.
+func (a *Accounts) fromNonMember(m *nats.Msg) bool {
+	var r struct {
+		Server struct {
+			Name string `json:"name"`
+		} `json:"server"`
+	}
+	return a.opts.Members != nil && json.Unmarshal(m.Data, &r) == nil && r.Server.Name != "" && !slices.Contains(a.opts.Members(), r.Server.Name)
+}
+
+func (a *Accounts) majority() int { return a.nodes()/2 + 1 }
 
 func (a *Accounts) push(ctx context.Context, c *jwt.AccountClaims) error {
 	token, err := c.Encode(a.opts.Signing)
@@ -98,7 +116,7 @@ func (a *Accounts) tell(ctx context.Context, subject string, data []byte, enough
 	case bad != nil:
 		return bad
 	case done < enough:
-		return fmt.Errorf("%w: %d of %d, want %d", ErrUnavailable, n, a.opts.Nodes, enough)
+		return fmt.Errorf("%w: %d of %d, want %d", ErrUnavailable, n, a.nodes(), enough)
 	}
 	return nil
 }
@@ -140,7 +158,7 @@ func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.Acco
 	case bad != nil:
 		return nil, 0, bad
 	case nodes < a.majority():
-		return nil, 0, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.opts.Nodes)
+		return nil, 0, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.nodes())
 	}
 	return known, nodes, nil
 }
@@ -164,7 +182,7 @@ func (a *Accounts) ask(ctx context.Context, subject string, data []byte, enough 
 		last = silentWithin
 	}
 	n := 0
-	for n < a.opts.Nodes {
+	for n < a.nodes() {
 		wait, stop := ctx, func() {}
 		if n >= enough {
 			wait, stop = context.WithTimeout(ctx, last)
@@ -182,6 +200,9 @@ func (a *Accounts) ask(ctx context.Context, subject string, data []byte, enough 
 		}
 		if m.Header.Get("Status") == "503" {
 			continue // this node does not serve the subject
+		}
+		if a.fromNonMember(m) {
+			continue
 		}
 		n++
 		each(m)

@@ -71,8 +71,8 @@ func (a *Accounts) usable(ctx context.Context, public string) error {
 	switch {
 	case err != nil:
 		return err
-	case n < a.majority(), n < a.opts.Nodes && ctx.Err() != nil: // the last node had no time to answer
-		return fmt.Errorf("%w: %d of %d", ErrUnavailable, n, a.opts.Nodes)
+	case n < a.majority(), n < a.nodes() && ctx.Err() != nil: // the last node had no time to answer
+		return fmt.Errorf("%w: %d of %d", ErrUnavailable, n, a.nodes())
 	}
 	return bad
 }

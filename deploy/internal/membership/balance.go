@@ -31,7 +31,7 @@ func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 	emptiest, surplus := "", 0
 	members := make(map[string]cluster.Member) // by name
 	for end := time.Now().Add(currentWithin); ; {
-		s, err := m.o.Tracker.sum(ctx, everybody) // a new node is not in the configuration of the others yet
+		s, err := m.o.Tracker.Cluster(ctx)
 		if err != nil || s.Up < s.Size {
 			return err
 		}

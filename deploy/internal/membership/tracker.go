@@ -82,7 +82,7 @@ func (p *Tracker) Serve() (stop func(), err error) {
 
 // Poll refreshes the reports that Room and HearMemory depend on. Call it every PollEvery.
 func (p *Tracker) Poll(ctx context.Context) {
-	if _, err := p.hear(ctx, aboutDisk, 0); err != nil && ctx.Err() == nil {
+	if _, err := p.hear(ctx, aboutDisk); err != nil && ctx.Err() == nil {
 		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to poll the other nodes", slog.Any("err", err))
 	}
 }
@@ -92,8 +92,8 @@ func (p *Tracker) Poll(ctx context.Context) {
 const aboutDisk = "disk"
 
 // hear asks all nodes, and waits for so many answers. The report of this node is always there, even if no node can be asked.
-func (p *Tracker) hear(ctx context.Context, about string, nodes int) ([]cluster.Node, error) {
-	answers, err := clusterTopic.AskAllBut(ctx, p.o.Nodes, nodes, noderpc.Raw(about))
+func (p *Tracker) hear(ctx context.Context, about string) ([]cluster.Node, error) {
+	answers, err := clusterTopic.Ask(ctx, p.o.Nodes, noderpc.Raw(about))
 	own := p.o.Describe(about == aboutDisk)
 	all := []cluster.Node{own}
 	for _, n := range answers.All {
@@ -112,25 +112,39 @@ func (p *Tracker) hear(ctx context.Context, about string, nodes int) ([]cluster.
 	return all, err
 }
 
-// Cluster implements facade.Cluster.
+// Cluster implements facade.Cluster. During an outage it reports on the last known members.
 func (p *Tracker) Cluster(ctx context.Context) (cluster.State, error) {
-	return p.sum(ctx, 0)
+	leaving, err := p.refreshMembers(ctx)
+	if err != nil {
+		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to read the list of retired nodes", slog.Any("err", err))
+	}
+	return p.sum(ctx, leaving)
+}
+
+// refreshMembers updates the list of members, and returns the departures.
+func (p *Tracker) refreshMembers(ctx context.Context) (departures, error) {
+	if p.o.Nodes.Count() == 1 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, clusterWithin) // there is no response without a leader
+	defer cancel()
+	leaving, _, err := readDepartures(ctx, p.o.Nodes.Store)
+	return leaving, errors.Join(err, p.o.Servers.Refresh(ctx))
+}
+
+// checkDeparture returns the reason why a member may not leave now, if there is one. A departure cannot be undone, so it
+// also fails if the members cannot be determined.
+func (p *Tracker) checkDeparture(ctx context.Context, name string, allowed func(cluster.State, string) error) error {
+	unknown := p.o.Servers.Refresh(ctx)
+	s, err := p.Cluster(ctx)
+	return cmp.Or(err, allowed(s, name), unknown)
 }
 
 // sum asks the nodes, and waits for so many answers.
-func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
-	nodes, err := p.hear(ctx, "", answers)
+func (p *Tracker) sum(ctx context.Context, leaving departures) (cluster.State, error) {
+	nodes, err := p.hear(ctx, "")
 	if err != nil && ctx.Err() != nil {
 		return cluster.State{}, err
-	}
-	names, leaving := p.o.Servers.Names(), departures(nil)
-	if p.o.Nodes.Count() > 1 {
-		known, cancel := context.WithTimeout(ctx, clusterWithin) // without a leader nobody answers
-		defer cancel()
-		if leaving, _, err = readDepartures(known, p.o.Nodes.Store); err != nil {
-			p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to read the list of retired nodes", slog.Any("err", err))
-		}
-		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return leaving[name].Left })
 	}
 	for i := range nodes {
 		for j := range nodes[i].Members {
@@ -139,25 +153,17 @@ func (p *Tracker) sum(ctx context.Context, answers int) (cluster.State, error) {
 			m.Zone = cmp.Or(m.Zone, p.o.Zones[m.Name]) // nodes of an earlier version do not tell it
 		}
 	}
-	s := cluster.Sum(names, nodes, p.others(time.Now()) != nil)
+	s := cluster.Sum(p.o.Servers.Names(), nodes, p.others(time.Now()) != nil)
 	if p.o.Nodes.Count() == 1 && s.CanLose > 0 {
 		s.CanLose, s.Verdict = 0, "one machine: no redundancy if its disks are lost"
 	}
 	return s, nil
 }
 
-// everybody has a question wait for all who may answer in time, also those who are not in the
-// configuration.
-const everybody = -1 << 10
-
 // RemoveMember implements facade.Cluster. If the member was removed before, the error says that
 // there is none.
 func (p *Tracker) RemoveMember(ctx context.Context, name string) error {
-	s, err := p.sum(ctx, everybody)
-	if err != nil {
-		return err
-	}
-	if err := s.MayRemove(name); err != nil {
+	if err := p.checkDeparture(ctx, name, cluster.State.MayRemove); err != nil {
 		return err
 	}
 	if err := p.forget(ctx, name); err != nil {
@@ -168,11 +174,7 @@ func (p *Tracker) RemoveMember(ctx context.Context, name string) error {
 
 // RetireMember implements facade.Cluster.
 func (p *Tracker) RetireMember(ctx context.Context, name string) error {
-	s, err := p.sum(ctx, everybody)
-	if err != nil {
-		return err
-	}
-	if err := s.MayRetire(name); err != nil {
+	if err := p.checkDeparture(ctx, name, cluster.State.MayRetire); err != nil {
 		return err
 	}
 	return changeDepartures(ctx, p.o.Nodes.Store, func(d departures) error {
@@ -219,8 +221,8 @@ func (p *Tracker) others(now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	full, roomy, atLimit := 0, 0, false
-	for _, h := range p.heard {
-		switch {
+	for _, name := range p.o.Nodes.Members.Names() {
+		switch h := p.heard[name]; {
 		case now.Sub(h.at) > recently:
 		case h.full:
 			full++
@@ -239,8 +241,8 @@ func (p *Tracker) others(now time.Time) error {
 func (p *Tracker) PeerLimitUsed() (percent int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for name, h := range p.heard {
-		if name != p.o.Nodes.Name && time.Since(h.at) <= recently {
+	for _, name := range p.o.Nodes.Members.Names() {
+		if h := p.heard[name]; name != p.o.Nodes.Name && time.Since(h.at) <= recently {
 			percent = max(percent, h.limitUsed)
 		}
 	}

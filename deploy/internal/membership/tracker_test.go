@@ -30,6 +30,7 @@ func TestSendsAreRefusedWhenTheRestWouldBeNoQuorum(t *testing.T) {
 		{said(true, false), true}, // the third is silent
 		{said(true, true, false), true},
 		{said(true, true, true), true},
+		{said(true, true, false, false), true}, // the fourth has left the cluster
 	} {
 		p := &Tracker{o: TrackerOptions{Nodes: &noderpc.Endpoint{Members: noderpc.Fixed{"n0", "n1", "n2"}}}, heard: c.heard}
 		if err := p.others(now); (err != nil) != c.full {
