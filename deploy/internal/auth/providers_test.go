@@ -44,9 +44,8 @@ func startDevIDP(t *testing.T, project tenancy.ProjectID) *devidp.Provider {
 	return p
 }
 
-// Three issuers that have nothing in common are trusted side by side: each for its own
-// tokens, by its own expressions, and none for another's.
-func TestIssuersSideBySide(t *testing.T) {
+// Each of three unrelated issuers is trusted only for its own tokens, with its own claim expressions.
+func TestIssuersAreIndependent(t *testing.T) {
 	const project = shop
 	op := oidctest.StartOP(t, "dms/"+string(project)+"/producer")
 	dev := startDevIDP(t, project)
@@ -93,7 +92,7 @@ func TestIssuersSideBySide(t *testing.T) {
 			}
 		}
 	}
-	// One that is down concerns nobody else.
+	// An issuer that is down does not affect the others.
 	op.SetDown(true)
 	plain.Close()
 	if _, _, err := set.Verify(t.Context(), devToken); err != nil {
@@ -104,7 +103,7 @@ func TestIssuersSideBySide(t *testing.T) {
 			t.Errorf("%s, whose keys are known: %v", i.provider.ID, err)
 		}
 	}
-	// One that claims to be another has the wrong keys.
+	// An issuer cannot sign for another.
 	forged := plain.Access(t, oidctest.M{"iss": op.Issuer, "iat": now.Unix(), "nbf": nil, "exp": now.Add(time.Hour).Unix()})
 	if _, _, err := set.Verify(t.Context(), forged); !errors.Is(err, tenancy.ErrUnauthenticated) {
 		t.Errorf("a token that says it is of op: got %v", err)
@@ -114,9 +113,8 @@ func TestIssuersSideBySide(t *testing.T) {
 	}
 }
 
-// An issuer whose certificate is from an authority of its own is reached with ca_file
-// and not without.
-func TestAnIssuerWithItsOwnAuthority(t *testing.T) {
+// An issuer with a private CA is reachable only with ca_file.
+func TestIssuerWithPrivateCA(t *testing.T) {
 	authority := certtest.NewAuthority(t)
 	idp := oidctest.New(t)
 	url := serveHTTPS(t, authority, idp.Handler())

@@ -9,33 +9,33 @@ import (
 	"dms/tenancy"
 )
 
-func TestOlderSealingKeysAreFreeWhenNothingCanNeedThem(t *testing.T) {
+func TestOlderKeysAreReleasedAfterAllNodesAgree(t *testing.T) {
 	life := sealedFor(config.Default())
 	s := KeyRotation{needed: life}
 	begin := time.Now()
-	words := func(keys string) (all []sealingReport) {
+	reports := func(keys string) (all []sealingReport) {
 		for _, k := range keys {
 			all = append(all, sealingReport{Key: string(k)})
 		}
 		return all
 	}
 	for i, step := range []struct {
-		heard       []sealingReport
+		reports     []sealingReport
 		after       time.Duration
 		agree, free bool
 	}{
-		{words("211"), 0, false, false},
-		{words("22"), time.Hour, false, false}, // a node of an earlier version says nothing
-		{words("222"), 2 * time.Hour, true, false},
-		{words("22"), 3 * time.Hour, false, false},
-		{words("222"), 2*time.Hour + life - 1, true, false},
-		{words("221"), 2*time.Hour + life, false, false}, // one was started with the old folder
-		{words("222"), 100 * time.Hour, true, false},
-		{words("222"), 100*time.Hour + life, true, true},
-		{words("212"), 200 * time.Hour, false, false},
+		{reports("211"), 0, false, false},
+		{reports("22"), time.Hour, false, false}, // an earlier version does not respond
+		{reports("222"), 2 * time.Hour, true, false},
+		{reports("22"), 3 * time.Hour, false, false},
+		{reports("222"), 2*time.Hour + life - 1, true, false},
+		{reports("221"), 2*time.Hour + life, false, false}, // one node started with the old keys
+		{reports("222"), 100 * time.Hour, true, false},
+		{reports("222"), 100*time.Hour + life, true, true},
+		{reports("212"), 200 * time.Hour, false, false},
 	} {
 		now := begin.Add(step.after)
-		agree := s.agree(step.heard, "2", 3-len(step.heard), now)
+		agree := s.agree(step.reports, "2", 3-len(step.reports), now)
 		if agree {
 			s.freed(true, now)
 		}
@@ -43,7 +43,7 @@ func TestOlderSealingKeysAreFreeWhenNothingCanNeedThem(t *testing.T) {
 			t.Errorf("step %d: agreed %t, free %t, want %t and %t", i, agree, s.free.Load(), step.agree, step.free)
 		}
 	}
-	s.agree(words("222"), "2", 0, begin)
+	s.agree(reports("222"), "2", 0, begin)
 	if s.freed(false, begin.Add(2*life)) || s.free.Load() {
 		t.Error("the older keys are free although a stored secret needs them")
 	}
@@ -52,9 +52,9 @@ func TestOlderSealingKeysAreFreeWhenNothingCanNeedThem(t *testing.T) {
 	}
 }
 
-func TestOlderSealingKeysAreNeededAsLongAsWhatTheySealedIsGood(t *testing.T) {
+func TestOlderKeysOutlastTokensAndSessions(t *testing.T) {
 	for life, want := range map[time.Duration]time.Duration{
-		time.Hour: 25 * time.Hour, 12 * time.Hour: 25 * time.Hour, // a token is good for longer
+		time.Hour: 25 * time.Hour, 12 * time.Hour: 25 * time.Hour, // tokens live longer
 		100 * time.Hour: 101 * time.Hour, 168 * time.Hour: 169 * time.Hour,
 	} {
 		c := config.Default()

@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/registry"
 )
 
-func TestAProjectThatIsThereAfterAllKeepsItsLimits(t *testing.T) {
+func TestCreateAbsentKeepsExistingLimits(t *testing.T) {
 	t.Parallel()
 	c, p := enginetest.Start(t), enginetest.NewProject()
 	reg, err := registry.Open(t.Context(), registry.Options{

@@ -11,17 +11,16 @@ import (
 )
 
 const (
-	// balanceEvery is how often a node looks whether it has more replicas than others.
+	// balanceEvery is how often a node checks whether it has more than its share of replicas.
 	balanceEvery = 15 * time.Second
-	// currentWithin is for how long it looks for a moment at which all replicas are current. Under load some are a little
-	// behind at most moments.
-	currentWithin = 10 * time.Second
-	currentEvery  = 100 * time.Millisecond
+	// currentTimeout is how long rebalancing waits for all replicas to be current. Under load, some usually lag a little.
+	currentTimeout = 10 * time.Second
+	currentEvery   = 100 * time.Millisecond
 )
 
-// balance gives some replicas to others if this node has more than its share and all replicas are current.
-// JetStream gives each to the member that has fewest of those without one of the same stream. So only such are
-// given away as the emptiest member lacks, and its zone: others would come back.
+// balance moves replicas away if this node has more than its share and all replicas are current. JetStream places each on the
+// emptiest member that lacks the stream. So only streams that the emptiest member and its zone lack are moved; others would move
+// back.
 func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 	m.balanced = time.Now()
 	info, err := member.Jsz(nil)
@@ -30,7 +29,7 @@ func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 	}
 	emptiest, surplus := "", 0
 	members := make(map[string]cluster.Member) // by name
-	for end := time.Now().Add(currentWithin); ; {
+	for end := time.Now().Add(currentTimeout); ; {
 		s, err := m.o.Tracker.Cluster(ctx)
 		if err != nil || s.Up < s.Size {
 			return err
@@ -39,9 +38,9 @@ func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 		if fullest, emptiest, surplus = compare(s); surplus == 0 {
 			return nil
 		}
-		m.balanced = time.Time{} // there may be more
+		m.balanced = time.Time{} // check again at the next step
 		if fullest != m.o.Node {
-			return nil // two that move the same stream would have each other's place taken
+			return nil // concurrent moves of one stream would undo each other
 		}
 		if s.CanLose > 0 {
 			for _, one := range s.Members() {
@@ -64,27 +63,27 @@ func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 	return m.move(ctx, have, surplus)
 }
 
-// putBestFirst begins the list with the largest replicas that a member can give to one that stores so many bytes less, without
-// making that the fuller one, and then the smallest. By numbers alone a new member could get all idle streams, and no queue that is used.
-func putBestFirst(have []engine.Replica, less int64) {
+// putBestFirst orders replicas for a move to a member that stores gap fewer bytes. It prefers the largest that do not make the
+// destination the fuller member, and then the smallest. By counts alone, a new member could get only idle streams.
+func putBestFirst(have []engine.Replica, gap int64) {
 	for i := range min(len(have), movesAtOnce) {
 		cost := func(r engine.Replica) int64 {
-			if left := less - 2*int64(r.Bytes); left >= 0 {
+			if left := gap - 2*int64(r.Bytes); left >= 0 {
 				return left
 			}
-			return max(less, 0) + int64(r.Bytes)
+			return max(gap, 0) + int64(r.Bytes)
 		}
 		for k, r := range have[i:] {
-			if best := have[i]; cost(r) < cost(best) || cost(r) == cost(best) && best.Led && !r.Led { // who leads need not change
+			if best := have[i]; cost(r) < cost(best) || cost(r) == cost(best) && best.Led && !r.Led { // moving a follower avoids an election
 				have[i], have[i+k] = r, best
 			}
 		}
-		less -= 2 * int64(have[i].Bytes)
+		gap -= 2 * int64(have[i].Bytes)
 	}
 }
 
-// compare returns a member that has more replicas than another one that may take them, and how many the first is to give away:
-// what it has beyond its share, and one at least unless the two have nearly as many. The emptiest members come first.
+// compare picks the source and destination of a rebalancing, starting with the emptiest destination. surplus is how many replicas
+// the source has above its share, at least 1, or 0 if the members are nearly balanced.
 func compare(s cluster.State) (fullest, emptiest string, surplus int) {
 	members := s.Members()
 	slices.SortStableFunc(members, func(a, b cluster.Member) int { return a.Groups - b.Groups })
@@ -98,8 +97,8 @@ func compare(s cluster.State) (fullest, emptiest string, surplus int) {
 	return "", "", 0
 }
 
-// sharersOf returns the members from which one may take replicas, and that one. A zone has one replica of a stream at most. So if it
-// has one of nearly each stream, as all of three zones have, its members can only take from each other.
+// sharersOf returns taker and the members that it may take replicas from. A zone holds at most one replica of a stream. If it
+// already has nearly every stream, as each of three zones does, its members can only take from each other.
 func sharersOf(taker cluster.Member, members []cluster.Member) []cluster.Member {
 	var zone []cluster.Member
 	places := make(map[string]bool)

@@ -8,11 +8,11 @@ import (
 	"dms/monitor/cluster"
 )
 
-func TestMembersGiveAwayReplicasUntilAllHaveNearlyAsMany(t *testing.T) {
+func TestRebalancingEvensOutReplicaCounts(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		has   []int
-		gives int    // what the fullest gives away in the end
+		gives int    // total replicas moved from the fullest member
 		zones string // a letter for each member
 	}{
 		{"a member was added", []int{23, 23, 23, 1}, 16, ""},
@@ -60,7 +60,7 @@ func TestMembersGiveAwayReplicasUntilAllHaveNearlyAsMany(t *testing.T) {
 	}
 }
 
-func TestReplicasThatAreGivenAwayEvenOutTheBytes(t *testing.T) {
+func TestRebalancingEvensOutBytes(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		sizes, want []uint64

@@ -14,19 +14,18 @@ import (
 const (
 	// ClockEvery is the interval between calls of Clock.Compare.
 	ClockEvery = 10 * time.Second
-	// clockOff is how far a clock may differ from two others that agree. Each node judges the times
-	// in handlers and tokens by its own clock.
-	clockOff = 5 * time.Second
+	// maxSkew is how far a clock may differ from two others that agree. Each node checks the expiry of receipt handles and tokens by
+	// its own clock.
+	maxSkew = 5 * time.Second
 )
 
-// clockReport is what a node tells of its clock.
+// clockReport is a node's current time.
 type clockReport struct {
 	Node string `json:"node"`
 	At   int64  `json:"at"` // nanoseconds of Unix time
 }
 
-// Clock knows from the other nodes whether the clock of this node is wrong. The zero value takes it
-// to be right.
+// Clock detects skew by comparing this node's clock with those of the others. The zero value reports no skew.
 type Clock struct {
 	off    atomic.Int64 // nanoseconds by which the others are ahead; 0 while it is right
 	behind atomic.Pointer[time.Duration]
@@ -41,17 +40,16 @@ func ServeClock(nodes *noderpc.Endpoint) (stop func(), err error) {
 	})
 }
 
-// Compare asks the others for the time. Without enough answers the verdict stays as it is.
+// Compare requests the time of all nodes. With too few responses, the last verdict remains.
 func (c *Clock) Compare(ctx context.Context, nodes *noderpc.Endpoint) {
-	asked := time.Now()
+	requested := time.Now()
 	all, err := clockTopic.Ask(ctx, nodes, struct{}{})
 	if err != nil {
 		nodes.Log.Debug("failed to compare clocks", "err", err)
 		return
 	}
-	// An answer was given at some time between the question and now. The middle is wrong by half a
-	// second at most.
-	middle := asked.Add(time.Since(asked) / 2).UnixNano()
+	// Each response was created between the request and now, so the midpoint is off by at most half a second.
+	middle := requested.Add(time.Since(requested) / 2).UnixNano()
 	var ahead []time.Duration
 	for _, a := range all.All {
 		if a.Node != nodes.Name {
@@ -63,11 +61,11 @@ func (c *Clock) Compare(ctx context.Context, nodes *noderpc.Endpoint) {
 
 // Observe updates the verdict, given how far the clock of each other node is ahead.
 func (c *Clock) Observe(ctx context.Context, ahead []time.Duration, log *slog.Logger) {
-	off, known := judgeClock(ahead)
+	off, known := measureSkew(ahead)
 	if !known {
 		return
 	}
-	behind := middleClock(ahead)
+	behind := medianOffset(ahead)
 	c.behind.Store(&behind)
 	switch before := c.off.Swap(int64(off)); {
 	case before == 0 && off != 0:
@@ -77,24 +75,24 @@ func (c *Clock) Observe(ctx context.Context, ahead []time.Duration, log *slog.Lo
 	}
 }
 
-// judgeClock returns by how much the others are ahead if they agree that this clock is wrong, and 0
-// if it is right. With fewer than two others, or two that differ, it is not known.
-func judgeClock(ahead []time.Duration) (off time.Duration, known bool) {
+// measureSkew returns how far the other clocks are ahead if they agree that this one is wrong, or else 0. The skew is unknown if
+// present are fewer than two others, or if they disagree.
+func measureSkew(ahead []time.Duration) (off time.Duration, known bool) {
 	if len(ahead) < 2 {
 		return 0, false
 	}
 	least, most := slices.Min(ahead), slices.Max(ahead)
 	switch {
-	case least <= clockOff && most >= -clockOff && (least >= -clockOff || most <= clockOff):
+	case least <= maxSkew && most >= -maxSkew && (least >= -maxSkew || most <= maxSkew):
 		return 0, true // one of them agrees with it
-	case most-least > clockOff:
+	case most-least > maxSkew:
 		return 0, false
 	}
 	return least + (most-least)/2, true
 }
 
-// middleClock returns by how much the clock in the middle of all is ahead of this one.
-func middleClock(ahead []time.Duration) time.Duration {
+// medianOffset returns how far the median of all clocks is ahead of this one.
+func medianOffset(ahead []time.Duration) time.Duration {
 	all := append([]time.Duration{0}, ahead...)
 	slices.Sort(all)
 	if n := len(all); n%2 == 0 {
@@ -103,7 +101,7 @@ func middleClock(ahead []time.Duration) time.Duration {
 	return all[len(all)/2]
 }
 
-// Wrong says what is wrong with the clock, or "".
+// Wrong describes excessive clock skew, or returns "".
 func (c *Clock) Wrong() string {
 	switch off := time.Duration(c.off.Load()).Round(time.Second); {
 	case off > 0:

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestAClockIsWrongWhenTwoOthersAgreeOnThat(t *testing.T) {
+func TestSkewNeedsTwoAgreeingPeers(t *testing.T) {
 	const s, h = time.Second, time.Hour
 	for name, c := range map[string]struct {
 		ahead []time.Duration
@@ -23,13 +23,13 @@ func TestAClockIsWrongWhenTwoOthersAgreeOnThat(t *testing.T) {
 		"both differ, on both sides": {[]time.Duration{-h, h}, 0, false},
 		"it is within the limit":     {[]time.Duration{5 * s, 6 * s}, 0, true},
 	} {
-		if off, known := judgeClock(c.ahead); off != c.off || known != c.known {
+		if off, known := measureSkew(c.ahead); off != c.off || known != c.known {
 			t.Errorf("%s: got %v, %v, want %v, %v", name, off, known, c.off, c.known)
 		}
 	}
 }
 
-func TestTheClockInTheMiddleIsTakenForRight(t *testing.T) {
+func TestMedianOffset(t *testing.T) {
 	const s = time.Second
 	for name, c := range map[string]struct {
 		ahead []time.Duration
@@ -42,7 +42,7 @@ func TestTheClockInTheMiddleIsTakenForRight(t *testing.T) {
 		"both are wrong, on each side": {[]time.Duration{-s, s}, 0},
 		"four":                         {[]time.Duration{s, s, 3 * s}, s},
 	} {
-		if got := middleClock(c.ahead); got != c.want {
+		if got := medianOffset(c.ahead); got != c.want {
 			t.Errorf("%s: it is %v behind, want %v", name, got, c.want)
 		}
 	}

@@ -17,13 +17,13 @@ import (
 // departuresKey is the record of the members that leave the cluster, and of those that have left.
 const departuresKey = "cluster.departures"
 
-// departure is of a member whose name will not be used again.
+// departure records that a member is leaving or has left. Its name cannot be reused.
 type departure struct {
 	Since time.Time `json:"since"`
 	Left  bool      `json:"left,omitempty"` // otherwise its replicas still move to others
 }
 
-// departures are by name.
+// departures is indexed by member name.
 type departures map[string]departure
 
 func readDepartures(ctx context.Context, store *control.Store) (departures, uint64, error) {
@@ -69,7 +69,7 @@ func (d departures) leave(name string) {
 	d[name] = departure{Since: since, Left: true}
 }
 
-// anyLeaving reports whether replicas of a member move to others.
+// anyLeaving reports whether a retirement is in progress.
 func (d departures) anyLeaving() bool {
 	for _, one := range d {
 		if !one.Left {
@@ -82,8 +82,8 @@ func (d departures) anyLeaving() bool {
 // ErrLeft stops a node that has left the cluster, and refuses its start.
 var ErrLeft = errors.New("this node has left the cluster permanently; to reuse the machine, start it with a new name and an empty data directory")
 
-// leftFile marks the data folder of a node that has left. Without it, each start would join the cluster
-// before it is refused.
+// leftFile marks the data directory of a node that has left. Without it, the node would rejoin at each start before it is
+// rejected.
 const leftFile = "left"
 
 // CheckNotLeft returns ErrLeft if MarkLeft has marked the data directory.

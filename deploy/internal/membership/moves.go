@@ -24,13 +24,13 @@ const (
 	MoveEvery = 2 * time.Second
 	// movesAtOnce is how many replicas a node moves at a time. Each is copied whole.
 	movesAtOnce = 4
-	// askedFor is after how long a move is asked for again.
-	askedFor = 15 * time.Second
-	// silentFor is for how long a member that has left must be silent before the others forget it.
+	// moveRetry is the time after which a move is requested again.
+	moveRetry = 15 * time.Second
+	// silentFor is how long a departed member must be unreachable before it is removed from the meta group.
 	silentFor = 10 * time.Second
 
 	evacuateSubject = "$JS.API.STREAM.PEER.EVACUATE."
-	moveWithin      = 5 * time.Second
+	apiTimeout      = 5 * time.Second
 )
 
 // MoverOptions configure a Mover.
@@ -49,24 +49,24 @@ type MoverOptions struct {
 type Mover struct {
 	o MoverOptions
 
-	asked    map[streamKey]time.Time // moves in progress
-	empty    int                     // consecutive steps with nothing left to move
-	balanced time.Time               // when all nodes were last compared
+	requested map[streamKey]time.Time // moves in progress
+	empty     int                     // consecutive steps with nothing left to move
+	balanced  time.Time               // when all nodes were last compared
 }
 
 type streamKey struct{ account, stream string }
 
 // NewMover returns a mover, which works only during calls of Step.
-func NewMover(o MoverOptions) *Mover { return &Mover{o: o, asked: make(map[streamKey]time.Time)} }
+func NewMover(o MoverOptions) *Mover { return &Mover{o: o, requested: make(map[streamKey]time.Time)} }
 
 // Step starts the moves that are due. Call it every MoveEvery, from one goroutine.
 func (m *Mover) Step(ctx context.Context) {
-	if err := m.look(ctx); err != nil && ctx.Err() == nil {
+	if err := m.step(ctx); err != nil && ctx.Err() == nil {
 		m.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to move replicas; will retry", slog.Any("err", err))
 	}
 }
 
-func (m *Mover) look(ctx context.Context) error {
+func (m *Mover) step(ctx context.Context) error {
 	member := m.o.Supervisor.Member()
 	if member == nil || m.o.Left == nil {
 		return nil
@@ -79,7 +79,7 @@ func (m *Mover) look(ctx context.Context) error {
 	case leaves && !own.Left:
 		return m.leave(ctx, member)
 	case member.IsClusterLeader():
-		err = m.forget(ctx, member, all)
+		err = m.removeDeparted(ctx, member, all)
 	}
 	if err == nil && !all.anyLeaving() && time.Since(m.balanced) > balanceEvery {
 		err = m.balance(ctx, member)
@@ -87,8 +87,8 @@ func (m *Mover) look(ctx context.Context) error {
 	return err
 }
 
-// leave moves all replicas, and ends the node when none is left. One may have been made meanwhile, so it
-// looks twice.
+// leave moves all replicas away, and then stops the node. It waits for several empty checks, because a new replica may be placed
+// here meanwhile.
 func (m *Mover) leave(ctx context.Context, member *engine.Member) error {
 	have, err := member.Replicas()
 	if err != nil {
@@ -110,35 +110,35 @@ func (m *Mover) leave(ctx context.Context, member *engine.Member) error {
 	return nil
 }
 
-// move asks for moves of the first replicas, until so many are on their way as there may be.
+// move requests moves of the first replicas, until most or movesAtOnce are in progress.
 func (m *Mover) move(ctx context.Context, have []engine.Replica, most int) error {
-	var refused []error
-	there := make(map[streamKey]bool, len(have))
+	var errs []error
+	present := make(map[streamKey]bool, len(have))
 	for _, r := range have {
-		there[streamKey{r.Account, r.Stream}] = true
+		present[streamKey{r.Account, r.Stream}] = true
 	}
-	for k, at := range m.asked {
-		if !there[k] || time.Since(at) > askedFor {
-			delete(m.asked, k)
+	for k, at := range m.requested {
+		if !present[k] || time.Since(at) > moveRetry {
+			delete(m.requested, k)
 		}
 	}
 	for _, r := range have {
 		k := streamKey{r.Account, r.Stream}
-		if len(m.asked) >= min(most, movesAtOnce) {
+		if len(m.requested) >= min(most, movesAtOnce) {
 			break
 		}
-		if !m.asked[k].IsZero() {
+		if !m.requested[k].IsZero() {
 			continue
 		}
-		m.asked[k] = time.Now() // also if it is refused: the others need not wait for this one
+		m.requested[k] = time.Now() // even after a rejection, so that the other streams get their turn
 		if err := m.evacuate(ctx, r); err != nil {
-			refused = append(refused, fmt.Errorf("move stream %s: %w", r.Stream, err))
+			errs = append(errs, fmt.Errorf("move stream %s: %w", r.Stream, err))
 		}
 	}
-	return errors.Join(refused...)
+	return errors.Join(errs...)
 }
 
-// evacuate has another member take the place of this one.
+// evacuate asks JetStream to move a replica to another member.
 func (m *Mover) evacuate(ctx context.Context, r engine.Replica) error {
 	conn, err := m.o.Accounts.Connect(ctx, tenancy.ProjectID(r.Name))
 	if errors.Is(err, tenancy.ErrNoProject) {
@@ -148,16 +148,16 @@ func (m *Mover) evacuate(ctx context.Context, r engine.Replica) error {
 		return err
 	}
 	defer conn.Close()
-	err = askJetStream(ctx, conn, evacuateSubject+r.Stream, map[string]string{"peer": m.o.Node})
+	err = requestJetStream(ctx, conn, evacuateSubject+r.Stream, map[string]string{"peer": m.o.Node})
 	if streams.Code(err) == streams.CodeNotMoved {
-		return nil // the move is on its way, or no member has told yet that it has room: asked again later
+		return nil // the move is in progress, or no member has reported free space yet; it is retried later
 	}
 	return err
 }
 
-// forget removes the members that have left from the cluster. Only the member that leads the cluster does
-// so, since it knows who is silent.
-func (m *Mover) forget(ctx context.Context, member *engine.Member, all departures) error {
+// removeDeparted removes departed members from the meta group. Only the meta leader calls it, because only it knows which peers
+// are unreachable.
+func (m *Mover) removeDeparted(ctx context.Context, member *engine.Member, all departures) error {
 	info, err := member.Jsz(nil)
 	if err != nil || info.Meta == nil {
 		return err
@@ -170,7 +170,7 @@ func (m *Mover) forget(ctx context.Context, member *engine.Member, all departure
 	}
 	for _, p := range info.Meta.Replicas {
 		if name, ok := left[p.Peer]; ok && (p.Offline || p.Active > silentFor) {
-			if err := m.o.Tracker.forget(ctx, name); err != nil && !errors.Is(err, cluster.ErrNoMember) {
+			if err := m.o.Tracker.removePeer(ctx, name); err != nil && !errors.Is(err, cluster.ErrNoMember) {
 				return err
 			}
 		}
@@ -178,26 +178,26 @@ func (m *Mover) forget(ctx context.Context, member *engine.Member, all departure
 	return nil
 }
 
-// askJetStream sends a request to JetStream's own API. Without a leader nobody answers.
-func askJetStream(ctx context.Context, conn *nats.Conn, subject string, question any) error {
-	text, err := json.Marshal(question)
+// requestJetStream calls the JetStream API. Without a leader the request times out.
+func requestJetStream(ctx context.Context, conn *nats.Conn, subject string, request any) error {
+	text, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, moveWithin)
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 	m, err := conn.RequestWithContext(ctx, subject, text)
 	if err != nil {
 		return err
 	}
-	var answer struct {
+	var response struct {
 		Error *jetstream.APIError `json:"error"`
 	}
-	if err := json.Unmarshal(m.Data, &answer); err != nil {
+	if err := json.Unmarshal(m.Data, &response); err != nil {
 		return err
 	}
-	if answer.Error != nil {
-		return answer.Error
+	if response.Error != nil {
+		return response.Error
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (r *Roster) Names() []string { return *r.current.Load() }
 
 // Poll updates the list as far as possible. During an outage the last known members remain.
 func (r *Roster) Poll(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, clusterWithin)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	_ = r.update(ctx)
 }

@@ -21,16 +21,15 @@ import (
 )
 
 const (
-	// PollEvery is how often nodes ask each other, and clusterWithin how long they wait for
-	// answers.
+	// PollEvery is the interval between calls of Tracker.Poll, and reportTimeout is how long a node waits for reports.
 	PollEvery     = 5 * time.Second
-	clusterWithin = 2 * time.Second
-	// recently is for how long the last report of a node counts.
-	recently = time.Minute
+	reportTimeout = 2 * time.Second
+	// reportTTL is how long a node's last report remains valid.
+	reportTTL = time.Minute
 )
 
 var clusterTopic = noderpc.Topic[noderpc.Raw, report]{
-	Name: "cluster", Timeout: clusterWithin, Failure: "failed to report the node's state", Level: slog.LevelWarn,
+	Name: "cluster", Timeout: reportTimeout, Failure: "failed to report the node's state", Level: slog.LevelWarn,
 }
 
 // TrackerOptions configure a Tracker.
@@ -54,7 +53,7 @@ type Tracker struct {
 	o TrackerOptions
 
 	mu    sync.Mutex
-	heard map[string]heard // by node
+	disks map[string]diskReport // by node
 }
 
 // report is what a node sends to the trackers of other nodes.
@@ -63,40 +62,39 @@ type report struct {
 	memory.Report
 }
 
-// heard is the last report of a node.
-type heard struct {
+// diskReport is the disk state that a node last reported.
+type diskReport struct {
 	at        time.Time
 	full      bool
 	limitUsed int // percent
 }
 
 // NewTracker returns a tracker that has no reports yet.
-func NewTracker(o TrackerOptions) *Tracker { return &Tracker{o: o, heard: make(map[string]heard)} }
+func NewTracker(o TrackerOptions) *Tracker { return &Tracker{o: o, disks: make(map[string]diskReport)} }
 
 // Serve responds to the trackers of all nodes until stop is called.
 func (p *Tracker) Serve() (stop func(), err error) {
 	return clusterTopic.Serve(p.o.Nodes, func(about noderpc.Raw) (report, error) {
-		return report{p.o.Describe(string(about) == aboutDisk), p.o.Memory()}, nil
+		return report{p.o.Describe(string(about) == briefReport), p.o.Memory()}, nil
 	})
 }
 
 // Poll refreshes the reports that Room and HearMemory depend on. Call it every PollEvery.
 func (p *Tracker) Poll(ctx context.Context) {
-	if _, err := p.hear(ctx, aboutDisk); err != nil && ctx.Err() == nil {
+	if _, err := p.collect(ctx, briefReport); err != nil && ctx.Err() == nil {
 		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to poll the other nodes", slog.Any("err", err))
 	}
 }
 
-// aboutDisk asks for the disks only, which costs nothing. For all else, the node counts what its
-// members store.
-const aboutDisk = "disk"
+// briefReport requests only the cheap part of a report. A full report visits every replica.
+const briefReport = "disk"
 
-// hear asks all nodes, and waits for so many answers. The report of this node is always there, even if no node can be asked.
-func (p *Tracker) hear(ctx context.Context, about string) ([]cluster.Node, error) {
-	answers, err := clusterTopic.Ask(ctx, p.o.Nodes, noderpc.Raw(about))
-	own := p.o.Describe(about == aboutDisk)
+// collect returns the reports of all nodes. It includes this node's even if the request fails.
+func (p *Tracker) collect(ctx context.Context, about string) ([]cluster.Node, error) {
+	responses, err := clusterTopic.Ask(ctx, p.o.Nodes, noderpc.Raw(about))
+	own := p.o.Describe(about == briefReport)
 	all := []cluster.Node{own}
-	for _, n := range answers.All {
+	for _, n := range responses.All {
 		if n.Name == own.Name {
 			continue
 		}
@@ -107,7 +105,7 @@ func (p *Tracker) hear(ctx context.Context, about string) ([]cluster.Node, error
 	defer p.mu.Unlock()
 	now := time.Now()
 	for _, n := range all {
-		p.heard[n.Name] = heard{at: now, full: n.Disk.Full, limitUsed: n.Disk.LimitUsed}
+		p.disks[n.Name] = diskReport{at: now, full: n.Disk.Full, limitUsed: n.Disk.LimitUsed}
 	}
 	return all, err
 }
@@ -126,7 +124,7 @@ func (p *Tracker) refreshMembers(ctx context.Context) (departures, error) {
 	if p.o.Nodes.Count() == 1 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, clusterWithin) // there is no response without a leader
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout) // present is no response without a leader
 	defer cancel()
 	leaving, _, err := readDepartures(ctx, p.o.Nodes.Store)
 	return leaving, errors.Join(err, p.o.Servers.Refresh(ctx))
@@ -140,9 +138,9 @@ func (p *Tracker) checkDeparture(ctx context.Context, name string, allowed func(
 	return cmp.Or(err, allowed(s, name), unknown)
 }
 
-// sum asks the nodes, and waits for so many answers.
+// sum combines the reports of all nodes.
 func (p *Tracker) sum(ctx context.Context, leaving departures) (cluster.State, error) {
-	nodes, err := p.hear(ctx, "")
+	nodes, err := p.collect(ctx, "")
 	if err != nil && ctx.Err() != nil {
 		return cluster.State{}, err
 	}
@@ -150,23 +148,22 @@ func (p *Tracker) sum(ctx context.Context, leaving departures) (cluster.State, e
 		for j := range nodes[i].Members {
 			m := &nodes[i].Members[j]
 			_, m.Leaving = leaving[m.Name]
-			m.Zone = cmp.Or(m.Zone, p.o.Zones[m.Name]) // nodes of an earlier version do not tell it
+			m.Zone = cmp.Or(m.Zone, p.o.Zones[m.Name]) // earlier versions do not report it
 		}
 	}
-	s := cluster.Sum(p.o.Servers.Names(), nodes, p.others(time.Now()) != nil)
+	s := cluster.Sum(p.o.Servers.Names(), nodes, p.checkPeerDisks(time.Now()) != nil)
 	if p.o.Nodes.Count() == 1 && s.CanLose > 0 {
 		s.CanLose, s.Verdict = 0, "one machine: no redundancy if its disks are lost"
 	}
 	return s, nil
 }
 
-// RemoveMember implements facade.Cluster. If the member was removed before, the error says that
-// there is none.
+// RemoveMember implements facade.Cluster. It returns cluster.ErrNoMember if the member was already removed.
 func (p *Tracker) RemoveMember(ctx context.Context, name string) error {
 	if err := p.checkDeparture(ctx, name, cluster.State.MayRemove); err != nil {
 		return err
 	}
-	if err := p.forget(ctx, name); err != nil {
+	if err := p.removePeer(ctx, name); err != nil {
 		return err
 	}
 	return changeDepartures(ctx, p.o.Nodes.Store, func(d departures) error { d.leave(name); return nil })
@@ -185,9 +182,9 @@ func (p *Tracker) RetireMember(ctx context.Context, name string) error {
 	})
 }
 
-// forget has the cluster go on without a member.
-func (p *Tracker) forget(ctx context.Context, name string) error {
-	err := askJetStream(ctx, p.o.System, removeSubject, map[string]string{"peer_id": engine.PeerID(name)})
+// removePeer removes a member from the meta group.
+func (p *Tracker) removePeer(ctx context.Context, name string) error {
+	err := requestJetStream(ctx, p.o.System, removeSubject, map[string]string{"peer_id": engine.PeerID(name)})
 	if streams.Code(err) == streams.CodeNotMember {
 		return cluster.ErrNoMember
 	}
@@ -202,19 +199,18 @@ const removeSubject = "$JS.API.SERVER.REMOVE"
 
 var errOthersFull = errors.New("the disks of other nodes are nearly full")
 
-// Room returns why nothing more may be stored through this node, or nil.
+// Room returns an error while sends must be rejected for lack of disk space.
 func (p *Tracker) Room() error {
 	if err := p.o.DiskFull(); err != nil {
 		return err
 	}
-	return p.others(time.Now())
+	return p.checkPeerDisks(time.Now())
 }
 
-// others returns an error if two replicas of a queue may lie on full disks. One full disk does no harm:
-// its member falls behind, or fails and comes back, and the others store. If a disk is full, a node
-// without a recent report counts as one that could not store. One node at its disk.limit is enough, since nothing else
-// keeps its replicas from growing.
-func (p *Tracker) others(now time.Time) error {
+// checkPeerDisks returns an error if a queue may have two replicas on full disks. One full disk is harmless, because the other two
+// replicas form a quorum. Once a disk is full, a member without a recent report counts as full too. One node at its disk.limit is
+// enough, because nothing else keeps its replicas from growing.
+func (p *Tracker) checkPeerDisks(now time.Time) error {
 	if p.o.Nodes.Count() == 1 {
 		return p.o.DiskFull()
 	}
@@ -222,8 +218,8 @@ func (p *Tracker) others(now time.Time) error {
 	defer p.mu.Unlock()
 	full, roomy, atLimit := 0, 0, false
 	for _, name := range p.o.Nodes.Members.Names() {
-		switch h := p.heard[name]; {
-		case now.Sub(h.at) > recently:
+		switch h := p.disks[name]; {
+		case now.Sub(h.at) > reportTTL:
 		case h.full:
 			full++
 			atLimit = atLimit || h.limitUsed >= 100
@@ -242,7 +238,7 @@ func (p *Tracker) PeerLimitUsed() (percent int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, name := range p.o.Nodes.Members.Names() {
-		if h := p.heard[name]; name != p.o.Nodes.Name && time.Since(h.at) <= recently {
+		if h := p.disks[name]; name != p.o.Nodes.Name && time.Since(h.at) <= reportTTL {
 			percent = max(percent, h.limitUsed)
 		}
 	}
@@ -251,6 +247,6 @@ func (p *Tracker) PeerLimitUsed() (percent int) {
 
 // Running returns the names of the nodes that respond, whichever version they run.
 func Running(ctx context.Context, nodes *noderpc.Endpoint) ([]string, error) {
-	r, err := clusterTopic.Ask(ctx, nodes, noderpc.Raw(aboutDisk))
+	r, err := clusterTopic.Ask(ctx, nodes, noderpc.Raw(briefReport))
 	return slices.Collect(maps.Keys(r.ByNode)), err
 }

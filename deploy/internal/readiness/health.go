@@ -9,55 +9,55 @@ import (
 )
 
 const (
+	// CheckEvery is the interval between calls of Observe.
 	CheckEvery = 500 * time.Millisecond
 	// leaderless is how long the cluster may be without a leader before the node is not ready. An
 	// election takes 4 to 9 s, and requests wait for it. If the nodes were not ready meanwhile,
 	// load balancers would have no node left.
 	leaderless = 12 * time.Second
-	// aloneFor is how long it may be without routes. A broken one is dialled again after a second.
-	aloneFor = 2 * time.Second
+	// isolationGrace is how long a node may be without routes. A broken route is redialed after a second.
+	isolationGrace = 2 * time.Second
 )
 
-// Health knows whether the node can store. It reports a cause that lasts, and no election. The zero
-// value is healthy.
+// Health tracks whether the node can store messages. It ignores short failures, such as elections. The zero value is healthy.
 type Health struct {
 	mu    sync.Mutex
-	since time.Time // when it began to be wrong; zero while it is well
-	why   error
+	since time.Time // start of the current failure; zero while healthy
+	cause error
 }
 
-// Observe notes why the node cannot store now, or nil.
-func (h *Health) Observe(why error, now time.Time) {
+// Observe records the result of a storage check.
+func (h *Health) Observe(cause error, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.why = why
+	h.cause = cause
 	switch {
-	case why == nil:
+	case cause == nil:
 		h.since = time.Time{}
 	case h.since.IsZero():
 		h.since = now
 	}
 }
 
-// Trouble returns why the node cannot store, or nil. Lost storage is reported at once, because it
+// Err returns why the node cannot store, or nil. Lost storage is reported at once, because it
 // does not come back by itself.
-func (h *Health) Trouble(now time.Time) error {
+func (h *Health) Err(now time.Time) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.why == nil {
+	if h.cause == nil {
 		return nil
 	}
 	for _, lost := range []error{engine.ErrStopped, engine.ErrStorageLost, engine.ErrFailed} {
-		if errors.Is(h.why, lost) {
-			return h.why
+		if errors.Is(h.cause, lost) {
+			return h.cause
 		}
 	}
-	patience := leaderless
-	if errors.Is(h.why, engine.ErrAlone) {
-		patience = aloneFor
+	grace := leaderless
+	if errors.Is(h.cause, engine.ErrAlone) {
+		grace = isolationGrace
 	}
-	if now.Sub(h.since) < patience {
+	if now.Sub(h.since) < grace {
 		return nil
 	}
-	return h.why
+	return h.cause
 }

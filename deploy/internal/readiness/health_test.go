@@ -9,7 +9,7 @@ import (
 	"dms/deploy/engine"
 )
 
-func TestAnElectionIsNoTroubleAndLostStorageIsAtOnce(t *testing.T) {
+func TestHealthToleratesElectionsButNotLostStorage(t *testing.T) {
 	start := time.Now()
 	at := func(s time.Duration) time.Time { return start.Add(s * time.Second) }
 	leaderless := errors.New("no leader")
@@ -17,7 +17,7 @@ func TestAnElectionIsNoTroubleAndLostStorageIsAtOnce(t *testing.T) {
 	var h Health
 	for _, step := range []struct {
 		second time.Duration
-		why    error
+		cause  error
 		want   bool
 	}{
 		{0, nil, false}, {1, leaderless, false}, {9, leaderless, false}, {10, nil, false},
@@ -25,9 +25,9 @@ func TestAnElectionIsNoTroubleAndLostStorageIsAtOnce(t *testing.T) {
 		{70, lost, true}, {71, leaderless, false}, {82, leaderless, true}, {83, nil, false},
 		{90, engine.ErrAlone, false}, {91, nil, false}, {92, engine.ErrAlone, false}, {94, engine.ErrAlone, true}, {95, nil, false},
 	} {
-		h.Observe(step.why, at(step.second))
-		if err := h.Trouble(at(step.second)); (err != nil) != step.want {
-			t.Errorf("second %d, %v: trouble %v, want %v", step.second, step.why, err, step.want)
+		h.Observe(step.cause, at(step.second))
+		if err := h.Err(at(step.second)); (err != nil) != step.want {
+			t.Errorf("second %d, %v: trouble %v, want %v", step.second, step.cause, err, step.want)
 		}
 	}
 }

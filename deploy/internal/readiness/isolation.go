@@ -17,7 +17,7 @@ var errIsolated = dms.Errorf(dms.Unavailable, "this node cannot reach any other 
 type Isolation struct {
 	connected atomic.Pointer[context.Context] // canceled while the node is isolated
 
-	// Used only by observe.
+	// Used only by Observe.
 	cancel context.CancelFunc
 	since  time.Time // when the last route was lost; zero while there is one
 }
@@ -34,7 +34,7 @@ func (i *Isolation) Observe(alone bool, now time.Time) {
 		i.since = time.Time{}
 	case i.since.IsZero():
 		i.since = now
-	case now.Sub(i.since) >= aloneFor:
+	case now.Sub(i.since) >= isolationGrace:
 		i.cancel()
 	}
 }

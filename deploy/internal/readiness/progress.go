@@ -23,6 +23,7 @@ type Progress struct {
 	logged time.Time
 }
 
+// Set records the progress, and logs it at most every logProgressEvery.
 func (p *Progress) Set(log *slog.Logger, text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -32,6 +33,7 @@ func (p *Progress) Set(log *slog.Logger, text string) {
 	}
 }
 
+// Clear marks the step as finished.
 func (p *Progress) Clear() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A leader that cannot read a record says that there is none. No node starts without the service's own records, and replicas are
-// compared only by nodes that have started. So until then a node keeps its damaged replicas of these from leading.
+// A leader that cannot read a record reports it as missing. Nodes need the control records to start, and only started nodes scrub.
+// Until then, a node keeps its corrupt replicas of these records from leading.
 
 const (
 	buckets    = "KV_*" // the names of streams of records
@@ -46,7 +46,7 @@ func (r *Repairer) YieldDamagedRecords(ctx context.Context, account string) erro
 	return nil
 }
 
-// yield gives up the lead of a stream whenever the member has it, until the scrubber does that.
+// yield steps down whenever the server leads the stream, until the scrubber takes over.
 func (r *Repairer) yield(ctx context.Context, one *engine.Supervisor, k scrub.Key) {
 	found := func(s memberScrub) bool {
 		return s.member == one.Name() && slices.ContainsFunc(s.Findings(), func(f scrub.Finding) bool { return f.Key == k })

@@ -12,16 +12,15 @@ import (
 	"dms/deploy/scrub"
 )
 
-// rebuild moves the files of a stream out of the store while the member does not run. When the
-// member runs again, it gets the stream from the leader. The old files are removed only when the
-// new replica is whole, because even a damaged copy may be needed.
+// rebuild quarantines a stream's files while the server is stopped. After the restart, the server copies the stream from the
+// leader. The old files are kept until the new replica is complete, because even a corrupt copy may be needed.
 func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(context.Context) error) (err error) {
 	release, err := b.lock.acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("wait for other repairs: %w", err)
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	if err := b.room(k); err != nil {
+	if err := b.checkSpace(k); err != nil {
 		return err
 	}
 	if err := ready(ctx); err != nil {
@@ -38,14 +37,14 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 	moved := false
 	err = b.supervisor.Work(ctx, func(store string) error {
 		if ctx.Err() != nil {
-			return context.Cause(ctx) // others may repair by now
+			return context.Cause(ctx) // another node may hold the lock by now
 		}
-		if err := moveAside(scrub.StreamFolder(store, k), b.aside(k)); err != nil {
+		if err := quarantine(scrub.StreamFolder(store, k), b.quarantineDir(k)); err != nil {
 			return fmt.Errorf("quarantine the replica: %w", err)
 		}
 		moved = true
 		// Otherwise each further start would remove from the new replica what the old one lacked.
-		return engine.MoveSnapshots(store, log, filepath.Join(b.aside(k), "snapshots"))
+		return engine.MoveSnapshots(store, log, filepath.Join(b.quarantineDir(k), "snapshots"))
 	})
 	if !moved {
 		return err
@@ -58,20 +57,19 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 }
 
 // discard deletes the quarantined files of a replica.
-func (b *scrubbing) discard(k scrub.Key) error { return os.RemoveAll(b.aside(k)) }
+func (b *scrubbing) discard(k scrub.Key) error { return os.RemoveAll(b.quarantineDir(k)) }
 
-// allAside is the folder of the files that are moved out of the store, and aside that of one
-// replica.
-func (b *scrubbing) allAside() string {
+// quarantineRoot returns the directory of all quarantined replicas.
+func (b *scrubbing) quarantineRoot() string {
 	return filepath.Join(filepath.Dir(b.supervisor.Store()), "aside")
 }
 
-func (b *scrubbing) aside(k scrub.Key) string {
-	return filepath.Join(b.allAside(), k.Account, k.Stream)
+func (b *scrubbing) quarantineDir(k scrub.Key) string {
+	return filepath.Join(b.quarantineRoot(), k.Account, k.Stream)
 }
 
-// moveAside replaces what was moved there before. It is no error if there is nothing to move.
-func moveAside(from, to string) error {
+// quarantine moves files, and replaces an earlier copy at the destination. A missing source is not an error.
+func quarantine(from, to string) error {
 	if err := errors.Join(os.RemoveAll(to), os.MkdirAll(filepath.Dir(to), 0o700)); err != nil {
 		return err
 	}
@@ -83,8 +81,8 @@ func moveAside(from, to string) error {
 
 var errNoRoom = errors.New("not enough disk space for a second copy of the replica")
 
-// room checks that the disk has room for a second copy of the replica.
-func (b *scrubbing) room(k scrub.Key) error {
+// checkSpace checks that the disk has room for a second copy of the replica.
+func (b *scrubbing) checkSpace(k scrub.Key) error {
 	all, err := b.replicas()
 	if err != nil {
 		return err

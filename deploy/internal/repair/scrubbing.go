@@ -23,21 +23,20 @@ import (
 
 const (
 	suspectEvery = 5 * time.Second
-	scrubWithin  = 5 * time.Second
-	askToRead    = "/read" // ends a question about a stream that is to be read soon
-	// Sizes of the parts of an answer.
-	replicasOfPart = 1000
-	sumsOfPart     = 2000
-	// queuePrefix begins the names of the streams of queues. These lose messages only at their
-	// front.
+	scrubTimeout = 5 * time.Second
+	readSuffix   = "/read" // suffix of a request that also schedules a read of the stream
+	// Sizes of the parts of a response.
+	replicasPerPart = 1000
+	sumsPerPart     = 2000
+	// queuePrefix starts the names of queue streams, which remove messages only from the front.
 	queuePrefix = "q_"
 )
 
 var (
 	// scrubTopic asks for the state of all replicas or, with "account/stream", for the checksums of one.
-	scrubTopic = noderpc.Topic[noderpc.Raw, scrubReport]{Name: "scrub", Timeout: scrubWithin, Failure: "failed to report replica state", Level: slog.LevelDebug}
+	scrubTopic = noderpc.Topic[noderpc.Raw, scrubReport]{Name: "scrub", Timeout: scrubTimeout, Failure: "failed to report replica state", Level: slog.LevelDebug}
 	// suspectTopic starts a scrub on all nodes.
-	suspectTopic = noderpc.Topic[noderpc.Raw, noderpc.Raw]{Name: "suspect", Timeout: scrubWithin}
+	suspectTopic = noderpc.Topic[noderpc.Raw, noderpc.Raw]{Name: "suspect", Timeout: scrubTimeout}
 )
 
 // scrubbing connects package scrub to the member of this node, and to the other nodes.
@@ -83,8 +82,8 @@ type memberScrub struct {
 func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.Scrubber, func(), error) {
 	nodes := &noderpc.Endpoint{Store: o.Store, Name: one.Name(), Members: r.o.Members, Log: r.o.Log}
 	b := &scrubbing{supervisor: one, disk: r.o.Disk, node: one.Name(), nodes: nodes, lock: newClusterLock(o.Store, one.Name(), o.Run)}
-	// The member is ready, so the replicas of an earlier rebuild are whole.
-	if err := os.RemoveAll(b.allAside()); err != nil {
+	// The server is ready, so any earlier rebuild is complete.
+	if err := os.RemoveAll(b.quarantineRoot()); err != nil {
 		return nil, nil, fmt.Errorf("remove quarantined replicas: %w", err)
 	}
 	s, err := scrub.Start(scrub.Options{
@@ -96,46 +95,45 @@ func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.S
 	if err != nil {
 		return nil, nil, err
 	}
-	answered, err := scrubTopic.ServeParts(nodes, func(about noderpc.Raw) ([]scrubReport, error) { return report(s, string(about)) })
+	stopReports, err := scrubTopic.ServeParts(nodes, func(about noderpc.Raw) ([]scrubReport, error) { return report(s, string(about)) })
 	if err != nil {
 		s.Close()
 		return nil, nil, err
 	}
-	heard, err := suspectTopic.Serve(nodes, func(noderpc.Raw) (noderpc.Raw, error) {
+	stopSuspects, err := suspectTopic.Serve(nodes, func(noderpc.Raw) (noderpc.Raw, error) {
 		s.Now()
-		s.ReadNow() // counts do not show a damaged message
+		s.ReadNow() // counts do not reveal a corrupt message
 		return nil, nil
 	})
 	if err != nil {
 		s.Close()
-		answered()
+		stopReports()
 		return nil, nil, err
 	}
-	wait := r.o.Go(func(ctx context.Context) { r.passOn(ctx, nodes, s, one.Unreadable()) })
+	wait := r.o.Go(func(ctx context.Context) { r.forwardSuspicions(ctx, nodes, s, one.Unreadable()) })
 	waitRecovery := r.o.Go(func(ctx context.Context) { b.watchRecovery(ctx, r.o.Log) })
 	return s, func() {
 		waitRecovery()
 		wait()
-		heard()
+		stopSuspects()
 		s.Close()
-		answered()
+		stopReports()
 	}, nil
 }
 
-// scrubReport is a part of what a node tells of its replicas.
+// scrubReport is one part of a node's report on its replicas.
 type scrubReport struct {
 	Replicas []scrub.Replica `json:"r,omitempty"`
 	Sums     []scrub.Sum     `json:"s,omitempty"`
 	Suspect  []scrub.Key     `json:"x,omitempty"`
 }
 
-// report answers with the sums of one stream. If the question names none, it answers with all
-// replicas.
+// report returns the checksums of the requested stream, or the state of all replicas if the request names none.
 func report(s *scrub.Scrubber, about string) ([]scrubReport, error) {
 	var one *scrub.Question
 	if account, stream, ok := strings.Cut(about, "/"); ok {
 		one = &scrub.Question{}
-		stream, one.Read = strings.CutSuffix(stream, askToRead)
+		stream, one.Read = strings.CutSuffix(stream, readSuffix)
 		one.Key = scrub.Key{Account: account, Stream: stream}
 	}
 	all, err := s.Words(one)
@@ -143,10 +141,10 @@ func report(s *scrub.Scrubber, about string) ([]scrubReport, error) {
 		return nil, err
 	}
 	parts := []scrubReport{{Suspect: slices.Collect(maps.Keys(all.Suspect))}}
-	for chunk := range slices.Chunk(all.Replicas, replicasOfPart) {
+	for chunk := range slices.Chunk(all.Replicas, replicasPerPart) {
 		parts = append(parts, scrubReport{Replicas: chunk})
 	}
-	for chunk := range slices.Chunk(all.Sums, sumsOfPart) {
+	for chunk := range slices.Chunk(all.Sums, sumsPerPart) {
 		parts = append(parts, scrubReport{Sums: chunk})
 	}
 	return parts, nil
@@ -177,15 +175,15 @@ func (b *scrubbing) others(ctx context.Context, q *scrub.Question) ([]scrub.Word
 	if q != nil {
 		about = q.Account + "/" + q.Stream
 		if q.Read {
-			about += askToRead
+			about += readSuffix
 		}
 	}
-	answers, err := scrubTopic.Ask(ctx, b.nodes, noderpc.Raw(about))
+	responses, err := scrubTopic.Ask(ctx, b.nodes, noderpc.Raw(about))
 	if err != nil {
 		return nil, err
 	}
 	var all []scrub.Words
-	for node, parts := range answers.ByNode {
+	for node, parts := range responses.ByNode {
 		if node == b.node || !slices.Contains(b.nodes.Members.Names(), node) {
 			continue
 		}
@@ -215,14 +213,13 @@ func (b *scrubbing) stepDown(k scrub.Key) error {
 func (r *Repairer) Suspect() {
 	select {
 	case r.suspects <- struct{}{}:
-	default: // it is on its way already
+	default: // a request is already pending
 	}
 }
 
-// passOn passes on what is found until the node stops. A stream that the storage cannot read is
-// read by the scrubber. If a reader misses something, all nodes compare their replicas, but not
-// more often than every few seconds.
-func (r *Repairer) passOn(ctx context.Context, nodes *noderpc.Endpoint, s *scrub.Scrubber, unreadable <-chan string) {
+// forwardSuspicions runs until the node stops. It passes unreadable streams to the scrubber. When a reader finds a gap, it starts
+// a comparison on all nodes, at most once per suspectEvery.
+func (r *Repairer) forwardSuspicions(ctx context.Context, nodes *noderpc.Endpoint, s *scrub.Scrubber, unreadable <-chan string) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -241,7 +238,7 @@ func (r *Repairer) passOn(ctx context.Context, nodes *noderpc.Endpoint, s *scrub
 	}
 }
 
-// scrubbers returns those of the members of this node.
+// scrubbers returns the scrubbers of this node's servers.
 func (r *Repairer) scrubbers() []memberScrub {
 	if all := r.scrub.Load(); all != nil {
 		return *all
@@ -249,7 +246,7 @@ func (r *Repairer) scrubbers() []memberScrub {
 	return nil
 }
 
-// Counts sums up what was compared. Times are those of the member that is furthest behind.
+// Counts adds up the counters of all local scrubbers, and returns the oldest of their times.
 func (r *Repairer) Counts() (sum scrub.Counts) {
 	for i, s := range r.scrubbers() {
 		c := s.Counts()
@@ -265,7 +262,7 @@ func (r *Repairer) Counts() (sum scrub.Counts) {
 	return sum
 }
 
-// State returns the same for operators, nil if nothing is compared.
+// State returns Counts for the cluster status, or nil if no scrubber runs.
 func (r *Repairer) State() *cluster.Scrub {
 	if len(r.scrubbers()) == 0 {
 		return nil

@@ -19,19 +19,18 @@ import (
 const (
 	stallsSubject = "dms.stalled"
 	stallsEvery   = 2 * time.Second
-	// stalledLooks is how often in a row a replica must be seen stalled. It is first seen 5 s after a start,
-	// and an election takes up to 9 s.
-	stalledLooks = 5
-	// aloneLooks is for how many looks more it waits if both others are whole: time for three elections.
-	aloneLooks    = 15
-	stallsAnswers = 2 * time.Second
-	// forwardedFor is for how long a node reports a replica that it has let go on.
-	forwardedFor = 10 * time.Minute
+	// stalledChecks is how many consecutive checks must find a replica stalled. The first is 5 s after startup, and an election takes
+	// up to 9 s.
+	stalledChecks = 5
+	// aloneChecks is how many more checks it waits if both other replicas are intact: enough for three elections.
+	aloneChecks   = 15
+	stallsTimeout = 2 * time.Second
+	// resumedFor is how long a node keeps reporting a replica that it has resumed.
+	resumedFor = 10 * time.Minute
 )
 
-// stalls lets streams go on that nobody can lead since replicas are stalled, which a power cut of all nodes can
-// cause. The nodes ask each other in the system account, because the streams of the service itself
-// may be stalled too.
+// stalls resumes streams that cannot elect a leader because their replicas are stalled, as after a power failure of all nodes.
+// Nodes communicate through the system account, because the control streams may be stalled too.
 type stalls struct {
 	supervisor *engine.Supervisor
 	conn       *nats.Conn
@@ -39,27 +38,27 @@ type stalls struct {
 	nodes      noderpc.Members
 	log        *slog.Logger
 	lastSkip   *atomic.Int64 // of the Repairer
-	// Only one goroutine uses it: the one that looks also answers.
-	seen map[stall]looks
+	// seen is used only by the goroutine of run.
+	seen map[stall]stallState
 }
 
 // stall names a stalled stream.
 type stall struct{ account, stream string }
 
-// looks is what is known of a stalled replica.
-type looks struct {
+// stallState tracks one stalled replica.
+type stallState struct {
 	engine.Stalled
 	times   int
-	allowed int // how often in a row the reports of all nodes would have let it go on
-	// forwarded is when the replica was let go on. The other nodes may look a little later.
-	forwarded time.Time
+	allowed int // consecutive checks in which all reports allowed it to resume
+	// resumed is when the replica skipped its gap. Other nodes may check slightly later.
+	resumed time.Time
 }
 
-// stallReport is what a node tells of its stalled replicas. It asks others with its own.
+// stallReport lists a node's stalled replicas. It is both the request and the response.
 type stallReport struct {
 	Node    string           `json:"node"`
 	Stalled []engine.Stalled `json:"stalled"`
-	Whole   []engine.Whole   `json:"whole,omitempty"` // of the streams that the question names
+	Whole   []engine.Whole   `json:"whole,omitempty"` // intact replicas of the streams in the request
 }
 
 // WatchStalls resumes stalled streams. The caller must call stop even after an error.
@@ -73,35 +72,35 @@ func (r *Repairer) watchStallsOf(one *engine.Supervisor) (stop func(), err error
 	if err != nil {
 		return nil, fmt.Errorf("watch for stalled streams: %w", err)
 	}
-	asked := make(chan *nats.Msg, 64)
-	if _, err := conn.ChanSubscribe(stallsSubject, asked); err != nil {
+	requests := make(chan *nats.Msg, 64)
+	if _, err := conn.ChanSubscribe(stallsSubject, requests); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("watch for stalled streams: %w", err)
 	}
-	s := &stalls{supervisor: one, conn: conn, node: one.Name(), nodes: r.o.Members, log: r.o.Log, lastSkip: &r.lastSkip, seen: make(map[stall]looks)}
-	wait := r.o.Go(func(ctx context.Context) { s.run(ctx, asked) })
+	s := &stalls{supervisor: one, conn: conn, node: one.Name(), nodes: r.o.Members, log: r.o.Log, lastSkip: &r.lastSkip, seen: make(map[stall]stallState)}
+	wait := r.o.Go(func(ctx context.Context) { s.run(ctx, requests) })
 	return func() { wait(); conn.Close() }, nil
 }
 
-func (s *stalls) run(ctx context.Context, asked <-chan *nats.Msg) {
+func (s *stalls) run(ctx context.Context, requests <-chan *nats.Msg) {
 	t := time.NewTicker(stallsEvery)
 	defer t.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case m := <-asked:
-			s.answer(m)
+		case m := <-requests:
+			s.respond(m)
 		case <-t.C:
-			if s.look() {
-				s.compare(ctx, asked)
+			if s.check() {
+				s.compare(ctx, requests)
 			}
 		}
 	}
 }
 
-// look finds the stalled replicas, and reports whether one has been stalled for long.
-func (s *stalls) look() (long bool) {
+// check finds the stalled replicas, and reports whether one has been stalled for stalledChecks.
+func (s *stalls) check() (long bool) {
 	m := s.supervisor.Member()
 	if m == nil {
 		return false
@@ -111,18 +110,18 @@ func (s *stalls) look() (long bool) {
 		s.log.Debug("failed to list stalled streams", "err", err)
 		return false
 	}
-	now := make(map[stall]looks)
+	now := make(map[stall]stallState)
 	for _, one := range all {
 		k := stall{one.Account, one.Stream}
-		l := looks{Stalled: one, times: 1}
-		if before, ok := s.seen[k]; ok && before.Stalled == one && before.forwarded.IsZero() {
+		l := stallState{Stalled: one, times: 1}
+		if before, ok := s.seen[k]; ok && before.Stalled == one && before.resumed.IsZero() {
 			l.times, l.allowed = before.times+1, before.allowed
 		}
 		now[k] = l
-		long = long || l.times >= stalledLooks
+		long = long || l.times >= stalledChecks
 	}
 	for k, before := range s.seen {
-		if _, again := now[k]; !again && !before.forwarded.IsZero() && time.Since(before.forwarded) < forwardedFor {
+		if _, again := now[k]; !again && !before.resumed.IsZero() && time.Since(before.resumed) < resumedFor {
 			now[k] = before
 		}
 	}
@@ -134,41 +133,41 @@ func (s *stalls) look() (long bool) {
 func (s *stalls) report() stallReport {
 	w := stallReport{Node: s.node}
 	for _, l := range s.seen {
-		if l.times >= stalledLooks {
+		if l.times >= stalledChecks {
 			w.Stalled = append(w.Stalled, l.Stalled)
 		}
 	}
 	return w
 }
 
-// wholeOf lists the replicas of this node that are not stalled, of streams that have no leader and are stalled elsewhere.
-// Of each it tells the part that the other one lacks.
-func (s *stalls) wholeOf(question []byte) []engine.Whole {
+// intactReplicas lists this node's intact replicas of the leaderless streams in a request. For each it reports the range that the
+// stalled replica lacks.
+func (s *stalls) intactReplicas(request []byte) []engine.Whole {
 	var other stallReport
 	m := s.supervisor.Member()
-	if m == nil || json.Unmarshal(question, &other) != nil { // earlier versions name none
+	if m == nil || json.Unmarshal(request, &other) != nil { // earlier versions name none
 		return nil
 	}
 	_, whole, err := m.Leaderless()
 	if err != nil {
 		s.log.Debug("failed to list leaderless streams", "err", err)
 	}
-	asked := make(map[stall]uint64)
+	requests := make(map[stall]uint64)
 	for _, one := range other.Stalled {
-		asked[stall{one.Account, one.Stream}] = one.Last
+		requests[stall{one.Account, one.Stream}] = one.Last
 	}
 	var some []engine.Whole
 	for _, one := range whole {
-		if last, ok := asked[stall{one.Account, one.Stream}]; ok {
+		if last, ok := requests[stall{one.Account, one.Stream}]; ok {
 			some = append(some, m.After(one, last))
 		}
 	}
 	return some
 }
 
-func (s *stalls) answer(m *nats.Msg) {
+func (s *stalls) respond(m *nats.Msg) {
 	w := s.report()
-	w.Whole = s.wholeOf(m.Data)
+	w.Whole = s.intactReplicas(m.Data)
 	text, err := json.Marshal(w)
 	if err == nil {
 		err = m.Respond(text)
@@ -178,10 +177,10 @@ func (s *stalls) answer(m *nats.Msg) {
 	}
 }
 
-// compare asks all nodes. Of the stalled replicas of a stream the one that holds most goes on, unless another one has
-// some of what it lacks.
-func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
-	all, err := s.ask(ctx, asked)
+// compare collects the reports of all nodes. The most complete stalled replica of a stream resumes, unless another replica has
+// messages in its gap.
+func (s *stalls) compare(ctx context.Context, requests <-chan *nats.Msg) {
+	all, err := s.ask(ctx, requests)
 	if err != nil {
 		s.log.Warn("failed to collect reports of stalled streams", "err", err)
 		return
@@ -191,7 +190,7 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 		return
 	}
 	for k, own := range s.seen {
-		if own.times < stalledLooks || !own.forwarded.IsZero() {
+		if own.times < stalledChecks || !own.resumed.IsZero() {
 			continue
 		}
 		peers, err := m.PeersOf(k.account, k.stream)
@@ -200,7 +199,7 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 			continue
 		}
 		due := own.due(all, peers)
-		if own.times == stalledLooks+aloneLooks && own.allowed == 0 {
+		if own.times == stalledChecks+aloneChecks && own.allowed == 0 {
 			s.log.Warn("stream is stalled; waiting for a leader or for a report from every replica", "stream", k.stream, "replicas", len(peers))
 		}
 		if s.seen[k] = own; !due {
@@ -208,8 +207,8 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 		}
 		switch err := s.supervisor.Forward(ctx, []engine.Stalled{own.Stalled}); {
 		case err == nil:
-			own.forwarded = time.Now()
-			s.lastSkip.Store(own.forwarded.Unix())
+			own.resumed = time.Now()
+			s.lastSkip.Store(own.resumed.Unix())
 			s.seen[k] = own
 		case !errors.Is(err, engine.ErrNotStalled) && ctx.Err() == nil:
 			s.log.Error("failed to resume a stalled stream", "err", err)
@@ -217,10 +216,10 @@ func (s *stalls) compare(ctx context.Context, asked <-chan *nats.Msg) {
 	}
 }
 
-// due takes the reports of one look, and says whether the replica goes on now. Two whole ones can elect a leader by themselves,
-// whose Raft log may have what this one lacks.
-func (l *looks) due(all map[string]stallReport, peers []string) bool {
-	if !mayGoOn(all, peers, l.Stalled) {
+// due reports whether the replica should resume now. Two intact replicas first get time to elect a leader, whose Raft log may fill
+// the gap.
+func (l *stallState) due(all map[string]stallReport, peers []string) bool {
+	if !mayResume(all, peers, l.Stalled) {
 		l.allowed = 0
 		return false
 	}
@@ -231,12 +230,12 @@ func (l *looks) due(all map[string]stallReport, peers []string) bool {
 			stalled++
 		}
 	}
-	return stalled > 1 || l.allowed >= aloneLooks
+	return stalled > 1 || l.allowed >= aloneChecks
 }
 
-// mayGoOn reports whether every peer of a stream has reported, and none has a message that the own one would skip. One that has
-// gone on is listed twice, as it was and as it is, and either may show that.
-func mayGoOn(all map[string]stallReport, peers []string, own engine.Stalled) bool {
+// mayResume reports whether every peer of a stream has reported, and none has a message that the local replica would skip. A
+// replica that has resumed is listed in its old and its new state, and either can prove that.
+func mayResume(all map[string]stallReport, peers []string, own engine.Stalled) bool {
 	k, hasNone := stall{own.Account, own.Stream}, make(map[string]bool) // by peer ID
 	for name, w := range all {
 		node := engine.PeerID(name)
@@ -257,24 +256,24 @@ func mayGoOn(all map[string]stallReport, peers []string, own engine.Stalled) boo
 	return len(hasNone) >= engine.Replicas && !slices.ContainsFunc(peers, func(id string) bool { return !hasNone[id] })
 }
 
-// ask collects the reports that come in time, by node. Meanwhile it answers others, which may ask
-// at the same moment.
-func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]stallReport, error) {
-	answers := make(chan *nats.Msg, max(64, 2*len(s.nodes.Names())))
+// ask returns the reports that arrive in time, by node. It serves requests meanwhile, because other nodes may ask at the same
+// time.
+func (s *stalls) ask(ctx context.Context, requests <-chan *nats.Msg) (map[string]stallReport, error) {
+	responses := make(chan *nats.Msg, max(64, 2*len(s.nodes.Names())))
 	inbox := s.conn.NewInbox()
-	sub, err := s.conn.ChanSubscribe(inbox, answers)
+	sub, err := s.conn.ChanSubscribe(inbox, responses)
 	if err != nil {
 		return nil, err
 	}
 	defer sub.Unsubscribe() //nolint:errcheck // it ends with the connection at the latest
-	question, err := json.Marshal(s.report())
+	request, err := json.Marshal(s.report())
 	if err == nil {
-		err = s.conn.PublishRequest(stallsSubject, inbox, question)
+		err = s.conn.PublishRequest(stallsSubject, inbox, request)
 	}
 	if err != nil {
 		return nil, err
 	}
-	timer := time.NewTimer(stallsAnswers)
+	timer := time.NewTimer(stallsTimeout)
 	defer timer.Stop()
 	all := make(map[string]stallReport)
 	for { // no early end: a peer may be a new node that is not in this node's configuration yet
@@ -283,9 +282,9 @@ func (s *stalls) ask(ctx context.Context, asked <-chan *nats.Msg) (map[string]st
 			return nil, context.Cause(ctx)
 		case <-timer.C:
 			return all, nil
-		case m := <-asked:
-			s.answer(m)
-		case m := <-answers:
+		case m := <-requests:
+			s.respond(m)
+		case m := <-responses:
 			var w stallReport
 			if err := json.Unmarshal(m.Data, &w); err != nil {
 				return nil, fmt.Errorf("decode a report of stalled streams: %w", err)

@@ -7,7 +7,7 @@ import (
 	"dms/deploy/engine"
 )
 
-func TestAStalledReplicaGoesOnOnlyIfNobodyHasWhatItLacks(t *testing.T) {
+func TestStalledReplicaResumesOnlyIfNoPeerCanFillItsGap(t *testing.T) {
 	own := engine.Stalled{Account: "A", Stream: "q_1", Last: 7, Snapshot: 100}
 	whole := func(first, last uint64) stallReport {
 		return stallReport{Whole: []engine.Whole{{Account: "B", Stream: "q_1", First: 1, Last: 99}, {Account: "A", Stream: "q_1", First: first, Last: last}}}
@@ -36,14 +36,14 @@ func TestAStalledReplicaGoesOnOnlyIfNobodyHasWhatItLacks(t *testing.T) {
 		"one has a leader":              {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {}}, false},
 		"another stream is, there":      {map[string]stallReport{"n1": at(7), "n2": at(7), "n3": {Stalled: []engine.Stalled{{Account: "B", Stream: "q_1"}}}}, false},
 	} {
-		if got := mayGoOn(c.all, peers(3), own); got != c.want {
+		if got := mayResume(c.all, peers(3), own); got != c.want {
 			t.Errorf("%s: it goes on is %t", name, got)
 		}
 	}
 }
 
-func TestAReplicaThatIsStalledAloneLeavesTheOthersTimeToElect(t *testing.T) {
-	own := looks{Stalled: engine.Stalled{Account: "A", Stream: "q_1", Last: 7, Snapshot: 100}}
+func TestSingleStalledReplicaWaitsForAnElection(t *testing.T) {
+	own := stallState{Stalled: engine.Stalled{Account: "A", Stream: "q_1", Last: 7, Snapshot: 100}}
 	stalled := stallReport{Stalled: []engine.Stalled{own.Stalled}}
 	whole := stallReport{Whole: []engine.Whole{{Account: "A", Stream: "q_1", First: 1, Last: 5}}}
 	if !own.due(map[string]stallReport{"n1": stalled, "n2": stalled, "n3": whole}, peers(3)) {
@@ -52,8 +52,8 @@ func TestAReplicaThatIsStalledAloneLeavesTheOthersTimeToElect(t *testing.T) {
 	if own.due(map[string]stallReport{"n1": stalled, "n2": stalled}, peers(3)) {
 		t.Error("it goes on while a node is away")
 	}
-	for i := 1; i <= aloneLooks; i++ {
-		if got := own.due(map[string]stallReport{"n1": stalled, "n2": whole, "n3": whole}, peers(3)); got != (i == aloneLooks) {
+	for i := 1; i <= aloneChecks; i++ {
+		if got := own.due(map[string]stallReport{"n1": stalled, "n2": whole, "n3": whole}, peers(3)); got != (i == aloneChecks) {
 			t.Errorf("at look %d it goes on is %t", i, got)
 		}
 	}
@@ -79,7 +79,7 @@ func TestSkippingAGapNeedsAReportFromEveryPeer(t *testing.T) {
 		"the fourth omits the stream":   {4, map[string]stallReport{"n1": same, "n2": same, "n3": same, "n4": {}}, false},
 		"a former peer reports instead": {3, map[string]stallReport{"n1": same, "n2": same, "n4": same}, false},
 	} {
-		if got := mayGoOn(c.all, peers(c.peers), own); got != c.want {
+		if got := mayResume(c.all, peers(c.peers), own); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

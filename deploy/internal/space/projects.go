@@ -88,7 +88,7 @@ func (u *Usage) heldSoFar(project tenancy.ProjectID) (int64, error) {
 	return used, err
 }
 
-// Held returns how much of a project's quota is used on this node. With engine.ErrBehind there will be more.
+// Held returns how much of a project's quota is used on this node. With engine.ErrBehind the result is a lower bound.
 func (u *Usage) Held(project tenancy.ProjectID) (most int64, err error) {
 	account, err := u.Accounts.ID(project)
 	if err != nil {

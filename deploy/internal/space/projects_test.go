@@ -13,8 +13,8 @@ import (
 	"dms/tenancy/accounts"
 )
 
-// A node of an earlier version, or one that is down, says nothing of what it stores.
-func TestAMajorityTellsWhatTheFullestNodeStores(t *testing.T) {
+// A node that is down, or runs an earlier version, does not report its usage.
+func TestFullestNeedsAMajority(t *testing.T) {
 	c := enginetest.Start(t)
 	p := tenancy.Project{ID: accounts.Control, Limits: tenancy.Limits{Queues: 16, GroupsPerQueue: 1, StoredBytes: 64 << 20}}
 	c.Provision(t, p)
@@ -26,7 +26,7 @@ func TestAMajorityTellsWhatTheFullestNodeStores(t *testing.T) {
 	for _, step := range []struct {
 		node string
 		held int64
-		want int64 // of those so far; 0: too few
+		want int64 // 0 means too few responses
 	}{{"a", 7, 0}, {"b", 9, 9}} {
 		stop, err := store.ServeAbout(totalTopic.Name, step.node, func(context.Context, string) ([][]byte, error) {
 			b, err := json.Marshal(step.held)

@@ -17,7 +17,7 @@ import (
 	"dms/tenancy"
 )
 
-func TestFiguresOfManySubscriptionsFitIntoMessages(t *testing.T) {
+func TestReportPartsFitIntoMessages(t *testing.T) {
 	const topics, largestPart = 250, 1 << 20
 	group := home.GroupSummary{ID: dms.NewGroupID(), Live: home.LineSummary{Begun: true, Floor: 1e9}, Totals: &home.Totals{}}
 	logs := slices.Repeat([]mapping.LogFigures{{Groups: slices.Repeat([]home.GroupSummary{group}, dms.MaxTargetGroups)}}, topics)
@@ -27,7 +27,7 @@ func TestFiguresOfManySubscriptionsFitIntoMessages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n += len(p.Logs); len(encoded) > largestPart {
+		if n += len(p.Streams); len(encoded) > largestPart {
 			t.Errorf("part %d has %d bytes, want at most %d", i, len(encoded), largestPart)
 		}
 	}
@@ -36,8 +36,8 @@ func TestFiguresOfManySubscriptionsFitIntoMessages(t *testing.T) {
 	}
 }
 
-// benchLogs are what three members say of projects with queues of three groups each.
-func benchLogs(queues int) (logs []mapping.LogFigures, figures []dms.QueueFigures, project tenancy.ProjectID) {
+// benchStreams returns the reports of queues with three groups each.
+func benchStreams(queues int) (logs []mapping.LogFigures, figures []dms.QueueFigures, project tenancy.ProjectID) {
 	project = "d3500000000000000000000000000001"
 	for range queues {
 		q := dms.QueueFigures{
@@ -69,13 +69,12 @@ func (d *discard) Last(context.Context, string) (at time.Time, value []byte, ok 
 	return at, nil, false, nil
 }
 
-// BenchmarkSamplingPass is what a pass costs beside reading the members: their answers in
-// transit, and the sample and its stored form. Divide by the period of 10 s for the share
-// of a core.
+// BenchmarkSamplingPass measures a sampling pass without reading the servers: encoding the reports, and computing and encoding the
+// sample. Divide by the 10 s interval for the share of a CPU.
 func BenchmarkSamplingPass(b *testing.B) {
 	for _, queues := range []int{200, 1000} {
 		b.Run(fmt.Sprintf("%d queues of 3 groups", queues), func(b *testing.B) {
-			logs, figures, project := benchLogs(queues)
+			logs, figures, project := benchStreams(queues)
 			tracker := sample.NewTracker(project)
 			store := &discard{}
 			recorder := history.New(store, store).Recorder()
@@ -99,7 +98,7 @@ func BenchmarkSamplingPass(b *testing.B) {
 func transit(logs []mapping.LogFigures) error {
 	for _, p := range splitReport("run", logs, nil) {
 		raw, err := json.Marshal(p)
-		if err := errors.Join(err, json.Unmarshal(raw, new(figuresPart))); err != nil {
+		if err := errors.Join(err, json.Unmarshal(raw, new(reportPart))); err != nil {
 			return err
 		}
 	}

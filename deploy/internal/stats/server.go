@@ -38,8 +38,8 @@ func DescribeServer(p servers.State, to *cluster.Member) error {
 	return nil
 }
 
-// ReadMember reads from memory what a member stores for projects. If state is not nil, it also adds
-// the member's figures to it.
+// readServer returns a server's project streams from memory, for one account or for all. If state is not nil, it adds the server's
+// metrics to it.
 func readServer(m *engine.Member, account string, state *monitor.Node) ([]mapping.LogFigures, error) {
 	info, err := m.Jsz(&server.JSzOptions{Account: account, Streams: true, Consumer: true, Limit: 1 << 20})
 	if err != nil {
@@ -48,7 +48,7 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 	if state != nil {
 		state.StoreUsed += int64(info.Store)
 		state.StoreLimit += info.Config.MaxStore
-		state.RaftGroups++ // the one of the cluster itself
+		state.RaftGroups++ // the meta group
 		if info.Limits != nil {
 			state.RaftLimit += 1 + info.Limits.MaxHAAssets
 		}
@@ -77,7 +77,7 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 				}
 			}
 			if !led {
-				// Others must know of the stream even while nobody leads it.
+				// Followers report the stream too, so that it is listed during an election.
 				log = mapping.LogFigures{Project: project, Name: s.Name, First: s.State.FirstSeq}
 			}
 			if err == nil && log.OfQuota() {
@@ -88,8 +88,8 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 	return all, nil
 }
 
-// countReplicas reports whether the member leads a stream or consumer, and adds the group and its
-// replicas to the state. A replica is behind if it is missing, or if nobody leads.
+// countReplicas reports whether the server leads a stream or consumer, and adds its Raft group and replicas to state. A replica
+// counts as behind if it is missing or has no leader.
 func countReplicas(state *monitor.Node, c *server.ClusterInfo, member string, least int) bool {
 	if c == nil {
 		return true // not replicated, so there is no other leader
@@ -116,18 +116,18 @@ func countReplicas(state *monitor.Node, c *server.ClusterInfo, member string, le
 		}
 	}
 	missing := max(least-1-len(c.Replicas), 0)
-	if c.Desired != nil { // another one is to take part, or one of these no more
+	if c.Desired != nil { // a replica is being added or removed
 		missing = max(missing, 1)
 	}
 	state.Behind += missing
 	return true
 }
 
-// followsClosely reports whether the replica lacks only what has just been written. Of a stream that is written to,
-// some replica does at most moments. What is confirmed is on two, so one can be lost all the same.
+// followsClosely reports whether a replica lacks only the latest writes, which is normal under load. Confirmed writes are on two
+// replicas, so the cluster can still lose a node.
 func followsClosely(p *server.PeerInfo) bool {
-	const entries, heard = 1000, 3 * time.Second
-	return p.Lag > 0 && p.Lag <= entries && p.Active > 0 && p.Active < heard // 0: it was never heard
+	const entries, maxSilence = 1000, 3 * time.Second
+	return p.Lag > 0 && p.Lag <= entries && p.Active > 0 && p.Active < maxSilence // Active is 0 before the first contact
 }
 
 func millis(t time.Time) int64 {

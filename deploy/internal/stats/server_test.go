@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-func TestReplicasThatTakeNoPartYetAreBehind(t *testing.T) {
+func TestCountReplicas(t *testing.T) {
 	current, lags, away := &server.PeerInfo{Current: true}, &server.PeerInfo{}, &server.PeerInfo{Offline: true}
 	to := func(leader string, desired *server.DesiredClusterInfo, others ...*server.PeerInfo) *server.ClusterInfo {
 		return &server.ClusterInfo{Leader: leader, Replicas: others, Desired: desired}

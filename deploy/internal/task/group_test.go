@@ -10,23 +10,23 @@ import (
 
 var errStopped = errors.New("stopped")
 
-func TestWorkInTheBackgroundIsToldOfTheEndAndWaitedFor(t *testing.T) {
+func TestGroupCancelsAndWaitsForTasks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := NewGroup(t.Context())
+		g := NewGroup(t.Context())
 		ended, ticks := false, 0
-		wait := b.Go(func(ctx context.Context) {
+		wait := g.Go(func(ctx context.Context) {
 			<-ctx.Done()
-			time.Sleep(time.Second) // what it does last
+			time.Sleep(time.Second) // cleanup
 			ended = errors.Is(context.Cause(ctx), errStopped)
 		})
-		b.Every(time.Minute, func(context.Context) { ticks++ })
+		g.Every(time.Minute, func(context.Context) { ticks++ })
 		time.Sleep(2*time.Minute + time.Second)
-		b.Cancel(errStopped)
+		g.Cancel(errStopped)
 		wait()
 		if !ended {
 			t.Error("its end was not waited for, or it was not told why")
 		}
-		if err := b.Wait(); err != nil {
+		if err := g.Wait(); err != nil {
 			t.Error(err)
 		}
 		if ticks != 3 {
@@ -36,12 +36,12 @@ func TestWorkInTheBackgroundIsToldOfTheEndAndWaitedFor(t *testing.T) {
 }
 
 // Storage that hangs must not keep a node from stopping.
-func TestWorkThatDoesNotEndIsNotWaitedForForEver(t *testing.T) {
+func TestWaitTimesOutOnAHungTask(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, hangs := NewGroup(t.Context()), make(chan struct{})
-		b.Go(func(context.Context) { <-hangs })
-		b.Cancel(errStopped)
-		if err := b.Wait(); err == nil {
+		g, hangs := NewGroup(t.Context()), make(chan struct{})
+		g.Go(func(context.Context) { <-hangs })
+		g.Cancel(errStopped)
+		if err := g.Wait(); err == nil {
 			t.Error("it has ended")
 		}
 		close(hangs)

@@ -14,25 +14,23 @@ import (
 )
 
 const (
-	// retryFor is how long a start tries to open what the service stores for itself, after the node
-	// has joined the cluster. Other nodes may be starting too, and lead nothing yet.
-	retryFor      = 5 * time.Minute
+	// retryTimeout limits the retries of one startup step. Other nodes may be starting too, so streams may lack a leader.
+	retryTimeout  = 5 * time.Minute
 	RetryInterval = 500 * time.Millisecond
 )
 
-var errNotOpened = fmt.Errorf("the cluster was unavailable for %v", retryFor)
+var errRetryTimeout = fmt.Errorf("the cluster was unavailable for %v", retryTimeout)
 
-// Retry repeats a step of the start until it succeeds, fails for a cause that does not pass, or
-// takes too long.
+// Retry retries a startup step until it succeeds, fails permanently, or exceeds retryTimeout.
 func Retry(ctx context.Context, log *slog.Logger, what string, step func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, retryFor, errNotOpened)
+	ctx, cancel := context.WithTimeoutCause(ctx, retryTimeout, errRetryTimeout)
 	defer cancel()
-	for told := false; ; told = true {
+	for logged := false; ; logged = true {
 		err := step(ctx)
 		if err == nil || !Transient(err) {
 			return err
 		}
-		if !told { // not at every attempt
+		if !logged { // log only the first failure
 			log.LogAttrs(ctx, slog.LevelWarn, "startup step failed; retrying", slog.String("step", what), slog.Any("err", err))
 		}
 		if !streams.Sleep(ctx, RetryInterval) {
@@ -41,8 +39,7 @@ func Retry(ctx context.Context, log *slog.Logger, what string, step func(context
 	}
 }
 
-// Transient reports whether the error says that too few members answer at the moment, or that the
-// member of this node is being started again.
+// Transient reports whether an error means that there is no quorum at the moment, or that the local server is restarting.
 func Transient(err error) bool {
 	return errors.Is(err, engine.ErrStopped) || streams.PassesInTime(err) || errors.Is(err, tenancy.ErrUnavailable) || errors.Is(err, accounts.ErrUnavailable)
 }

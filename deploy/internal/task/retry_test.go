@@ -16,8 +16,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// notYet is what a start meets while other nodes start, too.
-func notYet() map[string]error {
+// transientErrors are the errors that a node sees while other nodes are starting.
+func transientErrors() map[string]error {
 	return map[string]error{
 		"nobody leads":         fmt.Errorf("open registry: read changes: %w", &jetstream.APIError{ErrorCode: 10008}),
 		"no answer":            fmt.Errorf("open: %w", context.DeadlineExceeded),
@@ -26,8 +26,8 @@ func notYet() map[string]error {
 	}
 }
 
-func TestAStartGoesOnTryingWhileTooFewAnswer(t *testing.T) {
-	for name, err := range notYet() {
+func TestRetryContinuesAfterTransientErrors(t *testing.T) {
+	for name, err := range transientErrors() {
 		synctest.Test(t, func(t *testing.T) {
 			calls := 0
 			failed := Retry(t.Context(), slog.New(slog.DiscardHandler), "open", func(context.Context) error {
@@ -43,13 +43,13 @@ func TestAStartGoesOnTryingWhileTooFewAnswer(t *testing.T) {
 	}
 }
 
-func TestAStartEndsWithAPlainSentenceAtItsDeadline(t *testing.T) {
-	for name, err := range notYet() {
+func TestRetryExplainsItsTimeout(t *testing.T) {
+	for name, err := range transientErrors() {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			failed := Retry(t.Context(), slog.New(slog.DiscardHandler), "open the list of projects", func(context.Context) error { return err })
-			if took := time.Since(began); took != retryFor {
-				t.Errorf("%s: it gave up after %v, want %v", name, took, retryFor)
+			if took := time.Since(began); took != retryTimeout {
+				t.Errorf("%s: it gave up after %v, want %v", name, took, retryTimeout)
 			}
 			if !errors.Is(failed, err) || !strings.HasPrefix(failed.Error(), "open the list of projects: the cluster was unavailable for 5m0s: ") {
 				t.Errorf("%s: it ends with %v", name, failed)
@@ -58,12 +58,12 @@ func TestAStartEndsWithAPlainSentenceAtItsDeadline(t *testing.T) {
 	}
 }
 
-func TestAStartEndsAtOnceForWhatDoesNotPass(t *testing.T) {
+func TestRetryStopsAtAPermanentError(t *testing.T) {
 	refused := errors.New("the bucket is not replicated")
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
 		err := Retry(t.Context(), slog.New(slog.DiscardHandler), "open", func(context.Context) error { calls++; return refused })
-		if err != refused || calls != 1 { //nolint:errorlint // it comes as it is
+		if err != refused || calls != 1 { //nolint:errorlint // the error must not be wrapped
 			t.Errorf("after %d calls: %v", calls, err)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"dms/monitor/watch"
 )
 
-// Samples are the streams of the monitoring.
+// Samples are the streams that store queue samples and alarm events.
 type Samples struct{ Fine, Coarse, Alarms journal }
 
 // OpenSamples opens the streams, which together hold at most bytes.
