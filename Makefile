@@ -134,7 +134,7 @@ sample-soak: tools
 	@TESTS=TestStreamsAcceptWritesSoonAfterLeaderFailure .ci/tier soak
 sample-compat: tools
 	@.ci/packages --check sample-compat
-	@TESTS='TestSQSClientsInPython TestSNSClientsInPython TestCommandsDoWhatThePagesShow' .ci/tier compat
+	@TESTS='TestSQSClientsInPython TestSNSClientsInPython TestDocCommandsProduceTheDocumentedOutput' .ci/tier compat
 sample-race: tools
 	@.ci/packages --check race
 	@for p in $(RACE_SAMPLE); do ls $$p/*_test.go >/dev/null; done

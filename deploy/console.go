@@ -24,25 +24,25 @@ func (n *Node) openSessions(ctx context.Context) (stop, error) {
 	}
 	return nil, task.Retry(ctx, n.log, "open sessions", func(ctx context.Context) (err error) {
 		n.sessions, err = session.Open(ctx, session.Options{
-			Conn: n.own, Sealing: sealing, Idle: n.config.Console.SessionIdle, Life: n.config.Console.SessionLife,
+			Conn: n.controlConn, Sealing: sealing, Idle: n.config.Console.SessionIdle, Life: n.config.Console.SessionLife,
 		})
 		return err
 	})
 }
 
-// makeConsole makes the console. It does not call the identity providers.
-func (n *Node) makeConsole(context.Context) (stop, error) {
+// createConsole creates the web console without contacting the identity providers.
+func (n *Node) createConsole(context.Context) (stop, error) {
 	sealing, err := n.keys.Sealing("console sign-in")
 	if err != nil {
 		return nil, err
 	}
 	base := n.config.API.PublicURL
-	if n.mounted != nil {
-		base = n.URL() // where the development identity provider sends browsers back to
+	if n.devIDP != nil {
+		base = n.URL() // the development identity provider redirects browsers to this URL
 	}
 	o := console.Options{
 		Sessions: n.sessions, Tokens: n.credentials, Trail: n.trail, Sealing: sealing, BaseURL: base,
-		Secure: n.config.SecureBrowsers(), Instance: n.instance(base), ProjectName: n.tenants.name, Log: n.log,
+		Secure: n.config.SecureBrowsers(), Instance: n.cookieInstance(base), ProjectName: n.tenants.name, Log: n.log,
 	}
 	if s := n.config.Console.AccessKeySignIn; s == "true" || s != "false" && len(n.providers) == 0 {
 		o.AccessKeys = struct {
@@ -64,10 +64,10 @@ func (n *Node) makeConsole(context.Context) (stop, error) {
 	return nil, err
 }
 
-// instance returns a part of the cookies' names that tells this cluster from others on the same
-// host, because browsers send a cookie to all ports of a host. A service at the usual port is taken
-// to be alone there.
-func (n *Node) instance(base string) string {
+// cookieInstance returns the part of the cookie names that distinguishes this cluster from others on the same host,
+// because browsers send cookies to all ports of a host. It returns "" for HTTPS on port 443, which is assumed to be the
+// host's only cluster.
+func (n *Node) cookieInstance(base string) string {
 	address := n.config.API.Listen
 	if u, err := url.Parse(base); err == nil && u.Host != "" {
 		address = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"https": "443"}[u.Scheme]))
@@ -79,7 +79,7 @@ func (n *Node) instance(base string) string {
 	return hex.EncodeToString(id[:4])
 }
 
-// consoleProvider returns the identity provider with which people sign in to the console.
+// consoleProvider converts an identity provider's configuration to the console's sign-in settings.
 func consoleProvider(p IdentityProvider) (one console.Provider, err error) {
 	one = console.Provider{
 		ID: p.ID, Name: p.Console.Name, Issuer: p.Issuer, ClientID: p.Console.ClientID, Scopes: p.Console.Scopes,

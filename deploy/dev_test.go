@@ -12,15 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/accesskey"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dms/tenancy/accesskey"
 )
 
-// startDev runs the development service in the folder and returns it with its end.
-func startDev(t *testing.T, folder string, change ...func(*DevOptions)) (d *Dev, stop func()) {
+// startDev starts the development service in a directory, and returns it with its stop function.
+func startDev(t *testing.T, dir string, change ...func(*DevOptions)) (d *Dev, stop func()) {
 	t.Helper()
-	o := DevOptions{Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: folder, DiskLimit: 1 << 30}
+	o := DevOptions{Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: dir, DiskLimit: 1 << 30}
 	for _, f := range change {
 		f(&o)
 	}
@@ -48,10 +48,10 @@ func startDev(t *testing.T, folder string, change ...func(*DevOptions)) (d *Dev,
 	return d, stop
 }
 
-// readEnv lets a shell read dev.env and returns what a child of that shell sees.
-func readEnv(t *testing.T, folder string) map[string]string {
+// readEnv sources dev.env in a shell, and returns the exported DMS and AWS variables.
+func readEnv(t *testing.T, dir string) map[string]string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", `. "$1" && env`, "sh", filepath.Join(folder, "dev.env"))
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", `. "$1" && env`, "sh", filepath.Join(dir, "dev.env"))
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 	out, err := cmd.Output()
 	if err != nil {
@@ -95,11 +95,11 @@ func send(t *testing.T, req *http.Request) int {
 	return resp.StatusCode
 }
 
-func TestDevTellsAShellHowToCallIt(t *testing.T) {
+func TestDevWritesItsEnvFile(t *testing.T) {
 	t.Parallel()
-	folder := filepath.Join(t.TempDir(), "it's a folder")
-	d, _ := startDev(t, folder)
-	env := readEnv(t, folder)
+	dir := filepath.Join(t.TempDir(), "it's a folder")
+	d, _ := startDev(t, dir)
+	env := readEnv(t, dir)
 	if got := env["AWS_ENDPOINT_URL_STS"]; got != d.URL() {
 		t.Errorf("AWS_ENDPOINT_URL_STS is %q, want %q", got, d.URL())
 	}
@@ -116,18 +116,18 @@ func TestDevTellsAShellHowToCallIt(t *testing.T) {
 		t.Errorf("%s is set, which nobody was told of", name)
 	}
 	for _, name := range []string{"dev.env", "id-token", "token"} {
-		info, err := os.Stat(filepath.Join(folder, name))
+		info, err := os.Stat(filepath.Join(dir, name))
 		if err != nil || info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: mode %v, %v, want 0600", name, info.Mode(), err)
 		}
 	}
-	env = readEnv(t, folder)
+	env = readEnv(t, dir)
 	if env["DMS_ENDPOINT"] != d.URL() || env["DMS_ADMIN"] != d.AdminURL() {
 		t.Errorf("the file names %s and %s, the node listens on %s and %s", env["DMS_ENDPOINT"], env["DMS_ADMIN"], d.URL(), d.AdminURL())
 	}
 }
 
-func TestDevTakesAnyCredentialsOnlyIfItIsTold(t *testing.T) {
+func TestDevAcceptsAnyCredentialsOnlyIfEnabled(t *testing.T) {
 	t.Parallel()
 	for _, any := range []bool{false, true} {
 		d, _ := startDev(t, t.TempDir(), func(o *DevOptions) { o.AnyCredentials = any })
@@ -147,11 +147,11 @@ func TestDevTakesAnyCredentialsOnlyIfItIsTold(t *testing.T) {
 	}
 }
 
-func TestDevAdmitsItsCredentials(t *testing.T) {
+func TestDevAcceptsItsCredentials(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	d, _ := startDev(t, folder)
-	env := readEnv(t, folder)
+	dir := t.TempDir()
+	d, _ := startDev(t, dir)
+	env := readEnv(t, dir)
 	one, two := d.URL()+"/v2/"+env["DMS_PROJECT_ID"]+"/queues", d.URL()+"/v2/"+env["DMS_PROJECT2_ID"]+"/queues"
 	signed := func(url, id, secret string) int {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
@@ -186,7 +186,7 @@ func TestDevAdmitsItsCredentials(t *testing.T) {
 	if status := call(t, d.AdminURL()+"/readyz", ""); status != http.StatusOK {
 		t.Errorf("/readyz answers %d", status)
 	}
-	// A redirect would lose the signature; unclean paths are unknown ones.
+	// An unclean path must be rejected, because a redirect would invalidate the request's signature.
 	if status := call(t, d.URL()+"/v2//queues/../queues", env["DMS_TOKEN"]); status < 400 || status >= 500 {
 		t.Errorf("an unclean path is answered with %d, want a refusal", status)
 	}
@@ -199,9 +199,9 @@ func TestDevAdmitsItsCredentials(t *testing.T) {
 // The id token is exchanged the way the official SDK does it.
 func TestDevExchangesItsIDToken(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	d, _ := startDev(t, folder)
-	env := readEnv(t, folder)
+	dir := t.TempDir()
+	d, _ := startDev(t, dir)
+	env := readEnv(t, dir)
 	idToken, err := os.ReadFile(env["DMS_ID_TOKEN_FILE"])
 	if err != nil {
 		t.Fatal(err)
@@ -230,8 +230,9 @@ func TestDevExchangesItsIDToken(t *testing.T) {
 	}
 }
 
-// Two services side by side find every global, and a restart every promise of the folder.
-func TestDevsRunSideBySideAndKeepTheirFolders(t *testing.T) {
+// Running two services in one process detects shared global state. A restart checks that the data directory preserves
+// the credentials.
+func TestDevServicesAreIsolatedAndSurviveARestart(t *testing.T) {
 	t.Parallel()
 	one, two := t.TempDir(), t.TempDir()
 	d1, stop1 := startDev(t, one)
@@ -260,7 +261,7 @@ func TestDevsRunSideBySideAndKeepTheirFolders(t *testing.T) {
 	}
 }
 
-func TestDevListensOnThisMachineOnly(t *testing.T) {
+func TestDevListensOnLoopbackOnly(t *testing.T) {
 	for _, o := range []DevOptions{
 		{Listen: "0.0.0.0:0"}, {Listen: "[::]:0"}, {Listen: "192.0.2.1:80"}, {Listen: ":8080"}, {Admin: "0.0.0.0:0"}, {Listen: "nonsense"},
 	} {
@@ -271,7 +272,7 @@ func TestDevListensOnThisMachineOnly(t *testing.T) {
 	}
 }
 
-// The node reports what failed and ends.
+// Run returns the error that made the node fail.
 func TestRunEndsWhenTheNodeFails(t *testing.T) {
 	d, err := NewDev(t.Context(), DevOptions{Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: t.TempDir(), DiskLimit: 1 << 30}, quiet())
 	if err != nil {
@@ -292,5 +293,23 @@ func TestRunEndsWhenTheNodeFails(t *testing.T) {
 	})
 	if !errors.Is(err, broken) {
 		t.Errorf("Run answers %v, want the failure", err)
+	}
+}
+
+func TestDevAllowsLoopbackTargetsUnlessItIsRemote(t *testing.T) {
+	for _, remote := range []bool{false, true} {
+		c, _, err := DevOptions{AllowRemote: remote}.config()
+		if err != nil {
+			t.Fatal(err)
+		}
+		pusher, err := (&Node{config: c}).newPusher()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for url, loopback := range map[string]bool{"http://localhost:3000": true, "http://[::1]:3000": true, "https://127.0.0.2": true, "https://10.0.0.1": false} {
+			if err := pusher.CheckURL(url); (err == nil) != (loopback && !remote) {
+				t.Errorf("%s with AllowRemote = %t: %v", url, remote, err)
+			}
+		}
 	}
 }

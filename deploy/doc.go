@@ -1,4 +1,3 @@
-// Package deploy assembles a node: it starts the JetStream member, then the parts of the other
-// packages in the order of parts.go, and stops them in the opposite order. Tests and other programs
-// can start a real node with it.
+// Package deploy assembles a node: it starts the embedded NATS server and the other components in the order of
+// components.go, and stops them in reverse. Tests and other programs can use it to run a real node.
 package deploy

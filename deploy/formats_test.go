@@ -22,7 +22,7 @@ func TestTheDataFormatIsRaisedOnlyWhenEveryNodeConfirms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Stop(t, 2) // like an older version, it does not answer
+	c.Stop(t, 2) // a stopped node, like an older version, does not confirm the new format
 	if raise(ctx) == nil {
 		t.Fatal("the format was raised without the third node")
 	}
@@ -57,7 +57,7 @@ func testGroupChangeWaitsForUpgrade(t *testing.T, oldFormat int, patch string) {
 	}
 	via := c.Manager(t, 0)
 	_, group := via.MakeQueue()
-	c.Stop(t, 2) // like an older version, it does not answer
+	c.Stop(t, 2) // a stopped node, like an older version, does not confirm the new format
 	via.Must(503, "PATCH", group, patch, nil)
 	c.Restart(t, 2)
 	deploytest.WaitWithin(t, 3*time.Minute, "the change is accepted", func() (string, bool) {

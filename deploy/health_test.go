@@ -17,7 +17,7 @@ import (
 	"dms/tenancy/streams"
 )
 
-func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
+func TestReadinessReportsAFailedDisk(t *testing.T) {
 	w, err := disk.Open(disk.Options{
 		Dir: t.TempDir(), KeepFree: 1, Reserve: -1, Every: time.Hour, TryEvery: time.Millisecond,
 		Look: func() (disk.Space, error) { return disk.Space{Total: 1000, Free: 500}, nil },
@@ -31,27 +31,27 @@ func TestANodeWithABrokenDiskIsNotReadyAndSaysWhy(t *testing.T) {
 	serving := http.NotFoundHandler()
 	n.handler.Store(&serving)
 	for end := time.Now().Add(time.Minute); ; {
-		why := n.notReady()
-		if strings.Contains(why, disk.ErrBroken.Error()) && strings.Contains(why, syscall.EIO.Error()) {
+		reason := n.notReady()
+		if strings.Contains(reason, disk.ErrBroken.Error()) && strings.Contains(reason, syscall.EIO.Error()) {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatalf("the node says %q", why)
+			t.Fatalf("the node says %q", reason)
 		}
 		runtime.Gosched()
 	}
-	// While its storage runs, it serves who asks all the same. Without, nobody is kept waiting.
+	// The node still serves requests while its storage runs. Once storage has stopped, it responds 503 immediately.
 	for storage, want := range map[error]int{nil: http.StatusNotFound, engine.ErrStopped: http.StatusServiceUnavailable} {
 		n.health.Observe(storage, time.Now())
-		answer := httptest.NewRecorder()
-		n.serveAPI(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v2/p/queues", nil))
-		if answer.Code != want {
-			t.Errorf("when its storage says %v it answers %d, want %d", storage, answer.Code, want)
+		response := httptest.NewRecorder()
+		n.serveAPI(response, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v2/p/queues", nil))
+		if response.Code != want {
+			t.Errorf("when its storage says %v it answers %d, want %d", storage, response.Code, want)
 		}
 	}
 }
 
-func TestANodeWithAWrongClockAnswersNoRequests(t *testing.T) {
+func TestNodeWithAWrongClockRejectsRequests(t *testing.T) {
 	var n Node
 	var api http.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	n.handler.Store(&api)
@@ -69,8 +69,8 @@ func TestANodeWithAWrongClockAnswersNoRequests(t *testing.T) {
 		if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("with a wrong clock it answers %d %q, want 503 with %q", w.Code, w.Body, want)
 		}
-		if why := n.notReady(); !strings.Contains(why, want) {
-			t.Errorf("not ready because %q, want %q", why, want)
+		if reason := n.notReady(); !strings.Contains(reason, want) {
+			t.Errorf("not ready because %q, want %q", reason, want)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func TestAnIsolatedNodeFailsRequestsAtOnce(t *testing.T) {
 		}
 		n.isolation.Observe(false, time.Now())
 		go want("/v2/p/queues", http.StatusServiceUnavailable, 5*time.Second)
-		for _, alone := range []bool{true, false, true, true, true} { // the first loss is too short to count
+		for _, alone := range []bool{true, false, true, true, true} { // the first partition is too short to count
 			time.Sleep(time.Second)
 			n.isolation.Observe(alone, time.Now())
 		}
@@ -119,4 +119,17 @@ func TestAnIsolatedNodeFailsRequestsAtOnce(t *testing.T) {
 		n.isolation.Observe(false, time.Now())
 		want("/v2/p/queues", http.StatusOK, streams.HoldFor)
 	})
+}
+
+func TestProfilesAreServedOnlyIfEnabled(t *testing.T) {
+	t.Parallel()
+	for enabled, want := range map[bool]int{false: http.StatusNotFound, true: http.StatusOK} {
+		var n Node
+		n.config.Admin.Pprof = enabled
+		w := httptest.NewRecorder()
+		n.adminHandler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/debug/pprof/heap", nil))
+		if w.Code != want {
+			t.Errorf("admin.pprof %t: got %d, want %d", enabled, w.Code, want)
+		}
+	}
 }

@@ -8,7 +8,7 @@ import (
 	"dms/deploy/deploytest"
 )
 
-func TestAQueueThatNobodyUsesCostsNoStream(t *testing.T) {
+func TestIdleQueueHibernatesAndResumes(t *testing.T) {
 	t.Parallel()
 	c := deploytest.Start(t, func(c *deploy.Config) { c.Queues.SleepAfter = time.Second })
 	first, second, third := c.Manager(t, 0), c.Manager(t, 1), c.Manager(t, 2)

@@ -30,7 +30,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Whatever a test started must have ended.
+// TestMain fails if a test leaks a goroutine.
 func TestMain(m *testing.M) {
 	enginetest.RunBeside(4)
 	goleak.VerifyTestMain(m)
@@ -40,7 +40,7 @@ const testLimit = time.Minute
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// loneNode configures one node whose two peers never come.
+// loneNode configures one node whose two peers never start.
 func loneNode(t *testing.T) Config {
 	t.Helper()
 	dir := t.TempDir()
@@ -83,7 +83,7 @@ func TestNodeWithoutPeersIsAliveButNotReady(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A start may take long before it comes to Start; nobody is left without an answer.
+	// The listeners must respond even before Start, because opening storage can be slow.
 	if status, body, _ := get(t, n.AdminURL()+"/livez"); status != http.StatusOK {
 		t.Errorf("/livez answers %d %q, want 200", status, body)
 	}
@@ -98,8 +98,8 @@ func TestNodeWithoutPeersIsAliveButNotReady(t *testing.T) {
 		t.Errorf("the admin listener answers an API call with %d, want 404", status)
 	}
 	started := make(chan error, 1)
-	go func() { started <- n.Start(t.Context()) }() // ends through Stop, below
-	// A start holds the lock for as long as it lasts.
+	go func() { started <- n.Start(t.Context()) }() // the Stop below ends this goroutine
+	// Wait until Start is running; it holds n.mu throughout.
 	for n.mu.TryLock() {
 		n.mu.Unlock()
 		if len(started) > 0 {
@@ -125,7 +125,7 @@ func TestNodeWithoutPeersIsAliveButNotReady(t *testing.T) {
 
 func TestNodeThatNeverStartedCanBeStopped(t *testing.T) {
 	c := loneNode(t)
-	for range 2 { // the second time proves that the first left nothing behind
+	for range 2 { // the second round proves that the first released all resources
 		n, err := New(t.Context(), c, quiet())
 		if err != nil {
 			t.Fatal(err)
@@ -136,7 +136,7 @@ func TestNodeThatNeverStartedCanBeStopped(t *testing.T) {
 	}
 }
 
-func TestNewUndoesWhatItBegan(t *testing.T) {
+func TestFailedNewReleasesItsResources(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +166,7 @@ func TestNewUndoesWhatItBegan(t *testing.T) {
 			if n, err := New(t.Context(), c, quiet()); err == nil {
 				t.Fatalf("made a node: %v", n.Stop(t.Context()))
 			}
-			unlock, err := lockFolder(good.DataFolder)
+			unlock, err := lockDir(good.DataFolder)
 			if err != nil {
 				t.Fatalf("the data folder is still taken: %v", err)
 			}
@@ -184,7 +184,7 @@ func TestNewUndoesWhatItBegan(t *testing.T) {
 	}
 }
 
-func TestTwoNodesCannotShareAFolder(t *testing.T) {
+func TestTwoNodesCannotShareADataDirectory(t *testing.T) {
 	c := loneNode(t)
 	n, err := New(t.Context(), c, quiet())
 	if err != nil {
@@ -198,14 +198,14 @@ func TestTwoNodesCannotShareAFolder(t *testing.T) {
 	}
 }
 
-func TestRunEndsWhenAskedWhileStarting(t *testing.T) {
+func TestRunReturnsWhenCanceledDuringStartup(t *testing.T) {
 	n, err := New(t.Context(), loneNode(t), quiet())
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	go func() { // ends through cancel, below
+	go func() { // the cancel below ends this goroutine
 		done <- n.Run(ctx, func() error { return errors.New("a lone node said that it is ready") })
 	}()
 	get(t, n.AdminURL()+"/livez") // the node is starting now
@@ -220,7 +220,7 @@ func TestRunEndsWhenAskedWhileStarting(t *testing.T) {
 	}
 }
 
-// failingStorage has failed for good.
+// failingStorage is a server set whose permanent failure the test controls.
 type failingStorage struct {
 	servers.Set
 	failed chan error
@@ -228,7 +228,7 @@ type failingStorage struct {
 
 func (s failingStorage) Failed() <-chan error { return s.failed }
 
-// Only another process gets over a storage that does not end, so the start must not wait for it.
+// Only a new process can replace stuck storage, so startup must fail instead of waiting.
 func TestRunEndsWhenTheStorageFailsWhileStarting(t *testing.T) {
 	n, err := New(t.Context(), loneNode(t), quiet())
 	if err != nil {
@@ -247,7 +247,7 @@ func TestRunEndsWhenTheStorageFailsWhileStarting(t *testing.T) {
 	}
 }
 
-func TestAPISpeaksTLSWhenItHasACertificate(t *testing.T) {
+func TestAPIUsesTLSWhenItHasACertificate(t *testing.T) {
 	c := loneNode(t)
 	pool := selfSigned(t, &c)
 	n, err := New(t.Context(), c, quiet())
@@ -255,7 +255,7 @@ func TestAPISpeaksTLSWhenItHasACertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	started := make(chan error, 1)
-	go func() { started <- n.Start(t.Context()) }() // ends through Stop, below
+	go func() { started <- n.Start(t.Context()) }() // the Stop below ends this goroutine
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.URL()+"/openapi.yaml", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -277,7 +277,7 @@ func TestAPISpeaksTLSWhenItHasACertificate(t *testing.T) {
 	<-started
 }
 
-// selfSigned gives the API a certificate of its own and returns who vouches for it.
+// selfSigned configures a self-signed API certificate, and returns a pool that trusts it.
 func selfSigned(t *testing.T, c *Config) *x509.CertPool {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -27,10 +27,10 @@ func newLogger(o LogOptions, w io.Writer, level *slog.LevelVar) (*slog.Logger, e
 	if o.Format == "json" {
 		h = slog.NewJSONHandler(w, options)
 	}
-	return slog.New(monitor.TraceLog(onceEach{next: h})), nil
+	return slog.New(monitor.TraceLog(dedupHandler{next: h})), nil
 }
 
-// withUnit writes a time such as "18.8ms". In JSON it would be a number of nanoseconds.
+// withUnit formats durations as text such as "18.8ms". The JSON handler would write nanoseconds.
 func withUnit(_ []string, a slog.Attr) slog.Attr {
 	if a.Value.Kind() == slog.KindDuration {
 		a.Value = slog.StringValue(a.Value.Duration().String())
@@ -38,14 +38,14 @@ func withUnit(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// onceEach writes each key once in a line. A part of the service names itself where the whole has
-// named itself before, and the last one counts.
-type onceEach struct {
+// dedupHandler is a slog handler that keeps only the last value of each attribute key. A subsystem can thus override an
+// inherited attribute such as "component".
+type dedupHandler struct {
 	next  slog.Handler
 	attrs []slog.Attr
 }
 
-func put(attrs []slog.Attr, a slog.Attr) []slog.Attr {
+func setAttr(attrs []slog.Attr, a slog.Attr) []slog.Attr {
 	if i := slices.IndexFunc(attrs, func(b slog.Attr) bool { return a.Key != "" && b.Key == a.Key }); i >= 0 {
 		attrs[i] = a
 		return attrs
@@ -53,12 +53,12 @@ func put(attrs []slog.Attr, a slog.Attr) []slog.Attr {
 	return append(attrs, a)
 }
 
-func (h onceEach) Enabled(ctx context.Context, l slog.Level) bool { return h.next.Enabled(ctx, l) }
+func (h dedupHandler) Enabled(ctx context.Context, l slog.Level) bool { return h.next.Enabled(ctx, l) }
 
-func (h onceEach) Handle(ctx context.Context, r slog.Record) error {
+func (h dedupHandler) Handle(ctx context.Context, r slog.Record) error {
 	attrs := slices.Clone(h.attrs)
 	r.Attrs(func(a slog.Attr) bool {
-		attrs = put(attrs, a)
+		attrs = setAttr(attrs, a)
 		return true
 	})
 	line := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
@@ -66,14 +66,14 @@ func (h onceEach) Handle(ctx context.Context, r slog.Record) error {
 	return h.next.Handle(ctx, line)
 }
 
-func (h onceEach) WithAttrs(more []slog.Attr) slog.Handler {
+func (h dedupHandler) WithAttrs(more []slog.Attr) slog.Handler {
 	h.attrs = slices.Clone(h.attrs)
 	for _, a := range more {
-		h.attrs = put(h.attrs, a)
+		h.attrs = setAttr(h.attrs, a)
 	}
 	return h
 }
 
-func (h onceEach) WithGroup(name string) slog.Handler {
-	return onceEach{next: h.next.WithAttrs(h.attrs).WithGroup(name)}
+func (h dedupHandler) WithGroup(name string) slog.Handler {
+	return dedupHandler{next: h.next.WithAttrs(h.attrs).WithGroup(name)}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestALineOfTheLogHasEachKeyOnceAndTimesWithTheirUnit(t *testing.T) {
+func TestLoggerDeduplicatesKeysAndFormatsDurations(t *testing.T) {
 	for format, want := range map[string]string{
 		"json": `"msg":"read","component":"watch","node":"n1","took":"18.5ms","rest":{"component":"inner"}}`,
 		"text": `msg=read component=watch node=n1 took=18.5ms rest.component=inner`,

@@ -32,7 +32,7 @@ type resizedCluster struct {
 	*deploytest.Cluster
 	deploy.Services
 	queue   dms.QueueRef
-	group   string // path
+	group   string // URL path of the consumer group
 	members int
 	down    []string
 }
@@ -185,7 +185,7 @@ func (c *resizedCluster) clockComparison(t *testing.T) error {
 	return expect(clock.Behind() != nil, c.members-len(c.down) >= 3) // a verdict needs two other nodes
 }
 
-// scrub checks that comparisons complete exactly if all members are up.
+// scrub checks that replica comparisons complete if and only if all nodes are up.
 func (c *resizedCluster) scrub(*testing.T) error {
 	return expect(time.Since(c.Repair.Counts().Passed) < 3*time.Second, c.allUp())
 }

@@ -17,13 +17,13 @@ import (
 	"dms/tenancy"
 )
 
-// benched is what a pass needs, of a development service that serves nobody.
-type benched struct {
+// benchFixture holds the sampling components of a development service whose API is not started.
+type benchFixture struct {
 	*stats.Queues
 	history *history.History
 }
 
-func benchService(b *testing.B) *benched {
+func benchService(b *testing.B) *benchFixture {
 	b.Helper()
 	d, err := NewDev(b.Context(), DevOptions{Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: b.TempDir(), DiskLimit: 2 << 30}, quiet())
 	if err != nil {
@@ -31,23 +31,23 @@ func benchService(b *testing.B) *benched {
 	}
 	b.Cleanup(func() {
 		if err := d.Stop(context.Background()); err != nil {
-			b.Log(err) // closing so many streams may take longer than a stop waits
+			b.Log(err) // closing this many streams may exceed the shutdown timeout
 		}
 	})
-	_, parts := d.parts()
-	until := slices.IndexFunc(parts, func(p part) bool { return p.name == "alarms" }) // or it would watch by itself
-	if err := d.start(b.Context(), parts[:until]); err != nil {
+	_, components := d.components()
+	until := slices.IndexFunc(components, func(p component) bool { return p.name == "alarms" }) // stop before the node's own sampling starts
+	if err := d.start(b.Context(), components[:until]); err != nil {
 		b.Fatal(err)
 	}
-	kept, err := stats.OpenSamples(b.Context(), d.control, d.config.Monitoring.HistoryBytes(d.maxStore))
+	samples, err := stats.OpenSamples(b.Context(), d.control, d.config.Monitoring.HistoryBytes(d.maxStore))
 	if err != nil {
 		b.Fatal(err)
 	}
-	return &benched{&d.stats, history.New(kept.Fine, kept.Coarse)}
+	return &benchFixture{&d.stats, history.New(samples.Fine, samples.Coarse)}
 }
 
-// BenchmarkFullPass is a whole pass over real members in one process: 200 queues of three
-// groups, everything read and stored on three replicas.
+// BenchmarkFullPass measures one monitoring pass on a real single-process cluster: it samples 200 queues with three
+// groups each, and stores the samples on three replicas.
 func BenchmarkFullPass(b *testing.B) {
 	const queues = 200
 	s := benchService(b)
@@ -69,7 +69,7 @@ func BenchmarkFullPass(b *testing.B) {
 		if _, err := broker.Send(b.Context(), q.Ref, dms.Send{Messages: []dms.Message{{Payload: []byte(`{"body":1}`)}}}); err != nil {
 			b.Fatal(err)
 		}
-		for _, g := range groups { // the first consume makes the consumer
+		for _, g := range groups { // the first receive creates the consumer
 			got, err := broker.Receive(b.Context(), g.Ref, dms.Receive{Kind: dms.Live, Max: 1, Wait: 30 * time.Second, AckWait: 5 * time.Minute})
 			if err != nil || len(got.Deliveries) != 1 {
 				b.Fatal(len(got.Deliveries), err)
@@ -78,7 +78,7 @@ func BenchmarkFullPass(b *testing.B) {
 	}
 	tracker := sample.NewTracker(project.ID)
 	recorder := s.history.Recorder()
-	// Eight hundred replicated streams and consumers on three members are busy when nobody asks anything.
+	// Measure the idle CPU usage of the replicated streams and consumers, to subtract it later.
 	idle := cpuTime(b)
 	<-time.After(3 * time.Second)
 	share := float64(cpuTime(b)-idle) / float64(3*time.Second)
@@ -108,7 +108,7 @@ func BenchmarkFullPass(b *testing.B) {
 	b.ReportMetric(float64(pass.Microseconds())/1000/float64(b.N), "cpu-ms/pass")
 }
 
-// cpuTime is what this process has used of the processors.
+// cpuTime returns the CPU time that this process has used.
 func cpuTime(b *testing.B) time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
@@ -117,9 +117,8 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// BenchmarkDataPath is one send of ten messages, their consumption and acknowledgement on
-// three replicas, by processor time, which another load on the machine changes less than
-// it changes the clock.
+// BenchmarkDataPath sends, receives and acknowledges ten messages on three replicas. It reports CPU time, which other
+// load on the machine affects less than wall time.
 func BenchmarkDataPath(b *testing.B) {
 	s := benchService(b)
 	project := devProjects()[0]
@@ -154,7 +153,7 @@ func BenchmarkDataPath(b *testing.B) {
 	}
 }
 
-// round sends ten messages and has them all consumed.
+// round sends, receives and acknowledges ten messages.
 func round(b *testing.B, m monitor.Messages, q dms.QueueRef, g dms.GroupRef) {
 	messages := make([]dms.Message, dms.MaxBatch)
 	for i := range messages {
@@ -179,36 +178,35 @@ func round(b *testing.B, m monitor.Messages, q dms.QueueRef, g dms.GroupRef) {
 	}
 }
 
-// instant moves messages in no time at all.
-type instant struct{}
+// noopBroker is a fake broker whose operations return immediately.
+type noopBroker struct{}
 
-func (instant) Send(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
+func (noopBroker) Send(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
 	return make([]dms.Sent, len(s.Messages)), nil
 }
-func (instant) Receive(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
+func (noopBroker) Receive(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
 	return dms.Batch{Deliveries: make([]dms.Delivery, 10)}, nil
 }
-func (instant) Acknowledge(_ context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) (int, error) {
+func (noopBroker) Acknowledge(_ context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) (int, error) {
 	return len(acks), nil
 }
-func (instant) AcknowledgeEach(_ context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) ([]error, error) {
+func (noopBroker) AcknowledgeEach(_ context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) ([]error, error) {
 	return make([]error, len(acks)), nil
 }
 
-// BenchmarkInstrumentation is what measuring adds to one send, one receive and one
-// acknowledgement.
+// BenchmarkInstrumentation measures the overhead of metrics on one send, one receive and one acknowledgement.
 func BenchmarkInstrumentation(b *testing.B) {
 	tel, err := monitor.Start(monitor.Options{Node: "n1", Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}
-	measured, err := tel.Measure(instant{}, &sample.Traffic{})
+	measured, err := tel.Measure(noopBroker{}, &sample.Traffic{})
 	if err != nil {
 		b.Fatal(err)
 	}
 	q := dms.QueueRef{Project: "d3500000000000000000000000000001", Queue: dms.NewQueueID()}
 	g := dms.GroupRef{QueueRef: q, Group: dms.NewGroupID()}
-	for name, m := range map[string]monitor.Messages{"without": instant{}, "with": measured} {
+	for name, m := range map[string]monitor.Messages{"without": noopBroker{}, "with": measured} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

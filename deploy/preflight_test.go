@@ -12,7 +12,7 @@ import (
 	"dms/deploy/keys"
 )
 
-func TestPreflightRejectsWhatAStartWould(t *testing.T) {
+func TestPreflightFindsStartupErrors(t *testing.T) {
 	t.Parallel()
 	keysDir := filepath.Join(t.TempDir(), "keys")
 	if err := keys.Init(keysDir); err != nil {

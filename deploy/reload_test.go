@@ -16,14 +16,14 @@ import (
 	"dms/deploy/keys"
 )
 
-// A program of somebody else runs a node with a log of its own.
-func TestAProgramRunsANode(t *testing.T) {
+// A third-party program can embed a node and supply its own logger.
+func TestNodeCanBeEmbedded(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	if err := keys.Init(filepath.Join(folder, "keys")); err != nil {
+	dir := t.TempDir()
+	if err := keys.Init(filepath.Join(dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(folder, "dms.yaml")
+	file := filepath.Join(dir, "dms.yaml")
 	text := `{api: {listen: "127.0.0.1:0"}, admin: {listen: "127.0.0.1:0"}, disk: {limit: 1GiB, keep_free: 64MiB, reserve: 1MiB}, stop: {drain: 0s}}`
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -43,19 +43,19 @@ func TestAProgramRunsANode(t *testing.T) {
 	}
 }
 
-// A node takes changed access keys and another level of its log while it runs, and says what it cannot take.
-func TestANodeReadsItsConfigurationAgain(t *testing.T) {
+// A reload applies changed access keys and the log level, and logs the changes that need a restart.
+func TestConfigurationReload(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	if err := keys.Init(filepath.Join(folder, "keys")); err != nil {
+	dir := t.TempDir()
+	if err := keys.Init(filepath.Join(dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"first", "second"} {
-		if err := keys.NewSecret(filepath.Join(folder, name)); err != nil {
+		if err := keys.NewSecret(filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	file := filepath.Join(folder, "dms.yaml")
+	file := filepath.Join(dir, "dms.yaml")
 	write := func(level, key, region string) {
 		t.Helper()
 		text := fmt.Sprintf(`
@@ -86,22 +86,22 @@ access_keys: [{id: %s, secret_file: %s, project: 8f14e45fceea167a5a36dedd4bea254
 			t.Error(err)
 		}
 	}()
-	said := func(text string) {
+	logged := func(text string) {
 		t.Helper()
 		deploytest.WaitWithin(t, time.Minute, text, func() (string, bool) { return log.String(), strings.Contains(log.String(), text) })
 	}
-	said(`"msg":"ready"`)
+	logged(`"msg":"ready"`)
 	write("info", "second", "two")
 	again <- syscall.SIGHUP
-	said(`"needs_restart":"api"`)
+	logged(`"needs_restart":"api"`)
 	if err := os.WriteFile(file, []byte("api: {lisen: x}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	again <- syscall.SIGHUP
-	said("configuration is invalid")
+	logged("configuration is invalid")
 	write("error", "second", "one")
 	again <- syscall.SIGHUP
-	again <- syscall.SIGHUP // the first was read
+	again <- syscall.SIGHUP // this send blocks until the previous reload has finished
 	if n := strings.Count(log.String(), "configuration reloaded"); n != 1 {
 		t.Errorf("with the level error the log says %d times that the configuration was read, want once before", n)
 	}

@@ -2,7 +2,7 @@ package deploy
 
 import (
 	"bytes"
-	_ "embed" // docs/operations/runbook.md
+	_ "embed" // for go:embed
 	"fmt"
 	"net/http"
 	"regexp"
@@ -16,12 +16,13 @@ import (
 //go:embed docs/operations/runbook.md
 var runbookText string
 
-// runbookPath is where alerts link to.
+// runbookPath is the URL path of the runbook, to which alerts link.
 const runbookPath = "/runbook"
 
 var linkToFile = regexp.MustCompile(`\[([^\]]+)\]\([^)#][^)]*\)`)
 
-// runbookPage is the runbook for browsers. Its links to files are left out, since the files are not here.
+// runbookPage renders the runbook as HTML. It removes links to other documentation files, which the node does not
+// serve.
 var runbookPage = sync.OnceValues(func() ([]byte, error) {
 	text := linkToFile.ReplaceAllStringFunc(runbookText, func(link string) string {
 		if strings.Contains(link, "](http") {
@@ -48,5 +49,5 @@ func serveRunbook(w http.ResponseWriter, _ *http.Request) {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
-	_, _ = w.Write(page) // the browser may be gone
+	_, _ = w.Write(page) // fails only if the client has disconnected
 }

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-func TestTheRunbookHasAPlaceForEachAlert(t *testing.T) {
-	answer := httptest.NewRecorder()
-	serveRunbook(answer, nil)
-	page := answer.Body.String()
+func TestRunbookHasAnAnchorForEachAlert(t *testing.T) {
+	response := httptest.NewRecorder()
+	serveRunbook(response, nil)
+	page := response.Body.String()
 	for line := range strings.Lines(runbookText) {
 		if alert, ok := strings.CutPrefix(strings.TrimSpace(line), "## "); ok && !strings.Contains(page, `<h2 id="`+strings.ToLower(alert)+`">`) {
 			t.Errorf("the page has no place %s", alert)

@@ -20,8 +20,8 @@ import (
 	"dms/tenancy/certtest"
 )
 
-// tlsService is a server whose certificate follows its files. It answers with the name
-// of the client's certificate.
+// tlsService is a test server that reloads its certificate. It responds with the common name of the client's
+// certificate.
 type tlsService struct {
 	t         *testing.T
 	authority *certtest.Authority
@@ -51,7 +51,7 @@ func serveTLS(t *testing.T, log *slog.Logger, askClients bool) *tlsService {
 	}
 	server := facade.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if certs := r.TLS.PeerCertificates; len(certs) > 0 {
-			io.WriteString(w, certs[0].Subject.CommonName) //nolint:errcheck // the client notices
+			io.WriteString(w, certs[0].Subject.CommonName) //nolint:errcheck // the client detects a failed write
 		}
 	}), log)
 	server.TLSConfig = s.tls.config()
@@ -75,7 +75,7 @@ func (s *tlsService) client(certs ...tls.Certificate) *http.Client {
 	s.t.Helper()
 	transport := &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{
 		RootCAs: s.authority.Pool(), ClientSessionCache: tls.NewLRUClientSessionCache(0),
-		// Presented whatever the server says it takes.
+		// Present the certificate regardless of the CAs that the server accepts.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			if len(certs) > 0 {
 				return &certs[0], nil
@@ -87,8 +87,8 @@ func (s *tlsService) client(certs ...tls.Certificate) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// get returns what the server sees of the client, what the client sees of the server,
-// and whether the connection was an old one.
+// get sends a request. It returns the common names of the client and server certificates, and whether the connection
+// was reused.
 func (s *tlsService) get(client *http.Client) (seen, server string, reused bool, err error) {
 	s.t.Helper()
 	ctx := httptrace.WithClientTrace(s.t.Context(), &httptrace.ClientTrace{
@@ -107,8 +107,8 @@ func (s *tlsService) get(client *http.Client) (seen, server string, reused bool,
 	return string(b), res.TLS.PeerCertificates[0].Subject.CommonName, reused, err
 }
 
-// until asks over new connections until the server presents the certificate.
-func (s *tlsService) until(name string) {
+// awaitCertificate opens new connections until the server presents the certificate with the given name.
+func (s *tlsService) awaitCertificate(name string) {
 	s.t.Helper()
 	deadline := time.Now().Add(time.Minute)
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -147,12 +147,12 @@ func TestACertificateIsReplacedWithoutDroppingConnections(t *testing.T) {
 	s := serveTLS(t, slog.New(slog.DiscardHandler), false)
 	ctx, cancel := context.WithCancel(t.Context())
 	var work sync.WaitGroup
-	work.Go(func() { s.tls.follow(ctx) })
+	work.Go(func() { s.tls.watch(ctx) })
 	old := s.client()
 	if _, server, _, err := s.get(old); err != nil || server != "first" {
 		t.Fatalf("got %q, %v", server, err)
 	}
-	// Clients that come and go all the time notice nothing.
+	// Clients that keep opening new connections must see no errors during the replacement.
 	var asked, failed atomic.Int64
 	for range 2 {
 		work.Go(func() {
@@ -168,7 +168,7 @@ func TestACertificateIsReplacedWithoutDroppingConnections(t *testing.T) {
 	}
 	for _, name := range []string{"second", "third"} {
 		s.write(name)
-		s.until(name)
+		s.awaitCertificate(name)
 		if _, server, reused, err := s.get(old); err != nil || !reused || server != "first" {
 			t.Errorf("a connection from before: got %q, reused %t, %v", server, reused, err)
 		}
@@ -204,7 +204,7 @@ func TestABrokenCertificateChangesNothing(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var work sync.WaitGroup
-	work.Go(func() { s.tls.follow(ctx) })
+	work.Go(func() { s.tls.watch(ctx) })
 	deadline, tick := time.Now().Add(time.Minute), time.NewTicker(10*time.Millisecond)
 	defer tick.Stop()
 	for !strings.Contains(log.String(), "failed to reload") && time.Now().Before(deadline) {
@@ -212,7 +212,7 @@ func TestABrokenCertificateChangesNothing(t *testing.T) {
 	}
 	certtest.WriteFile(t, s.files.ClientCAFile, s.authority.PEM())
 	s.write("good")
-	s.until("good")
+	s.awaitCertificate("good")
 	cancel()
 	work.Wait()
 	if got := log.String(); strings.Count(got, "failed to reload") != 1 || !strings.Contains(got, "certificate reloaded") || strings.Contains(got, "PRIVATE") {
@@ -241,8 +241,8 @@ func TestClientCertificates(t *testing.T) {
 	}
 }
 
-// A client that was let in must not come back on an old session once its authority is gone.
-func TestAnAuthorityThatIsTakenAwayLetsNobodyBackIn(t *testing.T) {
+// A client must not be able to resume its TLS session after its CA has been removed.
+func TestRemovedCAPreventsSessionResumption(t *testing.T) {
 	s := serveTLS(t, slog.New(slog.DiscardHandler), true)
 	mine := s.authority.Issue(t, "mine")
 	client := s.client(mine)
@@ -259,7 +259,7 @@ func TestAnAuthorityThatIsTakenAwayLetsNobodyBackIn(t *testing.T) {
 	}
 }
 
-func TestHTTP2IsSpokenOverTLS(t *testing.T) {
+func TestTLSNegotiatesHTTP2(t *testing.T) {
 	s := serveTLS(t, slog.New(slog.DiscardHandler), true)
 	res, err := s.client(s.authority.Issue(t, "mine")).Get(s.url)
 	if err != nil {

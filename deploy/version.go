@@ -1,7 +1,7 @@
 package deploy
 
 import (
-	_ "embed" // docs/CHANGELOG.md
+	_ "embed" // for go:embed
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -10,22 +10,22 @@ import (
 //go:embed docs/CHANGELOG.md
 var changelog string
 
-// release is the number of this version, which the changelog has first.
+// release returns the version number from the changelog's first release heading.
 func release() string {
 	_, after, _ := strings.Cut(changelog, "\n## ")
 	number, _, _ := strings.Cut(after, "\n")
 	return number
 }
 
-// BuildInfo says what this binary is made of.
+// BuildInfo describes the versions from which this binary was built.
 type BuildInfo struct {
 	Version  string `json:"version"`  // such as 0.3.0
-	Revision string `json:"revision"` // commit, with "+dirty" when files were changed
+	Revision string `json:"revision"` // Git commit, with "+dirty" if there were uncommitted changes
 	Go       string `json:"go"`
 	Storage  string `json:"storage"` // version of the embedded nats-server
 }
 
-// Build reads what the linker has written into the binary.
+// Build returns the version information embedded in the binary.
 func Build() BuildInfo {
 	b := BuildInfo{Version: release(), Revision: "unknown", Go: runtime.Version(), Storage: "unknown"}
 	info, ok := debug.ReadBuildInfo()

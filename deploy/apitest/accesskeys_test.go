@@ -67,7 +67,7 @@ func everywhere(t *testing.T, c *deploytest.Cluster, what string, status int, pa
 	t.Logf("%s: %d on all nodes after %s", what, status, time.Since(began).Round(10*time.Millisecond))
 }
 
-func TestAccessKeysOfAllNodesAreOne(t *testing.T) {
+func TestAccessKeysAreSharedByAllNodes(t *testing.T) {
 	t.Parallel()
 	c := deploytest.Start(t)
 	project := c.AccessKey(0).Project

@@ -88,7 +88,7 @@ func tellsBrowsersFromClients(t *testing.T, s *signInCluster) {
 
 // A newcomer signs in at the development identity provider's page, by whatever name the
 // browser knows the machine.
-func TestDevLetsPeopleIntoTheConsole(t *testing.T) {
+func TestDevConsoleSignIn(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
 	devtest.Run(t, folder)

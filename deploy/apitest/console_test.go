@@ -69,7 +69,7 @@ func startSignIn(t *testing.T) *signInCluster {
 	return s
 }
 
-func TestPeopleSignInToTheConsole(t *testing.T) {
+func TestConsoleSignInWithIdentityProvider(t *testing.T) {
 	t.Parallel()
 	s := startSignIn(t)
 	t.Run("through two nodes", func(t *testing.T) { signsInThroughTwoNodes(t, s) })

@@ -29,7 +29,7 @@ type attendance struct {
 	Complete  bool
 }
 
-func TestAllNodesTellWhoConsumes(t *testing.T) {
+func TestConsumerListCoversAllNodes(t *testing.T) {
 	t.Parallel()
 	c := deploytest.Start(t)
 	project := c.AccessKey(0).Project

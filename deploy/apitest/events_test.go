@@ -74,7 +74,7 @@ func (w *watcher) until(event string, parts ...string) string {
 	}
 }
 
-func TestEventsGoOnThroughAnotherNode(t *testing.T) {
+func TestEventStreamResumesOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	c := deploytest.Start(t)
 	project := c.AccessKey(0).Project

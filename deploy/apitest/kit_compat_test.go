@@ -29,7 +29,7 @@ func tool(t *testing.T, folder, name string, args ...string) {
 	}
 }
 
-func TestRulesOfTheKitDoWhatTheySay(t *testing.T) {
+func TestPrometheusRulesPassTheirTests(t *testing.T) {
 	tool(t, "../examples/monitoring/prometheus", "promtool", "check", "config", "prometheus.yml")
 	tool(t, "../examples/monitoring/prometheus", "promtool", "check", "rules", "rules.yml")
 	tool(t, "../examples/monitoring/prometheus", "promtool", "test", "rules", "rules_test.yml")

@@ -43,7 +43,7 @@ func decodeYAML(t *testing.T, path string, into any) {
 	}
 }
 
-func TestEveryAlertHasAParagraphAndATest(t *testing.T) {
+func TestEveryAlertHasARunbookEntryAndATest(t *testing.T) {
 	runbook, err := os.ReadFile("../docs/operations/runbook.md")
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestEveryAlertHasAParagraphAndATest(t *testing.T) {
 	}
 }
 
-func TestTheCollectorTakesWhatIsPushed(t *testing.T) {
+func TestCollectorConfigurationAcceptsPushedTelemetry(t *testing.T) {
 	var c struct {
 		Receivers, Processors, Exporters map[string]yaml.Node
 		Service                          struct {

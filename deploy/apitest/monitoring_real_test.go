@@ -164,7 +164,7 @@ func (p *pushed) find(name, trace string) (found []*tracepb.Span) {
 }
 
 // A real Prometheus, a real Alertmanager and a receiver of OTLP watch three nodes.
-func TestTheServiceIsSeenByWhatOperatorsUse(t *testing.T) {
+func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 	folder := t.TempDir()
 	received := newPushed(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", received.URL)

@@ -141,7 +141,7 @@ func value(v *float64) string {
 }
 
 // Alarms, histories and gauges go on through the death of the node that watches.
-func TestQueuesAreWatchedThroughTheDeathOfANode(t *testing.T) {
+func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 	t.Parallel()
 	c := deploytest.StartLogged(t, slog.New(slog.DiscardHandler), func(o *deploy.Config) {
 		watched(o)

@@ -45,7 +45,7 @@ func create(c *deploytest.Caller, body string) (status int, id, code string) {
 	return resp.StatusCode, answer.ID, answer.Code
 }
 
-func TestOfTwoNodesThatCreateANameOneSucceeds(t *testing.T) {
+func TestConcurrentCreatesOfOneNameHaveOneWinner(t *testing.T) {
 	t.Parallel()
 	const lanes, names = 4, 50 // 200 names
 	c := deploytest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Queues = 500 })

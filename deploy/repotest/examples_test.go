@@ -41,7 +41,7 @@ func codeProblems(t *testing.T, files fs.FS) (problems []string) {
 	return problems
 }
 
-func TestPagesShowTheCodeThatRuns(t *testing.T) {
+func TestDocCodeBlocksMatchTheExamples(t *testing.T) {
 	t.Parallel()
 	for _, problem := range codeProblems(t, os.DirFS(moduleRoot(t))) {
 		t.Error(problem)

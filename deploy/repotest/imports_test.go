@@ -126,7 +126,7 @@ func importRules() []importRule {
 // sharedVocabulary may be reached by everyone although "dms/mapping" is above it.
 const sharedVocabulary = "dms/mapping/dms"
 
-func TestLayersStayApart(t *testing.T) {
+func TestImportsFollowTheLayerRules(t *testing.T) {
 	graph := moduleGraph(t)
 	for _, problem := range checkImports(graph, append(importRules(), protocolRules()...)) {
 		t.Error(problem)

@@ -15,7 +15,7 @@ import (
 // mapRow is a line of the map of the code: packages, and what they import of this module.
 type mapRow struct{ packages, imports []string }
 
-func TestTheMapIsThatOfTheCode(t *testing.T) {
+func TestPackageMapMatchesTheCode(t *testing.T) {
 	page, err := os.ReadFile("../docs/development/architecture.md")
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +131,7 @@ var (
 )
 
 // Pages name the test of a promise, and the files where something is done.
-func TestWhatPagesNameExists(t *testing.T) {
+func TestDocsNameOnlyExistingTestsAndFiles(t *testing.T) {
 	root := moduleRoot(t)
 	tests := make(map[string]bool)
 	for dir, files := range goFolders(t) {

@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// TestPinnedVersionsStay holds the versions that other than the newest must be. The
+// TestPinnedVersionsAreUnchanged holds the versions that other than the newest must be. The
 // engine is tested, fault by fault, in one version; the assertions of its test kit are
 // compiled in by the plain version of their module; and later versions of the SDK have
 // no queues.
-func TestPinnedVersionsStay(t *testing.T) {
+func TestPinnedVersionsAreUnchanged(t *testing.T) {
 	for file, pins := range map[string][]string{
 		"../../go.mod": {
 			"github.com/nats-io/nats-server/v2 v2.15.3\n",

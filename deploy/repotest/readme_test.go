@@ -20,7 +20,7 @@ import (
 
 // Each page's examples run in a shell of their own, against one service. Their output must match the page, if it shows any,
 // apart from IDs, receipt handles, secrets and times.
-func TestCommandsDoWhatThePagesShow(t *testing.T) {
+func TestDocCommandsProduceTheDocumentedOutput(t *testing.T) {
 	dir := t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "bin", "dms"), "../../cmd/dms")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -70,7 +70,7 @@ func runExample(t *testing.T, dir, script string) string {
 	return string(got)
 }
 
-func TestShapeKeepsEverythingButIdsAndHandlers(t *testing.T) {
+func TestShapeMasksOnlyVariableValues(t *testing.T) {
 	in := `[{"id":"g-0f8fad5b-d9cb-469f-a165-70867728950e","n":1,"handler":"AQ_x-9","sent":"2026-01-31T12:00:00.123Z","created":1769860800000,"next":"AQ"}]` + "\n\n" +
 		`{"id":"5XK2W0QZ7TJ4N9LRB3CM","at":"2026-01-31T12:00:00Z","end":"2099-12-31T00:00:00Z"}`
 	want := []string{`[{"id":"g-ID","n":1,"handler":"HANDLER","sent":"NOW","created":TIME,"next":"NEXT"}]`, `{"id":"KEY","at":"NOW","end":"2099-12-31T00:00:00Z"}`}

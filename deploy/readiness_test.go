@@ -2,6 +2,8 @@ package deploy
 
 import (
 	"context"
+	"log/slog"
+	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -12,17 +14,17 @@ import (
 	"dms/deploy/keys"
 )
 
-// What load balancers and operators learn from a node that starts or stops.
+// These tests cover the readiness status that load balancers and operators see during startup and shutdown.
 
-// startBeside starts a node, and waits until it says at /readyz what is wanted.
-func startBeside(t *testing.T, c Config, want ...string) {
+// expectStartupStatus starts a node, waits until /readyz responds 503 with all the wanted texts, and stops the node.
+func expectStartupStatus(t *testing.T, c Config, want ...string) {
 	t.Helper()
 	n, err := New(t.Context(), c, quiet())
 	if err != nil {
 		t.Fatal(err)
 	}
 	started := make(chan error, 1)
-	go func() { started <- n.Start(t.Context()) }() // ends through Stop, below
+	go func() { started <- n.Start(t.Context()) }() // the deferred Stop ends this goroutine
 	defer func() {
 		if err := n.Stop(context.WithoutCancel(t.Context())); err != nil {
 			t.Error(err)
@@ -40,15 +42,15 @@ func startBeside(t *testing.T, c Config, want ...string) {
 	})
 }
 
-func TestANodeThatStartsSaysWhoIsMissing(t *testing.T) {
+func TestStartingNodeReportsUnreachablePeers(t *testing.T) {
 	t.Parallel()
 	c := loneNode(t)
-	startBeside(t, c, "starting: there is no connection to n2 at "+c.Cluster.Peers[1].Address, "n3 at ")
+	expectStartupStatus(t, c, "starting: there is no connection to n2 at "+c.Cluster.Peers[1].Address, "n3 at ")
 }
 
-func TestNodesThatDoNotBelongTogetherSayWhy(t *testing.T) {
+func TestStartingNodeReportsRejectedPeers(t *testing.T) {
 	t.Parallel()
-	for why, differ := range map[string]func(t *testing.T, second *Config){
+	for reason, differ := range map[string]func(t *testing.T, second *Config){
 		"other keys": func(t *testing.T, second *Config) {
 			second.Node, second.KeysFolder = "n2", filepath.Join(t.TempDir(), "keys")
 			if err := keys.Init(second.KeysFolder); err != nil {
@@ -65,7 +67,7 @@ func TestNodesThatDoNotBelongTogetherSayWhy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		startBeside(t, first, why)
+		expectStartupStatus(t, first, reason)
 		if err := n.Stop(t.Context()); err != nil {
 			t.Error(err)
 		}
@@ -75,15 +77,15 @@ func TestNodesThatDoNotBelongTogetherSayWhy(t *testing.T) {
 func TestAStoppingNodeServesUntilBalancersNotice(t *testing.T) {
 	t.Parallel()
 	c := loneNode(t)
-	c.Cluster = Default().Cluster                              // all replicas are here
-	c.Stop.Drain, c.Stop.Limit = 5*time.Minute, 10*time.Minute // the test ends the drain
+	c.Cluster = Default().Cluster                              // no peers: all replicas run in this process
+	c.Stop.Drain, c.Stop.Limit = 5*time.Minute, 10*time.Minute // long enough that only the test ends the drain
 	n, err := New(t.Context(), c, quiet())
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	ready, done := make(chan struct{}), make(chan error, 1)
-	go func() { done <- n.Run(ctx, func() error { close(ready); return nil }) }() // ends through stop, below
+	go func() { done <- n.Run(ctx, func() error { close(ready); return nil }) }() // Run returns after stop is called below
 	select {
 	case <-ready:
 	case err := <-done:
@@ -102,5 +104,27 @@ func TestAStoppingNodeServesUntilBalancersNotice(t *testing.T) {
 	n.failed <- nil // ends the drain without an error
 	if err := <-done; err != nil {
 		t.Error(err)
+	}
+}
+
+// Readiness permits stopping the next node, so a reload must not report it during a catch-up.
+func TestReloadDuringCatchUpDoesNotReportReadiness(t *testing.T) {
+	t.Chdir(t.TempDir()) // socket paths must be short
+	systemd, err := net.ListenPacket("unixgram", "notify")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer systemd.Close()
+	t.Setenv("NOTIFY_SOCKET", "notify")
+	n := &Node{log: quiet()}
+	n.handler.Store(new(http.NotFoundHandler()))
+	n.catchingUp.Store(true)
+	n.reload(t.Context(), "missing.yaml", new(slog.LevelVar))
+
+	const marker = "STATUS=reloaded"
+	n.notifySystemd(marker)
+	first := make([]byte, 64)
+	if size, _, err := systemd.ReadFrom(first); err != nil || string(first[:size]) != marker {
+		t.Errorf("systemd received %q, %v", first[:size], err)
 	}
 }

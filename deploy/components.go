@@ -8,47 +8,46 @@ import (
 	"time"
 )
 
-// part is a part of a node. Its start returns what stops it, or nil. It may return that beside an
+// component is one step of a node's startup. start returns a stop function or nil, and may return one together with an
 // error.
-type part struct {
+type component struct {
 	name  string
 	start func(context.Context) (stop, error)
 }
 
 type stop func(context.Context) error
 
-// parts lists the parts of a node in the order in which they start. They stop in the opposite
-// order. New starts the first ones: then the addresses are known, and the API answers 503. Start
-// starts the others, and "requests" lets the API answer.
-func (n *Node) parts() (first, others []part) {
-	first = []part{
+// components lists the node's components in startup order; they stop in reverse. New starts first, after which the
+// listeners are open and the API responds 503. Start starts others, of which "requests" enables the API.
+func (n *Node) components() (first, others []component) {
+	first = []component{
 		{"dev directory", func(context.Context) (stop, error) { return n.unlock, nil }},
-		{"data directory", n.lockDataFolder},
-		{"departed node", n.refuseLeftFolder},
+		{"data directory", n.lockDataDir},
+		{"departed node", n.checkNotRetired},
 		{"monitor", n.startMonitor},
 		{"memory", n.guardMemory},
-		{"disk", n.watchDisk}, // takes its reserve before anything is stored
-		// The listeners start before the storage, which reads all its files first. So clients get
-		// an answer at once, and go to another node.
+		{"disk", n.watchDisk}, // allocates the disk reserve before any data is written
+		// The listeners start before storage, whose recovery reads all its files. Clients thus get an immediate 503 and
+		// can try another node.
 		{"admin listener", n.listenAdmin},
 		{"api listener", n.listenAPI},
 		{"storage", n.startStorage},
 		{"stalled streams", n.watchStalledStreams},
 	}
-	others = []part{
+	others = []component{
 		{"storage watcher", n.watchStorage},
 		{"catch-up memory", n.boundCatchUps},
-		{"certificate", n.followCertificate},
-		{"damaged records", n.yieldDamagedRecords},
+		{"certificate", n.watchCertificate},
+		{"damaged records", n.yieldCorruptRecords},
 		{"cluster", n.joinCluster}, // waits for a quorum
 		{"health", n.watchHealth},
 
-		// What the service itself stores, and the projects.
+		// The service's own records, and the projects.
 		{"system connection", n.connectSystem},
 		{"accounts", n.openAccounts},
-		{"own account", n.connectOwnAccount},
+		{"own account", n.connectControlAccount},
 		{"control records", n.openControl},
-		{"removed node", n.refuseIfLeft},
+		{"removed node", n.checkNotRemoved},
 		{"access keys", n.openAccessKeys},
 		{"console sessions", n.openSessions},
 		{"projects", n.openProjects},
@@ -62,16 +61,16 @@ func (n *Node) parts() (first, others []part) {
 		{"clock", n.compareClocks}, // before anything can start a queue coordinator
 		{"identity providers", n.openCredentials},
 
-		// What watches, compares and repairs.
+		// Monitoring, replica checks and repair.
 		{"figures", service(n.stats.ServeSamples)},
 		{"alarms", n.startAlarms},
 		{"probes", n.startProbes},
 		{"cluster state", n.startClusterState},
 		{"stream memory", n.chargeStreams},
 		{"storage limit", n.watchStoreLimit},
-		n.afterCatchUp(part{"moves", n.startMoves}),
-		n.afterCatchUp(part{"scrub", n.startScrub}),
-		{"sealing keys", service(n.followKeyRotation)},
+		n.afterCatchUp(component{"moves", n.startMoves}),
+		n.afterCatchUp(component{"scrub", n.startScrub}),
+		{"sealing keys", service(n.watchKeyRotation)},
 
 		// Responses to other nodes, and periodic work on queues.
 		{"live figures", service(n.stats.ServeLive)},
@@ -81,30 +80,30 @@ func (n *Node) parts() (first, others []part) {
 		{"quota usage", service(n.usage.Serve)},
 		{"consumers", service(n.stats.ServeConsumers)},
 		{"settled messages", service(n.stats.ServeSettled)},
-		{"group migration watcher", service(n.followMigration)},
+		{"group migration watcher", service(n.watchMigration)},
 		{"sleeping queues", periodic(n.hibernator.StartIdleScan)},
 		{"hibernation of new queues", periodic(n.hibernator.StartFormatCheck)},
 		{"delivery to targets", periodic(n.scanDeliveries)},
 		{"early hibernation", periodic(n.hibernator.StartEviction)},
 
-		{"console", n.makeConsole},
-		{"backups", n.answerBackups},
-		{"api", n.makeAPI},
+		{"console", n.createConsole},
+		{"backups", n.serveBackups},
+		{"api", n.createAPI},
 		{"node metrics", n.exportNode},
 		{"series of deleted queues", n.dropDeletedSeries},
-		{"requests", n.takeRequests},
+		{"requests", n.enableAPI},
 		{"catch-up", n.finishCatchUp},
 	}
 	return first, others
 }
 
-// slowPart is after how long the log says for which part a start waits.
-const slowPart = 30 * time.Second
+// slowStartAfter is how long a component may take to start before a warning names it.
+const slowStartAfter = 30 * time.Second
 
-// start starts parts one after the other until one fails. Stop stops those that were started.
-func (n *Node) start(ctx context.Context, parts []part) error {
-	for _, p := range parts {
-		slow := time.AfterFunc(slowPart, func() { n.log.Warn("startup is slow", "part", p.name) })
+// start starts components in order until one fails, and registers their stop functions for Stop.
+func (n *Node) start(ctx context.Context, components []component) error {
+	for _, p := range components {
+		slow := time.AfterFunc(slowStartAfter, func() { n.log.Warn("startup is slow", "part", p.name) })
 		stop, err := p.start(ctx)
 		slow.Stop()
 		if stop != nil {
@@ -117,11 +116,11 @@ func (n *Node) start(ctx context.Context, parts []part) error {
 	return nil
 }
 
-// closing returns a stop that calls f.
+// closing adapts f to a stop function that never fails.
 func closing(f func()) stop { return func(context.Context) error { f(); return nil } }
 
-// service adapts a start function that returns a plain stop function, or nil. The list of parts is built before any part
-// starts, so start may be a method of a field of Node only if that field is not a pointer.
+// service adapts a start function whose stop function is a plain func, or nil. The component list is built before any
+// component starts, so start must not be a method value of a pointer field of Node, which is still nil then.
 func service(start func() (func(), error)) func(context.Context) (stop, error) {
 	return func(context.Context) (stop, error) {
 		end, err := start()
@@ -132,12 +131,12 @@ func service(start func() (func(), error)) func(context.Context) (stop, error) {
 	}
 }
 
-// periodic is service for a background task that cannot fail to start.
+// periodic adapts a background task that cannot fail to start. Stopping it waits for the task to end.
 func periodic(start func() (wait func())) func(context.Context) (stop, error) {
 	return service(func() (func(), error) { return start(), nil })
 }
 
-// teardown lists what must be stopped, in the order in which it was started.
+// teardown holds the stop functions of the started components, in startup order.
 type teardown struct {
 	log   *slog.Logger
 	steps []step
@@ -152,8 +151,7 @@ func (t *teardown) add(name string, stop func(context.Context) error) {
 	t.steps = append(t.steps, step{name, stop})
 }
 
-// run stops everything once, the last one first. If a step fails, the others run all the same. Each
-// step gets the time that is left of the context.
+// run calls each stop function once, in reverse order, and continues after errors. All share the deadline of ctx.
 func (t *teardown) run(ctx context.Context) error {
 	var errs []error
 	for len(t.steps) > 0 {

@@ -21,7 +21,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestAStartSaysWhichPartTakesLong(t *testing.T) {
+func TestSlowStartupLogsTheComponent(t *testing.T) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -32,13 +32,13 @@ func TestAStartSaysWhichPartTakesLong(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		n := &Node{log: slog.New(slog.NewTextHandler(log, nil))}
-		if err := n.start(t.Context(), []part{{"quick", taking(slowPart / 2)}, {"slow", taking(2 * slowPart)}}); err != nil {
+		if err := n.start(t.Context(), []component{{"quick", taking(slowStartAfter / 2)}, {"slow", taking(2 * slowStartAfter)}}); err != nil {
 			t.Fatal(err)
 		}
 	})
-	said, err := os.ReadFile(log.Name())
-	if err != nil || !strings.Contains(string(said), "part=slow") || strings.Contains(string(said), "part=quick") {
-		t.Errorf("the log says %q, %v, want it to name the slow part only", said, err)
+	logged, err := os.ReadFile(log.Name())
+	if err != nil || !strings.Contains(string(logged), "part=slow") || strings.Contains(string(logged), "part=quick") {
+		t.Errorf("the log says %q, %v, want it to name the slow part only", logged, err)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestTeardownRunsEveryStepOnceAndBackwards(t *testing.T) {
 	}
 }
 
-// A goroutine that starts elsewhere would be forgotten when the node stops.
+// Stop would not wait for a goroutine that is started outside task.Group.
 func TestGoroutinesStartInOnePlace(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) < 20 {

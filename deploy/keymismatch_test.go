@@ -17,7 +17,7 @@ import (
 	"dms/tenancy"
 )
 
-func TestNodesWithDifferentKeysSaySo(t *testing.T) {
+func TestKeyMismatchBetweenNodesIsReported(t *testing.T) {
 	t.Parallel()
 	var log deploytest.Log
 	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *deploy.Config) {
@@ -30,7 +30,7 @@ func TestNodesWithDifferentKeysSaySo(t *testing.T) {
 			}
 		}
 		if err == nil {
-			_, err = keys.Rotate(own, keys.Sealing) // on each node, instead of once
+			_, err = keys.Rotate(own, keys.Sealing) // a deliberate mistake: each node rotates its own copy of the keys
 		}
 		if err != nil {
 			t.Fatal(err)
