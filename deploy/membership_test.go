@@ -182,7 +182,7 @@ func (c *resizedCluster) hibernation(t *testing.T) error {
 func (c *resizedCluster) clockComparison(t *testing.T) error {
 	var clock membership.Clock
 	clock.Compare(t.Context(), c.Nodes)
-	return expect(clock.Behind() != nil, c.members-len(c.down) >= 3) // a verdict needs two other nodes
+	return expect(clock.Behind() != nil, c.members-len(c.down) >= 3) // judging a clock needs two other nodes
 }
 
 // scrub checks that replica comparisons complete if and only if all nodes are up.

@@ -164,7 +164,7 @@ func (p *pacer) survey(now time.Time, routes []route, slack time.Duration) {
 		}
 		timeout := electionWait + rand.N(electionSpread) + 2*slack
 		switch running := slices.Contains(p.running, g); {
-		case running && (!ok || view.term == g.term): // a campaign that has not begun keeps its timer
+		case running && (!ok || view.term == g.term): // do not postpone a campaign that was triggered but has not started yet
 		case !ok:
 			g.node.postponeBusy(timeout)
 		default:

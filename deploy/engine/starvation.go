@@ -51,7 +51,7 @@ func (m *Member) measureDelay(ctx context.Context) {
 			return
 		case <-t.C:
 		}
-		runtime.Gosched() // a goroutine that a timer wakes skips the run queue
+		runtime.Gosched() // yield, because a goroutine woken by a timer skips the run queue
 		s.add(time.Since(due))
 		m.delay.Store(int64(s.delay))
 		switch was := m.starved.Swap(s.starved); {

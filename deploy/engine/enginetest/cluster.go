@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	maxStore    = 1 << 30 // bytes per member; files are sparse
+	maxStore    = 1 << 30 // storage limit per server in bytes; not preallocated
 	waitTimeout = 60 * time.Second
 )
 

@@ -97,8 +97,8 @@ type RaftState struct {
 	Election
 	Role         server.RaftState
 	Serving      bool      // the node is the leader, and a quorum has confirmed its first entry
-	Peers        []string  // Raft IDs, including its own
-	Last, Commit uint64    // log indexes
+	Peers        []string  // Raft IDs of the group's members, including this node
+	Last, Commit uint64    // last and committed log index
 	Wrote        time.Time // when the last entry was appended
 }
 

@@ -28,7 +28,7 @@ type RosterEntry struct {
 	info any // a nodeInfo, or nil
 }
 
-// Get reads nodeInfo.cfg and stats of a member.
+// Get returns the entry of the server with the given Raft ID. It reads nodeInfo.cfg and stats.
 func (r Roster) Get(id string) (RosterEntry, error) {
 	e := RosterEntry{id: id}
 	if e.info, _ = r.all.Load(id); e.info == nil {

@@ -65,13 +65,13 @@ func openRoute(client reflect.Value) (Route, error) {
 	return r, errors.Join(errs[:]...)
 }
 
-// ID reads client.cid, which never changes.
+// ID returns the route's connection ID. It reads client.cid, which never changes.
 func (r Route) ID() uint64 { return *r.id }
 
-// Received reads client.inBytes atomically.
+// Received returns the message bytes received on the route. It reads client.inBytes atomically.
 func (r Route) Received() int64 { return atomic.LoadInt64(r.received) }
 
-// Unanswered reads client.ping.out under client.mu.
+// Unanswered returns the number of pings without a response. It reads client.ping.out under client.mu.
 func (r Route) Unanswered() int {
 	r.lock.RLock()
 	defer r.lock.RUnlock()
