@@ -126,7 +126,8 @@ RACE_SAMPLE := ./facade/internal/gate ./facade/limit ./facade/live ./mapping/con
 
 .PHONY: sample-upgrade sample-durability sample-soak sample-compat sample-race sample-browser
 sample-upgrade: tools
-	@TESTS='TestTheDataOfAReleaseIsOpenedWhole TestNodesOfAReleaseAreReplacedUnderLoad' .ci/tier durability -upgrade.from=$(RELEASE)
+	@TESTS='TestTheDataOfAReleaseIsOpenedWhole TestNodesOfAReleaseAreReplacedUnderLoad TestAuthorizationNeedsAllNodesUpgraded' \
+		.ci/tier durability -upgrade.from=$(RELEASE)
 sample-durability: tools
 	@.ci/packages --check durability
 	@SEED=1 TESTS='TestAcknowledgedMessagesSurvive TestABackupUnderLoadBringsADestroyedClusterBack' .ci/tier durability
