@@ -58,7 +58,7 @@ func (n *Node) components() (first, others []component) {
 		{"group migration", n.beginMigration},
 		{"SNS signing key", n.openSigningKeys},
 		{"broker", n.startBroker},
-		{"clock", n.compareClocks}, // before anything can start a queue coordinator
+		{"clock", n.compareClocks}, // must run before any queue coordinator starts
 		{"identity providers", n.openCredentials},
 
 		// Monitoring, replica checks and repair.

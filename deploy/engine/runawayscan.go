@@ -100,7 +100,7 @@ func indexingCalls(stacks []byte) (calls []string) {
 
 // stacks returns the stacks of all goroutines, up to a limit.
 func stacks() []byte {
-	for size := min(1<<20+runtime.NumGoroutine()<<10, maxDumpBytes); ; size = min(4*size, maxDumpBytes) { // each attempt stops all goroutines
+	for size := min(1<<20+runtime.NumGoroutine()<<10, maxDumpBytes); ; size = min(4*size, maxDumpBytes) { // start large: each dump stops all goroutines
 		text := make([]byte, size)
 		if n := runtime.Stack(text, true); n < size || size >= maxDumpBytes {
 			return text[:n]
