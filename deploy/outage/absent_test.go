@@ -45,6 +45,10 @@ func TestALostNodeIsRemovedByNodesThatWereStartedWithoutIt(t *testing.T) {
 		c.Change(t, i, func(o *deploy.Config) { o.Cluster.Peers = peers })
 	}
 	c.StartAll(t)
+	deploytest.WaitWithin(t, deploytest.Recovery, "the lost member to be listed by name", func() (string, bool) {
+		silent := fmt.Sprint(clusterState(t, c, 0).Silent)
+		return silent, silent == "[n3]"
+	})
 	deploytest.WaitWithin(t, deploytest.Recovery, "the lost member to be removed", func() (string, bool) {
 		status := operatorAt(t, c, 0).Do("DELETE", "/admin/v1/cluster/members/n3", "", nil)
 		return fmt.Sprintf("the answer is %d", status), status == 204
