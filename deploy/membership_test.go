@@ -35,6 +35,8 @@ type resizedCluster struct {
 	group   string // URL path of the consumer group
 	members int
 	down    []string
+
+	oldNodeRuns bool
 }
 
 const storedBytes = 10_000
@@ -67,7 +69,8 @@ func TestRequestsToAllNodesFollowTheMembers(t *testing.T) {
 		run  func(*testing.T) error
 	}{
 		{"cluster status", c.clusterStatus},
-		{"format change", c.formatChange},
+		{"change to format 7", func(t *testing.T) error { return c.formatChange(t, upgrade.Authorization, !c.oldNodeRuns) }},
+		{"change to format 6", func(t *testing.T) error { return c.formatChange(t, upgrade.Delivery, true) }},
 		{"project deletion", c.projectDeletion},
 		{"key rotation", c.keyRotation},
 		{"sampling", c.sampling},
@@ -116,10 +119,13 @@ func (c *resizedCluster) irreversible(t *testing.T, succeeded bool) error {
 func (c *resizedCluster) clusterStatus(t *testing.T) error {
 	var s cluster.State
 	c.operator(t).Do("GET", "/cluster", "", &s)
+	if info, err := c.Member(t, 0).Jsz(nil); err == nil && s.CanLose > 0 && s.Size == c.members && s.Up <= info.Meta.QuorumNeeded {
+		t.Fatalf("the status is %q, but the quorum is %d", s.Verdict, info.Meta.QuorumNeeded)
+	}
 	return expect([]any{s.Size, s.Up, s.Silent, s.CanLose > 0}, []any{c.members, c.members - len(c.down), c.down, c.allUp()})
 }
 
-func (c *resizedCluster) formatChange(t *testing.T) error {
+func (c *resizedCluster) formatChange(t *testing.T, f upgrade.Format, supported bool) error {
 	r, err := c.Nodes.Store.Get(t.Context(), "format")
 	if err == nil {
 		_, err = c.Nodes.Store.Put(t.Context(), "format", []byte(`{"format":5,"engine":"2.15.2"}`), r.Revision)
@@ -127,7 +133,14 @@ func (c *resizedCluster) formatChange(t *testing.T) error {
 	if err != nil {
 		return err
 	}
-	return c.irreversible(t, c.Formats.Allow(t.Context(), upgrade.Delivery) == nil)
+	raised := c.Formats.Allow(t.Context(), f) == nil
+	if supported {
+		return c.irreversible(t, raised)
+	}
+	if raised {
+		t.Fatal("the format was raised although a member cannot read it")
+	}
+	return nil
 }
 
 func (c *resizedCluster) projectDeletion(t *testing.T) error {
@@ -240,7 +253,11 @@ cluster:
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	kill = sync.OnceFunc(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	c.oldNodeRuns = true
+	kill = sync.OnceFunc(func() {
+		_, _ = cmd.Process.Kill(), cmd.Wait()
+		c.oldNodeRuns = false
+	})
 	t.Cleanup(kill)
 	return kill
 }

@@ -58,6 +58,18 @@ func (r *Roster) UseStore(store *control.Store) { r.store.Store(store) }
 // Names returns the last known members, sorted. It does not block.
 func (r *Roster) Names() []string { return *r.current.Load() }
 
+// departedVoters counts the nodes that have left, but still count towards the meta group's quorum. See Mover.removeDeparted.
+func (r *Roster) departedVoters() (n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range r.peers {
+		if r.departed[id] {
+			n++
+		}
+	}
+	return n
+}
+
 // Poll updates the list as far as possible. During an outage the last known members remain.
 func (r *Roster) Poll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)

@@ -155,6 +155,9 @@ func (p *Tracker) sum(ctx context.Context, leaving departures) (cluster.State, e
 	if p.o.Nodes.Count() == 1 && s.CanLose > 0 {
 		s.CanLose, s.Verdict = 0, "one machine: no redundancy if its disks are lost"
 	}
+	if r, ok := p.o.Servers.(*Roster); ok && s.CanLose > 0 && s.Up-1 <= (s.Size+r.departedVoters())/2 {
+		s.CanLose, s.Verdict = 0, fmt.Sprintf("%d of %d, can lose none until the retirement is complete", s.Up, s.Size)
+	}
 	return s, nil
 }
 
