@@ -125,12 +125,17 @@ func (c *resizedCluster) clusterStatus(t *testing.T) error {
 	return expect([]any{s.Size, s.Up, s.Silent, s.CanLose > 0}, []any{c.members, c.members - len(c.down), c.down, c.allUp()})
 }
 
-func (c *resizedCluster) formatChange(t *testing.T, f upgrade.Format, supported bool) error {
+// lowerFormat makes the cluster look as if it was upgraded from 0.4.0.
+func (c *resizedCluster) lowerFormat(t *testing.T) error {
 	r, err := c.Nodes.Store.Get(t.Context(), "format")
 	if err == nil {
 		_, err = c.Nodes.Store.Put(t.Context(), "format", []byte(`{"format":5,"engine":"2.15.2"}`), r.Revision)
 	}
-	if err != nil {
+	return err
+}
+
+func (c *resizedCluster) formatChange(t *testing.T, f upgrade.Format, supported bool) error {
+	if err := c.lowerFormat(t); err != nil {
 		return err
 	}
 	raised := c.Formats.Allow(t.Context(), f) == nil
@@ -224,6 +229,9 @@ func (c *resizedCluster) retire(t *testing.T, i int) {
 
 // addProcess adds a node that runs the given program.
 func (c *resizedCluster) addProcess(t *testing.T, program, name string) (kill func()) {
+	if err := c.lowerFormat(t); err != nil {
+		t.Fatal(err)
+	}
 	o := c.Config(c.Add(t, name))
 	text := fmt.Sprintf(`node: %s
 data_folder: %q
