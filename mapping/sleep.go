@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// How a queue goes to sleep. DESIGN.md says why no message is lost. project/use.go wakes it.
+// How a queue goes to sleep. DESIGN.md says why no message is lost. project/hibernation.go wakes it.
 
 // RestQuestion asks a node about a queue that may go to sleep.
 type RestQuestion struct {

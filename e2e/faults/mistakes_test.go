@@ -10,7 +10,7 @@ import (
 func mistakes() []overlay.Change {
 	return []overlay.Change{
 		// A send is answered before it is stored.
-		overlay.Before("mapping/project/store.go", "	var err error\n	switch {\n	case o.placed:\n",
+		overlay.Before("mapping/project/store.go", "	var err error\n	switch {\n	case o.needsSequence:\n",
 			`if planted.Now("answer-early") { o.Stored = true; return }`),
 		overlay.Before("mapping/project/atomicbatch.go", "	return t.call.Committed(ctx, ",
 			`if planted.Now("answer-early") { return nil }`),

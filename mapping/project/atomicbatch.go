@@ -9,18 +9,18 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// atomicBatch stores messages as one atomic batch of JetStream: all of them or none.
+// atomicBatch stores messages as one JetStream atomic batch: all of them or none.
 type atomicBatch struct {
 	s        *Project
 	out      []*Outgoing
-	call     *streams.Call   // once it was published
-	oneByOne bool            // the batch was stored before, and each message is asked for
-	id       *layout.BatchID // set if the IDs of the messages derive from it
+	call     *streams.Call   // nil until the first publish
+	oneByOne bool            // the batch was rejected as a duplicate, so each message is confirmed individually
+	id       *layout.BatchID // set if the message IDs derive from the batch ID
 	attempts int
 }
 
-// store makes one attempt. The ids of the messages stay what they are, so a batch that is
-// repeated after a lost answer is refused as a duplicate, which means that it is stored.
+// store makes one attempt to store the batch. Deduplication IDs are the same in every attempt, so a retry after a lost
+// response is rejected as a duplicate, which proves that the batch is stored.
 func (t *atomicBatch) store(ctx context.Context) {
 	if t.oneByOne {
 		t.storeOneByOne(ctx)
@@ -37,8 +37,8 @@ func (t *atomicBatch) store(ctx context.Context) {
 			o.Stored, o.storedBy = true, last.Sequence
 		}
 	case streams.Code(err) == streams.CodeBatchDuplicate:
-		// One by one, in order, a stored message is answered as a duplicate, and
-		// one that was not part of the earlier batch is stored now.
+		// Publish the messages individually, in order. JetStream confirms a stored message as a duplicate, and stores
+		// any that was not in the earlier batch.
 		t.oneByOne = true
 		t.storeOneByOne(ctx)
 	case mayBeStored(ctx, err), isOutdated(err):
@@ -52,10 +52,10 @@ func (t *atomicBatch) store(ctx context.Context) {
 	}
 }
 
-// storeOneByOne tries to store each message by itself. In a request with an Idempotency-Key the first message
-// decides: until it is stored, the others are not sent, and have its error.
+// storeOneByOne publishes each message individually. With an Idempotency-Key, the first message claims the key: until
+// it is stored, the others are not published and share its error.
 func (t *atomicBatch) storeOneByOne(ctx context.Context) {
-	if first := t.out[0]; first.request != "" && !first.Stored {
+	if first := t.out[0]; first.fingerprint != "" && !first.Stored {
 		if t.s.StoreEach(ctx, t.out[:1]); !first.Stored {
 			for _, o := range t.out {
 				o.Err, o.Last = first.Err, first.Last
@@ -66,8 +66,8 @@ func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 	t.s.StoreEach(ctx, t.out)
 }
 
-// publish publishes the batch, for the first time or again, and waits for an answer to any of these attempts. The answer,
-// which is about the last message, is decoded unless into is nil.
+// publish publishes or republishes the batch, and waits for the response to any attempt. The response describes the
+// last message, and is decoded unless into is nil.
 func (t *atomicBatch) publish(ctx context.Context, into any) error {
 	if t.call == nil {
 		t.call = t.s.Calls.Expect()
@@ -90,8 +90,8 @@ func (t *atomicBatch) put(all []*nats.Msg) error {
 	return t.call.PutBatch(t.id.Header(t.attempts), all)
 }
 
-// forget stops waiting for an answer.
-func (t *atomicBatch) forget() {
+// release stops waiting for the batch's response.
+func (t *atomicBatch) release() {
 	if t.call != nil {
 		t.call.Forget()
 	}

@@ -8,9 +8,9 @@ import (
 	"dms/mapping/dms"
 )
 
-// A batch that is found stored is asked for message by message. When only some of the
-// answers come in time, the rest is asked for again.
-func TestTheRestOfABatchIsAskedForAgain(t *testing.T) {
+// A duplicate batch is confirmed message by message. If only some confirmations arrive in time, the remaining messages
+// are retried.
+func TestUnconfirmedMessagesOfABatchAreRetried(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
 	batch := func() *atomicBatch {
@@ -19,7 +19,7 @@ func TestTheRestOfABatchIsAskedForAgain(t *testing.T) {
 			id := MessageID(q.Ref, "key", i)
 			b.out = append(b.out, NewOutgoing(q, dms.Message{Payload: fmt.Appendf(nil, "m%d", i)}, id))
 		}
-		t.Cleanup(func() { b.forget(); Forget(b.out) })
+		t.Cleanup(func() { b.release(); Forget(b.out) })
 		return b
 	}
 	unanswered := func(b *atomicBatch) (n int) {
@@ -33,7 +33,7 @@ func TestTheRestOfABatchIsAskedForAgain(t *testing.T) {
 		}
 		return n
 	}
-	store := func(b *atomicBatch) { // not every node may know yet who answers for a new stream
+	store := func(b *atomicBatch) { // retries, because a new stream's leader may not be known to all nodes yet
 		enginetest.Wait(t, func() string {
 			if b.store(t.Context()); unanswered(b) != 0 {
 				return fmt.Sprintf("%d messages are not stored: %v", unanswered(b), b.out[len(b.out)-1].Last)
@@ -48,7 +48,7 @@ func TestTheRestOfABatchIsAskedForAgain(t *testing.T) {
 	}
 	Forget(again.out)
 	for _, o := range again.out[1:] {
-		o.Stored = false // their answers did not come in time
+		o.Stored = false // simulate acknowledgements that timed out
 	}
 	store(again)
 	want := []string{"m0", "m1", "m2", "m3"}

@@ -13,21 +13,21 @@ import (
 type BatchCheck struct {
 	s       *Project
 	q       *Queue
-	pending []string                 // subjects of the accepted messages with labels, which the stream does not list yet
-	delays  map[string]time.Duration // the longest of each such subject, without the queue's prefix
+	pending []string                 // subjects of the batch's validated tagged messages, which are not in the stream yet
+	delays  map[string]time.Duration // longest delay per tag set, keyed by subject without the queue prefix
 }
 
 // CheckBatch starts the validation of a batch.
 func (s *Project) CheckBatch(q *Queue) *BatchCheck { return &BatchCheck{s: s, q: q} }
 
-// CheckMessage is BatchCheck.Message for a single message.
+// CheckMessage returns an error if the queue cannot store the message. It validates a batch of one.
 func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) error {
 	return s.CheckBatch(q).Message(ctx, m)
 }
 
 // Message rejects a message that the queue cannot store.
 func (b *BatchCheck) Message(ctx context.Context, m dms.Message) error {
-	// White space inside a body is kept but not counted by the published limit.
+	// Whitespace inside a body is stored, but does not count towards the documented size limit.
 	if len(m.Payload) > layout.LargestPayload {
 		return dms.Errorf(dms.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)
 	}
@@ -42,13 +42,14 @@ func (b *BatchCheck) Message(ctx context.Context, m dms.Message) error {
 	return nil
 }
 
-// Labels rejects a set of labels that would exceed the queue's limit of distinct sets. Concurrent batches can exceed it together.
+// Labels rejects a message's tag set if it would exceed the queue's limit of distinct tag sets. Concurrent batches can
+// together exceed the limit.
 func (b *BatchCheck) Labels(ctx context.Context, labels []string) error {
 	if len(labels) == 0 {
 		return nil
 	}
 	subject := layout.MessageSubject(b.q.Ref.Queue, labels)
-	if err := b.s.admitLabelSet(ctx, b.q, subject, b.pending); err != nil {
+	if err := b.s.admitTagSet(ctx, b.q, subject, b.pending); err != nil {
 		return err
 	}
 	b.pending = append(b.pending, subject)

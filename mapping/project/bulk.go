@@ -2,16 +2,19 @@ package project
 
 import (
 	"context"
+	"sync"
 	"time"
-
-	"dms/mapping/dms"
-	"dms/mapping/layout"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
 )
 
-// Bulk is a request whose message IDs derive from a layout.BatchID, which saves the ID header. It requires data format 6.
+// Bulk is a large send request whose message IDs derive from a layout.BatchID, so its messages need no ID header. It
+// requires data format 6.
 type Bulk struct {
 	Messages []*Outgoing
 	id       layout.BatchID
@@ -25,7 +28,7 @@ func NewBulk(q *Queue, req dms.Send, fingerprint string) *Bulk {
 	untagged := layout.MessageSubject(q.Ref.Queue, nil)
 	last := len(req.Messages) - 1
 	for i, m := range req.Messages {
-		o := &Outgoing{ID: b.id.MessageID(i), request: fingerprint, Message: &nats.Msg{Subject: untagged, Data: m.Payload}}
+		o := &Outgoing{ID: b.id.MessageID(i), fingerprint: fingerprint, Message: &nats.Msg{Subject: untagged, Data: m.Payload}}
 		if len(m.Labels) > 0 {
 			o.Message.Subject = layout.MessageSubject(q.Ref.Queue, m.Labels)
 		}
@@ -36,7 +39,7 @@ func NewBulk(q *Queue, req dms.Send, fingerprint string) *Bulk {
 		b.Messages[i] = o
 	}
 	shared := MessageID(q.Ref, req.Key, 0)
-	b.Messages[0].placeID = shared
+	b.Messages[0].keyedID = shared
 	b.Messages[last].Message.Header.Set(jetstream.MsgIDHeader, string(shared))
 	if fingerprint != "" {
 		b.Messages[last].Message.Header.Set(layout.HeaderRequest, fingerprint)
@@ -55,6 +58,28 @@ func (s *Project) StoreBulk(ctx context.Context, q *Queue, b *Bulk) error {
 		atomicBatch: atomicBatch{s: s, out: b.Messages, id: &b.id}, q: q,
 		keyedID: func(i int) dms.MessageID { return MessageID(q.Ref, b.key, i) },
 	}
-	defer batch.forget()
-	return s.holdSend(ctx, q, batch.attempt)
+	defer batch.release()
+	return s.retrySend(ctx, q, batch.attempt)
+}
+
+// maxConcurrentBulk is how many bulk sends a node publishes to one queue concurrently. More would only wait in the leader's memory,
+// and it drops messages when 100,000 or 128 MiB are waiting.
+const maxConcurrentBulk = 3
+
+type bulkSlots struct {
+	once  sync.Once
+	taken chan struct{}
+}
+
+// AdmitBulk waits until a bulk send may start. The caller calls release when it has ended.
+func (q *Queue) AdmitBulk(ctx context.Context) (release func(), err error) {
+	q.bulk.once.Do(func() { q.bulk.taken = make(chan struct{}, maxConcurrentBulk) })
+	select {
+	case q.bulk.taken <- struct{}{}:
+		return func() { <-q.bulk.taken }, nil
+	case <-ctx.Done():
+		return nil, dms.Wrap(dms.Unavailable, context.Cause(ctx))
+	case <-time.After(streams.HoldFor):
+		return nil, dms.Errorf(dms.Unavailable, "too many concurrent bulk sends to this queue; nothing was stored, retry the request")
+	}
 }

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/streams"
@@ -13,13 +16,14 @@ import (
 // Approximate heap sizes in bytes.
 const (
 	queueCost    = 1 << 10
-	labelSetCost = 256
+	tagSetCost   = 256
 	tagCountCost = 400
-	// smallRecord is the size up to which a record stays cached. Reading it again would cost more than it frees.
+	// smallRecord is the size up to which a record stays cached under memory pressure. Rereading it would cost more
+	// than evicting it saves.
 	smallRecord = 4 << 10
 )
 
-// cacheCharge is what the caches of a project have charged to it.
+// cacheCharge is the cache memory that is currently counted against a project's memory budget.
 type cacheCharge struct {
 	mu    sync.Mutex
 	bytes int64
@@ -27,7 +31,8 @@ type cacheCharge struct {
 
 func recordCost(r *layout.Record) int { return 2 * len(streams.JSON(r)) }
 
-// TrimCaches charges the cached records, tag sets and tag counts to the project, and drops some of them if it is over its budget.
+// TrimCaches counts the cached records, tag sets and tag counts against the project's memory budget, and evicts entries
+// if the budget is exceeded.
 func (s *Project) TrimCaches() {
 	s.caches.mu.Lock()
 	defer s.caches.mu.Unlock()
@@ -38,13 +43,13 @@ func (s *Project) TrimCaches() {
 	s.queuesMu.Lock()
 	queues := slices.Collect(maps.Values(s.queues))
 	s.queuesMu.Unlock()
-	bytes := s.Records.heard.size()
+	bytes := s.Records.announcements.size()
 	for _, q := range queues {
 		bytes += q.cacheSize()
 	}
 	s.Memory.Set(tenancy.MemoryCaches, &s.caches.bytes, int64(bytes))
 	if s.Memory.Free(tenancy.MemoryCaches) < 0 {
-		s.Records.heard.dropValues()
+		s.Records.announcements.dropValues()
 	}
 	for _, q := range queues {
 		if s.Memory.Free(tenancy.MemoryCaches) >= 0 {
@@ -57,7 +62,7 @@ func (s *Project) TrimCaches() {
 }
 
 func (q *Queue) cacheSize() int {
-	bytes := queueCost + int(q.labels.size.Load())*labelSetCost + q.labels.counts.len()*tagCountCost
+	bytes := queueCost + int(q.tagSets.size.Load())*tagSetCost + q.tagSets.counts.len()*tagCountCost
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.record != nil {
@@ -66,12 +71,19 @@ func (q *Queue) cacheSize() int {
 	return bytes
 }
 
-// dropCaches keeps the tag counts, which are few and costly to repeat.
+// dropCaches evicts the queue's cached tag sets and record if they are large. It keeps the tag counts, which are small
+// and expensive to recompute.
 func (q *Queue) dropCaches() {
-	q.labels.drop()
+	q.tagSets.drop()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.recordCost > smallRecord {
 		q.record = nil
 	}
+}
+
+// chargeWrite counts a published message of any kind against the project's memory budget, because it uses memory on
+// every replica.
+func (s *Project) chargeWrite(m *nats.Msg) {
+	s.Memory.NoteWrite(len(m.Data), m.Header[jetstream.MsgIDHeader] != nil)
 }

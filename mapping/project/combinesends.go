@@ -9,30 +9,30 @@ import (
 	"dms/tenancy/streams"
 )
 
-// Storing a message mostly waits for the replicas of its stream. While one send to a queue is in progress, the node therefore
-// collects the next ones, and then stores them as one atomic batch. A lone request never waits. If a batch is rejected or times out,
-// each request is sent by itself, with the same IDs.
+// Most of the time of a send is spent waiting for replication. While one send to a queue is in progress, the node
+// therefore collects the next ones, and then stores them as one atomic batch. A lone request never waits. If a batch is
+// rejected or times out, each request is retried separately with the same IDs.
 
 const (
-	maxCombined      = 1000    // messages of one batch
-	maxCombinedBytes = 1 << 20 // and their bytes, about
+	maxCombined      = 1000    // limit on the messages in a combined batch
+	maxCombinedBytes = 1 << 20 // approximate limit on the size of a combined batch
 )
 
-// sendCombiner stores the sends to one queue through this node together.
+// sendCombiner combines this node's concurrent sends to one queue into atomic batches.
 type sendCombiner struct {
 	mu      sync.Mutex
 	busy    bool
 	waiting []*waitingSend
 
 	commit   groupCommit
-	expected int           // requests that the leading one waits for, itself included
-	gathered chan struct{} // closed when they have arrived; nil unless it waits
+	expected int           // number of requests that the next batch waits for, including the one that writes it
+	gathered chan struct{} // closed when the expected requests have arrived; nil unless a batch is waiting
 }
 
 // waitingSend is a request that waits to be stored.
 type waitingSend struct {
-	out  []*Outgoing
-	told chan bool // true: it has to store the next batch; false: it was part of one
+	out      []*Outgoing
+	mustLead chan bool // receives true if this request must write the next batch, or false if another request's batch included it
 }
 
 func (p *waitingSend) size() (n int) {
@@ -42,9 +42,9 @@ func (p *waitingSend) size() (n int) {
 	return n
 }
 
-// store makes one attempt to store the messages, and reports whether they are.
+// store makes one attempt to store the messages as part of a combined batch, and reports whether all were stored.
 func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) bool {
-	p := &waitingSend{out: out, told: make(chan bool, 1)}
+	p := &waitingSend{out: out, mustLead: make(chan bool, 1)}
 	j.mu.Lock()
 	lead := !j.busy
 	j.busy = true
@@ -58,7 +58,7 @@ func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) b
 	j.mu.Unlock()
 	if !lead {
 		select {
-		case lead = <-p.told:
+		case lead = <-p.mustLead:
 		case <-ctx.Done():
 			j.leave(p)
 			return false
@@ -70,7 +70,7 @@ func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) b
 	return !slices.ContainsFunc(out, func(o *Outgoing) bool { return !o.Stored })
 }
 
-// leave removes a request whose caller does not wait any more. It may be on its way already.
+// leave removes a cancelled request from the waiting list. The request may already be part of a batch in progress.
 func (j *sendCombiner) leave(p *waitingSend) {
 	j.mu.Lock()
 	i := slices.Index(j.waiting, p)
@@ -78,19 +78,20 @@ func (j *sendCombiner) leave(p *waitingSend) {
 		j.waiting = slices.Delete(j.waiting, i, i+1)
 	}
 	j.mu.Unlock()
-	if i < 0 && <-p.told {
+	if i < 0 && <-p.mustLead {
 		j.next()
 	}
 }
 
-// lead stores the waiting requests together with its own, and then passes the lead to one that has arrived meanwhile.
+// lead stores own and the waiting requests as one batch. It then makes a request that arrived meanwhile the writer of
+// the next batch.
 func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	defer j.next()
 	j.gather()
 	all, others, full := j.take(own)
 	defer func() {
 		for _, p := range others {
-			p.told <- false
+			p.mustLead <- false
 		}
 	}()
 	begun := time.Now()
@@ -101,7 +102,7 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 		s.StoreEach(ctx, all)
 	} else {
 		t := &atomicBatch{s: s, out: all}
-		defer t.forget()
+		defer t.release()
 		var last streams.Ack
 		if t.publish(ctx, &last) != nil {
 			return
@@ -124,7 +125,8 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	}
 }
 
-// gather waits for the requests that the group commit expects.
+// gather delays the next batch until the number of requests that groupCommit expects has arrived, or the wait times
+// out.
 func (j *sendCombiner) gather() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -169,7 +171,7 @@ func OncePerBatch(out []*Outgoing, f func()) {
 	f()
 }
 
-// next has the request that waits longest lead.
+// next makes the longest-waiting request the writer of the next batch, or marks the combiner idle.
 func (j *sendCombiner) next() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -179,5 +181,5 @@ func (j *sendCombiner) next() {
 	}
 	p := j.waiting[0]
 	j.waiting = slices.Delete(j.waiting, 0, 1)
-	p.told <- true
+	p.mustLead <- true
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A caller that leaves while others wait does not keep them from being served.
-func TestWhoLeavesAJointSendKeepsNobodyWaiting(t *testing.T) {
+// Cancelling one waiting send must not block the other sends of a combined batch.
+func TestCancelledSendDoesNotBlockCombinedSends(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
 	message := func(body string) []*Outgoing {
@@ -24,11 +24,11 @@ func TestWhoLeavesAJointSendKeepsNobodyWaiting(t *testing.T) {
 		}
 		return []*Outgoing{o}
 	}
-	// One attempt is enough only once the stream, which is new, has a leader that everyone knows.
+	// Warm up the new stream: a single attempt succeeds only once all nodes know its leader.
 	if err := s.Store(t.Context(), q, message("first"), nil); err != nil {
 		t.Fatal(err)
 	}
-	q.combiner.busy = true // as while a batch is on its way
+	q.combiner.busy = true // simulate a batch in progress
 	left, leave := context.WithCancel(t.Context())
 	gone, stays := make(chan bool), make(chan bool)
 	go func() { gone <- q.combiner.store(left, s, message("left")) }()
@@ -58,8 +58,8 @@ func TestWhoLeavesAJointSendKeepsNobodyWaiting(t *testing.T) {
 	}
 }
 
-// Who sends alone leads, and nobody does afterwards.
-func TestNobodyLeadsWhenAllIsStored(t *testing.T) {
+// A lone send writes its own batch, and the combiner is idle once all sends have completed.
+func TestCombinerIsIdleAfterAllSends(t *testing.T) {
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
 	var all sync.WaitGroup
 	for i := range 20 {

@@ -12,20 +12,21 @@ import (
 	"github.com/google/uuid"
 )
 
-// Storage of the copies in layout.AsideStream. The queue's journal decides which of them count.
+// This file stores copies of unsettled messages in layout.AsideStream, so that the queue's stream can be purged past
+// them. The queue's journal records which copies are valid.
 
-// ErrNoCopy means that neither the nearest replica nor the leader has a copy.
+// ErrNoCopy means that neither the nearest replica nor the leader of layout.AsideStream has a copy of the message.
 var ErrNoCopy = errors.New("the copy of the message was not found")
 
-// StoredCopies lists what layout.AsideStream holds for one queue.
+// StoredCopies lists one queue's message copies in layout.AsideStream.
 type StoredCopies struct {
 	Exists   bool              // whether the project has the stream
-	Epoch    string            // see layout.AsideEpoch
-	Subjects map[uint64]string // of the copies, by the sequence numbers of their originals
+	Epoch    string            // identifies the stream's latest restore; see layout.AsideEpoch
+	Subjects map[uint64]string // subject of each copy, keyed by the original's sequence
 	End      uint64            // the stream's last sequence number
 }
 
-// ListCopies asks the stream's leader for a queue's copies.
+// ListCopies lists a queue's message copies, as reported by the leader of layout.AsideStream.
 func (s *Project) ListCopies(ctx context.Context, id dms.QueueID) (StoredCopies, error) {
 	info, err := s.Info(ctx, layout.AsideStream, streams.JSON(map[string]string{"subjects_filter": layout.CopiesFilter(id)}))
 	if streams.NoStream(err) {
@@ -77,7 +78,7 @@ func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m streams.Messa
 	return err
 }
 
-// ReadCopy returns a message as its queue's stream held it, or ErrNoCopy.
+// ReadCopy reads a message's copy from layout.AsideStream and returns it in its original form, or ErrNoCopy.
 func (s *Project) ReadCopy(ctx context.Context, id dms.QueueID, seq uint64) (streams.Message, error) {
 	got, err := s.ScanToEnd(ctx, layout.AsideStream, layout.CopyFilter(id, seq), 1, 1, 1)
 	if err != nil && !streams.NoStream(err) {

@@ -13,26 +13,28 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Each member makes streams one after the other. More requests only wait there, where they are taken for lost and repeated,
-// and each repetition is more work for all members. So they wait here.
+// Each NATS server creates streams sequentially. Excess requests would queue there, time out and be retried, which adds
+// work for all servers. The node therefore limits concurrent stream creations itself.
 
 const (
-	// nodeTurns is how many streams a node asks for at a time, and projectTurns how many of them for one project.
-	nodeTurns    = 8
-	projectTurns = 4
-	// longestTurn keeps streams that cannot be made from holding up the others.
-	longestTurn = time.Second
-	// overloadedTurns is nodeTurns while the node is overloaded, since each new stream adds a Raft group and an election.
-	overloadedTurns = 2
+	// nodeCreateSlots limits concurrent stream creations on a node, and projectCreateSlots limits them for one project.
+	nodeCreateSlots    = 8
+	projectCreateSlots = 4
+	// slotTimeout limits how long a stream creation holds its concurrency slot, so that a stuck one does not block the
+	// others.
+	slotTimeout = time.Second
+	// overloadedCreateSlots limits concurrent stream creations while the node is overloaded, because each new stream adds a
+	// Raft group and an election.
+	overloadedCreateSlots = 2
 )
 
-// Create makes a stream, or finds the one that an earlier attempt made. It returns when the cluster's leader lists the stream,
-// also if another node has made it: until then it tells whoever reads from the stream that there is none.
+// Create creates a stream, or finds the one that an earlier attempt created. It returns once the JetStream meta leader
+// lists the stream, even if another node created it. Until then, readers would get "stream not found".
 //
-// First it waits until no member would refuse its replica. Otherwise JetStream would delete the stream again, with the
-// messages it has by then.
+// It first waits until every server would accept a replica for the project. Otherwise JetStream would delete the stream
+// again, along with any messages stored meanwhile.
 func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
-	done, err := awaitTurn(ctx, s.turns, s.Host.turns, s.Host.Overloaded())
+	done, err := acquireCreateSlot(ctx, s.createSlots, s.Host.createSlots, s.Host.Overloaded())
 	if err != nil {
 		return err
 	}
@@ -43,11 +45,11 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 	err = s.Host.creations.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.CreateStream(ctx, c)
 		if streams.Code(err) == streams.CodeNoStream {
-			// An earlier attempt is still being carried out; see confirmMissing in tenancy/streams.
+			// An earlier attempt to create the stream is still in progress; see confirmMissing in tenancy/streams.
 			return fmt.Errorf("%w: %v", jetstream.ErrNoStreamResponse, err)
 		}
 		if streams.Code(err) == streams.CodeNoPeers && s.Host.Full() {
-			return ErrNoRoom // otherwise members have not heard of each other, and will
+			return ErrNoRoom // if the cluster is not full, "no peers" is transient: the servers have not discovered each other yet
 		}
 		return err
 	})
@@ -57,13 +59,13 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 	return err
 }
 
-// awaitTurn waits until the project has a turn left, and then for one of the node. So a project that wakes many queues has
-// only a few of them ahead of another's. The turn lasts until done is called, or for longestTurn.
-// An overloaded node gives a project one turn, and waits longer for it to end.
-func awaitTurn(ctx context.Context, project, node *semaphore.Weighted, overloaded bool) (done func(), err error) {
-	ofProject, ofNode, longest := int64(1), int64(1), longestTurn
+// acquireCreateSlot acquires a stream-creation slot from the project's semaphore and then from the node's, so a project that
+// resumes many queues cannot starve other projects. The slot is released by done, or after slotTimeout. An overloaded
+// node allows one creation per project, with a longer timeout.
+func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, overloaded bool) (done func(), err error) {
+	ofProject, ofNode, longest := int64(1), int64(1), slotTimeout
 	if overloaded {
-		ofProject, ofNode, longest = projectTurns, nodeTurns/overloadedTurns, streams.HoldFor/2
+		ofProject, ofNode, longest = projectCreateSlots, nodeCreateSlots/overloadedCreateSlots, streams.HoldFor/2
 	}
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
@@ -85,7 +87,7 @@ func awaitTurn(ctx context.Context, project, node *semaphore.Weighted, overloade
 	}, nil
 }
 
-// ensure makes a stream of the project if it is not there yet. Like Create, it returns when the cluster's leader lists it.
+// ensure creates a stream unless it exists. Like Create, it returns once the JetStream meta leader lists the stream.
 func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 	err := streams.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.Stream(ctx, c.Name)
@@ -103,13 +105,13 @@ func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 	return err
 }
 
-// lazyStream is a stream of the project that is made when it is first needed.
+// lazyStream is a per-project stream that is created on first use.
 type lazyStream struct {
 	create func(context.Context) error
 
-	turn     streams.Turn // guards the rest
+	lock     streams.Turn // guards the fields below
 	done     bool
-	failure  error // of the last attempt that was not given up by its caller
+	failure  error // error of the last attempt that was not cancelled
 	failedAt time.Time
 }
 
@@ -117,14 +119,14 @@ func newLazyStream(s *Project, config func() jetstream.StreamConfig) *lazyStream
 	return &lazyStream{create: func(ctx context.Context) error { return s.ensure(ctx, config()) }}
 }
 
-// Ensure makes the stream unless that is done. Who has waited for an attempt has its outcome: with one of their own each, the last of
-// many would wait for minutes.
+// Ensure creates the stream if necessary. Callers that waited during an attempt share its result; if each made its own
+// attempt, the last could wait for minutes.
 func (n *lazyStream) Ensure(ctx context.Context) error {
 	asked := time.Now()
-	if err := n.turn.Take(ctx); err != nil {
+	if err := n.lock.Take(ctx); err != nil {
 		return err
 	}
-	defer n.turn.End()
+	defer n.lock.End()
 	if n.done {
 		return nil
 	}

@@ -16,16 +16,16 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-func TestProjectsThatWakeManyQueuesLeaveTurnsToOthers(t *testing.T) {
+func TestStreamCreationIsFairAcrossProjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const takes, crowds = 100 * time.Millisecond, 4
-		node := semaphore.NewWeighted(nodeTurns)
+		node := semaphore.NewWeighted(nodeCreateSlots)
 		var all sync.WaitGroup
 		for range crowds {
-			project := semaphore.NewWeighted(projectTurns)
+			project := semaphore.NewWeighted(projectCreateSlots)
 			for range 100 {
 				all.Go(func() {
-					done, err := awaitTurn(t.Context(), project, node, false)
+					done, err := acquireCreateSlot(t.Context(), project, node, false)
 					if err != nil {
 						t.Error(err)
 						return
@@ -37,14 +37,14 @@ func TestProjectsThatWakeManyQueuesLeaveTurnsToOthers(t *testing.T) {
 		}
 		synctest.Wait()
 		begin := time.Now()
-		done, err := awaitTurn(t.Context(), semaphore.NewWeighted(projectTurns), node, false)
-		if waited := time.Since(begin); err != nil || waited > crowds*projectTurns/nodeTurns*takes {
+		done, err := acquireCreateSlot(t.Context(), semaphore.NewWeighted(projectCreateSlots), node, false)
+		if waited := time.Since(begin); err != nil || waited > crowds*projectCreateSlots/nodeCreateSlots*takes {
 			t.Fatalf("another project has its turn after %v: %v", waited, err)
 		}
 		done()
 		all.Wait()
-		if took := time.Since(begin); took < crowds*100/nodeTurns*takes {
-			t.Errorf("all had their turn within %v, so more than %d at a time", took, nodeTurns)
+		if took := time.Since(begin); took < crowds*100/nodeCreateSlots*takes {
+			t.Errorf("all had their turn within %v, so more than %d at a time", took, nodeCreateSlots)
 		}
 	})
 }
@@ -53,16 +53,16 @@ func TestAnOverloadedNodeResumesFewQueuesAtATime(t *testing.T) {
 	for _, row := range []struct {
 		overloaded     bool
 		projects, want int
-	}{{false, 1, projectTurns}, {false, 4, nodeTurns}, {true, 1, 1}, {true, 4, overloadedTurns}} {
+	}{{false, 1, projectCreateSlots}, {false, 4, nodeCreateSlots}, {true, 1, 1}, {true, 4, overloadedCreateSlots}} {
 		synctest.Test(t, func(t *testing.T) {
-			node := semaphore.NewWeighted(nodeTurns)
+			node := semaphore.NewWeighted(nodeCreateSlots)
 			var started atomic.Int64
 			var all sync.WaitGroup
 			for range row.projects {
-				project := semaphore.NewWeighted(projectTurns)
+				project := semaphore.NewWeighted(projectCreateSlots)
 				for range 10 {
 					all.Go(func() {
-						done, err := awaitTurn(t.Context(), project, node, row.overloaded)
+						done, err := acquireCreateSlot(t.Context(), project, node, row.overloaded)
 						if err != nil {
 							t.Error(err)
 							return
@@ -76,38 +76,38 @@ func TestAnOverloadedNodeResumesFewQueuesAtATime(t *testing.T) {
 			if synctest.Wait(); started.Load() != int64(row.want) {
 				t.Errorf("%+v: %d at a time", row, started.Load())
 			}
-			if all.Wait(); !node.TryAcquire(nodeTurns) {
+			if all.Wait(); !node.TryAcquire(nodeCreateSlots) {
 				t.Errorf("%+v: turns are lost", row)
 			}
 		})
 	}
 }
 
-func TestTurnsAndTheWaitForOneEnd(t *testing.T) {
+func TestCreateSlotsAndWaitsTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		project, node := semaphore.NewWeighted(projectTurns), semaphore.NewWeighted(nodeTurns)
+		project, node := semaphore.NewWeighted(projectCreateSlots), semaphore.NewWeighted(nodeCreateSlots)
 		errs := make([]error, 100)
 		begin := time.Now()
 		var all sync.WaitGroup
 		for i := range errs {
-			all.Go(func() { _, errs[i] = awaitTurn(t.Context(), project, node, false) }) // none of them is ever done
+			all.Go(func() { _, errs[i] = acquireCreateSlot(t.Context(), project, node, false) }) // no caller releases its slot
 		}
 		all.Wait()
 		refused := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
-		if had := 100 - len(refused); had < projectTurns*int(streams.HoldFor/longestTurn) || len(refused) == 0 || time.Since(begin) > streams.HoldFor {
+		if had := 100 - len(refused); had < projectCreateSlots*int(streams.HoldFor/slotTimeout) || len(refused) == 0 || time.Since(begin) > streams.HoldFor {
 			t.Fatalf("%d had a turn, and the others have waited for %v", had, time.Since(begin))
 		}
 		if !Has(refused[0], dms.Unavailable) {
 			t.Errorf("who gets no turn hears %v", refused[0])
 		}
-		time.Sleep(2 * longestTurn)
-		if !project.TryAcquire(projectTurns) || !node.TryAcquire(nodeTurns) {
+		time.Sleep(2 * slotTimeout)
+		if !project.TryAcquire(projectCreateSlots) || !node.TryAcquire(nodeCreateSlots) {
 			t.Error("turns are lost")
 		}
 	})
 }
 
-func TestAllWhoWaitForAStreamHearOfOneFailure(t *testing.T) {
+func TestLazyStreamWaitersShareOneFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unled := errors.New("nobody leads")
 		outcome := unled
@@ -128,7 +128,7 @@ func TestAllWhoWaitForAStreamHearOfOneFailure(t *testing.T) {
 		}
 		all.Wait()
 
-		// One who gives up ends nobody else's attempt.
+		// A caller that times out must not fail the other callers.
 		outcome = nil
 		hasty, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -4,26 +4,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+
+	"github.com/nats-io/nats.go"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/streams"
-
-	"github.com/nats-io/nats.go"
 )
 
-// BuryIn stores a message as a dead letter in another queue. If that does not exist any more, or has no room for the message's tag
-// set, the group keeps the letter.
+// BuryIn dead-letters a message to the queue target. If that queue no longer exists, or has reached its limit of tag
+// sets, the message goes to the group's own dead letters instead.
 func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l layout.Letter, f streams.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
 		defer done()
-		err = s.checkLetterLabels(ctx, target, f)
+		err = s.checkDeadLetterTags(ctx, target, f)
 	}
 	if err == nil {
 		m, id := l.InQueue(target, from, f)
-		s.forPresent(target, m)
-		err = s.publishLetter(ctx, m, id)
+		s.expectCurrentStream(target, m)
+		err = s.publishDeadLetter(ctx, m, id)
 	}
 	if Has(err, dms.BadLabel) || err != nil && Has(s.CheckExists(ctx, target), dms.QueueNotFound) {
 		return s.Bury(ctx, l)
@@ -34,7 +35,7 @@ func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l
 	return nil
 }
 
-func (s *Project) checkLetterLabels(ctx context.Context, target dms.QueueID, m streams.Message) error {
+func (s *Project) checkDeadLetterTags(ctx context.Context, target dms.QueueID, m streams.Message) error {
 	labels := layout.SubjectLabels(m.Subject)
 	if len(labels) == 0 {
 		return nil
@@ -46,16 +47,16 @@ func (s *Project) checkLetterLabels(ctx context.Context, target dms.QueueID, m s
 	return s.CheckLabels(ctx, q, labels)
 }
 
-// Bury stores a message as a dead letter of its group. JetStream takes one message under the dead letter's subject, so
-// there is one dead letter, however often this is repeated. The caller settles the message afterwards, never before.
+// Bury dead-letters a message by storing it among its group's dead letters. It is idempotent, because JetStream accepts
+// only one message under the dead letter's subject. The caller must settle the original only after Bury succeeds.
 func (s *Project) Bury(ctx context.Context, l layout.Letter) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err
 	}
 	m, id := l.Message()
-	err := s.publishLetter(ctx, m, id)
+	err := s.publishDeadLetter(ctx, m, id)
 	if streams.WrongSequence(err) {
-		return nil // it is there already
+		return nil // the dead letter is already stored
 	}
 	if err != nil {
 		return fmt.Errorf("dead-letter message %d of group %s: %w", l.Seq, l.At.Group, err)
@@ -63,7 +64,7 @@ func (s *Project) Bury(ctx context.Context, l layout.Letter) error {
 	return nil
 }
 
-func (s *Project) publishLetter(ctx context.Context, m *nats.Msg, id string) error {
+func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string) error {
 	settle, err := s.Quota.reserveDeadLetter(ctx, int64(len(m.Data))+RecordOverhead)
 	if err != nil {
 		return err
@@ -71,8 +72,66 @@ func (s *Project) publishLetter(ctx context.Context, m *nats.Msg, id string) err
 	defer settle()
 	for {
 		_, err := s.Publish(ctx, m, id)
-		if err = s.takeLarger(ctx, m.Subject, err); !errors.Is(err, errGrown) || !streams.Sleep(ctx, streams.FirstPause) {
+		if err = s.raiseSizeLimit(ctx, m.Subject, err); !errors.Is(err, errSizeLimitRaised) || !streams.Sleep(ctx, streams.FirstPause) {
 			return err
 		}
 	}
+}
+
+// DeadQueueOf returns the queue that receives a group's dead letters, or "" if the group keeps them. A redrive policy applies
+// to the SQS group only.
+func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group dms.GroupID) (dms.QueueID, error) {
+	r, err := s.RecordOf(ctx, q)
+	if err != nil {
+		return "", err
+	}
+	source := q.Settings(r)
+	bound := dms.QueueID(source.SQS[dms.SQSDeadQueue])
+	if bound == "" {
+		return "", nil
+	}
+	g, err := s.Group(ctx, q, group)
+	if err != nil && !Has(err, dms.GroupNotFound) {
+		return "", err
+	}
+	if !g.SQS {
+		return "", nil
+	}
+	if _, err := s.PresentInfo(ctx, bound); !Has(ToError(err), dms.QueueNotFound) {
+		return bound, err
+	}
+	target, err := s.rebindDeadQueue(ctx, q, source)
+	if Has(err, dms.QueueNotFound) {
+		return "", nil
+	}
+	return target, err
+}
+
+// rebindDeadQueue looks for a queue that was recreated under the name of a deleted dead-letter queue, and stores its ID
+// in the record of q.
+func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source dms.Queue) (dms.QueueID, error) {
+	name := source.DeadQueueName()
+	if name == "" {
+		return "", nil
+	}
+	id, err := s.FindByName(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	found, record, err := s.SleptQueue(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	target := found.Settings(record)
+	if !source.DeadLettersGoTo(target) {
+		return "", nil
+	}
+	_, err = s.ChangeExisting(ctx, q, func(r *layout.Record) error {
+		if now := q.Settings(r); now.DeadLettersGoTo(target) { // the policy may have changed meanwhile
+			r.Attributes.SQS = maps.Clone(now.SQS)
+			r.Attributes.SQS[dms.SQSDeadQueue] = string(id)
+		}
+		return nil
+	})
+	return id, err
 }

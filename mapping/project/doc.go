@@ -1,3 +1,3 @@
-// Package project has what a node knows of a project: its queues, their records, and how much of the quota is
-// used. It stores messages and dead letters, and reads messages that a damaged replica lacks from another one.
+// Package project is a node's access to one project: its queues, their metadata records and its quota usage. It stores
+// messages and dead letters, and reads from another replica when a corrupt one is missing messages.
 package project

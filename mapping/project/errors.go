@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// ToError translates an error of JetStream to one of the service. It is the only place that does.
+// ToError converts a JetStream error to a dms.Error. All such conversions go through it.
 func ToError(err error) error {
 	if err == nil {
 		return nil
@@ -39,7 +39,7 @@ func ToError(err error) error {
 		return dms.Wrap(dms.MessageTooBig, err)
 	}
 	if errors.Is(err, tenancy.ErrNoProject) {
-		// The project was deleted a moment ago; nothing of it exists any more.
+		// The project was just deleted, and its queues with it.
 		return dms.Wrap(dms.QueueNotFound, err)
 	}
 	if Unreadable(err) {
@@ -51,17 +51,17 @@ func ToError(err error) error {
 	return dms.Wrap(dms.Internal, err)
 }
 
-// ErrNoRoom refuses what needs one more replicated stream or consumer than JetStream may have.
+// ErrNoRoom rejects an operation that would exceed the cluster's limit on replicated streams and consumers.
 var ErrNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster has reached its limit of active queues: delete queues, or ask the operator to add nodes")
 
-// Has reports whether the error has the code, whatever it says besides.
+// Has reports whether err is or wraps a dms.Error with code c.
 func Has(err error, c dms.Code) bool {
 	own, ok := errors.AsType[*dms.Error](err)
 	return ok && own.Code == c
 }
 
-// Read reads a record that is about something with a name. One that cannot be read wraps
-// stored.ErrUnreadable, and must not be written over.
+// Read decodes a JSON record; about names the record in errors. If decoding fails, the error wraps
+// stored.ErrUnreadable, and the caller must not overwrite the record.
 func (s *Project) Read(about string, value []byte, into any) error {
 	err := json.Unmarshal(value, into)
 	if err != nil {
@@ -70,5 +70,5 @@ func (s *Project) Read(about string, value []byte, into any) error {
 	return s.Host.Unreadable.Met(about, err)
 }
 
-// Unreadable reports whether an error is about one record alone.
+// Unreadable reports whether err means that a single record could not be decoded.
 func Unreadable(err error) bool { return errors.Is(err, stored.ErrUnreadable) }

@@ -15,24 +15,24 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A damaged replica leaves out messages that it cannot read, and does not say so. But the stream of a queue has no
-// gaps, except where its first messages have expired. So a gap shows the damage, and the messages are read from
-// another replica.
+// A corrupt replica silently omits the messages that it cannot read. A queue's stream loses messages only from the
+// front, so a gap in the sequence numbers reveals the corruption. The missing messages are then read from another
+// replica.
 
 const (
-	// gatherAtOnce bounds the messages that are looked for at one time.
-	gatherAtOnce = 100
-	gatherPause  = 500 * time.Millisecond
-	// stepDowns is how often another replica is made the leader, so that it can be asked, and stepDownFor how long
-	// that may take. A member that restarts does not answer.
-	stepDowns   = 4
-	stepDownFor = 2 * time.Second
+	// maxGapRead limits how many missing messages are fetched from other replicas at a time.
+	maxGapRead       = 100
+	gapRetryInterval = 500 * time.Millisecond
+	// maxStepDowns limits the leadership transfers made to read from a different replica. stepDownTimeout is the timeout of
+	// each, because a restarting server does not respond.
+	maxStepDowns    = 4
+	stepDownTimeout = 2 * time.Second
 )
 
 var errMissing = errors.New("no queried replica has all the messages")
 
-// FillGap takes what was read of a queue from a sequence on, and returns the messages before the first gap. If the gap
-// is right at the beginning, it returns the messages of the gap, from another replica.
+// FillGap checks messages that were read starting at sequence from, and returns those before the first gap. If the gap
+// is at the start, it returns the missing messages instead, read from another replica.
 func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, got []streams.Message) ([]streams.Message, error) {
 	for i, f := range got {
 		if f.Seq == from+uint64(i) {
@@ -48,15 +48,15 @@ func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, 
 		if from = max(from, front); from >= f.Seq {
 			return s.FillGap(ctx, queue, f.Seq, got)
 		}
-		return s.ReadFromOthers(ctx, queue, from, min(f.Seq-1, from+gatherAtOnce-1))
+		return s.ReadFromOthers(ctx, queue, from, min(f.Seq-1, from+maxGapRead-1))
 	}
 	return got, nil
 }
 
-// ReadFromOthers reads messages that one replica lacks from another one.
+// ReadFromOthers reads a range of messages that one replica is missing from the other replicas.
 func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, to uint64) ([]streams.Message, error) {
 	all := make(map[uint64]streams.Message)
-	err := s.gatherAll(ctx, queue, from, to, all)
+	err := s.readRange(ctx, queue, from, to, all)
 	s.Log.LogAttrs(ctx, slog.LevelError, "replica is missing messages; reading them from another replica",
 		slog.String("queue", string(queue.Queue)), slog.Uint64("from", from), slog.Uint64("to", to), slog.Int("found", len(all)), ErrAttr(err))
 	if err != nil {
@@ -67,8 +67,8 @@ func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, 
 	return got, nil
 }
 
-// AddMissing takes what was read of the wanted messages, and adds those that the leader lacks, unless they have
-// expired or were purged.
+// AddMissing appends to got the wanted messages that the stream leader did not return, by reading other replicas. It
+// skips expired and purged messages.
 func (s *Project) AddMissing(ctx context.Context, queue dms.QueueRef, wanted []uint64, got []streams.Message) ([]streams.Message, error) {
 	missing := slices.DeleteFunc(slices.Clone(wanted), func(seq uint64) bool {
 		return slices.ContainsFunc(got, func(f streams.Message) bool { return f.Seq == seq })
@@ -93,40 +93,41 @@ func (s *Project) AddMissing(ctx context.Context, queue dms.QueueRef, wanted []u
 	return got, nil
 }
 
-// gatherAll reads all messages between two sequences, and tries again until none is missing. A leader that lacks some
-// may be the damaged one, so another replica is made the leader.
-func (s *Project) gatherAll(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]streams.Message) error {
-	var gone error // what was missing at last
+// readRange reads all messages in [from, to], and retries until none is missing. A leader that lacks some may be the
+// corrupt replica, so readRange transfers leadership between attempts.
+func (s *Project) readRange(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]streams.Message) error {
+	var gone error // describes the messages that the latest attempt did not find
 	for attempt := 0; ; attempt++ {
-		missing, err := s.gather(ctx, queue, from, to, into)
+		missing, err := s.tryReadRange(ctx, queue, from, to, into)
 		if err == nil && missing == 0 {
 			return nil
 		}
 		if err == nil {
 			gone = fmt.Errorf("%w: %d of %d to %d are missing", errMissing, missing, from, to)
 		}
-		// What expired or was purged between two questions is not missing: look again.
+		// Messages may have expired or been purged between two requests, so report corruption only from the second
+		// attempt on.
 		if attempt > 0 {
 			s.Host.Damaged()
 		}
-		if err == nil && attempt > 0 && attempt <= stepDowns {
-			step, cancel := context.WithTimeout(ctx, stepDownFor)
+		if err == nil && attempt > 0 && attempt <= maxStepDowns {
+			step, cancel := context.WithTimeout(ctx, stepDownTimeout)
 			err = s.StepDown(step, layout.StreamName(queue.Queue))
 			cancel()
 		}
 		select {
 		case <-ctx.Done():
 			return errors.Join(gone, err)
-		case <-time.After(gatherPause):
+		case <-time.After(gapRetryInterval):
 		}
 	}
 }
 
-// gather adds the messages that two replicas have between two sequences, and returns how many are still missing.
-// Those that have expired are not missing.
-func (s *Project) gather(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]streams.Message) (missing int, err error) {
+// tryReadRange reads the messages in [from, to] from the nearest replica and from the leader, and returns how many are still
+// missing. Expired messages do not count as missing.
+func (s *Project) tryReadRange(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]streams.Message) (missing int, err error) {
 	stream := layout.StreamName(queue.Queue)
-	for next := from; next <= to; { // an answer is limited in bytes
+	for next := from; next <= to; { // each response has a size limit
 		near, err := s.Scan(ctx, stream, ">", next, int(to-next+1), dms.MaxMessageSize)
 		if err != nil {
 			return 0, err
@@ -159,7 +160,7 @@ func (s *Project) gather(ctx context.Context, queue dms.QueueRef, from, to uint6
 	if len(gone) == 0 {
 		return 0, nil
 	}
-	front, err := s.FirstSeq(ctx, queue) // it may take seconds, and is nearly never asked for
+	front, err := s.FirstSeq(ctx, queue) // can take seconds, but is rarely needed
 	if err != nil {
 		return 0, err
 	}

@@ -10,15 +10,15 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// CheckExists asks JetStream whether the queue is still there. Callers use it when the queue's stream does not answer:
-// the queue was deleted, perhaps through another node, or the stream has no leader at the moment. If the queue sleeps, it is
-// woken.
+// CheckExists returns QueueNotFound if JetStream no longer has the queue. Callers use it when the queue's stream does
+// not respond, to distinguish a deletion, possibly through another node, from a leader election. It resumes a
+// hibernating queue.
 func (s *Project) CheckExists(ctx context.Context, id dms.QueueID) error {
 	_, err := s.StreamInfo(ctx, id, nil)
 	return ToError(err)
 }
 
-// StreamInfo asks the leader of a queue's stream. If the queue sleeps, it is woken. A request may be nil.
+// StreamInfo returns a queue's stream info from the stream leader. It resumes a hibernating queue. request may be nil.
 func (s *Project) StreamInfo(ctx context.Context, id dms.QueueID, request []byte) (jetstream.StreamInfo, error) {
 	for {
 		info, asleep, err := s.FindStream(ctx, id, request)
@@ -33,25 +33,27 @@ func (s *Project) StreamInfo(ctx context.Context, id dms.QueueID, request []byte
 	}
 }
 
-// PresentInfo is what the queue's stream says or, while the queue sleeps, would say.
+// PresentInfo returns the info of the queue's current stream. For a hibernating queue it derives the info from the
+// record, without resuming the queue.
 func (s *Project) PresentInfo(ctx context.Context, id dms.QueueID) (jetstream.StreamInfo, error) {
 	info, asleep, err := s.FindStream(ctx, id, nil)
 	if asleep == nil || err != nil {
 		return info, err
 	}
-	return infoAsleep(asleep)
+	return hibernatedInfo(asleep)
 }
 
-// infoAsleep is what the stream of a queue would say that sleeps.
-func infoAsleep(r *layout.Record) (info jetstream.StreamInfo, err error) {
+// hibernatedInfo derives stream info from the record of a hibernating queue.
+func hibernatedInfo(r *layout.Record) (info jetstream.StreamInfo, err error) {
 	info.Config, err = r.Stream.NextConfig()
 	info.State.FirstSeq, info.State.LastSeq = info.Config.FirstSeq, info.Config.FirstSeq-1
 	return info, err
 }
 
-// FindStream asks the leader of a queue's stream. If there is none because the queue sleeps, it returns the queue's record.
+// FindStream returns a queue's stream info from the stream leader. If the queue is hibernating and has no stream, it
+// returns the queue's record instead.
 func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte) (info jetstream.StreamInfo, asleep *layout.Record, err error) {
-	if q, ok := s.KnownQueue(id); ok && q.slept.Load() { // probably it still does, and JetStream need not search for its stream
+	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // probably still hibernating, so try the record before a stream lookup
 		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {
 			return info, r, nil
 		}
@@ -64,7 +66,7 @@ func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte
 		if !streams.NoStream(err) {
 			return info, nil, err
 		}
-		r, exists, failed := s.missing(ctx, id, asked)
+		r, exists, failed := s.resolveMissingStream(ctx, id, asked)
 		switch {
 		case failed != nil:
 			return info, nil, failed
@@ -77,9 +79,9 @@ func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte
 	}
 }
 
-// missing finds out why a queue does not have this stream. If the queue exists, it sleeps, or has another stream, which this node
-// knows now. It may know it from elsewhere since it has asked for this one.
-func (s *Project) missing(ctx context.Context, id dms.QueueID, stream string) (r *layout.Record, exists bool, err error) {
+// resolveMissingStream reads the queue's record to determine why a stream was not found. If exists is true, the queue is hibernating
+// or has a newer stream, whose name is now cached. Another goroutine may have cached that name since the failed lookup.
+func (s *Project) resolveMissingStream(ctx context.Context, id dms.QueueID, stream string) (r *layout.Record, exists bool, err error) {
 	r, revision, err := s.Records.Of(ctx, id)
 	if err != nil || r.Stream.Asleep() {
 		return r, true, err
@@ -88,10 +90,10 @@ func (s *Project) missing(ctx context.Context, id dms.QueueID, stream string) (r
 	if s.PresentStream(id) != stream {
 		return r, true, nil
 	}
-	if isNone(r, revision) {
+	if isEmptyRecord(r, revision) {
 		return r, false, nil
 	}
-	// A leader that was replaced may have answered with an old record.
+	// A stale leader may have returned an outdated record.
 	if r, _, err = s.Records.latest(ctx, id); err != nil {
 		return r, false, err
 	}

@@ -10,19 +10,20 @@ import (
 )
 
 const (
-	// firstSeqWithin is how long nodes may take to tell their first sequences. firstSeqPause is the time between
-	// two questions: what expires or is purged is gone from all replicas by then.
-	firstSeqWithin = 3 * time.Second
-	firstSeqPause  = time.Second
-	// minReplicasAsked is how many replicas must have answered, if there are as many nodes: one alone may be the
-	// damaged one.
-	minReplicasAsked = 2
+	// firstSeqTimeout is the timeout for nodes to report their first sequences. firstSeqPause is the interval between
+	// two requests, long enough for an expiry or purge to reach all replicas.
+	firstSeqTimeout = 3 * time.Second
+	firstSeqPause   = time.Second
+	// minReplicaResponses is how many replicas must respond if the cluster has that many nodes. A single response could
+	// come from the corrupt replica.
+	minReplicaResponses = 2
 )
 
 var errTooFewReplicas = dms.Wrap(dms.Unavailable, errors.New("too few replicas reported the queue's first sequence"))
 
-// FirstSeq is the sequence of the first message of a queue. A leader that has lost its first messages would say that
-// they have expired. So all replicas are asked, and the lowest sequence counts, if it is still there a moment later.
+// FirstSeq returns the sequence of a queue's first message. A leader that has lost its first messages would report them
+// as expired, so all replicas are queried. A lower sequence than the leader's wins if it is still reported after a
+// short pause.
 func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
 	info, err := s.StreamInfo(ctx, queue.Queue, nil)
 	if err != nil {
@@ -44,10 +45,10 @@ func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, err
 	return s.lowestFirstSeq(ctx, queue, first)
 }
 
-// lowestFirstSeq is the lowest of a sequence and the first ones of all replicas. Enough of them must answer. One that
-// has no messages does not count.
+// lowestFirstSeq returns the minimum of first and the first sequences of all non-empty replicas. It fails if too few
+// replicas respond.
 func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first uint64) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, firstSeqWithin)
+	ctx, cancel := context.WithTimeout(ctx, firstSeqTimeout)
 	defer cancel()
 	if s.Host.Fronts == nil { // there is no other node
 		f, err := s.localFirstSeq(ctx, queue)
@@ -60,7 +61,7 @@ func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first 
 	if err != nil {
 		return 0, err
 	}
-	if len(fronts) < min(minReplicasAsked, s.Host.NodeCount()) {
+	if len(fronts) < min(minReplicaResponses, s.Host.NodeCount()) {
 		return 0, errTooFewReplicas
 	}
 	for _, f := range fronts {
@@ -71,8 +72,8 @@ func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first 
 	return first, nil
 }
 
-// localFirstSeq is the first sequence of the replica that answers, which is that of this node if it has one; 0 is
-// that it has no messages.
+// localFirstSeq returns the first sequence of the nearest replica, which is this node's if it has one. It returns 0 if
+// the replica is empty.
 func (s *Project) localFirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
 	found, err := s.Scan(ctx, layout.StreamName(queue.Queue), ">", 1, 1, dms.MaxMessageSize)
 	if err != nil || len(found) == 0 {

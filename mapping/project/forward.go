@@ -22,15 +22,16 @@ func (s *Project) FindDestination(ctx context.Context, d dms.Destination) (q *Qu
 	return q, err
 }
 
-// CachedRecord returns the queue's record if this node has it, or nil.
+// CachedRecord returns the queue's cached record, or nil.
 func (q *Queue) CachedRecord() *layout.Record {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.record
 }
 
-// ReserveForwarded is Reserve for copies to a target. They may fill the first eighth of the reserve: a full topic can drain, and room
-// remains for the dead letters without which a FIFO target could not.
+// ReserveForwarded reserves quota for messages that are forwarded to a target queue. They may use the first eighth of
+// the reserve above the quota. A topic in a full project can therefore drain, and space remains for the dead letters
+// that unblock a FIFO target.
 func (q *quota) ReserveForwarded(ctx context.Context, out []*Outgoing) (settle func(), err error) {
 	var size int64
 	for _, o := range out {
@@ -53,13 +54,13 @@ func (s *Project) StorePrefix(ctx context.Context, q *Queue, out []*Outgoing) er
 	}
 	defer done()
 	if len(out) > 1 {
-		s.tryTogether(ctx, out)
+		s.tryAtomic(ctx, out)
 	}
 	for _, o := range out {
 		if o.Stored {
 			continue
 		}
-		if err := s.storePlaced(ctx, q, o); err != nil {
+		if err := s.storeSequenced(ctx, q, o); err != nil {
 			return err
 		}
 	}

@@ -3,11 +3,11 @@ package project
 import "time"
 
 const (
-	// minGroup is the least number of concurrent senders for which a batch waits.
+	// minGroup is the minimum number of concurrent senders at which a batch waits for more sends.
 	minGroup = 4
-	// maxGroupWait limits the wait after a slow write, such as one during a failover.
+	// maxGroupWait limits how long a batch waits for more sends after a slow write, such as one during a failover.
 	maxGroupWait = 10 * time.Millisecond
-	// maxSkippedWaits is the most batches that leave at once after a wait that did not pay.
+	// maxSkippedWaits limits how many batches are written without waiting after a wait that collected too few sends.
 	maxSkippedWaits = 32
 )
 
@@ -17,21 +17,21 @@ const (
 // writes. So a batch waits for the senders of the previous one, for at most as long as that one took. Clients that send at a fixed
 // rate do not come back in time, and the batches then stop waiting for them.
 type groupCommit struct {
-	answered int       // requests in the previous batch
-	behind   int       // requests that were waiting when it ended
-	until    time.Time // when the next batch must leave
-	penalty  int       // grows with each wait that does not pay, and shrinks with the others
-	skip     int       // batches that still leave at once
+	completed int       // requests in the previous batch
+	behind    int       // requests that were waiting when the previous batch completed
+	until     time.Time // deadline for writing the next batch
+	penalty   int       // backoff in batches; grows when a wait collects too few sends, and shrinks otherwise
+	skip      int       // remaining batches to write without waiting
 }
 
 // noteBatch records a stored batch that had room for all waiting requests.
 func (g *groupCommit) noteBatch(answered, behind int, begun, ended time.Time) {
-	g.answered, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(begun), maxGroupWait))
+	g.completed, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(begun), maxGroupWait))
 }
 
 // plan returns how many requests the next batch expects, and how long it waits for them. It does not wait if wait is 0.
 func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.Duration) {
-	expected, wait = g.answered+g.behind, g.until.Sub(now)
+	expected, wait = g.completed+g.behind, g.until.Sub(now)
 	g.until = time.Time{}
 	switch {
 	case expected < minGroup || present >= expected || wait <= 0:
@@ -43,9 +43,10 @@ func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.
 	return expected, wait
 }
 
-// noteWait records how many requests were present after a wait. It paid if three quarters of the previous batch came back.
+// noteWait adjusts the backoff, given the number of requests present after a wait. The wait was worthwhile if three
+// quarters of the previous batch's senders sent again.
 func (g *groupCommit) noteWait(present int) {
-	if 4*(present-g.behind) >= 3*g.answered {
+	if 4*(present-g.behind) >= 3*g.completed {
 		g.penalty = max(g.penalty-1, 0)
 		return
 	}

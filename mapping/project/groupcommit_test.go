@@ -45,7 +45,7 @@ func spaced(n int, gap time.Duration) (all []time.Duration) {
 	return all
 }
 
-func TestGroupCommitWaitsOnlyWhereItPays(t *testing.T) {
+func TestGroupCommitWaitsOnlyWhenWorthwhile(t *testing.T) {
 	const us = time.Microsecond
 	sendsAgainAfter := func(pause time.Duration) func(time.Duration, int) []time.Duration {
 		return func(answered time.Duration, i int) []time.Duration {

@@ -11,21 +11,21 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/streams"
-
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A request with an Idempotency-Key is stored once, however often it is sent. The id of each message, by which
-// JetStream finds duplicates for two minutes, is made of the key and the place of the message in the request. A
-// header of the message says which request it came with, so that another request with the same key is refused. The
-// first message decides: until it is stored, no other is.
+// A request with an Idempotency-Key is stored once, however often it is sent. Each message's deduplication ID, which
+// JetStream keeps for two minutes, derives from the key and the message's index in the request. A header carries the
+// request's fingerprint, so that a different request with the same key is rejected. The first message claims the key:
+// no other message is stored before it.
 
-// RequestOf is a hash of all that is stored of a request but its trace. It tells requests with the same key apart, and
-// is empty without a key.
+// RequestOf returns a request's fingerprint: a hash of all its stored content except the trace context. It
+// distinguishes requests that use the same Idempotency-Key, and is empty if there is no key.
 func RequestOf(req dms.Send) string {
 	if req.Key == "" {
 		return ""
@@ -38,22 +38,23 @@ func RequestOf(req dms.Send) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
 }
 
-// NewIdempotent is NewOutgoing for a message of a request with a key. A delayed message comes to its queue under an id
-// of its own, since the key may be in use again by then. Nodes of earlier versions give it the id of its place, and so
-// do the others as long as there are such nodes.
+// NewIdempotent prepares a message of a request with an Idempotency-Key. place is the deduplication ID derived from the
+// key and the message's index, and request is the fingerprint. A delayed message gets a separate message ID, because
+// the key may have been reused by the time it is due. If older is set, the cluster has nodes of earlier versions, and
+// the message ID is place, as on those nodes.
 func NewIdempotent(q *Queue, m dms.Message, place dms.MessageID, request string, older bool) *Outgoing {
 	id := place
 	if m.Delay > 0 && !older {
 		id = DerivedID([]byte(string(place) + request))
 	}
 	o := NewOutgoing(q, m, id)
-	o.placeID, o.request = place, request
+	o.keyedID, o.fingerprint = place, request
 	o.Message.Header[jetstream.MsgIDHeader] = []string{string(place)}
 	o.Message.Header[layout.HeaderRequest] = []string{request}
 	return o
 }
 
-// StoreOnce is Store for a request with a key.
+// StoreOnce is like Store for a request with an Idempotency-Key.
 func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) error {
 	defer Forget(out)
 	first := out[0]
@@ -71,7 +72,7 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 	}
 	defer done()
 	t := &atomicBatch{s: s, out: now}
-	defer t.forget()
+	defer t.release()
 	storeNow := t.store
 	if len(now) < 2 {
 		storeNow = func(ctx context.Context) { s.StoreEach(ctx, now) }
@@ -81,7 +82,7 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 		begin = func(ctx context.Context) { s.StoreEach(ctx, out[:1]) }
 	}
 	looked := false
-	return s.holdSend(ctx, q, func(ctx context.Context) error {
+	return s.retrySend(ctx, q, func(ctx context.Context) error {
 		if !looked {
 			if err := s.checkOtherStream(ctx, q, first); err != nil {
 				return err
@@ -108,15 +109,16 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 	})
 }
 
-// checkOtherStream asks whether the key was used for another request whose first message is not in the same stream:
-// delayed messages have a stream of their own.
+// checkOtherStream checks whether the Idempotency-Key was used by a request whose first message went to a different
+// stream. Delayed and immediate messages are in separate streams, and JetStream deduplicates per stream.
 func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoing) error {
 	if first.Delayed {
-		at, err := s.storedLately(ctx, layout.MessageSubject(q.Ref.Queue, nil), first.placeID)
+		at, err := s.lookupDeduplicationID(ctx, layout.MessageSubject(q.Ref.Queue, nil), first.keyedID)
 		if err != nil || at == 0 {
 			return err
 		}
-		// A node of an earlier version stores a delayed message in its queue under this id.
+		// Nodes of earlier versions move a due message to its queue under this deduplication ID, so the match may be
+		// the same request.
 		err = s.compareStored(ctx, first, layout.StreamName(q.Ref.Queue), at)
 		first.Stored = err == nil
 		return err
@@ -124,19 +126,20 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 	if !s.Delays.Load() {
 		return nil
 	}
-	at, err := s.storedLately(ctx, layout.DelaySubject(q.Ref.Queue, first.placeID, time.Unix(0, 0)), first.placeID)
+	at, err := s.lookupDeduplicationID(ctx, layout.DelaySubject(q.Ref.Queue, first.keyedID, time.Unix(0, 0)), first.keyedID)
 	if at > 0 {
 		return &dms.Error{Code: dms.KeyReused}
 	}
 	if streams.Code(err) == streams.CodeDuplicateInWork {
 		return err
 	}
-	return nil // messages without delay do not wait for the leader of the other stream
+	return nil // ignore other errors: immediate sends must not wait for the delay stream's leader
 }
 
-// storedLately asks the stream of a subject for the sequence of the message with the id; 0 if none was stored lately.
-// The question is a message that the stream has to refuse, as that of NewQuestion is.
-func (s *Project) storedLately(ctx context.Context, subject string, id dms.MessageID) (at uint64, err error) {
+// lookupDeduplicationID returns the sequence of the message stored under a deduplication ID, or 0 if there is none in the
+// deduplication window. It publishes a probe that the subject's stream either reports as a duplicate or rejects, so
+// nothing is stored.
+func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id dms.MessageID) (at uint64, err error) {
 	c, err := s.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
 		jetstream.MsgIDHeader:           {string(id)},
 		jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(streams.NoSequence, 10)},
@@ -153,8 +156,8 @@ func (s *Project) storedLately(ctx context.Context, subject string, id dms.Messa
 	return ack.Sequence, err
 }
 
-// awaitIdempotent waits for the answer to a message of a request with a key. The error is KeyReused if the message of
-// another request was stored before.
+// awaitIdempotent waits for the publish acknowledgement of a message with an Idempotency-Key. It returns KeyReused if a
+// different request has used the key.
 func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 	var ack streams.Ack
 	if err := o.call.Committed(ctx, &ack); err != nil || !ack.Duplicate {
@@ -164,8 +167,8 @@ func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 	return s.compareStored(ctx, o, ack.Stream, ack.Sequence)
 }
 
-// compareStored returns nil if the stored message came with the same request, and KeyReused if it came with another
-// one, or is not there any more.
+// compareStored returns nil if the message stored at the given sequence came from the same request as o. It returns
+// KeyReused if that message came from a different request or no longer exists.
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
 	m, err := s.GetStored(ctx, stream, at)
 	if queue, ok := layout.ParseStreamName(stream); ok && streams.Code(err) == streams.CodeNoMessage {
@@ -184,7 +187,7 @@ func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string,
 	return o.adoptStored(m)
 }
 
-// adoptStored takes over the id of the stored message if that came with the same request. Otherwise it returns
+// adoptStored sets o.ID to the ID of the stored message if both came from the same request. Otherwise it returns
 // KeyReused.
 func (o *Outgoing) adoptStored(f streams.Message) error {
 	if !o.sameRequest(f) {
@@ -194,18 +197,19 @@ func (o *Outgoing) adoptStored(f streams.Message) error {
 	return nil
 }
 
-// sameRequest reports whether a stored message came with the same request. If a node of an earlier version has stored
-// it, it does not say with which, and subject and payload are compared.
+// sameRequest reports whether a stored message came from the same request as o. Earlier versions store no request
+// fingerprint, so their messages are compared by subject and payload.
 func (o *Outgoing) sameRequest(f streams.Message) bool {
 	if request := f.Header.Get(layout.HeaderRequest); request != "" {
-		return request == o.request
+		return request == o.fingerprint
 	}
 	return cmp.Or(f.Header.Get(layout.HeaderSubject), f.Subject) == cmp.Or(o.Message.Header.Get(layout.HeaderSubject), o.Message.Subject) &&
 		bytes.Equal(f.Payload, o.Message.Data)
 }
 
-// compareMoved is compareStored for a delayed message that is not in its slot any more. The message of another request has
-// another id in its queue, so it is told by finding none. A former leader finds none either.
+// compareMoved checks for Idempotency-Key reuse when the original delayed message has already come due. A different
+// request's message has a different ID in the queue, so finding no match means KeyReused. A stale leader would find
+// none either, so the leaders are confirmed first.
 func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
@@ -215,7 +219,7 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 		return err
 	}
 	switch err := s.ConfirmLeader(ctx, layout.StreamName(queue)); {
-	case streams.NoStream(err): // the queue has another one by now, or is deleted
+	case streams.NoStream(err): // the queue has a newer stream, or was deleted
 		return cmp.Or(s.CheckExists(ctx, queue), streams.MayPass(err))
 	case err != nil:
 		return err
@@ -228,12 +232,14 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 
 var errNotDue = errors.New("no message with the id has come due")
 
-// compareDue looks for a delayed message that has come due. JetStream has made it so, as earlier versions ask it to, or it is in
-// its queue: there its id belongs to no other request, unless a node of an earlier version has moved it.
+// compareDue searches for the stored original of a delayed message that has come due, and returns errNotDue if there is
+// none. The message is either under its due subject, where JetStream republishes it for earlier versions, or in its
+// queue. In the queue, a matching ID proves that the request is the same, unless a node of an earlier version moved the
+// message.
 func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 	subject := o.Message.Header.Get(layout.HeaderSubject)
 	queue, _ := layout.QueueOfSubject(subject)
-	for _, id := range [...]dms.MessageID{o.ID, o.placeID} {
+	for _, id := range [...]dms.MessageID{o.ID, o.keyedID} {
 		m, err := s.Find(ctx, layout.DelayStream, map[string]any{"last_by_subj": layout.DueSubject(queue, id)})
 		if err == nil {
 			return o.adoptStored(m)
@@ -241,7 +247,7 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 		if streams.Code(err) != streams.CodeNoMessage {
 			return err
 		}
-		at, err := s.storedLately(ctx, subject, id)
+		at, err := s.lookupDeduplicationID(ctx, subject, id)
 		switch {
 		case err != nil || at > 0 && id == o.ID:
 			return err
@@ -250,4 +256,32 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 		}
 	}
 	return errNotDue
+}
+
+// FindDuplicate returns the sequence of the message that was stored under the deduplication ID of o within the deduplication
+// window, or 0. It stores nothing, and does not resume a hibernating queue.
+func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
+	id := cmp.Or(dms.MessageID(o.Message.Header.Get(jetstream.MsgIDHeader)), o.keyedID)
+	err = streams.Hold(ctx, func(ctx context.Context) (err error) {
+		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, id); !errors.Is(err, nats.ErrNoResponders) {
+			return err
+		}
+		if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {
+			return failed
+		}
+		return err // the stream has no leader
+	})
+	return seq, ToError(err)
+}
+
+func (s *Project) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool, error) {
+	if !o.Delayed {
+		_, asleep, err := s.FindStream(ctx, q.Ref.Queue, nil)
+		return asleep == nil, err
+	}
+	_, err := s.Info(ctx, layout.DelayStream, nil)
+	if streams.NoStream(err) {
+		return false, nil
+	}
+	return true, err
 }

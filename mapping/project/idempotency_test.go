@@ -12,8 +12,9 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A delayed message has left its slot, and its queue lacks it until the leader is confirmed, as a former leader does.
-func TestAMessageThatHasComeDueIsNotMissedBecauseAFormerLeaderLacksIt(t *testing.T) {
+// A due message has left the delay stream. The test simulates a stale leader: the queue does not return the message
+// until its leader is confirmed.
+func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
@@ -40,8 +41,8 @@ func TestAMessageThatHasComeDueIsNotMissedBecauseAFormerLeaderLacksIt(t *testing
 	}
 }
 
-// The node has not heard that the queue has another stream. That says nothing of what is stored.
-func TestAMessageThatHasComeDueIsLookedForAgainIfTheStreamIsAnotherOne(t *testing.T) {
+// The node's cached stream name is stale. The resulting error must not be taken as proof that the message is missing.
+func TestDueMessageLookupRetriesAfterStreamChange(t *testing.T) {
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)

@@ -15,20 +15,22 @@ const (
 	journalRefreshAge   = 10 * time.Second
 )
 
-// journalSpace tracks the size of a project's journals, which share the second half of the reserve with its records. Journals are
-// tight when they fill an eighth of the reserve. They then store only delivery state, and are compacted sooner.
+// journalSpace tracks the size of a project's journals, which share half of the storage reserve above the quota with
+// its records. Journals are "tight" once they fill an eighth of the reserve. They then store only delivery state, and
+// are compacted sooner.
 type journalSpace struct {
 	s *Project
 
-	mu       sync.Mutex
-	quota    int64 // of the project; 0 until it is known
-	stored   int64 // by all nodes, as last read
-	written  int64 // by this node since that read began
-	measured time.Time
-	asking   bool
+	mu        sync.Mutex
+	quota     int64 // the project's storage quota; 0 until it is known
+	stored    int64 // journal bytes of all nodes at the last measurement
+	written   int64 // bytes that this node has written since the last measurement began
+	measured  time.Time
+	measuring bool
 }
 
-// room returns how many bytes this node may add before the journals are tight. The other nodes may be adding as many.
+// room returns how many bytes this node may write before the journals reach their soft size limit, assuming that every
+// other node writes as many.
 func (j *journalSpace) room() int64 {
 	reserve := tenancy.Limits{StoredBytes: j.quota}.Footprint() - tenancy.AuditBytes - j.quota
 	return (reserve/8-j.stored)/int64(j.s.Host.NodeCount()) - j.written
@@ -42,7 +44,7 @@ func (q *quota) JournalsTight() bool {
 	return j.room() <= 0
 }
 
-// ReserveJournal grants up to wanted bytes for content that a journal can do without.
+// ReserveJournal grants up to wanted bytes of journal space for optional content.
 func (q *quota) ReserveJournal(wanted int) (granted int) {
 	j := &q.journals
 	j.mu.Lock()
@@ -58,14 +60,15 @@ func (q *quota) CountJournal(bytes int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.written += int64(bytes)
-	if !j.asking && (j.written >= journalRefreshBytes || time.Since(j.measured) > journalRefreshAge) {
-		j.asking = true
+	if !j.measuring && (j.written >= journalRefreshBytes || time.Since(j.measured) > journalRefreshAge) {
+		j.measuring = true
 		counted := j.written
 		j.s.Spawn(func() { j.measure(counted) })
 	}
 }
 
-// measure reads the size of the journals, which includes the counted bytes. After an error they go on counting.
+// measure reads the current size of the journals, and subtracts counted, which that size includes, from j.written.
+// After an error the counters are unchanged.
 func (j *journalSpace) measure(counted int64) {
 	info, err := j.s.Info(j.s.Base, layout.GroupsStream, nil)
 	var p tenancy.Project
@@ -77,7 +80,7 @@ func (j *journalSpace) measure(counted int64) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.asking = false; err == nil {
+	if j.measuring = false; err == nil {
 		j.quota, j.stored, j.written, j.measured = p.Limits.StoredBytes, int64(info.State.Bytes), j.written-counted, time.Now()
 	}
 }

@@ -7,43 +7,42 @@ import (
 	"time"
 )
 
-// repeatAfter is how often a text is written at most.
+// repeatAfter is the minimum interval between two log entries with the same text.
 const repeatAfter = 10 * time.Minute
 
-// limitedLog is for warnings that tenants can cause as often as they like. It writes each text once, and again after
-// a while if it was needed since.
+// limitedLog rate-limits warnings that tenants can trigger at will. It logs each text at most once per repeatAfter.
 type limitedLog struct {
 	log *slog.Logger
 
-	mu   sync.Mutex
-	said map[string]*limitedText
+	mu      sync.Mutex
+	entries map[string]*limitedText
 }
 
 type limitedText struct {
-	last  time.Time
-	since int // how often it was not written
+	last       time.Time
+	suppressed int // occurrences suppressed since the last log entry
 }
 
 func newLimitedLog(log *slog.Logger) *limitedLog {
-	return &limitedLog{log: log, said: make(map[string]*limitedText)}
+	return &limitedLog{log: log, entries: make(map[string]*limitedText)}
 }
 
-// Warn writes a warning. The text must be a constant, since it is remembered.
+// Warn logs a rate-limited warning. text must be a constant, because each distinct text stays in memory.
 func (s *limitedLog) Warn(ctx context.Context, text string, attrs ...slog.Attr) {
 	s.mu.Lock()
-	o := s.said[text]
+	o := s.entries[text]
 	if o == nil {
 		o = &limitedText{}
-		s.said[text] = o
+		s.entries[text] = o
 	}
 	now := time.Now()
 	if now.Sub(o.last) < repeatAfter {
-		o.since++
+		o.suppressed++
 		s.mu.Unlock()
 		return
 	}
-	since := o.since
-	o.last, o.since = now, 0
+	since := o.suppressed
+	o.last, o.suppressed = now, 0
 	s.mu.Unlock()
 	if since > 0 {
 		attrs = append(attrs, slog.Int("more_since_last_time", since))

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestWhatLastsIsSaidAgainAfterAWhile(t *testing.T) {
+func TestRecurringWarningIsLoggedAgainAfterInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &strings.Builder{}
 		s := newLimitedLog(slog.New(slog.NewTextHandler(log, nil)))

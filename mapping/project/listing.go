@@ -17,15 +17,16 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Listed is a queue with its record, which is nil if it cannot be read. If it has no stream either, its id is its name.
+// Listed is an entry of a queue listing. Record is nil if it cannot be decoded. If the queue has no stream either, its
+// ID is used as its name.
 type Listed struct {
-	dms.Queue // as it was made, with the number of its messages
+	dms.Queue // creation-time attributes, and the current message count
 	Record    *layout.Record
-	LastSeq   uint64 // of its stream
+	LastSeq   uint64 // last sequence of the queue's stream
 }
 
-// List reads all queues, newest first. It asks the leader of each stream. The list of JetStream would take
-// seconds while one stream has no leader, perhaps because it is just being made.
+// List returns all queues, newest first. It queries each stream's leader, because JetStream's own listing takes seconds
+// while any stream has no leader, for example during its creation.
 func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	names, err := s.Names(ctx, layout.QueuePrefixSubject)
 	if err != nil {
@@ -35,11 +36,11 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	if err != nil {
 		return nil, ToError(err)
 	}
-	slept, err := s.Slept(ctx) // after the names: one that falls asleep meanwhile is in either list
+	slept, err := s.Slept(ctx) // read after the stream names, so a queue that hibernates meanwhile is in at least one list
 	if err != nil {
 		return nil, ToError(err)
 	}
-	present := make(map[dms.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // nil: it has no stream
+	present := make(map[dms.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // nil for a queue without a stream
 	numbers := make(map[dms.QueueID]uint32)
 	for _, id := range slept {
 		present[id] = nil
@@ -48,7 +49,7 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 		id, number, ok := layout.ParseNumberedStream(names[i])
 		_, hasSlept := present[id]
 		if !ok || info.Config.Name == "" || number > 0 && !hasSlept || number < numbers[id] {
-			continue // deleted since it was named, or about to be
+			continue // the stream was deleted after the names were read, or is about to be
 		}
 		present[id], numbers[id] = info, number
 	}
@@ -61,7 +62,7 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	for i, id := range ids {
 		q, last, err := s.listed(ctx, dms.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
 		if Has(err, dms.QueueNotFound) || Unreadable(err) {
-			continue // the others can be listed
+			continue // list the remaining queues
 		}
 		if err != nil {
 			return nil, err
@@ -74,7 +75,7 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	return queues, nil
 }
 
-// listed returns a queue whose stream has this info, or that has none.
+// listed returns a queue's listing entry and last sequence. info is nil if the queue has no stream.
 func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.StreamInfo, r *layout.Record) (q dms.Queue, last uint64, err error) {
 	var state jetstream.StreamState
 	switch {
@@ -83,19 +84,19 @@ func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.
 		err = s.Host.Unreadable.Met("stream of queue "+string(ref.Queue), err)
 	case r != nil && r.Stream.Asleep():
 		var asleep jetstream.StreamInfo
-		if asleep, err = infoAsleep(r); err == nil {
+		if asleep, err = hibernatedInfo(r); err == nil {
 			q, state, err = parseInfo(ref, asleep)
 		}
-	case r == nil: // it has no other name now, and can be deleted
+	case r == nil: // the name is unknown; list the queue under its ID so that it can be deleted
 		q = dms.Queue{Ref: ref, NewQueue: dms.NewQueue{Name: string(ref.Queue), Mode: dms.Normal}}
-	default: // woken or deleted meanwhile
+	default: // the queue was resumed or deleted meanwhile
 		q, state, err = s.ReadQueue(ctx, ref)
 	}
 	q.Messages = int64(state.Msgs)
 	return q, state.LastSeq, ToError(err)
 }
 
-// ListQueues is List without records.
+// ListQueues returns all queues, newest first, without their records.
 func (s *Project) ListQueues(ctx context.Context) ([]dms.Queue, error) {
 	all, err := s.List(ctx)
 	queues := make([]dms.Queue, len(all))
@@ -122,7 +123,7 @@ func parseInfo(ref dms.QueueRef, info jetstream.StreamInfo) (dms.Queue, jetstrea
 	return q, info.State, ToError(err)
 }
 
-// Slept returns the queues that have slept. They may have a stream again, or be deleted.
+// Slept returns the queues that have ever hibernated. Some may since have been resumed or deleted.
 func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
 	info, err := s.Info(ctx, layout.CtlStream, streams.JSON(map[string]any{"subjects_filter": layout.CtlPrefix + layout.SleptPrefix + "*"}))
 	if streams.NoStream(err) {
@@ -136,16 +137,16 @@ func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
 	return ids, err
 }
 
-// AwaitListed waits until the list of the cluster's leader has a stream that was made, or lacks one that was deleted. The
-// members of the stream answer before that. Until then the leader says that a new stream is not there, or that the name
-// of a deleted one is taken.
+// AwaitListed waits until the JetStream meta leader's stream list reflects a creation (exists is true) or a deletion.
+// The stream's replicas respond earlier. Until then, the meta leader reports a new stream as missing, or a deleted
+// stream's name as taken.
 func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
-	ctx, cancel := context.WithTimeout(ctx, listedWithin)
+	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // each question is more work for it
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // back off, because each request adds load on the meta leader
 		names, err := s.Names(ctx, subject)
 		if err != nil || slices.Contains(names, stream) == exists {
-			return // what cannot be asked is for the next request to meet
+			return // best effort: the next request will report a persistent error
 		}
 		if !backoff.Wait(ctx) {
 			return
@@ -153,10 +154,10 @@ func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exist
 	}
 }
 
-// AwaitDeleted waits until no member answers for a stream that was deleted. One that does not know yet may still lead it
-// for a moment.
+// AwaitDeleted waits until no server responds for a deleted stream. A server that has not applied the deletion may
+// briefly remain the stream's leader.
 func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
-	ctx, cancel := context.WithTimeout(ctx, listedWithin)
+	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	for {
 		if _, err := s.Info(ctx, stream, nil); err != nil || !streams.Sleep(ctx, streams.FirstPause) {
@@ -165,6 +166,6 @@ func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
 	}
 }
 
-// listedWithin is how long the cluster's leader may take to list what it has decided. It carries out the decisions for
-// all projects one after the other.
-const listedWithin = 10 * time.Second
+// listingTimeout is how long the JetStream meta leader may take to list a stream creation or deletion. It applies the
+// changes of all projects sequentially.
+const listingTimeout = 10 * time.Second

@@ -17,14 +17,14 @@ var cluster *enginetest.Cluster
 
 func TestMain(m *testing.M) { enginetest.Main(m, &cluster) }
 
-// tenants connects through one member of a cluster under test.
+// tenants implements Tenants through one server of the test cluster.
 type tenants struct{ *accounts.Accounts }
 
 func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
 	return enginetest.NewProject(), nil
 }
 
-// open makes a project with a queue.
+// open creates a project with one queue.
 func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
 	t.Helper()
 	p := enginetest.NewProject()
@@ -50,11 +50,11 @@ func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
 	return s, made
 }
 
-// bodies are those of the messages that the queue stores.
+// bodies returns the bodies of all messages in the queue.
 func bodies(t *testing.T, s *Project, q *Queue) (all []string) {
 	t.Helper()
 	for seq := uint64(1); ; seq++ {
-		m, err := s.Next(t.Context(), layout.StreamName(q.Ref.Queue), ">", seq) // other replicas than the leader may be behind
+		m, err := s.Next(t.Context(), layout.StreamName(q.Ref.Queue), ">", seq) // read from the leader, because followers may lag
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The names of queues. Two queues of a project never have the same.
+// This file keeps queue names unique within a project.
 
-// CheckNameFree returns an error if a queue has the name, or is just being made with it.
+// CheckNameFree returns an error if a queue with the name exists or is being created.
 func (s *Project) CheckNameFree(ctx context.Context, name string) error {
 	if err := s.CheckNoStreamHas(ctx, name); err != nil {
 		return err
@@ -23,7 +23,8 @@ func (s *Project) CheckNameFree(ctx context.Context, name string) error {
 	return s.checkUnclaimed(ctx, name)
 }
 
-// checkUnclaimed is CheckNameFree for queues that have ever slept.
+// checkUnclaimed returns an error if a name record assigns the name to an existing queue. Only queues that have ever
+// hibernated have name records.
 func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
 	owner, err := s.OwnerOfName(ctx, name)
 	if err != nil || owner == "" {
@@ -32,15 +33,15 @@ func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
 	return cmp.Or(ToError(s.ensureListed(ctx, owner)), NameTaken(name))
 }
 
-// CheckNoStreamHas is CheckNameFree for queues that were made with a stream and have not slept yet.
+// CheckNoStreamHas returns an error if a stream reserves the queue name. That is the case for queues that were created
+// with a stream and have never hibernated.
 func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
-	for end := time.Now().Add(listedWithin); ; {
+	for end := time.Now().Add(listingTimeout); ; {
 		taken, err := s.Names(ctx, layout.NameSubject(name))
 		if err != nil || len(taken) == 0 {
 			return ToError(err)
 		}
-		// A project that was deleted and made again may be one whose leader is behind, and
-		// that lists a queue nobody has.
+		// After a project is deleted and recreated, a lagging meta leader may list a stream that no longer exists.
 		asked, cancel := context.WithTimeout(ctx, streams.AttemptFor)
 		_, err = s.Info(asked, taken[0], nil)
 		cancel()
@@ -53,7 +54,7 @@ func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
 	}
 }
 
-// CountQueues returns how many queues there are at most.
+// CountQueues returns an upper bound on the number of queues in the project.
 func (s *Project) CountQueues(ctx context.Context) (int, error) {
 	queues, err := s.Names(ctx, layout.QueuePrefixSubject)
 	if err != nil {
@@ -78,11 +79,11 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 	return len(all), nil
 }
 
-// namesAtOnce is of how many queues one call has the names read.
-const namesAtOnce = 16
+// maxNameReads limits how many uncached queues one call of streamMayHave loads to learn their names.
+const maxNameReads = 16
 
-// streamMayHave reports whether a queue of the last count may hold the name by its stream alone. A call has some of
-// them read in the background that the node does not know yet.
+// streamMayHave reports whether a queue seen by the last CountQueues may reserve the name through its stream, without a
+// name record. Each call loads some of the uncached queues in the background.
 func (s *Project) streamMayHave(name string) bool {
 	unclaimed := s.unclaimed.Load()
 	if unclaimed == nil {
@@ -93,7 +94,7 @@ func (s *Project) streamMayHave(name string) bool {
 		switch q, known := s.KnownQueue(id); {
 		case known && q.Name == name:
 			return true
-		case !known && len(unknown) < namesAtOnce:
+		case !known && len(unknown) < maxNameReads:
 			unknown = append(unknown, id)
 		}
 	}
@@ -101,7 +102,7 @@ func (s *Project) streamMayHave(name string) bool {
 		s.Spawn(func() {
 			defer s.readsNames.Store(false)
 			for _, id := range unknown {
-				if _, err := s.Queue(s.Base, id); err != nil { // it is not tried again before the next count
+				if _, err := s.Queue(s.Base, id); err != nil { // not retried until the next CountQueues
 					s.unclaimed.CompareAndSwap(unclaimed, nil)
 					return
 				}
@@ -131,19 +132,20 @@ func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, err
 	return owner, ToError(err)
 }
 
-// OwnerOfName is the queue with a name, if it has ever slept; otherwise it is "", and a stream may have the name.
+// OwnerOfName returns the ID of the queue with the name, if that queue has ever hibernated. Otherwise it returns "",
+// and a stream may still reserve the name.
 func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, error) {
 	owner, _, err := s.claimOf(ctx, name)
 	if err != nil || owner == "" {
 		return "", err
 	}
 	if _, _, err = s.ReadQueue(ctx, dms.QueueRef{Project: s.ID, Queue: owner}); Has(err, dms.QueueNotFound) {
-		return "", nil // it was deleted
+		return "", nil // the queue was deleted
 	}
 	return owner, err
 }
 
-// claimOf reads which queue has claimed a name. That may be deleted.
+// claimOf reads the record that assigns a name to a queue. The queue may have been deleted.
 func (s *Project) claimOf(ctx context.Context, name string) (owner dms.QueueID, revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, layout.NameKey(name))
 	if err == nil && revision > 0 {
@@ -152,32 +154,34 @@ func (s *Project) claimOf(ctx context.Context, name string) (owner dms.QueueID, 
 	return owner, revision, err
 }
 
-// ReleaseName gives back the name of a deleted queue, if it had slept.
+// ReleaseName frees the name of a deleted queue, if a name record reserves it.
 func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) error {
 	claimed, revision, err := s.claimOf(ctx, name)
 	if err != nil || claimed != id {
 		return err
 	}
-	// It is no purge, which would take away the name from a queue that has claimed it meanwhile.
-	_, err = s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, markedFor)
+	// Use compare-and-set, because a purge could remove a claim that another queue has made meanwhile.
+	_, err = s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, namePlaceholderTTL)
 	if errors.Is(err, ErrConflict) {
 		return nil
 	}
 	return err
 }
 
-// markedFor is much longer than it takes to make a stream, and than a count of queues holds.
-const markedFor = 5 * time.Minute
+// namePlaceholderTTL is the TTL of a placeholder name record. It is much longer than a stream creation takes, and than a queue
+// count is cached.
+const namePlaceholderTTL = 5 * time.Minute
 
-// MarkName comes before a queue is made with its stream. The name has a record then until every count of queues has the stream, so
-// MakeAsleep need not look for a new stream with a name that has none.
+// MarkName writes a placeholder name record, and must be called before a queue is created with a stream. The record
+// lasts until every node's CountQueues has seen the stream, so MakeAsleep can skip the search for a new stream if a
+// name has no record.
 func (s *Project) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
-		if _, err := s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, markedFor); !errors.Is(err, ErrConflict) {
+		if _, err := s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
 			return err
 		}
 		claimed, now, err := s.claimOf(ctx, name)
-		if err != nil || claimed != "" { // that record stays, or is replaced by a mark
+		if err != nil || claimed != "" { // an existing claim stays, or is replaced by a placeholder when released
 			return err
 		}
 		if now == revision && !streams.Sleep(ctx, streams.FirstPause) {
@@ -187,7 +191,8 @@ func (s *Project) MarkName(ctx context.Context, name string) error {
 	}
 }
 
-// MakeAsleep makes a queue that has no stream until it is used. The queues must have been counted lately.
+// MakeAsleep creates a queue in hibernation: it has no stream until its first use. CountQueues must have been called
+// recently.
 func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
 	if s.streamMayHave(name) {
@@ -197,34 +202,35 @@ func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.S
 	}
 	r := layout.Record{Stream: layout.Unused(id, first)}
 	own, listed := write{layout.RecordKey(id), streams.JSON(r), 0}, write{layout.SleptKey(id), []byte("{}"), 0}
-	var marked bool // perhaps for a stream that was made since the last count
+	var marked bool // the name had a record, so a stream created since the last CountQueues may reserve it
 	err := s.claimName(ctx, name, id, func(claim write) error {
 		marked = marked || claim.revision > 0
-		return s.Records.putTogether(ctx, own, claim, listed)
+		return s.Records.putAtomic(ctx, own, claim, listed)
 	})
 	var taken []string
 	if err == nil && marked {
 		taken, err = s.Names(ctx, layout.NameSubject(name))
 	}
-	if len(taken) > 0 { // by a queue that was made with a stream
+	if len(taken) > 0 { // a queue that was created with a stream has the name
 		return errors.Join(NameTaken(name), s.Records.Purge(ctx, layout.RecordKey(id), layout.SleptKey(id)), s.ReleaseName(ctx, name, id))
 	}
 	if err == nil {
-		s.remember(q, &r)
+		s.cacheQueue(q, &r)
 	}
 	return err
 }
 
-// ListSlept has Slept return a queue.
+// ListSlept writes a queue's hibernation marker, so that Slept returns the queue.
 func (s *Project) ListSlept(ctx context.Context, id dms.QueueID) error {
 	_, err := s.Records.Put(ctx, layout.SleptKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {
-		return nil // it does already
+		return nil // the marker already exists
 	}
 	return err
 }
 
-// ensureListed lists a queue whose making was interrupted. Whoever makes it again hears that it exists, and must find it.
+// ensureListed writes the hibernation marker of a queue whose creation was interrupted. A client that retries the
+// creation gets "already exists", so the queue must appear in listings.
 func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
 	_, revision, err := s.Records.Get(ctx, layout.SleptKey(id))
 	if err != nil || revision > 0 {
@@ -233,7 +239,7 @@ func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
 	return s.ListSlept(ctx, id)
 }
 
-// ClaimName gives a name to a queue that is going to have no stream.
+// ClaimName reserves a name with a record, for a queue that will have no stream to reserve it.
 func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) error {
 	return s.claimName(ctx, name, id, func(w write) error {
 		_, err := s.Records.Put(ctx, w.key, w.value, w.revision, 0)
@@ -241,9 +247,9 @@ func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) er
 	})
 }
 
-// claimName has put write that a queue has a name, unless another queue has it.
+// claimName calls put to write the record that assigns a name to a queue, unless another queue has the name.
 func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, put func(write) error) error {
-	for revision := uint64(0); ; { // most names are new
+	for revision := uint64(0); ; { // assume at first that the name has no record
 		if err := put(write{layout.NameKey(name), streams.JSON(id), revision}); !errors.Is(err, ErrConflict) {
 			return err
 		}
@@ -256,7 +262,7 @@ func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, pu
 				return err
 			}
 		}
-		if now == revision && !streams.Sleep(ctx, streams.FirstPause) { // somebody else is just claiming it
+		if now == revision && !streams.Sleep(ctx, streams.FirstPause) { // a concurrent claim is not visible yet
 			return context.Cause(ctx)
 		}
 		revision = now

@@ -7,13 +7,13 @@ import (
 	"dms/tenancy/testkit"
 )
 
-func TestAStreamThatWasMadeSinceTheLastCountKeepsItsName(t *testing.T) {
+func TestStreamCreatedSinceLastCountKeepsItsName(t *testing.T) {
 	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
 	s.unclaimed.Store(&[]dms.QueueID{})
-	if err := s.MarkName(t.Context(), "orders"); err != nil { // as whoever makes a queue with its stream
+	if err := s.MarkName(t.Context(), "orders"); err != nil { // every creation of a queue with a stream does this first
 		t.Fatal(err)
 	}
-	if _, err := makeAsleep(t, s, "orders"); !Has(err, dms.QueueExists) {
+	if _, err := createHibernated(t, s, "orders"); !Has(err, dms.QueueExists) {
 		t.Errorf("a second queue gets the name: %v", err)
 	}
 	if n, err := s.CountQueues(t.Context()); err != nil || n != 1 || !s.streamMayHave("orders") {

@@ -20,17 +20,17 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Tenants opens a project's own account. It is the only way to a project's data.
+// Tenants provides access to each project's NATS account. It is the only path to a project's data.
 type Tenants interface {
 	// Connect returns a new connection in the project's account.
 	Connect(context.Context, tenancy.ProjectID) (*nats.Conn, error)
-	// Settle returns when no node would refuse to store for the project.
+	// Settle waits until every node accepts storage requests for the project.
 	Settle(context.Context, tenancy.ProjectID) error
-	// Project returns the project's present limits.
+	// Project returns the project's current limits.
 	Project(context.Context, tenancy.ProjectID) (tenancy.Project, error)
 }
 
-// Host is what all projects on a node have in common.
+// Host holds the dependencies and state that all projects on a node share.
 type Host struct {
 	Tenants Tenants
 	Nodes   int
@@ -44,8 +44,8 @@ type Host struct {
 	Full         func() bool
 	Overloaded   func() bool
 	HasSpace     func(size int64) bool
-	Node         string // its name, the same after each start
-	Process      string // another one after each start
+	Node         string // node name; stable across restarts
+	Process      string // process ID; changes with each restart
 
 	// AllowCopies, if set, must succeed before a project gets its layout.AsideStream.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
@@ -55,15 +55,15 @@ type Host struct {
 
 	purgedEarly *atomic.Uint64
 
-	began time.Time
-	uses  *streamUses
+	started time.Time
+	uses    *streamUses
 
-	turns     *semaphore.Weighted // to make streams
-	upgrades  *semaphore.Weighted // the turn to change a stream of an earlier version
-	creations *streams.ResponseTimes
+	createSlots *semaphore.Weighted // limits concurrent stream creations
+	upgrades    *semaphore.Weighted // serializes configuration upgrades of streams that earlier versions created
+	creations   *streams.ResponseTimes
 }
 
-// NewHost fills in what is not given.
+// NewHost initializes a Host, with defaults for unset callbacks.
 func NewHost(h Host) *Host {
 	if h.Damaged == nil {
 		h.Damaged = func() {}
@@ -80,9 +80,9 @@ func NewHost(h Host) *Host {
 	if h.Full == nil {
 		h.Full = func() bool { return false }
 	}
-	h.began, h.purgedEarly = time.Now(), new(atomic.Uint64)
+	h.started, h.purgedEarly = time.Now(), new(atomic.Uint64)
 	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
-	h.turns, h.upgrades, h.creations = semaphore.NewWeighted(nodeTurns), semaphore.NewWeighted(1), &streams.ResponseTimes{}
+	h.createSlots, h.upgrades, h.creations = semaphore.NewWeighted(nodeCreateSlots), semaphore.NewWeighted(1), &streams.ResponseTimes{}
 	return &h
 }
 
@@ -94,14 +94,14 @@ func (h *Host) NodeCount() int {
 	return max(h.Nodes, 1)
 }
 
-// Project is what a node knows of one, and how it reads and stores there. Everything in it can be
-// forgotten and found again.
+// Project is a node's connection to one project's streams and records, with its caches. All of its state can be
+// discarded and reloaded.
 type Project struct {
-	*streams.Account // once it is connected
+	*streams.Account // nil until Connect
 	Host             *Host
 	ID               tenancy.ProjectID
 	Log              *slog.Logger
-	LimitedLog       *limitedLog // for warnings that a tenant can cause as often as it likes
+	LimitedLog       *limitedLog // rate-limited, for warnings that a tenant can trigger at will
 	Memory           *tenancy.MemoryAccount
 
 	JS          jetstream.JetStream
@@ -109,15 +109,15 @@ type Project struct {
 	Quota       *quota
 	DeadStore   *lazyStream
 	DelayStore  *lazyStream
-	Delays      atomic.Bool // DelayStore exists, as far as this node knows
+	Delays      atomic.Bool // set once this node knows that the delay stream exists
 	GroupsStore *lazyStream
 	Dropped     func(dms.QueueID) // called when a queue was deleted
 
-	Base context.Context // ends when this node stops using the project
+	Base context.Context // cancelled when this node stops using the project
 	Stop context.CancelCauseFunc
-	work sync.WaitGroup // every goroutine
+	work sync.WaitGroup // tracks the goroutines started by Spawn
 
-	turns *semaphore.Weighted // to make streams
+	createSlots *semaphore.Weighted // limits concurrent stream creations
 
 	closing struct {
 		sync.Mutex
@@ -128,12 +128,12 @@ type Project struct {
 	queues   map[dms.QueueID]*Queue
 	caches   cacheCharge
 
-	unclaimed  atomic.Pointer[[]dms.QueueID] // queues without a record for their name, when all were counted last
-	readsNames atomic.Bool                   // of those queues
+	unclaimed  atomic.Pointer[[]dms.QueueID] // queues without a name record at the last CountQueues
+	readsNames atomic.Bool                   // a background read of queue names is running
 
-	numbers  sync.Map    // of the present streams of queues that have slept, by their ids
-	numbered atomic.Bool // there are some
-	firsts   sync.Map    // numbers of the first streams of queues that this process uses, by their ids
+	streamNumbers      sync.Map    // queue ID to current stream number, for queues that have hibernated
+	hasStreamNumbers   atomic.Bool // set once any stream number is cached
+	firstStreamNumbers sync.Map    // queue ID to first stream number, for queues that this process uses
 }
 
 // New returns a project that is not connected yet.
@@ -141,14 +141,14 @@ func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) 
 	log = log.With("project", string(id))
 	s := &Project{
 		Host: h, ID: id, Log: log, LimitedLog: newLimitedLog(log), queues: make(map[dms.QueueID]*Queue),
-		turns: semaphore.NewWeighted(projectTurns), Memory: h.Memory.Account(id),
+		createSlots: semaphore.NewWeighted(projectCreateSlots), Memory: h.Memory.Account(id),
 	}
 	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, layout.DeadConfig), newLazyStream(s, layout.DelayConfig), newLazyStream(s, layout.GroupsConfig)
 	s.Base, s.Stop = context.WithCancelCause(base)
 	return s
 }
 
-// Connect connects to the project's account. The caller closes the connection in the end.
+// Connect connects to the project's NATS account. The caller must close the connection.
 func (s *Project) Connect(ctx context.Context) (err error) {
 	conn, err := s.Host.Tenants.Connect(ctx, s.ID)
 	if err != nil {
@@ -159,21 +159,21 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 			conn.Close()
 		}
 	}()
-	streamOf := func(subject string) string { return s.present(layout.StreamOf(subject)) }
+	streamOf := func(subject string) string { return s.resolveStream(layout.StreamOf(subject)) }
 	if s.Account, err = streams.Open(conn, streamOf, layout.OwnSubject); err != nil {
 		return err
 	}
-	s.Account.Present, s.Calls.Published = s.present, s.chargeWrite
+	s.Account.Present, s.Calls.Published = s.resolveStream, s.chargeWrite
 	if s.JS, err = jetstream.New(conn, jetstream.WithDefaultTimeout(streams.AttemptFor)); err != nil {
 		return err
 	}
 	s.Records = newRecords(s)
 	s.Quota = newQuota(s)
-	_, err = conn.Subscribe(streams.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // another node may make it any moment
+	_, err = conn.Subscribe(streams.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // another node may create the delay stream at any time
 	return err
 }
 
-// unavailableUnlessDeleted has the caller try again later, unless there is no such project.
+// unavailableUnlessDeleted wraps err as a retryable Unavailable error, unless the project does not exist.
 func unavailableUnlessDeleted(err error) error {
 	if errors.Is(err, tenancy.ErrNoProject) {
 		return err

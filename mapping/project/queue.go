@@ -11,37 +11,35 @@ import (
 	"dms/mapping/layout"
 )
 
-// Queue is what a node remembers of a queue. Its record is read again when another node has changed it, or when a
-// group is not in it.
+// Queue is a node's cached state of a queue. The queue's record is reread after another node changes it, or when a
+// requested group is missing from it.
 type Queue struct {
-	dms.Queue // as it was made, without counters
-	labels    labelSets
-	most      atomic.Int64                    // failures that make a dead letter; 0: there are none
-	hadLimit  atomic.Bool                     // dead-lettering is enabled, or may have been
-	KeptFor   atomic.Int64                    // how long messages are stored, in nanoseconds
-	Trims     atomic.Bool                     // they go when all groups have settled them
-	Delay     atomic.Int64                    // of all messages of a FIFO queue, in nanoseconds
-	deadQueue atomic.Value                    // a dms.QueueID: the queue that gets the dead letters; "" is the store of each group
-	slept     atomic.Bool                     // when its record was read last
-	next      atomic.Uint64                   // see NextSequence
-	Restored  atomic.Pointer[layout.Restored] // nil unless the queue was restored from a backup
-	combiner  sendCombiner
-	bulk      bulkSlots
+	dms.Queue   // creation-time attributes, without counters
+	tagSets     tagSets
+	maxAttempts atomic.Int64                    // failed attempts after which a message is dead-lettered; 0 disables dead-lettering
+	hadLimit    atomic.Bool                     // dead-lettering is enabled, or may have been in the past
+	KeptFor     atomic.Int64                    // retention period, in nanoseconds
+	Trims       atomic.Bool                     // messages are deleted once all groups have settled them
+	Delay       atomic.Int64                    // delivery delay for all messages of a FIFO queue, in nanoseconds
+	deadQueue   atomic.Value                    // dms.QueueID of the dead-letter queue; "" if each group stores its own dead letters
+	hibernating atomic.Bool                     // the queue was hibernating when its record was last read
+	next        atomic.Uint64                   // first sequence after resuming; see NextSequence
+	Restored    atomic.Pointer[layout.Restored] // nil unless the queue was restored from a backup
+	combiner    sendCombiner
+	bulk        bulkSlots
 
-	expiryForced atomic.Pointer[time.Time] // see forceExpiry
+	expiryForced atomic.Pointer[time.Time] // when this node last forced the expiry of overdue messages
 
 	mu         sync.Mutex
-	record     *layout.Record // nil: not known
-	recordCost int            // see caches.go
-	// version counts the changes heard of, so that a record read before a change is
-	// not remembered after it.
+	record     *layout.Record // nil if not cached
+	recordCost int            // estimated heap size of record, in bytes
+	// version counts cache invalidations, so that a record read before a change is not cached after it.
 	version uint64
-	// learned is the version at which the read of the current settings began.
-	learned uint64
+	// settingsVersion is the value that version had when the read of the cached settings began.
+	settingsVersion uint64
 }
 
-// Queue returns what is remembered of the queue, or reads it. It returns QueueNotFound only when JetStream has just
-// said so.
+// Queue returns a queue from the cache, or loads it. QueueNotFound always comes from JetStream, and is never cached.
 func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
 	s.queuesMu.Lock()
 	q, ok := s.queues[id]
@@ -53,18 +51,19 @@ func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.remember(found, &layout.Record{}), nil
+	return s.cacheQueue(found, &layout.Record{}), nil
 }
 
-// SleptQueue is Queue and RecordOf for a queue that probably sleeps. Then its record tells all, and JetStream need not search for its stream.
+// SleptQueue returns a queue and its record, optimized for a queue that is probably hibernating. The record then has
+// all attributes, which saves a stream lookup.
 func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layout.Record, error) {
 	if _, known := s.KnownQueue(id); !known {
 		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
-			info, err := infoAsleep(r)
+			info, err := hibernatedInfo(r)
 			if found, _, unparsed := parseInfo(dms.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
-				// A change that came before the queue was known has not been noted in it.
-				if q := s.remember(found, r); !s.Records.heard.changedAfter(id, revision) {
-					q.keep(r, 0)
+				// A change announced before the queue was cached did not invalidate it, so check for one.
+				if q := s.cacheQueue(found, r); !s.Records.announcements.changedAfter(id, revision) {
+					q.cacheRecord(r, 0)
 				}
 			}
 		}
@@ -77,7 +76,7 @@ func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layo
 	return q, r, err
 }
 
-func (s *Project) remember(found dms.Queue, r *layout.Record) *Queue {
+func (s *Project) cacheQueue(found dms.Queue, r *layout.Record) *Queue {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
 	if q, ok := s.queues[found.Ref.Queue]; ok {
@@ -89,7 +88,7 @@ func (s *Project) remember(found dms.Queue, r *layout.Record) *Queue {
 	return q
 }
 
-// KnownQueue returns what is remembered of a queue, if anything is.
+// KnownQueue returns a queue if it is cached.
 func (s *Project) KnownQueue(id dms.QueueID) (*Queue, bool) {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
@@ -97,11 +96,11 @@ func (s *Project) KnownQueue(id dms.QueueID) (*Queue, bool) {
 	return q, ok
 }
 
-// MaxConsume is how often a group may fail a message before it becomes a dead letter, as
-// far as this node has heard; 0 means that the queue has no dead letters.
-func (q *Queue) MaxConsume() int { return int(q.most.Load()) }
+// MaxConsume returns the cached number of failed attempts after which a message is dead-lettered, or 0 if
+// dead-lettering is disabled.
+func (q *Queue) MaxConsume() int { return int(q.maxAttempts.Load()) }
 
-// DeadLetters reports whether messages of the queue can be dead letters. Disabling dead-lettering keeps the existing ones.
+// DeadLetters reports whether the queue may have dead letters. Disabling dead-lettering keeps the existing ones.
 func (q *Queue) DeadLetters() bool { return q.hadLimit.Load() }
 
 // Settings returns the queue with the changes in its record applied.
@@ -111,27 +110,28 @@ func (q *Queue) Settings(r *layout.Record) dms.Queue {
 	return now
 }
 
-// Learn takes over the attributes from the queue's record.
+// Learn updates the cached settings from the queue's record.
 func (q *Queue) Learn(r *layout.Record) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.learn(r, q.version)
+	q.applySettings(r, q.version)
 }
 
-// learn is Learn for a record whose read began at the version. It does nothing if a later read has ended. The caller holds q.mu.
-func (q *Queue) learn(r *layout.Record, version uint64) {
-	if version < q.learned {
+// applySettings updates the cached settings from a record whose read began at the given cache version. It does nothing if a
+// later read has already been applied. The caller holds q.mu.
+func (q *Queue) applySettings(r *layout.Record, version uint64) {
+	if version < q.settingsVersion {
 		return
 	}
-	q.learned = version
+	q.settingsVersion = version
 	now := q.Settings(r)
 	q.hadLimit.Store(q.MaxConsumeCount > 0 || r.Attributes.MaxConsume != nil || r.HasTargets())
-	q.most.Store(int64(now.MaxConsumeCount))
+	q.maxAttempts.Store(int64(now.MaxConsumeCount))
 	q.KeptFor.Store(int64(now.Retention))
 	q.Trims.Store(now.Keep == dms.KeepUnread)
-	q.slept.Store(r.Stream.Asleep())
+	q.hibernating.Store(r.Stream.Asleep())
 	if r.Stream.Asleep() {
-		config, _ := r.Stream.NextConfig() // of one that cannot be read the sequence is not known
+		config, _ := r.Stream.NextConfig() // after a decoding error the sequence is 0, which means unknown
 		q.next.Store(config.FirstSeq)
 	}
 	q.deadQueue.Store(dms.QueueID(now.SQS[dms.SQSDeadQueue]))
@@ -140,19 +140,21 @@ func (q *Queue) learn(r *layout.Record, version uint64) {
 	}
 }
 
-// DeadQueue is the queue that gets the dead letters, "" if each group stores its own.
+// DeadQueue returns the ID of the dead-letter queue, or "" if each group stores its own dead letters.
 func (q *Queue) DeadQueue() dms.QueueID { return q.deadQueue.Load().(dms.QueueID) }
 
-// NextSequence is with which sequence the queue goes on, if it slept when its record was read last; 0 is not known.
+// NextSequence returns the sequence at which the queue will resume, if it was hibernating when its record was last
+// read. 0 means unknown.
 func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 
-// RecordChanged takes the leader's announcement that a queue has another record.
+// RecordChanged handles the notification that a queue's record has changed: it keeps the announced value and
+// invalidates the cached record.
 func (s *Project) RecordChanged(id dms.QueueID, value []byte, revision uint64) {
-	s.Records.heard.hear(id, value, revision)
+	s.Records.announcements.add(id, value, revision)
 	s.Forget(id)
 }
 
-// Forget has the queue's record read again when it is needed next.
+// Forget invalidates the queue's cached record.
 func (s *Project) Forget(id dms.QueueID) {
 	s.queuesMu.Lock()
 	q := s.queues[id]
@@ -168,7 +170,7 @@ func (q *Queue) Forget() {
 	q.mu.Unlock()
 }
 
-// Drop forgets a queue that was deleted.
+// Drop removes a deleted queue from the cache.
 func (s *Project) Drop(id dms.QueueID) {
 	s.queuesMu.Lock()
 	delete(s.queues, id)
@@ -176,7 +178,8 @@ func (s *Project) Drop(id dms.QueueID) {
 	s.Dropped(id)
 }
 
-// FreshRecord reads the record from its leader. One that was replaced a moment ago may answer with an old record.
+// FreshRecord reads the queue's record from the control bucket's leader, bypassing the cache. A leader that was just
+// replaced may return a stale record.
 func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, error) {
 	q.mu.Lock()
 	version := q.version
@@ -185,13 +188,13 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, er
 	if err != nil {
 		return nil, ToError(err)
 	}
-	q.keep(r, version)
+	q.cacheRecord(r, version)
 	return r, nil
 }
 
-// keep caches a record, unless it has changed since the version. The settings apply even then, because the current ones are older:
-// before the first read, they are those that the queue was created with.
-func (q *Queue) keep(r *layout.Record, version uint64) {
+// cacheRecord caches a record, unless the cache was invalidated since version. The record's settings are applied even then,
+// because the cached ones are older: before the first read, they are the creation-time settings.
+func (q *Queue) cacheRecord(r *layout.Record, version uint64) {
 	cost := recordCost(r)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -199,10 +202,10 @@ func (q *Queue) keep(r *layout.Record, version uint64) {
 	if q.version == version {
 		q.record, q.recordCost = r, cost
 	}
-	q.learn(r, version)
+	q.applySettings(r, version)
 }
 
-// RecordOf returns what is remembered of the record, or reads it.
+// RecordOf returns the queue's record from the cache, or reads it.
 func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error) {
 	q.mu.Lock()
 	r := q.record
@@ -213,7 +216,7 @@ func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error
 	return s.FreshRecord(ctx, q)
 }
 
-// Group returns the group's record. If the remembered record of the queue does not have the group, it is read again.
+// Group returns a consumer group's record. It rereads the queue's record if the cached one lacks the group.
 func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.Group, error) {
 	q.mu.Lock()
 	r := q.record
@@ -230,7 +233,7 @@ func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.G
 	if g := r.Find(id); g != nil {
 		return *g, nil
 	}
-	// The record goes with its queue, so it is asked which of the two is missing.
+	// Deleting a queue also deletes its record, so check whether the queue or only the group is missing.
 	if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
 		return layout.Group{}, err
 	}
@@ -243,17 +246,18 @@ func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.G
 	return layout.Group{}, dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
 }
 
-// LatestRecord returns the record as it is now, also if a leader that was replaced answers with an old one. It costs a write.
+// LatestRecord is a linearizable read of the queue's record: the result is current even if a stale leader responds. It
+// costs a write.
 func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*layout.Record, error) {
 	r, _, err := s.Records.latest(ctx, q.Ref.Queue)
 	return r, ToError(err)
 }
 
-// Change changes the queue's record, and has it read again when it is needed next.
+// Change updates the queue's record with f, and invalidates the cached record.
 func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
 	r, err := s.Records.change(ctx, q.Ref.Queue, f)
 	if Has(err, dms.GroupNotFound) {
-		// What was remembered had the group. It is gone, perhaps with its queue.
+		// The cached record was stale: the group was deleted, possibly with its queue.
 		q.Forget()
 		if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
 			return nil, err
@@ -266,10 +270,10 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) e
 	return r, nil
 }
 
-// ChangeExisting is Change of a queue that may have been deleted. The record of one that sleeps shows that it exists, so
-// JetStream is not asked for that one.
+// ChangeExisting is like Change, but first checks that the queue still exists. A hibernating queue needs no stream
+// lookup, because its record proves that it exists.
 func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
-	asked := !q.slept.Load()
+	asked := !q.hibernating.Load()
 	if asked {
 		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 			return nil, err
@@ -285,7 +289,8 @@ func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.R
 	})
 }
 
-// ExistingQueue returns the queue if JetStream says that it still exists. One that sleeps goes on sleeping.
+// ExistingQueue returns the queue after confirming with JetStream that it exists. It does not resume a hibernating
+// queue.
 func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
 	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
 		return nil, ToError(err)
@@ -293,7 +298,7 @@ func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, 
 	return s.Queue(ctx, ref.Queue)
 }
 
-// AwakeQueue is ExistingQueue for who needs the queue's stream.
+// AwakeQueue is like ExistingQueue, but resumes a hibernating queue, for callers that need its stream.
 func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return nil, err
@@ -301,7 +306,7 @@ func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, err
 	return s.Queue(ctx, ref.Queue)
 }
 
-// GroupNow reads the group's record from its leader.
+// GroupNow reads a consumer group's record, bypassing the cache.
 func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return layout.Group{}, err
@@ -312,4 +317,18 @@ func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group,
 	}
 	q.Forget()
 	return s.Group(ctx, q, ref.Group)
+}
+
+// CachedGroupName returns a group's name from the cached record, or "" if no cached record has the group.
+func (q *Queue) CachedGroupName(id dms.GroupID) string {
+	q.mu.Lock()
+	r := q.record
+	q.mu.Unlock()
+	if r == nil {
+		return ""
+	}
+	if g := r.Find(id); g != nil {
+		return g.Name
+	}
+	return ""
 }

@@ -17,11 +17,11 @@ func TestSettingsComeFromTheLatestReadOfTheRecord(t *testing.T) {
 		events func(*Queue)
 		cached *layout.Record
 	}{
-		"no change during the read":       {func(q *Queue) { q.keep(latest, 0) }, latest},
-		"a change during the first read":  {func(q *Queue) { q.Forget(); q.keep(latest, 0) }, nil},
-		"a change during every read":      {func(q *Queue) { q.Forget(); q.keep(older, 0); q.Forget(); q.keep(latest, 1) }, nil},
-		"an earlier read ends last":       {func(q *Queue) { q.Forget(); q.keep(latest, 1); q.keep(older, 0) }, latest},
-		"a read ends after an own change": {func(q *Queue) { q.Forget(); q.Learn(latest); q.keep(older, 0) }, nil},
+		"no change during the read":       {func(q *Queue) { q.cacheRecord(latest, 0) }, latest},
+		"a change during the first read":  {func(q *Queue) { q.Forget(); q.cacheRecord(latest, 0) }, nil},
+		"a change during every read":      {func(q *Queue) { q.Forget(); q.cacheRecord(older, 0); q.Forget(); q.cacheRecord(latest, 1) }, nil},
+		"an earlier read ends last":       {func(q *Queue) { q.Forget(); q.cacheRecord(latest, 1); q.cacheRecord(older, 0) }, latest},
+		"a read ends after an own change": {func(q *Queue) { q.Forget(); q.Learn(latest); q.cacheRecord(older, 0) }, nil},
 	} {
 		q := &Queue{Queue: dms.Queue{NewQueue: dms.NewQueue{Mode: dms.FIFO, Keep: dms.KeepUnread}, Retention: time.Hour}}
 		q.Learn(&layout.Record{})

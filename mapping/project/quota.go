@@ -11,44 +11,44 @@ import (
 	"dms/tenancy/streams"
 )
 
-// RecordOverhead is how many bytes JetStream stores beside a message's payload, at most: the head of the record, the
-// subject with three labels, and headers with the id, the request and the trace.
+// RecordOverhead is the maximum number of bytes that JetStream stores in addition to a message's payload: the record
+// header, a subject with three tags, and the ID, fingerprint and trace headers.
 const RecordOverhead = 576
 
-// A usage that is older than usageAge is asked for again, while sends go on. One that is older than usageTrusted, or
-// that leaves no room for the next send, is asked for before that send.
+// Cached usage older than usageRefreshAge is refreshed in the background. If it is older than maxUsageAge, or leaves no room
+// for a send, that send waits for the refresh.
 const (
-	usageAge     = time.Second
-	usageTrusted = 30 * time.Second
+	usageRefreshAge = time.Second
+	maxUsageAge     = 30 * time.Second
 )
 
-// quota refuses sends that a project has no room for. What this node has sent since it last asked for the usage counts
-// once for each node, since the others may have sent as much. The limit of the project's account in JetStream is higher,
-// by a reserve that reserve.go divides.
+// quota rejects sends that would exceed a project's storage quota. The bytes that this node has sent since the last
+// usage refresh are multiplied by the node count, because each other node may have sent as much. The JetStream account
+// limit exceeds the quota by a reserve; see reserve.go.
 type quota struct {
 	s        *Project
-	fullest  fullest
+	replicas replicaUsage
 	journals journalSpace
 
-	mu       sync.Mutex
-	limit    int64
-	used     int64     // as JetStream told
-	asked    time.Time // zero: never
-	since    int64     // bytes sent by this node that may not be part of used
-	inFlight int64
-	recent   recentBytes
-	asking   bool
+	mu         sync.Mutex
+	limit      int64
+	used       int64     // bytes stored, as last reported by JetStream
+	refreshed  time.Time // time of the last refresh; zero before the first
+	since      int64     // bytes sent by this node that the reported usage may not include yet
+	inFlight   int64
+	recent     recentBytes
+	refreshing bool
 
-	exempt      int64     // bytes that do not count, and grow slowly
-	exemptAsked time.Time // zero: never
+	exempt          int64     // audit and journal bytes, which are exempt from the quota and grow slowly
+	exemptRefreshed time.Time // time of the last refresh; zero before the first
 }
 
 func newQuota(s *Project) *quota {
-	return &quota{s: s, fullest: fullest{s: s}, journals: journalSpace{s: s}}
+	return &quota{s: s, replicas: replicaUsage{s: s}, journals: journalSpace{s: s}}
 }
 
-// Reserve takes room for a send, or returns QuotaExceeded. The caller calls the returned function when the send has
-// ended. While there is plenty of room, a send does not wait for the usage to be asked for.
+// Reserve reserves quota for a send, or returns QuotaExceeded. The caller must call settle when the send has ended.
+// While ample quota is left, Reserve does not wait for a usage refresh.
 func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err error) {
 	if err := q.checkSpace(size * int64(q.s.Host.NodeCount())); err != nil {
 		return nil, err
@@ -59,14 +59,14 @@ func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err err
 // reserve counts size bytes as used if they fit. It calls fits with q.mu held.
 func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (settle func(), err error) {
 	q.mu.Lock()
-	known := !q.asked.IsZero() && time.Since(q.asked) < usageTrusted && fits()
+	known := !q.refreshed.IsZero() && time.Since(q.refreshed) < maxUsageAge && fits()
 	if known {
-		if time.Since(q.asked) > usageAge && !q.asking {
-			q.asking = true
+		if time.Since(q.refreshed) > usageRefreshAge && !q.refreshing {
+			q.refreshing = true
 			q.s.Spawn(func() {
-				err := q.ask(q.s.Base)
+				err := q.refresh(q.s.Base)
 				q.mu.Lock()
-				q.asking = false
+				q.refreshing = false
 				q.mu.Unlock()
 				if err != nil && q.s.Base.Err() == nil {
 					q.s.Log.LogAttrs(q.s.Base, slog.LevelWarn, "cannot read the project's usage", slog.Any("err", err))
@@ -75,7 +75,7 @@ func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (sett
 		}
 	} else {
 		q.mu.Unlock()
-		if err := q.ask(ctx); err != nil {
+		if err := q.refresh(ctx); err != nil {
 			return nil, ToError(err)
 		}
 		q.mu.Lock()
@@ -98,19 +98,19 @@ func (q *quota) expected(size int64) int64 {
 	return q.used + (q.since+size)*int64(q.s.Host.NodeCount())
 }
 
-// ask reads the project's usage and limit. The usage may or may not include what was sent a moment ago or is on its way,
-// so that goes on counting.
-func (q *quota) ask(ctx context.Context) error {
+// refresh reloads the project's usage and limit. The reported usage may not include recent and in-flight sends, so they
+// remain counted locally.
+func (q *quota) refresh(ctx context.Context) error {
 	project, err := q.s.Host.Tenants.Project(ctx, q.s.ID)
 	if err != nil {
 		return err
 	}
 	q.mu.Lock()
 	before, unsure := q.since, q.inFlight+q.recent.sum(time.Now())
-	apart, known := q.exempt, !q.exemptAsked.IsZero() && time.Since(q.exemptAsked) < usageTrusted
+	apart, known := q.exempt, !q.exemptRefreshed.IsZero() && time.Since(q.exemptRefreshed) < maxUsageAge
 	q.mu.Unlock()
 	if !known {
-		if apart, err = q.askExempt(ctx); err != nil {
+		if apart, err = q.readExempt(ctx); err != nil {
 			return err
 		}
 	}
@@ -124,27 +124,27 @@ func (q *quota) ask(ctx context.Context) error {
 	}
 	all -= layout.Replicas * apart
 	own, behind := q.s.Host.Held(q.s.ID)
-	// JetStream tells what all replicas store together, while its limits are per replica.
+	// JetStream reports the total of all replicas, but its limits are per replica.
 	used := max(all/layout.Replicas, own, 0)
 	if behind != nil {
-		own = 0 // this node may store more than it says
+		own = 0 // this node is catching up, so its local usage may be too low
 	}
 	if mayMissReplica(all, own, project.Limits.StoredBytes, q.s.Host.NodeCount()) {
-		used = max(used, q.fullest.ask())
+		used = max(used, q.replicas.get())
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.limit, q.asked, q.since = project.Limits.StoredBytes, time.Now(), unsure+q.since-before
+	q.limit, q.refreshed, q.since = project.Limits.StoredBytes, time.Now(), unsure+q.since-before
 	q.since = max(q.since, q.inFlight+q.recent.sum(time.Now())) // concurrent calls each subtract the same bytes
 	q.used = used
 	if !known {
-		q.exempt, q.exemptAsked = apart, time.Now()
+		q.exempt, q.exemptRefreshed = apart, time.Now()
 	}
 	return nil
 }
 
-// askExempt reads how many bytes the audit trail and the journals take, which do not count towards the quota.
-func (q *quota) askExempt(ctx context.Context) (all int64, err error) {
+// readExempt reads how many bytes the audit trail and the journals take, which do not count towards the quota.
+func (q *quota) readExempt(ctx context.Context) (all int64, err error) {
 	for _, stream := range []string{layout.AuditStream, layout.GroupsStream} {
 		info, err := q.s.Info(ctx, stream, nil)
 		if err != nil && !streams.NoStream(err) {
@@ -154,3 +154,36 @@ func (q *quota) askExempt(ctx context.Context) (all int64, err error) {
 	}
 	return all, nil
 }
+
+const (
+	// largeSend is about the size of the largest send request.
+	largeSend = 1 << 20
+	// While more than ampleRoom bytes of the quota are free, usage may be cached for ampleAge.
+	ampleRoom = 4 << 30
+	ampleAge  = 10 * time.Second
+)
+
+// Pressure returns the project's quota and whether space must be freed at once: more than 75% of the quota is used, or a
+// large send would be rejected.
+func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	maxAge := usageRefreshAge
+	if q.limit-q.used > ampleRoom {
+		maxAge = ampleAge
+	}
+	if q.refreshed.IsZero() || time.Since(q.refreshed) > maxAge && !q.refreshing {
+		q.refreshing = true
+		q.mu.Unlock()
+		err = q.refresh(ctx)
+		q.mu.Lock()
+		q.refreshing = false
+	}
+	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit, err
+}
+
+// CountPurgedEarly counts messages that were purged within their deduplication window because space was tight.
+func (h *Host) CountPurgedEarly(n uint64) { h.purgedEarly.Add(n) }
+
+// PurgedEarly returns the number of messages that were purged within their deduplication window to free space.
+func (h *Host) PurgedEarly() uint64 { return h.purgedEarly.Load() }

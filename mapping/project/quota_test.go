@@ -9,8 +9,8 @@ import (
 	"dms/tenancy"
 )
 
-// Nodes are asked when one was away, and not while a project is filled and emptied.
-func TestNodesAreAskedWhatTheyStoreWhenTheLogMayNotKnow(t *testing.T) {
+// Nodes are queried for their usage after a node outage, but not while a project fills and drains normally.
+func TestNodesAreQueriedWhenUsageMayBeUnderstated(t *testing.T) {
 	t.Parallel()
 	const limit, full = 1000, 900
 	for what, c := range map[string]struct {
@@ -34,8 +34,8 @@ func TestNodesAreAskedWhatTheyStoreWhenTheLogMayNotKnow(t *testing.T) {
 	}
 }
 
-// Nodes of an earlier version do not know the question.
-func TestSendsDoNotWaitEachTimeForNodesThatDoNotTell(t *testing.T) {
+// Nodes of earlier versions do not respond to usage queries.
+func TestUnsupportedUsageQueryIsNotRepeatedForEachSend(t *testing.T) {
 	t.Parallel()
 	asked := 0
 	h := NewHost(Host{Fullest: func(ctx context.Context, _ tenancy.ProjectID) (int64, error) {
@@ -43,9 +43,9 @@ func TestSendsDoNotWaitEachTimeForNodesThatDoNotTell(t *testing.T) {
 		<-ctx.Done()
 		return 0, ctx.Err()
 	}})
-	f := fullest{s: New(t.Context(), h, "", slog.New(slog.DiscardHandler))}
+	f := replicaUsage{s: New(t.Context(), h, "", slog.New(slog.DiscardHandler))}
 	for range 100 {
-		if got := f.ask(); got != 0 {
+		if got := f.get(); got != 0 {
 			t.Fatalf("nobody told %d", got)
 		}
 	}
@@ -54,20 +54,20 @@ func TestSendsDoNotWaitEachTimeForNodesThatDoNotTell(t *testing.T) {
 	}
 }
 
-// Nodes that lag for a moment say less, and are asked again soon.
-func TestNodesThatHaveToldAreAskedAgainSoon(t *testing.T) {
+// Nodes that lag briefly underreport their usage, so the query is repeated soon.
+func TestSupportedUsageQueryIsRetriedSoon(t *testing.T) {
 	t.Parallel()
 	var failed error
 	h := NewHost(Host{Fullest: func(context.Context, tenancy.ProjectID) (int64, error) { return 7, failed }})
-	f := fullest{s: New(t.Context(), h, "", slog.New(slog.DiscardHandler))}
-	f.ask()
+	f := replicaUsage{s: New(t.Context(), h, "", slog.New(slog.DiscardHandler))}
+	f.get()
 	f.until, failed = time.Time{}, context.DeadlineExceeded
-	if got := f.ask(); got != 7 || time.Until(f.until) > usageAge {
-		t.Errorf("%d counts, and nodes are asked again after %v; want 7 and %v at most", got, time.Until(f.until), usageAge)
+	if got := f.get(); got != 7 || time.Until(f.until) > usageRefreshAge {
+		t.Errorf("%d counts, and nodes are asked again after %v; want 7 and %v at most", got, time.Until(f.until), usageRefreshAge)
 	}
 }
 
-func TestWhatWasSentAMomentAgoCounts(t *testing.T) {
+func TestRecentSendsCountTowardsQuota(t *testing.T) {
 	t.Parallel()
 	var r recentBytes
 	now := time.Now()

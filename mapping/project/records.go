@@ -17,23 +17,23 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// records is the project's bucket of records. The leader answers reads, so they are never old. A write names the
-// revision that it replaces.
+// records accesses the project's control bucket, a key-value store of metadata. Reads go to the leader, never to a
+// lagging follower. Writes use compare-and-set on the revision.
 //
-// Each write has an id, and is repeated with the same id while the bucket has no leader. So it is known in the end
-// whether this write has replaced the record.
+// Each write has a deduplication ID, and is retried with that ID while the bucket has no leader. The caller therefore
+// learns whether its own write succeeded.
 type records struct {
-	s      *Project
-	bucket *lazyStream
-	find   func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) // asks the leader
-	heard  announced
+	s             *Project
+	bucket        *lazyStream
+	find          func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) // reads from the stream leader
+	announcements announcementCache
 }
 
 func newRecords(s *Project) *records {
 	return &records{s: s, bucket: newLazyStream(s, layout.CtlConfig), find: s.Find}
 }
 
-// ErrConflict says that the record has changed since it was read.
+// ErrConflict means that the record has changed since it was read.
 var ErrConflict = errors.New("the record has changed")
 
 // Get returns a record and its revision; revision 0 means that there is none.
@@ -45,8 +45,8 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 	return m.Payload, m.Seq, err
 }
 
-// Put replaces the record at the revision (0 for a new one) and returns the new
-// revision, or ErrConflict. A ttl of 0 means that the record stays.
+// Put replaces the record if it is at the given revision (0 creates it), and returns the new revision or ErrConflict. A
+// ttl of 0 means no expiry.
 func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (uint64, error) {
 	if err := c.bucket.Ensure(ctx); err != nil {
 		return 0, err
@@ -62,7 +62,7 @@ func (c *records) Put(ctx context.Context, key string, value []byte, revision ui
 	return ack.Sequence, err
 }
 
-// write replaces the record at the revision; 0 is for a new one.
+// write is a compare-and-set of one record. revision is the expected revision, or 0 for a new record.
 type write struct {
 	key      string
 	value    []byte
@@ -76,8 +76,8 @@ func (w write) message() *nats.Msg {
 	return m
 }
 
-// putTogether makes all writes, or none and returns ErrConflict.
-func (c *records) putTogether(ctx context.Context, writes ...write) error {
+// putAtomic applies all writes atomically. If any revision does not match, it applies none and returns ErrConflict.
+func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 	if err := c.bucket.Ensure(ctx); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (c *records) putTogether(ctx context.Context, writes ...write) error {
 			if err := c.allowBatches(ctx); err != nil {
 				return err
 			}
-			if streams.Sleep(ctx, streams.FirstPause) { // its leader has yet to hear of that
+			if streams.Sleep(ctx, streams.FirstPause) { // the bucket's leader may not have applied the new configuration yet
 				continue
 			}
 		}
@@ -103,10 +103,10 @@ func (c *records) putTogether(ctx context.Context, writes ...write) error {
 	}
 }
 
-// allowBatches changes a bucket that an earlier version has made. Members carry out such changes one after the other, also
-// those that change nothing. So calls take turns here, and most find it done by then.
+// allowBatches enables atomic batches on a control bucket that an earlier version created. Servers apply stream updates
+// sequentially, even no-ops, so calls are serialized here and most find the update already done.
 func (c *records) allowBatches(ctx context.Context) error {
-	waiting, cancel := context.WithTimeout(ctx, longestTurn)
+	waiting, cancel := context.WithTimeout(ctx, slotTimeout)
 	defer cancel()
 	if c.s.Host.upgrades.Acquire(waiting, 1) == nil {
 		defer c.s.Host.upgrades.Release(1)
@@ -129,8 +129,8 @@ func (c *records) Purge(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// change reads the record of a queue, has f change it, and writes it. If another node has changed the record meanwhile,
-// it begins again with the new one. Only of the latest record does it count that f refuses it.
+// change reads a queue's record, modifies it with f, and writes it back, retrying after a concurrent update. An error
+// from f is returned only once the record is confirmed to be current.
 func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Record) error) (*layout.Record, error) {
 	if r, revision, ok := c.announced(id); ok && f(r) == nil {
 		if _, err := c.Put(ctx, layout.RecordKey(id), streams.JSON(r), revision, 0); err == nil {
@@ -161,15 +161,15 @@ func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Rec
 	}
 }
 
-// noRecord says as much as if there were none.
-const noRecord = "{}"
+// emptyRecord is the empty record, which is equivalent to a missing one.
+const emptyRecord = "{}"
 
-func isNone(r *layout.Record, revision uint64) bool {
-	return revision == 0 || string(streams.JSON(r)) == noRecord
+func isEmptyRecord(r *layout.Record, revision uint64) bool {
+	return revision == 0 || string(streams.JSON(r)) == emptyRecord
 }
 
-// latest returns the record of a queue as it is now. A leader that was replaced, and has not noticed, answers with an old
-// one. So the record is written back, which JetStream refuses if there is a later one.
+// latest is a linearizable read of a queue's record. A stale leader can return an outdated record, so latest writes the
+// value back by compare-and-set, which fails if there is a newer revision.
 func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
 	for {
 		value, revision, err := c.Get(ctx, layout.RecordKey(id))
@@ -177,8 +177,8 @@ func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, u
 			return nil, 0, err
 		}
 		ttl := time.Duration(0)
-		if revision == 0 || string(value) == noRecord { // the queue may be deleted
-			value, ttl = []byte(noRecord), time.Minute
+		if revision == 0 || string(value) == emptyRecord { // the queue may have been deleted, so let the record expire
+			value, ttl = []byte(emptyRecord), time.Minute
 		}
 		revision, err = c.Put(ctx, layout.RecordKey(id), value, revision, ttl)
 		if errors.Is(err, ErrConflict) && streams.Sleep(ctx, streams.FirstPause) {
@@ -192,14 +192,14 @@ func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, u
 	}
 }
 
-// readAtOnce is how many records are read at the same time.
-const readAtOnce = 64
+// maxConcurrentReads is how many records are read at the same time.
+const maxConcurrentReads = 64
 
-// OfEach reads the records of many queues. One that cannot be read is nil.
+// OfEach reads the records of many queues concurrently. A record that cannot be decoded is nil in the result.
 func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Record, error) {
 	all := make([]*layout.Record, len(ids))
 	readers, ctx := errgroup.WithContext(ctx)
-	readers.SetLimit(readAtOnce)
+	readers.SetLimit(maxConcurrentReads)
 	for i, id := range ids {
 		readers.Go(func() (err error) {
 			if all[i], _, err = c.Of(ctx, id); Unreadable(err) {
@@ -211,14 +211,14 @@ func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Reco
 	return all, readers.Wait()
 }
 
-// announced returns the record of a queue if it was announced lately, and can be read.
+// announced returns a queue's record from the cache of recent change announcements, if it is there and can be decoded.
 func (c *records) announced(id dms.QueueID) (r *layout.Record, revision uint64, ok bool) {
-	last, ok := c.heard.of(id)
+	last, ok := c.announcements.get(id)
 	r = &layout.Record{}
 	return r, last.revision, ok && json.Unmarshal(last.value, r) == nil
 }
 
-// recent is Of for who can do with an announced record.
+// recent returns a queue's record from the announcement cache, which may be stale, or else from the leader.
 func (c *records) recent(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
 	if r, revision, ok := c.announced(id); ok {
 		return r, revision, nil

@@ -11,8 +11,8 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A leader that was replaced answers with old records until it notices. No group is missing for that.
-func TestAnOldRecordDoesNotHideAGroup(t *testing.T) {
+// A stale leader returns outdated records until it steps down. That must not make an existing group appear missing.
+func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
 	first, second := layout.NewGroup("first", time.Now()), layout.NewGroup("second", time.Now())
 	add := func(g layout.Group) {
@@ -27,7 +27,7 @@ func TestAnOldRecordDoesNotHideAGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	add(second)
-	old := 0 // answers
+	old := 0 // number of stale responses still to return
 	s.Records.find = func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) {
 		if old--; old >= 0 {
 			return before, nil

@@ -9,9 +9,9 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A project's account has a reserve above its quota. Dead letters may fill the first quarter of it. Moves, which free as
-// much as they take, may fill the first half, so that dead letters cannot block their own redrive. The second half is left
-// to journals and records: without them nothing can be consumed, acknowledged or purged.
+// A project's account has a storage reserve above its quota. Dead letters may fill the first quarter of it. Moves such
+// as redrives, which free as much as they use, may fill the first half, so that dead letters cannot block their own
+// redrive. The second half is for journals and records, without which nothing can be consumed, acknowledged or purged.
 const (
 	deadLetterQuarters = 1
 	moveQuarters       = 2
@@ -24,7 +24,8 @@ func (q *quota) reserveDeadLetter(ctx context.Context, size int64) (settle func(
 	return q.reserveAbove(ctx, size, deadLetterQuarters)
 }
 
-// checkSpace covers overcommitted quotas, where the disks can be full before the project is.
+// checkSpace returns QuotaExceeded if the disks have no room for size bytes. With overcommitted quotas, the disks can
+// fill up before a project reaches its quota.
 func (q *quota) checkSpace(size int64) error {
 	if has := q.s.Host.HasSpace; has != nil && !has(size) {
 		return dms.Errorf(dms.QuotaExceeded, "the service's storage is full (an operator can raise disk.limit)")
@@ -32,8 +33,8 @@ func (q *quota) checkSpace(size int64) error {
 	return nil
 }
 
-// ReserveMove is Reserve for messages whose originals are deleted afterwards. It also succeeds in a full project, where it
-// may wait until the reported usage reflects earlier moves.
+// ReserveMove reserves quota for messages whose originals are deleted afterwards. It also succeeds in a full project,
+// where it may wait until the reported usage reflects earlier moves.
 func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
 	for end := time.Now().Add(2 * usageLag); ; {
 		settle, err = q.reserveAbove(ctx, size, moveQuarters)

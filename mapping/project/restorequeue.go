@@ -17,7 +17,8 @@ import (
 // ErrRestoreReplaced means that another restore of the same queue name has started.
 var ErrRestoreReplaced = dms.Errorf(dms.QueueExists, "another restore of this queue has started")
 
-// errUsedEarly means that the queue got a record before it was published, as from a node of version 0.4.0.
+// errUsedEarly means that a node, for example of version 0.4.0, wrote the queue's record before the restore was
+// complete.
 var errUsedEarly = dms.Errorf(dms.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
 
 // MarkRestore records that a queue is being restored under the ID, and returns the marker's revision. It discards an unfinished
@@ -45,8 +46,9 @@ func (s *Project) putMarker(ctx context.Context, name string, id dms.QueueID, re
 	return revision, err
 }
 
-// DiscardRestore deletes the data of a restore whose marker is still at the revision, and returns the new revision. It rewrites the
-// marker first, which proves that the queue is not published and never will be.
+// DiscardRestore deletes the data of an unfinished restore whose marker record is still at the given revision, and
+// returns the new revision. It rewrites the marker first, which guarantees that the restore has not completed and never
+// will.
 func (s *Project) DiscardRestore(ctx context.Context, name string, id dms.QueueID, revision uint64) (uint64, error) {
 	revision, err := s.putMarker(ctx, name, id, revision)
 	if err != nil {
@@ -55,7 +57,7 @@ func (s *Project) DiscardRestore(ctx context.Context, name string, id dms.QueueI
 	return revision, s.DeleteUnpublished(ctx, id)
 }
 
-// DeleteUnpublished deletes the data of a restored queue that will never be published.
+// DeleteUnpublished deletes the data of a queue whose restore was abandoned before the queue became visible.
 func (s *Project) DeleteUnpublished(ctx context.Context, id dms.QueueID) error {
 	return errors.Join(
 		s.RemoveStreams(ctx, id, math.MaxUint32),
@@ -83,7 +85,7 @@ func (s *Project) PublishRestore(ctx context.Context, name string, id dms.QueueI
 		if _, used, err := s.Records.Get(ctx, layout.RecordKey(id)); err != nil || used > 0 {
 			return cmp.Or[error](err, errUsedEarly)
 		}
-		return s.Records.putTogether(ctx, claim, write{layout.RecordKey(id), streams.JSON(r), 0},
+		return s.Records.putAtomic(ctx, claim, write{layout.RecordKey(id), streams.JSON(r), 0},
 			write{layout.SleptKey(id), []byte("{}"), 0}, write{layout.RestoringKey(name), streams.JSON(""), revision})
 	})
 }

@@ -3,16 +3,17 @@ package project
 import (
 	"context"
 	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/streams"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
-// ApplyRetention gives the queue's stream the retention that the record says. Two nodes may do so at the same moment,
-// one of them with an old value. So it reads the record and the stream again until they agree.
+// ApplyRetention sets the retention period of the queue's stream to the value in the queue's record. Another node may
+// concurrently write a stale value, so it rereads both until they agree.
 func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 	for range retentionTries {
 		r, err := s.FreshRecord(ctx, q)
@@ -21,7 +22,7 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 		}
 		want, changed := r.Attributes.KeptFor()
 		if !changed || r.Stream.Asleep() {
-			return nil // as it was made, or to be applied when the queue wakes
+			return nil // the retention is unchanged, or will be applied when the queue resumes
 		}
 		info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
 		if err != nil {
@@ -45,4 +46,43 @@ func (s *Project) updateStream(ctx context.Context, c jetstream.StreamConfig) er
 		_, err := s.JS.UpdateStream(ctx, c)
 		return err
 	})
+}
+
+// After a crash, the server rebuilds a stream from its Raft log. It applies the last entry only once a leader is elected, when the
+// other messages may have expired again. That entry's messages then stay for a whole retention period, however old they are.
+// Any update of the stream makes its replicas delete what has expired.
+// Source: nats-server v2.15.3, server/stream.go, prepareForWALReplay, and server/filestore.go, startAgeChk and UpdateConfig.
+
+const (
+	// expiryGrace is how long messages may outlive their retention period before their expiry is forced.
+	expiryGrace = 3 * time.Second
+	// forceExpiryEvery is the minimum interval at which a node forces the expiry of one queue's messages.
+	forceExpiryEvery = time.Minute
+	// forceExpiryUpTo is the largest stream, in messages, whose expiry is forced. The deletion delays all other
+	// metadata changes in the cluster.
+	forceExpiryUpTo = 10_000
+)
+
+// forceExpiry makes the NATS server delete messages that have outlived their retention period, and reports whether it
+// did.
+func (s *Project) forceExpiry(ctx context.Context, id dms.QueueID, info *jetstream.StreamInfo) bool {
+	if info.Config.MaxAge == 0 || info.State.Msgs == 0 || info.State.Msgs > forceExpiryUpTo || info.State.FirstTime.IsZero() ||
+		info.TimeStamp.Sub(info.State.FirstTime) < info.Config.MaxAge+expiryGrace {
+		return false
+	}
+	q, known := s.KnownQueue(id)
+	if !known {
+		return false
+	}
+	last, now := q.expiryForced.Load(), time.Now()
+	if last != nil && now.Sub(*last) < forceExpiryEvery || !q.expiryForced.CompareAndSwap(last, &now) {
+		return false
+	}
+	update, cancelUpdate := context.WithTimeout(ctx, streams.AttemptFor)
+	defer cancelUpdate()
+	err := s.updateStream(update, info.Config)
+	// The update may have overwritten a concurrent change of the retention, so the caller must not cancel the correction.
+	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.HoldFor)
+	defer cancel()
+	return s.ApplyRetention(correction, q) == nil && err == nil
 }

@@ -16,7 +16,8 @@ import (
 // Every replica keeps each deduplication ID in memory. Messages that are only ever published as one atomic batch need just
 // one ID, because JetStream rejects a whole batch that contains a duplicate. See "Deduplication IDs" in DESIGN.md.
 
-// maxSharedPayload fits into the streams of every version. A batch cannot report which of its messages is too large.
+// maxSharedPayload is the largest payload in a batch with a shared deduplication ID. It fits the streams of every
+// version, because a rejected batch does not report which message was too large.
 const maxSharedPayload = layout.FormerMaxStored - 4<<10
 
 // CanShareID reports whether StoreShared can store the request. The result depends on the request alone, so that all retries
@@ -30,8 +31,8 @@ func CanShareID(req dms.Send) bool {
 	})
 }
 
-// shareID leaves one deduplication ID: that of the first message, which identifies an Idempotency-Key, on the last message,
-// which is stored last and removed last.
+// shareID reduces a batch to one deduplication ID. It uses the first message's ID, which identifies the
+// Idempotency-Key, and puts it on the last message, which is stored last and removed last.
 func shareID(out []*Outgoing) {
 	for _, o := range out {
 		h := o.Message.Header
@@ -48,7 +49,7 @@ func shareID(out []*Outgoing) {
 // StoreShared stores all messages or none, under one deduplication ID. Their request must satisfy CanShareID.
 func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) error {
 	shareID(out)
-	done, err := s.useFor(ctx, q, out[len(out)-1:]) // one message for another stream rejects the batch
+	done, err := s.useFor(ctx, q, out[len(out)-1:]) // an expected-stream header on one message protects the whole batch
 	if err != nil {
 		return err
 	}
@@ -56,9 +57,9 @@ func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) er
 	if len(out) <= dms.MaxBatch && q.combiner.store(ctx, s, out) {
 		return nil
 	}
-	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q, keyedID: func(i int) dms.MessageID { return out[i].placeID }}
-	defer b.forget()
-	return s.holdSend(ctx, q, b.attempt)
+	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q, keyedID: func(i int) dms.MessageID { return out[i].keyedID }}
+	defer b.release()
+	return s.retrySend(ctx, q, b.attempt)
 }
 
 // sharedBatch is an atomic batch with one deduplication ID. Its messages must never be published individually.
@@ -69,9 +70,9 @@ type sharedBatch struct {
 	keyedID func(index int) dms.MessageID
 }
 
-func (b *sharedBatch) idempotent() bool { return b.out[0].request != "" }
+func (b *sharedBatch) idempotent() bool { return b.out[0].fingerprint != "" }
 
-// attempt returns nil once the messages are stored or rejected.
+// attempt tries once to store the batch. It returns nil once the messages are stored or permanently rejected.
 func (b *sharedBatch) attempt(ctx context.Context) error {
 	if b.call == nil && b.idempotent() {
 		if err := b.s.checkOtherStream(ctx, b.q, b.out[0]); err != nil {
@@ -106,8 +107,8 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 	return nil
 }
 
-// adoptStored gives the messages the IDs under which an earlier request with the same key stored them. That request may have used
-// either kind of ID.
+// adoptStored copies the message IDs from the stored request with the same Idempotency-Key. Those IDs may derive from a
+// batch ID or from the key.
 func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	last := b.out[len(b.out)-1]
 	if err := b.s.compareStored(ctx, last, layout.StreamName(b.q.Ref.Queue), seq); err != nil {
@@ -129,7 +130,7 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
 	if b.call != nil && len(b.out) > dms.MaxBatch {
 		last := b.out[len(b.out)-1].Message
-		at, err := b.s.storedLately(ctx, last.Subject, dms.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
+		at, err := b.s.lookupDeduplicationID(ctx, last.Subject, dms.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
 		switch {
 		case errors.Is(err, nats.ErrNoResponders):
 			return ack, err

@@ -142,9 +142,9 @@ func TestSharedIDAvoidsRepublishingAfterALostResponse(t *testing.T) {
 	out := namedRequest(q, "a", "", dms.MaxBulkSend)
 	shareID(out)
 	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out, call: s.Calls.Expect()}, q: q}
-	defer b.forget()
+	defer b.release()
 	before := s.Conn.Stats().OutMsgs
-	if err := s.holdSend(t.Context(), q, b.attempt); err != nil || LastSequence(out) != dms.MaxBulkSend {
+	if err := s.retrySend(t.Context(), q, b.attempt); err != nil || LastSequence(out) != dms.MaxBulkSend {
 		t.Fatalf("stored up to %d: %v", LastSequence(out), err)
 	}
 	if n := s.Conn.Stats().OutMsgs - before; n >= dms.MaxBulkSend {
@@ -156,7 +156,7 @@ func TestBulkSendsWaitForASlot(t *testing.T) {
 	t.Parallel()
 	var q Queue
 	var release func()
-	for range bulkAtOnce {
+	for range maxConcurrentBulk {
 		release, _ = q.AdmitBulk(t.Context())
 	}
 	ctx, cancel := context.WithCancel(t.Context())

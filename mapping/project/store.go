@@ -18,26 +18,26 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Outgoing is one message on its way into a stream.
+// Outgoing is a message to publish to a stream, with the result of publishing it.
 type Outgoing struct {
-	Message    *nats.Msg
-	ID         dms.MessageID
-	Delayed    bool
-	request    string        // which request it came with; empty without a key
-	placeID    dms.MessageID // made of the key and the place in the request; JetStream finds duplicates by it
-	call       *streams.Call // once it was published
-	isQuestion bool          // it is not to be stored, but to be refused by the leader
-	placed     bool          // Sequence is wanted
-	Sequence   uint64        // its place in the queue
-	storedBy   uint64        // its sequence, or the last one of its atomic batch; 0 if unknown
-	batch      *sync.Once    // shared by the requests of a combined batch; see OncePerBatch
-	Stored     bool
-	Err        error // final
-	Last       error // of the latest attempt
+	Message       *nats.Msg
+	ID            dms.MessageID
+	Delayed       bool
+	fingerprint   string        // request fingerprint; empty without an Idempotency-Key
+	keyedID       dms.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
+	call          *streams.Call // nil until the first publish
+	isProbe       bool          // an existence probe, which the stream leader is expected to reject
+	needsSequence bool          // the caller needs Sequence to be set
+	Sequence      uint64        // the message's sequence in the queue
+	storedBy      uint64        // sequence of the message, or of the last message in its atomic batch; 0 if unknown
+	batch         *sync.Once    // shared by the requests of a combined batch; see OncePerBatch
+	Stored        bool
+	Err           error // permanent error; the message is not retried
+	Last          error // transient error of the latest attempt
 }
 
-// Store stores messages: those of now in the queue, and those of later in the stream of delayed messages. It repeats what
-// is not answered until that is stored or refused, or the time for a request is over.
+// Store publishes the messages in now to the queue, and those in later to the delay stream. It retries each unconfirmed
+// message until it is stored or rejected, or the request times out.
 func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) error {
 	done, err := s.useFor(ctx, q, now)
 	if err != nil {
@@ -52,36 +52,37 @@ func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) e
 	attempt := func(ctx context.Context) { s.StoreEach(ctx, all) }
 	if q.Mode == dms.FIFO && len(now) > 1 {
 		t := &atomicBatch{s: s, out: now}
-		defer t.forget()
+		defer t.release()
 		attempt = func(ctx context.Context) {
 			t.store(ctx)
 			s.StoreEach(ctx, later)
 		}
 	}
-	return s.holdSend(ctx, q, func(ctx context.Context) error {
+	return s.retrySend(ctx, q, func(ctx context.Context) error {
 		attempt(ctx)
 		return Unknown(all)
 	})
 }
 
-// useFor keeps the queue's stream from going while messages are on their way, which no other one takes.
+// useFor prevents the queue from hibernating until done is called, and marks the messages so that only the queue's
+// current stream accepts them.
 func (s *Project) useFor(ctx context.Context, q *Queue, out []*Outgoing) (done func(), err error) {
 	done, err = s.Use(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, err
 	}
 	for _, o := range out {
-		s.forPresent(q.Ref.Queue, o.Message)
+		s.expectCurrentStream(q.Ref.Queue, o.Message)
 	}
 	return done, nil
 }
 
-// holdSend repeats an attempt until it succeeds, fails for good, or the time for a request is over.
-func (s *Project) holdSend(ctx context.Context, q *Queue, attempt func(context.Context) error) error {
+// retrySend retries attempt until it succeeds, fails permanently, or the request times out.
+func (s *Project) retrySend(ctx context.Context, q *Queue, attempt func(context.Context) error) error {
 	return ToError(s.Paces.Sends.Hold(ctx, func(ctx context.Context) error {
 		err := attempt(ctx)
 		if errors.Is(err, nats.ErrNoResponders) {
-			// Either the queue is deleted or its leader is away.
+			// Either the queue was deleted or its stream has no leader.
 			if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
 				return err
 			}
@@ -90,7 +91,7 @@ func (s *Project) holdSend(ctx context.Context, q *Queue, attempt func(context.C
 	}))
 }
 
-// Unknown returns the latest error of a message that is neither stored nor refused, or nil if there is none.
+// Unknown returns the latest error of the first message that is neither stored nor rejected, or nil if there is none.
 func Unknown(out []*Outgoing) error {
 	for _, o := range out {
 		if !o.Stored && o.Err == nil {
@@ -100,7 +101,7 @@ func Unknown(out []*Outgoing) error {
 	return nil
 }
 
-// LastSequence returns a sequence of the stream that none of the stored messages exceeds, or 0 if none is known.
+// LastSequence returns an upper bound on the sequences of the stored messages, or 0 if it is unknown.
 func LastSequence(out []*Outgoing) (last uint64) {
 	for _, o := range out {
 		seq := max(o.Sequence, o.storedBy)
@@ -112,8 +113,8 @@ func LastSequence(out []*Outgoing) (last uint64) {
 	return last
 }
 
-// StoreEach publishes all messages, for the first time or again, before it waits for the
-// first answer. The caller must forget them in the end.
+// StoreEach publishes or republishes all pending messages, and then waits for their acknowledgements. The caller must
+// eventually call Forget.
 func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 	for _, o := range out {
 		if o.Stored || o.Err != nil {
@@ -131,26 +132,26 @@ func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 	}
 }
 
-// awaitStored waits for the answer to a message that was published, and notes it.
+// awaitStored waits for the acknowledgement of a published message, and records the result in o.
 func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 	var err error
 	switch {
-	case o.placed:
+	case o.needsSequence:
 		var ack streams.Ack
 		err = o.call.Committed(ctx, &ack)
 		o.Sequence = ack.Sequence
-	case o.request == "":
+	case o.fingerprint == "":
 		var ack streams.Ack
 		err = o.call.Committed(ctx, &ack)
 		o.storedBy = ack.Sequence
 	default:
 		err = s.awaitIdempotent(ctx, o)
 	}
-	if err = s.takeLarger(ctx, o.Message.Subject, err); errors.Is(err, errGrown) || !o.isQuestion && isOutdated(err) {
+	if err = s.raiseSizeLimit(ctx, o.Message.Subject, err); errors.Is(err, errSizeLimitRaised) || !o.isProbe && isOutdated(err) {
 		err = streams.MayPass(err)
 	}
 	switch {
-	case err == nil, o.isQuestion && streams.Code(err) == streams.CodeOtherStream:
+	case err == nil, o.isProbe && streams.Code(err) == streams.CodeOtherStream:
 		o.Stored = true
 	case mayBeStored(ctx, err):
 		o.Last = err
@@ -159,17 +160,17 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 	}
 }
 
-// mayBeStored reports whether an error leaves open what has become of a message. That it has failed may only be said of one that was
-// refused, and not when the wait for its answer has ended, as when the node stops.
+// mayBeStored reports whether a message may have been stored despite err. Only a rejection is a definite failure. A
+// wait that ends without a response, as during shutdown, is not.
 func mayBeStored(ctx context.Context, err error) bool {
 	return streams.Passing(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 }
 
-var errGrown = errors.New("the stream takes the message now")
+var errSizeLimitRaised = errors.New("the stream takes the message now")
 
-// takeLarger has a stream of an earlier version take messages of today's size when it has refused one. The error is
-// errGrown then, and otherwise the one that it was given.
-func (s *Project) takeLarger(ctx context.Context, subject string, refused error) error {
+// raiseSizeLimit raises the message size limit of a stream that an earlier version created, after the stream has rejected a
+// message as too large. It returns errSizeLimitRaised if the caller should retry, and passes unrelated errors through.
+func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused error) error {
 	if streams.Code(refused) != streams.CodeTooLarge {
 		return refused
 	}
@@ -178,15 +179,15 @@ func (s *Project) takeLarger(ctx context.Context, subject string, refused error)
 	case err != nil:
 		return err
 	case info.Config.MaxMsgSize == layout.MaxStored:
-		return errGrown // just now; its leader has yet to hear of that
+		return errSizeLimitRaised // the limit was just raised, and the stream leader has not applied it yet
 	case info.Config.MaxMsgSize != layout.FormerMaxStored:
 		return refused
 	}
 	info.Config.MaxMsgSize = layout.MaxStored
-	return cmp.Or(s.updateStream(ctx, info.Config), errGrown)
+	return cmp.Or(s.updateStream(ctx, info.Config), errSizeLimitRaised)
 }
 
-// Forget stops waiting for answers.
+// Forget stops waiting for the publish acknowledgements of the messages.
 func Forget(out []*Outgoing) {
 	for _, o := range out {
 		if o.call != nil {
@@ -211,11 +212,11 @@ func NewOutgoing(q *Queue, m dms.Message, id dms.MessageID) *Outgoing {
 	return o
 }
 
-// NewQuestion asks whether the queue is there. It is a message for another stream, which the queue's leader refuses; if
-// the queue was deleted, nobody answers. JetStream's API could tell, too, but only two workers on each member answer it,
-// which takes seconds when there are many senders.
+// NewQuestion returns a probe that tests whether the queue exists. The probe names a wrong expected stream, so the
+// queue's leader rejects it; a deleted queue has no responders. A stream info request would also work, but takes
+// seconds with many senders, because each server has only two API workers.
 func NewQuestion(q *Queue) *Outgoing {
-	return &Outgoing{isQuestion: true, Message: &nats.Msg{
+	return &Outgoing{isProbe: true, Message: &nats.Msg{
 		Subject: layout.MessageSubject(q.Ref.Queue, nil),
 		Header:  nats.Header{jetstream.ExpectedStreamHeader: {"none"}},
 	}}
@@ -231,8 +232,8 @@ func (o *Outgoing) setOptionalHeaders(m dms.Message) {
 	}
 }
 
-// MessageID is random, or derived from the request's key and the message's place so
-// that a repeated request has the same ids on every node.
+// MessageID returns a random message ID if key is empty. Otherwise it derives the ID from that Idempotency-Key and the
+// message's index in the request, so a retry gets the same IDs on every node.
 func MessageID(ref dms.QueueRef, key string, place int) dms.MessageID {
 	if key == "" {
 		id, err := uuid.NewV7()

@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A sender that is told that a message has failed may rely on that: it does not come.
-func TestWhatIsNotAnsweredHasNotFailed(t *testing.T) {
+// A send may be reported as failed only if the message is certain never to be delivered.
+func TestUnconfirmedSendIsNotReportedAsFailed(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
 	unanswered := s.Conn.NewInbox()

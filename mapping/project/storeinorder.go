@@ -12,8 +12,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// StoreInOrder stores messages in their order, and notes the place of each. One that is refused does not keep the next one back. One
-// that its sender is to repeat does, and the rest get its error: they would overtake it. It returns an error if the queue does not exist.
+// StoreInOrder stores messages in order and records the sequence of each. A permanently rejected message does not block
+// the next. After a retryable failure, all later messages get the same error, because they would overtake the retry. It
+// returns an error if the queue does not exist.
 func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) error {
 	done, err := s.useFor(ctx, q, out)
 	if err != nil {
@@ -21,11 +22,11 @@ func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 	}
 	defer done()
 	if len(out) > 1 {
-		s.tryTogether(ctx, out)
+		s.tryAtomic(ctx, out)
 	}
 	for i, o := range out {
 		if !o.Stored {
-			o.Err = s.storePlaced(ctx, q, o)
+			o.Err = s.storeSequenced(ctx, q, o)
 		}
 		switch {
 		case Has(o.Err, dms.QueueNotFound):
@@ -42,13 +43,13 @@ func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 	return nil
 }
 
-// tryTogether makes one attempt to store the messages with one write. It fails if one of them was sent before. Should it be carried out
-// late, their ids keep them from being stored twice.
-func (s *Project) tryTogether(ctx context.Context, out []*Outgoing) {
+// tryAtomic makes one attempt to store the messages as an atomic batch, which fails if any is a duplicate. If the
+// batch is applied after the timeout, deduplication prevents a retry from storing the messages twice.
+func (s *Project) tryAtomic(ctx context.Context, out []*Outgoing) {
 	ctx, cancel := context.WithTimeout(ctx, s.Paces.Sends.Limit(0, streams.HoldFor))
 	defer cancel()
 	t := &atomicBatch{s: s, out: out}
-	defer t.forget()
+	defer t.release()
 	var last streams.Ack
 	if t.publish(ctx, &last) == nil {
 		for i, o := range out {
@@ -57,12 +58,12 @@ func (s *Project) tryTogether(ctx context.Context, out []*Outgoing) {
 	}
 }
 
-// storePlaced stores one message, and notes its place.
-func (s *Project) storePlaced(ctx context.Context, q *Queue, o *Outgoing) error {
+// storeSequenced stores one message and sets o.Sequence.
+func (s *Project) storeSequenced(ctx context.Context, q *Queue, o *Outgoing) error {
 	one := []*Outgoing{o}
 	defer Forget(one)
-	o.placed = true
-	err := s.holdSend(ctx, q, func(ctx context.Context) error {
+	o.needsSequence = true
+	err := s.retrySend(ctx, q, func(ctx context.Context) error {
 		s.StoreEach(ctx, one)
 		return Unknown(one)
 	})

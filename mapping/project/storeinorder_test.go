@@ -10,7 +10,7 @@ import (
 	"dms/mapping/layout"
 )
 
-// once makes a message of each letter, which is its deduplication id as well.
+// once returns one message per letter, with the letter as both payload and deduplication ID.
 func once(q *Queue, letters string) (out []*Outgoing) {
 	for letter := range strings.SplitSeq(letters, "") {
 		out = append(out, NewOutgoing(q, dms.Message{Payload: []byte(letter), Once: letter}, MessageID(q.Ref, "", 0)))
@@ -18,7 +18,7 @@ func once(q *Queue, letters string) (out []*Outgoing) {
 	return out
 }
 
-func TestMessagesInOrderKnowTheirPlaces(t *testing.T) {
+func TestStoreInOrderReturnsSequences(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
 	for _, batch := range []struct {
@@ -43,11 +43,11 @@ func TestMessagesInOrderKnowTheirPlaces(t *testing.T) {
 	}
 }
 
-func TestNoMessageOvertakesOneThatIsToBeRepeated(t *testing.T) {
+func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
 	out := once(q, "abc")
-	out[1].Message.Subject = layout.MessageSubject(dms.NewQueueID(), nil) // nobody answers, as during an outage that ends after it
+	out[1].Message.Subject = layout.MessageSubject(dms.NewQueueID(), nil) // no responders: simulates an outage that affects only this message
 	if err := s.StoreInOrder(t.Context(), q, out); err != nil {
 		t.Fatal(err)
 	}

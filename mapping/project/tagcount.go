@@ -18,11 +18,12 @@ import (
 // only the messages that were sent or consumed since.
 
 const (
-	// cheapCount is how many bytes a count may read without the cache, or to update the cache.
+	// cheapCount is the most bytes that counting messages by tag may scan when it bypasses the cache or updates it
+	// incrementally.
 	cheapCount = 16 << 20
-	// maxTagCounts limits the cached counts of a queue.
+	// maxTagCounts limits the number of cached tag-filter counts per queue.
 	maxTagCounts = 32
-	// replicaLag is the time after the last send from which every replica gives the same count.
+	// replicaLag is how long after the last send all replicas are assumed to have the same messages.
 	replicaLag = time.Second
 )
 
@@ -30,15 +31,15 @@ const (
 type tagCount struct {
 	filter       layout.Group
 	from, end, n uint64
-	exact        bool // false if sends ran beside JetStream's count, which may then be off by those
+	exact        bool // false if concurrent sends may have skewed JetStream's count
 }
 
-// distance is how many messages must be read to turn c into a count of the range of to.
+// distance returns how many messages must be read to adjust c to the sequence range of the argument.
 func (c tagCount) distance(to tagCount) uint64 {
 	return max(c.from, to.from) - min(c.from, to.from) + to.end - c.end
 }
 
-// tagCounts is the cache of one queue, oldest entry first.
+// tagCounts caches one queue's message counts per tag filter, oldest entry first.
 type tagCounts struct {
 	mu  sync.Mutex
 	all []tagCount
@@ -90,7 +91,7 @@ func (s *Project) countCached(ctx context.Context, q *Queue, g layout.Group, fro
 		return s.countAtServer(ctx, q, g, from)
 	}
 	c := tagCount{filter: g, from: from, end: state.LastSeq + 1}
-	old, ok := q.labels.counts.near(c, state.FirstSeq, cheap)
+	old, ok := q.tagSets.counts.near(c, state.FirstSeq, cheap)
 	// An inexact count is repeated once sends have stopped.
 	if ok = ok && (old.exact || old.end < c.end); ok {
 		c.exact = old.exact
@@ -101,11 +102,12 @@ func (s *Project) countCached(ctx context.Context, q *Queue, g layout.Group, fro
 			return 0, err
 		}
 	}
-	q.labels.counts.put(c)
+	q.tagSets.counts.put(c)
 	return c.n, nil
 }
 
-// recount has JetStream count, and reports whether the stream stayed unchanged meanwhile.
+// recount requests a full count of the matching messages from JetStream. exact reports whether the stream stayed
+// unchanged meanwhile.
 func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
 	idle := time.Since(before.LastTime) > replicaLag
 	if n, err = s.countAtServer(ctx, q, c.filter, c.from); err != nil || !idle {
@@ -115,7 +117,8 @@ func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jets
 	return n, after.State.LastSeq == before.LastSeq, err
 }
 
-// updateCount derives the count of the range of c from old. It reports false if a read fails.
+// updateCount computes the count for c's sequence range by adjusting the cached count old. It returns false if a read
+// fails.
 func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (uint64, bool) {
 	sent, ok1 := s.countByReading(ctx, q, c.filter, old.end, c.end)
 	rewound, ok2 := s.countByReading(ctx, q, c.filter, c.from, old.from)
@@ -124,8 +127,8 @@ func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (u
 	return total - min(passed, total), ok1 && ok2 && ok3
 }
 
-// countByReading counts the matches in [from, end). It reads without a subject filter, because a
-// filtered read makes JetStream count. It reports false if a message cannot be read.
+// countByReading counts the messages in [from, end) that match the group's tags. It filters locally, because a filtered
+// read makes JetStream do an expensive count. It returns false if a message cannot be read.
 func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, from, end uint64) (n uint64, ok bool) {
 	for from < end {
 		got, err := s.ScanToEnd(ctx, layout.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
@@ -145,9 +148,8 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, 
 	return n, true
 }
 
-// countAtServer counts the messages from the sequence on that the group's labels
-// select. Subjects that demand a set of labels are disjoint, those of two sets are
-// not, so "any of" is counted by inclusion and exclusion.
+// countAtServer has JetStream count the messages that match the group's tags, starting at sequence from. The subject
+// filters for one tag set are disjoint, but those of different sets overlap, so "any of" uses inclusion-exclusion.
 func (s *Project) countAtServer(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
 	if g.Match == dms.AllLabels {
 		return s.countAll(ctx, q, g.Labels, from)

@@ -15,7 +15,7 @@ func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, dms.NewQueue{})
 	last := uint64(0)
-	send := func(n int) { // even sequences are red
+	send := func(n int) { // messages with even sequences get the tag "red"
 		for range n {
 			last++
 			m := nats.NewMsg(layout.MessageSubject(q.Ref.Queue, []string{[]string{"red", "blue"}[last%2]}))
@@ -39,7 +39,7 @@ func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 	var cold uint64
 	testkit.Eventually(t, func() (string, bool) {
 		_, cold = count(41)
-		return "the cached count is not exact", q.labels.counts.all[0].exact
+		return "the cached count is not exact", q.tagSets.counts.all[0].exact
 	})
 	for _, step := range []struct {
 		sends      int

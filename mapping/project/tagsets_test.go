@@ -9,13 +9,13 @@ import (
 	"dms/mapping/dms"
 )
 
-func TestASendEndsInItsTimeWhileAnotherAsksForTheSetsOfLabels(t *testing.T) {
+func TestSendTimesOutWhileTagSetsAreLocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &Queue{Queue: dms.Queue{Ref: dms.QueueRef{Queue: dms.NewQueueID()}}}
-		if err := q.labels.turn.Take(t.Context()); err != nil {
+		if err := q.tagSets.lock.Take(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		defer q.labels.turn.End()
+		defer q.tagSets.lock.End()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		begin := time.Now()

@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/streams"
 )
 
-// announce tells the project the record that a queue has now, and counts the records that are read from then on.
+// announce notifies the project of a queue's current record, and returns a counter of subsequent record reads.
 func announce(t *testing.T, s *Project, id dms.QueueID) (reads *int) {
 	t.Helper()
 	value, revision, err := s.Records.Get(t.Context(), layout.RecordKey(id))
@@ -26,20 +26,20 @@ func announce(t *testing.T, s *Project, id dms.QueueID) (reads *int) {
 	return reads
 }
 
-func makeAsleep(t *testing.T, s *Project, name string) (dms.QueueID, error) {
+func createHibernated(t *testing.T, s *Project, name string) (dms.QueueID, error) {
 	t.Helper()
 	q := dms.Queue{NewQueue: dms.NewQueue{Name: name, Mode: dms.Normal}, Ref: dms.QueueRef{Project: s.ID, Queue: dms.NewQueueID()}}
 	return q.Ref.Queue, s.MakeAsleep(t.Context(), q, layout.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
 }
 
-func TestAnAnnouncedRecordIsNotReadAndUndoesNoLaterChange(t *testing.T) {
+func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
 	s.Dropped = func(dms.QueueID) {}
-	id, err := makeAsleep(t, s, "asleep")
+	id, err := createHibernated(t, s, "asleep")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Drop(id) // as on another node
+	s.Drop(id) // simulate a node that has not cached the queue
 	reads := announce(t, s, id)
 	q, _, err := s.SleptQueue(t.Context(), id)
 	if err != nil {
@@ -53,7 +53,7 @@ func TestAnAnnouncedRecordIsNotReadAndUndoesNoLaterChange(t *testing.T) {
 	if _, err := add("first"); err != nil || *reads > 0 {
 		t.Errorf("%d records are read, want none: %v", *reads, err)
 	}
-	// Nothing is announced from here on.
+	// The following changes are not announced, so the cached announcement becomes stale.
 	if r, err := add("second"); err != nil || len(r.Groups) != 2 {
 		t.Errorf("the record is %+v, %v; want both groups", r, err)
 	}
@@ -66,18 +66,18 @@ func TestAnAnnouncedRecordIsNotReadAndUndoesNoLaterChange(t *testing.T) {
 	}
 }
 
-func TestAnAnnouncementThatMadeRoomStillCountsAsAChange(t *testing.T) {
-	var a announced
+func TestEvictedAnnouncementStillCountsAsAChange(t *testing.T) {
+	var a announcementCache
 	id := dms.NewQueueID()
-	a.hear(id, []byte("new"), 7)
-	a.hear(id, []byte("late"), 5)
-	if last, ok := a.of(id); !ok || string(last.value) != "new" || !a.changedAfter(id, 6) || a.changedAfter(id, 7) {
+	a.add(id, []byte("new"), 7)
+	a.add(id, []byte("late"), 5)
+	if last, ok := a.get(id); !ok || string(last.value) != "new" || !a.changedAfter(id, 6) || a.changedAfter(id, 7) {
 		t.Errorf("the last announcement is %+v, %v; want that of revision 7", last, ok)
 	}
-	for i := range uint64(mostAnnounced) {
-		a.hear(dms.NewQueueID(), nil, 8+i)
+	for i := range uint64(maxAnnouncements) {
+		a.add(dms.NewQueueID(), nil, 8+i)
 	}
-	if _, ok := a.of(id); ok || !a.changedAfter(id, 6) {
+	if _, ok := a.get(id); ok || !a.changedAfter(id, 6) {
 		t.Errorf("kept: %v, changed: %v; want it dropped, and changed", ok, a.changedAfter(id, 6))
 	}
 }

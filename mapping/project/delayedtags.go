@@ -12,20 +12,23 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A delayed message cannot be rejected when it reaches its queue, so its tag set counts from the send on. The queue's stream does
-// not list it yet. A record lists these sets instead, each until its last message is due.
+// A delayed message cannot be rejected when it comes due, so its tag set must count towards the queue's limit from the
+// time it is sent. The queue's stream does not contain that set yet, so a record lists each such set until its last
+// message is due.
 
 const (
-	// delayedLabelsSlack and an eighth of the delay are added to an entry, so that few sends have to extend it.
-	delayedLabelsSlack = time.Minute
-	// delayedLabelsFresh is how long a node relies on the record that it has read.
-	delayedLabelsFresh = 10 * time.Second
+	// delayedTagsSlack is added, with an eighth of the delay, to the expiry time of a delayed message's tag set, so
+	// that few sends have to update the record.
+	delayedTagsSlack = time.Minute
+	// delayedTagsTTL is how long a node caches the record of delayed messages' tag sets.
+	delayedTagsTTL = 10 * time.Second
 )
 
-// delayedLabels maps subjects, without the queue's prefix, to the Unix time until which they count.
-type delayedLabels map[string]int64
+// delayedTagSets maps each tag set of delayed messages (its subject without the queue prefix) to the Unix time until
+// which it counts towards the queue's tag-set limit.
+type delayedTagSets map[string]int64
 
-func errLabelSets() error {
+func errTooManyTagSets() error {
 	return dms.Errorf(dms.BadLabel, "the queue would exceed its limit of %d distinct tag sets", layout.MaxLabelSets)
 }
 
@@ -33,9 +36,9 @@ func subjectPrefix(q *Queue) string {
 	return strings.TrimSuffix(layout.QueueSubjects(q.Ref.Queue), ">")
 }
 
-func (s *Project) readDelayedLabels(ctx context.Context, q *Queue) (delayedLabels, uint64, error) {
+func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagSets, uint64, error) {
 	value, revision, err := s.Records.Get(ctx, layout.DelayedLabelsKey(q.Ref.Queue))
-	all := make(delayedLabels)
+	all := make(delayedTagSets)
 	if err != nil || revision == 0 {
 		return all, 0, err
 	}
@@ -49,25 +52,25 @@ func (s *Project) readDelayedLabels(ctx context.Context, q *Queue) (delayedLabel
 
 // addDelayedSubjects adds the subjects that the queue's delayed messages will have.
 func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
-	all, _, err := s.readDelayedLabels(ctx, q)
+	all, _, err := s.readDelayedTagSets(ctx, q)
 	for set := range all {
 		subjects[subjectPrefix(q)+set] = struct{}{}
 	}
 	return ToError(err)
 }
 
-// extend makes the entries last until the delays have passed, and reports whether it has changed any.
-func (d delayedLabels) extend(delays map[string]time.Duration) (changed bool) {
+// extend postpones the expiry of each tag set until after its delay, and reports whether any entry changed.
+func (d delayedTagSets) extend(delays map[string]time.Duration) (changed bool) {
 	now := time.Now()
 	for set, delay := range delays {
 		if d[set] <= now.Add(delay).Unix() {
-			d[set], changed = now.Add(delay+delay/8+delayedLabelsSlack).Unix(), true
+			d[set], changed = now.Add(delay+delay/8+delayedTagsSlack).Unix(), true
 		}
 	}
 	return changed
 }
 
-func (d delayedLabels) lifetime() time.Duration {
+func (d delayedTagSets) lifetime() time.Duration {
 	var last int64
 	for _, until := range d {
 		last = max(last, until)
@@ -81,20 +84,20 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	if len(b.delays) == 0 {
 		return nil
 	}
-	sets := &b.q.labels
-	if err := sets.turn.Take(ctx); err != nil {
+	sets := &b.q.tagSets
+	if err := sets.lock.Take(ctx); err != nil {
 		return err
 	}
-	defer sets.turn.End()
-	if time.Since(sets.delayedRead) < delayedLabelsFresh && !sets.delayed.extend(b.delays) {
+	defer sets.lock.End()
+	if time.Since(sets.delayedRead) < delayedTagsTTL && !sets.delayed.extend(b.delays) {
 		return nil
 	}
 	sets.delayed, sets.delayedRead = nil, time.Time{}
 	for {
-		all, revision, err := b.s.readDelayedLabels(ctx, b.q)
+		all, revision, err := b.s.readDelayedTagSets(ctx, b.q)
 		if err == nil && all.extend(b.delays) {
 			if len(all) > layout.MaxLabelSets {
-				return errLabelSets()
+				return errTooManyTagSets()
 			}
 			_, err = b.s.Records.Put(ctx, layout.DelayedLabelsKey(b.q.Ref.Queue), streams.JSON(all), revision, all.lifetime())
 		}
@@ -109,10 +112,10 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 
 // ForgetDelayedLabels frees the tag sets of a queue's delayed messages after they were purged.
 func (s *Project) ForgetDelayedLabels(ctx context.Context, q *Queue) error {
-	if err := q.labels.turn.Take(ctx); err != nil {
+	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
 	}
-	defer q.labels.turn.End()
-	q.labels.delayed, q.labels.delayedRead = nil, time.Time{}
+	defer q.tagSets.lock.End()
+	q.tagSets.delayed, q.tagSets.delayedRead = nil, time.Time{}
 	return ToError(s.Records.Purge(ctx, layout.DelayedLabelsKey(q.Ref.Queue)))
 }

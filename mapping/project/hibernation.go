@@ -1,0 +1,311 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"time"
+	"weak"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// An empty, unused queue hibernates: its stream is deleted. That must not happen during a publish. The queue's record
+// therefore lists every process that may use the stream, and the stream is deleted only after each has confirmed that
+// it is not using it.
+
+// streamUses tracks the queues for which this process is registered as a stream user, which blocks their hibernation.
+type streamUses struct {
+	mu  sync.Mutex
+	all map[dms.QueueID]*streamUse
+}
+
+type streamUse struct {
+	users int       // guarded by streamUses.mu
+	ended time.Time // when the stream was last in use
+	// registered maps a project ID to a weak pointer to the Project that registered in the queue's record. The queue ID
+	// alone is not enough: a restore replaces the Project and the record, and a restored copy of a project has the same
+	// queue IDs.
+	registered  sync.Map
+	registering chan struct{} // semaphore held while a caller registers this process in the queue's record
+}
+
+func (u *streamUse) isRegistered(s *Project) bool {
+	admitted, ok := u.registered.Load(s.ID)
+	return ok && admitted.(weak.Pointer[Project]).Value() == s
+}
+
+func (u *streamUses) begin(id dms.QueueID) *streamUse {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	one := u.all[id]
+	if one == nil {
+		one = &streamUse{registering: make(chan struct{}, 1)}
+		u.all[id] = one
+	}
+	one.users++
+	return one
+}
+
+func (u *streamUses) end(one *streamUse) {
+	u.mu.Lock()
+	one.users--
+	one.ended = time.Now()
+	u.mu.Unlock()
+}
+
+// release reports whether this process has left the queue's stream unused for the given duration. If so, the process
+// must register again before its next use.
+func (u *streamUses) release(id dms.QueueID, unused time.Duration) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	one := u.all[id]
+	if one != nil && (one.users > 0 || time.Since(one.ended) < unused) {
+		return false
+	}
+	delete(u.all, id)
+	return true
+}
+
+// ReleaseStream consents to a queue's hibernation if this node has not used its stream for the given duration. The node
+// must then register again before its next use. A node that started more recently than that returns false.
+func (h *Host) ReleaseStream(id dms.QueueID, unused time.Duration) bool {
+	return time.Since(h.started) >= unused && h.uses.release(id, unused)
+}
+
+// Use prevents a queue from hibernating until done is called, and resumes it if necessary. Every publisher and every
+// queue coordinator must call it.
+func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err error) {
+	u := s.Host.uses.begin(id)
+	done = func() { s.Host.uses.end(u) }
+	if u.isRegistered(s) {
+		return done, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	defer cancel()
+	select {
+	case u.registering <- struct{}{}:
+		err = s.register(ctx, id, u)
+		<-u.registering
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		done()
+		return nil, ToError(err)
+	}
+	return done, nil
+}
+
+var errHibernating = errors.New("the queue is hibernated")
+
+// register registers this process in the queue's record as a user of its stream, and resumes the queue if it is
+// hibernating.
+func (s *Project) register(ctx context.Context, id dms.QueueID, u *streamUse) error {
+	for !u.isRegistered(s) {
+		r, revision, err := s.Records.Of(ctx, id)
+		switch {
+		case err != nil:
+		case r.Stream.Asleep():
+			r, err = s.resume(ctx, id, r)
+		default:
+			if isEmptyRecord(r, revision) {
+				if _, err := s.PresentInfo(ctx, id); err != nil {
+					return err // do not create a record for a deleted queue
+				}
+			}
+			r, err = s.Records.change(ctx, id, s.addSelf)
+		}
+		switch {
+		case errors.Is(err, errHibernating): // the queue hibernated after the record was read; retry
+		case Unreadable(err):
+			return nil // no node can decode the record, so none can hibernate the queue
+		case err != nil:
+			return err
+		default:
+			s.LearnStream(id, r.Stream.Number)
+			s.firstStreamNumbers.Store(id, r.Stream.First)
+			u.registered.Store(s.ID, weak.Make(s))
+		}
+	}
+	return nil
+}
+
+// addSelf adds this process to the stream's users in r. It returns errHibernating if the queue is hibernating.
+func (s *Project) addSelf(r *layout.Record) error {
+	if r.Stream.Asleep() {
+		return errHibernating
+	}
+	r.Stream.Admit(layout.User{Node: s.Host.Node, Process: s.Host.Process})
+	return nil
+}
+
+// resume creates the next stream of a hibernating queue, and registers this process as its user. If several nodes do so
+// concurrently, one creates the stream and the others find it.
+func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) (*layout.Record, error) {
+	number := r.Stream.Number
+	config, err := r.Stream.NextConfig()
+	if err != nil {
+		return nil, err
+	}
+	if kept, changed := r.Attributes.KeptFor(); changed { // the retention may have changed while the queue was entering hibernation
+		config = layout.WithRetention(config, kept)
+	}
+	for {
+		if err = s.Create(ctx, config); streams.Code(err) != streams.CodeSubjectsOverlap {
+			break
+		}
+		// The record may have come from a stale leader.
+		now, _, err := s.Records.latest(ctx, id)
+		if err == nil && (now.Stream.Number != number || !now.Stream.Asleep()) {
+			err = errHibernating
+		}
+		if err == nil {
+			err = s.RemoveStreams(ctx, id, number)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !streams.Sleep(ctx, streams.FirstPause) {
+			return nil, context.Cause(ctx)
+		}
+	}
+	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
+		return nil, err
+	}
+	r, err = s.Records.change(ctx, id, func(r *layout.Record) error {
+		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Asleep() {
+			return dms.Errorf(dms.QueueNotFound, "the queue does not exist")
+		}
+		if r.Stream.Number == number {
+			r.Stream.Wake()
+		}
+		return s.addSelf(r)
+	})
+	if Has(err, dms.QueueNotFound) { // the queue was deleted meanwhile
+		return nil, errors.Join(err, s.EndStream(ctx, id, config.Name))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if kept, changed := r.Attributes.KeptFor(); !changed || kept == config.MaxAge {
+		return r, nil
+	}
+	q, err := s.Queue(ctx, id) // a concurrent retention update saw a hibernating queue, and did not update the stream
+	if err != nil {
+		return nil, err
+	}
+	return r, s.ApplyRetention(ctx, q)
+}
+
+// RemoveStreams deletes a queue's obsolete streams: those with a stream number up to and including number.
+func (s *Project) RemoveStreams(ctx context.Context, id dms.QueueID, number uint32) error {
+	names, err := s.Names(ctx, layout.QueueSubjects(id))
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if _, n, ok := layout.ParseNumberedStream(name); ok && n <= number {
+			if err := s.DeleteStream(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// EndStreams deletes a queue's stream and clears its record, so that the queue cannot be resumed. Another node may
+// resume or hibernate the queue meanwhile, so it retries if the record has changed. Before clearing the record it calls
+// endHome, which stops the coordinator and notifies waiting requests.
+func (s *Project) EndStreams(ctx context.Context, id dms.QueueID, endHome func()) error {
+	for {
+		r, revision, err := s.Records.Of(ctx, id)
+		if Unreadable(err) { // no node can decode the record, so none can resume the queue
+			defer endHome()
+			return s.RemoveStreams(ctx, id, math.MaxUint32)
+		}
+		if err != nil {
+			return err
+		}
+		s.LearnStream(id, r.Stream.Number)
+		// Clear the record last. While the stream or the coordinator still exists, a missing record would make the
+		// deleted queue look like a queue without groups.
+		if err := s.EndStream(ctx, id, s.PresentStream(id)); err != nil {
+			return err
+		}
+		endHome()
+		_, err = s.Records.Put(ctx, layout.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
+		if errors.Is(err, ErrConflict) && streams.Sleep(ctx, streams.FirstPause) {
+			continue
+		}
+		return err
+	}
+}
+
+// EndStream deletes one stream of a queue, and waits until no server lists it or responds for it.
+func (s *Project) EndStream(ctx context.Context, id dms.QueueID, stream string) error {
+	if err := s.DeleteStream(ctx, stream); err != nil {
+		return err
+	}
+	s.AwaitListed(ctx, stream, layout.QueueSubjects(id), false)
+	s.AwaitDeleted(ctx, stream)
+	return nil
+}
+
+// DeleteStream deletes a stream. A missing stream is not an error.
+func (s *Project) DeleteStream(ctx context.Context, name string) error {
+	err := streams.Hold(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, name) })
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return nil
+	}
+	return err
+}
+
+// LearnStream caches the number of a queue's current stream. It ignores a number lower than the cached one.
+func (s *Project) LearnStream(id dms.QueueID, number uint32) {
+	for number > 0 {
+		known, found := s.streamNumbers.LoadOrStore(id, number)
+		if !found || known.(uint32) >= number || s.streamNumbers.CompareAndSwap(id, known, number) {
+			s.hasStreamNumbers.Store(true)
+			return
+		}
+	}
+}
+
+// resolveStream maps the name of a queue's initial stream to that of its current stream. It returns other names unchanged.
+func (s *Project) resolveStream(stream string) string {
+	if !s.hasStreamNumbers.Load() {
+		return stream
+	}
+	id, number, ok := layout.ParseNumberedStream(stream)
+	if known, _ := s.streamNumbers.Load(id); ok && number == 0 && known != nil {
+		return layout.NumberedStream(id, known.(uint32))
+	}
+	return stream
+}
+
+// PresentStream returns the name of a queue's current stream, according to this node's cache.
+func (s *Project) PresentStream(id dms.QueueID) string {
+	if number, ok := s.streamNumbers.Load(id); ok {
+		return layout.NumberedStream(id, number.(uint32))
+	}
+	return layout.StreamName(id)
+}
+
+// expectCurrentStream sets a header so that only the queue's current stream accepts the message. A lagging server may still have
+// a stream from before the last hibernation.
+func (s *Project) expectCurrentStream(id dms.QueueID, m *nats.Msg) {
+	first, _ := s.firstStreamNumbers.Load(id)
+	if number, ok := s.streamNumbers.Load(id); ok && number != first {
+		m.Header[jetstream.ExpectedStreamHeader] = []string{layout.NumberedStream(id, number.(uint32))}
+	}
+}
+
+// isOutdated reports whether a message was rejected because it reached an obsolete stream of the queue.
+func isOutdated(err error) bool { return streams.Code(err) == streams.CodeOtherStream }

@@ -1,0 +1,89 @@
+package project
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"dms/mapping/layout"
+)
+
+// replicaUsageTimeout limits how long a send waits for nodes to report their storage usage.
+const replicaUsageTimeout = 300 * time.Millisecond
+
+// replicaUsage caches a project's storage usage as measured on its largest replicas. The nodes are queried directly when
+// JetStream's account usage may be too low.
+type replicaUsage struct {
+	s *Project
+
+	mu        sync.Mutex // held during a query, so that concurrent sends share it
+	stored    int64
+	supported bool      // an earlier query succeeded, so the nodes support it
+	until     time.Time // when the cached usage expires
+}
+
+// mayMissReplica reports whether JetStream's total usage, divided by three replicas, may significantly understate a
+// project's usage. The total omits a node that is down, and includes the low usage of one that is still catching up. If
+// every node has all replicas, this shows as a difference between the local usage (own) and a third of the total (all).
+func mayMissReplica(all, own, limit int64, nodes int) bool {
+	differs := all/layout.Replicas - own
+	return all/(layout.Replicas-1) > limit/2 && (nodes > layout.Replicas || max(differs, -differs) > limit/16)
+}
+
+// get returns the storage usage that the nodes report. Failures are cached too: nodes of earlier versions do not
+// support the request, and sends must not wait for a timeout each time.
+func (f *replicaUsage) get() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Now().Before(f.until) {
+		return f.stored
+	}
+	ctx, cancel := context.WithTimeout(f.s.Base, replicaUsageTimeout)
+	defer cancel()
+	stored, err := f.s.Host.Fullest(ctx, f.s.ID)
+	f.supported = f.supported || err == nil
+	again := usageRefreshAge
+	if err != nil {
+		if !f.supported {
+			again = maxUsageAge
+		}
+		f.s.Log.LogAttrs(ctx, slog.LevelDebug, "too few nodes reported their storage usage", slog.Any("err", err))
+	}
+	f.stored, f.until = stored, time.Now().Add(again)
+	return stored
+}
+
+// usageLag is the maximum time until JetStream's reported usage includes a send.
+const usageLag = 2 * time.Second
+
+// recentSlot is the width of the time buckets in which recently sent bytes are counted.
+const recentSlot = usageLag / 8
+
+// recentBytes counts the bytes that were sent within usageLag.
+type recentBytes struct {
+	slots [usageLag/recentSlot + 1]int64
+	last  int64 // number of the latest time bucket, counted from the Unix epoch
+}
+
+func (r *recentBytes) advance(now time.Time) {
+	at := now.UnixNano() / int64(recentSlot)
+	for range min(at-r.last, int64(len(r.slots))) {
+		r.last++
+		r.slots[r.last%int64(len(r.slots))] = 0
+	}
+	r.last = max(r.last, at)
+}
+
+func (r *recentBytes) add(now time.Time, size int64) {
+	r.advance(now)
+	r.slots[r.last%int64(len(r.slots))] += size
+}
+
+func (r *recentBytes) sum(now time.Time) (all int64) {
+	r.advance(now)
+	for _, size := range r.slots {
+		all += size
+	}
+	return all
+}
