@@ -254,7 +254,7 @@ faults: tools ## Check client histories under in-process faults (make faults FOR
 .PHONY: chaos
 chaos: tools ## Inject process, disk and network faults, and update e2e/LEDGER.md (needs root)
 	@.ci/packages --check durability
-	failed=0; go test -count=1 -v -timeout 24h -run NothingIsLostWhereAQueueFallsAsleep ./mapping -sleep.tries=$(TRIES) || failed=1; \
+	failed=0; go test -count=1 -v -timeout 24h -run NoMessageIsLostDuringHibernation ./mapping -sleep.tries=$(TRIES) || failed=1; \
 	cd e2e; $(FAULTS) || failed=1; \
 	go test -count=1 -v -timeout 24h -tags 'chaos $(if $(PERF),perf)' ./chaos -chaos.for=$(FOR) -chaos.seed=$(SEED) -chaos.book $(CHAOS) || failed=1; \
 	exit $$failed

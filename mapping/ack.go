@@ -13,32 +13,32 @@ import (
 	"dms/mapping/project"
 )
 
-// entry is one of the deliveries that a request is about.
-type entry struct {
+// ackEntry is one delivery in a request that acknowledges or extends messages.
+type ackEntry struct {
 	layout.Receipt
 	dms.Ack
-	index int       // in the request
-	good  time.Time // until when the handle is
-	err   error     // why it has no effect
+	index   int       // position in the request
+	expires time.Time // when the receipt handle expires
+	err     error     // why the entry was rejected, or nil
 }
 
-// Acknowledge settles deliveries in their order, up to the first that is failed or
-// out of order; that one and all after it go back to the group, those charged with a
-// failure that the caller failed. A handle that is not good makes the whole call fail,
-// without any effect. The settled ones are on disk on a quorum.
+// Acknowledge settles deliveries in order, up to the first that is marked as failed or is out of order. That one and
+// all later ones are requeued, and those marked as failed count as failed attempts. An invalid receipt handle fails the
+// whole call without any effect. On return, the acknowledgements are on disk on a quorum.
 func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (settled int, err error) {
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountPrefix(acks, settled, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
 		}
-		rest := b.openAll(ref, kind, acks, time.Now())
-		if err := refusal(rest); err != nil {
+		rest := b.openHandles(ref, kind, acks, time.Now())
+		if err := firstRejection(rest); err != nil {
 			return err
 		}
 		stopped := false
 		for len(rest) > 0 {
-			// Redriven messages are in another line than those of the queue, so each run of one kind is settled by itself.
+			// Redriven and live messages are tracked separately, so each run of consecutive entries of one kind needs
+			// its own request.
 			run := rest[:sameKind(rest)]
 			rest = rest[len(run):]
 			did, err := s.settle(ctx, q, ref, run, stopped, false)
@@ -50,7 +50,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 			case err != nil && settled == 0 && !stopped:
 				return err
 			case err != nil && !stopped:
-				return nil // the caller can repeat the rest
+				return nil // partial success: the caller can retry the remaining entries
 			case err != nil:
 				s.LimitedLog.Warn(ctx, "failed to requeue messages; they will be redelivered when ack_wait expires", slog.Any("err", err))
 			}
@@ -61,26 +61,26 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 	return settled, err
 }
 
-// AcknowledgeEach settles or fails each delivery by itself, in any order. It returns for
-// each why that had no effect, nil if it had, and an error when nothing had any.
+// AcknowledgeEach settles or fails each delivery independently, in any order. refused holds the rejection of each
+// delivery, or nil if it succeeded. err is set if the request failed as a whole.
 func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (refused []error, err error) {
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountEach(acks, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
 		}
-		all := b.openAll(ref, kind, acks, time.Now())
+		all := b.openHandles(ref, kind, acks, time.Now())
 		for _, kind := range []dms.Kind{kind, dms.Redriven} {
-			run := good(all, func(e *entry) bool { return e.Kind == kind })
+			run := validEntries(all, func(e *ackEntry) bool { return e.Kind == kind })
 			if len(run) == 0 {
 				continue
 			}
 			if _, err := s.settle(ctx, q, ref, run, false, true); err != nil {
-				for _, e := range good(run, nil) {
+				for _, e := range validEntries(run, nil) {
 					e.err = project.ToError(err)
 				}
 			}
-			b.noteAcknowledged(ctx, good(run, nil), false)
+			b.noteAcknowledged(ctx, validEntries(run, nil), false)
 		}
 		refused = make([]error, len(all))
 		for i, e := range all {
@@ -94,7 +94,7 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms
 	return refused, err
 }
 
-// withGroup calls f with the session, queue and record of a group.
+// withGroup checks that a consumer group exists, and calls f with its project's session and its queue.
 func (b *Broker) withGroup(ctx context.Context, ref dms.GroupRef, f func(*session, *project.Queue) error) error {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -111,12 +111,12 @@ func (b *Broker) withGroup(ctx context.Context, ref dms.GroupRef, f func(*sessio
 	return f(s, q)
 }
 
-// openAll opens all handles and finds out which are not good for this call.
-func (b *Broker) openAll(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, now time.Time) []*entry {
-	all := make([]*entry, len(acks))
+// openHandles decrypts all receipt handles, and sets an error on each entry that is invalid for this request.
+func (b *Broker) openHandles(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, now time.Time) []*ackEntry {
+	all := make([]*ackEntry, len(acks))
 	for i, a := range acks {
 		r, err := b.sealer.Open(ref.Project, a.Handle)
-		e := &entry{Receipt: r, Ack: a, index: i, good: r.Deadline}
+		e := &ackEntry{Receipt: r, Ack: a, index: i, expires: r.Deadline}
 		switch {
 		case err != nil:
 			e.err = dms.Wrap(dms.HandleInvalid, err)
@@ -124,9 +124,9 @@ func (b *Broker) openAll(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, now ti
 			e.err = dms.Errorf(dms.HandleOfOther, "the receipt handle (handler) belongs to another queue or consumer group")
 		case r.Kind != kind && !(kind == dms.Live && r.Kind == dms.Redriven):
 			e.err = dms.Errorf(dms.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
-		case now.After(r.Deadline.Add(home.ClocksApart)): // the home looks closer
+		case now.After(r.Deadline.Add(home.ClocksApart)): // allow for clock skew; the coordinator checks the exact deadline
 			e.err = home.ErrHandleExpired
-		case slices.ContainsFunc(all[:i], func(o *entry) bool { return o.Batch == r.Batch && o.Place == r.Place }):
+		case slices.ContainsFunc(all[:i], func(o *ackEntry) bool { return o.Batch == r.Batch && o.Place == r.Place }):
 			e.err = dms.Errorf(dms.HandleInvalid, "the handler appears twice in the request")
 		}
 		all[i] = e
@@ -134,8 +134,8 @@ func (b *Broker) openAll(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, now ti
 	return all
 }
 
-// refusal is the first reason for which an entry has no effect, and names its message.
-func refusal(all []*entry) error {
+// firstRejection returns the first error among the entries, annotated with the message's index in the request.
+func firstRejection(all []*ackEntry) error {
 	for _, e := range all {
 		if own, ok := errors.AsType[*dms.Error](e.err); ok {
 			named := *own
@@ -149,8 +149,8 @@ func refusal(all []*entry) error {
 	return nil
 }
 
-// good are the entries that nothing speaks against, and that have what is asked for.
-func good(all []*entry, has func(*entry) bool) (some []*entry) {
+// validEntries returns the entries without an error that satisfy the optional predicate.
+func validEntries(all []*ackEntry, has func(*ackEntry) bool) (some []*ackEntry) {
 	for _, e := range all {
 		if e.err == nil && (has == nil || has(e)) {
 			some = append(some, e)
@@ -159,8 +159,8 @@ func good(all []*entry, has func(*entry) bool) (some []*entry) {
 	return some
 }
 
-// sameKind is how many entries from the front are of one kind.
-func sameKind(all []*entry) int {
+// sameKind returns the number of leading entries with the same Kind.
+func sameKind(all []*ackEntry) int {
 	for i, e := range all {
 		if e.Kind != all[0].Kind {
 			return i
@@ -169,9 +169,10 @@ func sameKind(all []*entry) int {
 	return len(all)
 }
 
-// settle has the home of the queue settle deliveries from one store up to a failure. Behind one,
-// which stopped tells, all go back. With each, every delivery counts by itself.
-func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef, run []*entry, stopped, each bool) (int, error) {
+// settle sends acknowledgements of one Kind to the queue coordinator, which settles them up to the first failure. If
+// stopped is set, an earlier entry has failed, and all are requeued. If each is set, the entries are handled
+// independently.
+func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef, run []*ackEntry, stopped, each bool) (int, error) {
 	w := home.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
 	out, err := home.Ask(ctx, s.Homes, q, home.ToSettle, w)
 	if err != nil {
@@ -183,13 +184,34 @@ func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef
 	if each {
 		return 0, nil
 	}
-	return out.Settled, refusal(run)
+	return out.Settled, firstRejection(run)
 }
 
-func settlementOf(run []*entry) []home.Delivery {
+func settlementOf(run []*ackEntry) []home.Delivery {
 	all := make([]home.Delivery, len(run))
 	for i, e := range run {
-		all[i] = home.Delivery{Batch: e.Batch[:], Place: int(e.Place), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.good.UnixMilli(), Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason}
+		all[i] = home.Delivery{Batch: e.Batch[:], Place: int(e.Place), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.expires.UnixMilli(), Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason}
 	}
 	return all
+}
+
+// ObserveSettlements sets the function that is called after every request that settles deliveries through this node: REST
+// acknowledgements, SQS deletes and visibility changes, move tasks and batches for targets. The function must not block.
+func (b *Broker) ObserveSettlements(observe func(context.Context, dms.Settlement)) {
+	b.settlementObserver.Store(&observe)
+}
+
+// reportSettlement passes a finished request to the observer. count fills in its result.
+func (b *Broker) reportSettlement(ctx context.Context, ref dms.GroupRef, kind dms.Kind, begin time.Time, count func(*dms.Settlement)) {
+	if observe := b.settlementObserver.Load(); observe != nil {
+		s := dms.Settlement{Group: ref, Kind: kind, Begin: begin}
+		count(&s)
+		(*observe)(ctx, s)
+	}
+}
+
+func (b *Broker) reportForwarded(s dms.Settlement) {
+	if observe := b.settlementObserver.Load(); observe != nil {
+		(*observe)(b.base, s)
+	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestARefusalNamesTheMessage(t *testing.T) {
+func TestAckRejectionNamesTheMessage(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 3})
@@ -64,19 +64,19 @@ func TestEveryReportedFailureCounts(t *testing.T) {
 			t.Errorf("what stood behind a failure (-want +got):\n%s", d)
 		}
 		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
-		comeTo(t, f.b, f.group, dms.Counters{Produced: 5, Consumed: 5, DeadProduced: 3, DeadAvailable: 3})
+		awaitCounters(t, f.b, f.group, dms.Counters{Produced: 5, Consumed: 5, DeadProduced: 3, DeadAvailable: 3})
 	})
 }
 
-// comeTo waits for the counters. A dead letter is stored a moment before its source is settled.
-func comeTo(t *testing.T, b *Broker, ref dms.GroupRef, want dms.Counters) {
+// awaitCounters waits until the group's counters equal want. They can differ briefly, because a dead letter is stored before
+// its source is settled.
+func awaitCounters(t *testing.T, b *Broker, ref dms.GroupRef, want dms.Counters) {
 	t.Helper()
 	enginetest.Wait(t, func() string { return cmp.Diff(want, counters(t, b, ref)) })
 }
 
-// each acknowledges by handles that count by themselves, and returns the codes of those
-// that had no effect, "" for the others.
-func each(t *testing.T, b *Broker, ref dms.GroupRef, kind dms.Kind, as ...dms.Ack) (codes []dms.Code) {
+// ackEach calls AcknowledgeEach, and returns the error code of each entry, or "" for success.
+func ackEach(t *testing.T, b *Broker, ref dms.GroupRef, kind dms.Kind, as ...dms.Ack) (codes []dms.Code) {
 	t.Helper()
 	refused, err := b.AcknowledgeEach(t.Context(), ref, kind, as)
 	if err != nil {
@@ -94,7 +94,7 @@ func each(t *testing.T, b *Broker, ref dms.GroupRef, kind dms.Kind, as ...dms.Ac
 
 func fail(a dms.Ack) dms.Ack { return dms.Ack{Handle: a.Handle} }
 
-func TestEachHandleCountsByItself(t *testing.T) {
+func TestAcknowledgeEachHandlesEntriesIndependently(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		p := newProject(t)
@@ -104,17 +104,17 @@ func TestEachHandleCountsByItself(t *testing.T) {
 		ds := receiveExactly(t, a, group, 5)
 		as := acks(ds)
 		want := []dms.Code{"", dms.HandleInvalid, "", "", dms.HandleInvalid}
-		if d := cmp.Diff(want, each(t, a, group, dms.Live, as[4], dms.Ack{Handle: "x"}, fail(as[1]), as[2], as[2])); d != "" {
+		if d := cmp.Diff(want, ackEach(t, a, group, dms.Live, as[4], dms.Ack{Handle: "x"}, fail(as[1]), as[2], as[2])); d != "" {
 			t.Errorf("the first answer (-want +got):\n%s", d)
 		}
-		// An answer that was lost is asked for again, elsewhere; a failure counts once.
-		if d := cmp.Diff([]dms.Code{"", "", ""}, each(t, b, group, dms.Live, as[2], fail(as[1]), as[4])); d != "" {
+		// A retry on another node, as after a lost response, succeeds and counts the failure only once.
+		if d := cmp.Diff([]dms.Code{"", "", ""}, ackEach(t, b, group, dms.Live, as[2], fail(as[1]), as[4])); d != "" {
 			t.Errorf("the same again (-want +got):\n%s", d)
 		}
-		if d := cmp.Diff([]dms.Code{dms.HandleInvalid}, each(t, b, group, dms.Live, as[1])); d != "" {
+		if d := cmp.Diff([]dms.Code{dms.HandleInvalid}, ackEach(t, b, group, dms.Live, as[1])); d != "" {
 			t.Errorf("success after a failure (-want +got):\n%s", d)
 		}
-		if d := cmp.Diff([]dms.Code{"", "", ""}, each(t, b, group, dms.Live, as[3], as[0], as[2])); d != "" {
+		if d := cmp.Diff([]dms.Code{"", "", ""}, ackEach(t, b, group, dms.Live, as[3], as[0], as[2])); d != "" {
 			t.Errorf("the rest (-want +got):\n%s", d)
 		}
 		ds = receive(t, b, group, short(10, dms.DefaultAckWait))
@@ -124,48 +124,48 @@ func TestEachHandleCountsByItself(t *testing.T) {
 		if n := ds[0].Meta.Deliveries; n != 2 {
 			t.Errorf("it says that this is delivery %d, want 2", n)
 		}
-		for range 2 { // the second time it is a dead letter, and so settled
-			if d := cmp.Diff([]dms.Code{""}, each(t, a, group, dms.Live, fail(acks(ds)[0]))); d != "" {
+		for range 2 { // at the retry, the message is already dead-lettered
+			if d := cmp.Diff([]dms.Code{""}, ackEach(t, a, group, dms.Live, fail(acks(ds)[0]))); d != "" {
 				t.Errorf("the last failure (-want +got):\n%s", d)
 			}
 		}
-		comeTo(t, b, group, dms.Counters{Produced: 5, Consumed: 5, DeadProduced: 1, DeadAvailable: 1})
+		awaitCounters(t, b, group, dms.Counters{Produced: 5, Consumed: 5, DeadProduced: 1, DeadAvailable: 1})
 	})
 }
 
-func TestAFailureCountsOnceWhenItIsRepeated(t *testing.T) {
+func TestRetriedFailureCountsOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 2})
 	send(t, f.b, f.queue, "a")
 	a := fail(acks(receiveExactly(t, f.b, f.group, 1))[0])
-	for range 2 { // the first answer was lost
-		if d := cmp.Diff([]dms.Code{""}, each(t, f.b, f.group, dms.Live, a)); d != "" {
+	for range 2 { // the second call simulates a retry after a lost response
+		if d := cmp.Diff([]dms.Code{""}, ackEach(t, f.b, f.group, dms.Live, a)); d != "" {
 			t.Errorf("the failure (-want +got):\n%s", d)
 		}
 	}
 	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
-	comeTo(t, f.b, f.group, dms.Counters{Produced: 1, Consumed: 1})
+	awaitCounters(t, f.b, f.group, dms.Counters{Produced: 1, Consumed: 1})
 }
 
-// Dead letters, and those that were given back to their group, are read in order whatever
-// the queue.
-func TestEachDeadLetterCountsByItself(t *testing.T) {
+// Dead letters and redriven messages are delivered in order in every queue mode, and can still be acknowledged
+// individually.
+func TestDeadLettersAreAcknowledgedIndividually(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "a", "b", "c", "d")
-		kill(t, f.b, f.group, 4)
-		comeTo(t, f.b, f.group, dms.Counters{Produced: 4, Consumed: 4, DeadProduced: 4, DeadAvailable: 4})
+		deadLetterNext(t, f.b, f.group, 4)
+		awaitCounters(t, f.b, f.group, dms.Counters{Produced: 4, Consumed: 4, DeadProduced: 4, DeadAvailable: 4})
 		ds := receive(t, f.b, f.group, dead(4, 10*time.Second))
 		as := acks(ds)
-		each(t, f.b, f.group, dms.Dead, as[2], fail(as[0]))
-		comeTo(t, f.b, f.group, dms.Counters{Produced: 4, Consumed: 4, DeadProduced: 4, DeadAvailable: 3})
-		each(t, f.b, f.group, dms.Dead, as[3], fail(as[1]))
+		ackEach(t, f.b, f.group, dms.Dead, as[2], fail(as[0]))
+		awaitCounters(t, f.b, f.group, dms.Counters{Produced: 4, Consumed: 4, DeadProduced: 4, DeadAvailable: 3})
+		ackEach(t, f.b, f.group, dms.Dead, as[3], fail(as[1]))
 		want := bodies(ds[:2])
 		if ds = receive(t, f.b, f.group, dead(4, 10*time.Second)); !cmp.Equal(bodies(ds), want) {
 			t.Fatalf("after two failures of four %v are left, want %v", bodies(ds), want)
 		}
-		each(t, f.b, f.group, dms.Dead, fail(acks(ds)[0]), fail(acks(ds)[1]))
+		ackEach(t, f.b, f.group, dms.Dead, fail(acks(ds)[0]), fail(acks(ds)[1]))
 
 		job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup})
 		if err != nil {
@@ -185,7 +185,7 @@ func TestEachDeadLetterCountsByItself(t *testing.T) {
 		if len(as) != 2 {
 			t.Fatalf("%d redriven messages came, want 2", len(as))
 		}
-		if d := cmp.Diff([]dms.Code{"", ""}, each(t, f.b, f.group, dms.Live, as[1], fail(as[0]))); d != "" {
+		if d := cmp.Diff([]dms.Code{"", ""}, ackEach(t, f.b, f.group, dms.Live, as[1], fail(as[0]))); d != "" {
 			t.Errorf("given back (-want +got):\n%s", d)
 		}
 		if ds := receive(t, f.b, f.group, live(4, 10*time.Second)); !cmp.Equal(bodies(ds), []string{"e"}) {

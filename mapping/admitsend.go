@@ -42,9 +42,9 @@ func mayBeRetry(req dms.Send, rejection error) bool {
 	return req.Deduplicated() && (req.Rejection != nil || project.Has(rejection, dms.QuotaExceeded) || project.Has(rejection, dms.BadLabel))
 }
 
-// answerDuplicates answers a rejected send whose messages have their own deduplication IDs. Stored messages succeed, and the others
-// get the rejection. If none is stored, the send fails as a whole.
-func (s *session) answerDuplicates(ctx context.Context, q *project.Queue, out []*project.Outgoing, rejection error) ([]dms.Sent, error) {
+// resolveDuplicates builds the response to a rejected send whose messages have their own deduplication IDs. Messages
+// that are already stored succeed, and the others get the rejection. If none is stored, the send fails as a whole.
+func (s *session) resolveDuplicates(ctx context.Context, q *project.Queue, out []*project.Outgoing, rejection error) ([]dms.Sent, error) {
 	sent, found := make([]dms.Sent, len(out)), false
 	for i, o := range out {
 		switch seq, err := s.FindDuplicate(ctx, q, o); {

@@ -38,7 +38,7 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 	t.Parallel()
 	p := projectWithQuota(t, 1<<20)
 	b := newBroker(t, p, 0, 1)
-	b.madeAsleep = func() bool { return true }
+	b.createsHibernated = func() bool { return true }
 	queue, _ := newQueue(t, b, p, dms.NewQueue{Mode: dms.FIFO})
 	unused, _ := newQueue(t, b, p, dms.NewQueue{Name: "unused"})
 	plain := func(int, *dms.Message) {}
@@ -93,7 +93,7 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 			if again := sendAll(t, b, queue, retry); !reflect.DeepEqual(again, first[name]) {
 				t.Errorf("%s: the retry got %v, want %v", name, again, first[name])
 			}
-			for _, to := range []dms.QueueRef{queue, queue, unused} { // a rejected request does not claim its ID
+			for _, to := range []dms.QueueRef{queue, queue, unused} { // a rejected request does not use up its deduplication ID
 				_, err := b.Send(t.Context(), to, fresh)
 				wantCode(t, err, code)
 			}

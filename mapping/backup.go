@@ -16,34 +16,36 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A backup reads a project that is in use. It is complete because every move stores the message at its destination before it
-// settles or removes the source:
+// A backup reads a project that is in use. It is complete because every move stores the message at its destination
+// before it settles or removes the source:
 //
-//  1. The journals are read first. Whatever they record as settled had reached its destination before any later read.
-//  2. A message that was copied stays in the backup, even if it is removed afterwards.
-//  3. If messages were removed before they could be copied, every stream that they can have moved to is read again.
-//  4. The records are read after the journals, and decide which queues the backup has. A queue that is created or resumed later
-//     matters only as a destination in step 3.
+//   - The journals are read first. Any message that they record as settled reached its destination
+//     before all later reads.
+//   - A message that was copied stays in the backup, even if it is removed afterwards.
+//   - If messages were removed before they could be copied, every stream that they may have moved
+//     to is read again.
+//   - The records are read after the journals, and determine which queues the backup contains. A
+//     queue that is created or resumed later matters only as a destination of removed messages.
 
 const (
-	// copyRounds limits how often a backup restarts from the journals because queues have changed.
-	copyRounds = 30
-	// copyReads limits how often a round reads one stream.
-	copyReads = 100
+	// maxBackupRounds limits how often a backup restarts from the journals because queues have changed.
+	maxBackupRounds = 30
+	// maxStreamReads limits how often one round of a backup reads the same stream.
+	maxStreamReads = 100
 )
 
-// BackedUp is a stream as a backup has it.
+// BackedUp describes one stream in a backup.
 type BackedUp struct {
 	Config      jetstream.StreamConfig
 	First, Last uint64    // sequences; First is Last+1 if there are no messages
 	Messages    uint64    // approximate
 	Bytes       uint64    // approximate
-	Begun       time.Time // when the backup, or for a queue its final round, began to read the stream
+	Begun       time.Time // when the backup began to read the stream; for a queue, in the final round
 	Created     time.Time // when the stream was created or restored
 }
 
-// TakeMessages takes messages of a stream for a backup, in their order. With anew, what it took of the stream before does not
-// count.
+// TakeMessages receives a stream's messages for a backup, in order. If anew is set, it must first discard all messages
+// that it has received for that stream.
 type TakeMessages func(stream string, anew bool, all []streams.Message) error
 
 // Backup passes everything that a project stores to take. For queue streams, have gives the last sequence that the caller already
@@ -59,7 +61,7 @@ func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[stri
 	if err := s.AwaitMigrated(wait); err != nil {
 		return nil, err
 	}
-	c := &copying{session: s, take: take, last: have, copied: make(map[string]*BackedUp), gone: make(map[string]bool)}
+	c := &backupRun{session: s, take: take, last: have, copied: make(map[string]*BackedUp), gone: make(map[string]bool)}
 	if c.last == nil {
 		c.last = make(map[string]uint64)
 	}
@@ -67,51 +69,53 @@ func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[stri
 	return all, project.ToError(err)
 }
 
-// copying is one backup of a project.
-type copying struct {
+// backupRun is the state of one running backup of a project.
+type backupRun struct {
 	*session
 	take   TakeMessages
 	last   map[string]uint64    // the last sequence read, by stream
-	copied map[string]*BackedUp // by stream
-	gone   map[string]bool      // queue streams that have existed and are deleted
+	copied map[string]*BackedUp // metadata of the copied streams, by name
+	gone   map[string]bool      // queue streams that were deleted during the backup
 
-	// State of the current round.
-	queues      []string                       // queue streams
-	records     map[dms.QueueID]*layout.Record // as copied; nil if unreadable
-	recordsAsOf uint64                         // the sequence up to which records is current
+	// The fields below are reset for each round of the backup.
+	queues      []string                       // names of the queue streams
+	records     map[dms.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
+	recordsAsOf uint64                         // control-bucket sequence up to which the copied records are current
 	watch       *recordWatch
-	oldJobs     map[dms.JobID]bool // finished before the round
+	oldJobs     map[dms.JobID]bool // jobs that finished before this round
 }
 
-// errQueuesChanged restarts the round: the copied records do not describe a stream that can hold missed messages.
+// errQueuesChanged restarts a backup round: messages may have moved to a stream that the copied queue records do not
+// describe.
 var errQueuesChanged = errors.New("messages moved to new or changed queues")
 
-func (c *copying) run(ctx context.Context) ([]BackedUp, error) {
+func (c *backupRun) run(ctx context.Context) ([]BackedUp, error) {
 	for _, name := range sharedStreams {
 		if err := c.restart(name); err != nil {
 			return nil, err
 		}
 	}
-	if err := c.catchUp(ctx); err != nil { // the bulk of the data
+	if err := c.catchUp(ctx); err != nil { // this first pass copies most of the data
 		return nil, err
 	}
-	for range copyRounds {
+	for range maxBackupRounds {
 		if all, err := c.round(ctx); !errors.Is(err, errQueuesChanged) {
 			return all, err
 		}
 	}
-	return nil, dms.Errorf(dms.Unavailable, "no consistent backup after %d attempts: %v during each", copyRounds, errQueuesChanged)
+	return nil, dms.Errorf(dms.Unavailable, "no consistent backup after %d attempts: %v during each", maxBackupRounds, errQueuesChanged)
 }
 
-// restart discards the copy of a stream.
-func (c *copying) restart(name string) error {
+// restart discards the backup's copy of a stream, so that the stream is read from the beginning.
+func (c *backupRun) restart(name string) error {
 	delete(c.last, name)
 	delete(c.copied, name)
 	return c.take(name, true, nil)
 }
 
-// catchUp copies the new messages of all queues, and starts each queue at its current first sequence.
-func (c *copying) catchUp(ctx context.Context) error {
+// catchUp copies the new messages of all queues, and resets each queue's first sequence in the backup to the current
+// one.
+func (c *backupRun) catchUp(ctx context.Context) error {
 	names, err := c.Names(ctx, layout.QueuePrefixSubject)
 	if err != nil {
 		return err
@@ -131,13 +135,14 @@ func (c *copying) catchUp(ctx context.Context) error {
 
 // The streams other than queues, in reading order. Any of them may be created during the backup.
 var (
-	// stateStreams are copied again in each round.
+	// stateStreams hold the journals and records. Each round of a backup copies them in full.
 	stateStreams = []string{layout.GroupsStream, layout.CtlStream}
-	// sharedStreams can be large, so a later round reads only their new messages.
+	// sharedStreams hold messages of all queues. They can be large, so later rounds of a backup read only their new
+	// messages.
 	sharedStreams = []string{layout.DelayStream, layout.AsideStream, layout.DeadStream, layout.AuditStream}
 )
 
-func (c *copying) round(ctx context.Context) (all []BackedUp, err error) {
+func (c *backupRun) round(ctx context.Context) (all []BackedUp, err error) {
 	if c.watch, err = watchRecords(c.Conn); err != nil {
 		return nil, err
 	}
@@ -169,13 +174,14 @@ func (c *copying) round(ctx context.Context) (all []BackedUp, err error) {
 	return all, nil
 }
 
-// selectQueues makes the queue streams of the round agree with the copied records, and returns those that have not been read.
-// Queues with targets come first, which shortens the time in which their deletion can restart the round.
-func (c *copying) selectQueues() (unread []string) {
+// selectQueues reconciles the backup's list of queue streams with the copied records, and returns the streams that have
+// not been read. Queues with targets come first, which shortens the window in which their deletion can restart the
+// round.
+func (c *backupRun) selectQueues() (unread []string) {
 	c.queues = slices.DeleteFunc(c.queues, func(name string) bool {
 		id, number, _ := layout.ParseNumberedStream(name)
 		r := c.records[id]
-		return r != nil && (number < r.Stream.Number || number == r.Stream.Number && r.Stream.Asleep()) // it has hibernated
+		return r != nil && (number < r.Stream.Number || number == r.Stream.Number && r.Stream.Asleep()) // the stream was deleted by hibernation
 	})
 	listed := make(map[string]bool, len(c.queues))
 	for _, name := range c.queues {
@@ -201,13 +207,14 @@ func (c *copying) selectQueues() (unread []string) {
 	return unread
 }
 
-// follow reads the pending streams, and then the destinations of messages that it missed, until none is left.
-func (c *copying) follow(ctx context.Context, pending []string) error {
+// follow copies the pending streams. If messages were removed before they could be copied, it also rereads their
+// possible destinations, until no stream is pending.
+func (c *backupRun) follow(ctx context.Context, pending []string) error {
 	reads := make(map[string]int)
 	for len(pending) > 0 {
 		name := pending[0]
 		pending = pending[1:]
-		if reads[name]++; reads[name] > copyReads {
+		if reads[name]++; reads[name] > maxStreamReads {
 			return dms.Errorf(dms.Unavailable, "messages move between queues faster than the backup can read them; use a faster connection or stop the redrive")
 		}
 		missed, err := c.read(ctx, name)

@@ -15,10 +15,10 @@ import (
 	"dms/tenancy/streams"
 )
 
-// taken is what a backup has of a project: the bodies of its messages, by streams and sequences.
-type taken map[string]map[uint64]string
+// memoryBackup is an in-memory backup: message bodies by stream and sequence.
+type memoryBackup map[string]map[uint64]string
 
-func (b taken) take(stream string, anew bool, all []streams.Message) error {
+func (b memoryBackup) take(stream string, anew bool, all []streams.Message) error {
 	if anew || b[stream] == nil {
 		b[stream] = make(map[uint64]string)
 	}
@@ -28,8 +28,8 @@ func (b taken) take(stream string, anew bool, all []streams.Message) error {
 	return nil
 }
 
-// bodies counts what a restore would bring back.
-func (b taken) bodies(all []BackedUp) map[string]int {
+// bodies counts how many times a restore would recover each message body.
+func (b memoryBackup) bodies(all []BackedUp) map[string]int {
 	found := make(map[string]int)
 	for _, s := range all {
 		if s.Config.Name == layout.GroupsStream || s.Config.Name == layout.CtlStream {
@@ -44,9 +44,8 @@ func (b taken) bodies(all []BackedUp) map[string]int {
 	return found
 }
 
-// Messages come after a delay, fail, become dead letters, and are redriven as new messages of their queue, which forgets what
-// is settled. Nobody ever consumes one. So each is somewhere at any time, and a backup has to find it.
-// It runs alone, since it takes all the processor time that it gets.
+// Delayed messages come due, fail, are dead-lettered, and are redriven to their queue, which deletes settled messages.
+// None is ever acknowledged, so every backup must contain them all. The test is CPU-bound, so it is not parallel.
 func TestABackupMissesNothingThatMoves(t *testing.T) {
 	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1, Keep: dms.KeepUnread})
 	const n = 300
@@ -64,14 +63,14 @@ func TestABackupMissesNothingThatMoves(t *testing.T) {
 	defer work.Wait()
 	defer stop()
 	for range 2 {
-		work.Go(func() { // fails all it gets
+		work.Go(func() { // this consumer fails every message
 			for ctx.Err() == nil {
 				batch, err := f.b.Receive(ctx, f.group, live(10, 100*time.Millisecond))
 				if err != nil || len(batch.Deliveries) == 0 {
 					continue
 				}
 				failed := make([]bool, len(batch.Deliveries))
-				_, _ = f.b.AcknowledgeEach(ctx, f.group, dms.Live, acks(batch.Deliveries, failed...)) // what has no effect comes again
+				_, _ = f.b.AcknowledgeEach(ctx, f.group, dms.Live, acks(batch.Deliveries, failed...)) // after an error, the messages are redelivered
 			}
 		})
 	}
@@ -92,7 +91,7 @@ func TestABackupMissesNothingThatMoves(t *testing.T) {
 		if time.Now().After(end) {
 			t.Fatalf("only %d messages were redriven meanwhile", redriven.Load())
 		}
-		b := make(taken)
+		b := make(memoryBackup)
 		all, err := f.b.Backup(t.Context(), f.p.ID, nil, b.take)
 		if err != nil {
 			t.Fatal(err)
@@ -110,8 +109,9 @@ func TestABackupMissesNothingThatMoves(t *testing.T) {
 	}
 }
 
-// A redrive that runs removes dead letters between their two readings. Their new messages may come after the queue was read.
-func TestABackupKeepsDeadLettersThatGoWhileItReads(t *testing.T) {
+// A running redrive removes dead letters between two reads of the backup, and may store them in a queue that the backup
+// has already read.
+func TestBackupKeepsDeadLettersRedrivenDuringIt(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
@@ -123,7 +123,7 @@ func TestABackupKeepsDeadLettersThatGoWhileItReads(t *testing.T) {
 		}
 		return ""
 	})
-	b := make(taken)
+	b := make(memoryBackup)
 	all, err := f.b.Backup(t.Context(), f.p.ID, nil, func(stream string, anew bool, some []streams.Message) error {
 		if stream == layout.DeadStream && len(some) > 0 {
 			if err := s.Remove(t.Context(), stream, []uint64{some[0].Seq}); err != nil {
@@ -139,7 +139,7 @@ func TestABackupKeepsDeadLettersThatGoWhileItReads(t *testing.T) {
 }
 
 // After a restore, a move task can meet a new message at a sequence that it has already moved.
-func TestAMoveTaskTellsMessagesWithTheSameSequenceApart(t *testing.T) {
+func TestMoveTaskDistinguishesMessagesWithTheSameSequence(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	s, target := f.opened(t)

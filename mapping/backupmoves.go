@@ -13,8 +13,8 @@ import (
 	"dms/tenancy/streams"
 )
 
-// destinations returns the streams to which messages can have moved from a stream since the round began.
-func (c *copying) destinations(ctx context.Context, name string) (next []string, err error) {
+// destinations returns the streams to which messages may have moved from the named stream during this backup round.
+func (c *backupRun) destinations(ctx context.Context, name string) (next []string, err error) {
 	var sources []string
 	switch name {
 	case layout.AuditStream:
@@ -41,9 +41,10 @@ func (c *copying) destinations(ctx context.Context, name string) (next []string,
 	return append(next, targets...), err
 }
 
-// receivingStreams returns the streams that get a queue's dead letters and copies. It returns errQueuesChanged if the copied record
-// lacks a group or a setting that decides where messages go, or whether they are found there.
-func (c *copying) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
+// receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. It returns
+// errQueuesChanged if the backup's copy of the record lacks a group or setting that determines where messages go, or
+// whether they are found there.
+func (c *backupRun) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	q, err := c.ExistingQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id})
 	var record *layout.Record
 	if err == nil {
@@ -81,8 +82,9 @@ func (c *copying) receivingStreams(ctx context.Context, id dms.QueueID) ([]strin
 	return append(next, layout.DeadStream), nil
 }
 
-// routesChanged compares the current record of a queue with the copied one.
-func (c *copying) routesChanged(q *project.Queue, record *layout.Record) bool {
+// routesChanged reports whether a queue's groups, routing or SQS attributes have changed since the backup copied its
+// record.
+func (c *backupRun) routesChanged(q *project.Queue, record *layout.Record) bool {
 	copied, then, now := cmp.Or(c.records[q.Ref.Queue], &layout.Record{}), q.Queue, q.Queue
 	copied.Attributes.Apply(&then)
 	record.Attributes.Apply(&now)
@@ -92,8 +94,9 @@ func (c *copying) routesChanged(q *project.Queue, record *layout.Record) bool {
 	})
 }
 
-// history returns what the round has learned about a queue, and whether that includes all changes since the records were copied.
-func (c *copying) history(ctx context.Context, id dms.QueueID) (h queueHistory, complete bool, err error) {
+// history returns the settings that a queue has had during this backup round, and whether they include all changes
+// since the records were copied.
+func (c *backupRun) history(ctx context.Context, id dms.QueueID) (h queueHistory, complete bool, err error) {
 	records, err := c.Info(ctx, layout.CtlStream, nil)
 	if err != nil && !streams.NoStream(err) {
 		return h, false, err
@@ -102,8 +105,9 @@ func (c *copying) history(ctx context.Context, id dms.QueueID) (h queueHistory, 
 	return h, complete, nil
 }
 
-// targetStreams returns every stream that can hold copies from the source, because a target may be bound to a name.
-func (c *copying) targetStreams(ctx context.Context, source dms.QueueID) ([]string, error) {
+// targetStreams returns every stream that may hold messages forwarded from source. That includes all other queues,
+// because a target may refer to a queue by name.
+func (c *backupRun) targetStreams(ctx context.Context, source dms.QueueID) ([]string, error) {
 	names, err := c.queueStreams(ctx, "")
 	names = slices.DeleteFunc(names, func(name string) bool {
 		id, _ := layout.ParseStreamName(name)
@@ -113,7 +117,7 @@ func (c *copying) targetStreams(ctx context.Context, source dms.QueueID) ([]stri
 }
 
 // queueStreams returns the streams to read for messages that can have moved to a queue, or to any queue if id is empty.
-func (c *copying) queueStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
+func (c *backupRun) queueStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	subject := layout.QueuePrefixSubject
 	if id != "" {
 		subject = layout.QueueSubjects(id)
@@ -127,21 +131,21 @@ func (c *copying) queueStreams(ctx context.Context, id dms.QueueID) ([]string, e
 	case len(names) > 0 || id == "":
 		return names, nil
 	}
-	// The queue has no stream now, but it may have had one, and have passed the messages on.
+	// The queue has no stream now, but it may have had one during the backup and forwarded the messages.
 	for _, name := range c.queues {
 		if owner, _ := layout.ParseStreamName(name); owner == id {
 			return []string{name}, nil
 		}
 	}
 	history, complete, err := c.history(ctx, id)
-	if err == nil && (history.awake || !complete) {
+	if err == nil && (history.hadStream || !complete) {
 		err = errQueuesChanged
 	}
 	return nil, err
 }
 
 // jobDestinations returns the streams to which the selected jobs can have written during the round.
-func (c *copying) jobDestinations(ctx context.Context, selected func(layout.Job) bool) (next []string, err error) {
+func (c *backupRun) jobDestinations(ctx context.Context, selected func(layout.Job) bool) (next []string, err error) {
 	jobs, err := c.recentJobs(ctx)
 	if err != nil {
 		return nil, err
@@ -165,20 +169,20 @@ func (c *copying) jobDestinations(ctx context.Context, selected func(layout.Job)
 	return next, nil
 }
 
-// jobLingers is how long a job can still move messages after it has ended: a cancelled job finishes its step, and clocks differ.
-const jobLingers = time.Minute
+// jobGracePeriod is how long a job can still move messages after it has ended: a cancelled job finishes its step, and clocks differ.
+const jobGracePeriod = time.Minute
 
-// noteOldJobs excludes from the round the jobs that can no longer move messages.
-func (c *copying) noteOldJobs(ctx context.Context) error {
+// noteOldJobs marks the jobs that can no longer move messages, so that this backup round ignores them.
+func (c *backupRun) noteOldJobs(ctx context.Context) error {
 	c.oldJobs = make(map[dms.JobID]bool)
 	jobs, err := c.recentJobs(ctx)
 	for id, j := range jobs {
-		c.oldJobs[id] = j.Ended() && time.Since(time.UnixMilli(j.Updated)) > jobLingers
+		c.oldJobs[id] = j.Ended() && time.Since(time.UnixMilli(j.Updated)) > jobGracePeriod
 	}
 	return err
 }
 
-func (c *copying) recentJobs(ctx context.Context) (map[dms.JobID]layout.Job, error) {
+func (c *backupRun) recentJobs(ctx context.Context) (map[dms.JobID]layout.Job, error) {
 	ids, err := c.jobIDs(ctx)
 	if err != nil {
 		return nil, err

@@ -13,14 +13,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// copyAtOnce and copyBytes limit one read of a backup.
+// backupReadMessages and backupReadBytes limit the messages and bytes in one read of a backup.
 const (
-	copyAtOnce = 1000
-	copyBytes  = 4 << 20
+	backupReadMessages = 1000
+	backupReadBytes    = 4 << 20
 )
 
 // read copies the new messages of a stream. It reports whether any were removed before they could be copied.
-func (c *copying) read(ctx context.Context, name string) (missed bool, err error) {
+func (c *backupRun) read(ctx context.Context, name string) (missed bool, err error) {
 	if c.gone[name] {
 		return false, nil
 	}
@@ -39,9 +39,9 @@ func streamIsGone(err error) bool {
 	return streams.NoStream(err) || project.Has(err, dms.QueueNotFound)
 }
 
-// noteGone handles a stream that has disappeared during the round. A deleted queue leaves the backup. A queue that has hibernated
-// keeps an empty stream, because its copied record names one.
-func (c *copying) noteGone(ctx context.Context, id dms.QueueID, name string) error {
+// noteGone handles a stream that disappeared during the backup. A deleted queue is dropped from the backup. A
+// hibernated queue keeps an empty stream, because its copied record refers to one.
+func (c *backupRun) noteGone(ctx context.Context, id dms.QueueID, name string) error {
 	now, err := c.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
 	case streamIsGone(err) || project.Unreadable(err):
@@ -58,7 +58,7 @@ func (c *copying) noteGone(ctx context.Context, id dms.QueueID, name string) err
 	return nil
 }
 
-func (c *copying) readExisting(ctx context.Context, name string) (missed bool, err error) {
+func (c *backupRun) readExisting(ctx context.Context, name string) (missed bool, err error) {
 	begun := time.Now()
 	info, err := c.Info(ctx, name, nil)
 	if err != nil {
@@ -66,7 +66,7 @@ func (c *copying) readExisting(ctx context.Context, name string) (missed bool, e
 	}
 	id, isQueue := layout.ParseStreamName(name)
 	if isQueue {
-		if info.Config.Name != name { // a request for a queue's first stream goes to its current one
+		if info.Config.Name != name { // requests for a queue's initial stream are redirected to its current one
 			return false, &dms.Error{Code: dms.QueueNotFound}
 		}
 		c.last[name] = max(c.last[name]+1, info.Config.FirstSeq) - 1 // a resumed queue continues its sequence
@@ -99,7 +99,7 @@ func (c *copying) readExisting(ctx context.Context, name string) (missed bool, e
 }
 
 // readRecords copies all records of the project. A record that changes meanwhile is found again at a later sequence.
-func (c *copying) readRecords(ctx context.Context) (last uint64, err error) {
+func (c *backupRun) readRecords(ctx context.Context) (last uint64, err error) {
 	for {
 		next, err := c.Next(ctx, layout.CtlStream, ">", last+1)
 		if err != nil || next == nil {
@@ -118,7 +118,7 @@ func (c *copying) readRecords(ctx context.Context) (last uint64, err error) {
 }
 
 // readMessages copies a stream up to the last sequence of the state. It returns the highest sequence that was missing, or 0.
-func (c *copying) readMessages(ctx context.Context, name string, state jetstream.StreamState) (gapEnd uint64, err error) {
+func (c *backupRun) readMessages(ctx context.Context, name string, state jetstream.StreamState) (gapEnd uint64, err error) {
 	for c.last[name] < state.LastSeq {
 		got, err := c.readBatch(ctx, name, max(c.last[name]+1, state.FirstSeq), state.LastSeq)
 		if err != nil {
@@ -143,11 +143,11 @@ func (c *copying) readMessages(ctx context.Context, name string, state jetstream
 }
 
 // readBatch reads the next messages of a stream. In a queue it skips only messages that all replicas have removed.
-func (c *copying) readBatch(ctx context.Context, name string, from, last uint64) ([]streams.Message, error) {
+func (c *backupRun) readBatch(ctx context.Context, name string, from, last uint64) ([]streams.Message, error) {
 	id, isQueue := layout.ParseStreamName(name)
 	queue := dms.QueueRef{Project: c.ID, Queue: id}
 	for from <= last {
-		got, err := c.ScanToEnd(ctx, name, ">", from, copyAtOnce, copyBytes)
+		got, err := c.ScanToEnd(ctx, name, ">", from, backupReadMessages, backupReadBytes)
 		if err != nil || !isQueue {
 			return got, err
 		}

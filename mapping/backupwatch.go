@@ -17,12 +17,12 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// queueHistory is what a backup has learned about a queue from all versions of its settings.
+// queueHistory summarizes all versions of a queue's settings that a backup has seen.
 type queueHistory struct {
-	configured bool          // the settings that the queue was created with are included
-	awake      bool          // it has had a stream
-	targets    bool          // it has had a group with a target, or an unreadable record
-	deadQueues []dms.QueueID // of its redrive policies
+	configured bool          // the history includes the queue's creation-time settings
+	hadStream  bool          // the queue has had a stream
+	targets    bool          // the queue has had a group with a target, or an unreadable record
+	deadQueues []dms.QueueID // dead-letter queues of all its redrive policies
 }
 
 func (h *queueHistory) addPolicy(attributes map[string]string) {
@@ -38,13 +38,13 @@ func (h *queueHistory) addConfig(config jetstream.StreamConfig) {
 	}
 }
 
-// addRecord includes a version of the queue's record, which is nil if it is unreadable.
+// addRecord merges one version of the queue's record into the history. r is nil if it is unreadable.
 func (h *queueHistory) addRecord(r *layout.Record) {
 	if r == nil {
-		h.awake, h.targets = true, true
+		h.hadStream, h.targets = true, true
 		return
 	}
-	h.awake, h.targets = h.awake || usesStream(r), h.targets || r.HasTargets()
+	h.hadStream, h.targets = h.hadStream || usesStream(r), h.targets || r.HasTargets()
 	h.addPolicy(r.Attributes.SQS)
 	if config, err := r.Stream.NextConfig(); err == nil {
 		h.addConfig(config)
@@ -56,7 +56,7 @@ func usesStream(r *layout.Record) bool {
 	return !r.Stream.Asleep() && (r.Stream.Number > 0 || len(r.Stream.Users) > 0)
 }
 
-// decodeRecord returns nil if the record is unreadable.
+// decodeRecord decodes a queue record. It returns nil if the record is unreadable.
 func decodeRecord(data []byte) *layout.Record {
 	r := new(layout.Record)
 	if json.Unmarshal(data, r) != nil {
@@ -65,13 +65,13 @@ func decodeRecord(data []byte) *layout.Record {
 	return r
 }
 
-// recordWatch follows the announcements of a project's records during one round of a backup. It tells where a queue can have sent
-// its messages, even if the queue or its redrive policy has been deleted since.
+// recordWatch subscribes to changes of a project's records during one backup round. It tracks where a queue may have
+// sent its messages, even if the queue or its redrive policy has since been deleted.
 type recordWatch struct {
 	subscription *nats.Subscription
 
 	mu          sync.Mutex
-	first, last uint64 // the latest run of consecutive announcements
+	first, last uint64 // latest gap-free range of sequences in the change notifications
 	queues      map[dms.QueueID]*queueHistory
 }
 
@@ -108,8 +108,8 @@ func (w *recordWatch) update(id dms.QueueID, change func(*queueHistory)) {
 	change(w.queues[id])
 }
 
-// history returns the history of a queue, and whether it includes every record written after the sequence from, up to the sequence
-// to. Announcements can be lost.
+// history returns a queue's settings history, and whether it includes every record with a sequence in (from, to]. It
+// may not, because change notifications can be lost.
 func (w *recordWatch) history(ctx context.Context, id dms.QueueID, from, to uint64) (h queueHistory, complete bool) {
 	for deadline := time.Now().Add(streams.AttemptFor); ; {
 		w.mu.Lock()

@@ -9,8 +9,8 @@ import (
 	"dms/mapping/dms"
 )
 
-// A poll of a backlog gets as many messages as it asks for, and one of large messages as
-// many as fit. On a busy machine a poll may be answered before all have come; most are not.
+// Polling a backlog returns the requested number of messages, or as many large ones as fit. On a busy machine a few
+// polls may return early with a partial batch.
 func TestABacklogFillsEveryBatch(t *testing.T) {
 	t.Parallel()
 	large := strings.Repeat("x", 200<<10)
@@ -51,13 +51,13 @@ func TestABacklogFillsEveryBatch(t *testing.T) {
 	}
 }
 
-// Storage can be so slow that the time to acknowledge is over before the messages could be answered.
-func TestABatchWhoseTimeIsOverIsNotHandedOut(t *testing.T) {
+// With slow storage, the visibility timeout can expire before the poll's response is ready.
+func TestExpiredBatchIsNotDelivered(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
 	req := live(1, 300*time.Millisecond)
-	req.AckWait = time.Microsecond // less than a write takes
+	req.AckWait = time.Microsecond // shorter than a journal write
 	if got := receive(t, f.b, f.group, req); len(got) > 0 {
 		t.Errorf("got %v, whose handles have expired", bodies(got))
 	}
@@ -66,4 +66,23 @@ func TestABatchWhoseTimeIsOverIsNotHandedOut(t *testing.T) {
 	if got := receive(t, f.b, f.group, req); len(got) != 1 || got[0].Meta.Deliveries != 1 {
 		t.Errorf("the message that reached nobody came as %+v", got)
 	}
+}
+
+func TestAShortPollGetsLargeMessages(t *testing.T) {
+	t.Parallel()
+	modes(t, func(t *testing.T, mode dms.Mode) {
+		f := newFixture(t, dms.NewQueue{Mode: mode})
+		const messages = 5 // the coordinator reads only a few large messages at a time
+		for range messages {
+			send(t, f.b, f.queue, strings.Repeat("x", dms.MaxMessageSize/2))
+		}
+		for left := messages; left > 0; {
+			ds := receive(t, f.b, f.group, dms.Receive{Kind: dms.Live, Max: dms.MaxBatch, AckWait: time.Minute})
+			if len(ds) == 0 {
+				t.Fatalf("a poll gets nothing while there are %d messages", left)
+			}
+			acknowledge(t, f.b, f.group, dms.Live, acks(ds), len(ds))
+			left -= len(ds)
+		}
+	})
 }

@@ -21,13 +21,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Tenants opens a project's own account. It is the only way to a project's data.
+// Tenants provides access to each project's NATS account. It is the only path to a project's data.
 type Tenants = project.Tenants
 
 // Options configure a Broker. Tenants, SealingKeys and Log are required.
 type Options struct {
 	Tenants     project.Tenants
-	SealingKeys []seal.Key // newest first, the same on all nodes
+	SealingKeys []seal.Key // keys that encrypt receipt handles; newest first, the same on all nodes
 	// Nodes is how many brokers serve the same projects; 0 means 1.
 	Nodes int
 	// CurrentNodes, if set, replaces Nodes in a cluster whose members can change. It must not block.
@@ -35,10 +35,9 @@ type Options struct {
 	Log          *slog.Logger
 	// MaxSessions bounds the projects connected at one time; 0 means 2,000.
 	MaxSessions int
-	// IdleClose is after which time without use a project's connection is closed;
-	// 0 means 10 minutes.
+	// IdleClose is the idle time after which a project's connection is closed; 0 means 10 minutes.
 	IdleClose time.Duration
-	// Damaged, if set, is called when a replica seems to be damaged. It must not block.
+	// Damaged, if set, is called when a replica appears to be corrupt. It must not block.
 	Damaged func()
 	// Deprecated: Elsewhere is never called. The queue coordinator knows all deliveries.
 	Elsewhere func(ctx context.Context, group dms.GroupRef, from, to uint64) ([]Run, error)
@@ -46,24 +45,23 @@ type Options struct {
 	Tell func(ctx context.Context, group dms.GroupRef, gen uint32, sequences []uint64)
 	// Unreadable, if set, collects the records that this node cannot read.
 	Unreadable *stored.Unreadable
-	// Fronts, if set, asks all nodes for the first sequence in their own replicas of a queue. It is 0 if a replica has no
-	// messages. A node that does not answer is left out.
+	// Fronts, if set, returns the first sequence of each node's replica of a queue, or 0 for an empty replica. Nodes
+	// that do not respond are omitted.
 	Fronts func(ctx context.Context, queue dms.QueueRef) ([]uint64, error)
-	// Held, if set, returns how many bytes of a project's quota this node stores. JetStream tells only what all nodes store
-	// together, without those that are down. An error says that there may be more.
+	// Held, if set, returns a project's quota usage on this node, in bytes. JetStream reports only the total of all
+	// running nodes. An error means that the result may be too low.
 	Held func(tenancy.ProjectID) (int64, error)
-	// Fullest, if set, asks the nodes how many bytes of a project's quota each of them stores,
-	// and returns the most as soon as a majority has answered, one of which has everything. It
-	// fails when too few answer.
+	// Fullest, if set, returns the highest quota usage that any node reports for a project. It returns once a majority
+	// has responded, because a majority includes an up-to-date node. It fails if too few respond.
 	Fullest func(context.Context, tenancy.ProjectID) (int64, error)
-	// Attendance is how nodes tell each other who consumes. One that is alone needs none.
+	// Attendance shares consumer activity between nodes. A single node does not need it.
 	Attendance Attendance
-	// Later has the node serve no groups until ServeGroups is called, since nodes of an earlier version may still do so.
+	// Later defers serving consumer groups until ServeGroups is called, because nodes of an earlier version may still
+	// be serving them.
 	Later bool
-	// Between is the connection to the other nodes; nil is that there are none. The Broker does not close it.
+	// Between is the inter-node connection, or nil for a single node. The Broker does not close it.
 	Between *nats.Conn
-	// Full, if set, reports whether this node carries as many replicated streams and
-	// consumers as it may.
+	// Full, if set, reports whether this node has reached its limit on replicated streams and consumers.
 	Full func() bool
 	// Overloaded, if set, reports whether the node must create fewer streams at a time. It must not block.
 	Overloaded func() bool
@@ -73,13 +71,15 @@ type Options struct {
 	MemoryPressure func() bool
 	// Memory, if set, limits the memory that each project holds on this node.
 	Memory *tenancy.MemoryLedger
-	// Crowded, if set, reports whether it carries so many that the rest is for queues that wake.
+	// Crowded, if set, reports whether the node is so close to its stream limit that the remaining capacity is reserved
+	// for resuming hibernated queues.
 	Crowded func() bool
-	// Node is the name of this node, the same after each start.
+	// Node is the name of this node. It is stable across restarts.
 	Node string
-	// Rest asks all nodes whether a queue can sleep, each with Broker.Rest. Without it, no queue does.
+	// Rest calls Broker.Rest on all nodes to check whether a queue can hibernate. If it is nil, no queue hibernates.
 	Rest func(context.Context, RestQuestion) ([]Rest, error)
-	// MadeAsleep, if set, reports whether a new queue has no stream until it is used. All nodes must know queues that sleep.
+	// MadeAsleep, if set, reports whether new queues are created in hibernation, without a stream until their first
+	// use. All nodes must support hibernation.
 	MadeAsleep func() bool
 	// AllowCopies, if set, must succeed before a project first stores unsettled messages outside their queue's stream.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
@@ -100,19 +100,19 @@ type Options struct {
 	CompileEndpoint dms.EndpointCompiler
 }
 
-// Broker carries out the operations of all projects on one node.
+// Broker implements the queue operations of all projects on one node.
 type Broker struct {
 	*project.Host
 	*home.Node
-	sealer      layout.Sealer
-	log         *slog.Logger
-	maxSessions int
-	idleClose   time.Duration
-	attendance  Attendance
-	consumers   *consumers.Memory
-	askRest     func(context.Context, RestQuestion) ([]Rest, error)
-	crowded     func() bool
-	madeAsleep  func() bool
+	sealer            layout.Sealer
+	log               *slog.Logger
+	maxSessions       int
+	idleClose         time.Duration
+	consumerPeers     Attendance
+	consumers         *consumers.Memory
+	checkIdle         func(context.Context, RestQuestion) ([]Rest, error)
+	nearStreamLimit   func() bool
+	createsHibernated func() bool
 
 	allowTargets       func(context.Context, tenancy.ProjectID) error
 	allowDelivery      func(context.Context, tenancy.ProjectID) error
@@ -120,7 +120,7 @@ type Broker struct {
 	batchIDs           func(tenancy.ProjectID) bool
 	drainFor           time.Duration
 
-	stop       context.CancelCauseFunc // ends everything sessions do by themselves
+	stop       context.CancelCauseFunc // cancels the background work of all sessions
 	base       context.Context
 	background sync.WaitGroup
 
@@ -159,11 +159,11 @@ func New(o Options) (*Broker, error) {
 		log:                o.Log.With("component", "mapping"),
 		maxSessions:        o.MaxSessions,
 		idleClose:          o.IdleClose,
-		attendance:         o.Attendance,
+		consumerPeers:      o.Attendance,
 		consumers:          consumers.New(),
-		askRest:            o.Rest,
-		crowded:            o.Crowded,
-		madeAsleep:         o.MadeAsleep,
+		checkIdle:          o.Rest,
+		nearStreamLimit:    o.Crowded,
+		createsHibernated:  o.MadeAsleep,
 		allowDelivery:      o.AllowDelivery,
 		allowAuthorization: o.AllowAuthorization,
 		batchIDs:           o.BatchIDs,
@@ -192,8 +192,8 @@ func New(o Options) (*Broker, error) {
 	return b, nil
 }
 
-// Close ends all waiting polls, returns what was not handed out, and closes every
-// connection. Calls made afterwards answer Unavailable.
+// Close ends all waiting polls, requeues undelivered messages, and closes every connection. Later calls return
+// Unavailable.
 func (b *Broker) Close(ctx context.Context) error {
 	b.mu.Lock()
 	if b.closed {
@@ -208,7 +208,7 @@ func (b *Broker) Close(ctx context.Context) error {
 	b.mu.Unlock()
 	b.stop(home.ErrStopping)
 	done := make(chan struct{})
-	go func() { // owned by this call, ends with the sessions' own goroutines
+	go func() { // exits once the goroutines of all sessions have stopped
 		defer close(done)
 		b.background.Wait()
 		for _, s := range sessions {
@@ -235,7 +235,7 @@ func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, f
 	}
 	s, ok := b.sessions[id]
 	if ok && s.broken() {
-		// The account was deleted and perhaps made again: nothing remembered holds.
+		// The project's account was deleted, and possibly recreated, so all cached state is invalid.
 		delete(b.sessions, id)
 		b.closing.Go(s.close)
 		ok = false
@@ -264,8 +264,7 @@ func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, f
 	return s, release, nil
 }
 
-// discard forgets a session that could not be opened, so that the next call tries
-// again with a new one.
+// discard removes a session that failed to open, so that the next call retries with a new one.
 func (b *Broker) discard(s *session) {
 	b.mu.Lock()
 	drop := s.users == 0 && b.sessions[s.ID] == s && !s.opened()
@@ -292,7 +291,7 @@ func (b *Broker) evictOne() bool {
 	return true
 }
 
-// closeIdle closes sessions that nobody has used for IdleClose, and those of deleted projects.
+// closeIdle periodically closes sessions that have been idle for IdleClose, and those of deleted projects.
 func (b *Broker) closeIdle() {
 	tick := time.NewTicker(min(b.idleClose/2, 30*time.Second))
 	defer tick.Stop()

@@ -36,7 +36,7 @@ func TestSentMessagesAreConsumedAndSettled(t *testing.T) {
 			acknowledge(t, f.b, f.group, dms.Live, acks(ds), len(ds))
 		}
 		if mode == dms.Normal {
-			slices.Sort(got) // what nobody waited for any more has gone to the end
+			slices.Sort(got) // messages requeued from an abandoned poll may arrive last
 		}
 		if d := cmp.Diff(want, got); d != "" {
 			t.Errorf("messages (-want +got):\n%s", d)
@@ -51,7 +51,7 @@ func TestSentMessagesAreConsumedAndSettled(t *testing.T) {
 	})
 }
 
-func TestALongPollAnswersWithTheFirstMessage(t *testing.T) {
+func TestLongPollReturnsOnFirstMessage(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode})
@@ -67,7 +67,7 @@ func TestALongPollAnswersWithTheFirstMessage(t *testing.T) {
 	})
 }
 
-func TestAFailedMessageReturnsAndThenIsADeadLetter(t *testing.T) {
+func TestFailedMessageIsRedeliveredThenDeadLettered(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
@@ -127,8 +127,8 @@ func TestADelayedMessageAppearsWhenItIsDue(t *testing.T) {
 	})
 }
 
-// Two nodes move them, side by side and many at a time.
-func TestManyMessagesThatAreDueTogetherComeOnceEach(t *testing.T) {
+// Two nodes move the due messages concurrently, in batches.
+func TestMessagesDueTogetherAreDeliveredOnce(t *testing.T) {
 	t.Parallel()
 	a, b, queue, group := twoNodes(t, dms.NewQueue{})
 	const batches = 40
@@ -163,7 +163,7 @@ func TestManyMessagesThatAreDueTogetherComeOnceEach(t *testing.T) {
 	}
 }
 
-func TestLabelsSelectMessages(t *testing.T) {
+func TestTagsSelectMessages(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode})
@@ -209,7 +209,7 @@ func TestLabelsSelectMessages(t *testing.T) {
 	})
 }
 
-func TestAFIFOFailureOutOfTurnChargesNobody(t *testing.T) {
+func TestOutOfOrderFIFOFailureIsNotCounted(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "m1", "m2", "m3")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/layout"
 	"dms/tenancy/testkit"
 )
 
@@ -74,5 +75,28 @@ func TestBulkSendAboveTheQuotaStoresNothing(t *testing.T) {
 	send(t, b, queue, "first")
 	if got := bodies(receiveExactly(t, b, group, 1)); got[0] != "first" {
 		t.Errorf("received %.20q", got)
+	}
+}
+
+func TestBulkSendCountsItsOwnTagSets(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	sendTagged := func(prefix string, n int) error {
+		var req dms.Send
+		for i := range n {
+			req.Messages = append(req.Messages, dms.Message{Payload: payload("m"), Labels: []string{fmt.Sprint(prefix, i)}})
+		}
+		_, err := f.b.Send(t.Context(), f.queue, req)
+		return err
+	}
+	const room = layout.MaxLabelSets - 10
+	if err := sendTagged("a", 10); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		wantAt(t, sendTagged("b", room+1), dms.BadLabel, dms.MessageAt(room))
+	}
+	if err := sendTagged("c", room); err != nil {
+		t.Errorf("the rejected requests used up tag sets: %v", err)
 	}
 }

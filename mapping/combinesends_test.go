@@ -14,9 +14,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Many callers send at a time, some with messages that are refused. Each is told of its own, and what
-// was accepted is stored once, in the order each caller sent it.
-func TestSendsAreStoredTogetherAndAnsweredApart(t *testing.T) {
+// Many callers send concurrently, some with invalid messages. Each gets its own results, and accepted messages are
+// stored once, in each caller's order.
+func TestCombinedSendsGetSeparateResults(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode})

@@ -51,14 +51,13 @@ func (b *Broker) receive(ctx context.Context, ref dms.GroupRef, req dms.Receive)
 	}
 	req.Labels = slices.Compact(slices.Sorted(slices.Values(req.Labels)))
 	if req.Kind == dms.Dead {
-		// Nothing that follows would notice that the group or the queue was deleted
-		// through another node.
+		// Reread the record, because no later step would detect that another node deleted the group or the queue.
 		q.Forget()
 		if _, err := s.Group(ctx, q, ref.Group); err != nil {
 			return dms.Batch{}, err
 		}
 		if !q.DeadLetters() {
-			// There never will be one. The wait is kept, or an idle client would spin.
+			// The queue cannot have dead letters. Wait anyway, or an idle client would poll in a busy loop.
 			return dms.Batch{}, s.idle(ctx, req)
 		}
 	}
@@ -78,14 +77,14 @@ func (s *session) idle(ctx context.Context, req dms.Receive) error {
 	return nil
 }
 
-// consume waits for messages at the home of the queue.
+// consume polls the queue coordinator for messages.
 func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
 	end := time.Now().Add(req.Wait)
 	batch := home.RandomBatch()
 	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, dms.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
 	for {
 		if req.Kind == dms.Live {
-			g, err := s.fixLabels(ctx, q, ref.Group, req.Labels, req.Match)
+			g, err := s.lockTagFilter(ctx, q, ref.Group, req.Labels, req.Match)
 			if err != nil {
 				return dms.Batch{}, err
 			}
@@ -101,10 +100,10 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 				continue
 			}
 		}
-		if err == nil && got.Late { // its handles would be refused, and the messages are offered to others
+		if err == nil && got.Late { // the visibility timeout has already expired, so the receipt handles would be rejected
 			late := want
-			late.Batch = slices.Clone(want.Batch) // the next attempt has another one
-			s.takeBack(q, late)
+			late.Batch = slices.Clone(want.Batch) // the next attempt overwrites the batch ID
+			s.cancelPoll(q, late)
 			if time.Now().After(end) {
 				return dms.Batch{}, nil
 			}
@@ -118,19 +117,20 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 	}
 }
 
-var errNothing = errors.New("the poll ended without messages")
+var errEmptyPoll = errors.New("the poll ended without messages")
 
-// endOfWait is the error of a poll that has ended without messages: none if its time is over or the node stops, and Unavailable
-// if the caller does not wait any more.
-func endOfWait(ctx context.Context) error {
+// emptyPollError returns the error for a poll that ended without messages: nil if the wait elapsed or the node is stopping,
+// and Unavailable if the caller cancelled it.
+func emptyPollError(ctx context.Context) error {
 	cause := context.Cause(ctx)
-	if errors.Is(cause, errNothing) || errors.Is(cause, home.ErrStopping) {
+	if errors.Is(cause, errEmptyPoll) || errors.Is(cause, home.ErrStopping) {
 		return nil
 	}
 	return dms.Wrap(dms.Unavailable, cause)
 }
 
-// await asks the home for messages. If the caller stops waiting, the home takes back what it may have handed out.
+// await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are
+// requeued.
 func (s *session) await(ctx context.Context, q *project.Queue, want home.ConsumeRequest, req dms.Receive) (home.Granted, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -138,10 +138,10 @@ func (s *session) await(ctx context.Context, q *project.Queue, want home.Consume
 	if req.Until != nil {
 		over := make(chan struct{})
 		defer close(over)
-		go func() { // ends with this call
+		go func() { // exits when the enclosing call returns
 			select {
 			case <-req.Until:
-				cancel(errNothing)
+				cancel(errEmptyPoll)
 			case <-over:
 			}
 		}()
@@ -150,12 +150,12 @@ func (s *session) await(ctx context.Context, q *project.Queue, want home.Consume
 	if ctx.Err() == nil {
 		return got, err
 	}
-	s.takeBack(q, want)
-	return home.Granted{}, endOfWait(ctx)
+	s.cancelPoll(q, want)
+	return home.Granted{}, emptyPollError(ctx)
 }
 
-// takeBack has the home end a poll, or take back its batch.
-func (s *session) takeBack(q *project.Queue, want home.ConsumeRequest) {
+// cancelPoll asynchronously requests that the coordinator cancel a poll, or requeue its batch.
+func (s *session) cancelPoll(q *project.Queue, want home.ConsumeRequest) {
 	s.Spawn(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), streams.HoldFor)
 		defer cancel()
@@ -165,7 +165,7 @@ func (s *session) takeBack(q *project.Queue, want home.ConsumeRequest) {
 	})
 }
 
-// makeBatch makes the batch for the caller, with a handle for each message.
+// makeBatch converts the coordinator's response to a batch with a receipt handle for each message.
 func (s *session) makeBatch(q *project.Queue, ref dms.GroupRef, got home.Granted, batch [16]byte, req dms.Receive) dms.Batch {
 	r := layout.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
@@ -184,7 +184,7 @@ func (s *session) makeBatch(q *project.Queue, ref dms.GroupRef, got home.Granted
 				meta.DeadFrom, before = layout.FailedElsewhere(m.Found)
 				meta.Deliveries += before
 			}
-			if got.Kind == dms.Redriven { // peek and skip take the sequence that the message had in its queue
+			if got.Kind == dms.Redriven { // report the original queue sequence, which the peek and skip APIs expect
 				meta.Sequence = cmp.Or(sourceOfRedriven(m.Found), m.Seq)
 			}
 			if got.Kind == dms.Dead {
@@ -197,7 +197,7 @@ func (s *session) makeBatch(q *project.Queue, ref dms.GroupRef, got home.Granted
 	forget := s.ConfirmReachedLater(q, back, req.AckWait)
 	out.Return = func() {
 		forget()
-		s.takeBack(q, home.ConsumeRequest{Group: back.Group, Kind: back.Kind, Batch: back.Batch})
+		s.cancelPoll(q, home.ConsumeRequest{Group: back.Group, Kind: back.Kind, Batch: back.Batch})
 	}
 	return out
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Dead letters stay stored when they have been acknowledged, and are none any more.
-func TestAcknowledgedDeadLettersAreOver(t *testing.T) {
+// Acknowledged dead letters remain in the stream, but no longer count as dead letters.
+func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "a", "b", "c", "d")
-		kill(t, f.b, f.group, 4)
+		deadLetterNext(t, f.b, f.group, 4)
 		letters := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})
 		var places []uint64
 		for _, m := range letters {
@@ -88,7 +88,7 @@ func TestAcknowledgedDeadLettersAreOver(t *testing.T) {
 	})
 }
 
-// However a client tells of failures, the dead letters of a FIFO queue have the queue's order.
+// The dead letters of a FIFO queue keep the queue's order, whether failures are reported individually or as a batch.
 func TestDeadLettersOfOneRequestAreInOrder(t *testing.T) {
 	t.Parallel()
 	for _, alone := range []bool{false, true} {
@@ -98,7 +98,7 @@ func TestDeadLettersOfOneRequestAreInOrder(t *testing.T) {
 		as[1], as[2] = as[2], as[1]
 		if alone {
 			slices.Reverse(as)
-			each(t, f.b, f.group, dms.Live, as...)
+			ackEach(t, f.b, f.group, dms.Live, as...)
 		} else {
 			acknowledge(t, f.b, f.group, dms.Live, as, 0)
 		}
@@ -109,7 +109,7 @@ func TestDeadLettersOfOneRequestAreInOrder(t *testing.T) {
 	}
 }
 
-func TestADeadLetterKeepsWhenItWasSentAndItsLabels(t *testing.T) {
+func TestDeadLetterKeepsSendTimeAndTags(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
@@ -121,7 +121,7 @@ func TestADeadLetterKeepsWhenItWasSentAndItsLabels(t *testing.T) {
 		sent := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 1})[0].Sent
 		selected := live(1, 20*time.Second)
 		selected.Labels, selected.Meta = labels, true
-		// It dies in the queue, and again after it was given back to its group.
+		// The message is dead-lettered twice: from the queue, and after a redrive to its group.
 		for _, where := range []string{"in the queue", "given back"} {
 			ds := receive(t, f.b, f.group, selected)
 			if len(ds) != 1 || !ds[0].Meta.Sent.Equal(sent) {
@@ -137,7 +137,7 @@ func TestADeadLetterKeepsWhenItWasSentAndItsLabels(t *testing.T) {
 			if m := batch.Deliveries[0].Meta; !m.Sent.Equal(sent) || !slices.Equal(m.Labels, labels) {
 				t.Errorf("%s it is consumed as a dead letter with %+v, want %v and %v", where, m, sent, labels)
 			}
-			acknowledge(t, f.b, f.group, dms.Dead, acks(batch.Deliveries, false), 0) // it stays one
+			acknowledge(t, f.b, f.group, dms.Dead, acks(batch.Deliveries, false), 0) // failing a dead letter leaves it in place
 			m := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10, Search: dms.Search{Labels: labels}})
 			if len(m) != 1 || !m[0].Sent.Equal(sent) || !m[0].Dead.Died.After(sent) {
 				t.Fatalf("%s it is listed as %+v, want it as sent at %v", where, m, sent)
@@ -160,7 +160,7 @@ func TestADeadLetterKeepsWhenItWasSentAndItsLabels(t *testing.T) {
 	})
 }
 
-// Whoever consumes dead letters while a job moves them gets those that the job does not.
+// If a consumer races with a redrive job, each dead letter goes to exactly one of them.
 func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
@@ -201,13 +201,13 @@ func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 	}
 }
 
-// What a job has stored at its target, and cannot remove from the dead letters yet, is not
-// consumed as one meanwhile.
+// A dead letter that a job has stored at its destination, but cannot remove yet, is not delivered as a dead letter
+// meanwhile.
 func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
-	kill(t, f.b, f.group, 1)
+	deadLetterNext(t, f.b, f.group, 1)
 	s, _ := f.opened(t)
 	store := layout.DeadConfig()
 	store.DenyDelete = true
@@ -222,7 +222,7 @@ func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 	if got := bodies(moved); !slices.Equal(got, []string{"a"}) {
 		t.Fatalf("at the target are %v", got)
 	}
-	acknowledge(t, f.b, f.group, dms.Live, acks(moved), 1) // or it would become a dead letter anew
+	acknowledge(t, f.b, f.group, dms.Live, acks(moved), 1) // otherwise the message would be dead-lettered again
 	if ds := receive(t, f.b, f.group, dead(1, jobStep+2*time.Second)); len(ds) > 0 {
 		t.Errorf("%v came as a dead letter, too", bodies(ds))
 	}
@@ -233,17 +233,17 @@ func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 		t.Errorf("the job is %+v, want 1 moved", j)
 	}
 	send(t, f.b, f.queue, "b")
-	kill(t, f.b, f.group, 1)
+	deadLetterNext(t, f.b, f.group, 1)
 	if got := bodies(receive(t, f.b, f.group, dead(10, 3*jobStep))); !slices.Equal(got, []string{"b"}) {
 		t.Errorf("when the job has given up, the dead letters are %v, want the one that it has not moved", got)
 	}
 }
 
-func TestSingleDeadLettersAreThrownAway(t *testing.T) {
+func TestSelectedDeadLettersArePurged(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b", "c")
-	kill(t, f.b, f.group, 3)
+	deadLetterNext(t, f.b, f.group, 3)
 	letters := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})
 	if len(letters) != 3 {
 		t.Fatalf("%d dead letters, want 3", len(letters))
@@ -269,7 +269,7 @@ func TestSingleDeadLettersAreThrownAway(t *testing.T) {
 	}
 }
 
-func TestDeadLettersStayWhereTheirQueueIsGone(t *testing.T) {
+func TestGroupKeepsDeadLettersIfDeadLetterQueueIsDeleted(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Name: "orders"})
 	target, _ := newQueue(t, f.b, f.p, dms.NewQueue{Name: "dead"})

@@ -26,7 +26,7 @@ func TestTheDeduplicationWindowFollowsTheRetentionBothWays(t *testing.T) {
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := fixture{p: newProject(t)}
 		f.b = newBroker(t, f.p, 0, 1)
-		f.b.madeAsleep = func() bool { return true } // so the first change is applied when the queue resumes
+		f.b.createsHibernated = func() bool { return true } // so the first change is applied when the queue resumes
 		name := map[dms.Mode]string{dms.FIFO: "orders.fifo"}[mode]
 		f.queue, _ = newQueue(t, f.b, f.p, dms.NewQueue{Name: name, Mode: mode, KeepFor: time.Minute, SQS: map[string]string{}})
 		s, _ := f.opened(t)

@@ -1,11 +1,18 @@
 package mapping
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
@@ -16,13 +23,10 @@ import (
 	"dms/tenancy/seal"
 	"dms/tenancy/streams"
 	"dms/tenancy/testkit"
-
-	"github.com/google/go-cmp/cmp"
-	"github.com/nats-io/nats.go/jetstream"
 )
 
-// leave stores delayed messages that nobody tells of, as a home does that dies.
-func leave(t *testing.T, s *session, queue dms.QueueID, due time.Time, texts ...string) {
+// storeDelayed stores delayed messages without notifying the coordinator, as if a node had crashed.
+func storeDelayed(t *testing.T, s *session, queue dms.QueueID, due time.Time, texts ...string) {
 	t.Helper()
 	if err := testkit.Poll(testkit.Context(t), func() error { return s.DelayStore.Ensure(t.Context()) }); err != nil {
 		t.Fatal(err)
@@ -36,8 +40,8 @@ func leave(t *testing.T, s *session, queue dms.QueueID, due time.Time, texts ...
 	}
 }
 
-// emptied waits until so many messages are left in the delay store.
-func emptied(t *testing.T, s *session, want uint64) {
+// awaitDelayedCount waits until the delay stream holds the wanted number of messages.
+func awaitDelayedCount(t *testing.T, s *session, want uint64) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		info, err := s.Info(t.Context(), layout.DelayStream, nil)
@@ -48,17 +52,17 @@ func emptied(t *testing.T, s *session, want uint64) {
 	})
 }
 
-// A home moves what is overdue when it begins, in its order, and leaves what waits for its time.
-func TestWhatIsOverdueIsMoved(t *testing.T) {
+// A starting coordinator moves overdue messages to the queue in order, and leaves those that are not due.
+func TestOverdueMessagesAreMoved(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO})
 	s, _ := f.opened(t)
 	now := time.Now()
-	leave(t, s, f.queue.Queue, now.Add(time.Hour), "in-an-hour")
-	leave(t, s, f.queue.Queue, now.Add(-time.Second), "now")
-	leave(t, s, f.queue.Queue, now.Add(-time.Minute), "a-minute-ago", "a-minute-ago-too")
-	leave(t, s, f.queue.Queue, now.Add(-50*time.Minute), "an-hour-ago")
-	leave(t, s, f.queue.Queue, now.Add(2*time.Second), "soon")
+	storeDelayed(t, s, f.queue.Queue, now.Add(time.Hour), "in-an-hour")
+	storeDelayed(t, s, f.queue.Queue, now.Add(-time.Second), "now")
+	storeDelayed(t, s, f.queue.Queue, now.Add(-time.Minute), "a-minute-ago", "a-minute-ago-too")
+	storeDelayed(t, s, f.queue.Queue, now.Add(-50*time.Minute), "an-hour-ago")
+	storeDelayed(t, s, f.queue.Queue, now.Add(2*time.Second), "soon")
 	var got []string
 	for len(got) < 5 {
 		ds := receiveExactly(t, f.b, f.group, 1)
@@ -68,11 +72,11 @@ func TestWhatIsOverdueIsMoved(t *testing.T) {
 	if d := cmp.Diff([]string{"an-hour-ago", "a-minute-ago", "a-minute-ago-too", "now", "soon"}, got); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
 	}
-	emptied(t, s, 1)
+	awaitDelayedCount(t, s, 1)
 }
 
-// A message that has been moved already is known by its id.
-func TestWhatIsMovedTwiceIsStoredOnce(t *testing.T) {
+// A delayed message that is moved to its queue twice is deduplicated by its ID.
+func TestDelayedMessageMovedTwiceIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	s, _ := f.opened(t)
@@ -84,16 +88,16 @@ func TestWhatIsMovedTwiceIsStoredOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	leave(t, s, f.queue.Queue, time.Now().Add(-time.Minute), "one")
+	storeDelayed(t, s, f.queue.Queue, time.Now().Add(-time.Minute), "one")
 	receiveExactly(t, f.b, f.group, 1)
-	emptied(t, s, 0)
+	awaitDelayedCount(t, s, 0)
 	if d := cmp.Diff(int64(1), counters(t, f.b, f.group).Produced); d != "" {
 		t.Errorf("produced (-want +got):\n%s", d)
 	}
 }
 
 // JetStream itself moves delayed messages that an earlier version has sent.
-func TestDelayedMessagesOfEarlierVersionsCome(t *testing.T) {
+func TestDelayedMessagesOfEarlierVersionsAreDelivered(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	s, q := f.opened(t)
@@ -114,7 +118,7 @@ func TestDelayedMessagesOfEarlierVersionsCome(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	for len(got) < 2 { // JetStream may lose one, which comes late then
+	for len(got) < 2 { // JetStream may miss a schedule, in which case the message arrives late
 		ds := receive(t, f.b, f.group, live(2, 30*time.Second))
 		if len(ds) == 0 {
 			break
@@ -125,16 +129,16 @@ func TestDelayedMessagesOfEarlierVersionsCome(t *testing.T) {
 	if d := cmp.Diff([]string{"soon", "sooner"}, got); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
 	}
-	emptied(t, s, 0)
+	awaitDelayedCount(t, s, 0)
 }
 
-// A purge takes also what is about to be due.
-func TestPurgedDelayedMessagesDoNotCome(t *testing.T) {
+// A purge also removes delayed messages that are almost due.
+func TestPurgedDelayedMessagesAreNotDelivered(t *testing.T) {
 	t.Parallel()
 	for delay := 3 * time.Second; ; delay *= 2 {
 		f := newFixture(t, dms.NewQueue{})
 		s, q := f.opened(t)
-		if err := s.PrepareDelay(t.Context(), q); err != nil { // or making a stream and a home would use up the delay
+		if err := s.PrepareDelay(t.Context(), q); err != nil { // otherwise creating the stream and the coordinator would use up the delay
 			t.Fatal(err)
 		}
 		later, sent := dms.Message{Payload: payload("a"), Delay: delay}, time.Now()
@@ -159,8 +163,8 @@ func TestPurgedDelayedMessagesDoNotCome(t *testing.T) {
 	}
 }
 
-// The home is told of a purge that has left the stream as it was, as a replica is that has not heard of it yet.
-func TestPurgedDelayedMessagesThatAReplicaStillHasDoNotCome(t *testing.T) {
+// The test notifies the coordinator of a purge but leaves the stream unchanged, to simulate a lagging replica.
+func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	later := dms.Message{Payload: payload("a"), Delay: 10 * time.Second}
@@ -192,14 +196,14 @@ func TestPurgedDelayedMessagesThatAReplicaStillHasDoNotCome(t *testing.T) {
 	}
 }
 
-// Nodes notice one after the other that homes have taken over from an earlier version. Until then they tell no home of what
-// they delay.
-func TestWhatANodeDelaysJustBeforeItServesGroupsComes(t *testing.T) {
+// During an upgrade, nodes learn at different times that coordinators have taken over. Until a node does, it notifies
+// no coordinator of its delayed messages.
+func TestMessagesDelayedDuringUpgradeAreDelivered(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	f := fixture{b: newBroker(t, p, 0, 2), p: p}
 	f.queue, f.group = newQueue(t, f.b, p, dms.NewQueue{})
-	receive(t, f.b, f.group, live(1, time.Second)) // the home has looked for delayed messages
+	receive(t, f.b, f.group, live(1, time.Second)) // ensures that the coordinator has already scanned for delayed messages
 	slow, err := New(Options{
 		Later: true, Nodes: 2, Between: cluster.ConnVia(t, 1, accounts.Control), Tenants: tenants{cluster.AccountsVia(1), p},
 		SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t),
@@ -217,31 +221,32 @@ func TestWhatANodeDelaysJustBeforeItServesGroupsComes(t *testing.T) {
 	}
 }
 
-// A node may die when it has stored delayed messages, before it has told their home.
-func TestDelayedMessagesComeOfWhichTheHomeWasNotTold(t *testing.T) {
+// A node may crash after storing delayed messages and before notifying the coordinator.
+func TestUnannouncedDelayedMessagesAreDelivered(t *testing.T) {
 	t.Parallel()
-	t.Run("among few", func(t *testing.T) { untoldMessagesCome(t, 1) })
-	t.Run("among too many to read them all", func(t *testing.T) { untoldMessagesCome(t, 501) })
+	t.Run("among few", func(t *testing.T) { testUnannouncedDelayed(t, 1) })
+	t.Run("among too many to read them all", func(t *testing.T) { testUnannouncedDelayed(t, 501) })
 }
 
-func untoldMessagesCome(t *testing.T, later int) {
+func testUnannouncedDelayed(t *testing.T, later int) {
 	t.Parallel()
 	p := newProject(t)
 	f := fixture{b: newBroker(t, p, 0, 2), p: p}
 	f.queue, f.group = newQueue(t, f.b, p, dms.NewQueue{Mode: dms.FIFO})
-	receive(t, f.b, f.group, live(1, time.Second)) // the home has looked for delayed messages
+	receive(t, f.b, f.group, live(1, time.Second)) // ensures that the coordinator has already scanned for delayed messages
 	s, _ := f.opened(t)
 	now := time.Now()
-	leave(t, s, "00000000-0000-4000-8000-000000000000", now.Add(-59*time.Minute), "of-a-deleted-queue")
-	// These come before the many: this node searches too, in 20 s, and must not find the one while the other is yet to be stored.
-	leave(t, s, f.queue.Queue, now.Add(-2*time.Minute), "second")
-	leave(t, s, f.queue.Queue, now.Add(-58*time.Minute), "first")
+	storeDelayed(t, s, "00000000-0000-4000-8000-000000000000", now.Add(-59*time.Minute), "of-a-deleted-queue")
+	// Store these two before the bulk: this node also scans after 20 s, and must not find one before the other is
+	// stored.
+	storeDelayed(t, s, f.queue.Queue, now.Add(-2*time.Minute), "second")
+	storeDelayed(t, s, f.queue.Queue, now.Add(-58*time.Minute), "first")
 	for i := range later {
-		leave(t, s, f.queue.Queue, now.Add(time.Hour), fmt.Sprint("in-an-hour-", i))
+		storeDelayed(t, s, f.queue.Queue, now.Add(time.Hour), fmt.Sprint("in-an-hour-", i))
 	}
 
-	(&fixture{b: newBroker(t, p, 1, 2), p: p, queue: f.queue}).opened(t) // it is back
-	emptied(t, s, uint64(1+later))
+	(&fixture{b: newBroker(t, p, 1, 2), p: p, queue: f.queue}).opened(t) // the crashed node restarts
+	awaitDelayedCount(t, s, uint64(1+later))
 	var got []string
 	for range 2 {
 		ds := receiveExactly(t, f.b, f.group, 1)
@@ -251,4 +256,86 @@ func untoldMessagesCome(t *testing.T, later int) {
 	if d := cmp.Diff([]string{"first", "second"}, got); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
 	}
+}
+
+// logBuffer is a concurrency-safe buffer for log output.
+type logBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *logBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+func (l *logBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+// Tenants control both the number of delayed messages and their free space, so failed moves must not flood the log.
+func TestRejectedDelayedMessagesAreLoggedOnce(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	log := &logBuffer{}
+	b, err := New(Options{
+		Tenants: tenants{cluster.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: slog.New(slog.NewTextHandler(log, nil)),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := b.Close(context.WithoutCancel(t.Context())); err != nil {
+			t.Error(err)
+		}
+	}()
+	queue, group := newQueue(t, b, p, dms.NewQueue{})
+	s, release, err := b.session(t.Context(), p.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	room := func(messages int64) {
+		t.Helper()
+		info, err := s.Info(t.Context(), layout.StreamName(queue.Queue), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := info.Config
+		c.MaxMsgs, c.Discard = messages, jetstream.DiscardNew
+		if _, err := s.JS.UpdateStream(testkit.Context(t), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	room(1)
+	const sent = 10
+	var req dms.Send
+	for range sent {
+		req.Messages = append(req.Messages, dms.Message{Payload: payload("x"), Delay: time.Second})
+	}
+	if _, err := b.Send(t.Context(), queue, req); err != nil {
+		t.Fatal(err)
+	}
+	for moved := range int64(3) { // each iteration makes room for one more message
+		room(moved + 1)
+		enginetest.Wait(t, func() string {
+			if n := counters(t, b, group).Produced; n <= moved {
+				return fmt.Sprint(n, " messages were moved")
+			}
+			return ""
+		})
+	}
+	if n := strings.Count(log.String(), "\n"); n != 1 {
+		t.Errorf("%d lines, want 1:\n%.3000s", n, log)
+	}
+	room(-1)
+	enginetest.Wait(t, func() string {
+		if n := counters(t, b, group).Produced; n < sent {
+			return fmt.Sprint(n, " messages were moved when there was room")
+		}
+		return ""
+	})
 }

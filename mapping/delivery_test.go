@@ -16,7 +16,7 @@ import (
 // hourBackoff outlasts every test.
 var hourBackoff = dms.Backoff{Min: time.Hour, Max: time.Hour}
 
-// paced creates a queue with messages and a group with a policy.
+// paced creates a queue with messages, and a group with a delivery policy.
 func (ps *pubSub) paced(q dms.NewQueue, p dms.DeliveryPolicy, bodies ...string) dms.GroupRef {
 	q.Name = "source"
 	g := ps.group(ps.create(q), "g", dms.Routing{Delivery: p})
@@ -163,7 +163,7 @@ func TestDeliveryPolicy(t *testing.T) {
 
 			ps.b.drainFor = time.Hour // a change of the policy must not wait for the backlog
 			ps.setPolicy(g, dms.DeliveryPolicy{Paused: true})
-			ps.update(g, func(r *dms.Routing) { r.Filter = "" }) // nor any change for a paused group
+			ps.update(g, func(r *dms.Routing) { r.Filter = "" }) // an update of a paused group must not wait for the backlog either
 			ps.wantStored(to, "eu0")
 			began := time.Now()
 			ps.setPolicy(g, dms.DeliveryPolicy{Rate: 10})

@@ -6,8 +6,8 @@ import "dms/mapping/dms"
 //
 // Deprecated: the queue coordinator makes all deliveries, so nodes no longer track them.
 type Run struct {
-	Consumer uint64 `json:"c"`           // number of the first delivery
-	Stream   uint64 `json:"s,omitempty"` // sequence of its message; 0 for redeliveries
+	Consumer uint64 `json:"c"`           // consumer sequence of the first delivery
+	Stream   uint64 `json:"s,omitempty"` // stream sequence of the first delivery; 0 for redeliveries
 	Count    uint64 `json:"n"`
 }
 

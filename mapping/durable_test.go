@@ -11,7 +11,8 @@ import (
 	"dms/mapping/layout"
 )
 
-// awaitDurables waits until JetStream lists exactly one durable consumer for each group, with the acknowledgement floor.
+// awaitDurables waits until JetStream lists exactly one durable consumer for each group, each with the given
+// acknowledgement floor.
 func (f fixture) awaitDurables(t *testing.T, floor uint64, groups ...dms.GroupRef) {
 	t.Helper()
 	s, _ := f.opened(t)

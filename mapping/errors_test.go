@@ -27,7 +27,7 @@ func apiError(c jetstream.ErrorCode) error {
 
 type codeRow struct {
 	ours      jetstream.ErrorCode
-	theirs    server.ErrorIdentifier // what the server calls it
+	theirs    server.ErrorIdentifier // the error's identifier in nats-server
 	meaning   dms.Code
 	transient bool
 }
@@ -70,7 +70,7 @@ func codeRows() map[string]codeRow {
 	}
 }
 
-func TestEveryCodeOfTheLogHasItsMeaning(t *testing.T) {
+func TestJetStreamErrorCodesAreMapped(t *testing.T) {
 	for name, row := range codeRows() {
 		if got := jetstream.ErrorCode(server.ApiErrors[row.theirs].ErrCode); got != row.ours {
 			t.Errorf("%s is %d, and the server's %d", name, row.ours, got)
@@ -90,7 +90,7 @@ func TestEveryCodeOfTheLogHasItsMeaning(t *testing.T) {
 	}
 }
 
-func TestNoCodeOfTheLogIsWithoutARow(t *testing.T) {
+func TestEveryJetStreamErrorCodeIsCovered(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "../tenancy/streams/codes.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -117,7 +117,7 @@ func TestNoCodeOfTheLogIsWithoutARow(t *testing.T) {
 	}
 }
 
-func TestOtherErrorsHaveTheirMeaning(t *testing.T) {
+func TestOtherErrorsAreMapped(t *testing.T) {
 	own := dms.Errorf(dms.GroupNotFound, "no such group")
 	for name, row := range map[string]struct {
 		err       error
@@ -160,7 +160,7 @@ func TestOtherErrorsHaveTheirMeaning(t *testing.T) {
 	}
 }
 
-func TestTheTenantDoesNotReadWhatTheLogSays(t *testing.T) {
+func TestJetStreamErrorTextIsHiddenFromTenants(t *testing.T) {
 	own, ok := errors.AsType[*dms.Error](project.ToError(apiError(streams.CodeAccountFull)))
 	if !ok || own.Message != "" {
 		t.Errorf("the error says %+v", own)

@@ -9,10 +9,9 @@ import (
 	"dms/mapping/project"
 )
 
-// Extend gives deliveries more time, counted from now, and returns a handle for each that
-// is good until then. The earlier handles stay good for as long as they were. Nothing is
-// extended when one of the handles is not good, or when it would be outstanding for longer
-// than dms.MaxHold in all.
+// Extend sets new visibility timeouts, counted from now, and returns a new receipt handle for each delivery. The old
+// handles keep their original expiry. Nothing is extended if any handle is invalid, or if a message would be in flight
+// for longer than dms.MaxHold in total.
 func (b *Broker) Extend(ctx context.Context, ref dms.GroupRef, kind dms.Kind, wanted []dms.Extend) ([]dms.Handle, error) {
 	handles := make([]dms.Handle, len(wanted))
 	err := b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
@@ -20,7 +19,7 @@ func (b *Broker) Extend(ctx context.Context, ref dms.GroupRef, kind dms.Kind, wa
 			return s.CheckExists(ctx, ref.Queue)
 		}
 		now := time.Now()
-		all, err := b.extended(ref, kind, wanted, now)
+		all, err := b.prepareExtensions(ref, kind, wanted, now)
 		if err != nil {
 			return err
 		}
@@ -39,8 +38,8 @@ func (b *Broker) Extend(ctx context.Context, ref dms.GroupRef, kind dms.Kind, wa
 	return handles, nil
 }
 
-// extended opens the handles and gives each its new deadline.
-func (b *Broker) extended(ref dms.GroupRef, kind dms.Kind, wanted []dms.Extend, now time.Time) ([]*entry, error) {
+// prepareExtensions decrypts the receipt handles and sets each entry's new visibility deadline.
+func (b *Broker) prepareExtensions(ref dms.GroupRef, kind dms.Kind, wanted []dms.Extend, now time.Time) ([]*ackEntry, error) {
 	acks := make([]dms.Ack, len(wanted))
 	for i, w := range wanted {
 		if w.AckWait < 0 || w.AckWait > dms.MaxHold {
@@ -48,18 +47,18 @@ func (b *Broker) extended(ref dms.GroupRef, kind dms.Kind, wanted []dms.Extend, 
 		}
 		acks[i].Handle = w.Handle
 	}
-	all := b.openAll(ref, kind, acks, now)
-	for _, e := range good(all, nil) {
+	all := b.openHandles(ref, kind, acks, now)
+	for _, e := range validEntries(all, nil) {
 		if e.Kind != all[0].Kind {
 			e.err = dms.Errorf(dms.HandleOfOtherKind, "handlers of redriven messages must be extended in a separate request")
 		}
 		e.Deadline = now.Add(wanted[e.index].AckWait).Truncate(time.Millisecond)
 	}
-	return all, refusal(all)
+	return all, firstRejection(all)
 }
 
-// extend gives deliveries the times in their receipts.
-func (s *session) extend(ctx context.Context, q *project.Queue, ref dms.GroupRef, all []*entry) error {
+// extend sends the entries' new visibility deadlines to the queue coordinator.
+func (s *session) extend(ctx context.Context, q *project.Queue, ref dms.GroupRef, all []*ackEntry) error {
 	x := home.ExtendRequest{Group: ref.Group, Kind: all[0].Kind, All: settlementOf(all)}
 	for i, e := range all {
 		x.Until = append(x.Until, e.Deadline.UnixMilli())
@@ -72,5 +71,5 @@ func (s *session) extend(ctx context.Context, q *project.Queue, ref dms.GroupRef
 	for i, e := range all {
 		e.err = out.Refused[i].Error()
 	}
-	return refusal(all)
+	return firstRejection(all)
 }

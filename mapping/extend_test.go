@@ -31,7 +31,7 @@ func TestADeliveryIsExtended(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Neither node offers it again after the first time, nor makes a dead letter of it.
+		// When the original timeout passes, neither node redelivers or dead-letters the message.
 		if got := receive(t, a, group, live(1, 6*time.Second)); len(got) > 0 {
 			t.Errorf("it was offered again: %v", bodies(got))
 		}
@@ -45,7 +45,7 @@ func TestADeliveryIsExtended(t *testing.T) {
 	})
 }
 
-func TestADeliveryIsNotHeldForEver(t *testing.T) {
+func TestTotalVisibilityTimeoutIsLimited(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	send(t, f.b, f.queue, "held")
@@ -92,7 +92,7 @@ func TestAFailureMayBeDelayed(t *testing.T) {
 		}
 		want := []string{"second", "first"}
 		if mode == dms.FIFO {
-			want = []string{"first", "second"} // nothing overtakes a failure
+			want = []string{"first", "second"} // in a FIFO queue, no message overtakes a failed one
 		}
 		if d := cmp.Diff(want, got); d != "" {
 			t.Errorf("order (-want +got):\n%s", d)
@@ -100,8 +100,8 @@ func TestAFailureMayBeDelayed(t *testing.T) {
 	})
 }
 
-// Who does something with a delivery has got it, so that it counts at once when its time ends.
-func TestAnExtensionThatRunsOutHasFailed(t *testing.T) {
+// An extension proves that the client received the message, so its timeout immediately counts as a failed attempt.
+func TestExpiredExtensionCountsAsFailure(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})

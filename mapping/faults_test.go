@@ -9,26 +9,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/seal"
-
-	"github.com/google/go-cmp/cmp"
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 )
 
-// shortly is a receive request whose handles are good for a second.
+// shortly returns a receive request with a visibility timeout of one second.
 func shortly(most int) dms.Receive {
 	r := live(most, 20*time.Second)
 	r.AckWait = time.Second
 	return r
 }
 
-func TestAnExpiredHandleIsRefusedAndTheMessageReturns(t *testing.T) {
+func TestExpiredHandleIsRejectedAndMessageRedelivered(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode})
@@ -37,7 +37,7 @@ func TestAnExpiredHandleIsRefusedAndTheMessageReturns(t *testing.T) {
 		if d := cmp.Diff([]string{"m1", "m2"}, bodies(first)); d != "" {
 			t.Fatalf("first delivery (-want +got):\n%s", d)
 		}
-		// The poll answers when the home offers the messages again, after their time.
+		// The poll returns when the visibility timeout expires and the messages are redelivered.
 		second := receive(t, f.b, f.group, live(10, 20*time.Second))
 		if d := cmp.Diff([]string{"m1", "m2"}[:len(second)], bodies(second)); d != "" || len(second) == 0 {
 			t.Fatalf("second delivery (-want +got):\n%s", d)
@@ -48,7 +48,7 @@ func TestAnExpiredHandleIsRefusedAndTheMessageReturns(t *testing.T) {
 	})
 }
 
-func TestTimeoutsEndAsADeadLetterThoughNobodyConsumes(t *testing.T) {
+func TestTimeoutsDeadLetterWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
@@ -65,7 +65,7 @@ func TestTimeoutsEndAsADeadLetterThoughNobodyConsumes(t *testing.T) {
 	})
 }
 
-func TestABatchIsNoLargerThanADeliveryMayBe(t *testing.T) {
+func TestBatchRespectsDeliverySizeLimit(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
@@ -88,9 +88,9 @@ func TestABatchIsNoLargerThanADeliveryMayBe(t *testing.T) {
 	})
 }
 
-// sendInTheEnd repeats a send, which bears a key, while the answer is to try again: on a
-// busy machine an election can take longer than a request is held.
-func sendInTheEnd(t *testing.T, b *Broker, ref dms.QueueRef, req dms.Send) {
+// sendWithRetries retries an idempotent send after transient errors. On a busy machine, an election can outlast the
+// request timeout.
+func sendWithRetries(t *testing.T, b *Broker, ref dms.QueueRef, req dms.Send) {
 	t.Helper()
 	end := time.Now().Add(time.Minute)
 	for {
@@ -122,7 +122,7 @@ func TestSendsSurviveLeaderChanges(t *testing.T) {
 				req.Messages = append(req.Messages, dms.Message{Payload: payload(body)})
 				want = append(want, body)
 			}
-			sendInTheEnd(t, f.b, f.queue, req)
+			sendWithRetries(t, f.b, f.queue, req)
 		}
 		seen := make(map[string]bool)
 		var order []string
@@ -151,12 +151,12 @@ func TestSendsSurviveLeaderChanges(t *testing.T) {
 	})
 }
 
-func TestAFullProjectRefusesSendsAndStillConsumes(t *testing.T) {
+func TestFullProjectRejectsSendsAndStillDelivers(t *testing.T) {
 	t.Parallel()
 	p := enginetest.NewProject()
 	p.Limits.StoredBytes = 2 << 20
 	cluster.Provision(t, p)
-	fillAuditTrail(t, p) // with more than the quota, of which it is no part
+	fillAuditTrail(t, p) // the audit trail exceeds the quota, but is exempt from it
 	b := newBroker(t, p, 0, 1)
 	queue, group := newQueue(t, b, p, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
 	big := strings.Repeat("x", 200_000)
@@ -175,13 +175,13 @@ func TestAFullProjectRefusesSendsAndStillConsumes(t *testing.T) {
 		t.Errorf("%d messages of 200 kB fitted in 2 MiB", stored)
 	}
 	ds := receiveExactly(t, b, group, 2)
-	acknowledge(t, b, group, dms.Live, acks(ds, true, false), 1) // and a dead letter is written
+	acknowledge(t, b, group, dms.Live, acks(ds, true, false), 1) // the failure also writes a dead letter
 	if got := receive(t, b, group, dead(1, 5*time.Second)); len(got) != 1 {
 		t.Errorf("%d dead letters, want 1", len(got))
 	}
 }
 
-// fillAuditTrail stores 3 MiB where the audit trail of the project is.
+// fillAuditTrail stores 3 MiB in the project's audit stream.
 func fillAuditTrail(t *testing.T, p tenancy.Project) {
 	t.Helper()
 	nc, err := cluster.Accounts().Connect(t.Context(), p.ID)
@@ -209,7 +209,7 @@ func wantAt(t testing.TB, err error, code dms.Code, at string) {
 	}
 }
 
-func TestARefusedSendSaysWhichMessageIsTooBig(t *testing.T) {
+func TestRejectedSendNamesTheOversizedMessage(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{
@@ -218,7 +218,7 @@ func TestARefusedSendSaysWhichMessageIsTooBig(t *testing.T) {
 	wantAt(t, err, dms.MessageTooBig, "message 3")
 }
 
-func TestASetOfLabelsTooManyIsRefused(t *testing.T) {
+func TestTagSetAboveTheLimitIsRejected(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	for i := 0; i < layout.MaxLabelSets; i += 10 {
@@ -244,7 +244,7 @@ func TestASetOfLabelsTooManyIsRefused(t *testing.T) {
 	}
 }
 
-func TestAKeyMakesASendRepeatable(t *testing.T) {
+func TestIdempotencyKeyDeduplicatesRetries(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
@@ -268,8 +268,8 @@ func TestAKeyMakesASendRepeatable(t *testing.T) {
 	})
 }
 
-// A client that had no answer asks another node while the first is still at it.
-func TestARequestThatIsRepeatedTooSoonIsStoredOnce(t *testing.T) {
+// A client retries on a second node while the first node is still processing the request.
+func TestConcurrentRetryIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
@@ -299,11 +299,11 @@ func TestARequestThatIsRepeatedTooSoonIsStoredOnce(t *testing.T) {
 	})
 }
 
-func TestAnUnreachableLogIsUnavailable(t *testing.T) {
+func TestUnreachableJetStreamIsUnavailable(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	b, err := New(Options{
-		Tenants:     refusing{},
+		Tenants:     unreachableTenants{},
 		SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}},
 		Log:         testLog(t),
 	})
@@ -315,14 +315,14 @@ func TestAnUnreachableLogIsUnavailable(t *testing.T) {
 	wantCode(t, err, dms.Unavailable)
 }
 
-// refusing has no connections.
-type refusing struct{ project.Tenants }
+// unreachableTenants is a Tenants whose Connect always fails.
+type unreachableTenants struct{ project.Tenants }
 
-func (refusing) Connect(context.Context, tenancy.ProjectID) (*nats.Conn, error) {
+func (unreachableTenants) Connect(context.Context, tenancy.ProjectID) (*nats.Conn, error) {
 	return nil, nats.ErrNoResponders
 }
 
-func TestALastFailureIsADeadLetterBeforeItIsAnswered(t *testing.T) {
+func TestLastFailureIsDeadLetteredBeforeTheResponse(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
@@ -351,4 +351,32 @@ func TestAnEarlierTimeoutIsNotOverlookedForALaterOne(t *testing.T) {
 	if d := cmp.Diff([]string{"hasty"}, bodies(got)); d != "" {
 		t.Errorf("dead letters (-want +got):\n%s", d)
 	}
+}
+
+// Without a quorum no message can be delivered, and a poll returns an error instead of an empty batch.
+func TestPollFailsWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	c := enginetest.Start(t)
+	p := enginetest.NewProject()
+	c.Provision(t, p)
+	b, err := New(Options{Tenants: tenants{c.AccountsVia(0), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close(t.Context()) //nolint:errcheck // before the cluster ends
+	queue, group := newQueue(t, b, p, dms.NewQueue{})
+	receive(t, b, group, live(1, time.Second))
+	send(t, b, queue, "a")
+	c.Kill(1)
+	c.Kill(2)
+	_, err = b.Receive(t.Context(), group, live(1, time.Second))
+	wantCode(t, err, dms.Unavailable)
+	c.Restart(t, 1)
+	c.Restart(t, 2)
+	enginetest.Wait(t, func() string {
+		if batch, err := b.Receive(t.Context(), group, live(1, time.Second)); err != nil || len(batch.Deliveries) != 1 {
+			return "after the outage nothing comes"
+		}
+		return ""
+	})
 }

@@ -50,7 +50,7 @@ func TestSlowFilterDeliversItsBatchInParts(t *testing.T) {
 			defer resume()
 			ps.beforeMatch.Store(new(func(p []byte) {
 				if bytes.Contains(p, []byte("slow")) {
-					time.Sleep(600 * time.Millisecond) // more than a batch may take
+					time.Sleep(600 * time.Millisecond) // exceeds the time limit for filtering a batch
 				} else if bytes.Contains(p, []byte("stalled")) {
 					<-stalled
 				}
@@ -77,7 +77,8 @@ func TestPolledGroupGetsEveryMatchWhileOtherFiltersAreSlow(t *testing.T) {
 	}
 	ps.beforeMatch.Store(new(func([]byte) { streams.Sleep(t.Context(), time.Second) }))
 
-	// A turn fits only a few evaluations, so filtering a whole read would outlast a poll's timeout.
+	// Each time slice fits only a few evaluations of this filter, so filtering all messages of a read would outlast the
+	// poll's timeout.
 	const digits = "[0,1,2,3,4,5,6,7]"
 	costly := strings.Repeat(digits+".all(x, ", 4) + "x >= 0))))"
 	q, all := ps.queue("q", dms.FIFO), series("m", 100)

@@ -40,7 +40,8 @@ func (b *Broker) TestFilter(ctx context.Context, ref dms.QueueRef, test dms.Filt
 	return v, project.ToError(err)
 }
 
-// messageToTest gives a message that is not stored the current time, no ID and the sequence 0.
+// messageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
+// no ID and sequence 0.
 func (s *session) messageToTest(ctx context.Context, q *project.Queue, test dms.FilterTest) (filter.Message, error) {
 	if test.Sequence == 0 {
 		return filter.Message{Sent: time.Now(), Labels: test.Message.Labels, Payload: test.Message.Payload}, nil

@@ -12,9 +12,9 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// Every queue, and every group that has consumed from a NORMAL one, is something replicated
-// of which the cluster carries a limited number.
-func TestAFullClusterSaysSo(t *testing.T) {
+// A cluster supports a limited number of Raft groups. Each queue uses one, as can each active consumer group of a
+// NORMAL queue.
+func TestFullClusterRejectsNewQueues(t *testing.T) {
 	t.Parallel()
 	c := enginetest.StartCarrying(t, 8)
 	p := enginetest.NewProject()
@@ -78,7 +78,7 @@ func TestAFullClusterSaysSo(t *testing.T) {
 	})
 	refused("the first delayed message", delayed)
 
-	// What is there goes on, new groups too, and they can be moved.
+	// Existing queues keep working, including new groups and seeks.
 	if err := consume(); err != nil {
 		t.Errorf("the first consume of a group: %v", err)
 	}

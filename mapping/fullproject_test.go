@@ -3,6 +3,7 @@ package mapping
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/seal"
+	"dms/tenancy/testkit"
 )
 
 // largeBody fills a small quota with few messages.
@@ -60,9 +63,9 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 		sendWhenThereIsRoom(t, b, queue, dms.Message{Payload: payload(largeBody)})
 	}
 	s, _ := (&fixture{b: b, p: p, queue: queue}).opened(t)
-	kill(t, b, first, 2)
+	deadLetterNext(t, b, first, 2)
 
-	// Another group's dead letters take all the room that dead letters get.
+	// Another group's dead letters use up the storage reserve for dead letters.
 	filler := addGroup(t, b, queue, "filler")
 	letter := layout.Letter{At: layout.GroupGeneration{GroupRef: filler}, Seq: 100, Payload: payload(largeBody)}
 	enginetest.Wait(t, func() string {
@@ -79,7 +82,7 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 		return ""
 	})
 	wantCode(t, b.DeadLetterMessage(t.Context(), first, messages, ""), dms.QuotaExceeded)
-	kill(t, b, first, 1)
+	deadLetterNext(t, b, first, 1)
 	if c := counters(t, b, first); c.DeadAvailable != 2 || c.Available != messages-2 {
 		t.Errorf("a message without room for its dead letter must stay in the queue: %+v", c)
 	}
@@ -138,7 +141,7 @@ func TestSettledRedrivenMessagesFreeTheirSpace(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b")
-	kill(t, f.b, f.group, 2)
+	deadLetterNext(t, f.b, f.group, 2)
 	s, _ := f.opened(t)
 	awaitStored(t, s, layout.DeadStream, 2)
 	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup})
@@ -150,4 +153,32 @@ func TestSettledRedrivenMessagesFreeTheirSpace(t *testing.T) {
 		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
 		awaitStored(t, s, layout.DeadStream, left)
 	}
+}
+
+func TestDeadLettersWaitWhileTheDisksAreFull(t *testing.T) {
+	t.Parallel()
+	var full atomic.Bool
+	p := projectWithQuota(t, 64<<20)
+	b, err := New(Options{
+		Tenants: tenants{cluster.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t),
+		HasSpace: func(int64) bool { return !full.Load() },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close(t.Context())
+	queue, group := newQueue(t, b, p, dms.NewQueue{MaxConsumeCount: 1})
+	send(t, b, queue, "fails", "succeeds")
+
+	full.Store(true)
+	deadLetterNext(t, b, group, 1)
+	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), 1)
+	if c := counters(t, b, group); c.DeadAvailable != 0 {
+		t.Errorf("a dead letter was stored on full disks: %+v", c)
+	}
+	full.Store(false)
+	testkit.Eventually(t, func() (string, bool) {
+		c := counters(t, b, group)
+		return fmt.Sprintf("%+v", c), c.DeadAvailable == 1 && c.Available == 0
+	})
 }

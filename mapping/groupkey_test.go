@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// sendKeyed stores messages that are called like their keys, with numbers behind.
+// sendKeyed sends messages whose bodies consist of their group key and a number, such as "a1".
 func sendKeyed(t testing.TB, b *Broker, queue dms.QueueRef, bodies ...string) {
 	t.Helper()
 	for chunk := range slices.Chunk(bodies, dms.MaxBatch) {
@@ -33,11 +33,10 @@ func sendKeyed(t testing.TB, b *Broker, queue dms.QueueRef, bodies ...string) {
 	}
 }
 
-// On a FIFO queue order holds within a key, also through a new home, and keys do not wait for each
-// other.
+// A FIFO queue keeps the order within each key, even across a coordinator failover, and keys do not block each other.
 func TestKeysOfAFIFOQueueDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := atHomes(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 3})
+	a, b, queue, group := twoBrokers(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 3})
 	sendKeyed(t, a, queue, "a1", "b1", "a2", "c1", "b2", "a3")
 	first := receiveExactly(t, a, group, 2)
 	if d := cmp.Diff([]string{"a1", "a2"}, bodies(first)); d != "" {
@@ -64,7 +63,7 @@ func TestKeysOfAFIFOQueueDoNotWaitForEachOther(t *testing.T) {
 	}
 }
 
-// A delayed message, and one that was a dead letter, belong to their keys, too.
+// Delayed and redriven messages keep their group keys.
 func TestKeysStayWithTheirMessages(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
@@ -74,7 +73,7 @@ func TestKeysStayWithTheirMessages(t *testing.T) {
 	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{keyed(0)}}); err != nil {
 		t.Fatal(err)
 	}
-	kill(t, f.b, f.group, 1)
+	deadLetterNext(t, f.b, f.group, 1)
 	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue})
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +97,7 @@ func TestKeysStayWithTheirMessages(t *testing.T) {
 }
 
 // On a NORMAL queue a key with a large backlog does not keep others waiting.
-func TestAKeyWithManyMessagesKeepsNobodyWaiting(t *testing.T) {
+func TestKeyWithLargeBacklogDoesNotStarveOthers(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	var noisy []string
@@ -120,8 +119,8 @@ func TestAKeyWithManyMessagesKeepsNobodyWaiting(t *testing.T) {
 	}
 }
 
-// A message that is released comes again, as often as it is, and is no failure.
-func TestWhatIsReleasedHasNotFailed(t *testing.T) {
+// A released message is redelivered any number of times without counting as a failed attempt.
+func TestReleaseDoesNotCountAsFailure(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
@@ -129,8 +128,8 @@ func TestWhatIsReleasedHasNotFailed(t *testing.T) {
 		for range 3 {
 			as := acks(receiveExactly(t, f.b, f.group, 1), false)
 			as[0].Released = true
-			for range 2 { // the first answer was lost
-				if d := cmp.Diff([]dms.Code{""}, each(t, f.b, f.group, dms.Live, as[0])); d != "" {
+			for range 2 { // the second call simulates a retry after a lost response
+				if d := cmp.Diff([]dms.Code{""}, ackEach(t, f.b, f.group, dms.Live, as[0])); d != "" {
 					t.Errorf("release (-want +got):\n%s", d)
 				}
 			}
@@ -152,11 +151,11 @@ func TestWhatIsReleasedHasNotFailed(t *testing.T) {
 	})
 }
 
-// A queue may lose messages that all of its groups have settled, and none that one has not.
-func TestConsumedMessagesGoIfTheQueueSaysSo(t *testing.T) {
+// With KeepUnread, a queue deletes a message only after all its groups have settled it.
+func TestConsumedMessagesAreDeletedIfConfigured(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := atHomes(t, dms.NewQueue{Mode: mode, Keep: dms.KeepUnread})
+		a, b, queue, group := twoBrokers(t, dms.NewQueue{Mode: mode, Keep: dms.KeepUnread})
 		others, err := b.CreateGroups(t.Context(), queue, []string{"others"})
 		if err != nil {
 			t.Fatal(err)
@@ -194,8 +193,8 @@ func TestConsumedMessagesGoIfTheQueueSaysSo(t *testing.T) {
 	})
 }
 
-// The time to acknowledge may be anything from none to twelve hours.
-func TestTheTimeToAcknowledgeIsKept(t *testing.T) {
+// The visibility timeout can range from zero to twelve hours.
+func TestVisibilityTimeoutIsRespected(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	send(t, f.b, f.queue, "a")

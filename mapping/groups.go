@@ -14,7 +14,7 @@ import (
 	"dms/tenancy"
 )
 
-// CreateGroups adds groups to the queue, all or none. A group costs one write.
+// CreateGroups atomically adds consumer groups to the queue. It costs one record write.
 func (b *Broker) CreateGroups(ctx context.Context, ref dms.QueueRef, names []string) ([]dms.Group, error) {
 	wanted := make([]dms.NewGroup, len(names))
 	for i, name := range names {
@@ -91,7 +91,7 @@ func checkGroupCounts(wanted []dms.NewGroup, limits tenancy.Limits) error {
 	return new(layout.Record).AddGroupsWithin(groups, limits)
 }
 
-// Groups lists the queue's groups in the order they were made.
+// Groups lists the queue's consumer groups in creation order.
 func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupView) (dms.Queue, []dms.Group, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -123,7 +123,7 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 	for i, g := range r.Groups {
 		if groups[i] = groupOf(ref, g); view.Counters && g.Target != nil {
 			groups[i].TargetStatus = new(report.Targets[g.ID].Status)
-			s.noteMissingSecrets(groups[i].Routing.Target, groups[i].TargetStatus) // also without a coordinator
+			s.noteMissingSecrets(groups[i].Routing.Target, groups[i].TargetStatus) // reported even if the queue has no coordinator
 		}
 		if failure, ok := report.FilterFailures[g.ID]; ok {
 			groups[i].FilterFailure = &failure
@@ -166,16 +166,17 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 	}
 	s.DeleteDurable(ref)
 	s.StartRemoving(ctx, q, r)
-	// The group is not in the record any more, so it does not exist. What is left of it cannot be reached, since its id
-	// is never used again.
+	// Removing the group from the record has deleted it. Leftover data is unreachable, because group IDs are never
+	// reused.
 	if err := errors.Join(s.Purge(ctx, layout.DeadStream, layout.DeadFilter(ref), 0), s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(ref), 0)); err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted group; some of its data remains", slog.String("group", string(ref.Group)), slog.Any("err", err))
 	}
 	return err
 }
 
-// fixLabels fixes which labels the group reads. The first consume does that, and the first one after a move.
-func (s *session) fixLabels(ctx context.Context, q *project.Queue, id dms.GroupID, labels []string, match dms.Match) (layout.Group, error) {
+// lockTagFilter sets the group's tag filter on the first consume request after its creation or a seek. Later requests must
+// use the same filter.
+func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id dms.GroupID, labels []string, match dms.Match) (layout.Group, error) {
 	g, err := s.Group(ctx, q, id)
 	if err != nil {
 		return layout.Group{}, err

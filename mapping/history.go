@@ -51,7 +51,8 @@ func (s *session) history(ctx context.Context, q *project.Queue, seq uint64) (dm
 	return h, nil
 }
 
-// historyOf combines a trace with what the queue's coordinator knows about the message in one group.
+// historyOf returns a message's history in one group, by combining the stored data in t with the queue coordinator's
+// state.
 func (s *session) historyOf(ctx context.Context, q *project.Queue, g layout.Group, t trace) (dms.GroupHistory, error) {
 	h := groupHistory{s: s, q: q, g: g, t: t, ref: dms.GroupRef{QueueRef: q.Ref, Group: g.ID}}
 	h.GroupHistory = dms.GroupHistory{Group: g.ID, Name: g.Name, Outcome: dms.OutcomeUnknown}
@@ -107,7 +108,7 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	switch recorded := p.Message.First.Outcome; {
 	case recorded != "" && (done || h.t.presence != dms.PresenceStored):
 		h.Outcome = recorded
-	case p.Gen == 0 && seq < h.g.Start, h.t.presence == dms.PresenceConsumed && !p.Begun: // the group starts after it
+	case p.Gen == 0 && seq < h.g.Start, h.t.presence == dms.PresenceConsumed && !p.Begun: // the group started after this message
 		h.Outcome, h.State = dms.OutcomeSkipped, h.stateOr(dms.Skipped)
 	case h.State == dms.Unwanted && seq >= h.g.Start:
 		h.Outcome = dms.OutcomeFiltered
@@ -119,7 +120,7 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	return nil
 }
 
-// stateOr replaces the state of a message that only seems to wait.
+// stateOr returns s if the message's state is the default, Waiting, and the current state otherwise.
 func (h *groupHistory) stateOr(s dms.State) dms.State {
 	if h.State == dms.Waiting {
 		return s
@@ -127,9 +128,10 @@ func (h *groupHistory) stateOr(s dms.State) dms.State {
 	return h.State
 }
 
-// addDeadLetter adds the dead letter that the group keeps. The outcome stays when a consumer acknowledges that.
+// addDeadLetter adds the message's dead letter, if the group stores one. The outcome remains "dead-lettered" even after
+// a consumer acknowledges the dead letter.
 func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
-	if h.State == dms.Waiting { // also after a seek to before an earlier dead letter
+	if h.State == dms.Waiting { // ignore any dead letter from before a seek that made the message available again
 		return nil
 	}
 	f, found := h.t.letters[h.g.ID]
@@ -190,7 +192,8 @@ func (h *groupHistory) unrecorded() bool {
 	return h.Outcome == dms.OutcomeSettled || h.Outcome == dms.OutcomeUnknown
 }
 
-// addCopies adds the queues that have received the message from this group or, if its outcome is not recorded, that may have.
+// addCopies adds the queues to which this group forwarded or dead-lettered the message. If the outcome is not recorded,
+// it adds the possible destinations as unconfirmed.
 func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 	target, first, again := h.g.Routing().Target, h.progress.Message.First, h.progress.Message.Redriven
 	id := h.t.id

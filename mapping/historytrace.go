@@ -9,14 +9,14 @@ import (
 	"dms/tenancy/streams"
 )
 
-// trace is what the streams hold of one message.
+// trace collects the stored forms of one message: the original, its dead letters and its redriven copies.
 type trace struct {
 	id       dms.MessageID
 	presence dms.Presence
-	seq      uint64          // in the queue; 0 if unknown
-	message  streams.Message // if it is in the queue or delayed; otherwise the first that addLetter got
+	seq      uint64          // sequence in the queue; 0 if unknown
+	message  streams.Message // the queued or delayed message; otherwise the first dead letter or redriven copy found
 
-	// The latest of each group, without payloads.
+	// Each group's latest dead letter and redriven copy, without payloads.
 	letters, redriven map[dms.GroupID]streams.Message
 }
 
@@ -24,7 +24,8 @@ func (t *trace) inQueue() bool {
 	return t.presence == dms.PresenceStored || t.presence == dms.PresenceConsumed
 }
 
-// setMessage records that the message was read from a queue with the given extent.
+// setMessage records the message as found in its queue. e determines whether it is still visible, or consumed and
+// awaiting deletion.
 func (t *trace) setMessage(m streams.Message, e home.Extent) {
 	t.presence, t.seq, t.message = dms.PresenceStored, m.Seq, m
 	if m.Seq <= e.Removed && !e.Copies.Has(m.Seq) {
@@ -32,8 +33,9 @@ func (t *trace) setMessage(m streams.Message, e home.Extent) {
 	}
 }
 
-// addLetter takes dead letters and redriven messages with the ID, newest first. It ignores those of an earlier message with that ID,
-// such as the original of a message that was redriven to its queue. It always returns true.
+// addLetter records a dead letter or redriven message with the searched ID; callers pass them newest first. It ignores
+// those of an earlier message with that ID, such as the original of a message that was redriven to its queue. It always
+// returns true, to continue the scan.
 func (t *trace) addLetter(m streams.Message) bool {
 	into := &t.letters
 	group, seq, isLetter := layout.ParseDeadSubject(m.Subject)

@@ -9,9 +9,11 @@ import (
 	"dms/tenancy"
 )
 
-// These checks read other queues, so two concurrent changes can still form a second hop. The forwarder then dead-letters the copies.
+// A message may be forwarded to a target only once. These checks reject configurations with a second hop. They read
+// other queues without a lock, so two concurrent changes can still create one; the forwarder then dead-letters the
+// messages.
 
-// Flows returns where the messages of each queue and topic go by themselves.
+// Flows returns where each queue and topic automatically sends messages: its targets and dead-letter queues.
 func (b *Broker) Flows(ctx context.Context, id tenancy.ProjectID) (dms.Flows, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
@@ -52,7 +54,7 @@ func (s *session) flows(ctx context.Context) (dms.Flows, error) {
 	return flows, nil
 }
 
-// checkHopSource rejects new groups with a target on a queue that receives copies.
+// checkHopSource rejects new forwarding groups on a queue that itself receives forwarded messages.
 func (s *session) checkHopSource(ctx context.Context, q *project.Queue, wanted []dms.NewGroup) error {
 	if q.IsTopic() || !slices.ContainsFunc(wanted, func(g dms.NewGroup) bool { return g.Routing.Target.Forwards() }) {
 		return nil
@@ -97,7 +99,7 @@ func (s *session) findDeadLetterQueue(ctx context.Context, q dms.NewQueue) (*pro
 	return found, err
 }
 
-// checkHopDestination rejects a queue in which copies would reach another target.
+// checkHopDestination rejects a destination queue from which forwarded messages would be forwarded again.
 func (s *session) checkHopDestination(ctx context.Context, to *project.Queue) error {
 	flows, err := s.flowsFrom(ctx, to)
 	if err != nil {
@@ -106,7 +108,8 @@ func (s *session) checkHopDestination(ctx context.Context, to *project.Queue) er
 	return flows.Hops().CheckDestination(to.Name)
 }
 
-// checkHopRedrive rejects new SQS attributes of a queue if their redrive policy would lead copies to another target.
+// checkHopRedrive rejects new SQS attributes if their redrive policy would cause forwarded messages to be forwarded
+// again.
 func (s *session) checkHopRedrive(ctx context.Context, name string, old, next map[string]string) error {
 	if next[dms.SQSDeadQueue] == old[dms.SQSDeadQueue] {
 		return nil

@@ -136,7 +136,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 		}
 		q, failed := s.Queue(ctx, listed.Ref.Queue)
 		if failed == nil {
-			// A running coordinator has opened the secret already, so it need not be told.
+			// A running coordinator has already decrypted the secret, so it needs no notification.
 			_, failed = s.ChangeExisting(ctx, q, func(r *layout.Record) error {
 				for i := range r.Groups {
 					s.reseal(&r.Groups[i])
@@ -151,7 +151,8 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 	return err
 }
 
-// reseal reports whether it has changed the group.
+// reseal re-encrypts the secrets of a group's HTTP target with the newest key, and reports whether it changed the
+// group.
 func (s *session) reseal(g *layout.Group) (changed bool) {
 	r := g.Routing()
 	if !r.Target.IsHTTP() {

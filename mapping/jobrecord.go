@@ -13,10 +13,10 @@ import (
 	"dms/tenancy/streams"
 )
 
-// keepJobs is how long a job that has ended can be looked at.
-const keepJobs = 7 * 24 * time.Hour
+// jobRetention is how long the record of a finished job is retained.
+const jobRetention = 7 * 24 * time.Hour
 
-// jobOf makes the job that callers get from its record.
+// jobOf converts a job's record to its API form.
 func (s *session) jobOf(id dms.JobID, j layout.Job) dms.Job {
 	return dms.Job{
 		ID: id, State: j.State, Request: j.Request.Redrive,
@@ -43,12 +43,12 @@ func (s *session) writeJob(ctx context.Context, id dms.JobID, j *layout.Job, rev
 	j.Updated = time.Now().UnixMilli()
 	ttl := time.Duration(0)
 	if j.Ended() {
-		ttl = keepJobs
+		ttl = jobRetention
 	}
 	return s.Records.Put(ctx, jobKey(id), streams.JSON(j), revision, ttl)
 }
 
-// jobIDs returns the ids of all jobs that have a record, in no order.
+// jobIDs returns the IDs of all recorded jobs, in no particular order.
 func (s *session) jobIDs(ctx context.Context) ([]dms.JobID, error) {
 	info, err := s.Info(ctx, layout.CtlStream, streams.JSON(map[string]string{"subjects_filter": layout.CtlPrefix + "job.*"}))
 	if streams.NoStream(err) {
@@ -86,7 +86,7 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 	for _, id := range ids {
 		j, revision, err := s.readJob(ctx, id)
 		if project.Unreadable(err) {
-			continue // the others can be shown
+			continue // still list the other jobs
 		}
 		if err != nil {
 			return nil, project.ToError(err)
@@ -106,7 +106,7 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 
 var errNoJob = dms.Errorf(dms.JobNotFound, "the project has no job with this ID")
 
-// Job returns one job. Of ref only the project counts.
+// Job returns one job. Only the project in ref is used.
 func (b *Broker) Job(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -123,7 +123,7 @@ func (b *Broker) Job(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.J
 	return s.jobOf(id, j), nil
 }
 
-// CancelJob ends a job; what it has moved stays moved. One that has ended stays as it is.
+// CancelJob stops a job. Messages that it has moved are not moved back. A finished job is left unchanged.
 func (b *Broker) CancelJob(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {

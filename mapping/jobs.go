@@ -13,34 +13,34 @@ import (
 	"dms/tenancy/streams"
 )
 
-// jobs are the project's jobs that run: those that this node works on, and those of other nodes. It takes over one of these
-// when its record does not change any more.
+// jobs tracks a project's running jobs, on this node and on others. It takes over another node's job when the job's
+// record stops changing.
 type jobs struct {
 	s        *session
-	starting streams.Turn // of the request that checks the limits and adds a job
+	starting streams.Turn // serializes checking the job limits and adding a job
 
 	mu       sync.Mutex
 	mine     map[dms.JobID]bool
-	others   map[dms.JobID]sighting
+	others   map[dms.JobID]seenRevision
 	watching bool
 }
 
-// sighting is when this node first saw a revision, by its own clock.
-type sighting struct {
+// seenRevision records when this node first saw a revision of a job's record, by the local clock.
+type seenRevision struct {
 	revision uint64
 	at       time.Time
 }
 
 const (
-	// jobSilence is how long a job's record stands still before another node takes the job
-	// over. The node that works on it writes at least every jobStep.
-	jobSilence = 15 * time.Second
-	jobStep    = 8 * time.Second
-	jobLook    = 2 * time.Second
+	// jobTakeoverAfter is how long a job's record must stay unchanged before another node takes the job over. The owner
+	// updates it at least every jobStep.
+	jobTakeoverAfter = 15 * time.Second
+	jobStep          = 8 * time.Second
+	jobCheckInterval = 2 * time.Second
 )
 
 func newJobs(s *session) *jobs {
-	return &jobs{s: s, mine: make(map[dms.JobID]bool), others: make(map[dms.JobID]sighting)}
+	return &jobs{s: s, mine: make(map[dms.JobID]bool), others: make(map[dms.JobID]seenRevision)}
 }
 
 // busy reports whether the session must stay open for a job.
@@ -50,7 +50,7 @@ func (js *jobs) busy() bool {
 	return len(js.mine)+len(js.others) > 0
 }
 
-// resume looks for jobs that have not ended when the node opens the project.
+// resume starts monitoring the project's unfinished jobs. It runs when the node opens the project.
 func (js *jobs) resume(ctx context.Context) error {
 	ids, err := js.s.jobIDs(ctx)
 	for _, id := range ids {
@@ -59,23 +59,23 @@ func (js *jobs) resume(ctx context.Context) error {
 	return err
 }
 
-// changed is called when the record of a job has changed. If another node works on the job, this one watches it.
+// changed handles a change of a job's record. If another node runs the job, this node starts monitoring it.
 func (js *jobs) changed(id dms.JobID) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	if _, known := js.others[id]; known || js.mine[id] {
 		return
 	}
-	js.others[id] = sighting{}
+	js.others[id] = seenRevision{}
 	if !js.watching {
 		js.watching = true
 		js.s.Spawn(js.watch)
 	}
 }
 
-// watch checks the jobs of other nodes until there are none.
+// watch periodically checks other nodes' jobs for a failed owner, until none is left.
 func (js *jobs) watch() {
-	tick := time.NewTicker(jobLook)
+	tick := time.NewTicker(jobCheckInterval)
 	defer tick.Stop()
 	for {
 		js.mu.Lock()
@@ -89,7 +89,7 @@ func (js *jobs) watch() {
 			return
 		}
 		for _, id := range ids {
-			if err := js.takeOverIfSilent(js.s.Base, id); err != nil && js.s.Base.Err() == nil {
+			if err := js.takeOverIfStalled(js.s.Base, id); err != nil && js.s.Base.Err() == nil {
 				js.s.Log.LogAttrs(js.s.Base, slog.LevelWarn, "failed to read a redrive job", slog.String("job", string(id)), slog.Any("err", err))
 			}
 		}
@@ -101,10 +101,10 @@ func (js *jobs) watch() {
 	}
 }
 
-// takeOverIfSilent takes over a job if its record has not changed for jobSilence.
-func (js *jobs) takeOverIfSilent(ctx context.Context, id dms.JobID) error {
+// takeOverIfStalled takes over a job if its record has not changed for jobTakeoverAfter.
+func (js *jobs) takeOverIfStalled(ctx context.Context, id dms.JobID) error {
 	j, revision, err := js.s.readJob(ctx, id)
-	if err != nil && !project.Unreadable(err) { // such a one is nothing to this node until it changes, which is heard of
+	if err != nil && !project.Unreadable(err) { // an unreadable job is ignored until its next change notification
 		return err
 	}
 	js.mu.Lock()
@@ -115,18 +115,18 @@ func (js *jobs) takeOverIfSilent(ctx context.Context, id dms.JobID) error {
 		js.mu.Unlock()
 		return nil
 	case revision != seen.revision:
-		js.others[id] = sighting{revision, time.Now()}
+		js.others[id] = seenRevision{revision, time.Now()}
 		js.mu.Unlock()
 		return nil
 	}
 	js.mu.Unlock()
-	if time.Since(seen.at) < jobSilence {
+	if time.Since(seen.at) < jobTakeoverAfter {
 		return nil
 	}
 	j.Owner = js.s.b.Name()
 	revision, err = js.s.writeJob(ctx, id, &j, revision)
 	if errors.Is(err, project.ErrConflict) {
-		return nil // it lives, or somebody else was faster
+		return nil // the owner is alive, or another node took over first
 	}
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (js *jobs) takeOverIfSilent(ctx context.Context, id dms.JobID) error {
 	return nil
 }
 
-// start works on a job that this node owns.
+// start runs a job that this node owns in the background.
 func (js *jobs) start(id dms.JobID, j layout.Job, revision uint64) {
 	js.mu.Lock()
 	delete(js.others, id)
@@ -150,7 +150,7 @@ func (js *jobs) start(id dms.JobID, j layout.Job, revision uint64) {
 		js.mu.Unlock()
 		if err != nil && js.s.Base.Err() == nil {
 			js.s.Log.LogAttrs(js.s.Base, slog.LevelWarn, "redrive job interrupted", slog.String("job", string(id)), slog.Any("err", err))
-			js.changed(id) // whoever looks next goes on with it
+			js.changed(id) // monitor the job, so that this node or another takes it over
 		}
 	})
 }

@@ -10,8 +10,8 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// Streams that an earlier version has made take less than today's messages.
-func TestStreamsOfEarlierVersionsTakeLargeMessages(t *testing.T) {
+// Streams created by earlier versions have a lower message size limit.
+func TestStreamsOfEarlierVersionsAcceptLargeMessages(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
 	s, _ := f.opened(t)
@@ -28,7 +28,7 @@ func TestStreamsOfEarlierVersionsTakeLargeMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	large := strings.Repeat(`\"`, 1<<20) // as JSON writes 1 MiB of quotes
+	large := strings.Repeat(`\"`, 1<<20) // 1 MiB of quotes, JSON-escaped
 	for _, delay := range []time.Duration{time.Second, 0} {
 		sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload(large), Delay: delay}}})
 		if err != nil || sent[0].Err != nil {
@@ -41,7 +41,7 @@ func TestStreamsOfEarlierVersionsTakeLargeMessages(t *testing.T) {
 			t.Fatalf("%d messages come, or others", len(got))
 		}
 		if i < 2 {
-			acknowledge(t, f.b, f.group, dms.Live, acks(got, false), 0) // it becomes a dead letter
+			acknowledge(t, f.b, f.group, dms.Live, acks(got, false), 0) // the failure dead-letters the message
 		} else {
 			acknowledge(t, f.b, f.group, dms.Dead, acks(got), 1)
 		}

@@ -12,8 +12,8 @@ import (
 	"dms/tenancy/streams"
 )
 
-// Locate finds a message by its ID, and returns its outcome in each group. There is no index: it searches the queue, its delayed
-// messages, its dead letters and its redriven messages, each newest first and within the bounds of a peek.
+// Locate finds a message by its ID, and returns its outcome in each group. There is no index: it scans the queue, its
+// delayed messages, its dead letters and its redriven messages, each newest first and within the cost limits of Peek.
 func (b *Broker) Locate(ctx context.Context, ref dms.QueueRef, req dms.Locate) (dms.Location, error) {
 	if _, err := dms.ParseMessageID(string(req.ID)); err != nil {
 		return dms.Location{}, err
@@ -86,7 +86,7 @@ func (l *locator) findMessage(ctx context.Context) error {
 			return err
 		}
 	}
-	if !isDelayed { // a delayed copy has an ID of its own
+	if !isDelayed { // a forwarded delayed message is stored under a new ID, so scan for it
 		v, err := l.s.view(ctx, l.q, dms.InDelay, "")
 		if err != nil {
 			return err
@@ -121,7 +121,7 @@ func (l *locator) findInQueue(ctx context.Context) error {
 	return err
 }
 
-// readSource reads the message at the sequence that its ID or its dead letter has given away.
+// readSource reads the original message from the queue, at the sequence derived from its ID or its dead letter.
 func (l *locator) readSource(ctx context.Context) error {
 	v, extent, err := l.s.readableView(ctx, l.q)
 	if err != nil || l.trace.seq < v.low || l.trace.seq > v.high {
@@ -133,7 +133,7 @@ func (l *locator) readSource(ctx context.Context) error {
 	case len(got) == 0:
 	case layout.HasID(got[0], l.id):
 		l.trace.setMessage(got[0], extent)
-	default: // a restored queue has used the sequence again
+	default: // a restored queue has reused the sequence for another message
 		l.trace.seq = 0
 	}
 	return err
@@ -168,7 +168,8 @@ func (l *locator) findLetters(ctx context.Context) error {
 	return l.readSource(ctx)
 }
 
-// searchDeadQueue completes the history of the SQS group, whose outcome is not recorded, from its dead-letter queue.
+// searchDeadQueue searches the dead-letter queue for the message, to complete the SQS group's history when no outcome
+// is recorded.
 func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) error {
 	ref := one.DeadLetterCopy
 	if ref == nil || l.req.MayRead == nil || !l.req.MayRead(ref.Queue) {
@@ -202,7 +203,8 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) er
 	return err
 }
 
-// readableView returns a view of all messages that a queue still stores, including consumed ones, and the queue's extent.
+// readableView returns a view of all messages that a queue still stores, including consumed ones, and the Extent that
+// identifies the consumed ones.
 func (s *session) readableView(ctx context.Context, q *project.Queue) (*view, home.Extent, error) {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {

@@ -18,7 +18,7 @@ func locate(t *testing.T, b *Broker, queue dms.QueueRef, id dms.MessageID, curso
 	return found
 }
 
-func TestSetAsideMessagesAreFoundByID(t *testing.T) {
+func TestCopiedMessagesAreFoundByID(t *testing.T) {
 	t.Parallel()
 	f := newPinnedQueue(t, dms.NewQueue{})
 	for _, m := range f.sent {

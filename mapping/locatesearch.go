@@ -16,7 +16,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// The parts of a search by ID. Each has its own position in the cursor, so a long one does not hide the others.
+// The sources that a search by message ID scans. Each has its own position in the cursor, so a large one does not
+// starve the others.
 const (
 	partQueue = iota
 	partDelayed
@@ -32,20 +33,21 @@ type idSearch struct {
 	id         dms.MessageID
 	cursor     locateCursor
 	scanned    int
-	unfinished bool // a part has older messages
+	unfinished bool // some source has older messages left to scan
 }
 
-// scan passes the messages with the ID to match, newest first, until match returns false or the bounds of a peek are reached.
+// scan calls match for each message with the searched ID, newest first, until match returns false or the cost limits of
+// Peek are reached.
 func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(streams.Message) bool) error {
 	v.limit(true, l.cursor[part])
-	w := &walk{view: v, ends: time.Now().Add(peekTime)}
+	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
 	for !w.over() {
 		batch, err := w.next(ctx, true, peekBatch, true)
 		if err != nil {
 			return err
 		}
 		for _, m := range batch {
-			w.looked(m, true)
+			w.advance(m, true)
 			if w.done = layout.HasID(m, l.id) && !match(m); w.done {
 				break
 			}
@@ -58,7 +60,7 @@ func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(strea
 	return nil
 }
 
-// newest is scan for the first match.
+// newest returns the newest message in v with the searched ID.
 func (l *idSearch) newest(ctx context.Context, part int, v *view) (first streams.Message, found bool, err error) {
 	err = l.scan(ctx, part, v, func(m streams.Message) bool {
 		first, found = m, true
@@ -67,13 +69,15 @@ func (l *idSearch) newest(ctx context.Context, part int, v *view) (first streams
 	return first, found, err
 }
 
-// Two kinds of ID say where their message is, which finds it in one call even if the queue is long.
+// Message IDs that contain a timestamp or derive from a sequence reveal the message's position, so one call can find it
+// even in a long queue.
 const (
-	nearMessages = 8 * peekBatch // read from the time in an ID
-	hashedIDs    = 250_000       // sequences whose IDs are computed
+	nearMessages = 8 * peekBatch // messages to scan around the timestamp in an ID
+	hashedIDs    = 250_000       // most recent sequences to hash when looking for a sequence-derived ID
 )
 
-// nearCreation searches the messages of a view that were stored just after a random ID was generated.
+// nearCreation searches the messages that were stored around the timestamp in the searched ID, if that is a version 7
+// UUID.
 func (l *idSearch) nearCreation(ctx context.Context, v *view) (m streams.Message, found bool, err error) {
 	id := uuid.MustParse(string(l.id))
 	if id.Version() != 7 || v.low > v.high {
@@ -84,8 +88,8 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m streams.Message
 		return m, false, err
 	}
 	near := *v
-	near.limit(false, seq-min(seq, peekBatch)) // the clocks of the nodes differ
-	w := &walk{view: &near, ends: time.Now().Add(peekTime)}
+	near.limit(false, seq-min(seq, peekBatch)) // start early to allow for clock skew between nodes
+	w := &walk{view: &near, deadline: time.Now().Add(peekTime)}
 	defer func() { l.scanned += w.messages }()
 	for !w.over() && w.messages < nearMessages {
 		batch, err := w.next(ctx, false, peekBatch, true)
@@ -93,7 +97,7 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m streams.Message
 			return m, false, err
 		}
 		for _, m := range batch {
-			if w.looked(m, false); layout.HasID(m, l.id) {
+			if w.advance(m, false); layout.HasID(m, l.id) {
 				return m, true, nil
 			}
 		}
@@ -114,8 +118,8 @@ func sequenceOfID(queue dms.QueueID, id dms.MessageID, last uint64) uint64 {
 	return 0
 }
 
-// locateCursor has the highest sequence that remains to be searched in each part. It is encoded after a checksum of the request, and
-// holds nothing secret.
+// locateCursor holds, for each source of a search by ID, the highest sequence that remains to be scanned. Its encoding
+// starts with a checksum of the request, and contains nothing secret.
 type locateCursor [locateParts]uint64
 
 const atNewest = math.MaxUint64

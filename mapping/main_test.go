@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	enginetest.Main(m, &cluster)
 }
 
-// tenants connects through one member of a cluster under test.
+// tenants implements Tenants through one server of the test cluster.
 type tenants struct {
 	*accounts.Accounts
 	project tenancy.Project
@@ -49,7 +49,7 @@ func newProject(t testing.TB) tenancy.Project {
 	return cluster.TempProject(t)
 }
 
-// newBroker serves the project through the given member.
+// newBroker returns a broker that serves the project through the NATS server with the given index.
 func newBroker(t testing.TB, p tenancy.Project, member, nodes int) *Broker {
 	t.Helper()
 	return newBrokerOf(t, cluster, p, member, nodes)
@@ -64,7 +64,7 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 	node := fmt.Sprintf("n%d", member+1)
 	b, err := New(Options{
 		Memory:  ledgerOf(p.ID),
-		Between: between, Node: node, Rest: askServing(cluster, p.ID),
+		Between: between, Node: node, Rest: checkIdleOnAll(cluster, p.ID),
 		Held: func(id tenancy.ProjectID) (int64, error) {
 			account, err := cluster.AccountsVia(member).ID(id)
 			if err != nil {
@@ -108,11 +108,12 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 	return b
 }
 
-// serving has for each project a map of the brokers that serve it, by their members.
+// serving maps each project to its brokers, keyed by NATS server index.
 var serving sync.Map
 
-// askServing asks all brokers of a project, and all members, whether a queue can sleep.
-func askServing(cluster *enginetest.Cluster, id tenancy.ProjectID) func(context.Context, RestQuestion) ([]Rest, error) {
+// checkIdleOnAll returns an Options.Rest function that sends a hibernation check to all of a project's brokers and NATS
+// servers.
+func checkIdleOnAll(cluster *enginetest.Cluster, id tenancy.ProjectID) func(context.Context, RestQuestion) ([]Rest, error) {
 	return func(_ context.Context, q RestQuestion) ([]Rest, error) {
 		brokers, _ := serving.Load(id)
 		var answers []Rest
@@ -137,8 +138,7 @@ type fixture struct {
 	group dms.GroupRef
 }
 
-// opened returns the session that serves the fixture's project, and what it knows of the
-// queue. The session is in use until the test ends.
+// opened returns the session of the fixture's project and the cached queue. The session stays open until the test ends.
 func (f *fixture) opened(t testing.TB) (*session, *project.Queue) {
 	t.Helper()
 	s, release, err := f.b.session(t.Context(), f.p.ID)
@@ -182,7 +182,7 @@ func newQueue(t testing.TB, b *Broker, p tenancy.Project, q dms.NewQueue) (dms.Q
 
 func payload(body string) []byte { return []byte(`{"body":"` + body + `"}`) }
 
-// send stores messages with the bodies and fails the test when one is refused.
+// send sends messages with the given bodies, and fails the test if any is rejected.
 func send(t testing.TB, b *Broker, ref dms.QueueRef, bodies ...string) {
 	t.Helper()
 	for len(bodies) > 0 {
@@ -204,7 +204,7 @@ func send(t testing.TB, b *Broker, ref dms.QueueRef, bodies ...string) {
 	}
 }
 
-// live is a receive request with short waits.
+// live returns a receive request for ordinary queue messages, with the default visibility timeout.
 func live(most int, wait time.Duration) dms.Receive {
 	return dms.Receive{Kind: dms.Live, Max: most, Wait: wait, AckWait: dms.DefaultAckWait}
 }

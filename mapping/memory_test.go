@@ -15,10 +15,10 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// testLedgers has the ledgers that tests have chosen, by project.
+// testLedgers holds the memory ledgers that tests have configured, by project.
 var testLedgers sync.Map
 
-// ledgerOf returns the ledger for a new broker of the project.
+// ledgerOf returns the memory ledger for a new broker of the project.
 func ledgerOf(id tenancy.ProjectID) *tenancy.MemoryLedger {
 	if l, ok := testLedgers.Load(id); ok {
 		return l.(*tenancy.MemoryLedger)
@@ -33,7 +33,7 @@ type budgeted struct {
 	*tenancy.MemoryAccount
 }
 
-// newBudgeted also checks that closing the broker returns all memory.
+// newBudgeted creates a project with a memory budget. Its cleanup checks that closing the broker releases all memory.
 func newBudgeted(t *testing.T, budget int64) budgeted {
 	p, l := newProject(t), tenancy.NewMemoryLedger(budget)
 	testLedgers.Store(p.ID, l)

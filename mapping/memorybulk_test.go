@@ -43,7 +43,7 @@ func TestForwardersTrackOnlyTheirNextBatch(t *testing.T) {
 	m.wantStored(to, slices.Repeat([]string{"4999"}, subscriptions)...)
 }
 
-func TestTargetsGoOnUnderMemoryPressure(t *testing.T) {
+func TestTargetsProgressUnderMemoryPressure(t *testing.T) {
 	t.Parallel()
 	m := newBudgeted(t, 256<<20)
 	m.b.MemoryPressure = func() bool { return true }
@@ -61,7 +61,7 @@ func TestTargetsGoOnUnderMemoryPressure(t *testing.T) {
 	m.awaitHeld(tenancy.MemoryReadAhead, 0, 0)
 }
 
-// The groups first look far ahead. Then other projects take the memory, and the node comes under pressure.
+// The groups first read far ahead. Then other projects use up the memory, which puts the node under memory pressure.
 func TestGroupsShedTheirLookAheadAndDeliverEverything(t *testing.T) {
 	t.Parallel()
 	const messages = 6000
@@ -132,7 +132,7 @@ func TestGroupsShedTheirLookAheadAndDeliverEverything(t *testing.T) {
 
 func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 	t.Parallel()
-	const messages = 2700 // a timetable always holds 2,000
+	const messages = 2700 // more than the 2,000 delayed messages that are always kept in memory
 	m := newBudgeted(t, 1<<20)
 	queue := m.queue("q", dms.FIFO)
 	s, q := m.open(queue)

@@ -18,14 +18,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A home goes on where consumers and cursors of ca962f0 have ended: what is settled stays so,
-// handles stay good, failures count, and who has used up its attempts is a dead letter. Until it
-// may, it does not.
-func TestAHomeTakesOverWhatConsumersAndCursorsHaveDone(t *testing.T) {
+// A coordinator migrates the consumers and cursors of version ca962f0: settled messages stay settled, receipt handles
+// stay valid, failure counts carry over, and messages without attempts left are dead-lettered. Migration waits for
+// ServeGroups.
+func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		p := newProject(t)
-		b, err := New(Options{ // beside nodes of an earlier version
+		b, err := New(Options{ // as if nodes of an earlier version were still running
 			Later: true, Tenants: tenants{cluster.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t),
 		})
 		if err != nil {
@@ -38,15 +38,15 @@ func TestAHomeTakesOverWhatConsumersAndCursorsHaveDone(t *testing.T) {
 		s, _ := f.opened(t)
 		batch := home.RandomBatch()
 		if mode == dms.Normal {
-			leaveConsumer(t, s, group)
+			createLegacyConsumer(t, s, group)
 		} else {
-			leaveCursor(t, s, group, batch)
+			createLegacyCursor(t, s, group, batch)
 		}
 		handle := b.sealer.Seal(layout.Receipt{
 			Ref: group, Kind: dms.Live, Batch: batch, Place: 4, Size: 5, Deliveries: 1, Seq: 5, ConsumerSeq: 5, Deadline: time.Now().Add(5 * time.Minute),
 		})
 		waits := make(chan []dms.Delivery, 1)
-		go func() { // ends with the poll
+		go func() { // exits when the poll returns
 			req := live(10, 5*time.Second)
 			req.Meta = true
 			waits <- receive(t, b, group, req)
@@ -81,7 +81,7 @@ func TestAHomeTakesOverWhatConsumersAndCursorsHaveDone(t *testing.T) {
 		if got := bodies(receive(t, b, group, dead(10, 10*time.Second))); !cmp.Equal(got, []string{"dead"}) {
 			t.Errorf("dead letters are %v", got)
 		}
-		comeTo(t, b, group, dms.Counters{Produced: 6, Consumed: 6, DeadProduced: 1, DeadAvailable: 1, OutstandingNow: 0})
+		awaitCounters(t, b, group, dms.Counters{Produced: 6, Consumed: 6, DeadProduced: 1, DeadAvailable: 1, OutstandingNow: 0})
 		stream, err := s.JS.Stream(testkit.Context(t), layout.StreamName(queue.Queue))
 		if err != nil {
 			t.Fatal(err)
@@ -94,9 +94,9 @@ func TestAHomeTakesOverWhatConsumersAndCursorsHaveDone(t *testing.T) {
 	})
 }
 
-// leaveConsumer leaves a consumer that has handed out all but the last message. The second and the
-// fourth are settled, the first has failed twice and the third once.
-func leaveConsumer(t *testing.T, s *session, group dms.GroupRef) {
+// createLegacyConsumer creates a legacy JetStream consumer that has delivered all but the last message. The second and fourth
+// are settled, the first has failed twice, and the third once.
+func createLegacyConsumer(t *testing.T, s *session, group dms.GroupRef) {
 	t.Helper()
 	at := layout.GroupGeneration{GroupRef: group}
 	c, err := s.JS.CreateConsumer(testkit.Context(t), layout.StreamName(group.Queue), jetstream.ConsumerConfig{
@@ -116,11 +116,11 @@ func leaveConsumer(t *testing.T, s *session, group dms.GroupRef) {
 			t.Fatal(err)
 		}
 	}
-	lockLabels(t, s, group)
+	lockTagFilter(t, s, group)
 }
 
-// lockLabels is what the first consume does.
-func lockLabels(t *testing.T, s *session, group dms.GroupRef) {
+// lockTagFilter locks the group's tag filter, as the first consume request does.
+func lockTagFilter(t *testing.T, s *session, group dms.GroupRef) {
 	t.Helper()
 	q, err := s.Queue(t.Context(), group.Queue)
 	if err == nil {
@@ -131,8 +131,8 @@ func lockLabels(t *testing.T, s *session, group dms.GroupRef) {
 	}
 }
 
-// leaveCursor leaves the same in a cursor.
-func leaveCursor(t *testing.T, s *session, group dms.GroupRef, batch [16]byte) {
+// createLegacyCursor writes a legacy cursor record with the same state that createLegacyConsumer creates.
+func createLegacyCursor(t *testing.T, s *session, group dms.GroupRef, batch [16]byte) {
 	t.Helper()
 	left := fmt.Sprintf(`{"floor":0,"head":1,"failures":2,"reason":"no stock","first":1769860800000,`+
 		`"lease":{"batch":%q,"node":"0123456789abcdef","ack_wait":300000000000,"seqs":[1,2,3,4,5]},`+
@@ -140,5 +140,5 @@ func leaveCursor(t *testing.T, s *session, group dms.GroupRef, batch [16]byte) {
 	if _, err := s.Records.Put(t.Context(), layout.CursorKey(group, dms.Live), []byte(left), 0, 0); err != nil {
 		t.Fatal(err)
 	}
-	lockLabels(t, s, group)
+	lockTagFilter(t, s, group)
 }

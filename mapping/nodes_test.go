@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// twoNodes serves one project through two members.
+// twoNodes returns two brokers that serve one project through different NATS servers.
 func twoNodes(t *testing.T, q dms.NewQueue) (a, b *Broker, queue dms.QueueRef, group dms.GroupRef) {
 	t.Helper()
 	p := newProject(t)
@@ -55,14 +55,14 @@ func TestOneOfTwoNodesCreatesAName(t *testing.T) {
 	}
 }
 
-func TestWhatOneNodeMakesTheOtherUses(t *testing.T) {
+func TestStateIsSharedBetweenNodes(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
 		send(t, b, queue, "m1", "m2", "m3")
 		ds := receiveExactly(t, b, group, 2)
 		acknowledge(t, a, group, dms.Live, acks(ds), 2)
-		acknowledge(t, b, group, dms.Live, acks(ds), 2) // again, as a client does that lost the answer
+		acknowledge(t, b, group, dms.Live, acks(ds), 2) // a retry, as after a lost response
 		ds = receiveExactly(t, a, group, 1)
 		acknowledge(t, b, group, dms.Live, acks(ds, false), 0)
 		for _, node := range []*Broker{a, b} {
@@ -93,7 +93,7 @@ func TestAQueueDeletedElsewhereIsMissingWithItsUnusedGroups(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
-		acknowledge(t, b, group, dms.Live, nil, 0) // b knows of the group
+		acknowledge(t, b, group, dms.Live, nil, 0) // makes node b cache the group
 		if err := a.DeleteQueue(t.Context(), queue); err != nil {
 			t.Fatal(err)
 		}
@@ -104,7 +104,7 @@ func TestAQueueDeletedElsewhereIsMissingWithItsUnusedGroups(t *testing.T) {
 	})
 }
 
-func TestADelayedMessageForAQueueDeletedElsewhereIsRefused(t *testing.T) {
+func TestDelayedSendToQueueDeletedElsewhereIsRejected(t *testing.T) {
 	t.Parallel()
 	later := dms.Message{Payload: payload("later"), Delay: time.Minute}
 	for name, messages := range map[string][]dms.Message{
@@ -115,7 +115,7 @@ func TestADelayedMessageForAQueueDeletedElsewhereIsRefused(t *testing.T) {
 			modes(t, func(t *testing.T, mode dms.Mode) {
 				a, b, queue, _ := twoNodes(t, dms.NewQueue{Mode: mode})
 				if _, err := b.Send(t.Context(), queue, dms.Send{Messages: messages}); err != nil {
-					t.Fatal(err) // and b knows the queue
+					t.Fatal(err) // the send also makes node b cache the queue
 				}
 				if err := a.DeleteQueue(t.Context(), queue); err != nil {
 					t.Fatal(err)
@@ -127,9 +127,9 @@ func TestADelayedMessageForAQueueDeletedElsewhereIsRefused(t *testing.T) {
 	}
 }
 
-// Few workers answer questions about streams, one after the other. It takes seconds
-// when many ask, and nobody who sends should have to wait for that.
-func TestWhoSendsAsksTheLogNothing(t *testing.T) {
+// A few workers serve stream info requests sequentially, which takes seconds under load. Sends must therefore make no
+// such requests.
+func TestSendMakesNoStreamInfoRequests(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	req := dms.Send{Messages: []dms.Message{{Payload: payload("later"), Delay: time.Minute}}}
@@ -138,7 +138,7 @@ func TestWhoSendsAsksTheLogNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	delayed() // makes the store of delayed messages, and learns what there is to know
+	delayed() // creates the delay stream and warms the caches
 	system, err := cluster.Trio().SystemConn(0)
 	if err != nil {
 		t.Fatal(err)
@@ -227,7 +227,7 @@ func TestFIFOHasOneBatchOutstanding(t *testing.T) {
 	}
 }
 
-func TestAPollerThatLeavesLeavesTheMessages(t *testing.T) {
+func TestCancelledPollLeavesMessagesAvailable(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
@@ -287,7 +287,7 @@ func TestAForeignProjectsHandleAndIDsAreUnknown(t *testing.T) {
 	})
 }
 
-func TestAProjectMadeAgainIsEmptyAndUsable(t *testing.T) {
+func TestRecreatedProjectIsEmptyAndUsable(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	b := newBroker(t, p, 0, 1)
@@ -341,7 +341,7 @@ func TestAFailedFIFOHandleStaysFailedOnceOthersHaveSettledTheMessage(t *testing.
 	acknowledge(t, b, group, dms.Live, acks(ds), 2)
 }
 
-func TestAPollOfAQueueThatIsDeletedIsToldSo(t *testing.T) {
+func TestPollFailsWhenItsQueueIsDeleted(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	nodes := []*Broker{newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)}
@@ -349,7 +349,7 @@ func TestAPollOfAQueueThatIsDeletedIsToldSo(t *testing.T) {
 		queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "q"})
 		receive(t, nodes[c.home], group, live(1, 0))
 		ended := make(chan error, 1)
-		go func() { // ends with the queue
+		go func() { // exits when the queue is deleted
 			_, err := nodes[c.polls].Receive(t.Context(), group, live(1, 30*time.Second))
 			ended <- err
 		}()

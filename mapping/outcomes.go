@@ -12,7 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// addOutcomes sets the outcomes of the record's groups, which are listed in the same order. It does not resume a hibernating queue.
+// addOutcomes sets the outcome counters in groups, which must be in the same order as r.Groups. It does not resume a
+// hibernating queue.
 func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.Record, state jetstream.StreamState, groups []dms.Group) error {
 	at := home.Retained{First: state.FirstSeq, Last: state.LastSeq}
 	redriven := make(map[dms.GroupID]int64)
@@ -42,14 +43,15 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.R
 	return project.ToError(err)
 }
 
-// noteOrigin records from which message a new group is accountable. It must follow the choice of g.Start.
+// noteOrigin records the sequence at which a new group's outcome counters start. g.Start must already be set.
 func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted dms.NewGroup, g *layout.Group) {
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, streams.AttemptFor)
 	defer cancel()
-	// A group can be created while the stream has no leader. Its first missing messages then count as unknown.
+	// A group can be created while the stream has no leader. Messages missing from the front of the stream then get the
+	// outcome "unknown".
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err == nil {
 		info.State, err = s.VisibleState(ctx, q, info.State)
@@ -68,14 +70,14 @@ func (s *session) announcePurge(ctx context.Context, q *project.Queue, state jet
 	return err
 }
 
-// announceRedrivenPurge is announcePurge for the messages that were redriven to a group.
+// announceRedrivenPurge notifies the coordinator that a group's redriven messages will be purged.
 func (s *session) announceRedrivenPurge(ctx context.Context, q *project.Queue, g layout.Group) {
-	if info, err := s.Info(ctx, layout.DeadStream, nil); err == nil { // otherwise the purge fails, too
+	if info, err := s.Info(ctx, layout.DeadStream, nil); err == nil { // on an error, the purge itself will fail too
 		s.AnnounceRemoval(ctx, q, []layout.Group{g}, home.Removal{Kind: dms.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
 	}
 }
 
-// announceSeek has the coordinator count the group's expired messages, before a seek passes them.
+// announceSeek makes the coordinator count the group's expired messages before a seek skips them.
 func (s *session) announceSeek(ctx context.Context, q *project.Queue, g layout.Group) error {
 	info, err := s.visibleInfo(ctx, q)
 	if err == nil {

@@ -12,7 +12,8 @@ import (
 
 type outcomes = dms.OutcomeCounts
 
-// wantOutcomes waits until a group has the counts and the backlog, of live and of redriven messages.
+// wantOutcomes waits until a group's outcome counters and backlog equal the given values, for both live and redriven
+// messages.
 func (ps *pubSub) wantOutcomes(ref dms.GroupRef, live, redriven dms.Account) {
 	ps.t.Helper()
 	want := dms.GroupOutcomes{Account: live, Redriven: redriven}
@@ -118,9 +119,10 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-func TestANewTargetSparesTheBacklog(t *testing.T) {
+func TestNewTargetPreservesExistingBacklog(t *testing.T) {
 	t.Parallel()
-	// kept gives the coordinator two rounds in which it could free the backlog: those that free another queue's consumed messages.
+	// kept waits long enough for the coordinator to have deleted the backlog: two cleanup rounds, observed on another
+	// queue.
 	kept := func(ps *pubSub, q dms.QueueRef) {
 		other := ps.create(dms.NewQueue{Name: "other", Mode: dms.Normal, Keep: dms.KeepUnread})
 		g := ps.group(other, "g", dms.Routing{})
@@ -176,7 +178,7 @@ func TestANewTargetSparesTheBacklog(t *testing.T) {
 	}
 }
 
-func TestFiguresOfSubscriptionsWithoutAQueue(t *testing.T) {
+func TestStatsOfSubscriptionsWithoutAQueue(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
 	topic, letters := ps.create(newTopic("t")), ps.queue("letters", dms.Normal)
@@ -188,7 +190,7 @@ func TestFiguresOfSubscriptionsWithoutAQueue(t *testing.T) {
 	send(t, ps.b, topic, "a1", "a2", "c")
 	for range 2 {
 		testkit.Eventually(t, func() (string, bool) {
-			queues, err := ps.b.Figures(t.Context(), ps.p.ID, ps.b.TellGroups(readLogs(t, ps.p.ID)))
+			queues, err := ps.b.Figures(t.Context(), ps.p.ID, ps.b.TellGroups(readStreamStats(t, ps.p.ID)))
 			got := make(map[string]dms.GroupFigures)
 			for _, q := range queues {
 				for _, g := range q.Groups {

@@ -13,19 +13,19 @@ import (
 	"dms/tenancy/streams"
 )
 
-// What one peek may cost. Whatever ends it first, the page says where to go on.
+// Cost limits for one peek. If a limit ends the scan, the page's cursor continues it.
 const (
-	peekMessages = 20_000            // messages looked at
-	peekBytes    = 64 << 20          // their bytes
-	peekAnswer   = 4 << 20           // bytes of the messages found
-	peekTime     = 2 * time.Second   // from the first message looked at
-	peekBatch    = 250               // messages of one read
-	peekRead     = 2 << 20           // bytes of one read
-	widestWindow = uint64(1) << 20   // places that a look backwards passes over at a time
-	narrowWindow = uint64(peekBatch) // and begins with
+	peekMessages      = 20_000            // limit on messages scanned
+	peekBytes         = 64 << 20          // limit on bytes scanned
+	peekResponseBytes = 4 << 20           // limit on payload bytes returned
+	peekTime          = 2 * time.Second   // limit on scan time
+	peekBatch         = 250               // messages per stream read
+	peekRead          = 2 << 20           // bytes per stream read
+	maxScanWindow     = uint64(1) << 20   // maximum window of a backward scan, in sequences
+	initialScanWindow = uint64(peekBatch) // initial window of a backward scan, in sequences
 )
 
-// Peek returns messages and changes nothing. It reads them directly from a replica, without any group.
+// Peek returns messages without consuming them. It reads them directly from a replica, not through a consumer group.
 func (b *Broker) Peek(ctx context.Context, ref dms.QueueRef, p dms.Peek) (dms.Page, error) {
 	if err := p.Validate(); err != nil {
 		return dms.Page{}, err
@@ -58,14 +58,14 @@ type view struct {
 	stream   string
 	filter   string
 	low      uint64        // the first sequence of the range
-	high     uint64        // the last; below low when there is nothing
+	high     uint64        // the last sequence of the range; less than low if the range is empty
 	last     uint64        // the stream's last sequence when the view was taken
-	contents home.Contents // if the stream is the queue's
+	contents home.Contents // set only when viewing the queue's own stream
 	describe func(streams.Message) (dms.Peeked, bool)
-	cursors  map[dms.GroupID]*home.Progress // of the groups in their dead letters
+	cursors  map[dms.GroupID]*home.Progress // each group's cached progress through its dead letters
 }
 
-// view returns what the source holds at this moment.
+// view returns the current sequence range of a source, such as the queue or its dead letters.
 func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source, group dms.GroupID) (*view, error) {
 	v := &view{s: s, q: q, stream: layout.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[dms.GroupID]*home.Progress)}
 	switch source {
@@ -78,7 +78,7 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 		v.stream, v.filter, v.describe = layout.DelayStream, layout.DelayFilter(q.Ref.Queue), inDelay
 	}
 	if v.stream != layout.StreamName(q.Ref.Queue) {
-		// These streams stay when a queue is deleted through another node.
+		// Shared streams outlive the queue, so check that no other node has deleted it.
 		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 			return nil, err
 		}
@@ -92,10 +92,10 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 	}
 	info, err := s.Info(ctx, v.stream, nil)
 	if streams.NoStream(err) && v.stream != layout.StreamName(q.Ref.Queue) {
-		v.low, v.high = 1, 0 // there has never been anything
+		v.low, v.high = 1, 0 // the stream was never created, so the view is empty
 		return v, nil
 	}
-	if streams.NoStream(err) { // it may sleep
+	if streams.NoStream(err) { // the queue may be hibernating
 		info, err = s.PresentInfo(ctx, q.Ref.Queue)
 	}
 	if err != nil {
@@ -111,7 +111,7 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 	switch {
 	case source.NeedsGroup():
 		return v, s.narrow(ctx, v, q, g, source)
-	case group != "": // its dead letters
+	case group != "": // the dead letters of one group
 		c, err := v.cursor(ctx, group)
 		v.low = max(v.low, c.Floor+1)
 		return v, err
@@ -119,7 +119,8 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 	return v, nil
 }
 
-// cursor knows which dead letters the group has acknowledged. They stay stored.
+// cursor returns a group's progress through its dead letters. Peek needs it because acknowledged dead letters remain
+// stored.
 func (v *view) cursor(ctx context.Context, group dms.GroupID) (*home.Progress, error) {
 	if c, ok := v.cursors[group]; ok {
 		return c, nil
@@ -131,8 +132,8 @@ func (v *view) cursor(ctx context.Context, group dms.GroupID) (*home.Progress, e
 	return &c, err
 }
 
-// shows reports whether the message is one of those that are looked for.
-func (v *view) shows(ctx context.Context, m dms.Peeked, wanted *filter.Filter, failures *dms.SearchFailures) (bool, error) {
+// includes reports whether a message belongs in the result: it matches the search, and is not an acknowledged dead letter.
+func (v *view) includes(ctx context.Context, m dms.Peeked, wanted *filter.Filter, failures *dms.SearchFailures) (bool, error) {
 	if m.Dead != nil {
 		c, err := v.cursor(ctx, m.Dead.Group)
 		if err != nil || c.Settled(m.Sequence) {
@@ -142,7 +143,7 @@ func (v *view) shows(ctx context.Context, m dms.Peeked, wanted *filter.Filter, f
 	return v.s.matches(ctx, wanted, m, failures)
 }
 
-// narrow restricts the view of a queue to what one group has not settled.
+// narrow restricts a view of the queue to one group's unsettled or in-flight messages.
 func (s *session) narrow(ctx context.Context, v *view, q *project.Queue, g layout.Group, source dms.Source) error {
 	p, err := s.progressOf(ctx, q, g)
 	if err != nil {
@@ -188,20 +189,20 @@ func inDead(f streams.Message) (dms.Peeked, bool) {
 	return m, ok
 }
 
-// begin moves the ends of the view to where the request begins.
+// begin trims the view to the request's starting sequence or time.
 func (v *view) begin(ctx context.Context, p dms.Peek) error {
 	from := p.FromSequence
 	if !p.FromTime.IsZero() {
 		at := p.FromTime
 		if p.Newest {
-			at = at.Add(time.Nanosecond) // what was stored at the very moment is part of it
+			at = at.Add(time.Nanosecond) // include messages stored at exactly this time
 		}
 		var err error
 		if from, err = v.s.visibleAt(ctx, v.contents, v.stream, at); err != nil {
 			return err
 		}
 		if p.Newest {
-			from-- // places begin at 1
+			from-- // cannot underflow, because sequences start at 1
 		}
 		v.limit(p.Newest, from)
 	} else if from > 0 {
@@ -218,10 +219,9 @@ func (v *view) limit(newest bool, place uint64) {
 	}
 }
 
-// page looks at messages in the order asked for until the page is full, the end is
-// reached or enough has been looked at.
+// page scans messages in the requested order until the page is full, the view ends, or a cost limit is reached.
 func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (page dms.Page, err error) {
-	w := &walk{view: v, ends: time.Now().Add(peekTime)}
+	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
 	answer := 0
 	for !w.over() {
 		batch, err := w.next(ctx, p.Newest, p.Limit-len(page.Messages), p.Search.Empty())
@@ -229,23 +229,23 @@ func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (pag
 			return dms.Page{}, err
 		}
 		for i, f := range batch {
-			if i > 0 && wanted.HasExpression() && time.Now().After(w.ends) {
+			if i > 0 && wanted.HasExpression() && time.Now().After(w.deadline) {
 				w.done = true
 				break
 			}
 			m, ok := v.describe(f)
 			if ok {
-				ok, err = v.shows(ctx, m, wanted, &page.FilterErrors)
+				ok, err = v.includes(ctx, m, wanted, &page.FilterErrors)
 			}
 			if err != nil {
 				return dms.Page{}, err
 			}
-			w.looked(f, p.Newest)
+			w.advance(f, p.Newest)
 			if !ok {
 				continue
 			}
 			page.Messages = append(page.Messages, m)
-			if answer += len(m.Payload); len(page.Messages) == p.Limit || answer > peekAnswer {
+			if answer += len(m.Payload); len(page.Messages) == p.Limit || answer > peekResponseBytes {
 				w.done = true
 				break
 			}
@@ -255,7 +255,7 @@ func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (pag
 	return page, nil
 }
 
-// sequenceAt is the sequence of the first message that was stored at the time or later, or the one after the last message
+// sequenceAt returns the sequence of the first message stored at or after the given time, or the last sequence plus one
 // if there is none.
 func (s *session) sequenceAt(ctx context.Context, stream string, at time.Time) (uint64, error) {
 	m, err := s.Find(ctx, stream, map[string]any{"start_time": at.UTC().Format(time.RFC3339Nano), "next_by_subj": ">"})

@@ -3,13 +3,14 @@ package mapping
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dms/mapping/dms"
 	"dms/mapping/project"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func peekedBodies(ms []dms.Peeked) []string {
@@ -21,7 +22,7 @@ func peekedBodies(ms []dms.Peeked) []string {
 	return got
 }
 
-// peekAll follows the cursors to the end.
+// peekAll returns the messages of all pages of a peek.
 func peekAll(t testing.TB, b *Broker, ref dms.QueueRef, p dms.Peek) (all []dms.Peeked) {
 	t.Helper()
 	for range 10_000 {
@@ -71,7 +72,7 @@ func TestAPeekShowsMessagesInPages(t *testing.T) {
 			}
 			p.Newest = true
 			back := reversed[4:]
-			for i, m := range oldest { // messages of one request may be stored at one moment
+			for i, m := range oldest { // messages of one request may have the same timestamp
 				if p.FromSequence == 0 && i > 20 && m.Sent.Equal(from.Sent) {
 					back = reversed[24-i:]
 				}
@@ -90,7 +91,7 @@ func TestAPeekShowsMessagesInPages(t *testing.T) {
 	})
 }
 
-func TestAPeekShowsWhatBecameOfMessages(t *testing.T) {
+func TestPeekShowsMessageStates(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
@@ -101,7 +102,7 @@ func TestAPeekShowsWhatBecameOfMessages(t *testing.T) {
 		acknowledge(t, f.b, f.group, dms.Live, as, 1)
 		receiveExactly(t, f.b, f.group, 1)
 		send(t, f.b, f.queue, "waiting")
-		// On its way back from a look for dead letters a message counts as in flight.
+		// A message counts as in flight while it is being requeued after a check for dead letters.
 		last := dms.Waiting
 		var states []dms.State
 		for seq := range uint64(4) {
@@ -185,4 +186,30 @@ func FuzzPeekCursor(f *testing.F) {
 			t.Errorf("%q is the place %d, whose cursor is %q", cursor, place, peekCursor(p, place))
 		}
 	})
+}
+
+func TestBackwardScanBuffersFewLargeMessages(t *testing.T) {
+	const messages, size = 20, 400 << 10
+	f := newFixture(t, dms.NewQueue{})
+	for range messages {
+		send(t, f.b, f.queue, strings.Repeat("x", size))
+	}
+	s, q := f.opened(t)
+	v, err := s.view(t.Context(), q, dms.InQueue, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for w, next := (&walk{view: v}), uint64(messages); next > 0; {
+		batch, err := w.readBackward(t.Context(), peekBatch)
+		if err != nil || len(batch) == 0 || len(batch)*size > 2*peekRead+size {
+			t.Fatalf("%d messages are held: %v", len(batch), err)
+		}
+		for _, m := range batch {
+			if m.Seq != next {
+				t.Fatalf("message %d comes, want %d", m.Seq, next)
+			}
+			w.advance(m, true)
+			next--
+		}
+	}
 }

@@ -10,12 +10,12 @@ import (
 	"dms/mapping/dms"
 )
 
-// The cursor of a peek is a sequence in the stream, so it stays good when messages come or expire. It has a checksum of the
-// request, so that it cannot be used with another one.
+// A peek cursor holds a stream sequence, so it stays valid as messages arrive and expire. A checksum binds it to its
+// request. The format, with sizes in bytes:
 //
-//	version 1 | sum 8 | sequence 8
+//	version 1 | checksum 8 | sequence 8
 //
-// base64url without padding. It holds nothing secret and gives access to nothing.
+// The encoding is unpadded base64url. A cursor contains nothing secret and grants no access.
 const (
 	peekCursorVersion = 1
 	peekCursorSize    = 1 + 8 + 8
@@ -40,11 +40,11 @@ func parsePeekCursor(p dms.Peek) (uint64, error) {
 	return binary.BigEndian.Uint64(b[9:]), nil
 }
 
-// peekSum is over everything but the size of the page.
+// peekSum returns a checksum of all request parameters except the cursor and the page size.
 func peekSum(p dms.Peek) []byte {
 	p.Cursor, p.Limit = "", 0
 	sum := sha256.New()
-	// Times are compared as instants, and everything else as it stands.
+	// Normalize the time, so that its zone does not affect the checksum.
 	fmt.Fprintln(sum, p.FromTime.UnixNano())
 	p.FromTime = p.FromTime.UTC().Truncate(0)
 	if err := json.NewEncoder(sum).Encode(p); err != nil {

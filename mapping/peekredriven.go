@@ -14,7 +14,7 @@ import (
 
 // A group's backlog has two parts in different streams: its redriven messages, then the queue's.
 
-// redrivenCursor marks a cursor position among the redriven messages.
+// redrivenCursor is the flag bit for a cursor that points into a group's redriven messages.
 const redrivenCursor = uint64(1) << 63
 
 // peekPage returns one page of a view, including the redriven messages of a group's backlog.
@@ -27,7 +27,7 @@ func (s *session) peekPage(ctx context.Context, v *view, p dms.Peek, wanted *fil
 	size := 0
 	for _, part := range parts {
 		rest := p
-		if rest.Limit -= len(page.Messages); rest.Limit > 0 && size < peekAnswer/2 {
+		if rest.Limit -= len(page.Messages); rest.Limit > 0 && size < peekResponseBytes/2 {
 			more, err := part.page(ctx, rest, wanted)
 			if err != nil {
 				return dms.Page{}, err

@@ -4,13 +4,15 @@ import (
 	"context"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 )
 
-// progress is how far a group has come in its queue, at one moment.
+// progress is a snapshot of a consumer group's progress in its queue.
 type progress struct {
 	home.Progress
 	g layout.Group
@@ -21,7 +23,8 @@ func (s *session) progressOf(ctx context.Context, q *project.Queue, g layout.Gro
 	return progress{c, g}, err
 }
 
-// state is what has become of a message with these labels, dead letters apart.
+// state returns the group's state for a message with the given tags, and its visibility deadline if it is in flight. It
+// does not consider dead letters.
 func (p progress) state(seq uint64, labels []string) (dms.State, time.Time) {
 	switch {
 	case !layout.MatchesLabels(p.g.Labels, p.g.Match, labels):
@@ -31,9 +34,55 @@ func (p progress) state(seq uint64, labels []string) (dms.State, time.Time) {
 	case p.Settled(seq):
 		return dms.Settled, time.Time{}
 	case p.Told > 0 && seq > p.Told && seq <= p.Read:
-		return dms.Delivered, time.Time{} // or settled, or waiting
+		return dms.Delivered, time.Time{} // the coordinator's report was truncated, so the message may also be settled or waiting
 	case p.View(seq).Until > 0:
 		return dms.Leased, time.UnixMilli(p.View(seq).Until)
 	}
 	return dms.Waiting, time.Time{}
+}
+
+// counters computes a group's counters from the stream state and the group's progress. They are exact if no message is
+// in flight.
+func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState, view dms.GroupView) (c dms.Counters, err error) {
+	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
+	if view.Counters {
+		c.Produced = int64(state.Msgs)
+		meant := state.Msgs // retained messages that match the group's tag filter
+		if len(g.Labels) > 0 {
+			if meant, err = s.CountLabelled(ctx, q, g, 1); err != nil {
+				return c, project.ToError(err)
+			}
+		}
+		var available, outstanding uint64
+		if state.Msgs > 0 { // asking the coordinator of an empty queue would keep the queue from hibernating
+			if available, outstanding, err = s.Backlog(ctx, q, g, state); err != nil {
+				return c, project.ToError(err)
+			}
+		}
+		available = min(available, meant)
+		c.Available, c.OutstandingNow = int64(available), int64(outstanding)
+		c.Consumed = int64(meant - available)
+		if g.Redriven {
+			left, out, err := s.Left(ctx, q, ref, dms.Redriven)
+			if err != nil {
+				return c, project.ToError(err)
+			}
+			c.Available += left
+			c.OutstandingNow += out
+		}
+	}
+	if view.DeadLetters && q.DeadLetters() {
+		produced, err := s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
+		if err != nil {
+			return c, project.ToError(err)
+		}
+		if produced > 0 {
+			left, _, err := s.Left(ctx, q, ref, dms.Dead)
+			if err != nil {
+				return c, project.ToError(err)
+			}
+			c.DeadProduced, c.DeadAvailable = int64(produced), left
+		}
+	}
+	return c, nil
 }

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"dms/mapping/dms"
 	"dms/mapping/filter"
 	"dms/mapping/home"
@@ -14,14 +16,12 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
-
-	"github.com/google/uuid"
 )
 
-// Purge removes messages and returns how many, or how many it would remove. It takes those that are there when it begins.
+// Purge removes the messages that exist when the call starts, and returns their number. A dry run only counts them.
 //
-// The messages of a queue are removed for all its groups. One that is handed out can still be acknowledged, and is not
-// offered again. The backlog of one group is removed by moving the group to the end, and the queue keeps the messages. Both also
+// Purging a queue removes its messages for all groups. An in-flight message can still be acknowledged, but is not
+// redelivered. Purging one group's backlog seeks the group to the end, and the queue keeps the messages. Both also
 // remove redriven messages.
 func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
 	if err := p.Validate(); err != nil {
@@ -38,7 +38,7 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 // purgeSource is Purge without the redriven messages.
 func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
 	if p.Source == dms.InBacklog {
-		m, err := b.moveGroup(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, seek{dms.Position{To: dms.AtEnd}, p.DryRun, true})
+		m, err := b.seekGroup(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, seek{dms.Position{To: dms.AtEnd}, p.DryRun, true})
 		return m.Skipped, err
 	}
 	s, release, err := b.session(ctx, ref.Project)
@@ -60,7 +60,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 		}
 	}
 	if len(p.Sequences) > 0 || p.Cause != "" {
-		return s.purgeChosen(ctx, q, p)
+		return s.purgeSelected(ctx, q, p)
 	}
 	stream, filter := layout.StreamName(ref.Queue), ""
 	letters := int64(0)
@@ -87,16 +87,16 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 		n, last, err = s.purgeUpTo(ctx, stream, filter, p.DryRun)
 	}
 	if streams.NoStream(err) && stream != layout.StreamName(ref.Queue) {
-		return 0, nil // there has never been anything
+		return 0, nil // the stream was never created, so there is nothing to purge
 	}
 	if p.Source == dms.InDead {
-		n = min(n, letters) // those that were acknowledged lie there, too
+		n = min(n, letters) // exclude acknowledged dead letters, which the stream also holds
 	}
 	if err != nil || p.DryRun {
 		return n, project.ToError(err)
 	}
 	if p.Source == dms.InDelay && !s.b.Serving() {
-		return n, nil // nodes of an earlier version move them
+		return n, nil // no coordinator to notify: nodes of an earlier version move the delayed messages
 	}
 	if p.Source == dms.InDelay {
 		_, err := home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last})
@@ -112,8 +112,9 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 	return n, nil
 }
 
-// purgeChosen removes single dead letters, but none that is handed out. It holds them as a redrive does.
-func (s *session) purgeChosen(ctx context.Context, q *project.Queue, p dms.Purge) (n int64, err error) {
+// purgeSelected removes the dead letters selected by sequence or cause, except those in flight. Like a redrive, it pauses
+// their delivery meanwhile.
+func (s *session) purgeSelected(ctx context.Context, q *project.Queue, p dms.Purge) (n int64, err error) {
 	if _, err := s.Group(ctx, q, p.Group); err != nil {
 		return 0, err
 	}
@@ -136,7 +137,7 @@ func (s *session) purgeChosen(ctx context.Context, q *project.Queue, p dms.Purge
 	return n, nil
 }
 
-// purgeBatch removes the next chosen dead letters, within the time for which they are held.
+// purgeBatch removes the next batch of selected dead letters. It times out before the pause of their delivery expires.
 func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
@@ -184,8 +185,7 @@ func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group 
 	return n, nil
 }
 
-// skipPurged has the homes skip what was purged. Otherwise they could still read it from a replica that has not purged it
-// yet.
+// skipPurged makes the coordinator skip the purged messages. Otherwise it could still read them from a lagging replica.
 func (s *session) skipPurged(ctx context.Context, q *project.Queue, p dms.Purge, last uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
@@ -207,9 +207,8 @@ func (s *session) skipPurged(ctx context.Context, q *project.Queue, p dms.Purge,
 	return failed
 }
 
-// purgeUpTo removes what the stream holds now, as far as it matches the filter, or counts
-// it, and returns the last sequence. A request that is repeated after its answer was lost removes nothing more, so that
-// the count is taken before.
+// purgeUpTo removes the stream's current messages that match the filter, or only counts them, and returns the last
+// sequence. It counts before purging, because a purge that is retried after a lost response would report zero.
 func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bool) (purged int64, last uint64, err error) {
 	info, err := s.Info(ctx, stream, nil)
 	if err != nil {
@@ -226,4 +225,43 @@ func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bo
 		return 0, 0, fmt.Errorf("purge %s: %w", stream, err)
 	}
 	return int64(n), info.State.LastSeq, nil
+}
+
+// purgeRedriven removes the redriven messages of one group, or of all groups, and returns how many were unsettled.
+func (b *Broker) purgeRedriven(ctx context.Context, ref dms.QueueRef, p dms.Purge) (n int64, err error) {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	q, err := s.Queue(ctx, ref.Queue)
+	if err != nil {
+		return 0, err
+	}
+	r, err := s.FreshRecord(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	for _, g := range r.Groups {
+		if !g.Redriven || p.Group != "" && p.Group != g.ID {
+			continue
+		}
+		group := dms.GroupRef{QueueRef: ref, Group: g.ID}
+		left, _, err := s.Left(ctx, q, group, dms.Redriven)
+		if err != nil {
+			return 0, err
+		}
+		if n += left; p.DryRun {
+			continue
+		}
+		s.announceRedrivenPurge(ctx, q, g)
+		_, last, err := s.purgeUpTo(ctx, layout.DeadStream, layout.RedrivenFilter(group), false)
+		if err == nil {
+			_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: g.ID, Kind: dms.Redriven, Seq: last + 1, Purged: true})
+		}
+		if err != nil && !streams.NoStream(err) {
+			return 0, err
+		}
+	}
+	return n, nil
 }

@@ -37,7 +37,7 @@ type hook struct {
 type hookRequest struct {
 	*http.Request
 	raw  []byte
-	body string // of the message
+	body string // the delivered message's body
 	at   time.Time
 }
 
@@ -92,7 +92,7 @@ func (h *hook) want(want ...string) []hookRequest {
 	return all
 }
 
-// target sends one request at a time, unless settings has a concurrency.
+// target returns a routing to this endpoint. Its concurrency is 1 unless settings specifies another.
 func (h *hook) target(settings dms.HTTPTarget) dms.Routing {
 	settings.URL, settings.Secret, settings.Concurrency = h.url, hookSecret, max(settings.Concurrency, 1)
 	return dms.Routing{Target: &dms.GroupTarget{HTTP: &settings}}
@@ -137,7 +137,7 @@ func (testEndpoint) DeadLetter(dms.PushRequest) (dms.Message, error) {
 	return dms.Message{Payload: payload("envelope")}, nil
 }
 
-// useKeys has the next broker seal with these keys, newest first.
+// useKeys makes the next broker encrypt target secrets with these keys, newest first.
 func (ps *pubSub) useKeys(ids ...byte) {
 	o := Options{Pusher: webhook.NewPusher(webhook.PushOptions{Allowed: []webhook.Allowed{{Network: netip.MustParsePrefix("127.0.0.1/32"), Plain: true}}})}
 	o.CompileEndpoint = func(g dms.GroupRef, _, _ map[string]string) (dms.Endpoint, error) {
@@ -181,7 +181,7 @@ func TestPushDeliversMatchingCopiesAfterHibernation(t *testing.T) {
 	g := ps.group(to, "g", r)
 	paused := targeting(to)
 	paused.Target.Paused = true
-	ps.group(source, "after", paused) // an HTTP target is no hop, whichever comes first
+	ps.group(source, "after", paused) // an HTTP target does not count as a forwarding hop, whichever group is created first
 	testkit.Eventually(t, func() (string, bool) {
 		asleep, err := ps.b.Sleep(t.Context(), to, 0)
 		return fmt.Sprint("still active: ", err), asleep
@@ -215,9 +215,9 @@ func TestPushRetriesThroughARestartThenDeadLettersAndRedrives(t *testing.T) {
 		}
 		return http.StatusNoContent
 	})
-	source := ps.create(dms.NewQueue{Name: "source", Mode: dms.FIFO, MaxConsumeCount: 1}) // which does not apply to the target
+	source := ps.create(dms.NewQueue{Name: "source", Mode: dms.FIFO, MaxConsumeCount: 1}) // the queue's attempt limit does not apply to an HTTP target
 	r := h.target(dms.HTTPTarget{MaxAttempts: 2, Concurrency: 8})
-	const backoff = 8 * time.Second // the first broker must stop before it ends
+	const backoff = 8 * time.Second // long enough for the first broker to stop before the retry
 	r.Delivery.Retry = dms.Backoff{Min: backoff, Max: backoff}
 	g := ps.group(source, "g", r)
 	send(t, ps.b, source, "bad", "next")
@@ -300,7 +300,7 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 		if n > 3 {
 			return http.StatusOK
 		}
-		// What a successor would find if the node crashed now.
+		// Read the state that a new coordinator would find if the node crashed now.
 		journal, err := s.ReadUnserved(r.Context(), q, nil)
 		if err != nil {
 			t.Error(err)

@@ -11,18 +11,21 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A queue that is being made is not counted yet. So the less room a project has left, the fewer queues a node makes at the same time.
-// For the last few, the nodes take turns. A creation that another node began earlier, with more room left, can still exceed the limit.
+// A queue that is being created is not counted yet. The closer a project is to its queue limit, the fewer queues a node
+// therefore creates concurrently. The last few are created under a cluster-wide lock. A creation that another node
+// started earlier, further from the limit, can still exceed it.
 
 const (
-	madeAtOnce = 16                  // queues of a project with much room, on one node
-	turnWithin = 2 * streams.HoldFor // those ahead may have to make the project's own streams
-	// countLasts is how long a count of queues holds after the node has heard of a record, which shows that it has missed none.
-	// After countEnds it holds no more: a node that makes queues with their streams announces nothing.
-	countLasts = 2 * time.Second
-	countEnds  = 30 * time.Second
-	// countedRoom is how many queues for each node must have room by such a count, since announcements may be on their way.
-	countedRoom = 4
+	maxConcurrentCreates = 16                  // concurrent queue creations per project and node, far from the queue limit
+	createSlotTimeout    = 2 * streams.HoldFor // long, because earlier creations may have to create the project's shared streams
+	// countTTL is how long a cached queue count stays valid after a record-change notification, whose sequence proves
+	// that none was lost. maxCountAge is its maximum age, because queues that are created with a stream are not
+	// announced.
+	countTTL    = 2 * time.Second
+	maxCountAge = 30 * time.Second
+	// countHeadroom is the headroom below the queue limit, per node, that is required to trust a cached count, because
+	// creation notifications may be in transit.
+	countHeadroom = 4
 )
 
 // queueLimit is a project's limit on either its queues or its topics.
@@ -31,7 +34,7 @@ type queueLimit struct {
 	topics bool
 }
 
-// kind names what the limit counts, and the flag that changes it.
+// kind returns "queues" or "topics", which is also the name of the CLI flag that changes the limit.
 func (l queueLimit) kind() string {
 	if l.topics {
 		return "topics"
@@ -52,20 +55,21 @@ func limitFor(q dms.NewQueue, l tenancy.Limits) queueLimit {
 	return queueLimit{most: l.Queues}
 }
 
-// recentCount spares a project that makes many queues without streams a list of all for each.
+// recentCount caches a project's queue count, so that creating many hibernated queues does not list all queues each
+// time.
 type recentCount struct {
-	mu      sync.Mutex
-	heard   int       // queues that any node has made, or put to sleep for the first time, since the session began
-	counted int       // how many queues there were
-	then    int       // heard, before they were counted
-	at      time.Time // when that was
+	mu              sync.Mutex
+	notified        int       // notifications of created or first-time hibernated queues since the session began
+	counted         int       // number of queues at the last count, plus local creations since
+	notifiedAtCount int       // number of queue notifications received before the last count
+	at              time.Time // when the last count began
 
-	sequence       uint64    // of the last record that was announced
-	announced      time.Time // when that was
-	gaps, gapsThen int       // in the announcements: so far, and before the queues were counted
+	sequence          uint64    // sequence of the latest record-change notification
+	announced         time.Time // when the latest notification arrived
+	gaps, gapsAtCount int       // gaps in the notifications: in total, and before the last count
 }
 
-// follow takes the sequence of each record that is announced.
+// follow records the sequence of a record-change notification, to detect lost ones.
 func (c *recentCount) follow(sequence uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,51 +79,53 @@ func (c *recentCount) follow(sequence uint64) {
 	c.sequence, c.announced = sequence, time.Now()
 }
 
-func (c *recentCount) hear() {
+func (c *recentCount) noteQueue() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.heard++
+	c.notified++
 }
 
-// take returns how many queues there are at most, or 0 if that is not known. It counts one more, which the caller is going to make.
+// take returns an upper bound on the number of queues, or 0 if the cached count is invalid. It then adds one for the
+// queue that the caller will create.
 func (c *recentCount) take() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if age := time.Since(c.at); c.gaps != c.gapsThen || age > countEnds || min(age, time.Since(c.announced)) > countLasts {
+	if age := time.Since(c.at); c.gaps != c.gapsAtCount || age > maxCountAge || min(age, time.Since(c.announced)) > countTTL {
 		return 0
 	}
-	n := c.counted + c.heard - c.then
-	c.counted++ // it may be heard of late
+	n := c.counted + c.notified - c.notifiedAtCount
+	c.counted++ // count the new queue now, because its notification may arrive late
 	return n
 }
 
-// begin is called before queues are counted, and its result with their number.
+// begin must be called before the queues are counted. The returned function stores the result.
 func (c *recentCount) begin() (end func(counted int)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	then, gaps, at := c.heard, c.gaps, time.Now()
+	then, gaps, at := c.notified, c.gaps, time.Now()
 	return func(counted int) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.counted, c.then, c.gapsThen, c.at = counted, then, gaps, at
+		c.counted, c.notifiedAtCount, c.gapsAtCount, c.at = counted, then, gaps, at
 	}
 }
 
-// countBeforeMaking waits for the turn to make a queue, and returns how many there are. The turn lasts until done is called.
-func (s *session) countBeforeMaking(ctx context.Context, limit queueLimit, asleep bool) (existing int, done func(), err error) {
-	waiting, cancel := context.WithTimeout(ctx, turnWithin)
+// countBeforeCreate acquires a slot to create a queue, and returns the current number of queues. done releases the
+// slot.
+func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, asleep bool) (existing int, done func(), err error) {
+	waiting, cancel := context.WithTimeout(ctx, createSlotTimeout)
 	defer cancel()
 	for weight := int64(1); ; {
-		if err := s.making.Acquire(waiting, weight); err != nil {
+		if err := s.creating.Acquire(waiting, weight); err != nil {
 			return 0, nil, project.ToError(err)
 		}
-		done = func() { s.making.Release(weight) }
+		done = func() { s.creating.Release(weight) }
 		if existing, err = s.countQueues(ctx, limit, asleep); err != nil {
 			done()
 			return 0, nil, err
 		}
-		share := int64(max((limit.most-existing)/s.Host.NodeCount(), 1)) // of this node in the room that is left
-		needed := (madeAtOnce + share - 1) / share
+		share := int64(max((limit.most-existing)/s.Host.NodeCount(), 1)) // this node's share of the remaining queue limit
+		needed := (maxConcurrentCreates + share - 1) / share
 		switch {
 		case existing >= limit.most || needed <= weight && (share > 1 || s.Host.NodeCount() < 2):
 			return existing, done, nil
@@ -131,7 +137,8 @@ func (s *session) countBeforeMaking(ctx context.Context, limit queueLimit, aslee
 	}
 }
 
-// countUnderLock extends this node's turn, which endTurn ends, to all nodes, and counts again.
+// countUnderLock takes the cluster-wide lock for queue creation, and counts the queues again. done releases the lock
+// and calls endTurn, which releases the caller's local slot.
 func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn func()) (existing int, done func(), err error) {
 	unlock, err := s.Lock(ctx, "queues")
 	if err != nil {
@@ -149,17 +156,18 @@ func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn 
 	return existing, done, nil
 }
 
-// countQueues returns how many queues there are at most. At the limit it leaves out deleted ones, and tells topics from queues.
-// While queues are made asleep, each node hears of each, and a recent count does for all but the last ones.
+// countQueues returns an upper bound on the number of queues. At the limit it counts exactly, excluding deleted queues
+// and separating topics from queues. If queues are created in hibernation (asleep), every creation is announced, so a
+// cached count suffices except near the limit.
 func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool) (int, error) {
-	if asleep { // calls that come together wait for the count of the first, unless that hangs
+	if asleep { // concurrent calls share the first one's count, unless it takes too long
 		waiting, cancel := context.WithTimeout(ctx, streams.LongestPause)
 		defer cancel()
 		if s.counting.Acquire(waiting, 1) == nil {
 			defer s.counting.Release(1)
 		}
 	}
-	if n := s.queueCount.take(); asleep && n > 0 && limit.most-n >= countedRoom*s.Host.NodeCount() {
+	if n := s.queueCount.take(); asleep && n > 0 && limit.most-n >= countHeadroom*s.Host.NodeCount() {
 		return n, nil
 	}
 	counted := s.queueCount.begin()
@@ -167,7 +175,7 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool
 	if err != nil {
 		return 0, err
 	}
-	if asleep { // a count lasts only while every node marks the names of the streams that it makes
+	if asleep { // caching is safe only once every node calls MarkName before it creates a stream
 		counted(n)
 	}
 	if n < limit.most {

@@ -10,11 +10,11 @@ import (
 	"dms/mapping/dms"
 )
 
-func TestQueuesThatAreMadeAtOnceKeepToTheLimit(t *testing.T) {
+func TestConcurrentQueueCreationRespectsTheLimit(t *testing.T) {
 	p := newProject(t)
 	p.Limits.Queues = 5
 	b := newBroker(t, p, 0, 1)
-	b.madeAsleep = func() bool { return true }
+	b.createsHibernated = func() bool { return true }
 	var makers sync.WaitGroup
 	for i := range 20 {
 		makers.Go(func() {
@@ -29,12 +29,12 @@ func TestQueuesThatAreMadeAtOnceKeepToTheLimit(t *testing.T) {
 	}
 }
 
-// A node that has counted a moment ago knows of the queues that another has made since.
+// A node's cached queue count includes the queues that another node has created since.
 func TestQueuesOfAnotherNodeCountForTheLimit(t *testing.T) {
 	p := newProject(t)
-	p.Limits.Queues = 4*madeAtOnce + 4
+	p.Limits.Queues = 4*maxConcurrentCreates + 4
 	slow, fast := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-	slow.madeAsleep, fast.madeAsleep = func() bool { return true }, func() bool { return true }
+	slow.createsHibernated, fast.createsHibernated = func() bool { return true }, func() bool { return true }
 	create := func(b *Broker, i int) error {
 		_, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal})
 		return err
@@ -52,7 +52,7 @@ func TestQueuesOfAnotherNodeCountForTheLimit(t *testing.T) {
 	wantCode(t, create(fast, p.Limits.Queues), dms.QuotaExceeded)
 }
 
-func TestARecentCountOfQueuesOnlyGrowsAndEnds(t *testing.T) {
+func TestCachedQueueCountOnlyGrowsAndExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c recentCount
 		want := func(n int) {
@@ -61,31 +61,31 @@ func TestARecentCountOfQueuesOnlyGrowsAndEnds(t *testing.T) {
 				t.Errorf("at most %d queues, want %d", got, n)
 			}
 		}
-		c.hear()
+		c.noteQueue()
 		want(0)
 		counted := c.begin()
-		c.hear() // the count may have missed it
+		c.noteQueue() // a queue created during the count, which may have missed it
 		counted(7)
 		want(8)
 		want(9)
-		c.hear()
+		c.noteQueue()
 		want(11)
-		time.Sleep(countLasts + time.Millisecond)
+		time.Sleep(countTTL + time.Millisecond)
 		want(0)
 	})
 }
 
-func TestACountOfQueuesHoldsWhileNoAnnouncementIsMissed(t *testing.T) {
+func TestCachedQueueCountIsValidUntilAnAnnouncementIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c recentCount
 		c.begin()(7)
 		begin := time.Now()
-		for c.take() > 0 && time.Since(begin) < 2*countEnds {
+		for c.take() > 0 && time.Since(begin) < 2*maxCountAge {
 			time.Sleep(time.Second)
 			c.follow(c.sequence + 1)
 		}
-		if held := time.Since(begin) - time.Second; held != countEnds {
-			t.Errorf("the count has held for %v, want %v", held, countEnds)
+		if held := time.Since(begin) - time.Second; held != maxCountAge {
+			t.Errorf("the count has held for %v, want %v", held, maxCountAge)
 		}
 		c.begin()(7)
 		if c.follow(c.sequence + 2); c.take() != 0 {

@@ -6,18 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
-// CreateQueue makes a queue. When it returns, every node can use it.
+// CreateQueue creates a queue. When it returns, every node can use the queue.
 func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
 	if err := q.Validate(); err != nil {
 		return dms.Queue{}, err
@@ -31,16 +32,16 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	if err != nil {
 		return dms.Queue{}, project.ToError(err)
 	}
-	// Whoever makes a queue again hears that it exists, whatever else is in the way.
+	// "Queue exists" takes precedence over any other rejection, so that a repeated creation always gets that error.
 	refuse := func(err error) (dms.Queue, error) { return dms.Queue{}, cmp.Or(s.CheckNameFree(ctx, q.Name), err) }
-	asleep := b.madeAsleep != nil && b.madeAsleep()
+	asleep := b.createsHibernated != nil && b.createsHibernated()
 	limit := limitFor(q, limits.Limits)
 	if limit.topics && limit.most > 0 {
 		if err := b.enableRouting(ctx, id, false); err != nil {
 			return dms.Queue{}, err
 		}
 	}
-	existing, done, err := s.countBeforeMaking(ctx, limit, asleep)
+	existing, done, err := s.countBeforeCreate(ctx, limit, asleep)
 	if err != nil {
 		return dms.Queue{}, err
 	}
@@ -48,23 +49,23 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	if existing >= limit.most {
 		return refuse(limit.exceeded())
 	}
-	if b.crowded != nil && b.crowded() {
+	if b.nearStreamLimit != nil && b.nearStreamLimit() {
 		return refuse(project.ErrNoRoom)
 	}
-	if err := s.prepareHomes(ctx, existing == 0 && !limit.topics); err != nil {
+	if err := s.prepareJournals(ctx, existing == 0 && !limit.topics); err != nil {
 		return dms.Queue{}, project.ToError(err)
 	}
 	if err := s.checkHopRedrive(ctx, q.Name, nil, q.SQS); err != nil {
 		return refuse(err)
 	}
 	if q.DeadLetters() {
-		// The stream of dead letters is made first. If there is no room for it, the queue cannot be made.
+		// Create the dead-letter stream first. If the cluster has no capacity for it, the queue must not be created.
 		if err := s.DeadStore.Ensure(ctx); err != nil {
 			return dms.Queue{}, project.ToError(err)
 		}
 	}
-	// The id and the creation time are chosen once: a repeated request of ours makes the same queue, and only one of the same
-	// name but another id is in the way.
+	// The ID and the creation time are chosen once, so internal retries are idempotent. Only a queue with the same name
+	// and a different ID is a conflict.
 	made := dms.Queue{
 		NewQueue: q, Ref: dms.QueueRef{Project: id, Queue: dms.NewQueueID()},
 		Created: time.Now().Truncate(time.Millisecond), Retention: cmp.Or(q.KeepFor, dms.Retention),
@@ -73,7 +74,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	if asleep {
 		err = s.MakeAsleep(ctx, made, config)
 	} else {
-		err = s.makeAwake(ctx, made.Ref.Queue, q.Name, config)
+		err = s.createWithStream(ctx, made.Ref.Queue, q.Name, config)
 	}
 	if err != nil {
 		return dms.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
@@ -81,9 +82,9 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	return made, nil
 }
 
-// makeAwake makes a queue with its stream.
-func (s *session) makeAwake(ctx context.Context, id dms.QueueID, name string, config jetstream.StreamConfig) error {
-	for end := time.Now().Add(nameSettles); ; {
+// createWithStream creates a queue together with its stream.
+func (s *session) createWithStream(ctx context.Context, id dms.QueueID, name string, config jetstream.StreamConfig) error {
+	for end := time.Now().Add(nameListingTimeout); ; {
 		if err := s.CheckNameFree(ctx, name); err != nil {
 			return err
 		}
@@ -93,7 +94,7 @@ func (s *session) makeAwake(ctx context.Context, id dms.QueueID, name string, co
 		err := s.Create(ctx, config)
 		switch {
 		case err == nil:
-			// A queue of this name may have fallen asleep meanwhile, and left it to the new stream.
+			// A queue with this name may have hibernated meanwhile, which freed its name subject for the new stream.
 			if owner, err := s.OwnerOfName(ctx, name); err != nil || owner != "" {
 				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.EndStream(ctx, id, config.Name))
 			}
@@ -103,19 +104,19 @@ func (s *session) makeAwake(ctx context.Context, id dms.QueueID, name string, co
 		case time.Now().After(end):
 			return project.NameTaken(name)
 		}
-		// The name is in use. If no stream in the list has it, one is just being made or deleted, and the list will show
-		// in a moment which of the two.
+		// The name is in use. If no listed stream has it, a stream is being created or deleted, so wait for the listing
+		// to show which.
 		if !streams.Sleep(ctx, streams.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// prepareHomes makes the stream of journals with the first queue of a project. If there is no room for it, nobody could
-// consume.
-func (s *session) prepareHomes(ctx context.Context, first bool) error {
+// prepareJournals creates the journal stream along with a project's first queue. Without capacity for that stream, no
+// queue could be consumed.
+func (s *session) prepareJournals(ctx context.Context, first bool) error {
 	if !s.b.Serving() {
-		return nil // earlier versions would not know it
+		return nil // earlier versions do not support the journal stream
 	}
 	if err := s.GroupsStore.Ensure(ctx); err != nil || !first {
 		return err
@@ -123,10 +124,10 @@ func (s *session) prepareHomes(ctx context.Context, first bool) error {
 	return s.NoteMigrated(ctx)
 }
 
-// nameSettles is how long it may take until the list shows that a queue was made or deleted.
-const nameSettles = 2 * time.Second
+// nameListingTimeout is how long a queue's creation or deletion may take to appear in the stream listing.
+const nameListingTimeout = 2 * time.Second
 
-// Queues lists all queues of the id, newest first.
+// Queues lists all queues of a project, newest first.
 func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
@@ -143,7 +144,7 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue,
 	queues := make([]dms.Queue, len(all))
 	for i, q := range all {
 		queues[i] = q.Queue
-		if q.Record != nil { // otherwise it stands as it was made, so that it can be deleted
+		if q.Record != nil { // a queue with an unreadable record is listed with its original settings, so that it can be deleted
 			queues[i].Groups = len(q.Record.Groups)
 			q.Record.Attributes.Apply(&queues[i])
 		}
@@ -151,7 +152,7 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue,
 	return queues, nil
 }
 
-// Queue returns one queue with its present counters.
+// Queue returns one queue with its current counters.
 func (b *Broker) Queue(ctx context.Context, ref dms.QueueRef) (dms.Queue, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -186,7 +187,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	}
 	defer release()
 	found, _, err := s.ReadQueue(ctx, ref)
-	if project.Unreadable(err) { // all that matters here is its name, which is free when there is no queue that has it
+	if project.Unreadable(err) { // only the name is needed, and it becomes free anyway once the queue is deleted
 		found, err = dms.Queue{Ref: ref}, nil
 	}
 	if err != nil {
@@ -200,9 +201,9 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	if err := s.EndStreams(ctx, ref.Queue, endHome); err != nil {
 		return project.ToError(fmt.Errorf("delete queue %s: %w", ref.Queue, err))
 	}
-	_ = s.Host.Unreadable.Note("queue "+string(ref.Queue), nil) // whatever its record was
-	// The queue is gone; what is left of it cannot be reached by anyone, since ids
-	// are never used again. Failing to remove it costs space, not correctness.
+	_ = s.Host.Unreadable.Note("queue "+string(ref.Queue), nil) // clear any report that the queue's record is unreadable
+	// The queue is deleted. Its leftover data is unreachable, because IDs are never reused, so a failed cleanup only
+	// wastes space.
 	err = errors.Join(
 		s.Records.Purge(ctx, layout.QueueCtlKeys(ref.Queue)...),
 		s.ReleaseName(ctx, found.Name, ref.Queue),
@@ -217,4 +218,70 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted queue; some of its data remains", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
 	}
 	return nil
+}
+
+// CachedNames returns the names of a queue and its group if this node has them in memory, as it does after a request that
+// used them. A name that is not known is empty. The call does no I/O.
+func (b *Broker) CachedNames(ref dms.GroupRef) (queue, group string) {
+	b.mu.Lock()
+	s := b.sessions[ref.Project]
+	b.mu.Unlock()
+	if s == nil {
+		return "", ""
+	}
+	q, ok := s.KnownQueue(ref.Queue)
+	if !ok {
+		return "", ""
+	}
+	return q.Name, q.CachedGroupName(ref.Group)
+}
+
+// UpdateQueue changes a queue's attributes. It writes the record first, and then updates the stream's retention. If the
+// node crashes in between, the next update of the queue applies the retention.
+func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueChange) (dms.Queue, error) {
+	if err := c.Validate(); err != nil {
+		return dms.Queue{}, err
+	}
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return dms.Queue{}, err
+	}
+	defer release()
+	q, err := s.ExistingQueue(ctx, ref)
+	if err != nil {
+		return dms.Queue{}, err
+	}
+	if q.IsTopic() && c.Keep != nil && *c.Keep != q.Keep {
+		return dms.Queue{}, dms.Errorf(dms.BadManageBody, "keep cannot be changed for a topic")
+	}
+	if c.MaxConsumeCount != nil && *c.MaxConsumeCount > 0 {
+		if err := s.DeadStore.Ensure(ctx); err != nil {
+			return dms.Queue{}, project.ToError(err)
+		}
+	}
+	r, err := s.Change(ctx, q, func(r *layout.Record) error {
+		r.Attributes.Change(c)
+		if now := q.Settings(r); !now.DeadLetters() && now.SQS[dms.SQSDeadQueue] != "" {
+			// Drop the redrive policy, so that re-enabling dead-lettering cannot revive a dead-letter queue that the
+			// caller may not use.
+			r.Attributes.SQS = maps.Clone(now.SQS)
+			for _, name := range []string{dms.SQSRedrivePolicy, dms.SQSDeadQueue, dms.SQSDeadQueueARN} {
+				delete(r.Attributes.SQS, name)
+			}
+			// Keep one key: an empty map is not stored, which would restore the queue's creation-time attributes.
+			r.Attributes.SQS[dms.SQSDeadQueue] = ""
+		}
+		return nil
+	})
+	if err != nil {
+		return dms.Queue{}, err
+	}
+	q.Learn(r)
+	if err := s.ApplyRetention(ctx, q); err != nil {
+		return dms.Queue{}, project.ToError(err)
+	}
+	if c.Keep != nil {
+		s.StartRemoving(ctx, q, r)
+	}
+	return b.Queue(ctx, ref)
 }

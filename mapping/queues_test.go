@@ -12,11 +12,11 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// Nodes make queues of the same name at the same moment, some with a stream and some without.
-func TestANameIsGivenOnce(t *testing.T) {
+// Nodes concurrently create queues with the same name, some with a stream and some without.
+func TestQueueNameIsUniqueUnderConcurrentCreation(t *testing.T) {
 	p := newProject(t)
 	nodes := threeNodes(t, p)
-	nodes[2].madeAsleep = nil
+	nodes[2].createsHibernated = nil
 	for round := range 12 {
 		name := fmt.Sprint("queue", round)
 		made := make([]dms.Queue, len(nodes))
@@ -36,7 +36,7 @@ func TestANameIsGivenOnce(t *testing.T) {
 				t.Fatalf("node %d: %v", i, err)
 			}
 		}
-		if len(want) == 0 { // each has met another one that was refused as well
+		if len(want) == 0 { // all creations conflicted with each other and were rejected
 			q, err := nodes[round%3].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal})
 			if err != nil {
 				t.Fatalf("a name stays taken that no queue has: %v", err)
@@ -70,8 +70,8 @@ func TestANameIsGivenOnce(t *testing.T) {
 	}
 }
 
-// Whoever makes a queue again, since the node that made it has died before it was done, hears that it exists and finds it.
-func TestAQueueThatWasHalfMadeIsFound(t *testing.T) {
+// If a node crashes while creating a queue, a retry gets "already exists", and the queue is listed.
+func TestPartlyCreatedQueueIsFound(t *testing.T) {
 	p := newProject(t)
 	b := threeNodes(t, p)[0]
 	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "orders"})
@@ -94,8 +94,8 @@ func TestAQueueThatWasHalfMadeIsFound(t *testing.T) {
 	}
 }
 
-// Versions that wrote the records of a new queue one by one have made buckets that take no batches.
-func TestAQueueIsMadeWhereRecordsWereWrittenOneByOne(t *testing.T) {
+// Earlier versions wrote a new queue's records one by one, and their control buckets do not allow atomic batches.
+func TestQueueCreationUpgradesLegacyControlBucket(t *testing.T) {
 	p := newProject(t)
 	b := threeNodes(t, p)[0]
 	newQueue(t, b, p, dms.NewQueue{Name: "first"})
@@ -115,11 +115,11 @@ func TestAQueueIsMadeWhereRecordsWereWrittenOneByOne(t *testing.T) {
 	}
 }
 
-// The other node has counted the queues a moment before, and does not count again.
-func TestANameIsTakenByAQueueThatWasJustMadeWithItsStream(t *testing.T) {
+// The other node uses a cached queue count that predates the new stream.
+func TestNameIsTakenByQueueJustCreatedWithAStream(t *testing.T) {
 	p := newProject(t)
 	nodes := threeNodes(t, p)
-	nodes[1].madeAsleep = nil
+	nodes[1].createsHibernated = nil
 	for i := range 3 {
 		newQueue(t, nodes[0], p, dms.NewQueue{Name: fmt.Sprint("asleep", i)})
 		awake := dms.NewQueue{Name: fmt.Sprint("awake", i), Mode: dms.Normal}
@@ -129,8 +129,9 @@ func TestANameIsTakenByAQueueThatWasJustMadeWithItsStream(t *testing.T) {
 	}
 }
 
-// Until queues are made asleep, a node of an earlier version may make streams, and it marks no names.
-func TestANameIsTakenByAStreamThatWasMadeBeforeQueuesWereMadeAsleep(t *testing.T) {
+// Until queues are created in hibernation, a node of an earlier version may create streams without writing name
+// records.
+func TestNameIsTakenByStreamOfEarlierVersion(t *testing.T) {
 	f := newFixture(t, dms.NewQueue{})
 	s, _ := f.opened(t)
 	newQueue(t, f.b, f.p, dms.NewQueue{Name: "counted"})
@@ -141,7 +142,7 @@ func TestANameIsTakenByAStreamThatWasMadeBeforeQueuesWereMadeAsleep(t *testing.T
 	if err := s.Create(t.Context(), layout.QueueConfig(dms.NewQueueID(), unmarked, time.Now())); err != nil {
 		t.Fatal(err)
 	}
-	f.b.madeAsleep = func() bool { return true }
+	f.b.createsHibernated = func() bool { return true }
 	_, err := f.b.CreateQueue(t.Context(), f.p.ID, unmarked)
 	wantCode(t, err, dms.QueueExists)
 }

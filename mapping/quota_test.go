@@ -10,7 +10,7 @@ import (
 	"dms/mapping/project"
 )
 
-// JetStream does not count what a node stores that is down, or has just come back.
+// JetStream's usage omits the storage of a node that is down or has just restarted.
 func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	own := enginetest.Start(t)
@@ -21,7 +21,7 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	queue, _ := newQueue(t, b, p, dms.NewQueue{})
 	req := dms.Send{Messages: []dms.Message{{Payload: payload(strings.Repeat("x", 200_000))}}}
 	stored := 0
-	// What was sent a moment ago counts twice, so that a refusal is believed when it lasts.
+	// Recent sends are counted twice, so the project is full only if the rejections persist.
 	fill := func(b *Broker) {
 		t.Helper()
 		tick := time.NewTicker(500 * time.Millisecond)

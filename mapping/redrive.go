@@ -17,12 +17,12 @@ import (
 	"github.com/google/uuid"
 )
 
-// Redrive starts a job that moves dead letters of the group back to it, or to a queue, or it counts them. It takes those
-// that are there when it begins, and that no consumer of dead letters has acknowledged.
+// Redrive starts a job that moves a group's dead letters back to the group, or to a queue. A dry run only counts them.
+// The job covers the unacknowledged dead letters that exist when it starts.
 //
-// Every message is stored at its target before it is removed from the dead letters, under an id
-// made of the job and its sequence. What is repeated within two minutes is stored once; when a
-// node dies and the job goes on later than that, a message may be delivered twice.
+// Each message is stored at its destination before its dead letter is removed, under an ID derived from the job and the
+// sequence. A retry within two minutes is deduplicated. If a node fails and the job resumes later than that, a message
+// may be delivered twice.
 func (b *Broker) Redrive(ctx context.Context, ref dms.GroupRef, req dms.Redrive) (dms.Job, error) {
 	if err := req.Validate(); err != nil {
 		return dms.Job{}, err
@@ -77,7 +77,7 @@ func (s *session) startJob(ctx context.Context, j layout.Job) (dms.Job, error) {
 		return dms.Job{}, err
 	}
 	defer unlock()
-	if err := s.mayStart(ctx); err != nil {
+	if err := s.checkJobLimits(ctx); err != nil {
 		return dms.Job{}, project.ToError(err)
 	}
 	id := dms.JobID(uuid.NewString())
@@ -89,8 +89,8 @@ func (s *session) startJob(ctx context.Context, j layout.Job) (dms.Job, error) {
 	return s.jobOf(id, j), nil
 }
 
-// mayStart refuses a job if the project has as many as it may have.
-func (s *session) mayStart(ctx context.Context) error {
+// checkJobLimits returns an error if the project has reached its limit of running or recorded jobs.
+func (s *session) checkJobLimits(ctx context.Context) error {
 	ids, err := s.jobIDs(ctx)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (s *session) mayStart(ctx context.Context) error {
 		if err != nil && !project.Unreadable(err) {
 			return err
 		}
-		if revision > 0 && !j.Ended() || err != nil { // it may run elsewhere
+		if revision > 0 && !j.Ended() || err != nil { // a job with an unreadable record may be running on another node
 			running++
 		}
 	}
@@ -111,17 +111,18 @@ func (s *session) mayStart(ctx context.Context) error {
 	return nil
 }
 
-// redrive is a job that this node works on.
+// redrive is a redrive job or move task that is running on this node.
 type redrive struct {
 	layout.Job
 	s        *session
-	q        *project.Queue // where the dead letters are from
+	q        *project.Queue // the source queue of the dead letters
 	ref      dms.GroupRef
 	id       dms.JobID
 	revision uint64
 	wanted   *filter.Filter
-	target   *project.Queue // nil for dms.ToGroup
-	// unremoved are dead letters that are at their target, and count as moved. Their removal may have failed only in part.
+	target   *project.Queue // the destination queue; nil for dms.ToGroup
+	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is
+	// not confirmed. A failed removal may have deleted some of them.
 	unremoved []uint64
 	task      moveTask // used if Request.Queued
 }
@@ -152,7 +153,7 @@ func (r *redrive) prepare(ctx context.Context) (err error) {
 	return err
 }
 
-// measure finds out up to which dead letter the job goes, and how many there are.
+// measure sets the sequence range and the total number of dead letters that the job covers.
 func (r *redrive) measure(ctx context.Context) error {
 	info, err := r.s.Info(ctx, layout.DeadStream, nil)
 	if streams.NoStream(err) {
@@ -175,7 +176,8 @@ func (r *redrive) measure(ctx context.Context) error {
 	return err
 }
 
-// count counts the dead letters that the job would move, as far as it gets while a request may take.
+// count performs a dry run: it counts the dead letters that the job would move, as far as the request's time limit
+// allows.
 func (r *redrive) count(ctx context.Context) error {
 	if len(r.Request.Sequences) == 0 && r.Request.Search.Empty() {
 		_, leased, err := r.s.Left(ctx, r.q, r.ref, dms.Dead)
@@ -210,7 +212,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 		r.Through = r.End
 		return nil, nil
 	}
-	c, err := r.s.ProgressOf(ctx, r.q, r.ref, dms.Dead) // after the read, or what is acknowledged meanwhile would come back
+	c, err := r.s.ProgressOf(ctx, r.q, r.ref, dms.Dead) // after the scan, or dead letters acknowledged meanwhile would be redriven
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +242,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 			continue
 		}
 		chosen = append(chosen, f)
-		r.Moved++ // unless it fails
+		r.Moved++ // undone if storing the message fails
 		if r.Request.Rate > 0 && len(chosen) >= r.Request.Rate {
 			break // no more than a second's worth at a time
 		}
@@ -248,7 +250,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 	return chosen, nil
 }
 
-// run works on the job until it has ended, or another node has taken it over.
+// run executes the job until it ends or another node takes it over.
 func (r *redrive) run(ctx context.Context) error {
 	defer r.task.release()
 	backoff := streams.NewBackoff(200*time.Millisecond, jobStep/2)
@@ -264,9 +266,9 @@ func (r *redrive) run(ctx context.Context) error {
 			}
 		} else {
 			if backoff.Reset(); r.Failed == 0 {
-				r.Problem = r.task.waiting // an earlier problem was about a step that has succeeded since
+				r.Problem = r.task.waiting // the step succeeded, so replace any earlier error message
 			}
-			if r.through() && r.State == dms.JobRunning {
+			if r.complete() && r.State == dms.JobRunning {
 				r.State = dms.JobDone
 			}
 		}
@@ -283,7 +285,8 @@ func (r *redrive) run(ctx context.Context) error {
 	return nil
 }
 
-// failed decides whether the job ends after a step that has failed.
+// failed records the error of a step, and fails the job if the error is permanent or the request asks to stop on
+// errors.
 func (r *redrive) failed(err error) {
 	r.s.Log.LogAttrs(r.s.Base, slog.LevelWarn, "redrive step failed", slog.String("job", string(r.id)), slog.Any("err", err))
 	own, known := errors.AsType[*dms.Error](project.ToError(err))
@@ -297,7 +300,7 @@ func (r *redrive) failed(err error) {
 	}
 }
 
-// save writes into the job's record how far it is. It notices if the job was cancelled, or another node has taken it over.
+// save writes the job's progress to its record. It detects cancellation, and takeover by another node.
 func (r *redrive) save(ctx context.Context) error {
 	for {
 		revision, err := r.s.writeJob(ctx, r.id, &r.Job, r.revision)
@@ -313,13 +316,13 @@ func (r *redrive) save(ctx context.Context) error {
 		case err != nil:
 			return err
 		case revision == r.revision:
-			if !streams.Sleep(ctx, streams.FirstPause) { // the winning write cannot be read yet
+			if !streams.Sleep(ctx, streams.FirstPause) { // the conflicting write is not visible yet
 				return context.Cause(ctx)
 			}
 		case revision == 0 || now.Owner != r.Owner:
 			return errJobTaken
 		default:
-			r.revision, r.State = revision, now.State // cancelled
+			r.revision, r.State = revision, now.State // the job was cancelled
 		}
 	}
 }

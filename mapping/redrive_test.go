@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// kill makes n dead letters of the group, one after the other.
-func kill(t testing.TB, b *Broker, ref dms.GroupRef, n int) {
+// deadLetterNext dead-letters the group's next n messages, one at a time.
+func deadLetterNext(t testing.TB, b *Broker, ref dms.GroupRef, n int) {
 	t.Helper()
 	for range n {
 		acknowledge(t, b, ref, dms.Live, acks(receiveExactly(t, b, ref, 1), false), 0)
@@ -37,7 +37,7 @@ func finished(t testing.TB, b *Broker, ref dms.GroupRef, id dms.JobID) (j dms.Jo
 	return j
 }
 
-func TestDeadLettersGoBackToTheirGroupAlone(t *testing.T) {
+func TestRedriveToGroupAffectsOnlyThatGroup(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		p := newProject(t)
@@ -50,9 +50,9 @@ func TestDeadLettersGoBackToTheirGroupAlone(t *testing.T) {
 		other := others[0].Ref
 		send(t, a, queue, "a", "b")
 		acknowledge(t, a, other, dms.Live, acks(receiveExactly(t, a, other, 2)), 2)
-		kill(t, a, group, 2)
+		deadLetterNext(t, a, group, 2)
 		got := make(chan []dms.Delivery, 1)
-		go func() { got <- receive(t, b, group, live(10, 50*time.Second)) }() // a poll that waits is woken
+		go func() { got <- receive(t, b, group, live(10, 50*time.Second)) }() // the redrive must wake this waiting poll
 
 		dry, err := a.Redrive(t.Context(), group, dms.Redrive{Target: dms.ToGroup, DryRun: true})
 		if err != nil || dry.Moved != 2 || dry.ID != "" {
@@ -67,7 +67,7 @@ func TestDeadLettersGoBackToTheirGroupAlone(t *testing.T) {
 		}
 		ds := <-got
 		back := bodies(ds)
-		if len(ds) == 1 { // the job had put no more there; one batch is outstanding at a time
+		if len(ds) == 1 { // the job had redriven only one message so far, and only one batch can be in flight
 			acknowledge(t, b, group, dms.Live, acks(ds), 1)
 			ds = receiveExactly(t, b, group, 1)
 			back = append(back, bodies(ds)...)
@@ -78,7 +78,7 @@ func TestDeadLettersGoBackToTheirGroupAlone(t *testing.T) {
 		if ds := receive(t, a, other, live(1, time.Second)); len(ds) > 0 {
 			t.Errorf("the other group got %v", bodies(ds))
 		}
-		// One that fails again is a dead letter again.
+		// A redriven message that fails is dead-lettered again.
 		as := acks(ds)
 		as[len(as)-1].Success = false
 		acknowledge(t, a, group, dms.Live, as, len(as)-1)
@@ -93,8 +93,8 @@ func TestDeadLettersGoBackToTheirGroupAlone(t *testing.T) {
 	})
 }
 
-// Whoever waits when they come back, and wherever the group has begun: each comes once.
-func TestDeadLettersComeBackOnce(t *testing.T) {
+// Each redriven message is delivered once, regardless of waiting polls and the group's start position.
+func TestRedrivenMessagesAreDeliveredOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "1", "2", "3", "4", "5")
@@ -104,7 +104,7 @@ func TestDeadLettersComeBackOnce(t *testing.T) {
 	}
 	late := groups[0].Ref
 	send(t, f.b, f.queue, "a", "b")
-	kill(t, f.b, late, 2)
+	deadLetterNext(t, f.b, late, 2)
 	got := make(chan []dms.Delivery, 1)
 	go func() { got <- receive(t, f.b, late, live(1, 30*time.Second)) }()
 	enginetest.Wait(t, waits(f.b, late))
@@ -123,15 +123,15 @@ func TestDeadLettersComeBackOnce(t *testing.T) {
 	}
 }
 
-func TestDeadLettersGoWhereTheyAreTold(t *testing.T) {
+func TestRedriveUsesRequestedDestination(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		elsewhere, reader := newQueue(t, f.b, f.p, dms.NewQueue{Name: "elsewhere", Mode: mode})
 		send(t, f.b, f.queue, "a", "b", "c")
-		kill(t, f.b, f.group, 3)
+		deadLetterNext(t, f.b, f.group, 3)
 		letters := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10, Search: dms.Search{Text: "B"}})
-		// A chosen one as new into its queue, a searched one elsewhere.
+		// Redrive one dead letter by sequence to its own queue, and one by search to another queue.
 		job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue, Sequences: []uint64{letters[0].Sequence}})
 		if err != nil {
 			t.Fatal(err)
@@ -166,7 +166,7 @@ func TestARedrivenMessageKeepsItsSequence(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
-	kill(t, f.b, f.group, 1)
+	deadLetterNext(t, f.b, f.group, 1)
 	if _, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup}); err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +185,7 @@ func TestAJobCanBeCancelled(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b", "c", "d")
-	kill(t, f.b, f.group, 4)
+	deadLetterNext(t, f.b, f.group, 4)
 	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue, Rate: 1})
 	if err != nil {
 		t.Fatal(err)
@@ -195,7 +195,7 @@ func TestAJobCanBeCancelled(t *testing.T) {
 	}
 	moved := int64(0)
 	enginetest.Wait(t, func() string {
-		busy := f.b.sessions[f.p.ID].jobs.busy() // first, because the job's last step still changes its record
+		busy := f.b.sessions[f.p.ID].jobs.busy() // check this before reading the job, because its last step still changes the record
 		j, err := f.b.Job(t.Context(), f.queue, job.ID)
 		moved = j.Moved
 		if err == nil && j.State == dms.JobCancelled && !busy {
@@ -214,7 +214,7 @@ func TestAJobStopsAtItsFirstFailure(t *testing.T) {
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	elsewhere, _ := newQueue(t, f.b, f.p, dms.NewQueue{Name: "elsewhere"})
 	send(t, f.b, f.queue, "a")
-	kill(t, f.b, f.group, 1)
+	deadLetterNext(t, f.b, f.group, 1)
 	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToOther, Other: dms.NewQueueID()})
 	if !project.Has(err, dms.QueueNotFound) {
 		t.Errorf("a target that is not there: %+v, %v", job, err)
@@ -244,17 +244,17 @@ func TestAJobStopsAtItsFirstFailure(t *testing.T) {
 	}
 }
 
-// A job whose node has died goes on through another one.
+// Another node takes over a job whose node has failed.
 func TestAJobOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
 	queue, group := newQueue(t, a, p, dms.NewQueue{MaxConsumeCount: 1})
-	if _, err := b.Queues(t.Context(), p.ID); err != nil { // it has the project open
+	if _, err := b.Queues(t.Context(), p.ID); err != nil { // makes node b open the project
 		t.Fatal(err)
 	}
 	send(t, a, queue, "a", "b", "c", "d", "e", "f")
-	kill(t, a, group, 6)
+	deadLetterNext(t, a, group, 6)
 	job, err := a.Redrive(t.Context(), group, dms.Redrive{Target: dms.ToQueue, Rate: 2})
 	if err != nil {
 		t.Fatal(err)
@@ -269,13 +269,13 @@ func TestAJobOutlivesItsNode(t *testing.T) {
 		t.Errorf("%d dead letters are left", len(left))
 	}
 	got := bodies(receiveExactly(t, b, group, 6))
-	slices.Sort(got) // messages of a NORMAL queue die in any order
+	slices.Sort(got) // a NORMAL queue dead-letters messages in any order
 	if d := cmp.Diff([]string{"a", "b", "c", "d", "e", "f"}, got); d != "" {
 		t.Errorf("redriven (-want +got):\n%s", d)
 	}
 }
 
-// waits reports that somebody waits for messages of a group.
+// waits returns a condition for enginetest.Wait that is met once a poll is waiting on the group.
 func waits(b *Broker, group dms.GroupRef) func() string {
 	return func() string {
 		told := b.TellGroups([]LogFigures{{Project: group.Project, Name: LogName(group.Queue)}})
@@ -286,12 +286,12 @@ func waits(b *Broker, group dms.GroupRef) func() string {
 	}
 }
 
-// The dead letters go while the job has no answer to their removal, as when a busy leader is late with it.
-func TestAJobCountsWhatItMovedInAStepThatFailed(t *testing.T) {
+// The dead letters are removed, but the job gets no response, as with an overloaded leader.
+func TestJobCountsMessagesMovedInAFailedStep(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b", "c")
-	kill(t, f.b, f.group, 3)
+	deadLetterNext(t, f.b, f.group, 3)
 	s, _ := f.opened(t)
 	store := layout.DeadConfig()
 	store.DenyDelete = true

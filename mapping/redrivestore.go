@@ -18,9 +18,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// How a redrive stores messages at their target, and then removes the dead letters.
+// This file implements a redrive step: store messages at their destination, then remove their dead letters.
 
-// step moves one batch. If it fails before the batch is at its target, the job is as it was, and the next step repeats it with the same ids.
+// step moves one batch. If it fails before the batch is stored at its destination, the job's progress is unchanged, and
+// the next step retries with the same message IDs.
 func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
@@ -33,14 +34,14 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 			return 0, err
 		}
 	}
-	if r.through() {
+	if r.complete() {
 		return 0, nil
 	}
 	release, err := r.holdDeadLetters(ctx)
 	if err != nil {
 		return 0, err
 	}
-	begun := len(r.unremoved) > 0 // some may be at their target, and dead letters still
+	begun := len(r.unremoved) > 0 // some messages may exist both at their destination and as dead letters
 	var redriven line.Runs
 	if !begun {
 		before := r.Job
@@ -62,11 +63,11 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	return moved, err
 }
 
-// through reports whether nothing is left to do.
-func (r *redrive) through() bool { return r.Through >= r.End && len(r.unremoved) == 0 }
+// complete reports whether the job has processed and removed all its dead letters.
+func (r *redrive) complete() bool { return r.Through >= r.End && len(r.unremoved) == 0 }
 
-// storeBatch stores the next dead letters at their target, and notes them for removal. It reports whether it has begun to store.
-// It adds the sequences of those that return to the group to redriven.
+// storeBatch stores the next dead letters at their destination, and marks them for removal. begun reports whether any
+// may have been stored. For a redrive to the group, it adds the messages' new sequences to redriven.
 func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bool, err error) {
 	chosen, err := r.choose(ctx)
 	if err != nil || len(chosen) == 0 {
@@ -110,8 +111,8 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 	return true, nil
 }
 
-// holdDeadLetters stops the group's dead letters from being handed out, and from being moved by other jobs, until release
-// is called. With halfway the time begins again instead, so that the job can repeat the batch before it is over.
+// holdDeadLetters pauses delivery of the group's dead letters, and locks them against other jobs, until release is
+// called. If halfway is true, release renews the pause instead, so that the job can retry a partly moved batch.
 func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven line.Runs), err error) {
 	hold := home.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
 	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
@@ -132,11 +133,11 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 		if hold.Moved, hold.Stored = moved, redriven; !halfway {
 			hold.For = 0
 		}
-		_, _ = home.Ask(ctx, r.s.Homes, r.q, home.ToHold, hold) // should this fail, it ends by itself
+		_, _ = home.Ask(ctx, r.s.Homes, r.q, home.ToHold, hold) // if this request fails, the pause expires by itself
 	}, nil
 }
 
-// store stores the messages at their target.
+// store publishes the messages to the job's destination.
 func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 	if r.target == nil {
 		defer project.Forget(out)
@@ -158,7 +159,7 @@ func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 	return r.s.Store(ctx, r.target, fit, nil)
 }
 
-// forTarget is a dead letter as its target stores it.
+// forTarget converts a dead letter to the message to publish to the job's destination.
 func (r *redrive) forTarget(f streams.Message) *project.Outgoing {
 	id, past := redriveID(r.id, f.Seq), layout.LineageOf(f)
 	if r.target != nil {
@@ -181,13 +182,13 @@ func (r *redrive) forTarget(f streams.Message) *project.Outgoing {
 	return o
 }
 
-// redriveID is the same however often a dead letter is moved by a job.
+// redriveID derives a message ID from the job and the dead letter's sequence, so that retries are deduplicated.
 func redriveID(job dms.JobID, seq uint64) dms.MessageID {
 	return project.DerivedID(fmt.Appendf(nil, "redrive\n%s\n%d", job, seq))
 }
 
-// markRedriven notes in the queue's record that the group has redriven messages. That comes before the first of them is
-// stored, so that the home reads it.
+// markRedriven flags the group in the queue's record as having redriven messages. It must be called before the first
+// one is stored, so that the coordinator reads them.
 func (s *session) markRedriven(ctx context.Context, q *project.Queue, ref dms.GroupRef) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err

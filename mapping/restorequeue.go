@@ -24,11 +24,11 @@ import (
 
 // QueueBackup is one queue of a backup.
 type QueueBackup struct {
-	Name   string // for the restored queue
+	Name   string // name to give the restored queue
 	Config jetstream.StreamConfig
 	State  jetstream.StreamState
 	Record layout.Record
-	Bytes  int64 // including Related
+	Bytes  int64 // total size, including the messages in Related
 	// BatchIDs reports that the IDs of some messages derive from their bulk request.
 	BatchIDs bool
 	// Load creates the stream from the queue's messages, each changed by rewrite, and waits until it is replicated. It is not
@@ -41,7 +41,7 @@ type QueueBackup struct {
 // RestoredQueue gives the new IDs of a restored queue and its consumer groups.
 type RestoredQueue struct {
 	ID     dms.QueueID            `json:"id"`
-	Groups map[string]dms.GroupID `json:"groups"` // by name
+	Groups map[string]dms.GroupID `json:"groups"` // group IDs by name
 }
 
 // RestoreQueue adds a backed-up queue to a live project. The queue appears complete or not at all. It and its groups get new IDs,
@@ -66,8 +66,8 @@ type queueRestore struct {
 	QueueBackup
 	s       *session
 	old     dms.QueueID
-	groups  map[dms.GroupID]dms.GroupID // new IDs by old ones
-	tokens  *strings.Replacer           // the same for subjects, and the queue's
+	groups  map[dms.GroupID]dms.GroupID // maps old group IDs to new ones
+	tokens  *strings.Replacer           // replaces the old queue and group IDs in subjects
 	journal *home.JournalImport
 	result  RestoredQueue
 }
@@ -96,7 +96,7 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 	for i, g := range r.Record.Groups {
 		id := dms.NewGroupID()
 		r.Record.Groups[i].ID, r.groups[g.ID], r.result.Groups[g.Name] = id, id, id
-		if routing := g.Routing(); routing.Target != nil { // a copy must not replay its backlog into live queues unasked
+		if routing := g.Routing(); routing.Target != nil { // pause targets, so that the restored queue does not replay its backlog into live queues
 			routing.Target.Paused = true
 			r.Record.Groups[i].SetRouting(routing)
 		}
@@ -146,7 +146,7 @@ func (r *queueRestore) warnIncomplete(err error) {
 	}
 }
 
-// store writes everything but the queue's record.
+// store writes all data of the restored queue except its record.
 func (r *queueRestore) store(ctx context.Context) error {
 	if err := r.checkLimits(ctx); err != nil {
 		return err
@@ -155,7 +155,7 @@ func (r *queueRestore) store(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	settle() // from here on the data counts as usage
+	settle() // release the reservation; the data counts as usage once it is stored
 	if r.State.Msgs == 0 {
 		r.Config.FirstSeq = r.State.LastSeq + 1
 		err = r.s.Create(ctx, r.Config)
@@ -198,10 +198,10 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 		return err
 	case existing >= limit.most:
 		return dms.Errorf(dms.QuotaExceeded, "the project has reached its limit of %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", limit.most, limit.kind())
-	case r.s.b.crowded != nil && r.s.b.crowded():
+	case r.s.b.nearStreamLimit != nil && r.s.b.nearStreamLimit():
 		return project.ErrNoRoom
 	}
-	return r.s.prepareHomes(ctx, existing == 0 && !limit.topics)
+	return r.s.prepareJournals(ctx, existing == 0 && !limit.topics)
 }
 
 // rewrite changes a message of the old queue into one of the new queue, with the same message ID.
@@ -254,8 +254,8 @@ func (r *queueRestore) unsettled(m streams.Message) bool {
 	return false
 }
 
-// reschedule addresses a delayed message to the new queue. An overdue one becomes due now, because coordinators do not search the
-// slots from long before a message was stored.
+// reschedule addresses a delayed message to the restored queue. An overdue message becomes due now, because
+// coordinators do not search for due times long before a message was stored.
 func (r *queueRestore) reschedule(m *streams.Message) error {
 	d, err := layout.NewDueMessage(*m)
 	if err != nil {

@@ -48,7 +48,7 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 		if monitored(id, stream) {
 			t.Error("the unfinished queue has metrics")
 		}
-		if _, err := s.Queue(t.Context(), id); !project.Has(err, dms.QueueNotFound) { // as the scans for pending work ask
+		if _, err := s.Queue(t.Context(), id); !project.Has(err, dms.QueueNotFound) { // the scans for pending work use the same lookup
 			t.Errorf("looking up the unfinished queue: %v", err)
 		}
 	})

@@ -4,19 +4,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go/jetstream"
+
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/seal"
-
-	"github.com/google/go-cmp/cmp"
-	"github.com/nats-io/nats.go/jetstream"
 )
 
-// TestWhatMustOutliveTheRetentionDoes lets a queue's messages expire while a delayed
-// message waits and a FIFO group is idle, and restarts the members one by one: a
-// restarted member deletes by age whatever lies in a stream that has one.
-func TestWhatMustOutliveTheRetentionDoes(t *testing.T) {
+// A queue's messages expire while a delayed message waits and a FIFO group is idle. The servers then restart one by
+// one, because a restarted server deletes all old data from any stream with an age limit.
+func TestDelayedMessagesAndGroupStateOutliveRetention(t *testing.T) {
 	t.Parallel()
 	const retention = 2 * time.Second
 	c := enginetest.Start(t)
@@ -34,7 +33,7 @@ func TestWhatMustOutliveTheRetentionDoes(t *testing.T) {
 	}
 	f := fixture{b: b, p: p, queue: queue}
 	_, q := f.opened(t)
-	q.Retention = retention // as if it had been made so
+	q.Retention = retention // as if the queue had been created with this retention
 	q.Learn(&layout.Record{})
 
 	send(t, b, queue, "old 1", "old 2", "old 3")
@@ -80,5 +79,36 @@ func shorten(t *testing.T, js jetstream.JetStream, stream string, age time.Durat
 	config.MaxAge, config.Duplicates = age, age
 	if _, err := js.UpdateStream(t.Context(), config); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestSettledMessagesAreRemovedWithoutAPoll(t *testing.T) {
+	t.Parallel()
+	for _, restart := range []bool{false, true} {
+		for _, keep := range []dms.Keep{"", dms.KeepUnread} {
+			f := newFixture(t, dms.NewQueue{Keep: keep})
+			var idle dms.GroupRef
+			if keep == dms.KeepUnread {
+				idle = addGroup(t, f.b, f.queue, "idle")
+			}
+			send(t, f.b, f.queue, "consumed")
+			acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+			var err error
+			if restart {
+				if err = f.b.Close(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				f.b = newBroker(t, f.p, 1, 1)
+			}
+			if keep == dms.KeepUnread {
+				err = f.b.DeleteGroup(t.Context(), idle)
+			} else {
+				_, err = f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Keep: new(dms.KeepUnread)})
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			awaitMessages(t, f.b, f.queue, 0)
+		}
 	}
 }

@@ -54,7 +54,7 @@ func TestMessagesPassOneThatAlwaysFails(t *testing.T) {
 	modes(t, func(t *testing.T, mode dms.Mode) {
 		f := newFixture(t, dms.NewQueue{Mode: mode})
 		f.sendWithKeys(t, "x1")
-		kill(t, f.b, f.group, 5)
+		deadLetterNext(t, f.b, f.group, 5)
 		for _, size := range []int{1, 3} {
 			f.sendWithKeys(t, "a1", "b1", "a2", "c1")
 			for left, polls := 4, 0; left > 0; polls++ {
@@ -106,7 +106,7 @@ func TestARedrivenMessageBlocksOnlyItsKey(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 2})
 	f.sendWithKeys(t, "a1", "a2", "b1", "a3")
-	kill(t, f.b, f.group, 2)
+	deadLetterNext(t, f.b, f.group, 2)
 	enginetest.Wait(t, func() string {
 		if c := counters(t, f.b, f.group); c.Available != 3 {
 			return fmt.Sprintf("%+v", c)
@@ -140,7 +140,7 @@ func TestRedrivenMessagesAreListedAndPurged(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
 			f.sendWithKeys(t, "a1", "a2", "a3", "a4", "a5")
-			kill(t, f.b, f.group, 3)
+			deadLetterNext(t, f.b, f.group, 3)
 			acknowledge(t, f.b, f.group, dms.Live, acks(f.expectNext(t, "a4")), 1)
 			f.redriveToGroup(t)
 			acknowledge(t, f.b, f.group, dms.Live, acks(f.expectNext(t, "a1")), 1)
@@ -184,11 +184,11 @@ func TestEnablingDeadLettersStartsANewCount(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	f.sendWithKeys(t, "x1")
-	kill(t, f.b, f.group, 3)
+	deadLetterNext(t, f.b, f.group, 3)
 	if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{MaxConsumeCount: new(3)}); err != nil {
 		t.Fatal(err)
 	}
-	kill(t, f.b, f.group, 3)
+	deadLetterNext(t, f.b, f.group, 3)
 	f.expectNext(t, "")
 	if ds := receive(t, f.b, f.group, dead(1, 30*time.Second)); len(ds) != 1 {
 		t.Errorf("%d dead letters, want 1", len(ds))

@@ -13,7 +13,8 @@ import (
 // searchSlots is how many expressions a project may compile or evaluate at once for requests and jobs on a node.
 func searchSlots() int64 { return cores.Share(4) }
 
-// inSearchSlot runs work on an expression. That can take a few hundred milliseconds, so the requests of a project take turns.
+// inSearchSlot runs work, which compiles or evaluates a filter expression, under the project's concurrency limit. Such
+// work can take a few hundred milliseconds.
 func inSearchSlot[T any](ctx context.Context, s *session, work func() (T, error)) (none T, err error) {
 	if err := s.searching.Acquire(ctx, 1); err != nil {
 		return none, err
@@ -22,7 +23,7 @@ func inSearchSlot[T any](ctx context.Context, s *session, work func() (T, error)
 	return work()
 }
 
-// compile checks a new search.
+// compile validates and compiles a search.
 func (s *session) compile(ctx context.Context, search dms.Search) (*filter.Filter, error) {
 	if search.Filter == "" {
 		return filter.Compile(search)

@@ -18,7 +18,7 @@ func (ps *pubSub) crowdSearches(ref dms.QueueRef) {
 	ps.t.Cleanup(others.Wait)
 	busy := make(chan struct{})
 	started := sync.OnceFunc(func() { close(busy) })
-	for range 2 { // one is always waiting
+	for range 2 { // two goroutines, so that one is always waiting for the semaphore
 		others.Go(func() {
 			for s.searching.Acquire(ctx, searchSlots()) == nil {
 				started()

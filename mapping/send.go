@@ -9,9 +9,9 @@ import (
 	"dms/mapping/project"
 )
 
-// Send stores the messages. On a FIFO queue those without delay are stored together
-// or not at all. The call fails as a whole when nothing is known to be refused and
-// the outcome of a message is unknown; repeating it under the same key is safe.
+// Send stores messages in a queue. On a FIFO queue, the messages without a delay are stored atomically. The whole call
+// fails if nothing was rejected but the result for a message is unknown; retrying with the same Idempotency-Key is
+// safe.
 func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dms.Sent, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -44,15 +44,15 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	case !mayBeRetry(req, rejection):
 		return nil, rejection
 	case request == "":
-		return s.answerDuplicates(ctx, q, out, rejection)
-	default: // a request whose first message is stored was admitted, and may store the rest
+		return s.resolveDuplicates(ctx, q, out, rejection)
+	default: // if the first message is stored, this is a retry of an admitted request, and may store the rest
 		if seq, err := s.FindDuplicate(ctx, q, out[0]); err != nil || seq == 0 {
 			return nil, cmp.Or(err, rejection)
 		}
 	}
 	if len(later) > 0 {
-		// The delay store takes a message for a queue that was deleted through another
-		// node, so that something has to go to the queue itself.
+		// The delay stream accepts messages even if another node has deleted the queue, so probe the queue if nothing
+		// else is published to it.
 		if len(now) == 0 && request == "" {
 			later = append(later, project.NewQuestion(q))
 		}

@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// session is a project that this node has connected to, with the homes of its queues that are here, and its jobs.
+// session is this node's connection to one project, with the project's local queue coordinators and its jobs.
 type session struct {
 	*home.Homes
 	b *Broker
@@ -33,35 +33,35 @@ type session struct {
 	err    error
 	isOpen atomic.Bool
 
-	figures *figures
-	jobs    *jobs
-	making  *semaphore.Weighted // of those who make queues
+	stats    *statsCollector
+	jobs     *jobs
+	creating *semaphore.Weighted // limits concurrent queue creations
 
-	counting   *semaphore.Weighted // of the one who counts them
+	counting   *semaphore.Weighted // lets one caller at a time count the queues
 	queueCount recentCount
 
-	searching *semaphore.Weighted // see matches
+	searching *semaphore.Weighted // limits concurrent filter evaluations; see inSearchSlot
 
 	holder cachedHolder
 
-	queueNames sync.Map // ids of queues by their names, as SQS clients ask for them
+	queueNames sync.Map // caches queue IDs by name, for SQS requests
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
 	s := &session{Homes: home.New(b.Node, project.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
-	s.jobs, s.making, s.counting = newJobs(s), semaphore.NewWeighted(madeAtOnce), semaphore.NewWeighted(1)
+	s.jobs, s.creating, s.counting = newJobs(s), semaphore.NewWeighted(maxConcurrentCreates), semaphore.NewWeighted(1)
 	s.searching = semaphore.NewWeighted(searchSlots())
 	return s
 }
 
 func (s *session) opened() bool { return s.isOpen.Load() }
 
-// broken reports whether the connection has ended for good, which it does only when
-// its account is deleted.
+// broken reports whether the connection is permanently closed, which happens only when the project's account is
+// deleted.
 func (s *session) broken() bool { return s.opened() && s.Conn.IsClosed() }
 
-// open connects the session once, and all callers get the same outcome. It goes on when one caller stops waiting, since others
-// may wait for the same connection.
+// open connects the session once, and all callers share the result. It ignores the caller's cancellation, because
+// others may be waiting for the same connection.
 func (s *session) open(ctx context.Context) error {
 	s.once.Do(func() {
 		dial, cancel := context.WithTimeout(s.Base, streams.HoldFor)
@@ -80,8 +80,8 @@ func (s *session) connect(ctx context.Context) error {
 	if err := s.Project.Connect(ctx); err != nil {
 		return err
 	}
-	s.figures = newFigures(s)
-	if _, err := s.Conn.Subscribe("wake.>", s.wake); err != nil {
+	s.stats = newStatsCollector(s)
+	if _, err := s.Conn.Subscribe("wake.>", s.handleNotification); err != nil {
 		s.Conn.Close()
 		return err
 	}
@@ -90,8 +90,8 @@ func (s *session) connect(ctx context.Context) error {
 	return nil
 }
 
-// resume goes on with what a node has left that has stopped: jobs, and queues without a home whose messages are handed out or
-// delayed.
+// resume takes over work that a stopped node has left: jobs, and queues without a coordinator that have in-flight or
+// delayed messages.
 func (s *session) resume() {
 	if _, err := s.Info(s.Base, layout.DelayStream, nil); err == nil {
 		s.Delays.Store(true)
@@ -102,8 +102,8 @@ func (s *session) resume() {
 	s.ResumeHomes(s.Base)
 }
 
-// wake is called by JetStream when a record has changed, or a message of a FIFO queue or a dead letter was stored.
-func (s *session) wake(m *nats.Msg) {
+// handleNotification handles JetStream's notifications of a changed record, a new FIFO message or a new dead letter.
+func (s *session) handleNotification(m *nats.Msg) {
 	switch {
 	case strings.HasPrefix(m.Subject, layout.WakeQueue):
 		key, _, _ := strings.Cut(m.Subject[len(layout.WakeQueue):], ".")
@@ -111,7 +111,7 @@ func (s *session) wake(m *nats.Msg) {
 	case strings.HasPrefix(m.Subject, layout.WakeCtl):
 		sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
 		if err == nil {
-			s.figures.rounds.heard.hear(sequence)
+			s.stats.schedule.gaps.observe(sequence)
 			s.queueCount.follow(sequence)
 		}
 		s.ctlChanged(strings.Split(m.Subject[len(layout.WakeCtl):], "."), m.Data, sequence)
@@ -119,15 +119,15 @@ func (s *session) wake(m *nats.Msg) {
 		switch t := strings.Split(m.Subject[len(layout.WakeDead):], "."); len(t) {
 		case 3:
 			s.WakeGroup(t[0], t[1], dms.Dead)
-			s.figures.deadChanged(t[0], t[1])
-		case 4: // it was given back to its group
+			s.stats.deadChanged(t[0], t[1])
+		case 4: // a dead letter was redriven to its group
 			s.WakeGroup(t[1], t[2], dms.Redriven)
-			s.figures.deadChanged(t[1], t[2])
+			s.stats.deadChanged(t[1], t[2])
 		}
 	}
 }
 
-// ctlChanged is called when a record has changed. It gets the tokens of the record's key, and what is stored under it now.
+// ctlChanged handles a change in the control bucket, given the tokens of the record's key and its new value.
 func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	if len(tokens) != 2 || len(tokens[1]) != 32 {
 		return
@@ -136,11 +136,11 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	case "queue":
 		if id, err := dms.ParseQueueID(layout.Hyphenate(tokens[1])); err == nil {
 			s.RecordChanged(id, value, revision)
-			s.forgetDeletedGroups(id)
+			s.refreshCoordinator(id)
 		}
 	case "slept":
-		s.figures.sleptChanged()
-		s.queueCount.hear()
+		s.stats.hibernatedChanged()
+		s.queueCount.noteQueue()
 	case "job":
 		if id, err := dms.ParseJobID(layout.Hyphenate(tokens[1])); err == nil {
 			s.jobs.changed(id)
@@ -148,21 +148,21 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	}
 }
 
-// busy reports whether the session must stay open although nobody calls.
+// busy reports whether jobs or coordinators require the session to stay open without requests.
 func (s *session) busy() bool { return s.opened() && (s.jobs.busy() || s.Homes.Busy()) }
 
-// close ends the session's own work, returns what was not handed out, closes the
-// connection, and waits for all of it.
+// close stops the session's background work, requeues undelivered messages, and closes the connection. It waits for all
+// of that to finish.
 func (s *session) close() {
 	s.Stop(home.ErrStopping)
-	// A session that is still being opened is waited for here.
+	// Wait for a concurrent open to finish, and prevent a later one.
 	s.once.Do(func() { s.err = streams.ErrClosed })
 	if s.opened() {
 		s.Homes.Close()
 	}
 	s.Finish()
 	if s.opened() {
-		// What was returned a moment ago must still go out.
+		// Flush pending requeue requests before closing the connection.
 		_ = s.Conn.FlushTimeout(time.Second)
 		s.Conn.Close()
 	}

@@ -14,14 +14,14 @@ import (
 	"dms/tenancy"
 )
 
-// What only clients of Amazon SQS need.
+// This file has the operations that only the SQS API uses.
 
-// sqsGroupNames are names for the consumer group from which all SQS clients of a queue receive. If another group has the first
-// one, the second is taken.
+// sqsGroupNames are the candidate names for the consumer group that all SQS clients of a queue share. The second is
+// used if the first is taken.
 var sqsGroupNames = [...]string{"sqs", "sqs-clients"}
 
-// QueueNamed finds a queue by its name. Unless sure is set, what was found before may be returned, though the queue was deleted
-// since.
+// QueueNamed finds a queue by name. Unless sure is set, it may return a cached result for a queue that has since been
+// deleted.
 func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name string, sure bool) (dms.QueueRef, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
@@ -40,7 +40,8 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 	return dms.QueueRef{Project: id, Queue: queue}, nil
 }
 
-// SQSQueue returns what this node knows of a queue, and the group from which all its SQS clients receive, "" if there is none.
+// SQSQueue returns a queue's cached settings, and the consumer group that its SQS clients share, or "" if there is
+// none.
 func (b *Broker) SQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queue, group dms.GroupID, err error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -62,12 +63,13 @@ func (b *Broker) SQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queu
 	return found, group, nil
 }
 
-// MakeSQSGroup makes that group, if it is not there. It begins at the oldest message.
+// MakeSQSGroup creates the consumer group that a queue's SQS clients share, unless it exists. The group starts at the
+// oldest message.
 func (b *Broker) MakeSQSGroup(ctx context.Context, ref dms.QueueRef) (dms.GroupID, error) {
 	return b.MakeSQSGroupNamed(ctx, ref, sqsGroupNames[:]...)
 }
 
-// MakeSQSGroupNamed is MakeSQSGroup with the first of the valid group names that is free.
+// MakeSQSGroupNamed is like MakeSQSGroup, but uses the first of names that is not taken. All names must be valid.
 func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names ...string) (dms.GroupID, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -87,7 +89,7 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names 
 	s.noteOrigin(ctx, q, dms.NewGroup{}, &g)
 	r, err := s.Change(ctx, q, func(r *layout.Record) (err error) {
 		if r.SQSGroup() != nil {
-			return nil // another node was faster
+			return nil // another node created the group first
 		}
 		for _, g.Name = range names {
 			if err = r.AddGroupsWithin([]layout.Group{g}, limits.Limits); !project.Has(err, dms.GroupExists) {
@@ -102,7 +104,7 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names 
 	return r.SQSGroup().ID, nil
 }
 
-// ChangeSQS changes what an SQS client has set for a queue, by a function that gets what is set. It may be called several times.
+// ChangeSQS updates a queue's SQS attributes. f receives the current attributes, and may be called several times.
 func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[string]string) (dms.SQSChange, error)) error {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -151,21 +153,21 @@ func (s *session) resetDeduplication(ctx context.Context, q *project.Queue) erro
 	return err
 }
 
-// PutSQSTags is PutTags for an SQS client, which may have more and longer ones.
+// PutSQSTags is like PutTags, with the higher SQS limits on the number and length of tags.
 func (b *Broker) PutSQSTags(ctx context.Context, ref dms.QueueRef, tags []dms.Tag) error {
 	return b.changeRecord(ctx, ref, func(r *layout.Record) error { return r.PutTagsUpTo(tags, dms.MaxSQSTags) })
 }
 
-// UseHandles deletes messages, or changes when they are offered again. It returns for each why that had no effect, nil if it
-// had, and an error if nothing is known to have had any. The codes are HandleOfOther for what is no handle of the group,
-// HandleInvalid for one that has ended, and BadAckWait for a time that is too long.
+// UseHandles deletes messages or changes their visibility timeouts. refused holds the rejection of each entry, or nil
+// if it succeeded. err is set if no entry is known to have succeeded. The codes are HandleOfOther for a receipt handle
+// that does not belong to the group, HandleInvalid for an expired one, and BadAckWait for a timeout that is too long.
 func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.HandleUse) (refused []error, err error) {
 	defer b.reportSettlement(ctx, ref, dms.Live, time.Now(), func(s *dms.Settlement) { s.CountUses(uses, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
-		all := make([]*entry, len(uses))
+		all := make([]*ackEntry, len(uses))
 		refused = make([]error, len(uses))
 		for i, u := range uses {
-			all[i] = &entry{index: i}
+			all[i] = &ackEntry{index: i}
 			if all[i].Receipt, err = b.sealer.Open(ref.Project, u.Handle); err != nil || all[i].Ref != ref {
 				all[i].err = dms.Wrap(dms.HandleOfOther, err)
 			} else if q.Restored.Load().Outdates(all[i].Receipt) {
@@ -173,7 +175,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.Ha
 			}
 		}
 		for _, kind := range []dms.Kind{dms.Live, dms.Redriven} {
-			run := good(all, func(e *entry) bool { return e.Kind == kind })
+			run := validEntries(all, func(e *ackEntry) bool { return e.Kind == kind })
 			if len(run) == 0 {
 				continue
 			}
@@ -188,7 +190,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.Ha
 					e.err = out.Refused[i].Error()
 				}
 			}
-			b.noteAcknowledged(ctx, good(run, nil), false)
+			b.noteAcknowledged(ctx, validEntries(run, nil), false)
 		}
 		for i, e := range all {
 			refused[i] = e.err

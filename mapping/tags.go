@@ -28,7 +28,7 @@ func (b *Broker) QueueTags(ctx context.Context, ref dms.QueueRef) ([]dms.Tag, er
 	return r.AllTags(), nil
 }
 
-// PutTags adds tags, replacing the values of keys the queue has. All or none.
+// PutTags atomically adds queue tags, and overwrites the values of existing keys.
 func (b *Broker) PutTags(ctx context.Context, ref dms.QueueRef, tags []dms.Tag) error {
 	for _, t := range tags {
 		if err := t.Validate(); err != nil {
@@ -38,7 +38,7 @@ func (b *Broker) PutTags(ctx context.Context, ref dms.QueueRef, tags []dms.Tag) 
 	return b.changeRecord(ctx, ref, func(r *layout.Record) error { return r.PutTags(tags) })
 }
 
-// RemoveTags takes tags away and returns how many of them the queue had.
+// RemoveTags removes queue tags and returns how many of them existed.
 func (b *Broker) RemoveTags(ctx context.Context, ref dms.QueueRef, tags []dms.TagRemoval) (removed int, err error) {
 	err = b.changeRecord(ctx, ref, func(r *layout.Record) error {
 		removed = r.RemoveTags(tags)
@@ -99,7 +99,7 @@ func (b *Broker) FindQueues(ctx context.Context, id tenancy.ProjectID, query dms
 	var found []dms.TaggedQueue
 	for _, q := range queues {
 		if q.Record == nil {
-			continue // nobody knows its tags
+			continue // the record is unreadable, so the tags are unknown
 		}
 		if tags := q.Record.AllTags(); query.Matches(q.Name, tags) {
 			found = append(found, dms.TaggedQueue{Queue: q.Ref.Queue, Name: q.Name, Tags: tags})

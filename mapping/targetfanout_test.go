@@ -11,7 +11,8 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// A forwarder reads and leases only while it holds a slot, so memory does not grow with the number of waiting subscriptions.
+// A forwarder reads and leases messages only while it holds a concurrency slot, so memory does not grow with the number
+// of waiting subscriptions.
 func TestTargetFanOutHasBoundedCost(t *testing.T) {
 	t.Parallel()
 	const subscriptions, slots, messages = 24, 16, 5

@@ -36,7 +36,7 @@ func TestTargetStoresOnceAfterACrashBeforeSettling(t *testing.T) {
 		send(t, ps.b, source, all[:7]...)
 		ps.wantStored(to, all[:7]...)
 		ps.loseJournal(source)
-		ps.storeSilently(source, all[7:]...) // so the next batch has both stored and new copies
+		ps.storeSilently(source, all[7:]...) // the next batch then mixes already forwarded and new messages
 		ps.awaitCaughtUp(source, 30)
 		ps.wantStored(to, all...)
 		if n := ps.b.RoutingTotals().Delivered; n != 30 {
@@ -45,8 +45,8 @@ func TestTargetStoresOnceAfterACrashBeforeSettling(t *testing.T) {
 	}
 }
 
-// A restore can give a new message the sequence of one that the target still remembers.
-func TestTargetTellsMessagesWithTheSameSequenceApart(t *testing.T) {
+// After a restore, a new message can have the sequence of one that is still in the target's deduplication window.
+func TestTargetDistinguishesMessagesWithTheSameSequence(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
 	source, to := ps.queue("source", dms.Normal), ps.queue("to", dms.Normal)
@@ -76,13 +76,13 @@ func TestTargetResumesALeaseOfAStoppedCoordinator(t *testing.T) {
 	send(t, ps.b, source, series("m", 30)...)
 	<-leased
 	ps.restart()
-	ps.wantStored(to, series("m", 30)...) // this opens the project, whose journal asks for a coordinator
+	ps.wantStored(to, series("m", 30)...) // opens the project, and the pending work in the journal starts a coordinator
 }
 
 func TestTargetGetsACoordinatorFromASendOrTheScan(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	ps.b.madeAsleep = func() bool { return true } // so creating a group starts no coordinator
+	ps.b.createsHibernated = func() bool { return true } // so creating a group starts no coordinator
 	sent, scanned, to := ps.queue("sent", dms.Normal), ps.queue("scanned", dms.Normal), ps.queue("to", dms.Normal)
 	ps.group(sent, "g", targeting(to))
 	ps.group(scanned, "g", targeting(to))
@@ -233,7 +233,7 @@ func TestTargetThatCannotResumeIsRetried(t *testing.T) {
 	var full atomic.Bool
 	ps.b.Tenants = crowdedTenants{ps.b.Tenants, &full}
 	topic := ps.create(newTopic("t"))
-	ps.b.madeAsleep = func() bool { return true }
+	ps.b.createsHibernated = func() bool { return true }
 	to := ps.queue("to", dms.Normal)
 	g := ps.group(topic, "g", subscribing("to", ""))
 	full.Store(true)
@@ -250,7 +250,7 @@ func TestTargetsInAFullProjectLeaveRoomForDeadLetters(t *testing.T) {
 	ps := pubSubOf(t, p, 1)
 	topic := ps.create(newTopic("t"))
 	to, readers := newQueue(t, ps.b, p, dms.NewQueue{Name: "to", Mode: dms.FIFO, MaxConsumeCount: 1, Keep: dms.KeepUnread})
-	const copies = 24 // of 400 KiB: more than the quota and an eighth of the reserve
+	const copies = 24 // 400 KiB each: in total more than the quota plus an eighth of the reserve
 	var groups []dms.NewGroup
 	for _, name := range series("g", copies) {
 		groups = append(groups, dms.NewGroup{Name: name, Routing: targeting(to)})
@@ -302,7 +302,7 @@ func TestTargetCopiesAreBackedUpWhenTheSourceIsTrimmed(t *testing.T) {
 			ps.awaitSettled(g, 0)
 			ps.check(s.Purge(t.Context(), layout.StreamName(source.Queue), "", 0))
 		})
-		b := make(taken)
+		b := make(memoryBackup)
 		all, err := ps.b.Backup(t.Context(), ps.p.ID, nil, func(stream string, restart bool, some []streams.Message) error {
 			if restart {
 				mark()

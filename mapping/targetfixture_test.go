@@ -152,7 +152,7 @@ func (ps *pubSub) stored(ref dms.QueueRef) []string {
 	for from := uint64(1); ; {
 		var got []streams.Message
 		ps.check(testkit.Poll(testkit.Context(ps.t), func() (err error) { // a resuming queue may have no leader yet
-			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, copyAtOnce, copyBytes); streams.NoStream(err) {
+			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, backupReadMessages, backupReadBytes); streams.NoStream(err) {
 				return nil
 			}
 			return err
@@ -198,7 +198,7 @@ func (ps *pubSub) awaitSettled(ref dms.GroupRef, dead int64) dms.TargetStatus {
 	ps.t.Helper()
 	settled := func(g dms.Group) bool { return g.Available == 0 && g.DeadAvailable == dead }
 	ps.await(ref, settled)
-	return *ps.await(ref, settled).TargetStatus // the first listing read the status before the counters
+	return *ps.await(ref, settled).TargetStatus // read again, because a listing reads the status before the counters
 }
 
 func (ps *pubSub) awaitCaughtUp(ref dms.QueueRef, last uint64) {

@@ -187,7 +187,8 @@ func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupT
 	return d, s.checkHopDestination(ctx, to)
 }
 
-// enableRouting must succeed before a topic, filter or target is stored, and with delivery before a delivery policy or HTTP target is.
+// enableRouting checks that the data format allows a feature. It must succeed before a topic, filter or target is
+// stored, and with delivery set before a delivery policy or HTTP target is stored.
 func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delivery bool) error {
 	allow := b.allowTargets
 	if delivery {
@@ -238,8 +239,9 @@ func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
 	}
 }
 
-// ResumeDelivery makes sure that a queue's messages up to last reach its targets, and reports whether they have. For an empty stream
-// last is 0: any remaining work is marked in the journal, which opening the project checks.
+// ResumeDelivery ensures that a queue's messages up to sequence last are being delivered to its targets, and reports
+// whether all have been. last is 0 for an empty stream: any remaining work is then flagged in the journal, which is
+// checked when the project is opened.
 func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
 	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
@@ -254,7 +256,7 @@ func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint
 		return err
 	})
 	if project.Has(err, dms.QueueNotFound) {
-		return false, nil // deleted, or still being restored
+		return false, nil // the queue was deleted, or is still being restored
 	}
 	return caughtUp && err == nil, err
 }
@@ -267,6 +269,6 @@ func (s *session) startOf(ctx context.Context, q *project.Queue, g dms.NewGroup)
 	case g.Routing.Target == nil:
 		return 0, nil
 	}
-	info, err := s.PresentInfo(ctx, q.Ref.Queue) // which does not resume the queue
+	info, err := s.PresentInfo(ctx, q.Ref.Queue) // does not resume a hibernating queue
 	return info.State.LastSeq + 1, err
 }

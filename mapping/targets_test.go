@@ -173,7 +173,7 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	p := newProject(t)
 	p.Limits.Queues, p.Limits.GroupsPerQueue = 1, 1
 	ps := pubSubOf(t, p, 1)
-	ps.b.madeAsleep = func() bool { return true }
+	ps.b.createsHibernated = func() bool { return true }
 	ps.create(newTopic("same"))
 	source := ps.queue("same", dms.Normal)
 	ps.create(newTopic(strings.Repeat("n", 256)))

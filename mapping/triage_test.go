@@ -42,19 +42,19 @@ func TestTriageCountsDoNotOverlap(t *testing.T) {
 	noError(t, err)
 	f.failForAnHour(t, f.expectNext(t, "a1"))
 	f.expectNext(t, "a2")
-	awaitFigures(t, f, "ready 1, in flight 1, delayed 1+4, blocked 0, busy false", showActivity)
+	awaitStats(t, f, "ready 1, in flight 1, delayed 1+4, blocked 0, busy false", showActivity)
 	_, err = f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDelay})
 	noError(t, err)
-	awaitFigures(t, f, "ready 1, in flight 1, delayed 1+0, blocked 0, busy false", showActivity)
+	awaitStats(t, f, "ready 1, in flight 1, delayed 1+0, blocked 0, busy false", showActivity)
 }
 
 func TestTriageCountsTheDelayOfAFIFOQueue(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{Name: "q.fifo", Mode: dms.FIFO, SQS: map[string]string{dms.SQSDelay: "900"}})
 	f.sendWithKeys(t, "a1", "a2")
-	awaitFigures(t, f, "ready 0, in flight 0, delayed 2+0, blocked 0, busy false", showActivity)
+	awaitStats(t, f, "ready 0, in flight 0, delayed 2+0, blocked 0, busy false", showActivity)
 	f.expectNext(t, "")
-	awaitFigures(t, f, "ready 0, in flight 0, delayed 2+0, blocked 0, busy true", showActivity)
+	awaitStats(t, f, "ready 0, in flight 0, delayed 2+0, blocked 0, busy true", showActivity)
 }
 
 func TestTriageFreesABlockedKey(t *testing.T) {
@@ -72,9 +72,9 @@ func TestTriageFreesABlockedKey(t *testing.T) {
 	}
 	f.sendWithKeys(t, "a1", "a2", "a3", "b1")
 	f.failForAnHour(t, f.expectNext(t, "a1"))
-	awaitFigures(t, f, "ready 3, in flight 0, delayed 1+0, blocked 1, busy false", showActivity)
+	awaitStats(t, f, "ready 3, in flight 0, delayed 1+0, blocked 1, busy false", showActivity)
 	f.expectNext(t, "b1")
-	awaitFigures(t, f, "ready 2, in flight 1, delayed 1+0, blocked 1, busy true", showActivity)
+	awaitStats(t, f, "ready 2, in flight 1, delayed 1+0, blocked 1, busy true", showActivity)
 	blocked(2)
 	f.restart(t)
 	blocked(0)
@@ -93,7 +93,7 @@ func TestTriageFreesABlockedKey(t *testing.T) {
 func TestTriageSkipsExactlyOneMessage(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := atHomes(t, dms.NewQueue{Mode: mode})
+		a, b, queue, group := twoBrokers(t, dms.NewQueue{Mode: mode})
 		other := addGroup(t, a, queue, "other")
 		send(t, a, queue, "a", "b", "c")
 		noError(t, a.SkipMessage(t.Context(), group, 2)) // before the first poll
@@ -102,7 +102,7 @@ func TestTriageSkipsExactlyOneMessage(t *testing.T) {
 		wantCode(t, b.DeadLetterMessage(t.Context(), group, 3, ""), dms.BadManageBody)
 		held := receive(t, a, group, dms.Receive{Kind: dms.Live, Max: 2, Wait: time.Minute, AckWait: time.Hour})
 		noError(t, b.SkipMessage(t.Context(), group, 1))
-		acknowledge(t, a, group, dms.Live, acks(held, false), 0) // returns the rest of the batch
+		acknowledge(t, a, group, dms.Live, acks(held, false), 0) // requeues the rest of the batch
 		noError(t, a.Close(t.Context()))
 		send(t, b, queue, "d")
 		for _, want := range []string{"c", "d"} {

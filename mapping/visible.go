@@ -13,15 +13,17 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A queue that deletes consumed messages differs from its stream; see home.Extent. These helpers give the view of users.
+// If a queue deletes consumed messages, its stream may still hold some of them, and unsettled messages may exist only
+// as copies; see home.Extent. These helpers return the queue as users see it.
 
-// extentsAtOnce is how many journals a listing reads concurrently.
-const extentsAtOnce = 32
+// maxExtentReads is how many journals a listing reads concurrently.
+const maxExtentReads = 32
 
-// countVisible corrects the message counts of listed queues.
+// countVisible replaces the stream message counts in a queue listing with the counts that users see, which exclude
+// removed messages and include copies.
 func (s *session) countVisible(ctx context.Context, all []project.Listed) error {
 	readers, ctx := errgroup.WithContext(ctx)
-	readers.SetLimit(extentsAtOnce)
+	readers.SetLimit(maxExtentReads)
 	for i, q := range all {
 		if q.Record == nil || q.LastSeq == 0 {
 			continue
@@ -48,7 +50,7 @@ func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint
 	if found = err == nil; !found && streams.Code(err) != streams.CodeNoMessage {
 		return m, false, err
 	}
-	c, err := s.ContentsOf(ctx, q) // afterwards, in case the message is just being copied
+	c, err := s.ContentsOf(ctx, q) // after the stream read, in case the message is being moved to a copy
 	if err != nil || seq > c.Removed {
 		return m, found, err
 	}
@@ -59,7 +61,8 @@ func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint
 	return copies[0], true, nil
 }
 
-// visibleAt is sequenceAt for a stream with these contents.
+// visibleAt returns the sequence of the first user-visible message stored at or after the given time, including
+// messages that exist only as copies.
 func (s *session) visibleAt(ctx context.Context, c home.Contents, stream string, at time.Time) (uint64, error) {
 	seq, err := c.CopyAt(ctx, at)
 	if err != nil || seq > 0 {
@@ -85,7 +88,7 @@ func (s *session) purgeQueue(ctx context.Context, q *project.Queue, dryRun bool)
 	return n, last, s.PurgeCopies(ctx, q, last)
 }
 
-// visible converts the sequences and the message count of a stream to those of its queue.
+// visible returns a copy of the stream statistics with the sequences and the message count that users see.
 func (l LogFigures) visible() *LogFigures {
 	state := l.Extent.Visible(jetstream.StreamState{FirstSeq: l.First, LastSeq: l.Last, Msgs: l.Messages})
 	l.First, l.Last, l.Messages = state.FirstSeq, state.LastSeq, state.Msgs

@@ -1,0 +1,83 @@
+package mapping
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// maxBlockedKeyReads limits concurrent message reads when blocked keys are listed. The messages must be read because the
+// coordinator knows only hashes of their keys.
+const maxBlockedKeyReads = 4
+
+// BlockedKeys returns the FIFO keys that a failed message blocks in a group, and the group's last failure. It resumes a
+// hibernating queue only if the group has redriven messages.
+func (b *Broker) BlockedKeys(ctx context.Context, ref dms.GroupRef) (out dms.Blocked, err error) {
+	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
+		g, err := s.Group(ctx, q, ref.Group)
+		if err != nil {
+			return err
+		}
+		info, err := s.PresentInfo(ctx, ref.Queue)
+		if err != nil {
+			return err
+		}
+		state, err := s.VisibleState(ctx, q, info.State)
+		if err != nil || state.Msgs == 0 && !g.Redriven {
+			return err
+		}
+		found, err := home.Ask(ctx, s.Homes, q, home.ToListBlocked, home.BlockedRequest{Group: ref.Group, First: state.FirstSeq})
+		if err == nil {
+			out, err = s.describeBlocked(ctx, q, found)
+		}
+		return err
+	})
+	return out, project.ToError(err)
+}
+
+func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found home.Blocked) (dms.Blocked, error) {
+	keys := make([]dms.BlockedKey, len(found.Keys))
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(maxBlockedKeyReads)
+	for i, k := range found.Keys {
+		readers.Go(func() (err error) {
+			keys[i], err = s.describeKey(ctx, q, k)
+			return err
+		})
+	}
+	err := readers.Wait()
+	keys = slices.DeleteFunc(keys, func(k dms.BlockedKey) bool { return k == dms.BlockedKey{} })
+	return dms.Blocked{
+		Total: found.Total - len(found.Keys) + len(keys), Keys: keys,
+		LastFailure: timeOrZero(found.LastFailure.At), LastError: found.LastFailure.Reason,
+	}, err
+}
+
+// describeKey reads the first message of a blocked key to fill in its details. It returns the zero value if that
+// message no longer exists.
+func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.BlockedKey) (_ dms.BlockedKey, err error) {
+	var m streams.Message
+	found, seq := true, k.Seq
+	if k.Kind == dms.Live {
+		m, found, err = s.visibleMessage(ctx, q, k.Seq)
+	} else if m, err = s.Get(ctx, layout.DeadStream, k.Seq); streams.Absent(err) {
+		return dms.BlockedKey{}, nil
+	} else {
+		seq, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
+	}
+	if err != nil || !found {
+		return dms.BlockedKey{}, err
+	}
+	return dms.BlockedKey{
+		Key: layout.GroupKeyOf(m.Payload), Sequence: seq, ID: layout.IDOf(m), Failures: k.Failures, LastError: k.Reason,
+		Behind: k.Behind, Since: timeOrZero(k.Since), InFlight: k.InFlight, Next: timeOrZero(k.Next),
+	}, nil
+}

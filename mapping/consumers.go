@@ -1,0 +1,131 @@
+package mapping
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"dms/mapping/consumers"
+	"dms/mapping/dms"
+	"dms/mapping/project"
+)
+
+const (
+	// shareConsumersEvery is the interval at which a node broadcasts the deliveries that were settled or extended
+	// through it. Inactive consumers are evicted every evictConsumersEvery intervals.
+	shareConsumersEvery = time.Second
+	evictConsumersEvery = 10
+)
+
+// Attendance holds the inter-node calls that track active consumers.
+type Attendance struct {
+	// Ask collects a group's active consumers from Broker.Attending on all nodes. Nodes that do not respond are
+	// omitted.
+	Ask func(context.Context, dms.GroupRef) ([]dms.Consumers, error)
+	// Tell broadcasts delivery updates to all nodes, which pass them to Broker.Attended.
+	Tell func(context.Context, []consumers.Word)
+}
+
+// noteAcknowledged updates consumer tracking after the caller has settled or failed deliveries. If whole is set, the
+// rest of their batches is no longer in flight either.
+func (b *Broker) noteAcknowledged(ctx context.Context, run []*ackEntry, whole bool) {
+	by, known := dms.CallerOf(ctx)
+	if !known || len(run) == 0 || run[0].Kind == dms.Dead {
+		return
+	}
+	b.consumers.Acknowledges(run[0].Ref, by)
+	places := make(map[consumers.Word]uint16, 1)
+	sizes := make(map[string]int, 1)
+	for _, e := range run {
+		if w, bit := updateFor(e); whole {
+			sizes[w.Batch] = int(e.Size)
+		} else {
+			places[w] |= bit
+		}
+	}
+	for w, bits := range places {
+		w.Places = bits
+		b.consumers.Tell(w)
+	}
+	for batch, size := range sizes {
+		b.noteReturned(batch, size)
+	}
+}
+
+// noteReturned records in the consumer tracking that no message of a batch is in flight any more.
+func (b *Broker) noteReturned(batch string, size int) {
+	for offset := 0; offset < size; offset += dms.MaxBatch {
+		b.consumers.Tell(consumers.Word{Batch: batch, Offset: offset, Places: consumers.Whole})
+	}
+}
+
+// updateFor returns an empty consumer-tracking update for the part of a batch that contains the delivery, and the
+// delivery's bit in the update's mask.
+func updateFor(e *ackEntry) (consumers.Word, uint16) {
+	bit := e.Place % dms.MaxBatch
+	return consumers.Word{Batch: e.BatchKey(), Offset: int(e.Place - bit)}, 1 << bit
+}
+
+// noteExtended updates consumer tracking with the new visibility deadlines of deliveries.
+func (b *Broker) noteExtended(all []*ackEntry) {
+	for _, e := range all {
+		if e.Kind != dms.Dead {
+			w, bit := updateFor(e)
+			w.Places, w.Until = bit, e.Deadline.UnixMilli()
+			b.consumers.Tell(w)
+		}
+	}
+}
+
+// endsWholeBatch reports whether the failure of a delivery requeues the rest of its batch.
+func endsWholeBatch(q *project.Queue, e *ackEntry) bool {
+	return q.Mode == dms.FIFO || e.Kind != dms.Live
+}
+
+// shareConsumers periodically broadcasts delivery updates and evicts inactive consumers, until the broker is closed.
+func (b *Broker) shareConsumers() {
+	tick := time.NewTicker(shareConsumersEvery)
+	defer tick.Stop()
+	for n := 1; ; n++ {
+		select {
+		case <-b.base.Done():
+			return
+		case <-tick.C:
+		}
+		if n%evictConsumersEvery == 0 {
+			b.consumers.Forget()
+		}
+		if news := b.consumers.News(); len(news) > 0 && b.consumerPeers.Tell != nil {
+			b.consumerPeers.Tell(b.base, news)
+		}
+	}
+}
+
+// Attending returns the group's active consumers on this node.
+func (b *Broker) Attending(ref dms.GroupRef) dms.Consumers { return b.consumers.Consumers(ref) }
+
+// Attended applies another node's delivery updates to this node's consumer tracking.
+func (b *Broker) Attended(words []consumers.Word) { b.consumers.Hear(words) }
+
+// Consumers returns the group's active consumers on all nodes.
+func (b *Broker) Consumers(ctx context.Context, ref dms.GroupRef) (dms.Consumers, error) {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return dms.Consumers{}, err
+	}
+	defer release()
+	if _, err := s.GroupNow(ctx, ref); err != nil {
+		return dms.Consumers{}, project.ToError(err)
+	}
+	told := []dms.Consumers{b.Attending(ref)}
+	if b.consumerPeers.Ask != nil {
+		all, err := b.consumerPeers.Ask(ctx, ref)
+		if err != nil {
+			s.LimitedLog.Warn(ctx, "failed to query other nodes for consumers; the list is incomplete", slog.Any("err", err))
+		}
+		if len(all) > 0 {
+			told = all
+		}
+	}
+	return consumers.Merge(told, b.NodeCount()), nil
+}

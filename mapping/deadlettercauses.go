@@ -1,0 +1,73 @@
+package mapping
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+)
+
+// trackedCauses limits the distinct dead-letter causes in one count, which bounds its memory to about 10 MiB.
+const trackedCauses = 5000
+
+// DeadLetterCauses counts the unsettled dead letters of a group by cause, oldest first. An empty group means all groups.
+func (b *Broker) DeadLetterCauses(ctx context.Context, ref dms.QueueRef, group dms.GroupID) (dms.Causes, error) {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return dms.Causes{}, err
+	}
+	defer release()
+	q, err := s.Queue(ctx, ref.Queue)
+	if err != nil {
+		return dms.Causes{}, err
+	}
+	v, err := s.view(ctx, q, dms.InDead, group)
+	if err != nil {
+		return dms.Causes{}, project.ToError(err)
+	}
+	causes, err := v.countCauses(ctx, dms.MaxCauseLetters)
+	return causes, project.ToError(err)
+}
+
+func (v *view) countCauses(ctx context.Context, limit int64) (dms.Causes, error) {
+	out, counts := dms.Causes{Complete: true}, make(map[string]dms.Cause)
+	size, end := 0, time.Now().Add(dms.MaxCauseTime)
+	for f, err := range v.all(ctx) {
+		if err != nil {
+			return dms.Causes{}, err
+		}
+		if size += len(f.Payload); out.Counted == limit || size > dms.MaxCauseBytes || time.Now().After(end) {
+			out.Complete = false
+			break
+		}
+		letter, ok := layout.DeadLetterOf(f)
+		if !ok {
+			continue
+		}
+		progress, err := v.cursor(ctx, letter.Group)
+		if err != nil {
+			return dms.Causes{}, err
+		}
+		if progress.Settled(f.Seq) {
+			continue
+		}
+		cause := dms.CauseOf(letter.Reason)
+		before, tracked := counts[cause]
+		if !tracked && len(counts) == trackedCauses {
+			out.Complete = false
+			break
+		}
+		out.Counted++
+		counts[cause] = dms.Cause{Cause: cause, Count: before.Count + 1, Example: strings.Clone(letter.Reason), Last: letter.Died}
+	}
+	out.Causes = slices.SortedFunc(maps.Values(counts), func(a, b dms.Cause) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause))
+	})[:min(len(counts), dms.MaxCauses)]
+	return out, nil
+}

@@ -1,0 +1,207 @@
+package mapping
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// This file hibernates idle queues; project/hibernation.go resumes them. project/DESIGN.md explains why no message is lost.
+
+// RestQuestion is a request to a node to check whether a queue can hibernate.
+type RestQuestion struct {
+	Queue dms.QueueRef `json:"queue"`
+	// Unused is how long the node must not have used the queue's stream. A node that consents must register again
+	// before its next use.
+	Unused time.Duration `json:"unused"`
+	// Replicas requests the state of the node's stream replicas instead of its consent.
+	Replicas bool `json:"replicas,omitempty"`
+}
+
+// Rest is a node's response to a hibernation check (RestQuestion). Rests means that the node consents.
+type Rest struct {
+	User     layout.User `json:"user"`
+	Rests    bool        `json:"rests,omitempty"`
+	Replicas []Replica   `json:"replicas,omitempty"` // the node's replicas of the stream, if requested
+	Ended    string      `json:"ended,omitempty"`    // set instead of a response: the name of a node that has permanently left the cluster
+}
+
+// Replica is the state of one node's replica of a stream.
+type Replica struct {
+	Messages uint64 `json:"messages,omitempty"`
+	Last     uint64 `json:"last,omitempty"` // last sequence
+}
+
+// Rest handles a hibernation check on this node. The caller fills in the result's Replicas.
+func (b *Broker) Rest(q RestQuestion) Rest {
+	r := Rest{User: layout.User{Node: b.Host.Node, Process: b.Process}}
+	if !q.Replicas {
+		b.LetGoUnused(q.Queue, q.Unused)
+		for end := time.Now().Add(coordinatorStopTimeout); ; {
+			if r.Rests = b.ReleaseStream(q.Queue.Queue, q.Unused); r.Rests || time.Now().After(end) || !streams.Sleep(b.base, streams.FirstPause) {
+				break
+			}
+		}
+	}
+	return r
+}
+
+// coordinatorStopTimeout is how long a hibernation check waits for the queue's coordinator to stop.
+const coordinatorStopTimeout = 200 * time.Millisecond
+
+// errQueueInUse aborts a hibernation attempt because the queue is in use.
+var errQueueInUse = errors.New("the queue is used")
+
+// Sleep hibernates a queue if it is empty and no node has used it for the given duration. It reports whether the queue
+// is hibernating.
+func (b *Broker) Sleep(ctx context.Context, ref dms.QueueRef, unused time.Duration) (bool, error) {
+	if b.checkIdle == nil {
+		return false, nil
+	}
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)
+	if asleep != nil || streams.NoStream(err) {
+		return asleep != nil, nil
+	}
+	if err != nil {
+		return false, project.ToError(err)
+	}
+	since, long := info.Created, unused
+	if info.State.LastTime.After(since) {
+		since, long = info.State.LastTime, max(unused, info.Config.Duplicates) // keep the stream until the deduplication window of its last message has passed
+	}
+	if info.State.Msgs > 0 || time.Since(since) < long {
+		return false, nil
+	}
+	err = s.hibernate(ctx, ref, info.Config, unused)
+	if errors.Is(err, errQueueInUse) {
+		return false, nil
+	}
+	return err == nil, project.ToError(err)
+}
+
+func (s *session) hibernate(ctx context.Context, ref dms.QueueRef, config jetstream.StreamConfig, unused time.Duration) error {
+	found, err := layout.ParseQueueConfig(ref, config)
+	if err != nil {
+		return err
+	}
+	if delayed, err := s.hasDelayed(ctx, ref.Queue); err != nil || delayed {
+		return errors.Join(err, errQueueInUse)
+	}
+	q, err := s.Queue(ctx, ref.Queue)
+	if err != nil {
+		return err
+	}
+	r, err := s.FreshRecord(ctx, q)
+	if err != nil {
+		return err
+	}
+	if r.Stream.Asleep() { // already hibernating, but its last stream was not deleted
+		return s.RemoveStreams(ctx, ref.Queue, r.Stream.Number)
+	}
+	attempt := rand.Text()
+	r, err = s.Change(ctx, q, func(r *layout.Record) error {
+		if r.Stream.Asleep() {
+			return errQueueInUse
+		}
+		r.Stream.Closing = attempt
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := s.confirmIdle(ctx, ref, r.Stream.Users, unused); err != nil {
+		return err // the next use of the queue clears the hibernation attempt
+	}
+	if e, err := s.ExtentOf(ctx, q.Queue, r); err != nil || e.Count > 0 {
+		return errors.Join(err, errQueueInUse)
+	}
+	seq, err := s.lastSequence(ctx, ref)
+	if err != nil {
+		return err
+	}
+	if err := s.ClaimName(ctx, found.Name, ref.Queue); err != nil {
+		return err
+	}
+	if err := s.ListSlept(ctx, ref.Queue); err != nil {
+		return err
+	}
+	_, err = s.Change(ctx, q, func(r *layout.Record) error {
+		if r.Stream.Closing != attempt {
+			return errQueueInUse
+		}
+		r.Stream.Sleep(ref.Queue, config, seq)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.EndStream(ctx, ref.Queue, config.Name)
+}
+
+// hasDelayed reports whether the queue has delayed messages.
+func (s *session) hasDelayed(ctx context.Context, id dms.QueueID) (bool, error) {
+	for _, filter := range []string{layout.DelayFilter(id), layout.DueFilter(id)} {
+		if m, err := s.Next(ctx, layout.DelayStream, filter, 1); err != nil || m != nil {
+			return m != nil, err
+		}
+	}
+	return false, nil
+}
+
+// confirmIdle requests all nodes' consent to hibernate a queue. Every process registered for the stream must consent, or
+// have exited.
+func (s *session) confirmIdle(ctx context.Context, ref dms.QueueRef, users []layout.User, unused time.Duration) error {
+	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Unused: unused})
+	if err != nil {
+		return err
+	}
+	for _, u := range users {
+		rests := func(a Rest) bool {
+			return a.Ended == u.Node || a.User.Node == u.Node && (a.Rests || a.User.Process != u.Process)
+		}
+		if !slices.ContainsFunc(answers, rests) {
+			return errQueueInUse
+		}
+	}
+	return nil
+}
+
+// lastSequence returns the last sequence of an empty queue. All replicas must confirm that it is empty, because the
+// leader may be corrupt or stale.
+func (s *session) lastSequence(ctx context.Context, ref dms.QueueRef) (uint64, error) {
+	info, err := s.Info(ctx, layout.StreamName(ref.Queue), nil)
+	if err != nil {
+		return 0, err
+	}
+	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Replicas: true})
+	if err != nil {
+		return 0, err
+	}
+	last, empty := info.State.LastSeq, 0
+	for _, a := range answers {
+		for _, r := range a.Replicas {
+			last = max(last, r.Last)
+			if r.Messages == 0 {
+				empty++
+			}
+		}
+	}
+	if info.State.Msgs > 0 || empty != layout.Replicas {
+		return 0, errQueueInUse
+	}
+	return last, nil
+}

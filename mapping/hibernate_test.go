@@ -1,0 +1,355 @@
+package mapping
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+)
+
+// tryHibernate hibernates a queue unless it is in use right now, and reports whether it is hibernating.
+func tryHibernate(ctx context.Context, b *Broker, ref dms.QueueRef) (bool, error) {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)
+	if err == nil && info.State.Msgs > 0 {
+		return false, endDeduplicationWindow(ctx, s, ref)
+	}
+	if asleep != nil || streams.NoStream(err) {
+		return asleep != nil, nil
+	}
+	if err == nil {
+		err = s.hibernate(ctx, ref, info.Config, 0)
+	}
+	if errors.Is(err, errQueueInUse) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// threeNodes returns three brokers that create queues in hibernation.
+func threeNodes(t testing.TB, p tenancy.Project) []*Broker {
+	t.Helper()
+	nodes := make([]*Broker, 3)
+	for i := range nodes {
+		nodes[i] = newBroker(t, p, i, len(nodes))
+		nodes[i].createsHibernated = func() bool { return true }
+	}
+	return nodes
+}
+
+func awaitHibernation(t testing.TB, b *Broker, ref dms.QueueRef) {
+	t.Helper()
+	for ctx := t.Context(); ; {
+		asleep, err := tryHibernate(ctx, b, ref)
+		if err != nil {
+			t.Fatalf("sleep: %v", err)
+		}
+		if asleep {
+			return
+		}
+		if !streams.Sleep(ctx, streams.FirstPause) {
+			t.Fatal("the queue does not fall asleep")
+		}
+	}
+}
+
+func streamsOf(t testing.TB, b *Broker, ref dms.QueueRef) []string {
+	t.Helper()
+	s, release, err := b.session(t.Context(), ref.Project)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	names, err := s.Names(t.Context(), layout.QueueSubjects(ref.Queue))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "orders", Keep: dms.KeepUnread, Description: new("what was bought")})
+	if err := nodes[0].PutTags(t.Context(), queue, []dms.Tag{{Key: "team", Value: "shop"}}); err != nil {
+		t.Fatal(err)
+	}
+	sequences := []uint64{}
+	for round := range 3 {
+		sender, receiver := nodes[round], nodes[(round+1)%3]
+		sent := []string{fmt.Sprint("a", round), fmt.Sprint("b", round)}
+		send(t, sender, queue, sent...)
+		want := live(10, 5*time.Second)
+		want.Meta = true
+		var got []string
+		for len(got) < 2 {
+			for _, d := range receive(t, receiver, group, want) {
+				sequences = append(sequences, d.Meta.Sequence)
+				got = append(got, bodies([]dms.Delivery{d})...)
+				acknowledge(t, receiver, group, dms.Live, acks([]dms.Delivery{d}), 1)
+			}
+		}
+		if slices.Sort(got); !slices.Equal(got, sent) {
+			t.Fatalf("after %d sleeps %v comes, want %v", round, got, sent)
+		}
+		awaitHibernation(t, nodes[2], queue)
+		if names := streamsOf(t, nodes[0], queue); len(names) > 0 {
+			t.Fatalf("a queue that sleeps has the streams %v", names)
+		}
+		for i, b := range nodes {
+			all, err := b.Queues(t.Context(), p.ID)
+			if err != nil || len(all) != 1 || all[0].Name != "orders" || all[0].Groups != 1 || *all[0].Description != "what was bought" || all[0].Keep != dms.KeepUnread {
+				t.Errorf("node %d lists %+v, %v", i, all, err)
+			}
+			one, err := b.Queue(t.Context(), queue)
+			if err != nil || one.Name != "orders" || one.Messages != 0 {
+				t.Errorf("node %d: the queue is %+v, %v", i, one, err)
+			}
+			if all, err := b.Figures(t.Context(), p.ID, nil); err != nil || len(all) != 1 || all[0].Name != "orders" || !all[0].Complete || len(all[0].Groups) != 1 || all[0].Groups[0].Available != 0 {
+				t.Errorf("node %d has the figures %+v, %v", i, all, err)
+			}
+			if found, err := b.QueueNamed(t.Context(), p.ID, "orders", true); err != nil || found != queue {
+				t.Errorf("node %d finds by name %v, %v", i, found, err)
+			}
+			if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, dms.QueueExists) {
+				t.Errorf("node %d: the name is given to another queue: %v", i, err)
+			}
+		}
+		if tags, err := nodes[0].QueueTags(t.Context(), queue); err != nil || len(tags) == 0 || tags[0].Value != "shop" {
+			t.Errorf("its tags are %v, %v", tags, err)
+		}
+		for _, source := range []dms.Source{dms.InQueue, dms.InDead, dms.InDelay} {
+			if page, err := nodes[1].Peek(t.Context(), queue, dms.Peek{Source: source, Limit: 10}); err != nil || len(page.Messages) > 0 {
+				t.Errorf("in %v there are %+v, %v", source, page, err)
+			}
+		}
+		if err := nodes[1].PutTags(t.Context(), queue, []dms.Tag{{Key: "round", Value: fmt.Sprint(round)}}); err != nil {
+			t.Errorf("a tag is refused: %v", err)
+		}
+		if _, err := nodes[2].UpdateQueue(t.Context(), queue, dms.QueueChange{Retention: new(time.Duration(round+1) * time.Hour)}); err != nil {
+			t.Errorf("a retention is refused: %v", err)
+		}
+		more, err := nodes[0].CreateGroups(t.Context(), queue, []string{"more"})
+		if err != nil {
+			t.Fatalf("a group is refused: %v", err)
+		}
+		if err := nodes[1].DeleteGroup(t.Context(), more[0].Ref); err != nil {
+			t.Errorf("a group cannot be deleted: %v", err)
+		}
+		if names := streamsOf(t, nodes[0], queue); len(names) > 0 {
+			t.Errorf("to look at a queue, or to change it, wakes it: %v", names)
+		}
+	}
+	if !slices.IsSorted(sequences) || len(slices.Compact(sequences)) != 6 {
+		t.Errorf("the sequences are %v", sequences)
+	}
+	nodes[0].nearStreamLimit = func() bool { return true }
+	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "more", Mode: dms.Normal}); !project.Has(err, dms.QuotaExceeded) {
+		t.Errorf("a crowded node makes a queue: %v", err)
+	}
+	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, dms.QueueExists) {
+		t.Errorf("a crowded node says of a queue that exists: %v", err)
+	}
+	send(t, nodes[0], queue, "c")
+	if _, err := nodes[0].Purge(t.Context(), queue, dms.Purge{Source: dms.InQueue}); err != nil {
+		t.Fatal(err)
+	}
+	awaitHibernation(t, nodes[0], queue)
+	if err := nodes[1].DeleteQueue(t.Context(), queue); err != nil {
+		t.Fatalf("delete a queue that sleeps: %v", err)
+	}
+	if _, err := nodes[0].Queue(t.Context(), queue); !project.Has(err, dms.QueueNotFound) {
+		t.Errorf("after that it is still there: %v", err)
+	}
+	if _, err := nodes[2].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); err != nil {
+		t.Errorf("its name is not free: %v", err)
+	}
+}
+
+func TestRetentionUpdateRacesWithHibernation(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	s, _ := f.opened(t)
+	before, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Retention: new(time.Hour)}); err != nil {
+		t.Fatal(err)
+	}
+	for err = errQueueInUse; errors.Is(err, errQueueInUse); {
+		err = s.hibernate(t.Context(), f.queue, before.Config, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	send(t, f.b, f.queue, "a")
+	after, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
+	if err != nil || after.Config.MaxAge != time.Hour {
+		t.Errorf("messages are kept for %v, %v; want an hour", after.Config.MaxAge, err)
+	}
+}
+
+// A node learns of a resumed queue's new stream while its request for the initial stream is in progress.
+func TestResumedQueueIsFoundDuringStreamLookup(t *testing.T) {
+	p := newProject(t)
+	first, second := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
+	queue, _ := newQueue(t, first, p, dms.NewQueue{})
+	awaitHibernation(t, first, queue)
+	send(t, first, queue, "a")
+	s, release, err := second.session(t.Context(), p.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	system, err := cluster.Trio().SystemConn(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer system.Close()
+	asked := make(chan struct{}, 1)
+	_, err = system.Subscribe("$JS.API.STREAM.INFO."+layout.StreamName(queue.Queue), func(*nats.Msg) {
+		s.LearnStream(queue.Queue, 1)
+		asked <- struct{}{}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := system.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.CheckExists(t.Context(), queue.Queue); err != nil {
+		t.Error(err)
+	}
+	<-asked
+}
+
+// The retention changes at a random time while a queue resumes.
+func TestRetentionUpdateRacesWithResume(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	s, _ := f.opened(t)
+	random := rand.New(rand.NewPCG(3, 4))
+	for i := range 12 {
+		awaitHibernation(t, f.b, f.queue)
+		woken := make(chan error, 1)
+		go func() { woken <- s.CheckExists(t.Context(), f.queue.Queue) }() // exits after sending its result
+		streams.Sleep(t.Context(), time.Duration(random.Int64N(int64(60*time.Millisecond))))
+		want := time.Duration(i+1) * time.Hour
+		if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Retention: &want}); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-woken; err != nil {
+			t.Fatal(err)
+		}
+		info, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
+		if err != nil || info.Config.MaxAge != want {
+			t.Fatalf("messages are kept for %v, %v; want %v", info.Config.MaxAge, err, want)
+		}
+	}
+}
+
+// A queue is deleted at a random time while another node resumes it.
+func TestQueueDeletedDuringResumeStaysDeleted(t *testing.T) {
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	random := rand.New(rand.NewPCG(5, 6))
+	for range 60 {
+		queue, _ := newQueue(t, nodes[0], p, dms.NewQueue{})
+		woken := make(chan error, 1)
+		go func() { // exits after sending its result
+			s, release, err := nodes[1].session(t.Context(), p.ID)
+			if err == nil {
+				_, err = s.AwakeQueue(t.Context(), queue)
+				release()
+			}
+			woken <- err
+		}()
+		streams.Sleep(t.Context(), time.Duration(random.Int64N(int64(100*time.Millisecond))))
+		if err := nodes[2].DeleteQueue(t.Context(), queue); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-woken; err != nil && !project.Has(err, dms.QueueNotFound) {
+			t.Fatal(err)
+		}
+		if left := streamsOf(t, nodes[0], queue); len(left) > 0 {
+			t.Fatalf("the deleted queue has %v", left)
+		}
+	}
+}
+
+var sleepTries = flag.Int("sleep.tries", 60, "how often a queue is put to sleep while messages are sent")
+
+// One node sends a message at a random time while another hibernates the queue.
+func TestNoMessageIsLostDuringHibernation(t *testing.T) {
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Mode: dms.FIFO})
+	random := rand.New(rand.NewPCG(1, 2))
+	slept, longest := 0, 50*time.Millisecond
+	for i := range *sleepTries {
+		type outcome struct {
+			asleep bool
+			err    error
+		}
+		ended, sleeper := make(chan outcome, 1), nodes[random.IntN(3)]
+		go func() { // exits after sending its result
+			asleep, err := tryHibernate(t.Context(), sleeper, queue)
+			ended <- outcome{asleep, err}
+		}()
+		body := fmt.Sprint("m", i)
+		streams.Sleep(t.Context(), time.Duration(random.Int64N(int64(longest))))
+		send(t, nodes[random.IntN(3)], queue, body)
+		got := receiveExactly(t, nodes[random.IntN(3)], group, 1)
+		if !slices.Equal(bodies(got), []string{body}) {
+			t.Fatalf("%v comes, want %s", bodies(got), body)
+		}
+		acknowledge(t, nodes[random.IntN(3)], group, dms.Live, acks(got), 1)
+		o := <-ended
+		if o.err != nil {
+			t.Fatalf("sleep: %v", o.err)
+		}
+		if o.asleep {
+			slept++
+		}
+		if _, err := nodes[random.IntN(3)].Purge(t.Context(), queue, dms.Purge{Source: dms.InQueue}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Logf("of %d messages %d met a queue that slept or was falling asleep", *sleepTries, slept)
+	if slept == 0 || slept == *sleepTries {
+		t.Error("the queue has slept always or never")
+	}
+}
+
+// endDeduplicationWindow purges the consumed messages that a stream keeps only for their deduplication ids.
+func endDeduplicationWindow(ctx context.Context, s *session, ref dms.QueueRef) error {
+	q, r, err := s.queueWithRecord(ctx, ref.Queue)
+	if err != nil {
+		return err
+	}
+	e, err := s.ExtentOf(ctx, q.Queue, r)
+	if err != nil || e.Removed == 0 || e.Count > 0 {
+		return err
+	}
+	if err := s.Purge(ctx, layout.StreamName(ref.Queue), "", e.Removed+1); err != nil {
+		return err
+	}
+	return s.skipPurged(ctx, q, dms.Purge{Source: dms.InQueue}, e.Removed)
+}

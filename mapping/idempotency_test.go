@@ -1,0 +1,323 @@
+package mapping
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/dms"
+	"dms/mapping/project"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// messagesOf parses messages written as "a b:tag c+3". A colon adds a tag, and a plus adds a delay in seconds.
+func messagesOf(text string) (all []dms.Message) {
+	for _, word := range strings.Fields(text) {
+		word, delay, _ := strings.Cut(word, "+")
+		body, label, labelled := strings.Cut(word, ":")
+		m := dms.Message{Payload: payload(body)}
+		if labelled {
+			m.Labels = []string{label}
+			m.Payload = []byte(`{"body":"` + body + `","tags":["` + label + `"]}`)
+		}
+		if delay != "" {
+			m.Delay, _ = time.ParseDuration(delay + "s")
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// Any node rejects a different request with the same Idempotency-Key entirely, and the original request can still be
+// retried.
+func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
+	t.Parallel()
+	modes(t, func(t *testing.T, mode dms.Mode) {
+		a, b, queue, _ := twoNodes(t, dms.NewQueue{Mode: mode})
+		want := 0
+		for _, c := range []struct {
+			request string
+			others  []string
+		}{
+			{"a", []string{"b", "a:l", "a a", "a b", "b a", "a+600", "b+600", "b+600 a"}},
+			{"a b c", []string{"a", "a b", "b a c", "a b d", "a b c d", "a b c+600", "a b+600", "a+600 b c", "d"}},
+			{"a:l b", []string{"a b", "a:m b", "a:l b:l"}},
+			{"a+600", []string{"a", "a b", "a+601", "b+600", "a+600 b", "a+600 b+600", "a:l+600"}},
+			{"a+600 b", []string{"a b", "a+600", "a+600 c", "b", "a+600 b c", "a+600 b+600"}},
+			{"a b+600 c", []string{"a", "a b c", "a b+601 c", "a c", "a c+600 b"}},
+		} {
+			req := dms.Send{Key: c.request, Messages: messagesOf(c.request)}
+			first, err := a.Send(t.Context(), queue, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range req.Messages {
+				if m.Delay == 0 {
+					want++
+				}
+			}
+			for i, other := range c.others {
+				node := []*Broker{a, b}[i%2]
+				sent, err := node.Send(t.Context(), queue, dms.Send{Key: c.request, Messages: messagesOf(other)})
+				if !project.Has(err, dms.KeyReused) {
+					t.Errorf("%q under the key of %q: %v, %v", other, c.request, sent, err)
+				}
+				repeated := dms.Send{Key: c.request, Messages: messagesOf(c.request)}
+				repeated.Messages[0].Trace = fmt.Sprintf("00-%032d-%016d-01", i+1, i+1) // each retry has a different trace context
+				again, err := node.Send(t.Context(), queue, repeated)
+				if d := cmp.Diff(first, again); d != "" || err != nil {
+					t.Errorf("%q after %q (-first +again): %v\n%s", c.request, other, err, d)
+				}
+			}
+		}
+		for source, want := range map[dms.Source]int{dms.InQueue: want, dms.InDelay: 3} {
+			page, err := b.Peek(t.Context(), queue, dms.Peek{Source: source, Limit: 100})
+			if err != nil || len(page.Messages) != want {
+				t.Errorf("%s holds %d messages, want %d: %v", source, len(page.Messages), want, err)
+			}
+		}
+	})
+}
+
+// If two different requests race with the same Idempotency-Key, exactly one is stored, in full.
+func TestOneOfTwoRacingRequestsClaimsIdempotencyKey(t *testing.T) {
+	t.Parallel()
+	modes(t, func(t *testing.T, mode dms.Mode) {
+		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
+		var want []string
+		for i := range 20 {
+			texts := [2]string{fmt.Sprintf("x%d y%d", i, i), fmt.Sprintf("z%d", i)}
+			var errs [2]error
+			var both sync.WaitGroup
+			for k, node := range []*Broker{a, b} {
+				both.Go(func() {
+					_, errs[k] = node.Send(t.Context(), queue, dms.Send{Key: fmt.Sprint(i), Messages: messagesOf(texts[k])})
+				})
+			}
+			both.Wait()
+			for k, err := range errs {
+				if err == nil {
+					want = append(want, strings.Fields(texts[k])...)
+				}
+			}
+			if (errs[0] == nil) == (errs[1] == nil) || !project.Has(errors.Join(errs[:]...), dms.KeyReused) {
+				t.Errorf("the requests end with %v", errs)
+			}
+		}
+		var got []string
+		for len(got) < len(want) {
+			ds := receiveExactly(t, a, group, 1)
+			acknowledge(t, a, group, dms.Live, acks(ds), 1)
+			got = append(got, bodies(ds)...)
+		}
+		slices.Sort(want)
+		slices.Sort(got)
+		if d := cmp.Diff(want, got); d != "" {
+			t.Errorf("stored are (-want +got):\n%s", d)
+		}
+	})
+}
+
+// The new leader reports a duplicate, but a stale leader that lacks the message responds first when it is read.
+func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	s, _ := f.opened(t)
+	former := jetstream.StreamConfig{Name: "former", Subjects: []string{"q.former"}, Replicas: 3}
+	if _, err := enginetest.JetStream(t, s.Conn).CreateStream(t.Context(), former); err != nil {
+		t.Fatal(err)
+	}
+	var answers atomic.Int64 // number of responses that the stale leader has yet to give
+	present := s.Present
+	s.Present = func(stream string) string {
+		if answers.Add(-1) >= 0 {
+			return former.Name
+		}
+		return present(stream)
+	}
+	for _, text := range []string{"a", "a b", "a+600"} {
+		req := dms.Send{Key: text, Messages: messagesOf(text)}
+		first, err := f.b.Send(t.Context(), f.queue, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answers.Store(2)
+		if again, err := f.b.Send(t.Context(), f.queue, req); err != nil || !cmp.Equal(first, again) {
+			t.Errorf("%q again: %+v, %v; want %+v", text, again, err, first)
+		}
+		answers.Store(0)
+	}
+}
+
+// An idempotent request can be retried after its delayed message has come due.
+func TestIdempotencyKeyOutlivesDelay(t *testing.T) {
+	t.Parallel()
+	a, b, queue, group := twoNodes(t, dms.NewQueue{})
+	req := dms.Send{Key: "soon", Messages: messagesOf("a+1 b+1")}
+	first, err := a.Send(t.Context(), queue, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ds := receiveExactly(t, b, group, 2)
+	for _, node := range []*Broker{a, b} {
+		again, err := node.Send(t.Context(), queue, req)
+		if d := cmp.Diff(first, again); d != "" || err != nil {
+			t.Errorf("the repeated request (-first +again): %v\n%s", err, d)
+		}
+		for _, other := range []string{"b+1", "a", "a+1"} {
+			_, err = node.Send(t.Context(), queue, dms.Send{Key: "soon", Messages: messagesOf(other)})
+			wantCode(t, err, dms.KeyReused)
+		}
+	}
+	acknowledge(t, a, group, dms.Live, acks(ds), 2)
+	enginetest.Wait(t, func() string {
+		return cmp.Diff(dms.Counters{Produced: 2, Consumed: 2}, counters(t, a, group))
+	})
+}
+
+// Older versions store no request fingerprint, so their requests are compared message by message.
+func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
+	t.Parallel()
+	modes(t, func(t *testing.T, mode dms.Mode) {
+		f := newFixture(t, dms.NewQueue{Mode: mode})
+		s, q := f.opened(t)
+		if err := s.PrepareDelay(t.Context(), q); err != nil {
+			t.Fatal(err)
+		}
+		for _, text := range []string{"a", "a:l b", "a+600", "a+600 b"} {
+			var out, now, later []*project.Outgoing
+			for i, m := range messagesOf(text) {
+				o := project.NewOutgoing(q, m, project.MessageID(f.queue, text, i))
+				if out = append(out, o); o.Delayed {
+					later = append(later, o)
+				} else {
+					now = append(now, o)
+				}
+			}
+			if err := s.Store(t.Context(), q, now, later); err != nil {
+				t.Fatal(err)
+			}
+			again, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf(text)})
+			if err != nil {
+				t.Errorf("%q again: %v", text, err)
+			}
+			for i, m := range again {
+				if m.ID != out[i].ID || m.Err != nil {
+					t.Errorf("%q again: %+v, want the id %s", text, m, out[i].ID)
+				}
+			}
+			_, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf("c")})
+			wantCode(t, err, dms.KeyReused)
+			_, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf("c+600")})
+			wantCode(t, err, dms.KeyReused)
+		}
+		if c := counters(t, f.b, f.group); c.Produced != 4 {
+			t.Errorf("%d messages are stored, want 4", c.Produced)
+		}
+	})
+}
+
+// Older versions move a delayed message to its queue under the ID derived from the Idempotency-Key and the message's
+// index.
+func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	s, q := f.opened(t)
+	if err := s.PrepareDelay(t.Context(), q); err != nil {
+		t.Fatal(err)
+	}
+	req := dms.Send{Key: "soon", Messages: messagesOf("a+1 b+1")}
+	var later []*project.Outgoing
+	for i, m := range req.Messages {
+		later = append(later, project.NewOutgoing(q, m, project.MessageID(f.queue, req.Key, i)))
+	}
+	if err := s.Store(t.Context(), q, nil, later); err != nil {
+		t.Fatal(err)
+	}
+	s.TellDelayed(q, later)
+	receiveExactly(t, f.b, f.group, 2)
+	again, err := f.b.Send(t.Context(), f.queue, req)
+	if want := []dms.Sent{{ID: later[0].ID}, {ID: later[1].ID}}; err != nil || !cmp.Equal(want, again) {
+		t.Errorf("the repeated request: %+v, %v; want %+v", again, err, want)
+	}
+	again, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: req.Key, Messages: messagesOf("a+1 c+1")})
+	if err != nil || again[0].Err != nil || !project.Has(again[1].Err, dms.KeyReused) {
+		t.Errorf("a request that differs in its second message: %+v, %v", again, err)
+	}
+	if c := counters(t, f.b, f.group); c.Produced != 2 {
+		t.Errorf("%d messages are stored, want 2", c.Produced)
+	}
+}
+
+// A node of an older version may have stored some of the messages, and not the first.
+func TestRetryCompletesPartlyStoredRequest(t *testing.T) {
+	t.Parallel()
+	modes(t, func(t *testing.T, mode dms.Mode) {
+		f := newFixture(t, dms.NewQueue{Mode: mode})
+		s, q := f.opened(t)
+		all := messagesOf("a b c")
+		if err := s.Store(t.Context(), q, []*project.Outgoing{project.NewOutgoing(q, all[1], project.MessageID(f.queue, "k", 1))}, nil); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "k", Messages: all})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, m := range sent {
+				if m.ID != project.MessageID(f.queue, "k", i) || m.Err != nil {
+					t.Errorf("message %d: %+v", i, m)
+				}
+			}
+		}
+		got := bodies(receiveExactly(t, f.b, f.group, 3))
+		if d := cmp.Diff([]string{"b", "a", "c"}, got); d != "" {
+			t.Errorf("stored are (-want +got):\n%s", d)
+		}
+	})
+}
+
+// Once the stored messages are purged, a retry cannot be compared with the original request.
+func TestIdempotencyKeySurvivesPurge(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, dms.NewQueue{})
+	for _, c := range []struct{ text, code string }{{"a", ""}, {"b", "idempotency_key_reused"}} {
+		_, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "k", Messages: messagesOf(c.text)})
+		if c.code != "" {
+			wantCode(t, err, dms.Code(c.code))
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InQueue}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestIdempotencyKeyOutlivesDelayAfterHibernation(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "orders"})
+	req := dms.Send{Key: "soon", Messages: messagesOf("a+1")}
+	first, err := nodes[1].Send(t.Context(), queue, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	receiveExactly(t, nodes[1], group, 1)
+	for _, node := range nodes {
+		_, err = node.Send(t.Context(), queue, dms.Send{Key: "soon", Messages: messagesOf("b+1")})
+		wantCode(t, err, dms.KeyReused)
+		if again, err := node.Send(t.Context(), queue, req); err != nil || !cmp.Equal(first, again) {
+			t.Errorf("the repeated request: %+v, %v; want %+v", again, err, first)
+		}
+	}
+}

@@ -1,0 +1,264 @@
+package mapping
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+)
+
+// SQS uses dead-letter queues instead of per-group dead letters. A move task is a job that empties such a queue: it
+// receives messages as a client would, stores them at their destination, and deletes them.
+
+// MoveQueued starts an SQS message move task for the messages that SQS clients would receive from a queue. They move to
+// the queue to or, if that is empty, back to their source queues. rate is in messages per second; 0 means no limit. If
+// the caller in ctx has only per-queue permissions, messages return only to queues that the caller manages.
+func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.QueueID, name string, rate int) (dms.Job, error) {
+	s, release, err := b.session(ctx, from.Project)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	defer release()
+	group, err := b.MakeSQSGroup(ctx, from)
+	if err != nil {
+		return dms.Job{}, err
+	}
+	mode, counts, err := b.backlogOf(ctx, dms.GroupRef{QueueRef: from, Group: group})
+	if err != nil {
+		return dms.Job{}, err
+	}
+	now := time.Now().UnixMilli()
+	j := layout.Job{Queue: from.Queue, Group: group, State: dms.JobRunning, Owner: b.Name(), End: 1, Created: now}
+	j.Request.Redrive = dms.Redrive{Target: dms.ToSources, Other: to, OtherName: name, Rate: rate, Queued: true}
+	if to != "" {
+		j.Request.Target = dms.ToOther
+	}
+	if caller, ok := tenancy.FromContext(ctx); ok && to == "" && !caller.Can(tenancy.Manage, from.Project) {
+		for queue := range caller.Grants[from.Project].Queues {
+			if caller.CanOn(tenancy.Manage, from.Project, queue) {
+				j.Request.Permitted = append(j.Request.Permitted, dms.QueueID(queue))
+			}
+		}
+		if len(j.Request.Permitted) == 0 {
+			return dms.Job{}, &dms.Error{Code: dms.AccessDenied}
+		}
+	}
+	// In a FIFO queue, in-flight messages must be moved before later ones with the same key, so the task's total
+	// includes them.
+	if j.Total = counts.Available; mode != dms.FIFO {
+		j.Total -= counts.OutstandingNow
+	}
+	return s.startJob(ctx, j)
+}
+
+// backlogOf returns the counters of a group and the mode of its queue.
+func (b *Broker) backlogOf(ctx context.Context, ref dms.GroupRef) (dms.Mode, dms.Counters, error) {
+	q, groups, err := b.Groups(ctx, ref.QueueRef, dms.GroupView{Counters: true})
+	if err != nil {
+		return "", dms.Counters{}, err
+	}
+	i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref == ref })
+	if i < 0 {
+		return "", dms.Counters{}, &dms.Error{Code: dms.GroupNotFound}
+	}
+	return q.Mode, groups[i].Counters, nil
+}
+
+const (
+	// moveAckWait is the visibility timeout of a message that is being moved.
+	moveAckWait = 30 * time.Second
+	// movePoll is how long a task waits for a message before it checks why none arrives.
+	movePoll = 2 * time.Second
+	// maxUnroutable is how many messages without a destination a task skips before it gives up.
+	maxUnroutable = 1000
+	// maxUnconfirmed limits the failed deletions that a move task tracks. Further ones may be counted as skipped
+	// instead of moved.
+	maxUnconfirmed = 1000
+	// maxQuotaWait is how long a move task waits for free quota before it fails.
+	maxQuotaWait = 30 * time.Second
+)
+
+// moveTask is the in-memory state of a move task. A node that takes the task over rebuilds it as it goes.
+type moveTask struct {
+	// unroutable has, by sequence, a function that releases each message without a destination. The task keeps these messages in
+	// flight to reach those behind them.
+	unroutable map[uint64]func()
+	heldSince  time.Time // lower bound on when the unroutable messages were received
+	overQuota  time.Time // since when the quota has prevented all progress
+	waiting    string    // why the last step found nothing to move
+	// unconfirmed has the sequences of messages that are stored at their destination, and whose deletion returned an error.
+	// The deletion may still have taken effect, so those that are not received again count as moved.
+	unconfirmed []uint64
+}
+
+// release requeues the messages that the task holds in flight. It must run before their visibility timeout, which would
+// count as a receive, and could dead-letter messages that the user who started the task may not consume.
+func (t *moveTask) release() {
+	for _, release := range t.unroutable {
+		release()
+	}
+}
+
+// moveQueued runs one step of an SQS move task. Moved messages are counted even if a later batch of the step fails.
+func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
+	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
+	if len(r.task.unroutable) == 0 || time.Since(r.task.heldSince) > moveAckWait/2 {
+		r.task.release()
+		r.task.unroutable, r.task.heldSince, r.Failed = make(map[uint64]func()), time.Now(), 0
+	}
+	r.task.waiting = ""
+	most := int64(redriveBatch)
+	if rate := int64(r.Request.Rate); rate > 0 {
+		most = min(most, rate)
+	}
+	before, end := r.Moved, time.Now().Add(jobStep/2)
+	for found := true; found && err == nil && r.leftToMove() > 0 && r.Moved-before < most && time.Now().Before(end); {
+		found, err = r.moveSome(ctx, int(min(dms.MaxBatch, most-(r.Moved-before), r.leftToMove())))
+		if err == nil && !found {
+			err = r.checkRemaining(ctx)
+		}
+	}
+	moved = int(r.Moved - before)
+	if moved == 0 && project.Has(err, dms.QuotaExceeded) {
+		return 0, r.awaitQuota()
+	}
+	r.task.overQuota = time.Time{}
+	if project.Has(err, dms.BadLabel) { // the destination has reached its limit of distinct tag sets
+		r.State = dms.JobFailed
+		r.task.release()
+		return moved, err
+	}
+	if moved == 0 && err != nil { // after partial progress, the next step reports the error if it persists
+		return 0, err
+	}
+	if r.leftToMove() <= 0 || r.Failed >= maxUnroutable {
+		r.finishMove()
+	}
+	return moved, nil
+}
+
+func (r *redrive) leftToMove() int64 { return r.Total - r.Moved - r.Skipped - r.Failed }
+
+// awaitQuota returns the error of a step that lacked storage, and fails the task if that has lasted for maxQuotaWait.
+func (r *redrive) awaitQuota() error {
+	if r.task.overQuota.IsZero() {
+		r.task.overQuota = time.Now()
+	}
+	if time.Since(r.task.overQuota) >= maxQuotaWait {
+		r.State = dms.JobFailed
+	}
+	return dms.Errorf(dms.QuotaExceeded, dms.ProblemOverQuota)
+}
+
+// checkRemaining decides after an empty poll whether the remaining messages can still arrive.
+func (r *redrive) checkRemaining(ctx context.Context) error {
+	mode, counts, err := r.s.b.backlogOf(ctx, r.ref)
+	switch {
+	case err != nil:
+		return err
+	case counts.Available <= r.Failed: // the remaining messages were deleted by other consumers, purged or expired
+		r.Moved += min(int64(len(r.task.unconfirmed)), r.leftToMove())
+		r.task.unconfirmed = nil
+		r.Skipped += r.leftToMove()
+	case mode == dms.FIFO && r.Failed > 0 && counts.OutstandingNow <= r.Failed: // the remaining messages are blocked by unroutable ones with the same key
+		r.Failed += r.leftToMove()
+	default:
+		r.task.waiting = "waiting for messages that another consumer has in flight"
+	}
+	return nil
+}
+
+// finishMove ends the task, and releases the messages that it could not move.
+func (r *redrive) finishMove() {
+	r.Through = r.End
+	if r.Failed > 0 {
+		r.State = dms.JobFailed
+	}
+	r.task.release()
+}
+
+// moveSome receives and moves one batch. It reports whether any messages were received.
+func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error) {
+	b := r.s.b
+	batch, err := b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, Wait: movePoll, AckWait: moveAckWait, Meta: true, IgnorePolicy: true})
+	if err != nil || len(batch.Deliveries) == 0 {
+		return false, err
+	}
+	release := sync.OnceFunc(batch.Return) // affects only the messages that are still in flight
+	for _, d := range batch.Deliveries {
+		target, err := r.destinationOf(ctx, d)
+		if project.Has(err, dms.QueueNotFound) && r.Request.Other == "" {
+			r.task.unroutable[d.Meta.Sequence] = release
+			r.Failed = int64(len(r.task.unroutable))
+			r.Problem = fmt.Sprintf("message %s has no source queue that the task may use: start a task with a destination", d.Meta.ID)
+			continue
+		}
+		if err == nil {
+			err = r.moveOne(ctx, target, d)
+		}
+		if err == nil {
+			err = r.deleteMoved(ctx, d)
+		}
+		if err != nil {
+			release()
+			return true, err
+		}
+		delete(r.task.unroutable, d.Meta.Sequence) // the message may have been unroutable until its source queue was recreated
+		r.Moved, r.Failed = r.Moved+1, int64(len(r.task.unroutable))
+	}
+	return true, nil
+}
+
+func (r *redrive) deleteMoved(ctx context.Context, d dms.Delivery) error {
+	refused, err := r.s.b.UseHandles(ctx, r.ref, []dms.HandleUse{{Handle: d.Handle, Delete: true}})
+	if err == nil {
+		err = refused[0]
+	}
+	r.task.unconfirmed = slices.DeleteFunc(r.task.unconfirmed, func(seq uint64) bool { return seq == d.Meta.Sequence })
+	if err != nil && len(r.task.unconfirmed) < maxUnconfirmed {
+		r.task.unconfirmed = append(r.task.unconfirmed, d.Meta.Sequence)
+	}
+	return err
+}
+
+// destinationOf returns the queue that a message moves to. A queue that the task may not use counts as missing.
+func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project.Queue, err error) {
+	id := r.Request.Other
+	if id == "" && d.Meta.DeadFrom != "" {
+		if id, err = r.s.FindByName(ctx, d.Meta.DeadFrom); err != nil {
+			return nil, err
+		}
+	}
+	if permitted := r.Request.Permitted; id == "" || len(permitted) > 0 && !slices.Contains(permitted, id) {
+		return nil, &dms.Error{Code: dms.QueueNotFound}
+	}
+	return r.s.AwakeQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: id})
+}
+
+// moveOne stores one message at its destination, under a deterministic ID that deduplicates retries.
+func (r *redrive) moveOne(ctx context.Context, target *project.Queue, d dms.Delivery) error {
+	m := dms.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
+	if err := r.s.CheckLabels(ctx, target, m.Labels); err != nil {
+		return err
+	}
+	settle, err := r.s.Quota.ReserveMove(ctx, int64(len(m.Payload))+project.RecordOverhead)
+	if err != nil {
+		return err
+	}
+	defer settle()
+	// The sequence alone does not identify a message, because a restored queue reuses sequences.
+	id := project.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano()))
+	out := project.NewOutgoing(target, m, id)
+	layout.Lineage{FormerIDs: d.Meta.FormerIDs}.Renamed(d.Meta.ID).Put(out.Message.Header)
+	if err := r.s.Store(ctx, target, []*project.Outgoing{out}, nil); err != nil {
+		return err
+	}
+	r.s.TellStored(target.Ref.Queue, []*project.Outgoing{out})
+	return out.Err
+}

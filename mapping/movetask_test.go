@@ -1,0 +1,64 @@
+package mapping
+
+import (
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/testkit"
+)
+
+func TestAMoveTaskCountsAMessageOnceAfterAFailedDeletion(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name            string
+		copied, deleted bool
+		moved           int64
+	}{
+		{"the deletion took effect", true, true, 1},
+		{"the deletion had no effect", true, false, 1},
+		{"another consumer deleted the message first", false, true, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			ctx, f := testkit.Context(t), newFixture(t, dms.NewQueue{Name: "dead"})
+			target, readers := newQueue(t, f.b, f.p, dms.NewQueue{Name: "work"})
+			send(t, f.b, f.queue, "a")
+			s, _ := f.opened(t)
+			// The task's second message has expired.
+			job := &redrive{s: s, id: "job", ref: f.group, Job: layout.Job{Queue: f.queue.Queue, Group: f.group.Group, Total: 2, End: 1}}
+			job.Request.Redrive = dms.Redrive{Target: dms.ToOther, Other: target.Queue, Queued: true}
+			batch, err := f.b.receive(ctx, f.group, dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Minute, AckWait: time.Minute, Meta: true})
+			if err != nil || len(batch.Deliveries) != 1 {
+				t.Fatalf("%d deliveries, %v", len(batch.Deliveries), err)
+			}
+			if d := batch.Deliveries[0]; c.copied {
+				to, err := job.destinationOf(ctx, d)
+				if err == nil {
+					err = job.moveOne(ctx, to, d)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				if d.Handle = "invalid"; job.deleteMoved(ctx, d) == nil {
+					t.Fatal("a deletion with an invalid handle succeeded")
+				}
+			}
+			if c.deleted {
+				acknowledge(t, f.b, f.group, dms.Live, acks(batch.Deliveries), 1)
+			} else {
+				batch.Return()
+			}
+			for !job.complete() {
+				if _, err := job.moveQueued(ctx); err != nil {
+					t.Fatal(err)
+				}
+			}
+			_, counts, err := f.b.backlogOf(ctx, readers)
+			if err != nil || job.Moved != c.moved || job.Skipped != 2-c.moved || counts.Available != c.moved {
+				t.Errorf("%d moved, %d skipped, %d at the destination, %v; want %d of 2 moved", job.Moved, job.Skipped, counts.Available, err, c.moved)
+			}
+		})
+	}
+}

@@ -1,0 +1,130 @@
+package mapping
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"dms/tenancy/streams"
+)
+
+// walk scans a view and tracks the cost. The view's bounds shrink to cover only the unscanned messages.
+type walk struct {
+	*view
+	deadline        time.Time
+	messages, bytes int
+	window          uint64 // number of sequences that one backward step covers
+	begun, done     bool
+}
+
+func (w *walk) over() bool {
+	return w.done || w.low > w.high || w.messages >= peekMessages || w.bytes >= peekBytes ||
+		w.begun && time.Now().After(w.deadline)
+}
+
+// advance counts a message as scanned, and moves the view's bound past it.
+func (w *walk) advance(f streams.Message, newest bool) {
+	w.messages++
+	w.bytes += len(f.Payload)
+	if newest {
+		w.high = f.Seq - 1
+	} else {
+		w.low = f.Seq + 1
+	}
+}
+
+// next reads the next messages in scan order. If a range has none, it advances past that range.
+func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]streams.Message, error) {
+	w.begun = true
+	if !all {
+		most = peekBatch
+	}
+	most = min(most, peekBatch)
+	if newest {
+		return w.readBackward(ctx, most)
+	}
+	batch, err := w.read(ctx, w.low, most)
+	if len(batch) == 0 {
+		w.low = w.high + 1
+	}
+	return batch, err
+}
+
+// read reads messages starting at sequence from, up to the end of the view.
+func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Message, error) {
+	if copies, err := w.contents.ScanCopies(ctx, from, w.high, most); err != nil || len(copies) > 0 {
+		return copies, err
+	}
+	if from = max(from, w.contents.Removed+1); from > w.high {
+		return nil, nil
+	}
+	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, most, peekRead)
+	if streams.NoStream(err) {
+		return nil, nil // the stream was just deleted
+	}
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(batch, func(f streams.Message) bool { return f.Seq > w.high }), nil
+}
+
+// readBackward reads the last messages of the view, newest first. JetStream reads only forwards, so this reads a whole window
+// at the end of the view, and widens the next window if it finds few messages.
+func (w *walk) readBackward(ctx context.Context, most int) ([]streams.Message, error) {
+	if w.window == 0 {
+		w.window = min(uint64(most), initialScanWindow)
+	}
+	from := w.low
+	if w.high-w.low >= w.window {
+		from = w.high - w.window + 1
+	}
+	var batch []streams.Message
+	size := 0
+	for at := from; at <= w.high; {
+		part, err := w.read(ctx, at, peekBatch)
+		if err != nil {
+			return nil, err
+		}
+		if len(part) == 0 {
+			break
+		}
+		batch = append(batch, part...)
+		at = part[len(part)-1].Seq + 1
+		for _, f := range part {
+			size += len(f.Payload)
+		}
+		if at <= w.high && (len(batch) > 4*peekBatch || size > peekRead) {
+			// The window is too large, and only its older part has been read. Retry with a smaller one, because the
+			// newest messages must come first.
+			w.window = max((w.high-from+1)/8, 1)
+			return w.readBackward(ctx, most)
+		}
+	}
+	if len(batch) == 0 {
+		w.high = from - 1
+	}
+	if len(batch) < most/2 && size < peekRead/2 {
+		w.window = min(2*w.window, maxScanWindow)
+	}
+	slices.Reverse(batch)
+	return batch, nil
+}
+
+// all yields the view's stored messages, oldest first, without the limits of a page. It ends after an error.
+func (v *view) all(ctx context.Context) iter.Seq2[streams.Message, error] {
+	return func(yield func(streams.Message, error) bool) {
+		for w := (&walk{view: v}); w.low <= w.high; {
+			batch, err := w.next(ctx, false, peekBatch, true)
+			if err != nil {
+				yield(streams.Message{}, err)
+				return
+			}
+			for _, f := range batch {
+				if w.advance(f, false); !yield(f, nil) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package mapping
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+const (
+	// holderTTL is how long the largest user of a project's storage is cached. Finding it costs one request per stream.
+	holderTTL     = 10 * time.Second
+	holderTimeout = 2 * time.Second
+
+	genericQuotaAdvice = "consume or purge messages, or ask the operator for a larger quota"
+)
+
+// spaceHolder describes the largest user of a project's storage.
+type spaceHolder struct {
+	queue  dms.QueueID // the queue that advice names, if any
+	advice string
+}
+
+type cachedHolder struct {
+	lock streams.Turn // guards the fields below
+	spaceHolder
+	expires time.Time
+}
+
+// explainQuota extends a quota error with the largest user of storage, and advice on freeing it. It returns other
+// errors unchanged.
+func (s *session) explainQuota(ctx context.Context, err error) error {
+	full, ok := errors.AsType[*dms.Error](err)
+	if !ok || full.Code != dms.QuotaExceeded || s.holder.lock.Take(ctx) != nil {
+		return err
+	}
+	defer s.holder.lock.End()
+	if time.Now().After(s.holder.expires) {
+		search, cancel := context.WithTimeout(s.Base, holderTimeout)
+		defer cancel()
+		found, err := s.findHolder(search)
+		if err != nil {
+			found = spaceHolder{advice: genericQuotaAdvice}
+		}
+		s.holder.spaceHolder, s.holder.expires = found, time.Now().Add(holderTTL)
+	}
+	advice := s.holder.advice
+	if caller, ok := tenancy.FromContext(ctx); ok && !caller.CanOn(tenancy.Observe, s.ID, string(s.holder.queue)) {
+		advice = genericQuotaAdvice
+	}
+	return dms.Errorf(dms.QuotaExceeded, "%s: %s", full.Message, advice)
+}
+
+func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
+	names, err := s.Names(ctx, ">")
+	if err != nil {
+		return spaceHolder{}, err
+	}
+	infos, err := s.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !OfQuota(name) }))
+	if err != nil {
+		return spaceHolder{}, err
+	}
+	var stream string
+	var size uint64
+	for _, info := range infos {
+		if info.State.Bytes > size {
+			stream, size = info.Config.Name, info.State.Bytes
+		}
+	}
+	if id, ok := layout.ParseStreamName(stream); ok {
+		return s.queueHolder(ctx, id)
+	}
+	if stream == "" || stream == layout.CtlStream {
+		return spaceHolder{advice: genericQuotaAdvice}, nil
+	}
+	return s.sharedHolder(ctx, stream)
+}
+
+// queueHolder returns quota advice that names a queue and, if the queue deletes consumed messages, the group that is
+// furthest behind.
+func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder, error) {
+	q, r, err := s.queueWithRecord(ctx, id)
+	if err != nil {
+		return spaceHolder{}, err
+	}
+	advice := "it keeps messages until they expire; purge it or shorten its retention period"
+	if q.Trims.Load() {
+		advice = "it has no consumer group; consume or purge its messages"
+		lowest := uint64(math.MaxUint64)
+		for _, g := range r.Groups {
+			p, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: dms.Live})
+			if err != nil {
+				return spaceHolder{}, err
+			}
+			if settled := p.Floor + p.Done; settled < lowest {
+				lowest = settled
+				advice = fmt.Sprintf("its consumer group %q is furthest behind; consume or purge that group's messages, or delete the group", g.Name)
+			}
+		}
+	}
+	return spaceHolder{id, fmt.Sprintf("queue %q uses the most space and %s", q.Name, advice)}, nil
+}
+
+// sharedHolder returns quota advice that names the owner of the oldest message in a stream that all queues share.
+func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder, error) {
+	oldest, err := s.Next(ctx, stream, ">", 1)
+	if err != nil || oldest == nil {
+		return spaceHolder{advice: genericQuotaAdvice}, err
+	}
+	id := layout.QueueInSubject(oldest.Subject)
+	if stream == layout.AsideStream {
+		return s.queueHolder(ctx, id)
+	}
+	q, r, err := s.queueWithRecord(ctx, id)
+	if err != nil {
+		return spaceHolder{}, err
+	}
+	kind, owner := "dead letters", fmt.Sprintf("queue %q", q.Name)
+	if stream == layout.DelayStream {
+		kind = "delayed messages"
+	}
+	for _, g := range r.Groups {
+		if strings.Contains(oldest.Subject, layout.GroupToken(g.ID)) {
+			owner += fmt.Sprintf(", consumer group %q", g.Name)
+		}
+	}
+	return spaceHolder{id, fmt.Sprintf("%s use the most space and the oldest belong to %s; purge them", kind, owner)}, nil
+}
+
+func (s *session) queueWithRecord(ctx context.Context, id dms.QueueID) (*project.Queue, *layout.Record, error) {
+	q, err := s.Queue(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := s.RecordOf(ctx, q)
+	return q, r, err
+}

@@ -1,0 +1,171 @@
+package mapping
+
+import (
+	"context"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// MoveGroup seeks a consumer group to a new position. With dryRun it only reports the effect.
+//
+// A seek ends all deliveries: their receipt handles are rejected, and they are neither requeued nor counted as failed.
+// Failure counts are reset, so every message is delivered as if for the first time. Dead letters are kept.
+func (b *Broker) MoveGroup(ctx context.Context, ref dms.GroupRef, to dms.Position, dryRun bool) (dms.Move, error) {
+	return b.seekGroup(ctx, ref, seek{Position: to, dryRun: dryRun})
+}
+
+type seek struct {
+	dms.Position
+	dryRun bool
+	purge  bool // the seek purges the group's backlog, and does not restart the outcome counters
+}
+
+func (b *Broker) seekGroup(ctx context.Context, ref dms.GroupRef, to seek) (dms.Move, error) {
+	if err := to.Validate(); err != nil {
+		return dms.Move{}, err
+	}
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return dms.Move{}, err
+	}
+	defer release()
+	q, err := s.AwakeQueue(ctx, ref.QueueRef)
+	if err != nil {
+		return dms.Move{}, err
+	}
+	m, err := s.seek(ctx, q, ref, to)
+	return m, project.ToError(err)
+}
+
+func (s *session) seek(ctx context.Context, q *project.Queue, ref dms.GroupRef, to seek) (dms.Move, error) {
+	q.Forget()
+	g, err := s.Group(ctx, q, ref.Group)
+	if err != nil {
+		return dms.Move{}, err
+	}
+	place, err := s.sequenceOf(ctx, q, to.Position)
+	if err != nil {
+		return dms.Move{}, err
+	}
+	m, err := s.previewSeek(ctx, q, g, place)
+	if err != nil || to.dryRun {
+		return m, err
+	}
+	if err := s.announceSeek(ctx, q, g); err != nil {
+		return m, err
+	}
+	return m, s.seekTo(ctx, q, ref, place, to.purge)
+}
+
+// sequenceOf resolves a position to the sequence of the first message to read.
+func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Position) (uint64, error) {
+	info, err := s.visibleInfo(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	first, end := max(info.State.FirstSeq, 1), info.State.LastSeq+1
+	switch to.To {
+	case dms.AtBegin:
+		return first, nil
+	case dms.AtEnd:
+		return end, nil
+	case dms.AtSequence:
+		if to.Sequence > end {
+			return 0, dms.Errorf(dms.BadManageBody, "sequence must be at most %d, the one after the newest message", end)
+		}
+		return max(to.Sequence, first), nil
+	}
+	c, err := s.ContentsOf(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	at, err := s.visibleAt(ctx, c, layout.StreamName(q.Ref.Queue), to.Time)
+	return min(max(at, first), end), err
+}
+
+// previewSeek counts the messages that a seek would skip and redeliver.
+func (s *session) previewSeek(ctx context.Context, q *project.Queue, g layout.Group, place uint64) (dms.Move, error) {
+	info, err := s.visibleInfo(ctx, q)
+	if err != nil {
+		return dms.Move{}, err
+	}
+	l, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: dms.Live, First: info.State.FirstSeq, Seq: place, Exact: true})
+	if err != nil {
+		return dms.Move{}, err
+	}
+	if !l.Begun {
+		l.Floor = max(g.Start, 1) - 1
+		l.Read = l.Floor
+	}
+	unread, err := s.countBetween(ctx, q, g, info.State, l.Read+1, place)
+	if err != nil {
+		return dms.Move{}, err
+	}
+	read, err := s.countBetween(ctx, q, g, info.State, place, l.Read+1)
+	return dms.Move{
+		From: max(l.Floor+1, info.State.FirstSeq), To: place, Exact: true,
+		Skipped: unread + int64(l.Known-l.Behind), Repeated: max(read-int64(l.Behind), 0),
+	}, err
+}
+
+// countBetween counts the messages in [from, to) that match the group's tag filter.
+func (s *session) countBetween(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState, from, to uint64) (int64, error) {
+	from, to = max(from, state.FirstSeq, 1), min(to, state.LastSeq+1)
+	if from >= to {
+		return 0, nil
+	}
+	if len(g.Labels) == 0 {
+		c, err := s.ContentsOf(ctx, q)
+		return int64(c.CountBetween(from, to-1)), err
+	}
+	upper, err := s.CountLabelled(ctx, q, g, from)
+	if err != nil {
+		return 0, err
+	}
+	lower, err := s.CountLabelled(ctx, q, g, to)
+	return int64(upper) - int64(lower), err
+}
+
+// seekTo seeks the group to a sequence, and unlocks its tag filter for the next consume request to set. The record is
+// written first, so that no request sets the filter before the seek.
+func (s *session) seekTo(ctx context.Context, q *project.Queue, ref dms.GroupRef, place uint64, purge bool) error {
+	r, err := s.Change(ctx, q, func(r *layout.Record) error {
+		g := r.Find(ref.Group)
+		if g == nil {
+			return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+		}
+		g.Used, g.Freed, g.Start = false, g.Freed+1, place
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: ref.Group, Kind: dms.Live, Seq: place, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
+	return err
+}
+
+// refreshCoordinator passes a changed queue record to the queue's coordinator, if that runs on this node. The
+// coordinator drops deleted groups and applies changed settings.
+func (s *session) refreshCoordinator(id dms.QueueID) {
+	q, known := s.KnownQueue(id)
+	h := s.HomeOf(id)
+	if !known || h == nil {
+		return
+	}
+	s.Spawn(func() {
+		ctx, cancel := context.WithTimeout(s.Base, streams.HoldFor)
+		defer cancel()
+		// An error can be ignored, because the next request also reads the record.
+		if r, err := s.FreshRecord(ctx, q); err == nil {
+			h.ApplyRoutes(r)
+			_ = h.ForgetDeleted(ctx, r)
+			h.SettingsChanged()
+		}
+	})
+}

@@ -1,0 +1,86 @@
+package mapping
+
+import (
+	"context"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+)
+
+// SkipMessage settles one message of a group's backlog without a receipt handle. Other groups are not affected.
+func (b *Broker) SkipMessage(ctx context.Context, ref dms.GroupRef, seq uint64) error {
+	return b.withdraw(ctx, ref, home.WithdrawRequest{Group: ref.Group, Seq: seq})
+}
+
+// DeadLetterMessage dead-letters one message of a group's backlog. The reason defaults to that of its last failure.
+func (b *Broker) DeadLetterMessage(ctx context.Context, ref dms.GroupRef, seq uint64, reason string) error {
+	return b.withdraw(ctx, ref, home.WithdrawRequest{Group: ref.Group, Seq: seq, DeadLetter: true, Reason: reason})
+}
+
+func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.WithdrawRequest) error {
+	return project.ToError(b.withGroup(ctx, ref, func(s *session, _ *project.Queue) error {
+		q, err := s.AwakeQueue(ctx, ref.QueueRef)
+		if err != nil {
+			return err
+		}
+		record, err := s.FreshRecord(ctx, q)
+		if err != nil {
+			return err
+		}
+		g := record.Find(ref.Group)
+		if r.DeadLetter && (g == nil || g.Target == nil) && !q.Settings(record).DeadLetters() { // the dead letter could be neither counted nor consumed
+			return dms.Errorf(dms.BadManageBody, "dead-lettering is disabled for this queue: enable it, or skip the message")
+		}
+		found, err := s.locateLive(ctx, q, &r)
+		if err == nil && !found {
+			found, err = s.locateRedriven(ctx, q, &r)
+		}
+		if err != nil {
+			return err
+		}
+		if !found {
+			return dms.Errorf(dms.MessageNotFound, "the consumer group's backlog has no message %d: it was settled, expired or was never sent", r.Seq)
+		}
+		_, err = home.Ask(ctx, s.Homes, q, home.ToWithdraw, r)
+		return err
+	}))
+}
+
+// locateLive reports whether the message of r is in the queue and unsettled, and if so fills in the remaining fields of
+// r.
+func (s *session) locateLive(ctx context.Context, q *project.Queue, r *home.WithdrawRequest) (bool, error) {
+	m, found, err := s.visibleMessage(ctx, q, r.Seq)
+	if err != nil || !found {
+		return false, err
+	}
+	g, err := s.Group(ctx, q, r.Group)
+	if err != nil {
+		return false, err
+	}
+	p, err := s.progressOf(ctx, q, g)
+	if err != nil || p.Settled(r.Seq) || !layout.MatchesLabels(g.Labels, g.Match, layout.SubjectLabels(m.Subject)) {
+		return false, err
+	}
+	r.Kind, r.Gen, r.Start, r.Since = dms.Live, p.Gen, g.Start, g.Since
+	return true, nil
+}
+
+// locateRedriven points r at the unsettled redriven copy of its message, if there is one.
+func (s *session) locateRedriven(ctx context.Context, q *project.Queue, r *home.WithdrawRequest) (bool, error) {
+	v, err := s.redrivenView(ctx, &view{q: q}, dms.Peek{Source: dms.InBacklog, Group: r.Group})
+	if err != nil {
+		return false, err
+	}
+	for f, err := range v.all(ctx) {
+		if err != nil {
+			return false, err
+		}
+		if m, unsettled := v.describe(f); unsettled && m.Sequence == r.Seq {
+			r.Kind, r.Start, r.Seq = dms.Redriven, 1, f.Seq
+			return true, nil
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,263 @@
+package mapping
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+)
+
+// maxAgeReads limits how many messages one statistics pass reads to determine their age.
+const maxAgeReads = 200
+
+// Figures computes a project's queue statistics from the stream statistics of all nodes and the queue records. It reads
+// only data that has changed since the last call, so an idle queue costs no request.
+func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []LogFigures) ([]dms.QueueFigures, error) {
+	s, release, err := b.session(ctx, project)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	return s.stats.collect(ctx, mergeStreamStats(logs))
+}
+
+// statsCollector computes a project's queue statistics, and caches data between sampling passes.
+type statsCollector struct {
+	s *session
+
+	passMu    sync.Mutex // serializes sampling passes; guards all fields except those under mu and the gap detector
+	schedule  refreshSchedule
+	ageReads  int // remaining message reads for determining ages in this pass
+	deadAt    uint64
+	dead      map[dms.GroupID]deadLetterCounts
+	firsts    map[dms.GroupID]firstUnsettled
+	counted   map[dms.GroupID]taggedCount
+	journals  map[dms.QueueID]cachedJournal
+	scheduled map[dms.QueueID]scheduledCount
+	settings  map[dms.QueueID]queueSettings
+
+	hibernated []dms.QueueID // queues that have ever hibernated, and may have no stream
+
+	mu              sync.Mutex
+	dirty           map[string]bool // subject tokens of the groups whose dead letters have changed
+	hibernatedStale bool
+}
+
+// cachedJournal caches the journal of a queue without a coordinator, and the queue's record at the time of that read.
+type cachedJournal struct {
+	journal *home.Unserved
+	record  *layout.Record
+	first   uint64 // the stream's first sequence before the journal was read
+}
+
+// deadLetterCounts holds a group's counts of dead letters and redriven messages.
+type deadLetterCounts struct {
+	total, waiting, redriven int64
+	at                       [2]home.LineSummary
+}
+
+// taggedCount caches the number of unsettled messages that match a group's tag filter.
+type taggedCount struct {
+	at          home.LineSummary
+	first, last uint64
+	available   int64
+}
+
+// firstUnsettled caches when a group's oldest unsettled message was stored.
+type firstUnsettled struct {
+	floor uint64
+	known bool // the time is exact, not an estimate
+	at    time.Time
+}
+
+func newStatsCollector(s *session) *statsCollector {
+	return &statsCollector{
+		s: s, dead: make(map[dms.GroupID]deadLetterCounts), firsts: make(map[dms.GroupID]firstUnsettled), counted: make(map[dms.GroupID]taggedCount),
+		journals: make(map[dms.QueueID]cachedJournal), dirty: make(map[string]bool),
+		scheduled: make(map[dms.QueueID]scheduledCount), settings: make(map[dms.QueueID]queueSettings),
+	}
+}
+
+// deadChanged invalidates a group's cached dead-letter counts. The arguments are the subject tokens of the queue and
+// the group.
+func (f *statsCollector) deadChanged(_, group string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.dirty[group] = true
+}
+
+// hibernatedChanged invalidates the cached list of queues that have hibernated.
+func (f *statsCollector) hibernatedChanged() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.hibernatedStale = true
+}
+
+func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigures) (all []dms.QueueFigures, err error) {
+	f.passMu.Lock()
+	defer f.passMu.Unlock()
+	defer func() {
+		if err != nil {
+			f.schedule.invalidateAll()
+		}
+	}()
+	f.schedule.begin(ctx, f.s, logs)
+	f.ageReads = maxAgeReads
+	f.mu.Lock()
+	dirty := f.dirty
+	f.dirty = make(map[string]bool)
+	slept := f.hibernatedStale
+	f.hibernatedStale = false
+	f.mu.Unlock()
+	selected, err := f.selectStreams(ctx, logs, slept)
+	if err != nil {
+		return nil, project.ToError(err)
+	}
+	deadLog := logs[layout.DeadStream]
+	if deadLog != nil && deadLog.Led && deadLog.First != f.deadAt {
+		f.deadAt = deadLog.First // dead letters have expired, possibly in any group
+		clear(f.dead)
+	}
+	live := make(map[dms.GroupID]bool)
+	for _, id := range slices.Sorted(maps.Keys(selected)) {
+		stream := selected[id]
+		if !stream.Led {
+			all = append(all, dms.QueueFigures{Ref: dms.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
+			continue
+		}
+		q, err := f.s.Queue(ctx, id)
+		if project.Has(err, dms.QueueNotFound) {
+			continue // the queue was just deleted
+		}
+		if project.Unreadable(err) {
+			all = append(all, dms.QueueFigures{Ref: dms.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		one, err := f.queue(ctx, q, stream.LogFigures, dirty, deadLog != nil, f.schedule.of(id, stream.hibernating))
+		if project.Unreadable(err) {
+			all = append(all, dms.QueueFigures{Ref: q.Ref, Unknown: true})
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		one.Scheduled = f.countScheduled(ctx, id, stream.LogFigures, logs[layout.DelayStream])
+		for _, g := range one.Groups {
+			live[g.ID] = true
+		}
+		all = append(all, one)
+	}
+	for id := range f.firsts {
+		if !live[id] {
+			delete(f.firsts, id)
+			delete(f.dead, id)
+			delete(f.counted, id)
+		}
+	}
+	for id := range f.settings {
+		if _, exists := selected[id]; !exists {
+			delete(f.settings, id)
+			delete(f.journals, id)
+			delete(f.scheduled, id)
+		}
+	}
+	f.markDeadQueues(all)
+	return all, nil
+}
+
+func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFigures, dirty map[string]bool, buried bool, again rereads) (dms.QueueFigures, error) {
+	out := dms.QueueFigures{
+		Ref: q.Ref, Name: q.Name, Mode: q.Mode, Complete: true,
+		Messages: int64(log.Messages), Bytes: int64(log.Bytes), First: log.First, Last: log.Last,
+	}
+	if again.record {
+		q.Forget()
+	}
+	r, err := f.s.RecordOf(ctx, q)
+	if err != nil {
+		return out, err
+	}
+	now := q.Queue
+	r.Attributes.Apply(&now)
+	f.settings[q.Ref.Queue] = queueSettings{now, r}
+	out.Retention, out.Keep = now.Retention, now.Keep
+	if !f.s.b.Serving() {
+		out.Complete = false
+		return out, nil
+	}
+	standings := log.Groups
+	if log.Home {
+		delete(f.journals, q.Ref.Queue)
+	} else {
+		var err error
+		if standings, err = f.withoutCoordinator(ctx, q, r, log.First, again.journal); err != nil {
+			return out, project.ToError(err)
+		}
+		if journal := f.journals[q.Ref.Queue].journal; journal != nil {
+			log.Extent = journal.Extent()
+		}
+	}
+	visible := log.visible()
+	out.Messages, out.First, out.Last = int64(visible.Messages), visible.First, visible.Last
+	for _, g := range r.Groups {
+		at := home.GroupSummary{}
+		if r.Stream.NeverWoken() {
+			at.Totals = &home.Totals{}
+		}
+		if i := slices.IndexFunc(standings, func(s home.GroupSummary) bool { return s.ID == g.ID }); i >= 0 {
+			at = standings[i]
+		}
+		one, err := f.group(ctx, q, g, log, at)
+		if err != nil {
+			return out, err
+		}
+		if buried && (q.DeadLetters() || g.Redriven) {
+			have, ok := f.dead[g.ID]
+			if !ok || again.dead || dirty[layout.GroupToken(g.ID)] || have.at != [2]home.LineSummary{at.Dead, at.Redriven} {
+				if have, err = f.deadLetters(ctx, q, g, at); err != nil {
+					return out, project.ToError(err)
+				}
+				f.dead[g.ID] = have
+			}
+			one.DeadMade, one.DeadWaiting = have.total, have.waiting
+			one.Available, one.Outstanding = one.Available+have.redriven, one.Outstanding+int64(at.Redriven.Out)
+		}
+		if err := f.addActivity(ctx, q, log, at.Activity, &one); err != nil {
+			return out, err
+		}
+		out.Groups = append(out.Groups, one)
+	}
+	return out, nil
+}
+
+// withoutCoordinator returns the progress of a queue's groups from its journal, for a queue without a coordinator. Such groups
+// are idle, so the journal is reread only occasionally.
+func (f *statsCollector) withoutCoordinator(ctx context.Context, q *project.Queue, r *layout.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
+	if r.Stream.NeverWoken() {
+		return nil, nil
+	}
+	known, at := f.journals[q.Ref.Queue], home.Retained{First: first, DeadFirst: f.deadAt}
+	if known.journal != nil && known.journal.Outdated(r, at) {
+		known.journal = nil
+	}
+	// With a stale journal, messages that have since been consumed or purged would count as expired.
+	if known.journal == nil || refresh || first != known.first || r.Stream.Asleep() && r != known.record {
+		journal, err := f.s.ReadUnserved(ctx, q, known.journal)
+		if err != nil {
+			return nil, err
+		}
+		known = cachedJournal{journal, r, first}
+		f.journals[q.Ref.Queue] = known
+	}
+	return known.journal.Statistics(r, at), nil
+}

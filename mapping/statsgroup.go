@@ -1,0 +1,176 @@
+package mapping
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// group returns the statistics of one consumer group.
+func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.Group, stream *LogFigures, at home.GroupSummary) (out dms.GroupFigures, err error) {
+	l, log := at.Live, stream.visible()
+	if !l.Begun {
+		l.Floor = max(g.Start, 1) - 1
+	}
+	out = dms.GroupFigures{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
+	out.Paused = g.Delivery.Policy().Paused
+	if at.Totals != nil {
+		out.Outcomes = at.Totals.Figures()
+	}
+	if g.Target != nil {
+		out.HasTarget, out.HTTPTarget, out.TargetPaused = true, g.Target.HTTP != nil, g.Target.Paused
+	}
+	switch {
+	case len(g.Labels) > 0:
+		have := f.counted[g.ID]
+		if now := (taggedCount{l, log.First, log.Last, have.available}); now != have || l.Out > 0 {
+			if have.available, err = f.countTagged(ctx, q, g, l, log); err != nil {
+				return out, project.ToError(err)
+			}
+			f.counted[g.ID] = taggedCount{l, log.First, log.Last, have.available}
+		}
+		out.Available = have.available
+	case log.Messages > 0 && l.Floor < log.Last:
+		out.Available = min(max(int64(log.Last-max(l.Floor, log.First-1))-int64(l.Done), 0), int64(log.Messages))
+	}
+	out.Oldest, err = f.oldest(ctx, q, g, out, stream)
+	return out, err
+}
+
+// countTagged counts the unsettled messages that match a group's tag filter. If any messages were settled out of order, it
+// has to query the coordinator.
+func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g layout.Group, l home.LineSummary, log *LogFigures) (int64, error) {
+	if l.Done == 0 {
+		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
+		return int64(n), err
+	}
+	n, _, err := f.s.Backlog(ctx, q, g, jetstream.StreamState{FirstSeq: log.First, LastSeq: log.Last, Msgs: log.Messages})
+	return int64(n), err
+}
+
+func (f *statsCollector) deadLetters(ctx context.Context, q *project.Queue, g layout.Group, at home.GroupSummary) (d deadLetterCounts, err error) {
+	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
+	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
+	made, err := f.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
+	if err != nil {
+		return d, err
+	}
+	d.total = int64(made)
+	if d.waiting, err = f.leftIn(ctx, q, ref, dms.Dead, layout.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
+		d.redriven, err = f.leftIn(ctx, q, ref, dms.Redriven, layout.RedrivenFilter(ref), at.Redriven)
+	}
+	return d, err
+}
+
+func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind, filter string, l home.LineSummary) (int64, error) {
+	if l.Done == 0 {
+		n, err := f.s.CountToEnd(ctx, layout.DeadStream, filter, l.Floor+1)
+		return int64(n), err
+	}
+	n, _, err := f.s.Left(ctx, q, ref, kind)
+	return n, err
+}
+
+// oldest returns when the group's first unsettled message was stored. While the group is advancing, the time is
+// interpolated between the queue's first and last message. The message itself is read when the group stalls, which is
+// when its age matters.
+func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g layout.Group, now dms.GroupFigures, log *LogFigures) (time.Time, error) {
+	visible := log.visible()
+	if log.Extent.Removed > 0 {
+		now.Floor = max(now.Floor, visible.First-1)
+	}
+	copied := now.Floor < log.Extent.Removed
+	before, seen := f.firsts[g.ID]
+	h := firstUnsettled{floor: now.Floor}
+	switch {
+	case now.Available == 0 || visible.Messages == 0:
+		f.firsts[g.ID] = h
+		return time.Time{}, nil
+	case now.Floor < log.First && !copied:
+		h.known, h.at = true, time.UnixMilli(log.FirstAt)
+	case seen && before.known && before.floor == now.Floor:
+		h = before
+	case copied:
+		m, err := f.s.ReadCopy(ctx, q.Ref.Queue, now.Floor+1)
+		if err != nil && !errors.Is(err, project.ErrNoCopy) {
+			return time.Time{}, project.ToError(err)
+		}
+		h.known, h.at = err == nil, m.Stored
+	case (!seen || before.floor == now.Floor) && f.ageReads > 0:
+		f.ageReads--
+		at, err := f.storedAt(ctx, q, g, now.Floor+1)
+		if err != nil {
+			return time.Time{}, err
+		}
+		h.known, h.at = !at.IsZero(), at
+	default:
+		span := float64(log.Last - log.First)
+		part := 0.0
+		if span > 0 {
+			part = float64(min(now.Floor+1, log.Last)-log.First) / span
+		}
+		h.at = time.UnixMilli(log.FirstAt + int64(part*float64(log.LastAt-log.FirstAt)))
+	}
+	f.firsts[g.ID] = h
+	return h.at, nil
+}
+
+// storedAt returns the storage time of the first message at or after sequence from that matches the group's tags, or
+// zero if there is none.
+func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g layout.Group, from uint64) (first time.Time, err error) {
+	filters := layout.LabelFilters(q.Ref.Queue, g.Labels, g.Match)
+	if len(filters) == 0 {
+		filters = []string{">"}
+	}
+	for _, filter := range filters {
+		m, err := f.s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"seq": from, "next_by_subj": filter})
+		if streams.Absent(err) {
+			continue
+		}
+		if err != nil {
+			return time.Time{}, project.ToError(err)
+		}
+		if at := m.Stored; first.IsZero() || at.Before(first) {
+			first = at
+		}
+	}
+	return first, nil
+}
+
+// addActivity adds the counts of delayed and retrying messages and blocked keys to a group's statistics. The counts in
+// out must already include redriven messages.
+func (f *statsCollector) addActivity(ctx context.Context, q *project.Queue, log *LogFigures, a home.Activity, out *dms.GroupFigures) (err error) {
+	if out.Available == 0 {
+		return nil
+	}
+	var unreadDelayed uint64
+	if time.Since(time.UnixMilli(log.LastAt)) < time.Duration(q.Delay.Load()) {
+		if unreadDelayed, err = f.s.UnreadDelayed(ctx, q, max(a.Read, out.Floor), log.Last); err != nil {
+			return project.ToError(err)
+		}
+	}
+	out.Delayed = min(int64(a.Delayed)+int64(unreadDelayed), out.Ready())
+	out.Retrying, out.LastFailure = int64(a.Retrying), timeOrZero(a.LastFailure)
+	out.BlockedKeys, out.BlockedSince = int64(a.BlockedKeys), timeOrZero(a.BlockedSince)
+	if out.Ready() > 0 {
+		out.Throttled = a.Throttled
+	}
+	out.KeysBusy = a.ClosedKeys > 0 && a.OpenKeys == 0 && (a.NoNewKeys || out.Available <= int64(a.Known)+int64(unreadDelayed))
+	return nil
+}
+
+// timeOrZero converts epoch milliseconds, where 0 means unknown.
+func timeOrZero(millis int64) time.Time {
+	if millis == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis)
+}

@@ -1,0 +1,151 @@
+package mapping
+
+import (
+	"context"
+	"hash/crc32"
+	"sync"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+)
+
+// Change notifications can be lost. After a stream changes, the statistics collector therefore rereads all data that it
+// has cached from the stream, spread over several sampling passes.
+
+const (
+	// activeRefreshPasses is the number of sampling passes over which the rereads for active queues are spread.
+	activeRefreshPasses = 6
+	// hibernatedRefreshPasses is the number of sampling passes over which the rereads for hibernating queues are spread. Most
+	// change only by resuming, which the list of streams reveals.
+	hibernatedRefreshPasses = 60
+	// maxCachedPasses is the number of sampling passes after which an unchanged stream is reread anyway, in case a stale
+	// leader served the last read.
+	maxCachedPasses = 360
+)
+
+// refreshSchedule decides which cached data each sampling pass rereads.
+type refreshSchedule struct {
+	pass                    int
+	records, journals, dead streamChange
+
+	gaps gapDetector
+	// trustedFrom is the sampling pass from which change notifications are trusted to keep the records of hibernating
+	// queues current. 0 means that they are not trusted yet.
+	trustedFrom int
+}
+
+// streamChange records the sampling pass in which a stream last changed, and its state then.
+type streamChange struct {
+	pass           int
+	last, messages uint64
+}
+
+// rereads selects which of a queue's cached data a sampling pass rereads.
+type rereads struct{ record, journal, dead bool }
+
+// begin starts the next sampling pass, and checks which shared streams have changed.
+func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string]*LogFigures) {
+	r.pass++
+	r.checkRecords(logs[layout.CtlStream])
+	r.dead.update(r.pass, logs[layout.DeadStream])
+	// Node statistics omit the journal stream. Requesting its state is worthwhile only if that can save more than one
+	// read.
+	var journals *LogFigures
+	if len(logs) > 2*activeRefreshPasses {
+		asking, cancel := context.WithTimeout(ctx, streams.AttemptFor)
+		defer cancel()
+		info, err := s.Info(asking, layout.GroupsStream, nil)
+		journals = &LogFigures{Led: err == nil, Last: info.State.LastSeq, Messages: info.State.Msgs}
+	}
+	r.journals.update(r.pass, journals)
+}
+
+// checkRecords checks the control bucket for changes. Records of hibernating queues are reread only if a change
+// notification may have been lost, and once every maxCachedPasses passes.
+func (r *refreshSchedule) checkRecords(log *LogFigures) {
+	r.records.update(r.pass, log)
+	switch {
+	case log == nil && r.trustedFrom == 0: // the project has no records yet
+	case log == nil || !log.Led || r.gaps.missed(log.Last) || r.pass-r.trustedFrom >= maxCachedPasses && r.trustedFrom > 0:
+		r.invalidateRecords()
+	case r.trustedFrom == 0:
+		r.trustedFrom = r.pass
+	}
+}
+
+func (r *refreshSchedule) invalidateRecords() {
+	r.records.pass, r.trustedFrom = r.pass, r.pass+hibernatedRefreshPasses+activeRefreshPasses
+}
+
+// update marks a stream as changed unless its leader reports the same state as before.
+func (c *streamChange) update(pass int, log *LogFigures) {
+	switch {
+	case log == nil || !log.Led:
+		*c = streamChange{pass: pass}
+	case log.Last != c.last || log.Messages != c.messages || pass-c.pass >= maxCachedPasses:
+		*c = streamChange{pass, log.Last, log.Messages}
+	}
+}
+
+// invalidateAll schedules a reread of all cached data, after a failed sampling pass.
+func (r *refreshSchedule) invalidateAll() {
+	r.records.pass, r.journals.pass, r.dead.pass = r.pass, r.pass, r.pass
+	if r.trustedFrom > 0 {
+		r.invalidateRecords()
+	}
+}
+
+// due reports whether this pass must reread the given partition of queues after a change. Active queues are reread
+// twice, because a replica may lag.
+func (r *refreshSchedule) due(c streamChange, part, round int) bool {
+	return part%round == r.pass%round && r.pass-c.pass < round+activeRefreshPasses
+}
+
+// listsHibernated reports whether this pass must reload the list of queues that have hibernated.
+func (r *refreshSchedule) listsHibernated() bool { return r.due(r.records, 1, activeRefreshPasses) }
+
+func (r *refreshSchedule) of(id dms.QueueID, asleep bool) rereads {
+	part, round := int(crc32.ChecksumIEEE([]byte(id))>>1), activeRefreshPasses
+	if asleep {
+		round = hibernatedRefreshPasses
+	}
+	again := rereads{r.due(r.records, part, round), r.due(r.journals, part, round), r.due(r.dead, part, round)}
+	if asleep { // the journal changes only after a resume, which also changes the record
+		again.record = again.record && (r.trustedFrom == 0 || r.pass < r.trustedFrom)
+		again.journal = false
+	}
+	return again
+}
+
+// gapDetector detects lost record-change notifications from gaps in their sequence numbers.
+type gapDetector struct {
+	mu     sync.Mutex
+	last   uint64 // latest sequence that was received, or written off as lost
+	stored uint64 // the control bucket's last sequence at the previous check
+	gap    bool
+}
+
+func (h *gapDetector) observe(sequence uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.gap = h.gap || h.last > 0 && sequence > h.last+1
+	h.last = max(h.last, sequence)
+}
+
+// missed reports whether a change notification was lost since the previous call, given the control bucket's last
+// sequence. A notification in transit has until the next call to arrive. Changes before the first call are ignored,
+// because all records are read then.
+func (h *gapDetector) missed(stored uint64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	missed := h.gap || h.last < h.stored
+	switch {
+	case stored < h.stored: // the sequence went backwards, so the stream may have been recreated
+		missed, h.last = true, stored
+	case missed || h.last == 0:
+		h.last = max(h.last, stored)
+	}
+	h.stored, h.gap = stored, false
+	return missed
+}

@@ -1,0 +1,172 @@
+package mapping
+
+import (
+	"context"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy"
+)
+
+// LogFigures holds the statistics of one stream, as reported by one NATS server. Only the stream leader's statistics
+// are current.
+type LogFigures struct {
+	Project  tenancy.ProjectID   `json:"p"`
+	Name     string              `json:"n"`
+	Led      bool                `json:"l,omitempty"` // the reporting server is the stream's leader
+	Messages uint64              `json:"m,omitempty"`
+	Bytes    uint64              `json:"b,omitempty"`
+	First    uint64              `json:"f,omitempty"` // sequence of the oldest message
+	Last     uint64              `json:"t,omitempty"`
+	FirstAt  int64               `json:"fa,omitempty"` // epoch milliseconds; 0 if there is no message
+	LastAt   int64               `json:"ta,omitempty"`
+	Home     bool                `json:"h,omitempty"` // the reporting node is the queue's coordinator, and has set Groups
+	Groups   []home.GroupSummary `json:"g,omitempty"`
+	Extent   home.Extent         `json:"e,omitzero"`  // which stored messages are still visible; set by the coordinator
+	Delays   bool                `json:"d,omitempty"` // the queue may have delayed messages; set by the coordinator
+
+	// Deprecated: only nodes of version 0.1.0 report Consumers. Use Groups.
+	Consumers []ConsumerFigures `json:"c,omitempty"`
+}
+
+// OfQuota reports whether the stream counts towards the project's quota. All do, except the audit trail and the
+// journals.
+func (l LogFigures) OfQuota() bool { return OfQuota(l.Name) }
+
+// OfQuota reports whether the named stream counts towards the project's quota.
+func OfQuota(stream string) bool {
+	return stream != layout.AuditStream && stream != layout.GroupsStream
+}
+
+// LogName returns the name of a queue's initial stream, as used in LogFigures.Name.
+//
+// Deprecated: use layout.StreamName.
+func LogName(id dms.QueueID) string { return layout.StreamName(id) }
+
+// QueueOfLog returns the queue that owns the named stream, or "" for a project-wide stream.
+func QueueOfLog(name string) dms.QueueID {
+	id, _ := layout.ParseStreamName(name)
+	return id
+}
+
+// mergeStreamStats merges the stream statistics of all nodes. Stream values come from the stream's leader, and group values
+// from the queue coordinator. Led is false if a stream has no leader.
+func mergeStreamStats(logs []LogFigures) map[string]*LogFigures {
+	merged := make(map[string]*LogFigures, len(logs))
+	for _, l := range logs {
+		before := merged[l.Name]
+		if before == nil || l.Led {
+			merged[l.Name] = &l
+		}
+		if before != nil && before.Home {
+			merged[l.Name].Home, merged[l.Name].Groups = true, before.Groups
+			merged[l.Name].Extent, merged[l.Name].Delays = before.Extent, before.Delays
+		} else if l.Home {
+			merged[l.Name].Home, merged[l.Name].Groups = true, l.Groups
+			merged[l.Name].Extent, merged[l.Name].Delays = l.Extent, l.Delays
+		}
+	}
+	return merged
+}
+
+// TellGroups adds consumer-group progress to this node's stream statistics, for the queues that it coordinates.
+func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
+	here := make(map[tenancy.ProjectID]map[string]*home.Home)
+	for _, h := range b.AllHomes() {
+		of := h.Q.Ref.Project
+		if here[of] == nil {
+			here[of] = make(map[string]*home.Home)
+		}
+		here[of][h.StreamName()] = h
+	}
+	deadFirst := make(map[tenancy.ProjectID]uint64)
+	for _, l := range logs {
+		if l.Name == layout.DeadStream {
+			deadFirst[l.Project] = l.First
+		}
+	}
+	for i := range logs {
+		l := &logs[i]
+		if h := here[l.Project][l.Name]; h != nil {
+			l.Home, l.Groups, l.Extent = true, h.SummariesOf(home.Retained{First: l.First, DeadFirst: deadFirst[l.Project]}), h.Extent()
+			l.Delays = h.HasDelayed()
+			delete(here[l.Project], l.Name)
+		}
+	}
+	return logs
+}
+
+// sampledStream holds the stream statistics that a sampling pass uses for a queue. A hibernating queue has an empty
+// placeholder.
+type sampledStream struct {
+	*LogFigures
+	hibernating bool
+}
+
+// selectStreams returns the current stream of each queue. A sampling pass selects them only once, because a queue that
+// resumes meanwhile gets a new stream.
+func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*LogFigures, listAgain bool) (selected map[dms.QueueID]sampledStream, err error) {
+	if listAgain || f.schedule.listsHibernated() {
+		if f.hibernated, err = f.s.Slept(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := f.learnStreams(ctx, logs); err != nil {
+		return nil, err
+	}
+	selected = make(map[dms.QueueID]sampledStream, len(logs))
+	for name, log := range logs {
+		if id, ok := layout.ParseStreamName(name); ok && name == f.s.PresentStream(id) { // skip obsolete streams that are being deleted
+			selected[id] = sampledStream{LogFigures: log}
+		}
+	}
+	for _, id := range f.hibernated {
+		if _, listed := selected[id]; listed {
+			continue
+		}
+		q, r, err := f.s.SleptQueue(ctx, id)
+		if project.Has(err, dms.QueueNotFound) || project.Unreadable(err) {
+			continue // still report the other queues
+		}
+		if err != nil {
+			return nil, err
+		}
+		switch name, first := f.s.PresentStream(id), q.NextSequence(); {
+		case r.Stream.Asleep() && first > 0:
+			selected[id] = sampledStream{&LogFigures{Name: name, Led: true, First: first, Last: first - 1}, true}
+		case r.Stream.Asleep() || r.Stream.Number > 0:
+			// The queue resumed after the nodes listed their streams. Report its statistics as unknown, so that it does
+			// not appear deleted.
+			selected[id] = sampledStream{LogFigures: &LogFigures{Name: name}}
+		}
+	}
+	return selected, nil
+}
+
+// learnStreams caches the current stream number of each queue. A numbered stream of a queue that is not known to have
+// hibernated may belong to an unfinished restore, which must stay invisible. In that case the number comes from the
+// queue's record.
+func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*LogFigures) error {
+	slept := make(map[dms.QueueID]bool, len(f.hibernated))
+	for _, id := range f.hibernated {
+		slept[id] = true
+	}
+	for name := range logs {
+		id, number, ok := layout.ParseNumberedStream(name)
+		if !ok {
+			continue
+		}
+		if number > 0 && !slept[id] && name != f.s.PresentStream(id) {
+			switch r, _, err := f.s.Records.Of(ctx, id); {
+			case err == nil:
+				number = r.Stream.Number
+			case !project.Unreadable(err):
+				return err
+			}
+		}
+		f.s.LearnStream(id, number)
+	}
+	return nil
+}
