@@ -18,12 +18,12 @@ import (
 	"dms/tenancy/testkit"
 )
 
-// syslog-ng, configured as in the manual, follows a file while the node crashes and restarts.
+// syslog-ng, configured as in the manual, follows a file while the quota fills up and the node crashes and restarts.
 func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 	t.Parallel()
 	const lines = 10_000
 	address := porttest.Address(t)
-	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) { c.API.Listen = address })
+	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) { c.API.Listen, c.Tenants.Limits.Stored = address, 1<<20 })
 	manager := c.Manager(t, 0)
 	queue, group := manager.MakeQueue()
 	var key struct{ ID, Secret string }
@@ -74,6 +74,10 @@ func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 	}
 	write(0, lines/2)
 	receive(1)
+	deploytest.WaitWithin(t, time.Minute, "a full quota", func() (string, bool) {
+		return log.String(), strings.Contains(log.String(), "status_code='429'")
+	})
+	setStorageQuota(t, c, 100<<20)
 	c.Crash(t, 0)
 	write(lines/2, lines)
 	deploytest.WaitWithin(t, time.Minute, "a failed request", func() (string, bool) {

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
@@ -33,14 +34,21 @@ func gzipped(text string) string {
 func TestLinesBecomeMessages(t *testing.T) {
 	t.Parallel()
 	const text, ndjson = "text/plain", "application/x-ndjson"
+	const invalidJSON = `,"attributes":{"invalid_json":"true"}`
 	var stored atomic.Pointer[[]string]
-	f, ledger := populated(), tenancy.NewMemoryLedger(1<<30)
+	f, ledger := populated(), tenancy.NewMemoryLedger(64<<20) // the largest requests exceed the project's share
 	f.send = func(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
-		var payloads []string
+		if string(s.Messages[0].Payload) == `{"body":"full"}` {
+			return nil, &dms.Error{Code: dms.QuotaExceeded}
+		}
+		if held, part := ledger.Account(project).Held(tenancy.MemoryParsing), s.Series.Parts[s.Part]; held < int64(part.Bytes) {
+			t.Errorf("a part of %d bytes is charged with %d", part.Bytes, held)
+		}
+		payloads := *stored.Load()
 		sent := make([]dms.Sent, len(s.Messages))
 		for i, m := range s.Messages {
 			payloads = append(payloads, strings.TrimSuffix(strings.TrimPrefix(string(m.Payload), `{"body":`), "}"))
-			if payloads[i] == `"fails"` {
+			if payloads[len(payloads)-1] == `"fails"` {
 				sent[i].Err = &dms.Error{Code: dms.Unavailable}
 			}
 		}
@@ -49,7 +57,7 @@ func TestLinesBecomeMessages(t *testing.T) {
 	}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Memory = ledger })
 	ab, largest := []string{`"a"`, `"b"`}, strings.Repeat("x", dms.MaxMessageSize-2)
-	full := strings.Repeat(largest+"\r\n", 4)
+	full := strings.Repeat(largest+"\r\n", 32)
 	for _, c := range []struct {
 		name, contentType, encoding, body string
 		status                            int
@@ -70,34 +78,63 @@ func TestLinesBecomeMessages(t *testing.T) {
 		{"NDJSON", ndjson, "", "\uFEFF{\"n\": 1e400}\r\n \n [1] \n\"a\"", 201, "", []string{`{"n": 1e400}`, `[1]`, `"a"`}},
 		{"JSON with a parameter", "Application/JSON; charset=utf-8", "", `{"a":1}`, 201, "", []string{`{"a":1}`}},
 		{"invalid UTF-8 in JSON", ndjson, "", "\"\xe9\"", 201, "", []string{"\"\uFFFD\"," + `"attributes":{"original_base64":"Iuki"}`}},
-		{"broken JSON", ndjson, "", "1\n\n{\"a\":\n", 400, "line 3 ", nil},
-		{"JSON that adds a field", ndjson, "", `1,"tags":["x"]`, 400, "line 1 ", nil},
+		{"broken JSON", ndjson, "", "1\n\n{\"a\": \n2", 201, `"invalid_json":1`, []string{"1", `"{\"a\": "` + invalidJSON, "2"}},
+		{"JSON that adds a field", ndjson, "", `1,"tags":["x"]`, 201, "", []string{`"1,\"tags\":[\"x\"]"` + invalidJSON}},
 		{"gzip", text, "GZIP", gzipped("a\nb"), 201, "", ab},
 		{"two gzip members", text, "gzip", gzipped("a\n") + gzipped("b"), 201, "", ab},
 		{"truncated gzip", text, "gzip", gzipped("a\nb")[:20], 400, "not valid gzip", nil},
 		{"undeclared gzip", text, "", gzipped("a"), 415, "Content-Encoding: gzip", nil},
 		{"another encoding", text, "zstd", "a", 415, "gzip or identity", nil},
-		{"the most bytes", text, "gzip", gzipped(full), 201, "", slices.Repeat([]string{`"` + largest + `"`}, 4)},
-		{"too many bytes", text, "", full + "\n", 400, "at most 2097152 bytes", nil},
-		{"too many bytes in gzip", text, "gzip", gzipped(full + "\n"), 400, "after decompression", nil},
-		{"the most lines", text, "", strings.Repeat("a\n\n", 1000), 201, "", slices.Repeat(ab[:1], 1000)},
-		{"too many lines", text, "", strings.Repeat("a\n", 1001), 400, "at most 1000 lines", nil},
-		{"a long line", text, "", "a\n" + largest + "x", 400, "line 2 ", nil},
-		{"too many escapes", text, "", strings.Repeat(strings.Repeat("\x01", 1000)+"\n", 1000), 400, "bytes as JSON", nil},
+		{"the most bytes", text, "gzip", gzipped(full), 201, "", slices.Repeat([]string{`"` + largest + `"`}, 32)},
+		{"too many bytes in gzip", text, "gzip", gzipped(full) + gzipped("\n"), 400, "16777216 bytes after decompression", nil},
+		{"a gzip bomb", text, "gzip", strings.Repeat(gzipped(largest), 4000), 400, "after decompression", nil},
+		{"the most lines", text, "", strings.Repeat("a\n\n", 500_000), 201, "", slices.Repeat(ab[:1], 500_000)},
+		{"too many lines", text, "", strings.Repeat("a\n", 500_001), 400, "at most 500000 lines", nil},
+		{"many escapes", text, "", strings.Repeat(strings.Repeat("\x01", 1000)+"\n", 1000), 201, "", slices.Repeat([]string{`"` + strings.Repeat(`\u0001`, 1000) + `"`}, 1000)},
+		{"the first part is rejected", text, "", "full\n" + strings.Repeat("a\n", 1000), 429, "DMS.10240020", nil},
+		{"a later part is rejected", text, "", strings.Repeat("a\n", 1000) + "full", 503, "after 1000 of 1001", slices.Repeat(ab[:1], 1000)},
 		{"one message fails", text, "", "a\nfails", 503, "retry", []string{`"a"`, `"fails"`}},
 	} {
 		stored.Store(new([]string))
 		got := s.do("POST", linesPath, c.body, "Content-Type", c.contentType, "Content-Encoding", c.encoding)
 		if got.status != c.status || !strings.Contains(got.body, c.says) || !slices.Equal(*stored.Load(), c.want) {
-			t.Errorf("%s: got %d %s and the messages %.60q, want %d %s and %.60q", c.name, got.status, got.body, *stored.Load(), c.status, c.says, c.want)
+			t.Errorf("%s: got %d %s and the messages %.200s, want %d %s and %.200s", c.name, got.status, got.body, fmt.Sprint(*stored.Load()), c.status, c.says, fmt.Sprint(c.want))
 		}
 	}
 	if got := s.do("POST", queuePath+"/bulk/messages", gzipped(`{"messages":[{"body":1}]}`), "Content-Encoding", "gzip"); got.status != 415 {
 		t.Errorf("gzip on another route: got %d", got.status)
 	}
+	for query, says := range map[string]string{"": `"stored":1`, "?split_arrays=true": `"stored":2`, "?split_arrays=yes": "true or false"} {
+		if got := s.with(s.plain, "POST", linesPath+query, "[1,2]"); !strings.Contains(got.body, says) {
+			t.Errorf("an array with %q: got %s, want %s", query, got.body, says)
+		}
+	}
 	s.server.Close() // waits for the handlers
-	if held := ledger.Account(project).Held(tenancy.MemoryRequests); held != 0 {
-		t.Errorf("%d bytes are still charged to the project", held)
+	if held := ledger.Charges(); held != nil {
+		t.Errorf("memory is still charged: %v", held)
+	}
+}
+
+func TestLinesThatDoNotArrive(t *testing.T) {
+	t.Parallel()
+	s := serve(t, populated(), nil)
+	for length, status := range map[int64]int{16 << 20: 503, 16<<20 + 1: 400} {
+		r, w := httptest.NewRequest("POST", linesPath, strings.NewReader("a\n")), httptest.NewRecorder()
+		setHeaders(r, "manager", nil)
+		r.ContentLength = length
+		if s.api.Handler().ServeHTTP(w, r); w.Code != status || (w.Header().Get("Retry-After") != "") != (status == 503) {
+			t.Errorf("2 of %d bytes: got %d %v %s, want %d", length, w.Code, w.Header(), w.Body, status)
+		}
+	}
+}
+
+func TestSignedLinesAboveTheUploadLimitAreAdmittedAlone(t *testing.T) {
+	t.Parallel()
+	f := populated()
+	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Limits.UploadsPerSource = 100 })
+	if got := s.do("POST", linesPath, strings.Repeat("x", 101), "X-Auth-Token", "", "Authorization", "SDK-HMAC-SHA256 signed"); got.status != 201 {
+		t.Errorf("got %d %s", got.status, got.body)
 	}
 }
 

@@ -3438,11 +3438,20 @@ paths:
       security: [{token: []}, {bearer: []}, {signature: []}, {session: []}, {basic: []}]
       summary: Send each line as a message
       description: |
-        Takes up to 1,000 lines in up to 2 MiB, before and after decompression. A message can have 524288 bytes
-        as JSON, and all together 4 MiB. With a JSON content type, each line is one JSON value. With any other,
-        each line becomes a string. Empty lines are skipped. A request above a limit stores nothing.
+        Takes up to 500,000 lines in up to 16 MiB, before and after decompression. With a JSON content type, each line
+        is one JSON value. With any other, each line becomes a string. Empty lines are skipped. A bad line is stored with
+        attributes that mark it, and a line that exceeds 524288 bytes as a message is split.
+
+        The messages are stored in order, in parts of up to 1,000. A 4xx stores nothing. After a 5xx, the first parts may
+        be stored. A full storage quota gets 429 with `DMS.10240020`, and a body that is not text gets 415.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
+        - name: split_arrays
+          in: query
+          description: |
+            Read the body as JSON, and store each element of an array as a message. An array that is too large for one
+            message is always split.
+          schema: {type: boolean, default: false}
         - name: Content-Encoding
           in: header
           schema: {type: string, enum: [gzip, x-gzip, identity]}
@@ -3469,6 +3478,12 @@ paths:
                   invalid_utf8:
                     type: integer
                     description: Lines in which invalid UTF-8 was replaced. Their attribute `original_base64` has the original.
+                  invalid_json:
+                    type: integer
+                    description: Lines that are not JSON, and were stored as strings with the attribute `invalid_json`. Omitted if 0.
+                  split:
+                    type: integer
+                    description: Lines that were stored in pieces, with the attributes `split_id`, `split_index` and `split_count`. Omitted if 0.
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":

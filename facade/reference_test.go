@@ -39,6 +39,32 @@ Match errors by code and status. Messages can change, and are often more specifi
 - After a 5xx or a timeout, the request may have been applied. Send with an ´Idempotency-Key´ to avoid duplicates.
 - A successful batch response can contain failed entries. Check ´state´ for sends and ´fail´ for acknowledgements.
 
+### Transient conditions
+
+A send gets these responses while a condition lasts. All have ´Retry-After´, in seconds. Those of SQS and SNS also have
+´x-amz-retry-after´, in milliseconds.
+
+| Condition | [Lines](../guide/log-shippers.md) | Other REST sends | SQS | SNS |
+|---|---|---|---|---|
+| Storage quota | 429 ´DMS.10240020´ | 400 ´DMS.10240020´ | 403 ´OverLimit´ | 429 ´Throttled´ |
+| Rate or concurrency of a project | 429 | 429 | 400 ´RequestThrottled´ | 429 ´Throttled´ |
+| Memory of a project | 429 | 429 | 400 ´RequestThrottled´ | 429 ´Throttled´ |
+| Memory or concurrency of a node | 503 | 503 | 503 | 503 |
+| Full disks | 503 | 503 | 503 | 503 |
+| Failover | 503 | 503 | 503 | 503 |
+
+Some clients do not retry these responses by default, so the application has to:
+
+| Response | Not retried by |
+|---|---|
+| REST 400 for the quota | Clients that go by the status. Log shippers should use the lines route. |
+| SQS ´OverLimit´ | boto3, and the AWS SDKs for Go and JavaScript |
+| SQS ´RequestThrottled´ | boto3 in its default retry mode |
+| SNS ´Throttled´ | boto3 in the retry mode ´standard´, and the AWS SDK for Go |
+
+These SDKs (botocore 1.43, Go 1.49, JavaScript 3.1183) make three to five attempts in the other cases, which does not outlast a full
+quota. According to their source code, Fluent Bit and Vector retry the whole column Lines, and Vector also SQS and SNS.
+
 ## REST errors
 
 | Code | Status | Name | Default message | Retry |

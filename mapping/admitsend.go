@@ -11,7 +11,7 @@ import (
 
 // admitSend checks a send against the limits of its queue and project, and reserves its space. The caller calls settle when the
 // send has ended.
-func (s *session) admitSend(ctx context.Context, q *project.Queue, req dms.Send) (settle func(), err error) {
+func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, req dms.Send) (settle func(), err error) {
 	if req.Rejection != nil {
 		return nil, req.Rejection
 	}
@@ -26,7 +26,7 @@ func (s *session) admitSend(ctx context.Context, q *project.Queue, req dms.Send)
 		}
 		size += int64(len(m.Payload)) + project.RecordOverhead
 	}
-	if settle, err = s.Quota.Reserve(ctx, size); err != nil {
+	if settle, err = b.reserveSend(ctx, s, q, req, size); err != nil {
 		return nil, s.explainQuota(ctx, err)
 	}
 	if err := check.RecordDelayed(ctx); err != nil {

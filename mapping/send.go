@@ -7,6 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy"
 )
 
 // Send stores messages in a queue. On a FIFO queue, the messages without a delay are stored atomically. The whole call
@@ -29,31 +30,55 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		}
 		defer done()
 	}
-	var out, now, later []*project.Outgoing
-	var bulk *project.Bulk
-	request, shared := project.RequestOf(req), project.CanShareID(req)
-	if shared && len(req.Messages) > dms.MaxBatch && b.Serving() && (b.batchIDs == nil || b.batchIDs(ref.Project)) {
-		bulk = project.NewBulk(q, req, request)
-		out, now = bulk.Messages, bulk.Messages
-	} else {
-		out, now, later = b.prepareMessages(q, req, request)
+	if req.Series != nil && len(req.Series.Parts) > 1 {
+		return b.sendPart(ctx, s, q, req)
 	}
-	switch settle, rejection := s.admitSend(ctx, q, req); {
+	p := b.prepare(q, req, project.RequestOf(req))
+	switch settle, rejection := b.admitSend(ctx, s, q, req); {
 	case rejection == nil:
 		defer settle()
 	case !mayBeRetry(req, rejection):
 		return nil, rejection
-	case request == "":
-		return s.resolveDuplicates(ctx, q, out, rejection)
+	case req.Key == "":
+		return s.resolveDuplicates(ctx, q, p.all, rejection)
 	default: // if the first message is stored, this is a retry of an admitted request, and may store the rest
-		if seq, err := s.FindDuplicate(ctx, q, out[0]); err != nil || seq == 0 {
+		if seq, err := s.FindDuplicate(ctx, q, p.all[0]); err != nil || seq == 0 {
 			return nil, cmp.Or(err, rejection)
 		}
 	}
+	return b.store(ctx, s, q, p)
+}
+
+// preparedSend is a request in the form in which it is published.
+type preparedSend struct {
+	all, now, later        []*project.Outgoing // all messages, and the same divided into immediate and delayed ones
+	bulk                   *project.Bulk       // nil unless the message IDs derive from the batch
+	keyed, shared, inOrder bool
+}
+
+// prepare builds the messages of a request. fingerprint identifies its content, and is empty without an idempotency key.
+func (b *Broker) prepare(q *project.Queue, req dms.Send, fingerprint string) preparedSend {
+	p := preparedSend{keyed: fingerprint != "", shared: project.CanShareID(req), inOrder: req.InOrder}
+	if p.shared && len(req.Messages) > dms.MaxBatch && b.usesBatchIDs(q.Ref.Project) {
+		p.bulk = project.NewBulk(q, req, fingerprint)
+		p.all, p.now = p.bulk.Messages, p.bulk.Messages
+	} else {
+		p.all, p.now, p.later = b.prepareMessages(q, req, fingerprint)
+	}
+	return p
+}
+
+func (b *Broker) usesBatchIDs(id tenancy.ProjectID) bool {
+	return b.Serving() && (b.batchIDs == nil || b.batchIDs(id))
+}
+
+// store publishes an admitted request.
+func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p preparedSend) (_ []dms.Sent, err error) {
+	out, now, later := p.all, p.now, p.later
 	if len(later) > 0 {
 		// The delay stream accepts messages even if another node has deleted the queue, so probe the queue if nothing
 		// else is published to it.
-		if len(now) == 0 && request == "" {
+		if len(now) == 0 && !p.keyed {
 			later = append(later, project.NewQuestion(q))
 		}
 		if err := s.PrepareDelay(ctx, q); err != nil {
@@ -62,13 +87,13 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		defer s.TellDelayed(q, later)
 	}
 	switch {
-	case bulk != nil:
-		err = s.StoreBulk(ctx, q, bulk)
-	case shared && (request != "" || b.Serving()): // version 0.1.0 expects an ID on every message
+	case p.bulk != nil:
+		err = s.StoreBulk(ctx, q, p.bulk)
+	case p.shared && (p.keyed || b.Serving()): // version 0.1.0 expects an ID on every message
 		err = s.StoreShared(ctx, q, out)
-	case request != "":
+	case p.keyed:
 		err = s.StoreOnce(ctx, q, out)
-	case req.InOrder:
+	case p.inOrder:
 		err = s.StoreInOrder(ctx, q, now)
 	default:
 		err = s.Store(ctx, q, now, later)
@@ -76,7 +101,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	if err != nil {
 		return nil, err
 	}
-	project.OncePerBatch(now, func() { s.TellStored(ref.Queue, now) })
+	project.OncePerBatch(now, func() { s.TellStored(q.Ref.Queue, now) })
 	sent := make([]dms.Sent, len(out))
 	for i, o := range out {
 		sent[i] = dms.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}

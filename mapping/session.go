@@ -45,6 +45,8 @@ type session struct {
 	holder cachedHolder
 
 	queueNames sync.Map // caches queue IDs by name, for SQS requests
+
+	series sync.Map // each *dms.Series in progress, with the number of its parts that earlier requests have stored
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {

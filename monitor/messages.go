@@ -101,7 +101,11 @@ func (m *metered) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]d
 	if stored > 0 {
 		m.sent.add(ref, "", stored, time.Now())
 	}
-	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue}, sample.Counts{Requests: 1, Bytes: uint64(bytes)}, begin)
+	counts := sample.Counts{Bytes: uint64(bytes)}
+	if req.Part == 0 {
+		counts.Requests = 1
+	}
+	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue}, counts, begin)
 	return sent, err
 }
 

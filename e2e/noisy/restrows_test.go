@@ -53,8 +53,9 @@ func messageRows() []row {
 				check(n.T, errors.Join(err, w.Close()))
 				return n.rest("POST", n.queue+"/bulk/lines", body.String(), "Content-Type", "text/plain", "Content-Encoding", "gzip")
 			}
-			n.limit(1000, func(k int) request { return compressed(strings.Repeat("a\n", k)) })
-			n.limit(7, func(k int) request { return compressed(strings.Repeat(letters(256<<10)+"\n", k)) })
+			n.accepted(compressed(strings.Repeat("a\n", 20_000)))
+			n.rejected(compressed(strings.Repeat("a\n", 500_001)))
+			n.limit(16<<20, func(k int) request { return compressed(letters(1<<20) + strings.Repeat("\n", k-1<<20)) })
 			n.rejected(compressed(letters(256 << 20)))
 		}),
 		limitRow("size of a token exchange", "SQS: `AssumeRoleWithWebIdentity` request", func(n *tenant) {

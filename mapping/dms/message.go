@@ -53,6 +53,9 @@ type Send struct {
 	InOrder bool
 	// Rejection, if set, is the error for messages that are not stored yet. Only the retry of a stored send can succeed.
 	Rejection error
+	// Series, if set, is the whole request, and Messages is its part with the index Part.
+	Series *Series
+	Part   int
 }
 
 // Deduplicated reports whether a retry of the request is recognized, by its key or by the deduplication IDs of its messages.

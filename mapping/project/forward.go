@@ -5,7 +5,6 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy"
 )
 
 // FindDestination looks a queue up without a cache and without resuming it. It returns nil if there is none.
@@ -41,8 +40,7 @@ func (q *quota) ReserveForwarded(ctx context.Context, out []*Outgoing) (settle f
 		return nil, err
 	}
 	return q.reserve(ctx, size, func() bool {
-		reserve := tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
-		return q.expected(0)+size <= q.limit+reserve/8
+		return q.expected(0)+size <= q.limit+q.reserveSize()/8
 	})
 }
 

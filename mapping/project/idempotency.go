@@ -167,6 +167,9 @@ func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 	return s.compareStored(ctx, o, ack.Stream, ack.Sequence)
 }
 
+// ErrKeyPurged rejects a reused Idempotency-Key whose messages were purged, so that the two requests cannot be compared.
+var ErrKeyPurged = dms.Errorf(dms.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
+
 // compareStored returns nil if the message stored at the given sequence came from the same request as o. It returns
 // KeyReused if that message came from a different request or no longer exists.
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
@@ -180,7 +183,7 @@ func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string,
 	case streams.Code(err) == streams.CodeNoMessage && stream == layout.DelayStream:
 		return s.compareMoved(ctx, o)
 	case streams.Code(err) == streams.CodeNoMessage:
-		return dms.Errorf(dms.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
+		return ErrKeyPurged
 	case err != nil:
 		return err
 	}

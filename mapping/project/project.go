@@ -169,6 +169,9 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 	}
 	s.Records = newRecords(s)
 	s.Quota = newQuota(s)
+	if _, err = conn.Subscribe(layout.WakeCtl+claimsKey, s.Quota.receiveClaims); err != nil {
+		return err
+	}
 	_, err = conn.Subscribe(streams.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // another node may create the delay stream at any time
 	return err
 }

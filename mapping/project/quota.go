@@ -15,6 +15,8 @@ import (
 // header, a subject with three tags, and the ID, fingerprint and trace headers.
 const RecordOverhead = 576
 
+const raiseQuota = `an operator can raise it with "dms project update --stored"`
+
 // Cached usage older than usageRefreshAge is refreshed in the background. If it is older than maxUsageAge, or leaves no room
 // for a send, that send waits for the refresh.
 const (
@@ -29,6 +31,7 @@ type quota struct {
 	s        *Project
 	replicas replicaUsage
 	journals journalSpace
+	claiming streams.Turn // serializes this node's changes to the claims
 
 	mu         sync.Mutex
 	limit      int64
@@ -37,6 +40,7 @@ type quota struct {
 	since      int64     // bytes sent by this node that the reported usage may not include yet
 	inFlight   int64
 	recent     recentBytes
+	claims     claims // cluster-wide reservations for large requests, as last announced
 	refreshing bool
 
 	exempt          int64     // audit and journal bytes, which are exempt from the quota and grow slowly
@@ -53,7 +57,7 @@ func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err err
 	if err := q.checkSpace(size * int64(q.s.Host.NodeCount())); err != nil {
 		return nil, err
 	}
-	return q.reserve(ctx, size, func() bool { return q.expected(size) <= q.limit })
+	return q.reserve(ctx, size, func() bool { return q.expected(size)+q.claims.bytes() <= q.limit })
 }
 
 // reserve counts size bytes as used if they fit. It calls fits with q.mu held.
@@ -82,7 +86,7 @@ func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (sett
 	}
 	defer q.mu.Unlock()
 	if !fits() {
-		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted (an operator can raise it with \"dms project update --stored\")", q.limit)
+		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted (%s)", q.limit, raiseQuota)
 	}
 	q.since += size
 	q.inFlight += size

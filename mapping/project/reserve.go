@@ -17,6 +17,11 @@ const (
 	moveQuarters       = 2
 )
 
+// reserveSize returns the size of the reserve. The caller holds q.mu.
+func (q *quota) reserveSize() int64 {
+	return tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
+}
+
 func (q *quota) reserveDeadLetter(ctx context.Context, size int64) (settle func(), err error) {
 	if err := q.checkSpace(size); err != nil {
 		return nil, err
@@ -46,7 +51,6 @@ func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err
 
 func (q *quota) reserveAbove(ctx context.Context, size, quarters int64) (settle func(), err error) {
 	return q.reserve(ctx, size, func() bool {
-		reserve := tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
-		return q.expected(0)+size <= q.limit+reserve/4*quarters
+		return q.expected(0)+size <= q.limit+q.reserveSize()/4*quarters
 	})
 }

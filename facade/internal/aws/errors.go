@@ -3,6 +3,7 @@ package aws
 import (
 	"errors"
 	"net/http"
+	"strconv"
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
@@ -28,8 +29,12 @@ func (p *Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error)
 		translated.Kind = invalidIdentityToken
 	}
 	info.Code = translated.Code
-	if translated.Status == http.StatusServiceUnavailable {
+	if translated.Status == http.StatusServiceUnavailable || translated.Status == http.StatusTooManyRequests {
 		gate.SetErrorHeaders(w.Header(), translated.Status)
+	}
+	// SDKs take their delay from this header, in milliseconds. Vector retries a 400 or 403 only if it is present.
+	if seconds, err := strconv.Atoi(w.Header().Get("Retry-After")); err == nil {
+		w.Header().Set("X-Amz-Retry-After", strconv.Itoa(seconds*1000))
 	}
 	request := sqs.Request{JSON: sqs.IsJSON(r), Action: info.Action, Version: p.version}
 	_ = request.WriteError(w, translated, info.RequestID) // the client may have disconnected

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -9,6 +10,9 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/mapping/dms"
 )
+
+// ErrIncompleteBody is the cause of the error for an upload that timed out or was interrupted.
+var ErrIncompleteBody = errors.New("incomplete request body")
 
 // readBody reads the whole body, once. Signature verification may need it before the handler runs.
 func (c *Call) readBody() error {
@@ -38,7 +42,7 @@ func (c *Call) readBody() error {
 		return c.tooLarge(0)
 	}
 	if err != nil {
-		return &dms.Error{Code: dms.BadRequest, Message: "failed to read the complete request body", Err: err}
+		return &dms.Error{Code: dms.BadRequest, Message: "failed to read the complete request body", Err: fmt.Errorf("%w: %w", ErrIncompleteBody, err)}
 	}
 	c.Body = body
 	return nil
@@ -54,12 +58,22 @@ func (g *Gate) readBodyFirst(c *Call) error {
 	if size < 0 || size > c.Route.MaxBody {
 		size = c.Route.MaxBody
 	}
-	source := c.Info.source
-	if !g.limiters.uploads.Take(source, int(size)) {
-		return dms.Errorf(dms.TooManyRequests, "too many concurrent uploads from this address (limits.uploads_per_source); retry later")
+	done, err := g.admitUpload(c, size)
+	if err != nil {
+		return err
 	}
-	defer g.limiters.uploads.Return(source, int(size))
+	defer done()
 	return c.readBody()
+}
+
+// admitUpload counts a body against the limit of its address until the caller calls done. A body above that limit is admitted alone,
+// because no retry could succeed otherwise.
+func (g *Gate) admitUpload(c *Call, size int64) (done func(), err error) {
+	source, counted := c.Info.source, min(int(size), g.o.Limits.UploadsPerSource)
+	if !g.limiters.uploads.Take(source, counted) {
+		return nil, dms.Errorf(dms.TooManyRequests, "too many concurrent uploads from this address (limits.uploads_per_source); retry later")
+	}
+	return func() { g.limiters.uploads.Return(source, counted) }, nil
 }
 
 // ReadPublicBody reads the body of an unauthenticated request, for a protocol that finds its operation there.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
+	"dms/mapping/dms"
 )
 
 // A Protocol writes errors in the format that one API's clients expect.
@@ -20,6 +21,13 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, _ := apierror.Lookup(err)
 	info.Code, info.cause, info.clientGone = row.Text(), apierror.Cause(err), r.Context().Err() != nil
 	info.authFailed = row.Status == http.StatusUnauthorized
+	switch {
+	case w.Header().Get("Retry-After") != "": // a limit has set a better value
+	case row.Code == dms.QuotaExceeded && info.sends: // waiting does not help with the other quotas
+		w.Header().Set("Retry-After", retryWhenFull)
+	case row.Code == dms.TooManyRequests: // whichever status the protocol has for it
+		w.Header().Set("Retry-After", defaultRetryAfter)
+	}
 	info.protocol.WriteError(w, r, err)
 }
 

@@ -15,7 +15,7 @@ func (c *Call) checkEncoding() error {
 	encoding := strings.ToLower(strings.Join(c.Request.Header.Values("Content-Encoding"), ","))
 	switch {
 	case encoding == "" || encoding == "identity":
-	case !c.Route.Gzip:
+	case c.Route.WorkMemory == nil:
 		return &dms.Error{Code: dms.BadEncoding}
 	case encoding == "gzip" || encoding == "x-gzip":
 		c.gzipped = true
@@ -25,27 +25,43 @@ func (c *Call) checkEncoding() error {
 	return nil
 }
 
-// decompress replaces a gzipped body with its content, to which the route's body limit and the project's traffic limit apply.
-// admitMemory has reserved one copy of the largest content. Any further memory is charged until the caller calls release.
-func (g *Gate) decompress(c *Call) (release func(), err error) {
-	if !c.gzipped || len(c.Body) == 0 {
+// admitContent reserves the route's WorkMemory until the caller calls release, and replaces a gzipped body with its content. This
+// memory is not from the pool that holds the body, so requests cannot block each other while they wait for it.
+func (g *Gate) admitContent(c *Call) (release func(), err error) {
+	switch {
+	case c.Route.WorkMemory == nil || len(c.Body) == 0:
 		return func() {}, nil
+	case !c.gzipped:
+		return g.ReserveMemory(c, tenancy.MemoryParsing, c.Route.WorkMemory(int64(len(c.Body))))
 	}
-	var content []byte
+	size, err := c.decompress(io.Discard) // the size in the gzip trailer covers only one member, and may be false
+	if err != nil {
+		return nil, err
+	}
+	if release, err = g.ReserveMemory(c, tenancy.MemoryParsing, size+c.Route.WorkMemory(size)); err != nil {
+		return nil, err
+	}
+	content := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	if _, err := c.decompress(content); err != nil {
+		release()
+		return nil, err
+	}
+	c.Body = content.Bytes()
+	return release, nil
+}
+
+// decompress writes the content of a gzipped body, to which the route's body limit and the project's traffic limit apply.
+func (c *Call) decompress(to io.Writer) (size int64, err error) {
 	reader, err := gzip.NewReader(bytes.NewReader(c.Body))
 	if err == nil {
-		content, err = io.ReadAll(io.LimitReader(reader, c.Route.MaxBody+1))
+		size, err = io.Copy(to, io.LimitReader(reader, c.Route.MaxBody+1))
 	}
-	size := int64(len(content))
 	c.Info.received = max(c.Info.received, size)
 	switch {
 	case size > c.Route.MaxBody:
-		return nil, dms.Errorf(dms.MessageTooBig, "the request body must have at most %d bytes after decompression; split the request", c.Route.MaxBody)
+		return 0, dms.Errorf(dms.MessageTooBig, "the request body must have at most %d bytes after decompression; split the request", c.Route.MaxBody)
 	case err != nil:
-		return nil, dms.Errorf(dms.BadRequest, "the request body is not valid gzip data: %v", err)
+		return 0, dms.Errorf(dms.BadRequest, "the request body is not valid gzip data: %v", err)
 	}
-	c.Body = content
-	account, more := g.o.Memory.Account(c.Project.ID), max(bodyCopies*size-c.Route.MaxBody, 0)
-	account.Add(tenancy.MemoryRequests, more)
-	return func() { account.Add(tenancy.MemoryRequests, -more) }, nil
+	return size, nil
 }

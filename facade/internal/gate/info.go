@@ -36,6 +36,7 @@ type Info struct {
 	authenticated bool
 	member        bool // the caller belongs to the project, and the project exists
 	authFailed    bool // the credential was rejected, whichever status the protocol uses for that
+	sends         bool // the request sends messages
 	anonymous     bool // the request has no credential and needs none, so a 401 is not a failure
 }
 

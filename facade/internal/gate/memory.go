@@ -34,8 +34,12 @@ func (g *Gate) admitMemory(c *Call) (release func(), err error) {
 	case rt.Needs == tenancy.Inspect:
 		return g.ReserveMemory(c, tenancy.MemoryResponses, ScanMemory)
 	case rt.Class == Sends:
-		if c.gzipped {
-			size += rt.MaxBody
+		if c.bodyRead && rt.WorkMemory != nil { // a large signed body is in memory while it waits
+			done, err := g.admitUpload(c, size)
+			if err != nil {
+				return nil, err
+			}
+			defer done()
 		}
 		if release, err = g.ReserveMemory(c, tenancy.MemoryRequests, size); err != nil {
 			return nil, err
@@ -53,15 +57,19 @@ func (g *Gate) admitMemory(c *Call) (release func(), err error) {
 
 // bodyMemory estimates the memory that the request body takes until the call ends.
 func (c *Call) bodyMemory() int64 {
+	copies := int64(bodyCopies)
+	if c.Route.WorkMemory != nil {
+		copies = 1 // admitContent reserves the rest
+	}
 	switch size := c.Request.ContentLength; {
 	case c.bodyRead:
-		return bodyCopies * int64(len(c.Body))
+		return copies * int64(len(c.Body))
 	case size < 0: // most are far below the limit
 		return c.Route.MaxBody
 	case size > c.Route.MaxBody: // it is rejected unread
 		return 0
 	default:
-		return bodyCopies * size
+		return copies * size
 	}
 }
 

@@ -3,6 +3,7 @@ package gate
 import (
 	"fmt"
 	"net/http"
+	"time"
 
 	"dms/tenancy"
 )
@@ -29,7 +30,12 @@ type Route struct {
 	Stores   bool  // needs free disk space
 	Messages bool  // an operation on messages, whose body errors have their own codes
 	Bulk     bool  // has the limits of bulk operations
-	Gzip     bool  // accepts a gzipped body; MaxBody also limits its content
+
+	// Timeout, if set, replaces the default timeout of the handler.
+	Timeout time.Duration
+	// WorkMemory is set for a route that processes a large body in parts. It returns the memory that the handler needs beside a body
+	// of the given size. Such a route accepts gzip, and MaxBody also limits the decompressed body.
+	WorkMemory func(size int64) int64
 
 	// Disabled means that the service runs without this feature. An authorized caller gets 404.
 	Disabled bool

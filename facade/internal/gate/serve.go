@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"net/http"
 
 	"dms/mapping/dms"
@@ -57,6 +58,7 @@ func (g *Gate) run(c *Call) error {
 // Execute admits an authorized call and runs its handler.
 func (g *Gate) Execute(c *Call) error {
 	rt := c.Route
+	c.Info.sends = rt.Class == Sends
 	if err := c.checkQueueScope(); err != nil {
 		return err
 	}
@@ -104,7 +106,7 @@ func (g *Gate) Execute(c *Call) error {
 	if err := c.readBody(); err != nil {
 		return err
 	}
-	releaseContent, err := g.decompress(c)
+	releaseContent, err := g.admitContent(c)
 	if err != nil {
 		return err
 	}
@@ -115,7 +117,7 @@ func (g *Gate) Execute(c *Call) error {
 	if rt.Class == Polls || rt.Class == Streams {
 		return rt.Handler(c) // the handler sets its own timeout
 	}
-	cancel, err := c.SetTimeout(opTimeout)
+	cancel, err := c.SetTimeout(cmp.Or(rt.Timeout, opTimeout))
 	if err != nil {
 		return err
 	}
@@ -126,7 +128,7 @@ func (g *Gate) Execute(c *Call) error {
 	return rt.Handler(c)
 }
 
-// retryWhenFull is the Retry-After, in seconds, while the disks are full.
+// retryWhenFull is the Retry-After, in seconds, while the disks or the storage quota are full.
 const retryWhenFull = "5"
 
 // CheckRoom rejects a request that stores data while the disks are full.

@@ -15,6 +15,10 @@ type Protocol struct{}
 // WriteError implements gate.Protocol.
 func (Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, message := apierror.Lookup(err)
+	writeError(w, r, row, message)
+}
+
+func writeError(w http.ResponseWriter, r *http.Request, row apierror.Row, message string) {
 	requestID := gate.InfoOf(r.Context()).RequestID
 	gate.SetErrorHeaders(w.Header(), row.Status)
 	if isAdminPath(r) {

@@ -6,6 +6,7 @@ import (
 
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/gate"
+	"dms/facade/internal/lines"
 	"dms/mapping/dms"
 	"dms/tenancy"
 )
@@ -101,7 +102,10 @@ func (a *Adapter) bulkRoutes() []gate.Route {
 	return []gate.Route{
 		{Method: post, Pattern: queue + "/bulk/messages", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: dms.MaxBulkBytes, Stores: true, Handler: a.messages.sendBulk},
 		{Method: post, Pattern: queue + "/bulk/import", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: importBody, Stores: true, Handler: a.messages.importMessages},
-		{Method: post, Pattern: queue + "/bulk/lines", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, Gzip: true, MaxBody: dms.MaxBulkBytes, Stores: true, Handler: a.messages.sendLines},
+		{
+			Method: post, Pattern: queue + "/bulk/lines", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: lines.MaxBytes, Stores: true,
+			Timeout: linesTimeout, WorkMemory: lines.Memory, Protocol: shipperProtocol{}, Handler: a.messages.sendLines,
+		},
 		{Method: get, Pattern: group + "/bulk/messages", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(dms.Live, a.messages.consume)},
 		{Method: get, Pattern: group + "/bulk/deadletters", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(dms.Dead, a.messages.consume)},
 	}

@@ -1,0 +1,129 @@
+package mapping
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"dms/mapping/dms"
+	"dms/mapping/project"
+)
+
+// The bytes that JetStream stores beside the payload of a message in a series. project.RecordOverhead allows for labels and further
+// headers, and would overestimate a request of short lines threefold.
+const (
+	seriesOverhead = 152 // the record, its subject and the batch headers
+	idOverhead     = 48
+	traceOverhead  = 72
+	partOverhead   = 4 * project.RecordOverhead // the deduplication headers of one part
+)
+
+// seriesSize returns the storage that some parts of a request's series need.
+func (b *Broker) seriesSize(q *project.Queue, req dms.Send, parts []dms.PartSize) (size int64) {
+	overhead := seriesOverhead
+	if !b.usesBatchIDs(q.Ref.Project) {
+		overhead += idOverhead
+	}
+	if req.Messages[0].Trace != "" {
+		overhead += traceOverhead
+	}
+	for _, p := range parts {
+		size += int64(p.Bytes + p.Messages*overhead + partOverhead)
+	}
+	return size
+}
+
+// partKey returns the idempotency key of a part. The first part has the key of the request, so it detects a reused key. The others
+// include the digest, so their deduplication IDs prove that they belong to this request even after their messages were purged.
+func partKey(req dms.Send, part int) string {
+	if req.Key == "" || part == 0 {
+		return req.Key
+	}
+	return fmt.Sprintf("%s\n%s\n%d", req.Key, req.Series.Digest, part) // a client's key has no line break
+}
+
+// sendPart stores one part of a series that has several.
+func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req dms.Send) ([]dms.Sent, error) {
+	if req.Part == 0 {
+		if err := b.admitSeries(ctx, s, q, req); err != nil {
+			return nil, err
+		}
+	}
+	stored, admitted := s.series.Load(req.Series)
+	switch {
+	case !admitted: // the context or the session has ended
+		return nil, &dms.Error{Code: dms.Unavailable}
+	case req.Part < stored.(int):
+		return make([]dms.Sent, len(req.Messages)), nil
+	case req.Rejection != nil:
+		return nil, req.Rejection
+	}
+	if err := s.Quota.CheckPart(ctx, b.seriesSize(q, req, req.Series.Parts[req.Part:][:1])); err != nil {
+		return nil, err
+	}
+	var fingerprint string
+	if req.Key != "" {
+		req.Key, fingerprint = partKey(req, req.Part), req.Series.Digest
+	}
+	sent, err := b.store(ctx, s, q, b.prepare(q, req, fingerprint))
+	if errors.Is(err, project.ErrKeyPurged) { // a conflict would make the client give up the other parts
+		return nil, dms.Errorf(dms.Unavailable, "the messages that were stored under this Idempotency-Key have been purged and cannot be compared; retry after two minutes")
+	}
+	return sent, err
+}
+
+// admitSeries reserves space for the parts that are not stored yet, and registers the series until ctx ends.
+func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, req dms.Send) error {
+	stored, err := s.countStoredParts(ctx, q, req)
+	if err != nil {
+		return err
+	}
+	settle := func() {}
+	if rest := req.Series.Parts[stored:]; len(rest) > 0 {
+		if req.Rejection != nil {
+			return req.Rejection
+		}
+		settle, err = s.Quota.ReserveSeries(ctx, b.seriesSize(q, req, rest), stored > 0)
+		if stored > 0 && project.Has(err, dms.QuotaExceeded) { // a rejection would imply that nothing is stored
+			return dms.Errorf(dms.Unavailable, "the request is partly stored, and the project's storage quota has no room for the rest; retry it")
+		}
+		if err != nil {
+			return s.explainQuota(ctx, err)
+		}
+	}
+	if stored == 1 {
+		stored = 0 // the first part may belong to another request, and sending it again compares them
+	}
+	series := req.Series
+	s.series.Store(series, stored)
+	context.AfterFunc(ctx, func() {
+		s.series.Delete(series)
+		settle()
+	})
+	return nil
+}
+
+// countStoredParts returns how many parts earlier requests with the same key have stored. It searches from the end: a part proves
+// that all before it were stored, even if their deduplication IDs have expired.
+func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req dms.Send) (int, error) {
+	for n := len(req.Series.Parts); n > 0 && req.Key != ""; n-- {
+		probe := project.NewOutgoing(q, dms.Message{}, project.MessageID(q.Ref, partKey(req, n-1), 0))
+		if seq, err := s.FindDuplicate(ctx, q, probe); err != nil || seq > 0 {
+			return n, err
+		}
+	}
+	return 0, nil
+}
+
+// reserveSend reserves the space of a request that is stored at once. size is its usual, generous estimate. If that takes most of the
+// quota, a series is measured more exactly, because its sender cannot make it smaller.
+func (b *Broker) reserveSend(ctx context.Context, s *session, q *project.Queue, req dms.Send, size int64) (settle func(), err error) {
+	settle, err = s.Quota.Reserve(ctx, size)
+	if req.Series == nil || !project.Has(err, dms.QuotaExceeded) {
+		return settle, err
+	}
+	if limit, _, failed := s.Quota.Pressure(ctx); failed != nil || size*int64(s.Host.NodeCount()) < limit/2 {
+		return nil, err
+	}
+	return s.Quota.ReserveSeries(ctx, b.seriesSize(q, req, req.Series.Parts), false)
+}
