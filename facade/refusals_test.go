@@ -275,7 +275,10 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 			if strings.HasSuffix(path, "/metrics") {
 				path += "?metric=queued_messages"
 			}
-			got := s.do(rt.method, path, rt.body())
+			got, want := s.do(rt.method, path, rt.body()), want
+			if code == dms.QuotaExceeded && strings.HasSuffix(path, "/bulk/lines") {
+				want.status = 429
+			}
 			if got.status != want.status || got.code() != want.text || strings.Contains(got.body, "secret") {
 				t.Errorf("%s, %s %s: got %d %s, want %d %s", code, rt.method, rt.pattern, got.status, got.body, want.status, want.text)
 			}

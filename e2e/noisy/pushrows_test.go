@@ -16,13 +16,16 @@ const projectRequests = 256 // per node
 func pushRows() []row {
 	const section = "HTTP targets: "
 	return []row{
-		limitRow("target URL and secret", section+"`url`; `secret`", func(n *tenant) {
+		limitRow("target URL and secret", section+"`url`; `secret`; `authorization`", func(n *tenant) {
 			url := n.endpoint(func(http.ResponseWriter, *http.Request) {}) + "/"
 			n.limit(2048, func(size int) request {
 				return n.groupRequest(n.queue, httpGroup(size, url+letters(size-len(url)), nil))
 			})
 			n.limit(256, func(size int) request {
 				return n.groupRequest(n.queue, httpGroup(size, url, object{"secret": letters(size)}))
+			})
+			n.limit(4096, func(size int) request {
+				return n.groupRequest(n.queue, httpGroup(size, url, object{"authorization": letters(size)}))
 			})
 		}),
 		limitRow("target settings", section+"`concurrency`; `timeout`; `max_attempts`", func(n *tenant) {

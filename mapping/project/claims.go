@@ -47,8 +47,12 @@ func parseClaims(record []byte) claims {
 	return all
 }
 
-func (all claims) bytes() (sum int64) {
-	for _, c := range all {
+// bytes returns the total size of the claims that have not expired. The receiver can be nil.
+func (all *claims) bytes() (sum int64) {
+	if all == nil {
+		return 0
+	}
+	for _, c := range *all {
 		if time.Now().Before(c.Expires) {
 			sum += c.Bytes
 		}
@@ -61,7 +65,7 @@ func (q *quota) receiveClaims(m *nats.Msg) {
 	all := parseClaims(m.Data)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.claims = all
+	q.claims = &all
 }
 
 // putClaim adds or replaces a claim. admit, if set, receives the size of the other claims and can reject this one.

@@ -40,7 +40,7 @@ type quota struct {
 	since      int64     // bytes sent by this node that the reported usage may not include yet
 	inFlight   int64
 	recent     recentBytes
-	claims     claims // cluster-wide reservations for large requests, as last announced
+	claims     *claims // cluster-wide reservations for large requests, as last announced
 	refreshing bool
 
 	exempt          int64     // audit and journal bytes, which are exempt from the quota and grow slowly
