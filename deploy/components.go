@@ -17,8 +17,9 @@ type component struct {
 
 type stop func(context.Context) error
 
-// components lists the node's components in startup order; they stop in reverse. New starts first, after which the
-// listeners are open and the API responds 503. Start starts others, of which "requests" enables the API.
+// components lists the node's components in startup order; they stop in reverse. New starts the components in the result
+// first, after which the listeners are open and the API responds 503. Start starts those in others; the one named "requests"
+// enables the API.
 func (n *Node) components() (first, others []component) {
 	first = []component{
 		{"dev directory", func(context.Context) (stop, error) { return n.unlock, nil }},
@@ -26,7 +27,7 @@ func (n *Node) components() (first, others []component) {
 		{"departed node", n.checkNotRetired},
 		{"monitor", n.startMonitor},
 		{"memory", n.guardMemory},
-		{"disk", n.watchDisk}, // allocates the disk reserve before any data is written
+		{"disk", n.watchDisk}, // allocates the emergency reserve of disk space before any data is written
 		// The listeners start before storage, whose recovery reads all its files. Clients thus get an immediate 503 and
 		// can try another node.
 		{"admin listener", n.listenAdmin},
@@ -42,7 +43,7 @@ func (n *Node) components() (first, others []component) {
 		{"cluster", n.joinCluster}, // waits for a quorum
 		{"health", n.watchHealth},
 
-		// The service's own records, and the projects.
+		// These components open the service's own metadata and the list of projects.
 		{"system connection", n.connectSystem},
 		{"accounts", n.openAccounts},
 		{"own account", n.connectControlAccount},
@@ -72,7 +73,7 @@ func (n *Node) components() (first, others []component) {
 		n.afterCatchUp(component{"scrub", n.startScrub}),
 		{"sealing keys", service(n.watchKeyRotation)},
 
-		// Responses to other nodes, and periodic work on queues.
+		// These components answer requests from other nodes, and do periodic work on queues.
 		{"live figures", service(n.stats.ServeLive)},
 		{"first messages", service(n.stats.ServeFirstMessages)},
 		{"rest", service(n.hibernator.Serve)},
@@ -119,8 +120,9 @@ func (n *Node) start(ctx context.Context, components []component) error {
 // closing adapts f to a stop function that never fails.
 func closing(f func()) stop { return func(context.Context) error { f(); return nil } }
 
-// service adapts a start function whose stop function is a plain func, or nil. The component list is built before any
-// component starts, so start must not be a method value of a pointer field of Node, which is still nil then.
+// service converts start, which returns a plain func to stop it or nil, to the start function of a component. The component
+// list is built before any component starts, so start must not be a method value of a pointer field of Node: the field is
+// still nil then.
 func service(start func() (func(), error)) func(context.Context) (stop, error) {
 	return func(context.Context) (stop, error) {
 		end, err := start()
@@ -131,7 +133,8 @@ func service(start func() (func(), error)) func(context.Context) (stop, error) {
 	}
 }
 
-// periodic adapts a background task that cannot fail to start. Stopping it waits for the task to end.
+// periodic converts start, which launches a background task and cannot fail, to the start function of a component. Stopping
+// the component waits for the task to end.
 func periodic(start func() (wait func())) func(context.Context) (stop, error) {
 	return service(func() (func(), error) { return start(), nil })
 }

@@ -19,7 +19,7 @@ func release() string {
 
 // BuildInfo describes the versions from which this binary was built.
 type BuildInfo struct {
-	Version  string `json:"version"`  // such as 0.3.0
+	Version  string `json:"version"`  // DMS release number, such as 0.3.0
 	Revision string `json:"revision"` // Git commit, with "+dirty" if there were uncommitted changes
 	Go       string `json:"go"`
 	Storage  string `json:"storage"` // version of the embedded nats-server

@@ -22,9 +22,10 @@ type ackEntry struct {
 	err     error     // why the entry was rejected, or nil
 }
 
-// Acknowledge settles deliveries in order, up to the first that is marked as failed or is out of order. That one and
-// all later ones are requeued, and those marked as failed count as failed attempts. An invalid receipt handle fails the
-// whole call without any effect. On return, the acknowledgements are on disk on a quorum.
+// Acknowledge acknowledges deliveries in order, up to the first that is marked as failed or is out of order. That delivery
+// and all later ones are requeued, and those marked as failed count as failed attempts. settled is the number of deliveries
+// acknowledged. An invalid receipt handle fails the whole call without any effect. On return, the acknowledgements are on
+// disk on a quorum of nodes.
 func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (settled int, err error) {
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountPrefix(acks, settled, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
@@ -37,8 +38,8 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 		}
 		stopped := false
 		for len(rest) > 0 {
-			// Redriven and live messages are tracked separately, so each run of consecutive entries of one kind needs
-			// its own request.
+			// Redriven dead letters and ordinary messages are tracked separately, so each run of consecutive entries of one
+			// kind needs its own request.
 			run := rest[:sameKind(rest)]
 			rest = rest[len(run):]
 			did, err := s.settle(ctx, q, ref, run, stopped, false)
@@ -61,8 +62,8 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 	return settled, err
 }
 
-// AcknowledgeEach settles or fails each delivery independently, in any order. refused holds the rejection of each
-// delivery, or nil if it succeeded. err is set if the request failed as a whole.
+// AcknowledgeEach applies each positive or negative acknowledgement independently, in any order. refused holds the rejection
+// of each delivery, or nil if it succeeded. err is set if the request failed as a whole.
 func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (refused []error, err error) {
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountEach(acks, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
@@ -169,9 +170,10 @@ func sameKind(all []*ackEntry) int {
 	return len(all)
 }
 
-// settle sends acknowledgements of one Kind to the queue coordinator, which settles them up to the first failure. If
-// stopped is set, an earlier entry has failed, and all are requeued. If each is set, the entries are handled
-// independently.
+// settle sends the acknowledgements in run, which all have the same Kind, to the node that coordinates the queue. It returns
+// how many were applied before the first failure. If stopped is set, an earlier entry has failed, and all messages in run
+// are requeued. If each is set, the entries are applied independently, their results are in their err fields, and the count
+// is 0.
 func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef, run []*ackEntry, stopped, each bool) (int, error) {
 	w := home.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
 	out, err := home.Ask(ctx, s.Homes, q, home.ToSettle, w)
@@ -195,13 +197,15 @@ func settlementOf(run []*ackEntry) []home.Delivery {
 	return all
 }
 
-// ObserveSettlements sets the function that is called after every request that settles deliveries through this node: REST
-// acknowledgements, SQS deletes and visibility changes, move tasks and batches for targets. The function must not block.
+// ObserveSettlements sets the function that is called after every request that acknowledges or fails deliveries through this
+// node: REST acknowledgements, SQS deletes and visibility changes, move tasks and batches forwarded to target queues or
+// URLs. The function must not block.
 func (b *Broker) ObserveSettlements(observe func(context.Context, dms.Settlement)) {
 	b.settlementObserver.Store(&observe)
 }
 
-// reportSettlement passes a finished request to the observer. count fills in its result.
+// reportSettlement reports a finished acknowledgement request to the function set by ObserveSettlements, if any. count adds
+// the request's results to the report.
 func (b *Broker) reportSettlement(ctx context.Context, ref dms.GroupRef, kind dms.Kind, begin time.Time, count func(*dms.Settlement)) {
 	if observe := b.settlementObserver.Load(); observe != nil {
 		s := dms.Settlement{Group: ref, Kind: kind, Begin: begin}

@@ -9,8 +9,8 @@ import (
 	"dms/mapping/project"
 )
 
-// admitSend checks a send against the limits of its queue and project, and reserves its space. The caller calls settle when the
-// send has ended.
+// admitSend checks a send against the limits of its queue and project, and reserves storage quota for it. The caller calls
+// settle when the send has ended, to release the reservation.
 func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, req dms.Send) (settle func(), err error) {
 	if req.Rejection != nil {
 		return nil, req.Rejection

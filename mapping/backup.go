@@ -16,19 +16,21 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A backup reads a project that is in use. It is complete because every move stores the message at its destination
-// before it settles or removes the source:
+// A backup reads a project that is in use. It is complete because every move stores the message at its destination before it
+// acknowledges or removes the original:
 //
-//   - The journals are read first. Any message that they record as settled reached its destination
-//     before all later reads.
+//   - The journals (the logs of consumer-group progress) are read first. Any message that they
+//     record as finished reached its destination before all later reads.
 //   - A message that was copied stays in the backup, even if it is removed afterwards.
 //   - If messages were removed before they could be copied, every stream that they may have moved
 //     to is read again.
-//   - The records are read after the journals, and determine which queues the backup contains. A
-//     queue that is created or resumed later matters only as a destination of removed messages.
+//   - The queue records (settings and groups) are read after the journals, and determine which
+//     queues the backup contains. A queue that is created or resumed later matters only as a
+//     destination of removed messages.
 
 const (
-	// maxBackupRounds limits how often a backup restarts from the journals because queues have changed.
+	// maxBackupRounds limits how many rounds (attempts) a backup makes. A new round starts when messages have moved to new
+	// or changed queues.
 	maxBackupRounds = 30
 	// maxStreamReads limits how often one round of a backup reads the same stream.
 	maxStreamReads = 100
@@ -37,10 +39,10 @@ const (
 // BackedUp describes one stream in a backup.
 type BackedUp struct {
 	Config      jetstream.StreamConfig
-	First, Last uint64    // sequences; First is Last+1 if there are no messages
-	Messages    uint64    // approximate
-	Bytes       uint64    // approximate
-	Begun       time.Time // when the backup began to read the stream; for a queue, in the final round
+	First, Last uint64    // first and last message sequence; First is Last+1 if there are no messages
+	Messages    uint64    // approximate, because the stream changes during the backup
+	Bytes       uint64    // approximate, because the stream changes during the backup
+	Begun       time.Time // when the backup began to read the stream; for a queue, in the backup's final attempt
 	Created     time.Time // when the stream was created or restored
 }
 
@@ -48,8 +50,9 @@ type BackedUp struct {
 // that it has received for that stream.
 type TakeMessages func(stream string, anew bool, all []streams.Message) error
 
-// Backup passes everything that a project stores to take. For queue streams, have gives the last sequence that the caller already
-// holds. The backup contains every message that was accepted before the call and has not been consumed, purged or expired.
+// Backup passes everything that a project stores to the callback take, and returns a description of each stream. For queue
+// streams, have gives the last sequence that the caller already holds. The backup contains every message that was accepted
+// before the call and has not been consumed, purged or expired.
 func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take TakeMessages) ([]BackedUp, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
@@ -80,9 +83,9 @@ type backupRun struct {
 	// The fields below are reset for each round of the backup.
 	queues      []string                       // names of the queue streams
 	records     map[dms.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
-	recordsAsOf uint64                         // control-bucket sequence up to which the copied records are current
+	recordsAsOf uint64                         // sequence in the project's metadata stream up to which the copied records are current
 	watch       *recordWatch
-	oldJobs     map[dms.JobID]bool // jobs that finished before this round
+	oldJobs     map[dms.JobID]bool // true for redrive jobs that finished before this round of the backup
 }
 
 // errQueuesChanged restarts a backup round: messages may have moved to a stream that the copied queue records do not
@@ -135,7 +138,8 @@ func (c *backupRun) catchUp(ctx context.Context) error {
 
 // The streams other than queues, in reading order. Any of them may be created during the backup.
 var (
-	// stateStreams hold the journals and records. Each round of a backup copies them in full.
+	// stateStreams names the streams that hold consumer-group progress and the project's metadata. Each round of a backup
+	// copies them in full.
 	stateStreams = []string{layout.GroupsStream, layout.CtlStream}
 	// sharedStreams hold messages of all queues. They can be large, so later rounds of a backup read only their new
 	// messages.
@@ -174,9 +178,9 @@ func (c *backupRun) round(ctx context.Context) (all []BackedUp, err error) {
 	return all, nil
 }
 
-// selectQueues reconciles the backup's list of queue streams with the copied records, and returns the streams that have
-// not been read. Queues with targets come first, which shortens the window in which their deletion can restart the
-// round.
+// selectQueues reconciles the backup's list of queue streams with the queue records that it has copied, and returns the
+// streams that have not been read. Queues that forward messages come first, which shortens the window in which their
+// deletion can restart the backup.
 func (c *backupRun) selectQueues() (unread []string) {
 	c.queues = slices.DeleteFunc(c.queues, func(name string) bool {
 		id, number, _ := layout.ParseNumberedStream(name)
@@ -207,8 +211,8 @@ func (c *backupRun) selectQueues() (unread []string) {
 	return unread
 }
 
-// follow copies the pending streams. If messages were removed before they could be copied, it also rereads their
-// possible destinations, until no stream is pending.
+// follow copies the streams named in pending into the backup. If messages were removed before they could be copied, it also
+// rereads the streams that they may have moved to, until no stream is pending.
 func (c *backupRun) follow(ctx context.Context, pending []string) error {
 	reads := make(map[string]int)
 	for len(pending) > 0 {

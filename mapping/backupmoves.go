@@ -42,7 +42,7 @@ func (c *backupRun) destinations(ctx context.Context, name string) (next []strin
 }
 
 // receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. It returns
-// errQueuesChanged if the backup's copy of the record lacks a group or setting that determines where messages go, or
+// errQueuesChanged if the backup's copy of the queue's record lacks a group or setting that determines where messages go, or
 // whether they are found there.
 func (c *backupRun) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	q, err := c.ExistingQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id})
@@ -94,8 +94,8 @@ func (c *backupRun) routesChanged(q *project.Queue, record *layout.Record) bool 
 	})
 }
 
-// history returns the settings that a queue has had during this backup round, and whether they include all changes
-// since the records were copied.
+// history returns the settings that a queue has had during this backup round, and whether they include all changes since the
+// backup copied the queue records.
 func (c *backupRun) history(ctx context.Context, id dms.QueueID) (h queueHistory, complete bool, err error) {
 	records, err := c.Info(ctx, layout.CtlStream, nil)
 	if err != nil && !streams.NoStream(err) {
@@ -105,8 +105,8 @@ func (c *backupRun) history(ctx context.Context, id dms.QueueID) (h queueHistory
 	return h, complete, nil
 }
 
-// targetStreams returns every stream that may hold messages forwarded from source. That includes all other queues,
-// because a target may refer to a queue by name.
+// targetStreams returns every stream that may hold messages forwarded from source. That includes all other queues, because a
+// forwarding consumer group may refer to its target queue by name.
 func (c *backupRun) targetStreams(ctx context.Context, source dms.QueueID) ([]string, error) {
 	names, err := c.queueStreams(ctx, "")
 	names = slices.DeleteFunc(names, func(name string) bool {
@@ -144,7 +144,8 @@ func (c *backupRun) queueStreams(ctx context.Context, id dms.QueueID) ([]string,
 	return nil, err
 }
 
-// jobDestinations returns the streams to which the selected jobs can have written during the round.
+// jobDestinations returns the streams to which the selected redrive jobs can have written during the current round of the
+// backup.
 func (c *backupRun) jobDestinations(ctx context.Context, selected func(layout.Job) bool) (next []string, err error) {
 	jobs, err := c.recentJobs(ctx)
 	if err != nil {
@@ -169,7 +170,8 @@ func (c *backupRun) jobDestinations(ctx context.Context, selected func(layout.Jo
 	return next, nil
 }
 
-// jobGracePeriod is how long a job can still move messages after it has ended: a cancelled job finishes its step, and clocks differ.
+// jobGracePeriod is how long a redrive job can still move messages after it has ended: a cancelled job finishes its current
+// batch, and the nodes' clocks may differ.
 const jobGracePeriod = time.Minute
 
 // noteOldJobs marks the jobs that can no longer move messages, so that this backup round ignores them.

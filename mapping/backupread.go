@@ -19,7 +19,7 @@ const (
 	backupReadBytes    = 4 << 20
 )
 
-// read copies the new messages of a stream. It reports whether any were removed before they could be copied.
+// read copies the new messages of a stream into the backup. It reports whether any were removed before they could be copied.
 func (c *backupRun) read(ctx context.Context, name string) (missed bool, err error) {
 	if c.gone[name] {
 		return false, nil
@@ -69,7 +69,7 @@ func (c *backupRun) readExisting(ctx context.Context, name string) (missed bool,
 		if info.Config.Name != name { // requests for a queue's initial stream are redirected to its current one
 			return false, &dms.Error{Code: dms.QueueNotFound}
 		}
-		c.last[name] = max(c.last[name]+1, info.Config.FirstSeq) - 1 // a resumed queue continues its sequence
+		c.last[name] = max(c.last[name]+1, info.Config.FirstSeq) - 1 // sequence numbers continue after hibernation
 		if c.watch != nil {
 			c.watch.update(id, func(h *queueHistory) { h.addConfig(info.Config) })
 		}
@@ -98,7 +98,8 @@ func (c *backupRun) readExisting(ctx context.Context, name string) (missed bool,
 	return missed, err
 }
 
-// readRecords copies all records of the project. A record that changes meanwhile is found again at a later sequence.
+// readRecords copies the project's metadata records into the backup, and returns the last stream sequence that it read. A
+// record that changes meanwhile is found again at a later sequence.
 func (c *backupRun) readRecords(ctx context.Context) (last uint64, err error) {
 	for {
 		next, err := c.Next(ctx, layout.CtlStream, ">", last+1)
@@ -117,7 +118,8 @@ func (c *backupRun) readRecords(ctx context.Context) (last uint64, err error) {
 	}
 }
 
-// readMessages copies a stream up to the last sequence of the state. It returns the highest sequence that was missing, or 0.
+// readMessages copies the named stream into the backup, up to state.LastSeq. gapEnd is the highest sequence that was missing
+// from the stream, or 0 if none was.
 func (c *backupRun) readMessages(ctx context.Context, name string, state jetstream.StreamState) (gapEnd uint64, err error) {
 	for c.last[name] < state.LastSeq {
 		got, err := c.readBatch(ctx, name, max(c.last[name]+1, state.FirstSeq), state.LastSeq)

@@ -21,8 +21,8 @@ import (
 type queueHistory struct {
 	configured bool          // the history includes the queue's creation-time settings
 	hadStream  bool          // the queue has had a stream
-	targets    bool          // the queue has had a group with a target, or an unreadable record
-	deadQueues []dms.QueueID // dead-letter queues of all its redrive policies
+	targets    bool          // the queue has had a group that pushes to a queue or URL, or an unreadable record
+	deadQueues []dms.QueueID // dead-letter queues of all the queue's past and present redrive policies
 }
 
 func (h *queueHistory) addPolicy(attributes map[string]string) {
@@ -38,7 +38,7 @@ func (h *queueHistory) addConfig(config jetstream.StreamConfig) {
 	}
 }
 
-// addRecord merges one version of the queue's record into the history. r is nil if it is unreadable.
+// addRecord merges one version of the queue's record into the history. r is nil if that version is unreadable.
 func (h *queueHistory) addRecord(r *layout.Record) {
 	if r == nil {
 		h.hadStream, h.targets = true, true
@@ -51,7 +51,8 @@ func (h *queueHistory) addRecord(r *layout.Record) {
 	}
 }
 
-// usesStream reports whether a record proves that its queue has a stream. A queue has such a record before it stores a message.
+// usesStream reports whether the queue record r shows that the queue currently has a JetStream stream. The record always
+// shows this before the queue stores a message.
 func usesStream(r *layout.Record) bool {
 	return !r.Stream.Asleep() && (r.Stream.Number > 0 || len(r.Stream.Users) > 0)
 }

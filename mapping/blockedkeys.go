@@ -18,8 +18,8 @@ import (
 // coordinator knows only hashes of their keys.
 const maxBlockedKeyReads = 4
 
-// BlockedKeys returns the FIFO keys that a failed message blocks in a group, and the group's last failure. It resumes a
-// hibernating queue only if the group has redriven messages.
+// BlockedKeys returns the FIFO keys that a failed message blocks in a consumer group, and the group's last failure. It
+// resumes a hibernating queue only if the group has redriven messages.
 func (b *Broker) BlockedKeys(ctx context.Context, ref dms.GroupRef) (out dms.Blocked, err error) {
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		g, err := s.Group(ctx, q, ref.Group)
@@ -71,7 +71,7 @@ func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.Bloc
 	} else if m, err = s.Get(ctx, layout.DeadStream, k.Seq); streams.Absent(err) {
 		return dms.BlockedKey{}, nil
 	} else {
-		seq, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
+		seq, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // original queue sequence; 0 if unknown
 	}
 	if err != nil || !found {
 		return dms.BlockedKey{}, err

@@ -30,20 +30,21 @@ type Options struct {
 	SealingKeys []seal.Key // keys that encrypt receipt handles; newest first, the same on all nodes
 	// Nodes is how many brokers serve the same projects; 0 means 1.
 	Nodes int
-	// CurrentNodes, if set, replaces Nodes in a cluster whose members can change. It must not block.
+	// CurrentNodes, if set, returns the current number of nodes. It overrides Nodes in a cluster whose members can change.
+	// It must not block.
 	CurrentNodes func() int
 	Log          *slog.Logger
 	// MaxSessions bounds the projects connected at one time; 0 means 2,000.
 	MaxSessions int
 	// IdleClose is the idle time after which a project's connection is closed; 0 means 10 minutes.
 	IdleClose time.Duration
-	// Damaged, if set, is called when a replica appears to be corrupt. It must not block.
+	// Damaged, if set, is called when a stream replica appears to be corrupt. It must not block.
 	Damaged func()
 	// Deprecated: Elsewhere is never called. The queue coordinator knows all deliveries.
 	Elsewhere func(ctx context.Context, group dms.GroupRef, from, to uint64) ([]Run, error)
 	// Deprecated: Tell is never called. The queue coordinator knows all acknowledgements.
 	Tell func(ctx context.Context, group dms.GroupRef, gen uint32, sequences []uint64)
-	// Unreadable, if set, collects the records that this node cannot read.
+	// Unreadable, if set, collects reports of stored metadata records that this node cannot decode.
 	Unreadable *stored.Unreadable
 	// Fronts, if set, returns the first sequence of each node's replica of a queue, or 0 for an empty replica. Nodes
 	// that do not respond are omitted.
@@ -51,23 +52,26 @@ type Options struct {
 	// Held, if set, returns a project's quota usage on this node, in bytes. JetStream reports only the total of all
 	// running nodes. An error means that the result may be too low.
 	Held func(tenancy.ProjectID) (int64, error)
-	// Fullest, if set, returns the highest quota usage that any node reports for a project. It returns once a majority
-	// has responded, because a majority includes an up-to-date node. It fails if too few respond.
+	// Fullest, if set, returns the highest storage quota usage, in bytes, that any node reports for a project. It returns
+	// once a majority has responded, because a majority includes an up-to-date node. It fails if too few respond.
 	Fullest func(context.Context, tenancy.ProjectID) (int64, error)
-	// Attendance shares consumer activity between nodes. A single node does not need it.
+	// Attendance holds the calls through which nodes tell each other which consumers are active. A single node does not need
+	// it.
 	Attendance Attendance
-	// Later defers serving consumer groups until ServeGroups is called, because nodes of an earlier version may still
-	// be serving them.
+	// Later, if true, defers serving consumer groups until ServeGroups is called, because nodes of an earlier version may
+	// still be serving them.
 	Later bool
 	// Between is the inter-node connection, or nil for a single node. The Broker does not close it.
 	Between *nats.Conn
 	// Full, if set, reports whether this node has reached its limit on replicated streams and consumers.
 	Full func() bool
-	// Overloaded, if set, reports whether the node must create fewer streams at a time. It must not block.
+	// Overloaded, if set, reports whether the node is overloaded, and must therefore create fewer streams concurrently. It
+	// must not block.
 	Overloaded func() bool
 	// HasSpace, if set, reports whether the disks can take size more bytes of messages or dead letters. It must not block.
 	HasSpace func(size int64) bool
-	// MemoryPressure, if set, reports whether delivery to target queues has to slow down in all projects. It must not block.
+	// MemoryPressure, if set, reports whether the node is short of memory, so that forwarding to target queues has to slow
+	// down in all projects. It must not block.
 	MemoryPressure func() bool
 	// Memory, if set, limits the memory that each project holds on this node.
 	Memory *tenancy.MemoryLedger
@@ -76,27 +80,36 @@ type Options struct {
 	Crowded func() bool
 	// Node is the name of this node. It is stable across restarts.
 	Node string
-	// Rest calls Broker.Rest on all nodes to check whether a queue can hibernate. If it is nil, no queue hibernates.
+	// Rest calls Broker.Rest on all nodes to check whether a queue is idle and can hibernate, that is, give up its stream
+	// until its next use. If Rest is nil, no queue hibernates.
 	Rest func(context.Context, RestQuestion) ([]Rest, error)
 	// MadeAsleep, if set, reports whether new queues are created in hibernation, without a stream until their first
 	// use. All nodes must support hibernation.
 	MadeAsleep func() bool
-	// AllowCopies, if set, must succeed before a project first stores unsettled messages outside their queue's stream.
+	// AllowCopies, if set, is called before a project first copies unacknowledged messages out of their queue's stream. An
+	// error prevents the copying.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
-	// AllowTargets, if set, must succeed before a project stores a topic, a filter or a target.
+	// AllowTargets, if set, is called before a project stores a topic, or a consumer group's filter or forwarding target. An
+	// error rejects the change.
 	AllowTargets func(context.Context, tenancy.ProjectID) error
-	// AllowDelivery, if set, must succeed before a project stores a delivery policy or an HTTP target. It implies AllowTargets.
+	// AllowDelivery, if set, is called before a project stores a consumer group's delivery policy or HTTP target. An error
+	// rejects the change. Success also permits everything that AllowTargets guards.
 	AllowDelivery func(context.Context, tenancy.ProjectID) error
-	// AllowAuthorization, if set, must succeed before a project stores an HTTP target with an Authorization value.
+	// AllowAuthorization, if set, is called before a project stores an HTTP target with an Authorization header value. An
+	// error rejects the change.
 	AllowAuthorization func(context.Context, tenancy.ProjectID) error
-	// BatchIDs reports whether a project may store messages whose IDs derive from their bulk request. Without it, all projects may.
+	// BatchIDs reports whether a project may store a bulk send with one batch ID, from which the IDs of its messages are
+	// derived. If BatchIDs is nil, all projects may.
 	BatchIDs func(tenancy.ProjectID) bool
-	// CompileSubscription interprets SNS subscriptions. Without it they cannot be created, and existing ones deliver nothing.
+	// CompileSubscription compiles the settings of an SNS subscription for delivery. If it is nil, subscriptions cannot be
+	// created, and existing ones deliver nothing.
 	CompileSubscription dms.SubscriptionCompiler
-	// Pusher, if set, enables HTTP targets. It requires TargetKeys, which seal their secrets: newest first, the same on all nodes.
+	// Pusher, if set, sends messages to the HTTP endpoints (targets) of consumer groups. It requires TargetKeys, the keys
+	// that encrypt the endpoints' secrets, listed newest first and identical on all nodes.
 	Pusher     dms.Pusher
 	TargetKeys []seal.Key
-	// CompileEndpoint, if set, enables SNS subscriptions over HTTP.
+	// CompileEndpoint, if set, compiles the settings of an SNS subscription to an HTTP endpoint. If it is nil, such
+	// subscriptions are rejected.
 	CompileEndpoint dms.EndpointCompiler
 }
 
@@ -225,8 +238,8 @@ func (b *Broker) Close(ctx context.Context) error {
 	}
 }
 
-// session returns the project's session, opening it at first use. The caller calls
-// the returned function when it is done.
+// session returns this node's connection and cached state for a project, opening it at first use. The caller calls the
+// returned function when it is done.
 func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, func(), error) {
 	b.mu.Lock()
 	if b.closed {
@@ -274,8 +287,7 @@ func (b *Broker) discard(s *session) {
 	b.mu.Unlock()
 }
 
-// evictOne makes room by dropping the session that has been idle longest. The
-// caller holds b.mu.
+// evictOne closes the project session that has been idle longest, and returns false if none is idle. The caller holds b.mu.
 func (b *Broker) evictOne() bool {
 	var oldest *session
 	for _, s := range b.sessions {

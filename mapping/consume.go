@@ -38,7 +38,7 @@ func (b *Broker) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive)
 	return batch, err
 }
 
-// receive is Receive without tracking the consumer.
+// receive implements Receive, but does not record the caller as an active consumer of the group.
 func (b *Broker) receive(ctx context.Context, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -51,7 +51,7 @@ func (b *Broker) receive(ctx context.Context, ref dms.GroupRef, req dms.Receive)
 	}
 	req.Labels = slices.Compact(slices.Sorted(slices.Values(req.Labels)))
 	if req.Kind == dms.Dead {
-		// Reread the record, because no later step would detect that another node deleted the group or the queue.
+		// Reread the queue's record, because no later step would detect that another node deleted the group or the queue.
 		q.Forget()
 		if _, err := s.Group(ctx, q, ref.Group); err != nil {
 			return dms.Batch{}, err
@@ -154,7 +154,8 @@ func (s *session) await(ctx context.Context, q *project.Queue, want home.Consume
 	return home.Granted{}, emptyPollError(ctx)
 }
 
-// cancelPoll asynchronously requests that the coordinator cancel a poll, or requeue its batch.
+// cancelPoll asynchronously requests that the coordinator cancel a poll, or requeue the messages that it has already
+// assigned to that poll.
 func (s *session) cancelPoll(q *project.Queue, want home.ConsumeRequest) {
 	s.Spawn(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), streams.HoldFor)

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// shareConsumersEvery is the interval at which a node broadcasts the deliveries that were settled or extended
-	// through it. Inactive consumers are evicted every evictConsumersEvery intervals.
+	// shareConsumersEvery is the interval at which a node broadcasts the deliveries that were acknowledged, failed or
+	// extended through it. Inactive consumers are evicted every evictConsumersEvery intervals.
 	shareConsumersEvery = time.Second
 	evictConsumersEvery = 10
 )
@@ -22,12 +22,12 @@ type Attendance struct {
 	// Ask collects a group's active consumers from Broker.Attending on all nodes. Nodes that do not respond are
 	// omitted.
 	Ask func(context.Context, dms.GroupRef) ([]dms.Consumers, error)
-	// Tell broadcasts delivery updates to all nodes, which pass them to Broker.Attended.
+	// Tell broadcasts which deliveries have ended or been extended. Each node passes these updates to Broker.Attended.
 	Tell func(context.Context, []consumers.Word)
 }
 
-// noteAcknowledged updates consumer tracking after the caller has settled or failed deliveries. If whole is set, the
-// rest of their batches is no longer in flight either.
+// noteAcknowledged records in the list of active consumers that the client has acknowledged or failed the deliveries in run.
+// If whole is set, the other messages of the same batches are no longer in flight either.
 func (b *Broker) noteAcknowledged(ctx context.Context, run []*ackEntry, whole bool) {
 	by, known := dms.CallerOf(ctx)
 	if !known || len(run) == 0 || run[0].Kind == dms.Dead {
@@ -59,8 +59,8 @@ func (b *Broker) noteReturned(batch string, size int) {
 	}
 }
 
-// updateFor returns an empty consumer-tracking update for the part of a batch that contains the delivery, and the
-// delivery's bit in the update's mask.
+// updateFor returns a blank update for the tracker of active consumers, and the bit that stands for delivery e in the
+// update's Places mask. The update covers the block of dms.MaxBatch messages that contains e.
 func updateFor(e *ackEntry) (consumers.Word, uint16) {
 	bit := e.Place % dms.MaxBatch
 	return consumers.Word{Batch: e.BatchKey(), Offset: int(e.Place - bit)}, 1 << bit
@@ -104,7 +104,8 @@ func (b *Broker) shareConsumers() {
 // Attending returns the group's active consumers on this node.
 func (b *Broker) Attending(ref dms.GroupRef) dms.Consumers { return b.consumers.Consumers(ref) }
 
-// Attended applies another node's delivery updates to this node's consumer tracking.
+// Attended updates this node's list of active consumers with another node's reports of deliveries that have ended or been
+// extended.
 func (b *Broker) Attended(words []consumers.Word) { b.consumers.Hear(words) }
 
 // Consumers returns the group's active consumers on all nodes.

@@ -13,10 +13,12 @@ import (
 	"dms/mapping/project"
 )
 
-// trackedCauses limits the distinct dead-letter causes in one count, which bounds its memory to about 10 MiB.
+// trackedCauses limits how many distinct failure causes one DeadLetterCauses call counts, which bounds the call's memory to
+// about 10 MiB.
 const trackedCauses = 5000
 
-// DeadLetterCauses counts the unsettled dead letters of a group by cause, oldest first. An empty group means all groups.
+// DeadLetterCauses counts the unacknowledged dead letters of a group by failure cause, scanning the oldest first. An empty
+// group means all groups.
 func (b *Broker) DeadLetterCauses(ctx context.Context, ref dms.QueueRef, group dms.GroupID) (dms.Causes, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {

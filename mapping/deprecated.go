@@ -11,7 +11,7 @@ type Run struct {
 	Count    uint64 `json:"n"`
 }
 
-// Given returns nil, which means that this node has no record of the deliveries.
+// Given always returns nil. It used to list the deliveries of a consumer group to this node.
 //
 // Deprecated: the queue coordinator makes all deliveries, so nodes no longer track them.
 func (b *Broker) Given(group dms.GroupRef, from, to uint64) []Run { return nil }
@@ -21,11 +21,11 @@ func (b *Broker) Given(group dms.GroupRef, from, to uint64) []Run { return nil }
 // Deprecated: use LogFigures.Groups.
 type ConsumerFigures struct {
 	Name        string `json:"n"`
-	Pending     uint64 `json:"p,omitempty"` // never delivered
-	Outstanding uint64 `json:"o,omitempty"` // in flight
-	Waiting     uint64 `json:"w,omitempty"` // waiting pull requests
+	Pending     uint64 `json:"p,omitempty"` // number of messages not yet delivered
+	Outstanding uint64 `json:"o,omitempty"` // number of messages delivered but not acknowledged
+	Waiting     uint64 `json:"w,omitempty"` // number of waiting pull requests
 	Delivered   uint64 `json:"d,omitempty"` // last delivered sequence
-	Floor       uint64 `json:"f,omitempty"` // acknowledgement floor
+	Floor       uint64 `json:"f,omitempty"` // sequence up to which all messages are acknowledged
 }
 
 // Settled does nothing.

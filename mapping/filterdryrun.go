@@ -53,7 +53,8 @@ func (s *session) messageToTest(ctx context.Context, q *project.Queue, test dms.
 	return home.Filterable(m), err
 }
 
-// checkRouting validates a filter or subscription that replaces old. An unchanged filter is exempt from the limits for new ones.
+// checkRouting validates next, the filter or SNS subscription that replaces old in a consumer group. An unchanged filter is
+// exempt from the limits that apply to new filters.
 func (s *session) checkRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, old, next dms.Routing) error {
 	if next.Filter != old.Filter {
 		if _, err := s.compile(ctx, dms.Search{Filter: next.Filter}); err != nil {

@@ -14,7 +14,8 @@ import (
 	"dms/tenancy"
 )
 
-// CreateGroups atomically adds consumer groups to the queue. It costs one record write.
+// CreateGroups atomically adds consumer groups to the queue. It writes the queue's metadata record once, however many groups
+// there are.
 func (b *Broker) CreateGroups(ctx context.Context, ref dms.QueueRef, names []string) ([]dms.Group, error) {
 	wanted := make([]dms.NewGroup, len(names))
 	for i, name := range names {
@@ -23,7 +24,8 @@ func (b *Broker) CreateGroups(ctx context.Context, ref dms.QueueRef, names []str
 	return b.CreateGroupsAt(ctx, ref, wanted)
 }
 
-// CreateGroupsAt is CreateGroups with start positions, filters and targets.
+// CreateGroupsAt is like CreateGroups, but each consumer group can have a start position, a filter and a target queue or
+// URL.
 func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []dms.NewGroup) ([]dms.Group, error) {
 	for _, w := range wanted {
 		if err := dms.ValidateGroupName(w.Name); err != nil {
@@ -80,7 +82,8 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 	return groups, nil
 }
 
-// checkGroupCounts rejects a request that exceeds a limit by itself, before its filters are compiled and its targets looked up.
+// checkGroupCounts returns an error if the wanted consumer groups alone exceed the project's limits on groups per queue. It
+// is a cheap check that runs before their filters are compiled and their targets looked up.
 func checkGroupCounts(wanted []dms.NewGroup, limits tenancy.Limits) error {
 	groups := make([]layout.Group, len(wanted))
 	for i, w := range wanted {
@@ -166,7 +169,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 	}
 	s.DeleteDurable(ref)
 	s.StartRemoving(ctx, q, r)
-	// Removing the group from the record has deleted it. Leftover data is unreachable, because group IDs are never
+	// Removing the group from the queue's record has deleted it. Leftover data is unreachable, because group IDs are never
 	// reused.
 	if err := errors.Join(s.Purge(ctx, layout.DeadStream, layout.DeadFilter(ref), 0), s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(ref), 0)); err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted group; some of its data remains", slog.String("group", string(ref.Group)), slog.Any("err", err))

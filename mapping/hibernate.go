@@ -17,31 +17,35 @@ import (
 
 // This file hibernates idle queues; project/hibernation.go resumes them. project/DESIGN.md explains why no message is lost.
 
-// RestQuestion is a request to a node to check whether a queue can hibernate.
+// RestQuestion is a request to a node to check whether a queue is idle and can hibernate, that is, give up its stream until
+// its next use.
 type RestQuestion struct {
 	Queue dms.QueueRef `json:"queue"`
-	// Unused is how long the node must not have used the queue's stream. A node that consents must register again
-	// before its next use.
+	// Unused is how long a node must not have used the queue's stream to agree to hibernation. After agreeing, the node must
+	// register as a user of the stream before it uses the stream again.
 	Unused time.Duration `json:"unused"`
-	// Replicas requests the state of the node's stream replicas instead of its consent.
+	// Replicas, if true, asks the node for the state of its replicas of the queue's stream, instead of its consent to
+	// hibernation.
 	Replicas bool `json:"replicas,omitempty"`
 }
 
-// Rest is a node's response to a hibernation check (RestQuestion). Rests means that the node consents.
+// Rest is a node's response to a hibernation check (RestQuestion). The field Rests is true if the node agrees that the queue
+// may hibernate.
 type Rest struct {
 	User     layout.User `json:"user"`
 	Rests    bool        `json:"rests,omitempty"`
 	Replicas []Replica   `json:"replicas,omitempty"` // the node's replicas of the stream, if requested
-	Ended    string      `json:"ended,omitempty"`    // set instead of a response: the name of a node that has permanently left the cluster
+	Ended    string      `json:"ended,omitempty"`    // name of a node that has left the cluster for good, and cannot respond
 }
 
 // Replica is the state of one node's replica of a stream.
 type Replica struct {
 	Messages uint64 `json:"messages,omitempty"`
-	Last     uint64 `json:"last,omitempty"` // last sequence
+	Last     uint64 `json:"last,omitempty"` // sequence of the last message that the replica stored
 }
 
-// Rest handles a hibernation check on this node. The caller fills in the result's Replicas.
+// Rest reports whether this node agrees that an idle queue may hibernate (give up its stream). The caller fills in the
+// result's Replicas.
 func (b *Broker) Rest(q RestQuestion) Rest {
 	r := Rest{User: layout.User{Node: b.Host.Node, Process: b.Process}}
 	if !q.Replicas {
@@ -61,8 +65,8 @@ const coordinatorStopTimeout = 200 * time.Millisecond
 // errQueueInUse aborts a hibernation attempt because the queue is in use.
 var errQueueInUse = errors.New("the queue is used")
 
-// Sleep hibernates a queue if it is empty and no node has used it for the given duration. It reports whether the queue
-// is hibernating.
+// Sleep hibernates a queue (deletes its stream until the next use) if the queue is empty and no node has used it for the
+// given duration. It reports whether the queue is hibernating.
 func (b *Broker) Sleep(ctx context.Context, ref dms.QueueRef, unused time.Duration) (bool, error) {
 	if b.checkIdle == nil {
 		return false, nil
@@ -163,7 +167,7 @@ func (s *session) hasDelayed(ctx context.Context, id dms.QueueID) (bool, error) 
 }
 
 // confirmIdle requests all nodes' consent to hibernate a queue. Every process registered for the stream must consent, or
-// have exited.
+// have exited; otherwise the result is errQueueInUse.
 func (s *session) confirmIdle(ctx context.Context, ref dms.QueueRef, users []layout.User, unused time.Duration) error {
 	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Unused: unused})
 	if err != nil {
@@ -180,7 +184,7 @@ func (s *session) confirmIdle(ctx context.Context, ref dms.QueueRef, users []lay
 	return nil
 }
 
-// lastSequence returns the last sequence of an empty queue. All replicas must confirm that it is empty, because the
+// lastSequence returns the last sequence of an empty queue. All replicas must confirm that it is empty, because the stream's
 // leader may be corrupt or stale.
 func (s *session) lastSequence(ctx context.Context, ref dms.QueueRef) (uint64, error) {
 	info, err := s.Info(ctx, layout.StreamName(ref.Queue), nil)

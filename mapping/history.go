@@ -79,7 +79,7 @@ type groupHistory struct {
 	g        layout.Group
 	ref      dms.GroupRef
 	t        trace
-	progress home.Progress // zero if the message's sequence is unknown
+	progress home.Progress // the group's progress at this message; zero if the message's sequence is unknown
 }
 
 func (h *groupHistory) named(o dms.Outcome) dms.Outcome {
@@ -128,8 +128,8 @@ func (h *groupHistory) stateOr(s dms.State) dms.State {
 	return h.State
 }
 
-// addDeadLetter adds the message's dead letter, if the group stores one. The outcome remains "dead-lettered" even after
-// a consumer acknowledges the dead letter.
+// addDeadLetter adds the message's dead letter to the history, if the group stores one. The outcome remains "dead-lettered"
+// even after a consumer acknowledges the dead letter.
 func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	if h.State == dms.Waiting { // ignore any dead letter from before a seek that made the message available again
 		return nil
@@ -163,7 +163,8 @@ func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	return nil
 }
 
-// addRedriven adds the message's latest redrive to the group. A settled redriven message is soon deleted.
+// addRedriven adds to the history the result of the latest redrive of the message back to the group. The redriven copy may
+// be gone, because it is deleted soon after the group has finished with it.
 func (h *groupHistory) addRedriven(ctx context.Context) error {
 	recorded := h.progress.Message.Redriven.Outcome
 	f, stored := h.t.redriven[h.g.ID]
@@ -192,8 +193,8 @@ func (h *groupHistory) unrecorded() bool {
 	return h.Outcome == dms.OutcomeSettled || h.Outcome == dms.OutcomeUnknown
 }
 
-// addCopies adds the queues to which this group forwarded or dead-lettered the message. If the outcome is not recorded,
-// it adds the possible destinations as unconfirmed.
+// addCopies adds to the history the queues to which this group forwarded or dead-lettered the message. If the outcome is not
+// recorded, it adds the possible destinations as unconfirmed.
 func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 	target, first, again := h.g.Routing().Target, h.progress.Message.First, h.progress.Message.Redriven
 	id := h.t.id

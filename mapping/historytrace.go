@@ -16,7 +16,7 @@ type trace struct {
 	seq      uint64          // sequence in the queue; 0 if unknown
 	message  streams.Message // the queued or delayed message; otherwise the first dead letter or redriven copy found
 
-	// Each group's latest dead letter and redriven copy, without payloads.
+	// letters and redriven hold each group's latest dead letter and redriven copy, without payloads.
 	letters, redriven map[dms.GroupID]streams.Message
 }
 
@@ -59,7 +59,7 @@ func (t *trace) addLetter(m streams.Message) bool {
 	return true
 }
 
-// describe returns the message as a peek would, or nil.
+// describe returns the traced message in the form that Peek returns, or nil if no stored form of it was found.
 func (t *trace) describe() *dms.Peeked {
 	var m dms.Peeked
 	var isLetter bool

@@ -108,8 +108,8 @@ func (s *session) checkHopDestination(ctx context.Context, to *project.Queue) er
 	return flows.Hops().CheckDestination(to.Name)
 }
 
-// checkHopRedrive rejects new SQS attributes if their redrive policy would cause forwarded messages to be forwarded
-// again.
+// checkHopRedrive returns an error if the redrive policy in next, the named queue's new SQS attributes, would dead-letter
+// forwarded messages into a queue that forwards them again.
 func (s *session) checkHopRedrive(ctx context.Context, name string, old, next map[string]string) error {
 	if next[dms.SQSDeadQueue] == old[dms.SQSDeadQueue] {
 		return nil

@@ -37,7 +37,8 @@ func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
 	}
 }
 
-// checkNewOrigin keeps a stored Authorization value from following its target to another server, which could read it.
+// checkNewOrigin returns an error if an update changes an HTTP target's scheme, host or port but keeps the stored
+// Authorization value, because that would reveal the value to another server.
 func checkNewOrigin(old *dms.GroupTarget, next *dms.HTTPTarget) error {
 	keepsValue := old.IsHTTP() && old.HTTP.SealedAuthorization != "" && next.Authorization == nil
 	if keepsValue && push.CanonicalOrigin(old.HTTP.URL) != push.CanonicalOrigin(next.URL) {
@@ -46,18 +47,20 @@ func checkNewOrigin(old *dms.GroupTarget, next *dms.HTTPTarget) error {
 	return nil
 }
 
-// HasTargetSecret reports whether a stored target of the project is signed with the secret.
+// HasTargetSecret reports whether secret is the request-signing secret that is stored, encrypted, in the HTTP target t.
 func (b *Broker) HasTargetSecret(id tenancy.ProjectID, t *dms.HTTPTarget, secret dms.TargetSecret) bool {
 	return secret != "" && subtle.ConstantTimeCompare(b.Pushing.Secrets.Open(id, t.Sealed), []byte(secret)) == 1
 }
 
-// HasTargetAuthorization reports whether a stored target of the project sends the Authorization value.
+// HasTargetAuthorization reports whether value is the Authorization header value that is stored, encrypted, in the HTTP
+// target t.
 func (b *Broker) HasTargetAuthorization(id tenancy.ProjectID, t *dms.HTTPTarget, value dms.TargetSecret) bool {
 	stored, _ := b.Pushing.Secrets.OpenAuthorization(id, t)
 	return value != "" && subtle.ConstantTimeCompare([]byte(stored), []byte(value)) == 1
 }
 
-// sealTarget validates a target that replaces old; both can be nil. For an HTTP target it returns a copy with its secrets sealed.
+// sealTarget validates next, the delivery target that replaces old in a consumer group; either can be nil. It returns a copy
+// with encrypted secrets if next is an HTTP target, and next itself otherwise.
 func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, error) {
 	if old != nil && old.IsHTTP() != next.IsHTTP() {
 		return nil, dms.Errorf(dms.BadManageBody, "a target cannot change between a queue and a URL; create another group")
@@ -89,7 +92,8 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 	return &target, nil
 }
 
-// reserveSealed gives a stored target the size that it will have once the secrets of t are sealed.
+// reserveSealed fills stored with placeholders as long as the encrypted secrets of t will be, so that its final size can be
+// checked.
 func reserveSealed(stored *layout.HTTPTarget, t *dms.HTTPTarget) {
 	placeholder := func(value dms.TargetSecret) string {
 		if value == "" {
@@ -102,7 +106,8 @@ func reserveSealed(stored *layout.HTTPTarget, t *dms.HTTPTarget) {
 	}
 }
 
-// enableAuthorization must succeed before a target with an Authorization value is stored.
+// enableAuthorization returns an error if the project's data format cannot hold an HTTP target with an Authorization value.
+// It must be called before such a target is stored.
 func (b *Broker) enableAuthorization(ctx context.Context, id tenancy.ProjectID) error {
 	if b.allowAuthorization == nil {
 		return nil
@@ -110,7 +115,8 @@ func (b *Broker) enableAuthorization(ctx context.Context, id tenancy.ProjectID) 
 	return project.ToError(b.allowAuthorization(ctx, id))
 }
 
-// noteMissingSecrets sets in status which secrets of a target are missing, or were sealed in another project or cluster.
+// noteMissingSecrets sets in status which secrets of an HTTP target are missing, or cannot be decrypted because they come
+// from another project or cluster.
 func (s *session) noteMissingSecrets(t *dms.GroupTarget, status *dms.TargetStatus) {
 	if t.IsHTTP() {
 		status.NeedsSecret = !t.IsSubscription() && s.b.Pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
@@ -118,7 +124,8 @@ func (s *session) noteMissingSecrets(t *dms.GroupTarget, status *dms.TargetStatu
 	}
 }
 
-// ResealTargets seals the secrets of a project's targets with the newest key. It skips those that no key opens, and resumes no queue.
+// ResealTargets re-encrypts the secrets of a project's HTTP targets with the newest key. It skips secrets that no key can
+// decrypt, and does not resume hibernating queues.
 func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
@@ -164,8 +171,9 @@ func (s *session) reseal(g *layout.Group) (changed bool) {
 	return changed
 }
 
-// reviseSubscriptions gives signed and HTTP subscriptions a new revision, and reports whether there are any. Their messages depend
-// on the topic's attributes, which the coordinator reads only with a new revision.
+// reviseSubscriptions increments the revision of each SNS subscription in r that signs messages or delivers over HTTP, and
+// reports whether there are any. Their messages depend on the topic's attributes, which the topic's coordinator rereads only
+// when the revision changes.
 func reviseSubscriptions(r *layout.Record) (revised bool) {
 	for i := range r.Groups {
 		if routing := r.Groups[i].Routing(); routing.Target.IsSubscription() && (routing.Target.IsHTTP() || routing.Target.SNS["SignMessages"] == "true") {

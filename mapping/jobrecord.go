@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/streams"
 )
 
-// jobRetention is how long the record of a finished job is retained.
+// jobRetention is how long the record of a finished redrive job is retained.
 const jobRetention = 7 * 24 * time.Hour
 
 // jobOf converts a job's record to its API form.
@@ -70,8 +70,8 @@ func (s *session) jobIDs(ctx context.Context) ([]dms.JobID, error) {
 	return ids, nil
 }
 
-// Jobs returns the jobs of the project, newest first: those that run, and those that have
-// ended within a week.
+// Jobs returns the redrive jobs of the project, newest first: those that run, and those that have ended within a week. If
+// ref names a queue, only its jobs are returned.
 func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -106,7 +106,7 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 
 var errNoJob = dms.Errorf(dms.JobNotFound, "the project has no job with this ID")
 
-// Job returns one job. Only the project in ref is used.
+// Job returns the redrive job or SQS move task with the given ID. Only the project in ref is used.
 func (b *Broker) Job(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -123,7 +123,8 @@ func (b *Broker) Job(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.J
 	return s.jobOf(id, j), nil
 }
 
-// CancelJob stops a job. Messages that it has moved are not moved back. A finished job is left unchanged.
+// CancelJob stops a redrive job or SQS move task. Messages that it has moved are not moved back. A finished job is left
+// unchanged.
 func (b *Broker) CancelJob(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {

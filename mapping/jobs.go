@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/streams"
 )
 
-// jobs tracks a project's running jobs, on this node and on others. It takes over another node's job when the job's
+// jobs tracks a project's running redrive jobs, on this node and on others. It takes over another node's job when the job's
 // record stops changing.
 type jobs struct {
 	s        *session
@@ -32,8 +32,8 @@ type seenRevision struct {
 }
 
 const (
-	// jobTakeoverAfter is how long a job's record must stay unchanged before another node takes the job over. The owner
-	// updates it at least every jobStep.
+	// jobTakeoverAfter is how long a job's record must stay unchanged before another node takes the job over. The node that
+	// runs the job updates the record at least every jobStep.
 	jobTakeoverAfter = 15 * time.Second
 	jobStep          = 8 * time.Second
 	jobCheckInterval = 2 * time.Second
@@ -43,7 +43,7 @@ func newJobs(s *session) *jobs {
 	return &jobs{s: s, mine: make(map[dms.JobID]bool), others: make(map[dms.JobID]seenRevision)}
 }
 
-// busy reports whether the session must stay open for a job.
+// busy reports whether this node runs or monitors any redrive job, in which case the project's session must stay open.
 func (js *jobs) busy() bool {
 	js.mu.Lock()
 	defer js.mu.Unlock()
@@ -73,7 +73,8 @@ func (js *jobs) changed(id dms.JobID) {
 	}
 }
 
-// watch periodically checks other nodes' jobs for a failed owner, until none is left.
+// watch periodically checks the redrive jobs of other nodes, and takes over those that have stalled. It returns when no such
+// job remains to be checked.
 func (js *jobs) watch() {
 	tick := time.NewTicker(jobCheckInterval)
 	defer tick.Stop()
@@ -126,7 +127,7 @@ func (js *jobs) takeOverIfStalled(ctx context.Context, id dms.JobID) error {
 	j.Owner = js.s.b.Name()
 	revision, err = js.s.writeJob(ctx, id, &j, revision)
 	if errors.Is(err, project.ErrConflict) {
-		return nil // the owner is alive, or another node took over first
+		return nil // the job's node is alive, or another node took over first
 	}
 	if err != nil {
 		return err

@@ -74,7 +74,8 @@ func (l *locator) locate(ctx context.Context) (found dms.Location, err error) {
 	return found, nil
 }
 
-// findMessage searches the queue and its delayed messages. It looks up a delayed message first, because that may move to the queue.
+// findMessage searches the queue and its delayed messages for the requested ID. It checks the delayed messages first,
+// because one may move into the queue during the search.
 func (l *locator) findMessage(ctx context.Context) error {
 	delayed, err := l.s.Find(ctx, layout.DelayStream, map[string]any{"last_by_subj": layout.DelayedWithID(l.q.Ref.Queue, l.id)})
 	isDelayed := err == nil
@@ -139,8 +140,8 @@ func (l *locator) readSource(ctx context.Context) error {
 	return err
 }
 
-// findLetters searches the dead letters and the redriven messages. For a message in the queue, that is needed only after a redrive
-// or a seek: otherwise its dead letter has a known subject.
+// findLetters searches the dead letters and the redriven messages for the requested ID. For a message in the queue, the
+// search is needed only after a redrive or a seek: otherwise its dead letter has a known subject.
 func (l *locator) findLetters(ctx context.Context) error {
 	t := &l.trace
 	moved := slices.ContainsFunc(l.record.Groups, func(g layout.Group) bool { return g.Redriven || g.Freed > 0 })

@@ -33,7 +33,7 @@ type idSearch struct {
 	id         dms.MessageID
 	cursor     locateCursor
 	scanned    int
-	unfinished bool // some source has older messages left to scan
+	unfinished bool // true if the search stopped with older messages left to scan
 }
 
 // scan calls match for each message with the searched ID, newest first, until match returns false or the cost limits of
@@ -72,8 +72,8 @@ func (l *idSearch) newest(ctx context.Context, part int, v *view) (first streams
 // Message IDs that contain a timestamp or derive from a sequence reveal the message's position, so one call can find it
 // even in a long queue.
 const (
-	nearMessages = 8 * peekBatch // messages to scan around the timestamp in an ID
-	hashedIDs    = 250_000       // most recent sequences to hash when looking for a sequence-derived ID
+	nearMessages = 8 * peekBatch // number of messages to scan around the timestamp in an ID
+	hashedIDs    = 250_000       // number of recent sequences to hash when looking for a sequence-derived ID
 )
 
 // nearCreation searches the messages that were stored around the timestamp in the searched ID, if that is a version 7
@@ -105,7 +105,8 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m streams.Message
 	return m, false, nil
 }
 
-// sequenceOfID returns the recent sequence from which the ID of an SQS or SNS FIFO message was derived, or 0.
+// sequenceOfID returns the queue sequence from which the ID of an SQS or SNS FIFO message was derived. It tries the
+// hashedIDs sequences up to last, and returns 0 if none matches.
 func sequenceOfID(queue dms.QueueID, id dms.MessageID, last uint64) uint64 {
 	if uuid.MustParse(string(id)).Version() != 5 {
 		return 0

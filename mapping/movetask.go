@@ -16,9 +16,9 @@ import (
 // SQS uses dead-letter queues instead of per-group dead letters. A move task is a job that empties such a queue: it
 // receives messages as a client would, stores them at their destination, and deletes them.
 
-// MoveQueued starts an SQS message move task for the messages that SQS clients would receive from a queue. They move to
-// the queue to or, if that is empty, back to their source queues. rate is in messages per second; 0 means no limit. If
-// the caller in ctx has only per-queue permissions, messages return only to queues that the caller manages.
+// MoveQueued starts an SQS message move task for the messages that SQS clients would receive from a queue. They move to the
+// queue whose ID is given in to or, if no ID is given, back to their source queues. rate is in messages per second; 0 means
+// no limit. If the caller in ctx has only per-queue permissions, messages return only to queues that the caller manages.
 func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.QueueID, name string, rate int) (dms.Job, error) {
 	s, release, err := b.session(ctx, from.Project)
 	if err != nil {
@@ -73,32 +73,33 @@ func (b *Broker) backlogOf(ctx context.Context, ref dms.GroupRef) (dms.Mode, dms
 const (
 	// moveAckWait is the visibility timeout of a message that is being moved.
 	moveAckWait = 30 * time.Second
-	// movePoll is how long a task waits for a message before it checks why none arrives.
+	// movePoll is how long an SQS move task waits for a message before it checks why none arrives.
 	movePoll = 2 * time.Second
-	// maxUnroutable is how many messages without a destination a task skips before it gives up.
+	// maxUnroutable is how many messages without a destination an SQS move task skips before it gives up.
 	maxUnroutable = 1000
-	// maxUnconfirmed limits the failed deletions that a move task tracks. Further ones may be counted as skipped
-	// instead of moved.
+	// maxUnconfirmed limits how many copied messages an SQS move task remembers after failing to delete them from the source
+	// queue. Further such messages may be counted as skipped instead of moved.
 	maxUnconfirmed = 1000
 	// maxQuotaWait is how long a move task waits for free quota before it fails.
 	maxQuotaWait = 30 * time.Second
 )
 
-// moveTask is the in-memory state of a move task. A node that takes the task over rebuilds it as it goes.
+// moveTask is the in-memory state of an SQS message move task. A node that takes the task over rebuilds this state as it
+// goes.
 type moveTask struct {
-	// unroutable has, by sequence, a function that releases each message without a destination. The task keeps these messages in
-	// flight to reach those behind them.
+	// unroutable maps the sequence of each message without a destination queue to a function that requeues it. The task
+	// keeps these messages in flight to reach those behind them.
 	unroutable map[uint64]func()
 	heldSince  time.Time // lower bound on when the unroutable messages were received
-	overQuota  time.Time // since when the quota has prevented all progress
+	overQuota  time.Time // when the full storage quota began to block the task; zero if it does not
 	waiting    string    // why the last step found nothing to move
 	// unconfirmed has the sequences of messages that are stored at their destination, and whose deletion returned an error.
 	// The deletion may still have taken effect, so those that are not received again count as moved.
 	unconfirmed []uint64
 }
 
-// release requeues the messages that the task holds in flight. It must run before their visibility timeout, which would
-// count as a receive, and could dead-letter messages that the user who started the task may not consume.
+// release requeues the messages that the task holds in flight. It must run before their visibility timeout expires: an
+// expiry would count as a receive, and could dead-letter messages that the user who started the task may not consume.
 func (t *moveTask) release() {
 	for _, release := range t.unroutable {
 		release()
@@ -145,7 +146,8 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 
 func (r *redrive) leftToMove() int64 { return r.Total - r.Moved - r.Skipped - r.Failed }
 
-// awaitQuota returns the error of a step that lacked storage, and fails the task if that has lasted for maxQuotaWait.
+// awaitQuota returns the QuotaExceeded error for a move task that the storage quota blocks. It also marks the task as failed
+// once it has been blocked for maxQuotaWait.
 func (r *redrive) awaitQuota() error {
 	if r.task.overQuota.IsZero() {
 		r.task.overQuota = time.Now()
@@ -156,7 +158,8 @@ func (r *redrive) awaitQuota() error {
 	return dms.Errorf(dms.QuotaExceeded, dms.ProblemOverQuota)
 }
 
-// checkRemaining decides after an empty poll whether the remaining messages can still arrive.
+// checkRemaining runs after a move task's poll returned nothing. It checks whether the messages left to move can still be
+// received, and otherwise counts them as moved, skipped or failed.
 func (r *redrive) checkRemaining(ctx context.Context) error {
 	mode, counts, err := r.s.b.backlogOf(ctx, r.ref)
 	switch {
@@ -174,7 +177,7 @@ func (r *redrive) checkRemaining(ctx context.Context) error {
 	return nil
 }
 
-// finishMove ends the task, and releases the messages that it could not move.
+// finishMove ends an SQS move task, and requeues the messages that it could not move.
 func (r *redrive) finishMove() {
 	r.Through = r.End
 	if r.Failed > 0 {
@@ -227,7 +230,8 @@ func (r *redrive) deleteMoved(ctx context.Context, d dms.Delivery) error {
 	return err
 }
 
-// destinationOf returns the queue that a message moves to. A queue that the task may not use counts as missing.
+// destinationOf returns the queue that a message moves to. It returns QueueNotFound if there is none, or if the move task
+// may not use it.
 func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project.Queue, err error) {
 	id := r.Request.Other
 	if id == "" && d.Meta.DeadFrom != "" {

@@ -21,8 +21,8 @@ const (
 	peekTime          = 2 * time.Second   // limit on scan time
 	peekBatch         = 250               // messages per stream read
 	peekRead          = 2 << 20           // bytes per stream read
-	maxScanWindow     = uint64(1) << 20   // maximum window of a backward scan, in sequences
-	initialScanWindow = uint64(peekBatch) // initial window of a backward scan, in sequences
+	maxScanWindow     = uint64(1) << 20   // most sequences that one step of a newest-first scan covers
+	initialScanWindow = uint64(peekBatch) // most sequences that the first step of a newest-first scan covers
 )
 
 // Peek returns messages without consuming them. It reads them directly from a replica, not through a consumer group.
@@ -60,7 +60,7 @@ type view struct {
 	low      uint64        // the first sequence of the range
 	high     uint64        // the last sequence of the range; less than low if the range is empty
 	last     uint64        // the stream's last sequence when the view was taken
-	contents home.Contents // set only when viewing the queue's own stream
+	contents home.Contents // which messages users can see; set only when viewing the queue's own stream
 	describe func(streams.Message) (dms.Peeked, bool)
 	cursors  map[dms.GroupID]*home.Progress // each group's cached progress through its dead letters
 }
@@ -143,7 +143,7 @@ func (v *view) includes(ctx context.Context, m dms.Peeked, wanted *filter.Filter
 	return v.s.matches(ctx, wanted, m, failures)
 }
 
-// narrow restricts a view of the queue to one group's unsettled or in-flight messages.
+// narrow restricts a view of the queue to one group's backlog or, if source is dms.InFlight, to its in-flight messages.
 func (s *session) narrow(ctx context.Context, v *view, q *project.Queue, g layout.Group, source dms.Source) error {
 	p, err := s.progressOf(ctx, q, g)
 	if err != nil {

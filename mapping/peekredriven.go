@@ -54,7 +54,8 @@ func (s *session) peekPage(ctx context.Context, v *view, p dms.Peek, wanted *fil
 	return page, nil
 }
 
-// remainingParts returns the views to read, in order, starting at the request's cursor.
+// remainingParts returns the ranges that a peek has yet to read (the group's redriven messages, and v), in order, starting
+// at the request's cursor.
 func (s *session) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*view, error) {
 	if err := v.begin(ctx, p); err != nil {
 		return nil, err
@@ -82,7 +83,8 @@ func (s *session) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*v
 	return parts[slices.Index(parts, current):], nil
 }
 
-// redrivenView returns the unsettled redriven messages that belong to a view of the queue. It is empty for sources without a group.
+// redrivenView returns a view of the redriven dead letters that the group p.Group has yet to consume. The view is empty
+// unless p asks for a group's backlog or in-flight messages.
 func (s *session) redrivenView(ctx context.Context, of *view, p dms.Peek) (*view, error) {
 	v := &view{s: s, q: of.q, stream: layout.DeadStream, low: 1}
 	if !p.Source.NeedsGroup() {

@@ -9,7 +9,8 @@ import (
 	"dms/tenancy/streams"
 )
 
-// walk scans a view and tracks the cost. The view's bounds shrink to cover only the unscanned messages.
+// walk scans a view and tracks how many messages and bytes it has scanned. The view's bounds shrink to cover only the
+// unscanned messages.
 type walk struct {
 	*view
 	deadline        time.Time
@@ -111,7 +112,7 @@ func (w *walk) readBackward(ctx context.Context, most int) ([]streams.Message, e
 	return batch, nil
 }
 
-// all yields the view's stored messages, oldest first, without the limits of a page. It ends after an error.
+// all yields the view's stored messages, oldest first, without the size and time limits of Peek. It ends after an error.
 func (v *view) all(ctx context.Context) iter.Seq2[streams.Message, error] {
 	return func(yield func(streams.Message, error) bool) {
 		for w := (&walk{view: v}); w.low <= w.high; {

@@ -35,7 +35,7 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 	return n + redriven, project.ToError(err)
 }
 
-// purgeSource is Purge without the redriven messages.
+// purgeSource implements Purge, except that it leaves dead letters that were redriven to a group in place.
 func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
 	if p.Source == dms.InBacklog {
 		m, err := b.seekGroup(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, seek{dms.Position{To: dms.AtEnd}, p.DryRun, true})
@@ -137,7 +137,8 @@ func (s *session) purgeSelected(ctx context.Context, q *project.Queue, p dms.Pur
 	return n, nil
 }
 
-// purgeBatch removes the next batch of selected dead letters. It times out before the pause of their delivery expires.
+// purgeBatch removes the next batch of selected dead letters. It returns their number. Delivery of the group's dead letters
+// is paused meanwhile, and the call times out before that pause expires.
 func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
@@ -207,8 +208,9 @@ func (s *session) skipPurged(ctx context.Context, q *project.Queue, p dms.Purge,
 	return failed
 }
 
-// purgeUpTo removes the stream's current messages that match the filter, or only counts them, and returns the last
-// sequence. It counts before purging, because a purge that is retried after a lost response would report zero.
+// purgeUpTo removes the stream's current messages that match the filter, or only counts them if count is set. It returns
+// their number and the stream's last sequence. It counts before purging, because a purge that is retried after a lost
+// response would report zero.
 func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bool) (purged int64, last uint64, err error) {
 	info, err := s.Info(ctx, stream, nil)
 	if err != nil {
@@ -227,7 +229,8 @@ func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bo
 	return int64(n), info.State.LastSeq, nil
 }
 
-// purgeRedriven removes the redriven messages of one group, or of all groups, and returns how many were unsettled.
+// purgeRedriven removes the redriven messages of one group, or of all groups, and returns how many of them were still
+// waiting to be consumed or acknowledged.
 func (b *Broker) purgeRedriven(ctx context.Context, ref dms.QueueRef, p dms.Purge) (n int64, err error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {

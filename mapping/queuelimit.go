@@ -12,19 +12,19 @@ import (
 )
 
 // A queue that is being created is not counted yet. The closer a project is to its queue limit, the fewer queues a node
-// therefore creates concurrently. The last few are created under a cluster-wide lock. A creation that another node
-// started earlier, further from the limit, can still exceed it.
+// therefore creates concurrently. The last few are created under a cluster-wide lock. A creation that another node started
+// earlier, further from the limit, can still exceed the limit.
 
 const (
 	maxConcurrentCreates = 16                  // concurrent queue creations per project and node, far from the queue limit
-	createSlotTimeout    = 2 * streams.HoldFor // long, because earlier creations may have to create the project's shared streams
-	// countTTL is how long a cached queue count stays valid after a record-change notification, whose sequence proves
-	// that none was lost. maxCountAge is its maximum age, because queues that are created with a stream are not
-	// announced.
+	createSlotTimeout    = 2 * streams.HoldFor // wait for a turn to create a queue; earlier creations may be creating shared streams
+	// countTTL is how long a project's cached queue count stays valid after the latest metadata change notification, whose
+	// sequence number proves that no notification was lost. maxCountAge is the maximum age of the count, needed because
+	// creating a queue together with its stream sends no notification.
 	countTTL    = 2 * time.Second
 	maxCountAge = 30 * time.Second
-	// countHeadroom is the headroom below the queue limit, per node, that is required to trust a cached count, because
-	// creation notifications may be in transit.
+	// countHeadroom is how many queues per node a project must be below its queue limit for a cached queue count to be
+	// trusted. The margin covers new queues whose notifications have not arrived yet.
 	countHeadroom = 4
 )
 
@@ -42,12 +42,13 @@ func (l queueLimit) kind() string {
 	return "queues"
 }
 
-// exceeded returns the error for a creation beyond the limit.
+// exceeded returns the error for an attempt to create more queues or topics than the project may have.
 func (l queueLimit) exceeded() error {
 	return dms.Errorf(dms.QuotaExceeded, "the project may have at most %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", l.most, l.kind())
 }
 
-// limitFor returns the limit that a new queue counts towards. A project that may have no queues gets no topics either.
+// limitFor returns the project's topic limit if q is a topic, and its queue limit otherwise. A project that may have no
+// queues gets no topics either.
 func limitFor(q dms.NewQueue, l tenancy.Limits) queueLimit {
 	if q.IsTopic() && l.Queues > 0 {
 		return queueLimit{l.TopicLimit(), true}
@@ -62,7 +63,7 @@ type recentCount struct {
 	notified        int       // notifications of created or first-time hibernated queues since the session began
 	counted         int       // number of queues at the last count, plus local creations since
 	notifiedAtCount int       // number of queue notifications received before the last count
-	at              time.Time // when the last count began
+	at              time.Time // when the queues were last counted (start of the count)
 
 	sequence          uint64    // sequence of the latest record-change notification
 	announced         time.Time // when the latest notification arrived
@@ -110,8 +111,8 @@ func (c *recentCount) begin() (end func(counted int)) {
 	}
 }
 
-// countBeforeCreate acquires a slot to create a queue, and returns the current number of queues. done releases the
-// slot.
+// countBeforeCreate acquires one of the project's slots for concurrent queue creation, and returns the current number of
+// queues. done releases the slot.
 func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, asleep bool) (existing int, done func(), err error) {
 	waiting, cancel := context.WithTimeout(ctx, createSlotTimeout)
 	defer cancel()
@@ -156,11 +157,11 @@ func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn 
 	return existing, done, nil
 }
 
-// countQueues returns an upper bound on the number of queues. At the limit it counts exactly, excluding deleted queues
-// and separating topics from queues. If queues are created in hibernation (asleep), every creation is announced, so a
-// cached count suffices except near the limit.
+// countQueues returns an upper bound on the number of the project's queues. If that reaches limit.most, it counts exactly,
+// excluding deleted queues and separating topics from queues. If queues are created in hibernation (asleep), every creation
+// is announced, so a cached count suffices except near the limit.
 func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool) (int, error) {
-	if asleep { // concurrent calls share the first one's count, unless it takes too long
+	if asleep { // concurrent calls share the first call's count, unless counting takes too long
 		waiting, cancel := context.WithTimeout(ctx, streams.LongestPause)
 		defer cancel()
 		if s.counting.Acquire(waiting, 1) == nil {

@@ -112,8 +112,8 @@ func (s *session) createWithStream(ctx context.Context, id dms.QueueID, name str
 	}
 }
 
-// prepareJournals creates the journal stream along with a project's first queue. Without capacity for that stream, no
-// queue could be consumed.
+// prepareJournals creates the stream that stores consumer-group progress, along with a project's first queue. Without
+// capacity for that stream, no queue could be consumed.
 func (s *session) prepareJournals(ctx context.Context, first bool) error {
 	if !s.b.Serving() {
 		return nil // earlier versions do not support the journal stream
@@ -187,7 +187,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	}
 	defer release()
 	found, _, err := s.ReadQueue(ctx, ref)
-	if project.Unreadable(err) { // only the name is needed, and it becomes free anyway once the queue is deleted
+	if project.Unreadable(err) { // only the queue's name is needed, and deleting the queue frees the name anyway
 		found, err = dms.Queue{Ref: ref}, nil
 	}
 	if err != nil {
@@ -236,8 +236,8 @@ func (b *Broker) CachedNames(ref dms.GroupRef) (queue, group string) {
 	return q.Name, q.CachedGroupName(ref.Group)
 }
 
-// UpdateQueue changes a queue's attributes. It writes the record first, and then updates the stream's retention. If the
-// node crashes in between, the next update of the queue applies the retention.
+// UpdateQueue changes a queue's attributes. It writes the queue's metadata record first, and then updates the stream's
+// retention. If the node crashes in between, the next update of the queue applies the retention.
 func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueChange) (dms.Queue, error) {
 	if err := c.Validate(); err != nil {
 		return dms.Queue{}, err

@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// holderTTL is how long the largest user of a project's storage is cached. Finding it costs one request per stream.
+	// holderTTL is how long a node caches which queue uses most of a project's storage. Finding that queue costs one request
+	// per stream.
 	holderTTL     = 10 * time.Second
 	holderTimeout = 2 * time.Second
 
 	genericQuotaAdvice = "consume or purge messages, or ask the operator for a larger quota"
 )
 
-// spaceHolder describes the largest user of a project's storage.
+// spaceHolder describes which queue uses most of a project's storage, with advice on freeing the space.
 type spaceHolder struct {
-	queue  dms.QueueID // the queue that advice names, if any
+	queue  dms.QueueID // the queue mentioned in the advice text; empty if none is
 	advice string
 }
 
@@ -37,8 +38,8 @@ type cachedHolder struct {
 	expires time.Time
 }
 
-// explainQuota extends a quota error with the largest user of storage, and advice on freeing it. It returns other
-// errors unchanged.
+// explainQuota extends a quota error with the queue that uses the most storage, and advice on freeing space. It returns
+// other errors unchanged.
 func (s *session) explainQuota(ctx context.Context, err error) error {
 	full, ok := errors.AsType[*dms.Error](err)
 	if !ok || full.Code != dms.QuotaExceeded || s.holder.lock.Take(ctx) != nil {
@@ -111,7 +112,8 @@ func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder,
 	return spaceHolder{id, fmt.Sprintf("queue %q uses the most space and %s", q.Name, advice)}, nil
 }
 
-// sharedHolder returns quota advice that names the owner of the oldest message in a stream that all queues share.
+// sharedHolder returns quota advice that names the queue, and any consumer group, that owns the oldest message in a stream
+// that all queues share.
 func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder, error) {
 	oldest, err := s.Next(ctx, stream, ">", 1)
 	if err != nil || oldest == nil {

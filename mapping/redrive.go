@@ -124,10 +124,10 @@ type redrive struct {
 	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is
 	// not confirmed. A failed removal may have deleted some of them.
 	unremoved []uint64
-	task      moveTask // used if Request.Queued
+	task      moveTask // state of an SQS move task; used only if Request.Queued is set
 }
 
-// redriveBatch is how many messages are moved before the job's record is written.
+// redriveBatch is how many messages a redrive job moves at most before it saves its progress.
 const redriveBatch = 250
 
 // prepare finds the queue, the group and the target of the job. The job fails if one of them was deleted.
@@ -201,8 +201,8 @@ func (r *redrive) count(ctx context.Context) error {
 	return nil
 }
 
-// choose reads the next dead letters and returns those to move. It sets Through to the last one that it has read, and counts
-// those that it skips and those that it returns.
+// choose reads the next dead letters and returns those that the redrive job must move. It sets r.Through to the last
+// sequence read, and updates r.Skipped and r.Moved.
 func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 	batch, err := r.s.ScanToEnd(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1, redriveBatch, peekRead)
 	if err != nil {
@@ -244,7 +244,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 		chosen = append(chosen, f)
 		r.Moved++ // undone if storing the message fails
 		if r.Request.Rate > 0 && len(chosen) >= r.Request.Rate {
-			break // no more than a second's worth at a time
+			break // one batch holds at most the messages that the rate allows per second
 		}
 	}
 	return chosen, nil

@@ -20,8 +20,8 @@ import (
 
 // This file implements a redrive step: store messages at their destination, then remove their dead letters.
 
-// step moves one batch. If it fails before the batch is stored at its destination, the job's progress is unchanged, and
-// the next step retries with the same message IDs.
+// step moves one batch of a redrive job, and returns the number of messages moved. If it fails before the batch is stored at
+// its destination, the job's progress is unchanged, and the next step retries with the same message IDs.
 func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
@@ -66,8 +66,8 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 // complete reports whether the job has processed and removed all its dead letters.
 func (r *redrive) complete() bool { return r.Through >= r.End && len(r.unremoved) == 0 }
 
-// storeBatch stores the next dead letters at their destination, and marks them for removal. begun reports whether any
-// may have been stored. For a redrive to the group, it adds the messages' new sequences to redriven.
+// storeBatch stores the next dead letters at their destination, and marks them for removal. begun reports whether any may
+// have been stored. For a redrive to the group, it adds the messages' new sequences to the set redriven.
 func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bool, err error) {
 	chosen, err := r.choose(ctx)
 	if err != nil || len(chosen) == 0 {

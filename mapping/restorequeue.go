@@ -22,19 +22,20 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// QueueBackup is one queue of a backup.
+// QueueBackup holds the settings and data of one backed-up queue, as input to RestoreQueue.
 type QueueBackup struct {
 	Name   string // name to give the restored queue
 	Config jetstream.StreamConfig
 	State  jetstream.StreamState
 	Record layout.Record
-	Bytes  int64 // total size, including the messages in Related
-	// BatchIDs reports that the IDs of some messages derive from their bulk request.
+	Bytes  int64 // total size in bytes, including the messages in Related
+	// BatchIDs is true if some messages store no ID of their own, and derive it from the batch in which they were sent.
 	BatchIDs bool
 	// Load creates the stream from the queue's messages, each changed by rewrite, and waits until it is replicated. It is not
 	// called if State has no messages.
 	Load func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error
-	// Related yields the queue's journal, followed by its entries in the other shared streams. It is read after Load.
+	// Related yields the queue's journal (its log of consumer-group progress), followed by its entries in the other
+	// project-wide streams, such as dead letters and delayed messages. It is read after Load.
 	Related iter.Seq2[streams.Message, error]
 }
 
@@ -146,7 +147,7 @@ func (r *queueRestore) warnIncomplete(err error) {
 	}
 }
 
-// store writes all data of the restored queue except its record.
+// store writes all data of the restored queue except its metadata record, which makes the queue visible.
 func (r *queueRestore) store(ctx context.Context) error {
 	if err := r.checkLimits(ctx); err != nil {
 		return err
@@ -204,7 +205,7 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	return r.s.prepareJournals(ctx, existing == 0 && !limit.topics)
 }
 
-// rewrite changes a message of the old queue into one of the new queue, with the same message ID.
+// rewrite changes a message of the backed-up queue into one of the restored queue, with the same message ID.
 func (r *queueRestore) rewrite(m *streams.Message) {
 	if _, _, isLetter := layout.LetterSource(*m); isLetter || layout.HasClientID(*m) {
 		layout.Detach(m)

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/project"
 )
 
-// searchSlots is how many expressions a project may compile or evaluate at once for requests and jobs on a node.
+// searchSlots returns how many filter expressions a project may compile or evaluate at once for requests and jobs on a node.
 func searchSlots() int64 { return cores.Share(4) }
 
 // inSearchSlot runs work, which compiles or evaluates a filter expression, under the project's concurrency limit. Such
@@ -23,7 +23,7 @@ func inSearchSlot[T any](ctx context.Context, s *session, work func() (T, error)
 	return work()
 }
 
-// compile validates and compiles a search.
+// compile validates and compiles the message filter of a peek or redrive.
 func (s *session) compile(ctx context.Context, search dms.Search) (*filter.Filter, error) {
 	if search.Filter == "" {
 		return filter.Compile(search)
@@ -32,8 +32,8 @@ func (s *session) compile(ctx context.Context, search dms.Search) (*filter.Filte
 	return wanted, project.ToError(err)
 }
 
-// matches evaluates the search of a peek, redrive or purge. It does not select a message on which the expression fails, and notes
-// it in failures. Exceeding the cost limit ends the search.
+// matches reports whether m matches the filter of a peek, redrive or purge. If the filter expression fails on m, the result
+// is false and the failure is added to failures. An expression that exceeds its evaluation cost limit returns an error.
 func (s *session) matches(ctx context.Context, wanted *filter.Filter, m dms.Peeked, failures *dms.SearchFailures) (bool, error) {
 	if !wanted.HasExpression() {
 		return wanted.Matches(ctx, filterable(m))

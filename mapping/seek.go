@@ -23,7 +23,7 @@ func (b *Broker) MoveGroup(ctx context.Context, ref dms.GroupRef, to dms.Positio
 type seek struct {
 	dms.Position
 	dryRun bool
-	purge  bool // the seek purges the group's backlog, and does not restart the outcome counters
+	purge  bool // true if the seek purges the group's backlog; the group's message counters are then not reset
 }
 
 func (b *Broker) seekGroup(ctx context.Context, ref dms.GroupRef, to seek) (dms.Move, error) {
@@ -132,8 +132,8 @@ func (s *session) countBetween(ctx context.Context, q *project.Queue, g layout.G
 	return int64(upper) - int64(lower), err
 }
 
-// seekTo seeks the group to a sequence, and unlocks its tag filter for the next consume request to set. The record is
-// written first, so that no request sets the filter before the seek.
+// seekTo seeks the group to a sequence, and unlocks its tag filter for the next consume request to set. The queue's record
+// is written first, so that no request sets the filter before the seek.
 func (s *session) seekTo(ctx context.Context, q *project.Queue, ref dms.GroupRef, place uint64, purge bool) error {
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		g := r.Find(ref.Group)
@@ -161,7 +161,7 @@ func (s *session) refreshCoordinator(id dms.QueueID) {
 	s.Spawn(func() {
 		ctx, cancel := context.WithTimeout(s.Base, streams.HoldFor)
 		defer cancel()
-		// An error can be ignored, because the next request also reads the record.
+		// An error can be ignored, because the next request also reads the queue's record.
 		if r, err := s.FreshRecord(ctx, q); err == nil {
 			h.ApplyRoutes(r)
 			_ = h.ForgetDeleted(ctx, r)

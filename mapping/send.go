@@ -49,14 +49,15 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 	return b.store(ctx, s, q, p)
 }
 
-// preparedSend is a request in the form in which it is published.
+// preparedSend holds the messages of a send request, ready to be published to JetStream.
 type preparedSend struct {
 	all, now, later        []*project.Outgoing // all messages, and the same divided into immediate and delayed ones
-	bulk                   *project.Bulk       // nil unless the message IDs derive from the batch
+	bulk                   *project.Bulk       // set for a bulk send whose message IDs derive from one batch ID; otherwise nil
 	keyed, shared, inOrder bool
 }
 
-// prepare builds the messages of a request. fingerprint identifies its content, and is empty without an idempotency key.
+// prepare builds the messages of a send request. fingerprint identifies the request's content, and is empty without an
+// idempotency key.
 func (b *Broker) prepare(q *project.Queue, req dms.Send, fingerprint string) preparedSend {
 	p := preparedSend{keyed: fingerprint != "", shared: project.CanShareID(req), inOrder: req.InOrder}
 	if p.shared && len(req.Messages) > dms.MaxBatch && b.usesBatchIDs(q.Ref.Project) {
@@ -72,7 +73,8 @@ func (b *Broker) usesBatchIDs(id tenancy.ProjectID) bool {
 	return b.Serving() && (b.batchIDs == nil || b.batchIDs(id))
 }
 
-// store publishes an admitted request.
+// store publishes the messages of a send request that has passed the limit and quota checks, and returns the result for
+// each.
 func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p preparedSend) (_ []dms.Sent, err error) {
 	out, now, later := p.all, p.now, p.later
 	if len(later) > 0 {
@@ -109,7 +111,8 @@ func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p prep
 	return sent, nil
 }
 
-// prepareMessages returns all messages of a request with an ID header each, and the same divided into immediate and delayed ones.
+// prepareMessages builds the messages of a send request, each with an ID header. out holds all of them, now those without a
+// delay, and later the delayed ones.
 func (b *Broker) prepareMessages(q *project.Queue, req dms.Send, request string) (out, now, later []*project.Outgoing) {
 	out = make([]*project.Outgoing, len(req.Messages))
 	for i, m := range req.Messages {

@@ -9,16 +9,17 @@ import (
 	"dms/mapping/project"
 )
 
-// The bytes that JetStream stores beside the payload of a message in a series. project.RecordOverhead allows for labels and further
-// headers, and would overestimate a request of short lines threefold.
+// The bytes that JetStream stores beside the payload of a message in a series (a large send request that is stored in
+// parts). project.RecordOverhead allows for message tags and further headers, and would overestimate a request of short
+// lines threefold.
 const (
-	seriesOverhead = 152 // the record, its subject and the batch headers
+	seriesOverhead = 152 // bytes per message for JetStream's framing, the subject and the batch headers
 	idOverhead     = 48
 	traceOverhead  = 72
-	partOverhead   = 4 * project.RecordOverhead // the deduplication headers of one part
+	partOverhead   = 4 * project.RecordOverhead // bytes of deduplication headers per part of a request
 )
 
-// seriesSize returns the storage that some parts of a request's series need.
+// seriesSize estimates how many bytes of storage the given parts of a multi-part send request need.
 func (b *Broker) seriesSize(q *project.Queue, req dms.Send, parts []dms.PartSize) (size int64) {
 	overhead := seriesOverhead
 	if !b.usesBatchIDs(q.Ref.Project) {
@@ -33,8 +34,9 @@ func (b *Broker) seriesSize(q *project.Queue, req dms.Send, parts []dms.PartSize
 	return size
 }
 
-// partKey returns the idempotency key of a part. The first part has the key of the request, so it detects a reused key. The others
-// include the digest, so their deduplication IDs prove that they belong to this request even after their messages were purged.
+// partKey returns the idempotency key of one part of a multi-part send request. The first part has the key of the request,
+// so it detects a reused key. The others include the digest of the request's content, so their deduplication IDs prove that
+// they belong to this request even after their messages were purged.
 func partKey(req dms.Send, part int) string {
 	if req.Key == "" || part == 0 {
 		return req.Key
@@ -42,7 +44,7 @@ func partKey(req dms.Send, part int) string {
 	return fmt.Sprintf("%s\n%s\n%d", req.Key, req.Series.Digest, part) // a client's key has no line break
 }
 
-// sendPart stores one part of a series that has several.
+// sendPart stores one part of a send request that was split into several parts (a dms.Series).
 func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req dms.Send) ([]dms.Sent, error) {
 	if req.Part == 0 {
 		if err := b.admitSeries(ctx, s, q, req); err != nil {
@@ -66,13 +68,14 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 		req.Key, fingerprint = partKey(req, req.Part), req.Series.Digest
 	}
 	sent, err := b.store(ctx, s, q, b.prepare(q, req, fingerprint))
-	if errors.Is(err, project.ErrKeyPurged) { // a conflict would make the client give up the other parts
+	if errors.Is(err, project.ErrKeyPurged) { // after a conflict error, the client would not retry the other parts
 		return nil, dms.Errorf(dms.Unavailable, "the messages that were stored under this Idempotency-Key have been purged and cannot be compared; retry after two minutes")
 	}
 	return sent, err
 }
 
-// admitSeries reserves space for the parts that are not stored yet, and registers the series until ctx ends.
+// admitSeries reserves storage quota for the parts of a multi-part send request that are not stored yet, and registers the
+// request in the session until ctx ends.
 func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, req dms.Send) error {
 	stored, err := s.countStoredParts(ctx, q, req)
 	if err != nil {
@@ -92,7 +95,7 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 		}
 	}
 	if stored == 1 {
-		stored = 0 // the first part may belong to another request, and sending it again compares them
+		stored = 0 // resend the first part, to detect whether another request stored it under the same key
 	}
 	series := req.Series
 	s.series.Store(series, stored)
@@ -103,8 +106,9 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 	return nil
 }
 
-// countStoredParts returns how many parts earlier requests with the same key have stored. It searches from the end: a part proves
-// that all before it were stored, even if their deduplication IDs have expired.
+// countStoredParts returns how many parts of a multi-part send earlier requests with the same idempotency key have stored.
+// It searches from the end: a stored part proves that all before it were stored, even if their deduplication IDs have
+// expired.
 func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req dms.Send) (int, error) {
 	for n := len(req.Series.Parts); n > 0 && req.Key != ""; n-- {
 		probe := project.NewOutgoing(q, dms.Message{}, project.MessageID(q.Ref, partKey(req, n-1), 0))
@@ -115,8 +119,9 @@ func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req dm
 	return 0, nil
 }
 
-// reserveSend reserves the space of a request that is stored at once. size is its usual, generous estimate. If that takes most of the
-// quota, a series is measured more exactly, because its sender cannot make it smaller.
+// reserveSend reserves storage quota for a send request that is stored in one piece; settle releases the reservation. size
+// is a generous estimate in bytes. If it is rejected and would take most of the quota, a request with req.Series set is
+// tried again with a tighter estimate, because its sender cannot make it smaller.
 func (b *Broker) reserveSend(ctx context.Context, s *session, q *project.Queue, req dms.Send, size int64) (settle func(), err error) {
 	settle, err = s.Quota.Reserve(ctx, size)
 	if req.Series == nil || !project.Has(err, dms.QuotaExceeded) {

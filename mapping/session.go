@@ -46,7 +46,7 @@ type session struct {
 
 	queueNames sync.Map // caches queue IDs by name, for SQS requests
 
-	series sync.Map // each *dms.Series in progress, with the number of its parts that earlier requests have stored
+	series sync.Map // maps each running multi-part send (*dms.Series) to the number of parts that earlier attempts stored
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
@@ -129,7 +129,8 @@ func (s *session) handleNotification(m *nats.Msg) {
 	}
 }
 
-// ctlChanged handles a change in the control bucket, given the tokens of the record's key and its new value.
+// ctlChanged handles a change in the project's key-value bucket of metadata, given the tokens of the record's key and its
+// new value.
 func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	if len(tokens) != 2 || len(tokens[1]) != 32 {
 		return

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/project"
 )
 
-// SkipMessage settles one message of a group's backlog without a receipt handle. Other groups are not affected.
+// SkipMessage removes one message from a group's backlog without a receipt handle. Other groups are not affected.
 func (b *Broker) SkipMessage(ctx context.Context, ref dms.GroupRef, seq uint64) error {
 	return b.withdraw(ctx, ref, home.WithdrawRequest{Group: ref.Group, Seq: seq})
 }
@@ -48,8 +48,8 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 	}))
 }
 
-// locateLive reports whether the message of r is in the queue and unsettled, and if so fills in the remaining fields of
-// r.
+// locateLive reports whether message r.Seq is in the queue and still in the backlog of r.Group. If so, it fills in the
+// remaining fields of r.
 func (s *session) locateLive(ctx context.Context, q *project.Queue, r *home.WithdrawRequest) (bool, error) {
 	m, found, err := s.visibleMessage(ctx, q, r.Seq)
 	if err != nil || !found {
@@ -67,7 +67,8 @@ func (s *session) locateLive(ctx context.Context, q *project.Queue, r *home.With
 	return true, nil
 }
 
-// locateRedriven points r at the unsettled redriven copy of its message, if there is one.
+// locateRedriven reports whether the backlog of r.Group has a redriven copy of message r.Seq. If so, it changes r to refer
+// to that copy.
 func (s *session) locateRedriven(ctx context.Context, q *project.Queue, r *home.WithdrawRequest) (bool, error) {
 	v, err := s.redrivenView(ctx, &view{q: q}, dms.Peek{Source: dms.InBacklog, Group: r.Group})
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 // maxAgeReads limits how many messages one statistics pass reads to determine their age.
 const maxAgeReads = 200
 
-// Figures computes a project's queue statistics from the stream statistics of all nodes and the queue records. It reads
-// only data that has changed since the last call, so an idle queue costs no request.
+// Figures computes a project's queue statistics from the queues' metadata and from logs, the stream statistics of all nodes.
+// It reads only data that has changed since the last call, so an idle queue costs no request.
 func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []LogFigures) ([]dms.QueueFigures, error) {
 	s, release, err := b.session(ctx, project)
 	if err != nil {
@@ -34,7 +34,7 @@ type statsCollector struct {
 
 	passMu    sync.Mutex // serializes sampling passes; guards all fields except those under mu and the gap detector
 	schedule  refreshSchedule
-	ageReads  int // remaining message reads for determining ages in this pass
+	ageReads  int // how many more messages this sampling pass may read to find their age
 	deadAt    uint64
 	dead      map[dms.GroupID]deadLetterCounts
 	firsts    map[dms.GroupID]firstUnsettled
@@ -50,7 +50,8 @@ type statsCollector struct {
 	hibernatedStale bool
 }
 
-// cachedJournal caches the journal of a queue without a coordinator, and the queue's record at the time of that read.
+// cachedJournal caches the stored consumer-group progress (journal) of a queue that no node currently serves, and the
+// queue's record at the time of that read.
 type cachedJournal struct {
 	journal *home.Unserved
 	record  *layout.Record
@@ -63,17 +64,17 @@ type deadLetterCounts struct {
 	at                       [2]home.LineSummary
 }
 
-// taggedCount caches the number of unsettled messages that match a group's tag filter.
+// taggedCount caches the number of messages in a consumer group's backlog that match its tag filter.
 type taggedCount struct {
 	at          home.LineSummary
 	first, last uint64
 	available   int64
 }
 
-// firstUnsettled caches when a group's oldest unsettled message was stored.
+// firstUnsettled caches when the oldest message in a consumer group's backlog was stored.
 type firstUnsettled struct {
 	floor uint64
-	known bool // the time is exact, not an estimate
+	known bool // true if the field at is exact, not an estimate
 	at    time.Time
 }
 
@@ -240,8 +241,8 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 	return out, nil
 }
 
-// withoutCoordinator returns the progress of a queue's groups from its journal, for a queue without a coordinator. Such groups
-// are idle, so the journal is reread only occasionally.
+// withoutCoordinator returns the progress of a queue's groups from its stored progress log (journal), for a queue that no
+// node currently serves. Such groups are idle, so the journal is reread only occasionally.
 func (f *statsCollector) withoutCoordinator(ctx context.Context, q *project.Queue, r *layout.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
 	if r.Stream.NeverWoken() {
 		return nil, nil

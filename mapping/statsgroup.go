@@ -45,8 +45,8 @@ func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.G
 	return out, err
 }
 
-// countTagged counts the unsettled messages that match a group's tag filter. If any messages were settled out of order, it
-// has to query the coordinator.
+// countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged
+// out of order, it has to query the queue's coordinator.
 func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g layout.Group, l home.LineSummary, log *LogFigures) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
@@ -79,9 +79,9 @@ func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref dms.G
 	return n, err
 }
 
-// oldest returns when the group's first unsettled message was stored. While the group is advancing, the time is
-// interpolated between the queue's first and last message. The message itself is read when the group stalls, which is
-// when its age matters.
+// oldest returns when the oldest message in the group's backlog was stored, or the zero time if there is none. While the
+// group is advancing, the time is interpolated between the queue's first and last message. The message itself is read when
+// the group stalls, which is when its age matters.
 func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g layout.Group, now dms.GroupFigures, log *LogFigures) (time.Time, error) {
 	visible := log.visible()
 	if log.Extent.Removed > 0 {
@@ -167,7 +167,7 @@ func (f *statsCollector) addActivity(ctx context.Context, q *project.Queue, log 
 	return nil
 }
 
-// timeOrZero converts epoch milliseconds, where 0 means unknown.
+// timeOrZero converts Unix milliseconds to a time. It returns the zero time for 0, which means unknown.
 func timeOrZero(millis int64) time.Time {
 	if millis == 0 {
 		return time.Time{}

@@ -15,7 +15,7 @@ import (
 type scheduledCount struct {
 	messages  int64
 	stream    [2]uint64 // last sequence and message count of the stream when it was counted
-	confirmed bool      // two counts agreed for this stream state; a single count may come from a lagging replica
+	confirmed bool      // true once two counts in a row agreed; a single count may come from a lagging replica
 	notBefore time.Time
 }
 
@@ -50,15 +50,15 @@ func (f *statsCollector) countScheduled(ctx context.Context, id dms.QueueID, que
 	return have.messages
 }
 
-// queueSettings caches a queue's settings across sampling passes, so that a dead-letter queue is still recognized while
-// its source queue has no leader.
+// queueSettings caches a queue's settings across sampling passes, so that a dead-letter queue is still recognized while its
+// source queue's stream has no leader.
 type queueSettings struct {
 	dms.Queue
 	record *layout.Record
 }
 
-// markDeadQueues reports the backlog of each dead-letter queue, whether of a queue or of a subscription, as dead
-// letters. They are attributed to its SQS group, or else to its first group.
+// markDeadQueues reports the backlog of each dead-letter queue, whether of a queue or of a subscription, as dead letters.
+// They are attributed to the dead-letter queue's consumer group for SQS clients, or else to its first group.
 func (f *statsCollector) markDeadQueues(all []dms.QueueFigures) {
 	queues := make([]dms.Queue, 0, len(f.settings))
 	for _, s := range f.settings {

@@ -14,17 +14,19 @@ import (
 // has cached from the stream, spread over several sampling passes.
 
 const (
-	// activeRefreshPasses is the number of sampling passes over which the rereads for active queues are spread.
+	// activeRefreshPasses is the number of statistics sampling passes over which refreshing the cached data of active queues
+	// is spread.
 	activeRefreshPasses = 6
-	// hibernatedRefreshPasses is the number of sampling passes over which the rereads for hibernating queues are spread. Most
-	// change only by resuming, which the list of streams reveals.
+	// hibernatedRefreshPasses is the number of statistics sampling passes over which refreshing the cached data of
+	// hibernating queues is spread. It can be high: most such queues change only by resuming, which the list of streams
+	// reveals.
 	hibernatedRefreshPasses = 60
-	// maxCachedPasses is the number of sampling passes after which an unchanged stream is reread anyway, in case a stale
-	// leader served the last read.
+	// maxCachedPasses is the number of statistics sampling passes after which an unchanged stream is reread anyway, in case
+	// a stale stream leader served the last read.
 	maxCachedPasses = 360
 )
 
-// refreshSchedule decides which cached data each sampling pass rereads.
+// refreshSchedule decides which cached data the statistics collector rereads in each of its periodic sampling passes.
 type refreshSchedule struct {
 	pass                    int
 	records, journals, dead streamChange
@@ -41,7 +43,8 @@ type streamChange struct {
 	last, messages uint64
 }
 
-// rereads selects which of a queue's cached data a sampling pass rereads.
+// rereads selects which of a queue's cached data the statistics collector reads again: metadata, consumer-group progress or
+// dead-letter counts.
 type rereads struct{ record, journal, dead bool }
 
 // begin starts the next sampling pass, and checks which shared streams have changed.
@@ -61,8 +64,8 @@ func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string
 	r.journals.update(r.pass, journals)
 }
 
-// checkRecords checks the control bucket for changes. Records of hibernating queues are reread only if a change
-// notification may have been lost, and once every maxCachedPasses passes.
+// checkRecords checks log, the statistics of the project's metadata stream, for changes. Records of hibernating queues are
+// reread only if a change notification may have been lost, and once every maxCachedPasses passes.
 func (r *refreshSchedule) checkRecords(log *LogFigures) {
 	r.records.update(r.pass, log)
 	switch {
@@ -96,13 +99,14 @@ func (r *refreshSchedule) invalidateAll() {
 	}
 }
 
-// due reports whether this pass must reread the given partition of queues after a change. Active queues are reread
-// twice, because a replica may lag.
+// due reports whether this sampling pass must refresh a queue's cached data after the stream change c. Refreshes are spread
+// over a cycle of round passes, and part selects the queue's turn in the cycle. Active queues are refreshed twice, because a
+// replica may lag.
 func (r *refreshSchedule) due(c streamChange, part, round int) bool {
 	return part%round == r.pass%round && r.pass-c.pass < round+activeRefreshPasses
 }
 
-// listsHibernated reports whether this pass must reload the list of queues that have hibernated.
+// listsHibernated reports whether the current statistics sampling pass must reload the list of queues that have hibernated.
 func (r *refreshSchedule) listsHibernated() bool { return r.due(r.records, 1, activeRefreshPasses) }
 
 func (r *refreshSchedule) of(id dms.QueueID, asleep bool) rereads {
@@ -121,8 +125,8 @@ func (r *refreshSchedule) of(id dms.QueueID, asleep bool) rereads {
 // gapDetector detects lost record-change notifications from gaps in their sequence numbers.
 type gapDetector struct {
 	mu     sync.Mutex
-	last   uint64 // latest sequence that was received, or written off as lost
-	stored uint64 // the control bucket's last sequence at the previous check
+	last   uint64 // sequence of the latest notification that was received or declared lost
+	stored uint64 // the metadata stream's last sequence at the previous check
 	gap    bool
 }
 
@@ -133,8 +137,8 @@ func (h *gapDetector) observe(sequence uint64) {
 	h.last = max(h.last, sequence)
 }
 
-// missed reports whether a change notification was lost since the previous call, given the control bucket's last
-// sequence. A notification in transit has until the next call to arrive. Changes before the first call are ignored,
+// missed reports whether a change notification was lost since the previous call, given the last sequence of the project's
+// metadata stream. A notification in transit has until the next call to arrive. Changes before the first call are ignored,
 // because all records are read then.
 func (h *gapDetector) missed(stored uint64) bool {
 	h.mu.Lock()

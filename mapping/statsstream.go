@@ -15,14 +15,14 @@ import (
 type LogFigures struct {
 	Project  tenancy.ProjectID   `json:"p"`
 	Name     string              `json:"n"`
-	Led      bool                `json:"l,omitempty"` // the reporting server is the stream's leader
+	Led      bool                `json:"l,omitempty"` // true if the reporting server is the stream's leader
 	Messages uint64              `json:"m,omitempty"`
 	Bytes    uint64              `json:"b,omitempty"`
 	First    uint64              `json:"f,omitempty"` // sequence of the oldest message
 	Last     uint64              `json:"t,omitempty"`
-	FirstAt  int64               `json:"fa,omitempty"` // epoch milliseconds; 0 if there is no message
+	FirstAt  int64               `json:"fa,omitempty"` // when the oldest message was stored, in Unix milliseconds; 0 if none
 	LastAt   int64               `json:"ta,omitempty"`
-	Home     bool                `json:"h,omitempty"` // the reporting node is the queue's coordinator, and has set Groups
+	Home     bool                `json:"h,omitempty"` // true if the reporting node coordinates the queue, and has set Groups
 	Groups   []home.GroupSummary `json:"g,omitempty"`
 	Extent   home.Extent         `json:"e,omitzero"`  // which stored messages are still visible; set by the coordinator
 	Delays   bool                `json:"d,omitempty"` // the queue may have delayed messages; set by the coordinator
@@ -31,8 +31,8 @@ type LogFigures struct {
 	Consumers []ConsumerFigures `json:"c,omitempty"`
 }
 
-// OfQuota reports whether the stream counts towards the project's quota. All do, except the audit trail and the
-// journals.
+// OfQuota reports whether the stream counts towards the project's quota. All do, except the audit trail and the stream of
+// consumer-group progress.
 func (l LogFigures) OfQuota() bool { return OfQuota(l.Name) }
 
 // OfQuota reports whether the named stream counts towards the project's quota.
@@ -145,9 +145,9 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 	return selected, nil
 }
 
-// learnStreams caches the current stream number of each queue. A numbered stream of a queue that is not known to have
-// hibernated may belong to an unfinished restore, which must stay invisible. In that case the number comes from the
-// queue's record.
+// learnStreams caches the current stream number of each queue, which changes when the queue resumes from hibernation. A
+// numbered stream of a queue that is not known to have hibernated may belong to an unfinished restore, which must stay
+// invisible. In that case the number comes from the queue's record.
 func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*LogFigures) error {
 	slept := make(map[dms.QueueID]bool, len(f.hibernated))
 	for _, id := range f.hibernated {

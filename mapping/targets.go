@@ -13,10 +13,12 @@ import (
 	"dms/tenancy/streams"
 )
 
-// defaultDrain is how long a change or deletion waits for targets to receive the messages that were sent before it.
+// defaultDrain is how long an update or deletion of a consumer group or queue waits for its target queues and URLs to
+// receive the messages that were sent earlier.
 const defaultDrain = 5 * time.Second
 
-// Routes lists the queue's groups without counters. It does not resume a hibernating queue.
+// Routes lists the queue's consumer groups with their filters and targets, but without message counters. It does not resume
+// a hibernating queue.
 func (b *Broker) Routes(ctx context.Context, ref dms.QueueRef) (groups []dms.Group, err error) {
 	err = b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *layout.Record) error {
 		for _, g := range r.Groups {
@@ -31,7 +33,7 @@ func groupOf(queue dms.QueueRef, g layout.Group) dms.Group {
 	return dms.Group{Ref: dms.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Labels: g.Labels, Match: g.Match, Routing: g.Routing()}
 }
 
-// withRecord calls f with an existing queue and its fresh record.
+// withRecord calls f with an existing queue and its metadata record, read from storage and not from the cache.
 func (b *Broker) withRecord(ctx context.Context, ref dms.QueueRef, f func(*session, *project.Queue, *layout.Record) error) error {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -49,7 +51,8 @@ func (b *Broker) withRecord(ctx context.Context, ref dms.QueueRef, f func(*sessi
 	return f(s, q, r)
 }
 
-// CheckRoutingSize returns the error that a new queue with these groups would get for the size of their filters and targets.
+// CheckRoutingSize returns an error if the filters and targets of these consumer groups are too large to store in one new
+// queue.
 func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 	var r layout.Record
 	for _, wanted := range groups {
@@ -65,9 +68,9 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 	return r.CheckRoutingSize()
 }
 
-// UpdateGroup changes a group's filter, target or delivery policy. It passes a deep copy to change, possibly several times, and returns
-// the error of change as it is. A filter or target applies to every message that is sent after the call returns, and a policy to every
-// delivery that starts after it.
+// UpdateGroup changes a group's filter, target or delivery policy. It passes a deep copy of these settings to the callback
+// change, possibly several times, and returns the callback's error unchanged. A filter or target applies to every message
+// that is sent after the call returns, and a policy to every delivery that starts after it.
 func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (updated dms.Group, err error) {
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *layout.Record) error {
 		s.beforeUpdate(ctx, q, current, ref, change)
@@ -104,8 +107,9 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(
 	return updated, err
 }
 
-// beforeUpdate lets a target catch up before its filter or destination queue changes. A new delivery policy does not wait for the backlog,
-// and neither does a change that pauses an HTTP target or alters its settings.
+// beforeUpdate gives a forwarding consumer group time to deliver its backlog before its filter or destination queue changes.
+// A new delivery policy does not wait for the backlog, and neither does a change that pauses an HTTP target or alters its
+// settings.
 func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.Record, ref dms.GroupRef, change func(*dms.Routing) error) {
 	g := r.Find(ref.Group)
 	if g == nil {
@@ -121,7 +125,8 @@ func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.
 	switch {
 	case err != nil, reflect.DeepEqual(old, next):
 	case old.Target.IsHTTP() && *old.Target.HTTP != *next.Target.HTTP:
-		// Only a coordinator that knows the previous URL and secret ends their retry delays. Without one, the delays run out.
+		// The coordinator cancels pending retry delays when it sees the URL or secret change, so it must know the old values
+		// first. If this call fails, the delays expire normally.
 		ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
 		defer cancel()
 		_ = s.announceRoutes(ctx, q, r, g.Redriven)
@@ -130,8 +135,8 @@ func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.
 	}
 }
 
-// setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged destinations, so a
-// group whose queue was deleted can still be paused.
+// setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged
+// destinations, so a group whose target queue was deleted can still be paused.
 func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Group, next dms.Routing) (err error) {
 	old := g.Routing()
 	if next.Target, err = s.sealTarget(old.Target, next.Target); err != nil || reflect.DeepEqual(old, next) {
@@ -168,7 +173,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 	return nil
 }
 
-// bind validates a destination and fills in its name.
+// bind checks that the queue source may forward messages to the queue d, and returns d with its name filled in.
 func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupTarget, d dms.Destination) (dms.Destination, error) {
 	if d.ByName {
 		d.ID = ""
@@ -187,8 +192,8 @@ func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupT
 	return d, s.checkHopDestination(ctx, to)
 }
 
-// enableRouting checks that the data format allows a feature. It must succeed before a topic, filter or target is
-// stored, and with delivery set before a delivery policy or HTTP target is stored.
+// enableRouting returns an error if the project's data format cannot hold topics, filters and targets or, if delivery is
+// true, delivery policies and HTTP targets. It must be called before any of these is stored.
 func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delivery bool) error {
 	allow := b.allowTargets
 	if delivery {
@@ -200,8 +205,8 @@ func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delive
 	return project.ToError(allow(ctx, id))
 }
 
-// announceRoutes has the coordinator apply a record that was just written. A hibernating queue has no coordinator, and needs one only
-// for redriven messages.
+// announceRoutes makes the queue's coordinator apply the filters and targets in r, a queue record that was just written. A
+// hibernating queue has no coordinator, and needs one only for redriven messages.
 func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *layout.Record, redriven bool) error {
 	if r.Stream.Asleep() && !redriven {
 		return nil
@@ -210,8 +215,8 @@ func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *layou
 	return err
 }
 
-// drainTargets gives a group's target time to catch up, or all targets of the queue if ref names no group. It does not wait for a
-// paused or failing target, and gives up at any error.
+// drainTargets waits a limited time for a consumer group to deliver its backlog to its target queue or URL. If ref names no
+// group, it waits for all targets of the queue. It does not wait for a paused or failing target, and gives up at any error.
 func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
 	ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
 	defer cancel()
@@ -239,9 +244,9 @@ func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
 	}
 }
 
-// ResumeDelivery ensures that a queue's messages up to sequence last are being delivered to its targets, and reports
-// whether all have been. last is 0 for an empty stream: any remaining work is then flagged in the journal, which is
-// checked when the project is opened.
+// ResumeDelivery ensures that a queue's messages up to sequence last are being delivered to its target queues and URLs, and
+// reports whether all have been. last is 0 for an empty stream: any remaining work is then flagged in the queue's stored
+// progress log, which is checked when the project is opened.
 func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
 	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
@@ -261,7 +266,7 @@ func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint
 	return caughtUp && err == nil, err
 }
 
-// startOf returns the sequence at which a new group begins.
+// startOf returns the sequence at which a new group begins, or 0 if it begins at the oldest message.
 func (s *session) startOf(ctx context.Context, q *project.Queue, g dms.NewGroup) (uint64, error) {
 	switch {
 	case g.Position != nil:

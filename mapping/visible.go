@@ -13,14 +13,15 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// If a queue deletes consumed messages, its stream may still hold some of them, and unsettled messages may exist only
-// as copies; see home.Extent. These helpers return the queue as users see it.
+// If a queue deletes consumed messages, its stream may still hold some of them, and unacknowledged messages may exist only
+// as copies in a separate stream; see home.Extent. These helpers return the queue as users see it.
 
-// maxExtentReads is how many journals a listing reads concurrently.
+// maxExtentReads is how many queues' progress logs (journals) a queue listing reads concurrently to correct its message
+// counts.
 const maxExtentReads = 32
 
-// countVisible replaces the stream message counts in a queue listing with the counts that users see, which exclude
-// removed messages and include copies.
+// countVisible replaces the stream message counts in a queue listing with the counts that users see, which exclude consumed
+// messages that await deletion, and include unacknowledged ones that were moved to a separate stream.
 func (s *session) countVisible(ctx context.Context, all []project.Listed) error {
 	readers, ctx := errgroup.WithContext(ctx)
 	readers.SetLimit(maxExtentReads)
@@ -50,7 +51,7 @@ func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint
 	if found = err == nil; !found && streams.Code(err) != streams.CodeNoMessage {
 		return m, false, err
 	}
-	c, err := s.ContentsOf(ctx, q) // after the stream read, in case the message is being moved to a copy
+	c, err := s.ContentsOf(ctx, q) // after the stream read, in case the message is being moved out of the stream
 	if err != nil || seq > c.Removed {
 		return m, found, err
 	}
@@ -61,8 +62,8 @@ func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint
 	return copies[0], true, nil
 }
 
-// visibleAt returns the sequence of the first user-visible message stored at or after the given time, including
-// messages that exist only as copies.
+// visibleAt returns the sequence of the first user-visible message stored at or after the given time, including messages
+// that exist only as copies outside the queue's stream.
 func (s *session) visibleAt(ctx context.Context, c home.Contents, stream string, at time.Time) (uint64, error) {
 	seq, err := c.CopyAt(ctx, at)
 	if err != nil || seq > 0 {
@@ -72,7 +73,8 @@ func (s *session) visibleAt(ctx context.Context, c home.Contents, stream string,
 	return max(seq, c.Removed+1), err
 }
 
-// purgeQueue deletes a queue's messages, or only counts them. It also returns the last sequence.
+// purgeQueue deletes a queue's messages, or only counts them if dryRun is set. It returns their number and the queue's last
+// sequence.
 func (s *session) purgeQueue(ctx context.Context, q *project.Queue, dryRun bool) (n int64, last uint64, err error) {
 	info, err := s.visibleInfo(ctx, q)
 	n, last = int64(info.State.Msgs), info.State.LastSeq

@@ -17,20 +17,22 @@ import (
 // peer's Raft ID, a newline, and one status byte per group.
 const (
 	coalescedSubject = "dms.rollcall"
-	// minCoalescedTimeout is the shortest wait for responses to a coalesced heartbeat. A fallback heartbeat after this
-	// wait still arrives within the 3 s for which nats-server considers a replica current.
+	// minCoalescedTimeout is the shortest wait for responses to a coalesced heartbeat (one message for many idle Raft
+	// groups). A per-group heartbeat sent after this wait still arrives within the 3 s for which nats-server considers a
+	// replica current.
 	minCoalescedTimeout = heartbeatGrace
-	// The timeout grows with the number of groups. Falling back to many individual heartbeats would saturate the CPU
-	// and delay later responses too.
+	// coalescedTimeoutPerGroup is how much each Raft group adds to the wait for responses to a coalesced heartbeat. Falling
+	// back to many individual heartbeats would saturate the CPU and delay later responses too.
 	coalescedTimeoutPerGroup = 3 * time.Millisecond
 	maxCoalescedTimeout      = 1500 * time.Millisecond
 
 	statusCurrent   = 's' // the replica follows the sender, is at the same log position, and has recorded the heartbeat
-	statusDiffers   = 'o' // the replica needs an individual heartbeat
-	statusNoReplica = '-' // the peer has no replica of the group
+	statusDiffers   = 'o' // the replica's state differs, so it needs its own Raft heartbeat
+	statusNoReplica = '-' // the peer has no replica of the Raft group
 )
 
-// heartbeatCoalescer sends a server's coalesced heartbeats and responds to those of its peers.
+// heartbeatCoalescer sends a server's coalesced heartbeats and responds to those of its peers. A coalesced heartbeat is one
+// message that replaces the heartbeats of many idle Raft groups.
 type heartbeatCoalescer struct {
 	self      string // this server's Raft ID
 	others    func() int
@@ -41,7 +43,8 @@ type heartbeatCoalescer struct {
 	sent      int
 }
 
-// startCoalescer responds to the peers' coalesced heartbeats until the result's connection is closed.
+// startCoalescer returns a heartbeatCoalescer that answers the peers' combined Raft heartbeats until the caller closes its
+// connection.
 func (m *Member) startCoalescer(nodes raftNodes) (*heartbeatCoalescer, error) {
 	conn, err := m.SystemConn(nats.NoEcho())
 	if err != nil {
@@ -77,7 +80,7 @@ func (r *heartbeatCoalescer) respond(call string) []byte {
 	return response
 }
 
-// send sends one coalesced heartbeat for idle groups that this server leads. It returns the groups that still need an
+// send sends one coalesced heartbeat for idle Raft groups that this server leads. It returns the groups that still need an
 // individual heartbeat.
 func (r *heartbeatCoalescer) send(ctx context.Context, idle []server.RaftNode) (left []server.RaftNode) {
 	var called []server.RaftNode
@@ -104,8 +107,9 @@ func (r *heartbeatCoalescer) send(ctx context.Context, idle []server.RaftNode) (
 	return left
 }
 
-// request broadcasts a coalesced heartbeat and returns each peer's status bytes by Raft ID. It returns nil unless all
-// connected peers respond, because a silent peer may be waiting for a heartbeat to join a group, unknown to the leader.
+// request broadcasts a coalesced heartbeat and returns each peer's response, one status byte per Raft group, by the peer's
+// Raft ID. It returns nil unless all connected peers respond, because a silent peer may be waiting for a heartbeat to join a
+// group, unknown to the leader.
 func (r *heartbeatCoalescer) request(ctx context.Context, payload []byte, groups int) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, min(max(minCoalescedTimeout, time.Duration(groups)*coalescedTimeoutPerGroup), maxCoalescedTimeout))
 	defer cancel()
@@ -127,8 +131,8 @@ func (r *heartbeatCoalescer) request(ctx context.Context, payload []byte, groups
 	return all
 }
 
-// currentFollowers returns the peers that hold a replica of the group at the given index. It reports false if there are
-// none, or if one needs an individual heartbeat.
+// currentFollowers returns the peers whose heartbeat responses, in statuses, show an up-to-date replica of the Raft group at
+// index group. ok is false if there are none, or if any replica needs an individual heartbeat.
 func currentFollowers(statuses map[string]string, group int) (members []string, ok bool) {
 	for member, of := range statuses {
 		switch of[group] {

@@ -36,7 +36,7 @@ const handshakeWrites = 2
 type asyncHandshakeConn struct {
 	net.Conn
 	mu    sync.Mutex
-	early int           // writes still to be made in the background
+	early int           // number of handshake writes still to be made in the background
 	last  chan struct{} // closed when the latest background write has ended
 }
 

@@ -15,8 +15,9 @@ import (
 	"slices"
 )
 
-// repair checks the store before startup, and quarantines corrupt files that would block startup and can be rebuilt.
-// Files from a newer nats-server may only appear corrupt, so repair leaves them in place and returns an error.
+// repair checks the store before startup, and quarantines corrupt files that would block startup and can be rebuilt. Files
+// from a newer nats-server may only appear corrupt, so repair leaves them in place and returns an error. engine is the
+// newest nats-server version that has written to the store.
 func (o Options) repair(engine string) error {
 	later := newer(engine, Version)
 	corrupt, err := o.corruptFiles()
@@ -90,7 +91,7 @@ func (o Options) invalidFiles(pattern string, valid func(path string, text []byt
 	return bad, nil
 }
 
-// maxQuarantineBytes limits the corrupt files that are kept for operators. The oldest are deleted first.
+// maxQuarantineBytes limits the total size of the corrupt files that are kept for operators. The oldest are deleted first.
 const maxQuarantineBytes = 256 << 20
 
 // quarantineDir returns the directory that keeps corrupt files under their original paths. The server does not read it.
@@ -199,9 +200,9 @@ func validConsumerState(text []byte, encrypted bool) bool {
 // checksumSize is the size in bytes of the checksum that ends a message record or an index file.
 const checksumSize = 8
 
-// hidesRecords reports whether nats-server would trust a stale index, and treat a last block that has records as empty.
-// The server compares the block's last bytes with a copy stored just before the index's checksum. That copy is zero for
-// an empty block, and a power cut can also leave zeros after the last record.
+// hidesRecords reports whether nats-server would trust a stream's stale index file, and so treat the last message block as
+// empty although it has messages. The server compares the block's last bytes with a copy stored just before the index's
+// checksum. That copy is zero for an empty block, and a power cut can also leave zeros after the last record.
 func hidesRecords(index string, text []byte) (bool, error) {
 	zeros := make([]byte, checksumSize)
 	if len(text) < 2*checksumSize || !bytes.HasSuffix(text[:len(text)-checksumSize], zeros) {

@@ -17,12 +17,18 @@ type Seat = Supervisor
 // Deprecated: use LocalCluster.
 type Trio = LocalCluster
 
+// TrioOptions is the former name of LocalClusterOptions.
+//
 // Deprecated: use LocalClusterOptions.
 type TrioOptions = LocalClusterOptions
 
+// TakeSeat starts an embedded server, and restarts it when it fails.
+//
 // Deprecated: use Supervise.
 func TakeSeat(o Options) (*Seat, error) { return Supervise(o) }
 
+// TrioName returns the name of server i, counted from 0, in a single-process cluster.
+//
 // Deprecated: use LocalName.
 func TrioName(i int) string { return LocalName(i) }
 

@@ -16,15 +16,15 @@ import (
 var divergedLine = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Expected first catchup entry to be a snapshot`)
 
 const (
-	// maxDiverged limits the queue of diverged Raft groups. A dropped group is queued again with the server's next
-	// warning.
+	// maxDiverged limits how many Raft groups with a diverged log can be queued for repair. A dropped group is queued again
+	// with the server's next warning.
 	maxDiverged   = 1024
 	divergedEvery = 10 * time.Millisecond
-	// initialCatchupTimeout is the first timeout of a catch-up request. It doubles until a response arrives, to allow
-	// for a slow leader.
+	// initialCatchupTimeout is the first timeout of a Raft follower's request for missing log entries. It doubles until a
+	// response arrives, to allow for a slow leader.
 	initialCatchupTimeout = 20 * time.Millisecond
-	// divergedFor is how long a follower is monitored after it last discarded an entry. It exceeds the heartbeat
-	// interval.
+	// divergedFor is how long a Raft follower with a diverged log is monitored after it last discarded an entry. This time
+	// exceeds the heartbeat interval.
 	divergedFor = 3 * heartbeatInterval
 )
 
@@ -64,7 +64,7 @@ type follower interface {
 	giveUpCatchup(askedBefore time.Time) bool
 }
 
-// divergence is a follower that drops entries until its Raft log matches that of the leader.
+// divergence tracks a follower that discards conflicting entries until its Raft log matches that of the leader.
 type divergence struct {
 	node    follower
 	last    uint64    // index of the follower's last log entry
@@ -72,13 +72,13 @@ type divergence struct {
 	timeout time.Duration
 }
 
-// poll retries a timed-out catch-up request, and reports whether the follower still needs monitoring. A growing log
-// matches the leader's again.
+// poll retries a timed-out catch-up request, and reports whether the follower still needs monitoring. Monitoring ends once
+// the follower's log grows, because it then matches the Raft leader's log again.
 func (d *divergence) poll(now time.Time) bool {
 	view, ok := d.node.view()
 	switch {
 	case !ok:
-		return true // the node is locked; retry at the next poll
+		return true // the Raft node's state is locked; retry at the next poll
 	case d.dropped.IsZero() || view.last < d.last:
 		d.last, d.dropped, d.timeout = view.last, now, initialCatchupTimeout
 	case view.last > d.last || now.Sub(d.dropped) > divergedFor:

@@ -12,22 +12,22 @@ import (
 )
 
 const (
-	// turnFor is how long one replica may campaign before the next replica takes its turn. No campaign starts in the
-	// final turnPause of a turn, because servers detect a failure at different times, and simultaneous campaigns can
-	// split the vote.
+	// turnFor is how long one replica may campaign for Raft leadership before the next replica takes its turn. No campaign
+	// starts in the final turnPause of a turn, because servers detect a failure at different times, and simultaneous
+	// campaigns can split the vote.
 	turnFor   = time.Second
 	turnPause = turnFor / 5
-	// campaignRetry is the delay before a campaign is triggered again on a node that did not start it, because the node
-	// was applying or catching up its log.
+	// campaignRetry is how long to wait before asking a Raft node again to start an election. A node ignores the request
+	// while it applies or catches up its log.
 	campaignRetry = 100 * time.Millisecond
-	// maxElections limits a server's concurrent campaigns, so that active Raft groups do not compete with all others
-	// for the disks.
+	// maxElections limits how many Raft elections a server runs concurrently, so that active Raft groups do not compete with
+	// all others for the disks.
 	maxElections = 32
-	// maxIdleElections limits the concurrent campaigns of idle groups while more than maxElections groups are
+	// maxIdleElections limits the concurrent elections of idle Raft groups while more than maxElections groups are
 	// leaderless. Each election writes to disk several times, which delays active queues.
 	maxIdleElections = 8
-	// After a peer failure, the search for the groups that it led is repeated, because its last messages may not have
-	// been processed at first.
+	// After a peer fails, the search for the Raft groups that it led is repeated every searchEvery for the duration
+	// searchFor, because the peer's last messages may not have been processed at first.
 	searchEvery = time.Second
 	searchFor   = 3 * time.Second
 )
@@ -93,18 +93,18 @@ type failover struct {
 	self         string // this server's Raft ID
 	log          *slog.Logger
 	groups       func() (map[string]voter, error) // lists the Raft groups that this server does not lead
-	paced        func(group string) bool          // optional; reports whether the pacer controls the group's election
-	failedAt     time.Time                        // when a peer last failed, or the majority was last regained
+	paced        func(group string) bool          // optional; reports whether the Raft group has rate-limited elections
+	failedAt     time.Time                        // when a peer last failed, or this server last reconnected to a majority
 	hadMajority  bool                             // whether this server has ever been connected to a majority
 	lostMajority bool                             // whether this server had a majority and is now without one
 	searched     time.Time
-	leaderless   map[string]*leaderlessGroup // groups that may need a new leader, by name
-	requested    *requestedGroups            // groups that clients wait for; nil unless many groups are leaderless
+	leaderless   map[string]*leaderlessGroup // Raft groups that may need a new leader, by name
+	requested    *requestedGroups            // Raft groups that clients wait for; nil unless many groups are leaderless
 	since        time.Time                   // when the current failover began
-	campaigns    int                         // number of groups in which this server has campaigned during this failover
+	campaigns    int                         // number of Raft groups in which this server has campaigned during this failover
 }
 
-// poll starts campaigns in the leaderless groups where it is this server's turn. It returns the groups that this server
+// poll starts elections in the leaderless Raft groups where it is this server's turn. It returns the groups that this server
 // has won since the last poll.
 func (s *failover) poll(ctx context.Context, now time.Time, detector *failureDetector, majority, died bool) (won []*leaderlessGroup) {
 	if !majority {
@@ -162,9 +162,9 @@ func (s *failover) poll(ctx context.Context, now time.Time, detector *failureDet
 	return won
 }
 
-// pollInterval returns the delay until the next poll. It is short around a failure, because recovery takes several
-// polls: to detect the failure, notice a denied vote and send the first heartbeat. With hundreds of elections, faster
-// polling does not help.
+// pollInterval returns the delay until the next check of peers and leaderless Raft groups. It is short around a failure,
+// because recovery takes several polls: to detect the failure, notice a denied vote and send the first heartbeat. With
+// hundreds of elections, faster polling does not help.
 func (s *failover) pollInterval(now time.Time, detector *failureDetector) time.Duration {
 	if detector.suspecting() || len(s.leaderless) > 0 && !s.backlogged() && now.Sub(s.failedAt) < turnFor {
 		return urgentEvery
@@ -174,8 +174,8 @@ func (s *failover) pollInterval(now time.Time, detector *failureDetector) time.D
 
 func (s *failover) backlogged() bool { return len(s.leaderless) > maxElections }
 
-// isIdle reports whether a group had no writes for idleAfter before its leader failed, and no client has requested it
-// since.
+// isIdle reports whether a Raft group had no writes for idleAfter before its leader failed, and no client has requested its
+// stream since.
 func (s *failover) isIdle(v *leaderlessGroup) bool {
 	return v.group != metaGroup && s.failedAt.Sub(v.lastWrite) > idleAfter && !s.isRequested(v.group)
 }
@@ -184,8 +184,9 @@ func (s *failover) isRequested(group string) bool {
 	return s.requested != nil && s.requested.has(group)
 }
 
-// electionLimit returns the limit on concurrent elections that applies when v campaigns. Idle groups first wait for
-// active ones, and then run a few at a time. Both restrictions expire, since an election may never succeed.
+// electionLimit returns how many elections may run concurrently if Raft group v is to start one. needed is true while an
+// active group has no leader. Idle groups first wait for active ones, and then run a few at a time. Both restrictions
+// expire, since an election may never succeed.
 func (s *failover) electionLimit(v *leaderlessGroup, now time.Time, needed bool) int {
 	switch {
 	case !v.idle || !s.backlogged() || now.Sub(s.failedAt) >= searchFor:
@@ -196,7 +197,7 @@ func (s *failover) electionLimit(v *leaderlessGroup, now time.Time, needed bool)
 	return maxIdleElections
 }
 
-// search adds every group that this server does not lead to the failover candidates. poll then removes those with a
+// search adds every Raft group that this server does not lead to the failover candidates. poll then removes those with a
 // live leader.
 func (s *failover) search(ctx context.Context, now time.Time) {
 	s.searched = now
@@ -219,24 +220,24 @@ func (s *failover) search(ctx context.Context, now time.Time) {
 type leaderlessGroup struct {
 	group string
 	node  voter
-	late  bool // the group was found by a repeated search, after the failure was detected
+	late  bool // true if only a later search, not the first after the peer failure, found this Raft group
 	raftView
-	seen         bool      // the group's Raft state has been read at least once
-	failedLeader string    // Raft ID of the failed leader; empty if unknown
-	serverID     string    // server ID of the leader's failed instance
-	lastWrite    time.Time // time of the failed leader's last write
+	seen         bool      // true once the group's Raft state has been read at least once
+	failedLeader string    // Raft ID of the group's failed leader; empty if unknown
+	serverID     string    // NATS server ID that the failed Raft leader had; a restart changes it
+	lastWrite    time.Time // when the failed Raft leader last appended to the group's log
 	candidates   []string  // Raft IDs of the surviving replicas, in campaign order
-	changedAt    time.Time // when the term or the leader last changed
-	campaignedAt time.Time // when this server last campaigned
+	changedAt    time.Time // when the Raft group's term or leader last changed
+	campaignedAt time.Time // when this server last started an election in this Raft group
 
-	idle bool // the group has no recent writes and no waiting client
+	idle bool // true if the Raft group has no recent writes and no waiting client
 }
 
-// update refreshes the group's state, and reports whether the group still lacks a serving leader.
+// update refreshes the Raft group's state, and reports whether the group still lacks a serving leader.
 func (v *leaderlessGroup) update(now time.Time, detector *failureDetector) bool {
 	view, ok := v.node.view()
 	if !ok {
-		return true // the node is locked; retry at the next poll
+		return true // the Raft node's state is locked; retry at the next poll
 	}
 	moved := !v.seen || view.term != v.term || view.leader != v.leader
 	v.raftView, v.seen = view, true
@@ -278,8 +279,9 @@ func rank(group, id string) uint64 {
 	return h.Sum64()
 }
 
-// isTurn reports whether this server should campaign now. The first candidate campaigns immediately, and the others
-// follow one turn apart while the term is unchanged. Once an election has begun, all wait one turn for its result.
+// isTurn reports whether this server should start an election in the Raft group now. The first candidate campaigns
+// immediately, and the others follow one turn (turnFor) apart while the term is unchanged. Once an election has begun, all
+// wait one turn for its result.
 func (v *leaderlessGroup) isTurn(self string, now time.Time) bool {
 	if !v.seen || 2*len(v.candidates) <= len(v.peers) || !slices.Contains(v.candidates, self) {
 		return false
@@ -295,14 +297,14 @@ func (v *leaderlessGroup) isTurn(self string, now time.Time) bool {
 	return v.candidates[turn%len(v.candidates)] == self
 }
 
-// denied reports whether this node has denied its vote to a candidate with a shorter log. The node should then campaign
-// itself.
+// denied reports whether this Raft node has denied its vote to a candidate with a shorter log. The node should then start an
+// election itself.
 func (v raftView) denied() bool {
 	return v.role == server.Follower && v.leader == "" && v.vote == "" && v.term > 0
 }
 
-// compare orders groups by election priority: groups in which this node denied a vote, the meta group, active groups,
-// idle groups. Within a class, the most recently written group comes first.
+// compare orders Raft groups by election priority: groups in which this node denied a vote, JetStream's metadata group,
+// active groups, idle groups. Within a class, the most recently written group comes first.
 func (v *leaderlessGroup) compare(other *leaderlessGroup) int {
 	first := func(v *leaderlessGroup) int {
 		switch {

@@ -3,45 +3,48 @@ package engine
 import "time"
 
 const (
-	// routesEvery is the interval at which the routes to peers are polled.
+	// routesEvery is the interval at which a server checks its connections (NATS routes) to peers, to detect failures.
 	routesEvery = 50 * time.Millisecond
-	// urgentEvery is the shorter poll interval while a peer is suspected to be down, and during the first elections
-	// afterwards.
+	// urgentEvery is the shortened interval between checks of peer connections while a peer is suspected to be down, and
+	// during the first elections afterwards.
 	urgentEvery = 15 * time.Millisecond
-	// downAfterPolls is the number of consecutive polls without a route after which a peer counts as down. Polls are
-	// counted instead of time, because this process may have been paused.
+	// downAfterPolls is the number of consecutive failure-detector polls without a connection after which a peer counts as
+	// down. Polls are counted instead of time, because this process may have been paused.
 	downAfterPolls = 3
-	// restartedPolls is the number of polls for which a peer counts as down if it restarted too quickly to be missed.
-	// It cannot regain leadership that soon.
+	// restartedPolls is the number of failure-detector polls for which a peer counts as down if it restarted before its
+	// absence was detected. The peer cannot regain Raft leadership that soon.
 	restartedPolls = 5
-	// After a gap of maxPollGap between polls, the state of the peers is unknown, since they may have closed their
-	// routes. Routes reconnect one by one, so failure detection then pauses for reconnectGrace.
+	// maxPollGap is the longest pause between failure-detector polls after which the peers' state is still trusted. During a
+	// longer pause, peers may have closed their connections. These reconnect one by one, so failure detection is then
+	// suspended for reconnectGrace.
 	maxPollGap     = maxMissedPings * routePingInterval
 	reconnectGrace = 2 * time.Second
 
-	// routePingInterval is the interval between pings on a route. A peer that has missed two pings when the third is
-	// due is hung or partitioned, and loses the route within 2.7 s. nats-server's defaults are 30 s and two pings.
+	// routePingInterval is the interval between pings on a route (a connection between two servers). A peer that has missed
+	// two pings when the third is due is hung or partitioned, and loses the route within 2.7 s. nats-server's defaults are
+	// 30 s and two pings.
 	routePingInterval = 900 * time.Millisecond
 	maxMissedPings    = 2
 )
 
-// failureDetector detects failed peers by their missing routes. The kernel closes the routes of a crashed peer, and
-// ping timeouts close those of a hung one.
+// failureDetector detects failed peers by their missing routes (server-to-server connections). The kernel closes the routes
+// of a crashed peer, and ping timeouts close those of a hung one.
 //
 // Only a server that is connected to a majority suspects its peers. A partitioned server suspects none, even while its
 // routes reconnect one by one.
 type failureDetector struct {
 	size       int // number of servers in the cluster
 	polledAt   time.Time
-	isolatedAt time.Time             // when this server was last paused or without a majority
+	isolatedAt time.Time             // when this server was last suspended, or cut off from a majority of servers
 	known      map[string]*peerState // peers, by Raft ID
 }
 
 type peerState struct {
 	name     string
 	serverID string // the peer's server ID, which changes with each start
-	missed   int    // consecutive polls without a route to the peer
-	// After a quick restart: the peer's previous server ID, and the remaining polls for which the peer counts as down.
+	missed   int    // consecutive polls without a connection to the peer
+	// previousID is the server ID that the peer had before a quick restart. downPolls is the number of further polls for
+	// which the restarted peer counts as down.
 	previousID string
 	downPolls  int
 }
@@ -91,7 +94,7 @@ func (n *failureDetector) poll(now time.Time, routes []route) (died []string, ma
 	return died, true
 }
 
-// suspecting reports whether a peer has lost its routes but does not count as down yet.
+// suspecting reports whether a peer has lost its connections to this server but does not count as down yet.
 func (n *failureDetector) suspecting() bool {
 	for _, b := range n.known {
 		if b.missed > 0 && b.missed < downAfterPolls {
@@ -101,7 +104,7 @@ func (n *failureDetector) suspecting() bool {
 	return false
 }
 
-// disconnected returns the number of known peers that currently have no route.
+// disconnected returns the number of known peers that currently have no connection to this server.
 func (n *failureDetector) disconnected() (count int) {
 	for _, b := range n.known {
 		if b.missed > 0 {
@@ -111,8 +114,8 @@ func (n *failureDetector) disconnected() (count int) {
 	return count
 }
 
-// dead reports whether a peer counts as down. It also returns the server ID of the failed instance, or else of the
-// running one.
+// dead reports whether a peer counts as down. It also returns the peer's server ID, which changes with each start: the ID at
+// the time of the failure if the peer is down, and the current ID otherwise.
 func (n *failureDetector) dead(id string) (serverID string, dead bool) {
 	b := n.known[id]
 	switch {

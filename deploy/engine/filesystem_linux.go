@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// checkFileSystem warns unless fsync of a new file is known to persist its directory entry. The server
-// relies on that: it syncs a new block at once, but the block's directory only every syncStores.
-// Source: nats-server v2.15.3, server/filestore.go, newMsgBlockForWrite and syncBlocks.
+// checkFileSystem warns unless fsync of a new file is known to persist its directory entry. The server relies on that: it
+// syncs a new message file at once, but the file's directory only at the interval syncStores. Source: nats-server v2.15.3,
+// server/filestore.go, newMsgBlockForWrite and syncBlocks.
 func (o Options) checkFileSystem() {
 	var s unix.Statfs_t
 	if unix.Statfs(o.Dir, &s) != nil {

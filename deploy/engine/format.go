@@ -8,26 +8,31 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// Format is the newest format of a data directory that this build reads. The cluster's records have a format too, which is
-// raised only when no node runs an older build. Package upgrade lists those that this build reads.
+// Format is the newest format version of a data directory that this build can read. The cluster's metadata has its own
+// format version, which is raised only when no node runs an older build. Package upgrade lists the metadata versions that
+// this build can read.
 const Format = 3
 
-// FormatHomes is the first format in which a queue's coordinator ("home") serves its consumer groups.
+// FormatHomes is the first data format version in which one node per queue, its coordinator or "home", serves the queue's
+// consumer groups.
 const FormatHomes = 2
 
-// FormatSleep is the first format in which idle queues hibernate.
+// FormatSleep is the first data format version in which idle queues hibernate, that is, give up their stream until their
+// next use.
 const FormatSleep = 3
 
-// FormatAside is the first format in which unsettled messages may be stored outside their queue's stream.
+// FormatAside is the first data format version in which unacknowledged messages may be stored outside their queue's stream.
 const FormatAside = 4
 
-// FormatTargets is the first format with topics, and with filters and targets of consumer groups.
+// FormatTargets is the first data format version with topics, and with consumer groups that filter messages or forward them
+// to a target queue.
 const FormatTargets = 5
 
-// FormatDelivery is the first format with delivery policies, HTTP targets, and message IDs that derive from their bulk request.
+// FormatDelivery is the first data format version with delivery policies, delivery to HTTP endpoints, and message IDs that
+// are derived from the ID of their bulk send.
 const FormatDelivery = 6
 
-// Version is the version of the embedded server.
+// Version is the version of the embedded nats-server.
 const Version = server.VERSION
 
 // newer reports whether nats-server version a is later than b. The empty version precedes all others.

@@ -15,9 +15,11 @@ import (
 const (
 	// heartbeatInterval is nats-server's own Raft heartbeat interval.
 	heartbeatInterval = time.Second
-	// heartbeatGrace is how late a batched heartbeat may be before nats-server sends its own.
+	// heartbeatGrace is how late a Raft heartbeat that this package sends in a batch may be before nats-server sends its
+	// own.
 	heartbeatGrace = heartbeatInterval / 5
-	// maxHeartbeatBatch limits the heartbeats that are sent in one burst, so that other work does not wait for the CPU.
+	// maxHeartbeatBatch limits the number of Raft heartbeats that are sent in one burst, so that other work does not wait
+	// for the CPU.
 	maxHeartbeatBatch = 200
 	// If a server leads more than manyLed Raft groups, those without writes for idleAfter get heartbeats at half the
 	// rate. nats-server tolerates that, because it sometimes skips a heartbeat itself. The cost is that a follower
@@ -58,8 +60,8 @@ func (m *Member) batchHeartbeats(ctx context.Context) {
 	}
 }
 
-// heartbeatRound sends one coalesced heartbeat for the long-idle groups, and spreads the other groups' heartbeats over
-// half an interval.
+// heartbeatRound sends one combined heartbeat for the long-idle Raft groups in led, and spreads the other groups' heartbeats
+// over half of heartbeatInterval.
 func heartbeatRound(ctx context.Context, led []server.RaftNode, coalesce func(context.Context, []server.RaftNode) (left []server.RaftNode)) {
 	var due, idle []server.RaftNode
 	for _, n := range led {
@@ -90,9 +92,10 @@ func sendHeartbeats(ctx context.Context, due []server.RaftNode) {
 	}
 }
 
-// holdHeartbeat suppresses nats-server's own heartbeat for a group until the next batch is overdue. held is false if
-// the node is locked, or if no heartbeat is due because of a recent write or heartbeat. If many is set, the heartbeat
-// of a long-idle group is suppressed for two intervals, and idle is true.
+// holdHeartbeat suppresses nats-server's own heartbeat for a Raft group until this package's next batch of heartbeats is
+// overdue. held reports whether the caller must send the heartbeat. It is false if the Raft node is locked, or if no
+// heartbeat is due because of a recent write or heartbeat. If many is set, the heartbeat of a long-idle group is suppressed
+// for two intervals, and idle is true.
 func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool) {
 	active := now.Add(heartbeatGrace)
 	if idle = many && now.Sub(natspriv.LastAppend(n, now)) > idleAfter; idle {
@@ -107,17 +110,18 @@ func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool
 // entry comes. Each step would then wait a second for a heartbeat.
 // Source: nats-server v2.15.3, server/raft.go, processAppendEntry.
 
-// quorumWatch sends extra heartbeats after a peer failure, from leaders whose entries are waiting for a quorum.
+// quorumWatch sends extra heartbeats after a peer failure, from local Raft leaders whose log entries are waiting for a
+// quorum.
 type quorumWatch struct {
 	groups   func() (map[string]voter, error) // lists the Raft groups that this server leads
 	failedAt time.Time
 	polledAt time.Time
 	led      map[string]voter
-	waits    map[string]uint64 // first uncommitted index at the last poll, by group
+	waits    map[string]uint64 // first uncommitted log index at the last poll, by Raft group
 }
 
-// quorumFor is how long extra heartbeats are sent after a peer failure. A follower requests lost entries again after 2
-// s.
+// quorumFor is how long Raft leaders send extra heartbeats after a peer failure. It covers the 2 s after which a follower
+// requests lost entries again.
 const quorumFor = 5 * time.Second
 
 func (q *quorumWatch) poll(now time.Time, died bool) {

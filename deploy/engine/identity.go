@@ -23,13 +23,13 @@ const identityFile = "member.json"
 type identity struct {
 	Cluster string `json:"cluster"`
 	Name    string `json:"name"`
-	// Encrypted is fixed for the lifetime of the directory. A server with a key would mix encrypted and plain files,
-	// and a server without one would discard encrypted files as corrupt.
+	// Encrypted is true if the data is encrypted at rest. It is fixed for the lifetime of the directory. A server with a key
+	// would mix encrypted and plain files, and a server without one would discard encrypted files as corrupt.
 	Encrypted bool `json:"encrypted,omitempty"`
 	// Key is the ID of the directory's encryption key. It never changes; see DESIGN.md.
 	Key byte `json:"key,omitempty"`
-	// Format is the data format, and Engine the newest nats-server version that has written to the directory. A missing
-	// format means 1.
+	// Format is the data format version, and Engine the newest nats-server version that has written to the directory. A
+	// missing format means 1.
 	Format int    `json:"format,omitempty"`
 	Engine string `json:"engine,omitempty"`
 
@@ -154,8 +154,8 @@ func share(disk int64, members int) int64 {
 	return disk / 100 * 65 / int64(max(members, 1))
 }
 
-// Preflight returns the member's storage limit, or the error with which Start would reject that limit or the data directory.
-// It changes nothing, and can run while the member does.
+// Preflight returns the storage limit in bytes of the server that o configures, or the error with which Start would reject
+// that limit or the data directory. It changes nothing, and can run while the server is running.
 func Preflight(o Options) (limit int64, err error) {
 	all, err := o.Keys.Store()
 	if err != nil {

@@ -18,9 +18,9 @@ const (
 	// The pause between polls of a leadership transfer is four times the duration of a poll, within these bounds.
 	minTransferPause = 5 * time.Millisecond
 	maxTransferPause = 50 * time.Millisecond
-	// busyAfter is when a leadership transfer stops waiting for a pause in a group's writes. Until then, the group's
-	// log must be unchanged for 1/quietShare of the remaining time, initially 100 ms. The server keeps serving while it
-	// waits.
+	// busyAfter is how long a leadership transfer waits for a pause in a Raft group's writes before it proceeds anyway. A
+	// pause counts if the group's log is unchanged for 1/quietShare of the remaining wait, initially 100 ms. The server
+	// keeps serving while it waits.
 	busyAfter  = 5 * time.Second
 	quietShare = 50
 
@@ -30,8 +30,8 @@ const (
 	maxTransferBatches = 20
 )
 
-// HandOver transfers the leadership of all streams and consumers, and waits several seconds for the new leaders. This
-// server may be elected again later.
+// HandOver transfers this server's leadership of all streams and consumers to its peers, and waits several seconds for the
+// new leaders. This server may be elected again later.
 func (m *Member) HandOver(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
@@ -43,7 +43,7 @@ func (m *Member) HandOver(ctx context.Context) error {
 	for {
 		begin := time.Now()
 		left, err := h.poll()
-		if err != nil || left == 0 || m.server.NumRoutes() == 0 { // without routes, no peer can take over
+		if err != nil || left == 0 || m.server.NumRoutes() == 0 { // without connections to peers, no peer can take over
 			return err
 		}
 		select {
@@ -65,7 +65,7 @@ type raftGroup struct {
 type leaderTransfer struct {
 	member      *Member
 	all         map[string][]raftGroup // the local Raft groups, by account
-	steppedDown map[string]bool        // names of the groups in which this server has stepped down
+	steppedDown map[string]bool        // names of the Raft groups in which this server has stepped down
 	ends        map[string]logEnd      // last observed log position, by group name
 	busyFrom    time.Time
 }
@@ -76,7 +76,8 @@ type logEnd struct {
 	since time.Time
 }
 
-// poll steps down in the next batch of Raft groups. It returns the number of groups that still lack a new leader.
+// poll gives up this server's leadership in the next batch of Raft groups. It returns the number of groups that still lack a
+// new leader.
 func (h *leaderTransfer) poll() (left int, err error) {
 	var ready []raftGroup
 	own, inProgress := 0, 0 // groups that this server still leads, and transfers in progress
@@ -114,10 +115,10 @@ func (h *leaderTransfer) stepDown(g raftGroup) {
 	}
 }
 
-// shouldTransfer records the group's last log index, and reports whether to step down now: either the log is idle and
-// fully replicated, or the wait for that has expired. The successor tries to campaign after 10 ms, and then every 100
-// ms until it has applied the log.
-// Source: nats-server v2.15.3, server/raft.go, xferCampaign and switchToCandidate.
+// shouldTransfer records the Raft group's last log index, and reports whether to give up its leadership now: either the log
+// is idle and fully replicated, or the wait for that has expired. The successor tries to campaign after 10 ms, and then
+// every 100 ms until it has applied the log. Source: nats-server v2.15.3, server/raft.go, xferCampaign and
+// switchToCandidate.
 func (h *leaderTransfer) shouldTransfer(group string, state server.RaftzGroup, now time.Time) bool {
 	left := h.busyFrom.Sub(now)
 	if left <= 0 {

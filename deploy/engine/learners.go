@@ -12,22 +12,21 @@ import (
 )
 
 // A new replica starts as a learner, and counts towards the quorum once it has caught up. But if the learner does not
-// respond within 50 ms, nats-server counts it immediately, although its log is empty and it cannot vote. If the leader
-// then fails, the group stays leaderless until it returns. The outgoing replica is also removed while the new one is
-// still empty.
-// Source: nats-server v2.15.3, server/jetstream_cluster.go, selectPeerToAdd; server/raft.go, trackPeer.
+// respond within 50 ms, nats-server counts it immediately, although its log is empty and it cannot vote. If the leader then
+// fails, the group stays leaderless until that leader returns. The outgoing replica is also removed while the new one is
+// still empty. Source: nats-server v2.15.3, server/jetstream_cluster.go, selectPeerToAdd; server/raft.go, trackPeer.
 
 const (
-	// moveSubject is the subject on which a stream leader reports the progress of a replica move. Every leader, even a
-	// newly elected one, reports before it adds a learner.
+	// moveSubject is the subject on which a stream leader reports the progress of a replica move. Every leader, even a newly
+	// elected one, reports before it adds the new, not yet voting replica (the learner).
 	moveSubject = "$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE"
-	// learnersEvery is how often the contact time of an unresponsive learner is refreshed. nats-server expires it after
-	// 3 s.
+	// learnersEvery is how often the last-contact time of a new, non-voting Raft replica (a learner) is refreshed while the
+	// replica does not respond. nats-server expires that time after 3 s.
 	learnersEvery = time.Second
 )
 
-// awaitLearners makes the local stream leaders treat servers outside their Raft groups as lagging learners, until those
-// servers report their progress.
+// awaitLearners makes the local stream leaders treat servers outside their Raft groups as lagging learners (replicas that do
+// not count towards a quorum), until those servers report their progress.
 func (m *Member) awaitLearners(ctx context.Context) {
 	var once sync.Once
 	warn := func(err error) {
@@ -80,7 +79,7 @@ func (m *Member) awaitLearners(ctx context.Context) {
 			if _, waits := locking.LoadOrStore(node, nil); waits {
 				continue
 			}
-			go func() { // blocks on the node's lock while a disk hangs
+			go func() { // blocks on the Raft node's lock while a disk hangs
 				defer locking.Delete(node)
 				if err := natspriv.ExpectLearners(node, others, learnersEvery); err != nil {
 					warn(err)

@@ -229,7 +229,8 @@ func (c *LocalCluster) Conn(i int, opts ...nats.Option) (*nats.Conn, error) {
 	return dial(memberAt{c, i}, opts)
 }
 
-// SystemConn is Conn with the credentials of the system account.
+// SystemConn returns an in-process connection to the NATS system account on server i. It reconnects after that server
+// restarts.
 func (c *LocalCluster) SystemConn(i int, opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(memberAt{c, i}, c.opts.Keys, opts)
 }

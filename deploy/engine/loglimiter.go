@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// Of each kind of warning or error, the first maxRepeats lines in a repeatWindow are logged.
+	// maxRepeats is how many warnings or errors of the same kind are logged in each repeatWindow. The rest are only counted.
 	maxRepeats   = 10
 	repeatWindow = 30 * time.Second
 	// maxKinds limits the kinds of log lines that are counted separately. Further kinds share one counter per level.
@@ -36,7 +36,7 @@ type repeated struct {
 	last  string
 }
 
-// admit counts a line, and reports whether to log it.
+// admit counts a nats-server log line towards the rate limit for similar lines, and reports whether to log it.
 func (r *logLimiter) admit(now time.Time, level slog.Level, text string) bool {
 	r.expire(now)
 	kind := lineKind{level, plainWords(text)}
@@ -58,7 +58,7 @@ func (r *logLimiter) admit(now time.Time, level slog.Level, text string) bool {
 	return one.count <= maxRepeats
 }
 
-// expire ends the window if it is over, and logs how many lines of each kind were left out.
+// expire ends the current rate-limit window if it is over, and logs how many lines of each kind were left out.
 func (r *logLimiter) expire(now time.Time) {
 	var ended map[lineKind]*repeated
 	r.mu.Lock()
@@ -76,7 +76,8 @@ func (r *logLimiter) expire(now time.Time) {
 // flush ends the rate-limit window early, and logs the counts of omitted lines.
 func (r *logLimiter) flush() { r.expire(time.Now().Add(repeatWindow)) }
 
-// plainWords returns a line without its names, numbers and addresses. The format string would not do: the server puts names into it.
+// plainWords returns a log line without its names, numbers and addresses, as a key for grouping similar lines. The line's
+// format string cannot be that key, because nats-server puts names into it.
 func plainWords(text string) string {
 	const longestWord = 20
 	var words strings.Builder

@@ -50,7 +50,7 @@ func validAccountToken(public, token string) bool {
 	return err == nil && claims.Subject == public
 }
 
-// lostAccounts returns the accounts that have streams in the store but are missing from known.
+// lostAccounts returns the public keys of the NATS accounts that have streams in the store but are missing from known.
 func (o Options) lostAccounts(known map[string]bool) (map[string]bool, error) {
 	folders, err := filepath.Glob(filepath.Join(o.storeDir(), "jetstream", "*", "streams"))
 	all := make(map[string]bool)
@@ -62,13 +62,13 @@ func (o Options) lostAccounts(known map[string]bool) (map[string]bool, error) {
 	return all, err
 }
 
-// streamLoadTimeout is how long the streams of a restored account may take to appear.
+// streamLoadTimeout is how long the server may take to load the streams of a restored NATS account before it is restarted.
 const streamLoadTimeout = 3 * time.Second
 
-// restore stores the accounts that were missing at startup; tokens maps public keys to JWTs. It reports whether the
-// server must restart, since recovery abandons the streams of a missing account. Also, an account that is fetched just
-// as a route announces it is registered twice. Its streams then open in the unreachable copy, where they look healthy
-// and may become leaders.
+// restore stores the NATS accounts that were missing at startup; tokens maps public keys to JWTs. It reports whether the
+// server must restart, since recovery abandons the streams of a missing account. Also, an account that is fetched just as a
+// peer announces it is registered twice. Its streams then open in the registration that clients cannot reach, where they
+// look healthy and may become leaders.
 func (m *Member) restore(ctx context.Context, tokens map[string]string) (restart bool, err error) {
 	if err := m.storage(); err != nil {
 		return false, err
@@ -120,8 +120,8 @@ func (m *Member) complete(account string) bool {
 	return h.Status == "ok" || h.StatusCode == 404 // 404 means that the account has no streams
 }
 
-// Restore stores accounts that were lost in a power cut. It restarts the server if those accounts have streams on disk,
-// or if their assigned streams do not appear.
+// Restore stores the NATS accounts that were lost in a power cut; tokens maps their public keys to JWTs. It restarts the
+// server if those accounts have streams on disk, or if their assigned streams do not appear.
 func (s *Supervisor) Restore(ctx context.Context, tokens map[string]string) error {
 	m := s.Member()
 	if m == nil {
@@ -139,8 +139,8 @@ func (s *Supervisor) reloadStreams(ctx context.Context) error {
 	return s.Work(ctx, func(string) error { return nil })
 }
 
-// awaitAccounts restarts the server once a peer has supplied a lost account that has local streams. It covers restarted
-// servers, because Restore is called only at process startup.
+// awaitAccounts restarts the server once a peer has supplied a NATS account whose file was lost but whose streams are still
+// on disk. It covers restarted servers, because Restore is called only at process startup.
 func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
 	t := time.NewTicker(recheckInterval)
 	defer t.Stop()
@@ -160,7 +160,8 @@ func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
 	}
 }
 
-// Restore stores lost accounts on all running servers, and restarts them if needed; see Supervisor.Restore.
+// Restore stores the NATS accounts lost in a power cut on all running servers, and restarts them if needed; see
+// Supervisor.Restore.
 func (c *LocalCluster) Restore(ctx context.Context, tokens map[string]string) error {
 	for i := range c.Size() {
 		m := c.Member(i)

@@ -36,14 +36,15 @@ type Member struct {
 	failed        chan error
 	stop          context.CancelFunc
 	watcher       sync.WaitGroup // background goroutines; Stop and Abort wait for them
-	lastStall     atomic.Int64   // when a catch-up last failed for lack of a leader, in Unix nanoseconds
+	lastStall     atomic.Int64   // when a replica last found no stream leader to catch up from, in Unix nanoseconds
 	unresponsive  atomic.Bool    // true while storage does not respond to probes
 	rejected      rejectedRoutes
 	logLimiter    logLimiter
 
 	replayed replayedGroups
 
-	// The scheduling delay, number of paced elections and overload flags that Load reports.
+	// delay is the recent wait for a CPU in nanoseconds, and paced the number of Raft groups with rate-limited elections.
+	// starved and electing flag overload from lack of CPU and from many elections. Load reports these values.
 	delay, paced      atomic.Int64
 	starved, electing atomic.Bool
 
@@ -278,8 +279,8 @@ func (m *Member) Abort() error {
 	return m.shutdown(nil)
 }
 
-// shutdown stops the server and waits for it to exit. If the channel is not nil, shutdown also waits until it is
-// closed.
+// shutdown stops the server and waits for it to exit. If the parameter also is not nil, shutdown waits until that channel is
+// closed too.
 func (m *Member) shutdown(also <-chan struct{}) error {
 	defer m.logLimiter.flush()
 	done := make(chan struct{})

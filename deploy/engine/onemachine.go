@@ -70,7 +70,8 @@ func (m *OneMachine) Ready(ctx context.Context) error {
 	return m.each(func(s *Supervisor) error { return s.Ready(ctx) })
 }
 
-// Restore stores lost accounts on all servers; see Supervisor.Restore.
+// Restore stores the NATS accounts lost in a power cut on all three servers, and restarts a server if needed. tokens maps
+// the accounts' public keys to JWTs.
 func (m *OneMachine) Restore(ctx context.Context, tokens map[string]string) error {
 	return m.each(func(s *Supervisor) error { return s.Restore(ctx, tokens) })
 }
@@ -120,7 +121,8 @@ func (m *OneMachine) InProcessConn() (net.Conn, error) {
 // Conn returns an in-process connection. It reconnects to a running server when its server stops.
 func (m *OneMachine) Conn(opts ...nats.Option) (*nats.Conn, error) { return dial(m, opts) }
 
-// SystemConn is Conn with the credentials of the system account.
+// SystemConn returns an in-process connection to the NATS system account. It reconnects to a running server when its server
+// stops.
 func (m *OneMachine) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(m, m.opts.Keys, opts)
 }

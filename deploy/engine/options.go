@@ -22,7 +22,8 @@ const (
 	replicas        = 3
 	defaultMinStore = 256 << 20
 	defaultAssets   = 2000
-	// maxPayload fits the largest stored message plus the largest headers that nats-server accepts.
+	// maxPayload is the NATS message size limit in bytes. It fits the largest stored message plus the largest headers that
+	// nats-server accepts.
 	maxPayload = 2<<20 + 256<<10
 	// consumersPerStream limits a stream's JetStream consumers. It exceeds the limit on consumer groups per queue.
 	consumersPerStream = 320
@@ -31,14 +32,15 @@ const (
 	// syncStores is how often the files of every stream, even an idle one, are synced and compacted. Confirmed writes
 	// do not depend on it: they stay in the synced Raft log until the stream's files are synced.
 	syncStores = time.Minute
-	// routeHandshake is the timeout of a route's TLS handshake. A CPU-starved server needs seconds for each step, and a
-	// retry starts over.
+	// routeHandshake is the timeout of the TLS handshake between two servers. A CPU-starved server needs seconds for each
+	// step, and a retry starts over.
 	routeHandshake = 15 * time.Second
 	// diskOperations limits the concurrent file operations, each of which blocks a thread. The server's default is 4,096.
 	diskOperations = 256
-	// storeSlack puts the server's storage limit out of reach; the node enforces the budget on sends instead. At its own limit the
-	// server would also reject acknowledgements, and it charges each stream's MaxBytes against the limit even if the stream is empty.
-	// Source: nats-server v2.15.3, server/jetstream.go, wouldExceedLimits and checkBytesLimits.
+	// storeSlack is the number of bytes added to nats-server's storage limit, so that it is never reached; DMS enforces the
+	// real limit on sends instead. At its own limit the server would also reject acknowledgements, and it charges each
+	// stream's MaxBytes against the limit even if the stream is empty. Source: nats-server v2.15.3, server/jetstream.go,
+	// wouldExceedLimits and checkBytesLimits.
 	storeSlack = 1 << 50
 	// zoneTag is the prefix of the server tag that names a server's zone.
 	zoneTag = "zone:"
@@ -57,8 +59,8 @@ type Options struct {
 	// Zone is the server's failure domain. If it is set, each stream's replicas are placed in different zones, and
 	// every server needs a zone.
 	Zone string
-	// Peers lists all servers, including this one. Without the list, streams cannot be created while a server has been
-	// down since before the meta leader started.
+	// Peers lists all servers, including this one. Without the list, streams cannot be created while a server has been down
+	// since before JetStream's metadata leader started.
 	Peers []Peer
 
 	MaxStore  int64 // storage limit for streams in bytes; 0 means 65% of the disk, divided by SharedBy
@@ -77,8 +79,8 @@ type Options struct {
 	// Encrypted enables encryption at rest with a key from Keys. It cannot change later: Start rejects a data directory
 	// with the other setting.
 	Encrypted bool
-	// DisableRaftOptimizations turns off every use of private server state that only saves time or CPU:
-	// fast failover, paced elections, fast log repair, coalesced heartbeats and the short route timeout.
+	// DisableRaftOptimizations turns off every use of private server state that only saves time or CPU: fast failover,
+	// rate-limited elections, fast log repair, coalesced heartbeats and the short timeout of peer connections.
 	DisableRaftOptimizations bool
 
 	Log *slog.Logger // nil disables logging
@@ -88,8 +90,8 @@ type Options struct {
 	onUnreadable    func(stream string) // called when a consumer hits a corrupt message; must not block
 	openFailures    chan corruptStream  // receives the streams that fail to open because of corruption
 	onShutdown      func()              // test hook that runs before the server shuts down
-	listenTimeout   time.Duration       // overrides listenLimit unless 0
-	shutdownTimeout time.Duration       // overrides shutdownLimit unless 0
+	listenTimeout   time.Duration       // time allowed for the server to start listening; 0 means listenLimit
+	shutdownTimeout time.Duration       // time allowed for the server to shut down; 0 means shutdownLimit
 	failed          chan error          // the channel that Supervisor.Failed returns; created if nil
 }
 

@@ -11,38 +11,43 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Every replica of a leaderless group campaigns each 4 to 9 s, with or without a route, and each attempt replaces a synced file twice.
-// A few thousand groups saturate the CPU that way. Votes and route handshakes then time out, so the elections never end.
-// The timer also restarts before those writes, which hold the node's lock. Once they take longer than the timeout, each node campaigns
-// again as soon as it has written, and its lock is never free.
-// Source: nats-server v2.15.3, server/raft.go, switchToCandidate, requestVote and writeTermVote.
+// Every replica of a leaderless Raft group starts an election every 4 to 9 s, even without a connection (route) to a peer,
+// and each attempt replaces a synced file twice. A few thousand groups saturate the CPU that way. Votes and route handshakes
+// then time out, so the elections never end. The election timer also restarts before those writes, which hold the node's
+// lock. Once they take longer than the timeout, each node campaigns again as soon as it has written, and its lock is never
+// free. Source: nats-server v2.15.3, server/raft.go, switchToCandidate, requestVote and writeTermVote.
 
 const (
-	// paceAbove is the number of leaderless groups above which their elections are paced.
+	// paceAbove is the number of leaderless Raft groups above which their elections are paced, that is, started only a few
+	// at a time.
 	paceAbove   = 4 * maxElections
 	surveyEvery = time.Second
-	// A member runs up to maxPaced elections at a time, and proportionally fewer from a scheduling delay of idleDelay. Elections that
-	// saturate the CPU delay pings, and a route that closes costs the leaders that were just elected.
+	// maxPaced is how many rate-limited Raft elections a server runs at a time. Once the wait for a CPU exceeds idleDelay,
+	// the number falls in proportion, down to minPaced. Elections that saturate the CPU delay pings, and if a peer
+	// connection then closes, the newly elected leaders lose their leadership.
 	maxPaced  = 16
 	minPaced  = 4
 	idleDelay = 15 * time.Millisecond
-	// electionWait is the server's shortest election timeout, and electionSpread the random part that it adds.
+	// electionWait is nats-server's shortest Raft election timeout, and electionSpread the random part that it adds.
 	electionWait   = 4 * time.Second
 	electionSpread = 5 * time.Second
-	// noQuorumWait is the time between campaigns of a group whose peers seem unreachable. Its list of peers may be outdated.
+	// noQuorumWait is the time between election attempts of a Raft group whose peers seem unreachable. The group keeps
+	// trying, because its list of peers may be outdated.
 	noQuorumWait = time.Minute
-	// recoveryTime is how long a member counts as overloaded after its elections. Full load would lose the new leaders again.
+	// recoveryTime is how long a server still counts as overloaded after a large backlog of Raft elections. Returning to
+	// full load at once would make the new leaders lose their leadership.
 	recoveryTime = time.Minute
 	// maxSlack limits the time that a CPU-starved server adds to each election wait.
 	maxSlack = 30 * time.Second
-	// Urgent elections are queued as if they had been due this much earlier. The head start is bounded, so other
-	// elections cannot starve.
+	// Urgent Raft elections are queued as if they had been due this much earlier: deniedLead if this server denied another
+	// candidate its vote, requestedLead if a client is waiting, and firstChoiceLead if this server is the preferred
+	// candidate. The head start is bounded, so other elections cannot starve.
 	deniedLead      = time.Minute
 	requestedLead   = 30 * time.Second
 	firstChoiceLead = 10 * time.Second
 )
 
-// pacedNode is the part of raftNode that the election pacer uses. Tests substitute it.
+// pacedNode is the part of raftNode that the rate limiter for elections (pacer) uses. Tests substitute it.
 type pacedNode interface {
 	view() (raftView, bool)
 	campaign(seen raftView) bool
@@ -50,50 +55,52 @@ type pacedNode interface {
 	postponeBusy(by time.Duration)
 }
 
-// pacer postpones the election timers of leaderless groups while there are many, and starts a few of their elections at a time.
-// The timers only move a few seconds ahead, so the server takes over if the pacer stops.
+// pacer postpones the election timers of leaderless Raft groups while there are many, and starts a few of their elections at
+// a time. The timers only move a few seconds ahead, so nats-server resumes its own elections if the pacer stops.
 type pacer struct {
 	self string // this server's Raft ID
 	log  *slog.Logger
-	// list returns the groups without a leader, and with followers also those that another member leads. The meta group is never paced.
+	// list returns the names of the Raft groups without a leader. If followers is true, it adds those that another server
+	// leads. It omits JetStream's metadata group, whose elections are never delayed.
 	list      func(followers bool) []string
 	open      func(group string) (pacedNode, bool)
-	requested func(group string) bool // whether a client waits for the group
+	requested func(group string) bool // reports whether a client is waiting for the Raft group's stream
 
 	surveyed time.Time
-	suspects map[string]bool // groups that were leaderless at the last survey and are not paced yet
+	suspects map[string]bool // Raft groups that had no leader at the last check, and are not rate-limited yet
 	paced    map[string]*pacedGroup
-	queue    []*pacedGroup // groups that are due to campaign, the most urgent first
+	queue    []*pacedGroup // Raft groups that are due for an election, the most urgent first
 	running  []*pacedGroup
-	backlog  int       // paced groups that can reach a quorum
-	peaked   time.Time // when the election backlog last exceeded paceAbove
-	since    time.Time // when the first group was paced
+	backlog  int       // number of Raft groups that await an election and can reach a quorum
+	peaked   time.Time // when more than paceAbove Raft groups last awaited an election
+	since    time.Time // when the current period of rate-limited elections began
 }
 
-// pacedGroup is a group whose election the pacer controls until it has a leader.
+// pacedGroup is a leaderless Raft group whose elections are rate-limited by the pacer until the group has a leader.
 type pacedGroup struct {
 	name         string
 	node         pacedNode
 	seen         bool
 	term         uint64
-	quorum       bool // a majority of its peers is connected
-	firstChoice  bool // this member campaigns before the other peers
+	quorum       bool // true if a majority of the Raft group's servers is connected
+	firstChoice  bool // true if this server is the first of the Raft group to start an election
 	due          time.Time
 	campaignedAt time.Time
-	order        time.Time // sort key in the campaign queue; earlier goes first
+	order        time.Time // sort key in the queue of pending elections; earlier goes first
 }
 
-// owns reports whether the pacer decides when the group campaigns.
+// owns reports whether p, rather than nats-server's own timer, decides when the named Raft group holds an election.
 func (p *pacer) owns(group string) bool { return p.paced[group] != nil }
 
-// backlogged reports whether many elections are waiting.
+// backlogged reports whether more than paceAbove Raft groups are waiting for an election.
 func (p *pacer) backlogged() bool { return p.backlog > paceAbove }
 
-// recovering reports whether many elections are waiting, or were a short time ago.
+// recovering reports whether more than paceAbove Raft groups were waiting for an election at any time within the last
+// recoveryTime.
 func (p *pacer) recovering(now time.Time) bool { return now.Sub(p.peaked) < recoveryTime }
 
-// poll updates the set of paced groups and starts the elections that are due. routes lists the connected peers, and
-// delay is the process's scheduling delay.
+// poll updates the set of Raft groups whose elections are rate-limited, and starts the elections that are due. routes lists
+// the connected peers, and delay is how long goroutines have recently waited for a CPU.
 func (p *pacer) poll(ctx context.Context, now time.Time, routes []route, delay time.Duration) {
 	slack := min(4*delay, maxSlack)
 	p.running = slices.DeleteFunc(p.running, func(g *pacedGroup) bool {
@@ -120,9 +127,9 @@ func (p *pacer) poll(ctx context.Context, now time.Time, routes []route, delay t
 	}
 }
 
-// admit starts pacing the groups that were leaderless in two consecutive surveys, if there are many. A server without
-// routes also paces the groups in which it follows, immediately: it cannot win, and its higher terms would force the
-// leaders to step down when it rejoins.
+// admit starts rate-limiting the elections of Raft groups that had no leader in two consecutive checks, if there are more
+// than paceAbove. If the server has no connected peer (alone), the groups in which it is a follower are included
+// immediately: it cannot win, and its higher terms would force their leaders to step down when it rejoins.
 func (p *pacer) admit(alone bool) {
 	var lasting []string
 	suspects := make(map[string]bool)
@@ -149,7 +156,8 @@ func (p *pacer) admit(alone bool) {
 	}
 }
 
-// survey releases the groups that have a leader, postpones the timers of the others, and queues those that are due.
+// survey stops rate-limiting the Raft groups that have a leader, postpones the election timers of the others, and queues
+// those whose election is due.
 func (p *pacer) survey(now time.Time, routes []route, slack time.Duration) {
 	p.surveyed, p.queue, p.backlog = now, nil, 0
 	connected := []string{p.self}
@@ -202,8 +210,8 @@ func (p *pacer) report(ctx context.Context, now time.Time, before int) {
 	}
 }
 
-// update reschedules the group's campaign if an election has begun, or if the group has gained or lost its quorum.
-// connected[0] is this server's Raft ID.
+// update reschedules this server's next election attempt in the Raft group if an election has begun, or if the group has
+// gained or lost its quorum. connected[0] is this server's Raft ID.
 func (g *pacedGroup) update(now time.Time, view raftView, connected []string, slack time.Duration) {
 	reachable := slices.DeleteFunc(slices.Clone(view.peers), func(id string) bool { return !slices.Contains(connected, id) })
 	quorum, moved := 2*len(reachable) > len(view.peers), g.seen && view.term != g.term
@@ -218,7 +226,8 @@ func (g *pacedGroup) update(now time.Time, view raftView, connected []string, sl
 	}
 }
 
-// wait is the time that a running election or an existing leader gets before this member campaigns.
+// wait returns how long this server waits before it starts an election in the Raft group, so that a running election can
+// finish or an existing leader can make contact. slack is extra time for a busy CPU.
 func (g *pacedGroup) wait(slack time.Duration) time.Duration {
 	switch {
 	case !g.quorum:

@@ -12,14 +12,14 @@ import (
 
 const (
 	announceEvery = 100 * time.Millisecond
-	// announceFor is how long a server repeats its capacity announcement after a route opens. Subscriptions may not
+	// announceFor is how long a server keeps announcing its storage capacity after a peer connects. Subscriptions may not
 	// have propagated at first.
 	announceFor = time.Second
 )
 
-// announceCapacity broadcasts the server's storage capacity whenever a route opens. nats-server discards a peer's
-// capacity with its route, and places no streams there until the next report. Reports come every 10 s, and immediately
-// only for restarted peers. This loop also registers offline peers with the meta leader.
+// announceCapacity broadcasts the server's storage capacity whenever a peer connects. nats-server discards a peer's capacity
+// when their connection closes, and places no streams there until the next report. Reports come every 10 s, and immediately
+// only for restarted peers. This loop also registers offline peers with JetStream's metadata leader.
 func (m *Member) announceCapacity(ctx context.Context) {
 	system, err := m.SystemConn()
 	if err != nil {
@@ -55,12 +55,13 @@ func (m *Member) announceCapacity(ctx context.Context) {
 	}
 }
 
-// The meta leader places replicas of a new stream on a server that is down only if that server has reported its
-// capacity since the leader started. Two of three servers that started without the third could thus create no stream,
-// and no hibernated queue could resume. DMS therefore registers the missing peer as if it had just stopped. The peer's
-// own report replaces that entry.
+// JetStream's metadata leader places replicas of a new stream on a server that is down only if that server has reported its
+// capacity since the leader started. Two of three servers that started without the third could thus create no stream, and no
+// hibernated queue could resume. DMS therefore registers the missing peer as if it had just stopped. The peer's own report
+// replaces that entry.
 
-// registerOfflinePeers registers as many unseen peers with the meta leader as a new stream needs for three replicas.
+// registerOfflinePeers marks peers that have never reported to this server as known but offline, until enough servers are
+// known to place three replicas of a new stream. It does nothing unless this server is JetStream's metadata leader.
 func (m *Member) registerOfflinePeers(routes *routeList) error {
 	if !m.server.JetStreamIsLeader() {
 		return nil

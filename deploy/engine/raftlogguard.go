@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// Log lines of the server.
-// Source: nats-server v2.15.3, server/jetstream.go, handleOutOfSpace and shutdownJetStream;
-// server/jetstream_cluster.go, monitorStream and resetClusteredState.
+// Parts of the lines that nats-server logs when the disk is full. Source: nats-server v2.15.3, server/jetstream.go,
+// handleOutOfSpace and shutdownJetStream; server/jetstream_cluster.go, monitorStream and resetClusteredState.
 const (
 	// outOfSpaceLine is logged when the disk is full and JetStream is about to shut down.
 	outOfSpaceLine = "resources, will be DISABLED"
@@ -42,8 +41,8 @@ func newRaftLogGuard(accounts func() int) *raftLogGuard {
 	return &raftLogGuard{accounts: accounts, begun: make(chan struct{})}
 }
 
-// observe is called synchronously with the server's log lines. It blocks on a line that precedes the deletion of a Raft
-// log.
+// observe is called synchronously with the server's log lines. It blocks on a line that precedes the deletion of a Raft log
+// on a full disk, until JetStream shuts down and can no longer delete the log.
 func (g *raftLogGuard) observe(text string) {
 	switch {
 	case strings.Contains(text, outOfSpaceLine):
@@ -58,7 +57,7 @@ func (g *raftLogGuard) observe(text string) {
 	}
 }
 
-// hold blocks until the JetStream shutdown has closed its first account, or for holdLimit.
+// hold blocks until the JetStream shutdown has closed its first account, but at most for holdLimit.
 func (g *raftLogGuard) hold() {
 	limit := time.NewTimer(holdLimit)
 	defer limit.Stop()

@@ -42,8 +42,8 @@ func (n raftNodes) open(leading bool) (map[string]voter, error) {
 	return some, nil
 }
 
-// leaderless lists the Raft groups without a leader, except the meta group. If followers is set, it includes the groups
-// that a peer leads.
+// leaderless lists the Raft groups without a leader, except JetStream's metadata group. If followers is set, it includes the
+// groups that a peer leads.
 func (n raftNodes) leaderless(followers bool) (groups []string) {
 	for group, node := range n.All() {
 		if state := node.State(); group != metaGroup && state != server.Closed && (node.Leaderless() || followers && state != server.Leader) {
@@ -53,7 +53,8 @@ func (n raftNodes) leaderless(followers bool) (groups []string) {
 	return groups
 }
 
-// paced opens the node of a group for the pacer. It reports false if the group is gone.
+// paced returns the local node of the named Raft group, for rate-limiting its elections. It reports false if the group no
+// longer exists.
 func (n raftNodes) paced(group string) (pacedNode, bool) {
 	node, err := openRaftNode(n.Of(group))
 	return node, err == nil
@@ -74,18 +75,18 @@ func openRaftNode(n server.RaftNode) (*raftNode, error) {
 // raftView is a snapshot of a Raft group's state as the local node sees it. It identifies servers by Raft ID.
 type raftView struct {
 	term       uint64
-	leader     string // empty if no leader is known
+	leader     string // Raft ID of the group's leader; empty if none is known
 	vote       string // the candidate that this node voted for in this term, or empty
 	role       server.RaftState
-	peers      []string  // all members of the group
+	peers      []string  // Raft IDs of all servers in the group
 	last       uint64    // index of the last log entry
 	lastAppend time.Time // when the last log entry was appended
 	// unconfirmed is true for an elected leader that cannot serve yet, because no quorum has confirmed its first entry.
 	unconfirmed bool
-	waitsFor    uint64 // a leader's first uncommitted log index, or 0
+	waitsFor    uint64 // first uncommitted log index; 0 if there is none or this node is not the Raft leader
 }
 
-// view returns the node's current state, or false if the node is locked.
+// view returns the Raft node's current state, or false if another goroutine holds the node's lock.
 func (n *raftNode) view() (raftView, bool) {
 	s, ok := n.private.State()
 	v := raftView{term: s.Term, leader: s.Leader, vote: s.Vote, role: s.Role, peers: s.Peers, last: s.Last, lastAppend: s.Wrote}
@@ -96,12 +97,12 @@ func (n *raftNode) view() (raftView, bool) {
 	return v, ok
 }
 
-// campaignDelay is the delay before a triggered campaign starts. nats-server uses the same delay for a leadership
-// transfer. Its Campaign method waits 100 to 800 ms, in case several nodes are triggered.
+// campaignDelay is the delay between asking a Raft node to start an election and the election's start. nats-server uses the
+// same delay for a leadership transfer. Its Campaign method waits 100 to 800 ms, in case several nodes are triggered.
 const campaignDelay = 10 * time.Millisecond
 
-// campaign starts an election. It reports false if the node is busy, or if the election state is no
-// longer the one on which the caller based its decision.
+// campaign starts a Raft election. It reports false if the node's lock is held, or if its term, leader or vote has changed
+// since the caller read seen.
 func (n *raftNode) campaign(seen raftView) bool { return n.postpone(seen, campaignDelay) }
 
 // postpone sets the election timer to the given delay. It reports false if the node is locked or its election state
@@ -110,7 +111,8 @@ func (n *raftNode) postpone(seen raftView, by time.Duration) bool {
 	return n.private.Campaign(natspriv.Election{Term: seen.term, Leader: seen.leader, Vote: seen.vote}, by)
 }
 
-// postponeBusy sets the election timer of a locked node, without checking its election state.
+// postponeBusy sets the election timer of a Raft node whose lock another goroutine holds, without checking its election
+// state.
 func (n *raftNode) postponeBusy(by time.Duration) { n.private.DelayElection(by) }
 
 func (n *raftNode) giveUpCatchup(askedBefore time.Time) bool {
@@ -123,7 +125,7 @@ func (n *raftNode) giveUpCatchup(askedBefore time.Time) bool {
 // Source: nats-server v2.15.3, server/raft.go, switchToLeader and the end of processAppendEntry.
 func (n *raftNode) heartbeat() {
 	if n.beating.CompareAndSwap(false, true) {
-		go func() { // blocks on the node's lock while a disk hangs
+		go func() { // blocks on the Raft node's lock while a disk hangs
 			defer n.beating.Store(false)
 			n.node.SendHeartbeat()
 		}()

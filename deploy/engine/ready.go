@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Ready waits until the cluster has a leader and the local replicas are current. It checks every replica, so call it at
-// startup and not per request.
+// Ready waits until the cluster has a metadata leader and the local replicas are current. It checks every replica, so call
+// it at startup and not per request.
 func (m *Member) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
 
 // ReadyToServe is like Ready, but ignores leaderless streams once patience has elapsed. Their other replicas may be
@@ -38,8 +38,8 @@ func (m *Member) Joined(ctx context.Context) error { return m.await(ctx, m.joine
 // maxPollInterval is the longest pause between two readiness checks.
 const maxPollInterval = 250 * time.Millisecond
 
-// await polls condition until it returns nil, the server fails or ctx ends. A check may visit every replica, so the
-// pause is nine times its duration, up to maxPollInterval.
+// await polls condition until it returns nil, the server fails or ctx ends. A check may visit every replica, so the pause is
+// nine times the duration of the last check, up to maxPollInterval.
 func (m *Member) await(ctx context.Context, condition func() error) error {
 	for {
 		begin := time.Now()
@@ -75,9 +75,9 @@ func (m *Member) joined() error {
 	return m.enoughJoined()
 }
 
-// enoughJoined returns an error until three servers have joined, which three replicas need. Two servers of a new
-// cluster can elect a leader without the third. Servers that are down still count. The configured size is not used,
-// because a growing cluster lists servers that have never run.
+// enoughJoined returns an error until three servers have joined the cluster, because each stream needs three replicas. Two
+// servers of a new cluster can elect a leader without the third. Servers that are down still count. The configured size is
+// not used, because a growing cluster lists servers that have never run.
 func (m *Member) enoughJoined() error {
 	info, err := m.server.Jsz(nil)
 	if err != nil {
@@ -127,8 +127,8 @@ func (m *Member) healthyWhereLed() (int, error) {
 	return len(leaderless), nil
 }
 
-// Serving returns nil if the server can accept writes now, and otherwise the reason. It is cheap. It also fails during
-// the election of a meta leader, which takes 4 to 9 s.
+// Serving returns nil if the server can accept writes now, and otherwise the reason. It is cheap. It also fails during the
+// election of JetStream's metadata leader, which takes 4 to 9 s.
 func (m *Member) Serving() error {
 	if err := m.failure(); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (m *Member) Serving() error {
 	if m.unresponsive.Load() {
 		return errors.New("storage: not responding")
 	}
-	if len(m.routes()) == 0 { // nats-server keeps reporting a leader for up to 10 s after losing its routes
+	if len(m.routes()) == 0 { // nats-server keeps reporting a metadata leader for up to 10 s after losing its peer connections
 		return fmt.Errorf("cluster: %w", ErrAlone)
 	}
 	if h := m.server.Healthz(&server.HealthzOptions{JSMetaOnly: true}); h.Status != "ok" {

@@ -9,13 +9,14 @@ import "time"
 
 const (
 	// listLedEvery is how often a server records the Raft groups that it leads while a peer is down. Once the peer has
-	// rejoined, the server may already have lost them.
+	// rejoined, the server may already have lost the leadership of those groups.
 	listLedEvery = time.Second
-	// rejoinWindow is the time that a rejoining peer may need to open its routes and receive a heartbeat.
+	// rejoinWindow is how long after a peer rejoins this server tries to win back lost Raft leaderships. It covers the time
+	// that the peer may need to open its connections and receive a heartbeat.
 	rejoinWindow = 5 * time.Second
 )
 
-// reelection campaigns in the Raft groups that this server led until a rejoining peer forced it to step down. The
+// reelection starts elections in the Raft groups that this server led until a rejoining peer forced it to step down. The
 // former leader has the longest log, so it can win.
 type reelection struct {
 	groups       func() (map[string]voter, error) // lists the Raft groups that this server leads
@@ -25,7 +26,8 @@ type reelection struct {
 	rejoinedAt   time.Time // when a peer last rejoined
 }
 
-// add records newly won Raft groups immediately, because a suspected peer may rejoin before the next periodic listing.
+// add records the Raft groups whose leadership this server has just won, because a disconnected peer may rejoin before the
+// next periodic listing.
 func (d *reelection) add(won []*leaderlessGroup) {
 	for _, v := range won {
 		if d.led == nil {
@@ -35,8 +37,9 @@ func (d *reelection) add(won []*leaderlessGroup) {
 	}
 }
 
-// poll records the led groups while peers are disconnected, and campaigns in those lost after a peer rejoins. Without a
-// majority it resets its state: this server is partitioned, and other servers may have taken over.
+// poll records which Raft groups this server leads while peers are disconnected. After a peer rejoins, it starts elections
+// in the groups that this server has lost. Without a majority it resets its state: this server is partitioned, and other
+// servers may have taken over.
 func (d *reelection) poll(now time.Time, majority bool, disconnected int) {
 	if !majority {
 		*d = reelection{groups: d.groups}

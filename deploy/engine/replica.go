@@ -10,8 +10,8 @@ import (
 
 // Replica describes a server's copy of one replicated stream.
 type Replica struct {
-	Account string // the account's public key
-	Name    string // the account's name
+	Account string // public key of the NATS account that owns the stream
+	Name    string // name of the NATS account that owns the stream
 	Stream  string
 	Made    int64 // creation time of the stream, in Unix nanoseconds
 	First   uint64
@@ -64,8 +64,9 @@ func (m *Member) replicasWith(o server.JSzOptions) ([]Replica, error) {
 // ErrBehind means that a local replica has not caught up with its leader.
 var ErrBehind = errors.New("the member has not caught up")
 
-// Held returns the account's storage usage on this server in bytes, for the streams that counts selects. account is a
-// public key. With ErrBehind, the result is a lower bound. Held does not read the disk.
+// Held returns the account's storage usage on this server in bytes, for the streams for which the function counts returns
+// true. account is a public key. If the error is ErrBehind, a replica is lagging and the result is a lower bound. Held does
+// not read the disk.
 func (m *Member) Held(account string, counts func(stream string) bool) (held int64, err error) {
 	all, err := m.HeldByStream(account, counts)
 	for _, bytes := range all {
@@ -74,7 +75,8 @@ func (m *Member) Held(account string, counts func(stream string) bool) (held int
 	return held, err
 }
 
-// HeldByStream returns the account's storage usage in bytes for each selected stream; see Held.
+// HeldByStream returns the bytes that each stream of a NATS account uses on this server, for the streams for which counts
+// returns true. If the error is ErrBehind, a replica is lagging and the sizes are lower bounds.
 func (m *Member) HeldByStream(account string, counts func(stream string) bool) (held map[string]int64, err error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -123,7 +125,7 @@ func (m *Member) StepAside(account, stream string) error {
 	return nil
 }
 
-// Store returns the server's store directory.
+// Store returns the directory in which the server keeps its JetStream data.
 func (s *Supervisor) Store() string { return s.opts.storeDir() }
 
 // LogOf returns the name of the stream's Raft group.
@@ -143,13 +145,13 @@ func (m *Member) LogOf(account, stream string) (string, error) {
 // CatchUp is a replica that is copying messages from its leader. Until it has finished, it serves no reads and cannot lead.
 type CatchUp struct {
 	Account, Stream string
-	Copied          uint64    // messages that the replica holds
-	Remaining       uint64    // sequences up to the end of the leader's snapshot
+	Copied          uint64    // number of messages that the replica already holds
+	Remaining       uint64    // number of sequences left to copy, up to the end of the stream leader's snapshot
 	Reached         time.Time // when the last copied message was originally stored
 }
 
-// CatchUps lists the replicas that are copying messages, and reports whether all others are healthy. It checks every
-// replica, so it is too slow for requests.
+// CatchUps lists the replicas that are copying missed messages from their stream's leader, and reports whether all others
+// are healthy. It checks every replica, so it is too slow to call for each request.
 func (m *Member) CatchUps() (all []CatchUp, othersHealthy bool, err error) {
 	if err := m.joined(); err != nil {
 		return nil, false, err

@@ -23,7 +23,8 @@ func (a *requestedGroups) has(group string) bool {
 	return ok
 }
 
-// trackRequests collects the Raft groups of streams that clients request, until ctx ends or the result is stopped.
+// trackRequests collects the Raft groups of streams that clients request, until ctx ends or the result's stop function is
+// called.
 func (m *Member) trackRequests(ctx context.Context) *requestedGroups {
 	a := &requestedGroups{}
 	ctx, a.stop = context.WithCancel(ctx)

@@ -31,9 +31,9 @@ type resolver struct {
 
 var errDeleted = errors.New("the account was deleted")
 
-// Fetch returns an account's JWT, and fails immediately for a deleted account. nats-server would query its peers for up
-// to 2 s, blocking stream placement and route reads, so late requests for a deleted project would delay all other
-// projects. If the account is recreated, peers send it within syncAccounts.
+// Fetch returns an account's JWT, and fails immediately for a deleted account. nats-server would query its peers for up to 2
+// s, blocking stream placement and reads from peer connections, so late requests for a deleted project would delay all other
+// projects. If the account is recreated, peers send it within the interval syncAccounts.
 func (r resolver) Fetch(public string) (string, error) {
 	if token, err := r.LoadAcc(public); err == nil && token != "" {
 		return token, nil

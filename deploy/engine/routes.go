@@ -10,11 +10,12 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// routeCacheTTL is how long the list of routes is cached while their number is unchanged. A closed route is redialled
-// after a second.
+// routeCacheTTL is how long the list of routes (connections to peers) is cached while their number is unchanged. A closed
+// route is redialled after a second.
 const routeCacheTTL = 500 * time.Millisecond
 
-// routeList caches the routes to peers for frequent polling, because Routez is slow. It is not safe for concurrent use.
+// routeList caches the list of connections to peers (NATS routes) for frequent polling, because nats-server's Routez call is
+// slow. It is not safe for concurrent use.
 type routeList struct {
 	server *server.Server
 	all    []*server.RouteInfo // cached routes, newest first
@@ -32,8 +33,8 @@ func (l *routeList) get(now time.Time) []*server.RouteInfo {
 	return l.all
 }
 
-// members lists each connected peer once, by its newest route, since routes from before a restart may linger. It
-// ignores the system account's dedicated route, which closeSilentRoutes cannot close.
+// members lists each connected peer once, by its newest connection (route), since routes from before a restart may linger.
+// It ignores the system account's dedicated route, which closeSilentRoutes cannot close.
 func (l *routeList) members(now time.Time) (all []route) {
 	for _, r := range l.get(now) {
 		if r.RemoteName != "" && r.Account == "" && !slices.ContainsFunc(all, func(other route) bool { return other.name == r.RemoteName }) {
@@ -43,7 +44,7 @@ func (l *routeList) members(now time.Time) (all []route) {
 	return all
 }
 
-// newest returns when the most recent route was opened.
+// newest returns when the most recent connection to a peer was opened, or the zero time if there is none.
 func (l *routeList) newest(now time.Time) time.Time {
 	if all := l.get(now); len(all) > 0 {
 		return all[0].Start
@@ -54,14 +55,14 @@ func (l *routeList) newest(now time.Time) time.Time {
 // routes lists the currently connected peers.
 func (m *Member) routes() []route { return (&routeList{server: m.server}).members(time.Now()) }
 
-// rejectedRoutes records why a peer's route was last rejected. nats-server reports that only in its log.
+// rejectedRoutes records why a peer's connection (NATS route) was last rejected. nats-server reports that only in its log.
 type rejectedRoutes struct {
 	mu     sync.Mutex
 	reason string
 	at     time.Time
 }
 
-// rejectionTTL is how long a rejected route is reported. Peers redial every second.
+// rejectionTTL is how long the reason for rejecting a peer's connection is still reported. Peers redial every second.
 const rejectionTTL = 10 * time.Second
 
 var rejectionReasons = []struct {
@@ -85,7 +86,8 @@ func (r *rejectedRoutes) observe(text string) {
 	}
 }
 
-// Neighbours returns the names of the connected peers, and the reason for a recently rejected route, or "".
+// Neighbours returns the names of the connected peers, and the reason why a peer's connection was recently rejected, or ""
+// if none was.
 func (m *Member) Neighbours() (names []string, refused string) {
 	for _, r := range m.routes() {
 		names = append(names, r.name)

@@ -13,15 +13,17 @@ import (
 
 const (
 	// runawayPolls is the number of consecutive polls, a second apart, that must find a goroutine indexing the same
-	// block before the scan counts as endless. Indexing usually takes 0.1 s.
+	// JetStream message block before the scan counts as endless. Indexing usually takes 0.1 s.
 	runawayPolls = 3
-	// runawayPollsResponsive replaces runawayPolls while storage still responds, because a busy machine is then the
-	// likelier cause.
+	// runawayPollsResponsive is how many consecutive polls must find the same message block being indexed before the scan
+	// counts as endless, while storage still responds. It exceeds runawayPolls, because a busy machine is then the likelier
+	// cause.
 	runawayPollsResponsive = 5
-	// heapStep is the growth of the heap beyond its previous peak that triggers an inspection of the goroutines.
+	// heapStep is the growth of the heap, in bytes beyond its previous peak, that triggers a search for a goroutine that is
+	// endlessly scanning a corrupt file.
 	heapStep        = 64 << 20
 	maxDumpBytes    = 64 << 20 // size limit of a goroutine dump
-	maxSkippedPolls = 30       // limit on the polls skipped after a slow goroutine profile
+	maxSkippedPolls = 30       // most checks for an endless scan that are skipped after a slow goroutine profile
 )
 
 // runawayScan detects an endless scan caused by a corrupt sequence number. nats-server iterates up to a record's
@@ -29,13 +31,14 @@ const (
 // next write to that stream, which may take a minute, so heap growth also triggers a check.
 // Source: nats-server v2.15.3, server/filestore.go, indexCacheBuf.
 type runawayScan struct {
-	indexing map[string]int // for each block being indexed, the consecutive polls that saw it
-	peakHeap uint64         // heap size at the last inspection for heap growth
-	skip     int            // polls to skip while storage stays unresponsive
+	indexing map[string]int // for each message block being indexed, the number of consecutive polls that saw it
+	peakHeap uint64         // heap size in bytes when heap growth last triggered a goroutine inspection
+	skip     int            // number of polls left that skip the goroutine inspection despite unresponsive storage
 }
 
-// poll reports whether one block has been indexed for too long. That takes a goroutine dump, which stops the world, so
-// poll checks only after heap growth or while storage is unresponsive.
+// poll reports whether nats-server has been indexing one message block for too long. That takes a goroutine dump, which
+// stops the world, so poll checks only after heap growth or while storage is unresponsive (silent). heap is the current heap
+// size in bytes.
 func (r *runawayScan) poll(silent bool, heap uint64) bool {
 	grown := heap >= r.peakHeap+heapStep
 	if grown {
@@ -98,7 +101,7 @@ func indexingCalls(stacks []byte) (calls []string) {
 	return calls
 }
 
-// stacks returns the stacks of all goroutines, up to a limit.
+// stacks returns the stacks of all goroutines, truncated to maxDumpBytes.
 func stacks() []byte {
 	for size := min(1<<20+runtime.NumGoroutine()<<10, maxDumpBytes); ; size = min(4*size, maxDumpBytes) { // start large: each dump stops all goroutines
 		text := make([]byte, size)
@@ -121,7 +124,8 @@ func (o Options) requestFullScan() (err error) {
 	return err
 }
 
-// prepare runs the Prepare hook, in thorough mode if the scan marker file exists, and then removes that file.
+// prepare runs the o.Prepare hook before a server starts. It requests a thorough check of the store if scanMarkerFile
+// exists, and then removes that file.
 func (o Options) prepare() error {
 	mark := filepath.Join(o.Dir, scanMarkerFile)
 	_, err := os.Stat(mark)

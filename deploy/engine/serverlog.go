@@ -18,13 +18,13 @@ import (
 type serverLogger struct {
 	log   *slog.Logger
 	fatal func(error)
-	stall func() // optional; called when a catch-up fails for lack of a leader
+	stall func() // optional; called when a replica finds no stream leader to catch up from
 	// unreadable, if set, is called when a consumer hits a corrupt message in a stream.
 	unreadable   func(stream string)
 	openFailures chan<- corruptStream // optional; receives the streams that fail to open because of corruption
 	diverged     chan<- string        // optional; receives the names of Raft groups whose logs have diverged
 	raftLogs     *raftLogGuard        // optional; protects Raft logs when the disk is full
-	rejected     *rejectedRoutes      // optional; records why a route was rejected
+	rejected     *rejectedRoutes      // optional; records why a peer's connection was rejected
 	replayed     *replayedGroups      // optional; records the Raft groups that replayed a snapshot
 	logLimiter   *logLimiter          // rate-limits warnings and errors; nil logs every line
 	started      time.Time            // when the server started
@@ -136,7 +136,7 @@ func (b serverLogger) write(level slog.Level, format string, v []any) {
 	b.log.LogAttrs(ctx, level, "engine", slog.String("text", text))
 }
 
-// startupPeriod is how long after a member's start the routine lines of the server are logged at a lower level.
+// startupPeriod is how long after the embedded server starts its routine log lines are logged at a lower level.
 const startupPeriod = time.Minute
 
 // Routine log lines of a starting server.
@@ -147,8 +147,8 @@ var (
 	peerNotUpYet  = regexp.MustCompile(`^Error trying to connect to route \(attempt 1\): dial tcp (127\.0\.0\.1)?\S*: connect: connection refused$`)
 )
 
-// startupLevel returns the level of a line that the server logs while a member starts. Members start one after another, so each
-// first finds no peer and no leader.
+// startupLevel returns the log level for a line that nats-server logs during startup, lowering the level of routine lines.
+// Servers start one after another, so it is normal that each first finds no peer and no Raft leader.
 func startupLevel(level slog.Level, text string) slog.Level {
 	if level == slog.LevelInfo && !leaderChange.MatchString(text) || level == slog.LevelWarn && routineAtOpen.MatchString(text) {
 		return slog.LevelDebug

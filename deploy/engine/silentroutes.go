@@ -8,20 +8,22 @@ import (
 	"dms/deploy/engine/internal/natspriv"
 )
 
-// A ping and its response wait behind everything else on their route, under overload for seconds. Closing the route then loses
-// what it has queued, and costs the leaders whose heartbeats it carries. So the server allows every route many unanswered
-// pings, and the member closes the pooled routes to a peer early only if all of them are silent.
+// A ping and its response wait behind all other data on their route (a connection between two servers), which takes seconds
+// under overload. Closing the route then loses its queued data, and deposes the Raft leaders whose heartbeats it carries.
+// nats-server is therefore configured to allow many unanswered pings, and this package closes the pooled routes to a peer
+// early only if all of them are silent.
 
 const (
-	// maxPingsOut unanswered pings make the server close a route.
+	// maxPingsOut is the number of unanswered pings after which nats-server closes a connection to a peer.
 	maxPingsOut = 12
-	// A peer is silent after silentChecks checks in a row without a sign of life. Checks are counted, and not time, since this
-	// process may have been paused.
+	// silentChecks is the number of consecutive checks without data or a ping response after which a peer counts as
+	// unresponsive. Checks are counted instead of time, because this process may have been paused.
 	silentChecks     = 4
 	silentCheckEvery = routePingInterval / silentChecks
 )
 
-// closeSilentRoutes detects hung and partitioned peers. An overloaded member leaves that to the server's timeout.
+// closeSilentRoutes closes the connections to hung or partitioned peers early, until ctx ends. While this server is
+// overloaded, only nats-server's longer ping timeout applies.
 func (m *Member) closeSilentRoutes(ctx context.Context) {
 	t := time.NewTicker(silentCheckEvery)
 	defer t.Stop()
@@ -49,14 +51,14 @@ func (m *Member) closeSilentRoutes(ctx context.Context) {
 	}
 }
 
-// routeHistory is the activity of a route as of the last liveness check.
+// routeHistory is the activity of a connection to a peer (a NATS route) as of the last liveness check.
 type routeHistory struct {
-	received int64 // total bytes received on the route
-	silent   int   // checks since the peer's last sign of life
+	received int64 // total bytes received on this connection to a peer
+	silent   int   // number of consecutive checks without data or a ping response from the peer
 }
 
-// expireIfSilent makes the routes to one peer time out early if none has shown activity for silentChecks checks. It
-// reads their history from before, and writes the updated history to now.
+// expireIfSilent makes the connections (routes) to one peer time out early if none has shown activity for silentChecks
+// checks. It reads their history from the map before, and writes the updated history to the map now.
 func expireIfSilent[R routeConn](routes []R, before, now map[uint64]routeHistory) {
 	alive := false
 	for _, r := range routes {
@@ -75,7 +77,7 @@ func expireIfSilent[R routeConn](routes []R, before, now map[uint64]routeHistory
 	}
 }
 
-// routeConn is the interface of natspriv.Route. Tests substitute it.
+// routeConn is a connection to a peer server, as implemented by natspriv.Route. Tests substitute it.
 type routeConn interface {
 	ID() uint64
 	Received() int64

@@ -29,8 +29,8 @@ func validSnapshot(group string, text []byte) (bool, error) {
 	return bytes.Equal(text[end:], sum.Sum(nil)), nil
 }
 
-// MoveSnapshots moves a Raft group's snapshots out of a stopped server's store, so that the replica is rebuilt from the
-// leader. The snapshots of a corrupt replica would record its missing messages as deleted.
+// MoveSnapshots moves a Raft group's snapshots out of a stopped server's store into the directory to, so that the replica is
+// rebuilt from the group's leader. The snapshots of a corrupt replica would record its missing messages as deleted.
 func MoveSnapshots(store, group, to string) error {
 	from := filepath.Join(store, "jetstream", "*", "_js_", group, "snapshots")
 	all, err := filepath.Glob(filepath.Join(from, "snap.*"))

@@ -23,14 +23,15 @@ type Stalled struct {
 	Account  string `json:"account"`
 	Stream   string `json:"stream"`
 	Last     uint64 `json:"last"`     // last sequence that the replica stores
-	Snapshot uint64 `json:"snapshot"` // last sequence that the snapshot covers
+	Snapshot uint64 `json:"snapshot"` // last sequence that the replica's Raft snapshot covers
 }
 
-// stallTTL is how long a logged catch-up failure makes Stalled search for stalled replicas.
+// stallTTL is how long Member.Stalled keeps searching for stuck replicas after nats-server logs that a replica has no leader
+// to catch up from.
 const stallTTL = 30 * time.Second
 
-// Stalled lists the server's stalled replicas. That requires reading snapshots, so it searches only if a catch-up
-// recently failed for lack of a leader.
+// Stalled lists the server's replicas that lack messages and have no stream leader to fetch them from. That requires reading
+// Raft snapshots, so it searches only if a catch-up recently failed for lack of a leader.
 func (m *Member) Stalled() ([]Stalled, error) {
 	if time.Since(time.Unix(0, m.lastStall.Load())) > stallTTL {
 		return nil, nil
@@ -39,8 +40,8 @@ func (m *Member) Stalled() ([]Stalled, error) {
 	return stalled, err
 }
 
-// Whole is an intact replica of a leaderless stream: it holds every message that its snapshot covers. It cannot win an
-// election while stalled replicas have longer Raft logs.
+// Whole is an intact replica of a leaderless stream: it holds every message that its Raft snapshot covers. It cannot win an
+// election while replicas that lack messages have longer Raft logs.
 type Whole struct {
 	Account string `json:"account"`
 	Stream  string `json:"stream"`
@@ -48,8 +49,8 @@ type Whole struct {
 	Last    uint64 `json:"last"`
 }
 
-// Leaderless lists the local replicas without a leader, split into stalled and intact ones. It reads their snapshots
-// from disk.
+// Leaderless lists the local replicas whose streams have no leader. Those in stalled lack messages that their Raft snapshot
+// covers, and those in whole lack none. It reads the snapshots from disk.
 func (m *Member) Leaderless() (stalled []Stalled, whole []Whole, err error) {
 	found, err := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true})
 	if err != nil {
@@ -126,8 +127,8 @@ func snapshotLast(raftDirs []string, group string) (uint64, error) {
 	return last, nil
 }
 
-// After narrows the range of the intact replica w to start at its first message after sequence. If the stream cannot be
-// read, it returns w unchanged.
+// After returns w with First set to the replica's first message after the given sequence, or to Last+1 if there is none. If
+// the stream cannot be read, it returns w unchanged.
 func (m *Member) After(w Whole, sequence uint64) Whole {
 	s, err := natspriv.OpenStream(m.server, w.Account, w.Stream)
 	if err != nil {
@@ -142,9 +143,9 @@ func (m *Member) After(w Whole, sequence uint64) Whole {
 	return w
 }
 
-// PeersOf returns the PeerID of every member that may hold messages of a stream, this one included:
-// the peers of its Raft group and the members that the cluster has assigned to it. The two sets differ,
-// and have more than three members, while a replica moves.
+// PeersOf returns the PeerID of every server that may hold messages of a stream, this one included: the peers of its Raft
+// group and the servers that the cluster has assigned to it. The two sets differ, and have more than three servers, while a
+// replica moves.
 func (m *Member) PeersOf(account, stream string) ([]string, error) {
 	all, err := m.replicas(server.JSzOptions{Account: account})
 	if err != nil {
@@ -174,8 +175,8 @@ func (m *Member) PeersOf(account, stream string) ([]string, error) {
 // ErrNotStalled means that a replica has gained a leader or more messages since it was reported as stalled.
 var ErrNotStalled = errors.New("the replica is no longer stalled")
 
-// Forward skips the gap between each stalled replica's last message and its snapshot, by marking the missing sequences
-// as deleted. Call it only if no other replica holds any of those messages.
+// Forward unblocks replicas that lack messages which their Raft snapshot covers, by marking the missing sequences as
+// deleted. Call it only if no other replica holds any of those messages.
 func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 	m := s.Member()
 	if m == nil {

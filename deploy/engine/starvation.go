@@ -9,12 +9,13 @@ import (
 
 const (
 	delayEvery = 250 * time.Millisecond
-	// delayWindow is the time over which the scheduling delay is averaged.
+	// delayWindow is the time over which the scheduling delay (how long goroutines wait for a CPU) is averaged.
 	delayWindow = 5 * time.Second
-	// maxDelaySample keeps one long pause, such as a suspended machine, from counting for minutes.
+	// maxDelaySample caps each measurement of the wait for a CPU, so that one long pause, such as a suspended machine, does
+	// not distort the average for minutes.
 	maxDelaySample = 5 * time.Second
-	// starvedDelay is the scheduling delay at which a server counts as CPU-starved. It stays so until the delay falls
-	// below half of this value.
+	// starvedDelay is the average wait for a CPU at which a server counts as CPU-starved. The server stays in that state
+	// until the wait falls below half of this value.
 	starvedDelay = 200 * time.Millisecond
 )
 
@@ -22,14 +23,15 @@ const (
 type Load struct {
 	// SchedulingDelay is how long a goroutine has recently waited for a CPU, in the kernel and in the Go runtime.
 	SchedulingDelay time.Duration
-	// PacedElections is the number of Raft groups whose election is postponed or paced.
+	// PacedElections is the number of Raft groups whose election this server is delaying, so that only a few elections run
+	// at a time.
 	PacedElections int
-	// Overloaded is true while the server is starved of CPU or recovering from many elections. Callers should defer
+	// Overloaded is true while the server is starved of CPU or recovering from many Raft elections. Callers should defer
 	// work that is not urgent.
 	Overloaded bool
 }
 
-// Load returns the member's recent load. It does not block.
+// Load returns the server's recent CPU pressure and backlog of Raft elections. It does not block.
 func (m *Member) Load() Load {
 	return Load{
 		SchedulingDelay: time.Duration(m.delay.Load()),
@@ -38,7 +40,7 @@ func (m *Member) Load() Load {
 	}
 }
 
-// measureDelay estimates the scheduling delay from the lateness of a periodic timer, until ctx ends.
+// measureDelay estimates how long goroutines wait for a CPU from the lateness of a periodic timer, until ctx ends.
 func (m *Member) measureDelay(ctx context.Context) {
 	var s starvation
 	t := time.NewTimer(delayEvery)

@@ -52,8 +52,8 @@ func (m *Member) storage() error {
 	return nil
 }
 
-// unresponsivePolls is the number of polls, a second apart, after which storage counts as unresponsive and goroutines
-// are inspected. A probe normally takes milliseconds.
+// unresponsivePolls is the number of polls, a second apart, for which a storage probe may be pending before storage counts
+// as unresponsive and goroutines are inspected. A probe normally takes milliseconds.
 const unresponsivePolls = 2
 
 // storageProbe measures how long storage has been unresponsive. One lock that is never released eventually blocks all

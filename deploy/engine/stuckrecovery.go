@@ -13,10 +13,11 @@ import (
 // deletes and purges. A restart after the catch-up ends this state.
 // Source: nats-server v2.15.3, server/raft.go, DrainAndReplaySnapshot; server/jetstream_cluster.go, isRecovering in monitorStream.
 
-// replaysSnapshot matches the line that the server logs when it empties the apply queue of a Raft group.
+// replaysSnapshot matches the line that the server logs when it empties a Raft group's queue of committed entries that are
+// not applied yet.
 var replaysSnapshot = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Draining and replaying snapshot`)
 
-// replayedGroups is the set of Raft groups that have drained their apply queue and replayed a snapshot.
+// replayedGroups is the set of Raft groups that have discarded their queue of unapplied entries and replayed a snapshot.
 type replayedGroups struct{ names sync.Map }
 
 func (g *replayedGroups) observe(line string) {
@@ -35,15 +36,17 @@ func (g *replayedGroups) list() map[string]bool {
 	return all
 }
 
-// StuckReplica is a replica that has caught up, but may still be in recovery mode. The server does not expose that mode, so a
-// replica also counts if it retried a catch-up after its recovery had ended.
+// StuckReplica is a replica that has caught up, but may still be in nats-server's startup recovery mode, in which it never
+// compacts its Raft log. The server does not expose that mode, so a replica also counts as stuck if it retried a catch-up
+// after its recovery had ended.
 type StuckReplica struct {
 	Stream string
 	Leader bool
 }
 
-// StuckInRecovery lists the replicas that need a restart of the member. It returns an error while a restart would interrupt a
-// catch-up. The call is cheap unless a replica has retried a catch-up.
+// StuckInRecovery lists the replicas that may be stuck in nats-server's startup recovery mode, which only a server restart
+// ends. It returns an error while a restart would interrupt a catch-up. The call is cheap unless a replica has retried a
+// catch-up.
 func (m *Member) StuckInRecovery() ([]StuckReplica, error) {
 	groups := m.replayed.list()
 	if len(groups) == 0 {

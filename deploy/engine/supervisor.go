@@ -43,7 +43,7 @@ type Supervisor struct {
 	stop context.CancelFunc
 	jobs chan job
 	work sync.WaitGroup // the supervisor's goroutines; Stop waits for them
-	// unreadable receives the names of streams in which the server hit a corrupt message.
+	// unreadable receives the names of streams in which the embedded server hit a corrupt message.
 	unreadable chan string
 	failed     chan error
 
@@ -51,7 +51,7 @@ type Supervisor struct {
 	member     *Member // nil while the server is down
 	down       error   // the reason why the server is down
 	restarts   int
-	beforeWork func(context.Context) (end func()) // the hook that BeforeWork registered
+	beforeWork func(context.Context) (end func()) // runs before the server stops for maintenance; set by BeforeWork
 }
 
 // job is a maintenance task that runs on the store directory while the server is stopped.
@@ -319,7 +319,7 @@ func (s *Supervisor) runBeforeWork(ctx context.Context) (end func()) {
 // Conn returns an in-process connection that reconnects after the server restarts.
 func (s *Supervisor) Conn(opts ...nats.Option) (*nats.Conn, error) { return dial(s, opts) }
 
-// SystemConn is Conn with the credentials of the system account.
+// SystemConn returns an in-process connection to the NATS system account. It reconnects after the server restarts.
 func (s *Supervisor) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(s, s.opts.Keys, opts)
 }

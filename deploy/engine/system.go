@@ -48,8 +48,8 @@ func (m *Member) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
 
 // replica is a local stream replica with the account that owns it.
 type replica struct {
-	account string // the account's public key
-	name    string // the account's name
+	account string // public key of the NATS account that owns the stream
+	name    string // name of the NATS account that owns the stream
 	server.StreamDetail
 }
 
@@ -88,11 +88,11 @@ func (m *Member) Fuller(percent int) bool {
 	if err != nil || m.storage() != nil {
 		return false
 	}
-	return 100*(nodes.Count()-1) >= percent*m.opts.maxAssets() // the meta group does not count towards the limit
+	return 100*(nodes.Count()-1) >= percent*m.opts.maxAssets() // JetStream's metadata group does not count towards the stream limit
 }
 
-// Raftz describes the Raft groups of the account on this member, by account and name. The account
-// is a public key.
+// Raftz returns the state of one NATS account's Raft groups on this server, keyed by account and then by group name. account
+// is the account's public key.
 func (m *Member) Raftz(account string) (server.RaftzStatus, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -103,10 +103,10 @@ func (m *Member) Raftz(account string) (server.RaftzStatus, error) {
 	return nil, nil
 }
 
-// IsClusterLeader reports whether the server is the meta leader, which places streams.
+// IsClusterLeader reports whether the server is JetStream's metadata leader, which assigns streams to servers.
 func (m *Member) IsClusterLeader() bool { return m.storage() == nil && m.server.JetStreamIsLeader() }
 
-// LeadsStream reports whether this server is the stream's leader. account is a public key.
+// LeadsStream reports whether this server is the stream's leader. account is the public key of the stream's NATS account.
 func (m *Member) LeadsStream(account, stream string) bool {
 	return m.storage() == nil && m.server.JetStreamIsStreamLeader(account, stream)
 }
