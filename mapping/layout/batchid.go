@@ -13,20 +13,21 @@ import (
 	"github.com/google/uuid"
 )
 
-// BatchID identifies one bulk request. JetStream stores the ID of an atomic batch and the position in it with every message, so
-// messages whose IDs derive from these two need no header of their own. This requires data format 6.
+// BatchID identifies one bulk send request, which is stored as a JetStream atomic batch. JetStream stores the batch ID and
+// the position in the batch with every message. Message IDs are computed from those two values, so they need no header of
+// their own. This requires version 6 of the DMS data format.
 //
-// It holds the Unix time in milliseconds, in six bytes, and five random bytes.
+// The first six bytes hold the time in Unix milliseconds, and the other five are random.
 type BatchID [11]byte
 
-// batchHeaderLength is the length of an encoded BatchID. It distinguishes a BatchID from the IDs of other atomic
-// batches, which have up to 13 characters, or 36 in earlier versions.
+// batchHeaderLength is the length in characters of an encoded BatchID. It distinguishes a BatchID from the IDs of other
+// atomic batches, which have up to 13 characters, or 36 in earlier DMS versions.
 const batchHeaderLength = 16
 
-// NewBatchID returns the ID for a request that arrives at the given time.
+// NewBatchID returns a new, partly random ID for a bulk send request that arrives at the given time.
 func NewBatchID(now time.Time) (b BatchID) {
 	binary.BigEndian.PutUint64(b[:], uint64(now.UnixMilli())<<16)
-	rand.Read(b[6:]) // never fails
+	rand.Read(b[6:]) // crypto/rand.Read never returns an error
 	return b
 }
 
@@ -36,7 +37,7 @@ func (b BatchID) Header(attempt int) string {
 	return base64.RawURLEncoding.EncodeToString(append(b[:], byte(attempt)))
 }
 
-// MessageID returns the version 7 UUID of the message at a zero-based index.
+// MessageID returns the version 7 UUID of the message at a zero-based index in the batch.
 func (b BatchID) MessageID(index int) dms.MessageID {
 	id := uuid.UUID{6: 0x70, 8: 0x80}
 	copy(id[:6], b[:6])
@@ -45,7 +46,7 @@ func (b BatchID) MessageID(index int) dms.MessageID {
 	return dms.MessageID(id.String())
 }
 
-// BatchIDOf is the inverse of MessageID. It reports false for IDs of another form.
+// BatchIDOf extracts the batch ID from a message ID that BatchID.MessageID created. ok is false for any other message ID.
 func BatchIDOf(message dms.MessageID) (b BatchID, ok bool) {
 	id, err := uuid.Parse(string(message))
 	if err != nil || [3]byte(id[6:9]) != [3]byte{0x70, 0, 0x80} {
@@ -56,7 +57,8 @@ func BatchIDOf(message dms.MessageID) (b BatchID, ok bool) {
 	return b, true
 }
 
-// HasBatchID reports whether the ID of a stored message derives from its batch.
+// HasBatchID reports whether a stored message was sent in a bulk request, so that its message ID is computed from the
+// BatchID in its headers.
 func HasBatchID(m streams.Message) bool {
 	_, ok := idFromBatch(m)
 	return ok

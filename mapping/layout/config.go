@@ -13,33 +13,37 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// This file defines the configuration of every stream in a project's account. A golden test pins them, because a change
-// here changes the on-disk format.
+// This file defines the configuration of every stream in a project's NATS account. A golden test checks these
+// configurations, because a change here changes the on-disk format.
 
 const (
 	Replicas     = 3
 	dedupeWindow = 2 * time.Minute
-	// MaxStored is the maximum size of a stored message. SQS clients send up to 1 MiB of text, which JSON escaping may
-	// double. The rest is for the JSON envelope, tags and headers.
+	// MaxStored is the maximum size in bytes of a stored message. SQS clients send up to 1 MiB of text, which JSON escaping
+	// may double. The rest is for the JSON envelope, tags and headers.
 	MaxStored = 2<<20 + 64<<10
-	// FormerMaxStored is the maximum message size of streams created with data format 2 or earlier.
+	// FormerMaxStored is the maximum message size, in bytes, of streams that were created with version 2 or earlier of the
+	// DMS data format.
 	FormerMaxStored = dms.MaxMessageSize + 64<<10
-	// LargestPayload is the maximum payload size. It leaves room within MaxStored for the headers of a delayed message.
+	// LargestPayload is the maximum payload size in bytes. It leaves room within MaxStored for the headers of a delayed
+	// message.
 	LargestPayload = MaxStored - 4<<10
-	// ConsumerAckWait is the AckWait of the JetStream consumers that served groups in earlier versions. It exceeds the
-	// default visibility timeout by a second, so that a receipt handle expired before its message was redelivered.
+	// ConsumerAckWait is the AckWait of the JetStream consumers that served consumer groups in earlier DMS versions. It
+	// exceeds the default visibility timeout by a second, so that a receipt handle expired before its message was
+	// redelivered.
 	ConsumerAckWait = dms.DefaultAckWait + time.Second
 )
 
-// Immutable attributes of a queue, kept in its stream's metadata.
+// Keys under which the metadata of a queue's stream stores the attributes that the queue was created with. The values never
+// change.
 const (
 	metaName        = "dms.name"
 	metaMode        = "dms.mode"
 	metaDescription = "dms.description"
 	metaMaxConsume  = "dms.max-consume-count"
 	metaKeep        = "dms.keep"
-	metaSQS         = "dms.sqs"     // a JSON object
-	metaCreated     = "dms.created" // epoch milliseconds; the sort key of queue listings
+	metaSQS         = "dms.sqs"     // key of the queue's SQS attributes, stored as a JSON object
+	metaCreated     = "dms.created" // key of the creation time in Unix milliseconds, by which queue listings are sorted
 )
 
 // baseConfig returns the base configuration of all streams: three replicas on disk, a message size limit, and
@@ -96,8 +100,8 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 	return c
 }
 
-// WithRetention sets the retention period of a queue's stream, and the deduplication window, which JetStream limits to
-// that period.
+// WithRetention returns the queue stream configuration c with the given message retention period. It also sets the
+// deduplication window, which JetStream does not allow to exceed the retention period.
 func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.StreamConfig {
 	window := dedupeWindow
 	if _, sqs := c.Metadata[metaSQS]; sqs && c.Metadata[metaMode] == string(dms.FIFO) {
@@ -107,7 +111,8 @@ func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.
 	return c
 }
 
-// ParseQueueConfig is the inverse of QueueConfig.
+// ParseQueueConfig reads a queue's attributes from the stream configuration that QueueConfig built. It returns an error if
+// the stream's metadata is malformed.
 func ParseQueueConfig(ref dms.QueueRef, c jetstream.StreamConfig) (dms.Queue, error) {
 	created, err := strconv.ParseInt(c.Metadata[metaCreated], 10, 64)
 	if err != nil {
@@ -133,8 +138,8 @@ func ParseQueueConfig(ref dms.QueueRef, c jetstream.StreamConfig) (dms.Queue, er
 	return q, nil
 }
 
-// CtlConfig returns the configuration of the control bucket, which stores metadata records that are updated by
-// compare-and-set. It has no age limit, because records must outlive messages. Direct reads are off, because a follower
+// CtlConfig returns the configuration of a project's control bucket: a key-value stream of metadata records that are updated
+// by compare-and-set. It has no age limit, because records must outlive messages. Direct reads are off, because a follower
 // may return a stale record.
 func CtlConfig() jetstream.StreamConfig {
 	c := baseConfig(CtlStream, CtlPrefix+">")
@@ -145,7 +150,7 @@ func CtlConfig() jetstream.StreamConfig {
 	c.AllowRollup = true
 	c.DenyDelete = true
 	c.AllowMsgTTL = true
-	c.AllowAtomicPublish = true // enabled on demand in buckets that earlier versions created
+	c.AllowAtomicPublish = true // a bucket created by an earlier DMS version gets this setting when it first needs it
 	c.RePublish = &jetstream.RePublish{Source: CtlPrefix + ">", Destination: WakeCtl + ">"}
 	return c
 }
@@ -168,8 +173,8 @@ func DelayConfig() jetstream.StreamConfig {
 	return c
 }
 
-// GroupsConfig returns the configuration of the stream that stores the consumer-group journals of all queues of a
-// project.
+// GroupsConfig returns the configuration of the stream that stores the consumer-group journals of all queues of a project. A
+// journal is the log of state changes, such as deliveries and acknowledgements, of a queue's consumer groups.
 func GroupsConfig() jetstream.StreamConfig {
 	c := baseConfig(GroupsStream, JournalPrefix+"*")
 	c.Discard = jetstream.DiscardNew

@@ -15,22 +15,24 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// AsideStream holds copies of unsettled messages, so that the settled messages around them can be purged.
+// AsideStream is the name of the stream that holds copies of messages that some consumer group has not finished with. Once
+// these are copied, the queue's own stream can be purged of them and of the finished messages around them.
 const AsideStream = "aside"
 
 const (
 	asidePrefix  = "n.aside."
-	headerStored = "Dms-Stored" // when the original was stored, in epoch nanoseconds
+	headerStored = "Dms-Stored" // header with the time at which the original message was stored, in Unix nanoseconds
 	storedDigits = 19
 	metaEpoch    = "dms.epoch"
 )
 
-// AsideConfig returns the configuration of AsideStream. It has no age limit, because each queue has its own retention
-// period.
+// AsideConfig returns the configuration of AsideStream, which holds copies of unfinished messages from all queues of a
+// project. The stream has no age limit, because each queue has its own retention period.
 func AsideConfig() jetstream.StreamConfig { return baseConfig(AsideStream, asidePrefix+">") }
 
-// RestoredAside returns the configuration for a restored AsideStream. Its new epoch tells queue coordinators that the
-// stream and their journals were read at different times.
+// RestoredAside returns c, the configuration of the stream of message copies (AsideStream), with a new random restore ID,
+// called the epoch. A changed epoch tells nodes that the stream comes from a backup, which captured it and the
+// consumer-group state at different times.
 func RestoredAside(c jetstream.StreamConfig) jetstream.StreamConfig {
 	metadata := make(map[string]string)
 	maps.Copy(metadata, c.Metadata)
@@ -39,7 +41,8 @@ func RestoredAside(c jetstream.StreamConfig) jetstream.StreamConfig {
 	return c
 }
 
-// AsideEpoch returns the ID of the latest restore of AsideStream, or "" if the stream was never restored.
+// AsideEpoch returns the random ID that the latest restore from a backup wrote to c, the configuration of AsideStream. It
+// returns "" if that stream was never restored.
 func AsideEpoch(c jetstream.StreamConfig) string { return c.Metadata[metaEpoch] }
 
 // CopiesFilter returns the subject filter for all copies of a queue's messages in AsideStream.
@@ -52,7 +55,8 @@ func copyPrefix(id dms.QueueID, seq uint64) string {
 	return asidePrefix + QueueToken(id) + "." + strconv.FormatUint(seq, 10) + "."
 }
 
-// ParseCopySubject returns the sequence number and the subject of a copy's original.
+// ParseCopySubject parses the subject of a message copy in AsideStream, and returns the sequence number and subject of the
+// original message. ok is false for any other subject.
 func ParseCopySubject(subject string) (seq uint64, original string, ok bool) {
 	rest, ok := strings.CutPrefix(subject, asidePrefix)
 	tokens := strings.SplitN(rest, ".", 3)
@@ -63,7 +67,8 @@ func ParseCopySubject(subject string) (seq uint64, original string, ok bool) {
 	return seq, "q." + tokens[0] + "." + tokens[2], err == nil
 }
 
-// CopyOf returns a message as AsideStream stores it. JetStream rejects a second copy.
+// CopyOf returns a copy of queue message m for publishing to AsideStream. A header makes JetStream reject the publish if
+// that stream already has a copy of m.
 func CopyOf(id dms.QueueID, m streams.Message) *nats.Msg {
 	c := nats.NewMsg(copyPrefix(id, m.Seq) + strings.TrimPrefix(m.Subject, "q."+QueueToken(id)+"."))
 	c.Data = m.Payload

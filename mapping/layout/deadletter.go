@@ -21,12 +21,12 @@ type Letter struct {
 	Payload     []byte
 	Failures    int
 	Reason      string
-	RedrivenSeq uint64 // sequence of the redriven copy that failed; 0 if the message was never redriven
+	RedrivenSeq uint64 // sequence number of the copy that failed again after a redrive; 0 if the message was never redriven
 	Lineage     Lineage
 }
 
-// InQueue returns the message to publish to the dead-letter queue target, and its deduplication ID. from is the name of
-// the source queue, and m is the message as stored there.
+// InQueue builds the message that stores l in a dead-letter queue, and returns it with its deduplication ID. target is the
+// dead-letter queue, from is the name of the source queue, and m is the failed message as the source queue stores it.
 func (l Letter) InQueue(target dms.QueueID, from string, m streams.Message) (letter *nats.Msg, id string) {
 	letter, id = l.Message()
 	letter.Subject = MessageSubject(target, SubjectLabels(m.Subject))
@@ -49,8 +49,8 @@ func FailedElsewhere(f streams.Message) (queue string, failures int) {
 	return queue, failures
 }
 
-// redriveSuffix returns the subject and ID suffix for a redriven message that failed again, so that it is not a duplicate of its
-// earlier dead letter.
+// redriveSuffix returns the subject and ID suffix for a redriven message that failed again, so that it is not a duplicate of
+// its earlier dead letter. It returns "" if the message was never redriven.
 func (l Letter) redriveSuffix() string {
 	if l.RedrivenSeq == 0 {
 		return ""
@@ -58,8 +58,8 @@ func (l Letter) redriveSuffix() string {
 	return "-again-" + strconv.FormatUint(l.RedrivenSeq, 10)
 }
 
-// Message returns the message to publish to DeadStream, and its deduplication ID. JetStream rejects a second message
-// with the same subject.
+// Message returns l as a message to publish to the project's dead-letter stream, and its deduplication ID. JetStream rejects
+// a second message with the same subject.
 func (l Letter) Message() (m *nats.Msg, id string) {
 	m = &nats.Msg{
 		Subject: DeadSubject(l.At, l.Seq) + l.redriveSuffix(),
@@ -79,10 +79,11 @@ func (l Letter) Message() (m *nats.Msg, id string) {
 	return m, id
 }
 
-// DeadLetterOf parses the metadata of a stored dead letter from its subject and headers.
+// DeadLetterOf parses the metadata of a stored dead letter from its subject and headers. ok is false if f does not have the
+// subject of a dead letter.
 func DeadLetterOf(f streams.Message) (l dms.DeadLetter, ok bool) {
 	l.Group, l.Sequence, ok = ParseDeadSubject(f.Subject)
-	l.Deliveries, _ = strconv.Atoi(f.Header.Get(headerFailures)) // 0 if the header is missing
+	l.Deliveries, _ = strconv.Atoi(f.Header.Get(headerFailures)) // the count is 0 if the header is missing
 	if reason, err := url.QueryUnescape(f.Header.Get(headerReason)); err == nil {
 		l.Reason = reason
 	}

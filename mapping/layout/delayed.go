@@ -12,14 +12,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The subject of a delayed message encodes the hour in which it is due, and a slot within that hour. The queue
-// coordinator can therefore read only the messages that are due soon.
+// The subject of a delayed message encodes the hour (SlotHour) in which the message is due, and the interval (SlotLength)
+// within that hour. A subject filter can therefore select only the messages that are due soon.
 const (
 	SlotLength = 10 * time.Second
 	SlotHour   = time.Hour
 )
 
-// HeaderDue is when the message becomes visible, in epoch milliseconds.
+// HeaderDue names the header that holds the time at which a delayed message becomes visible, in Unix milliseconds.
 const HeaderDue = "Dms-Due"
 
 // These headers make JetStream republish a delayed message under another subject when it is due. Nodes of earlier
@@ -29,8 +29,9 @@ const (
 	scheduleTarget = "Nats-Schedule-Target"
 )
 
-// Delayed returns the message to publish to DelayStream. The message ID is repeated in HeaderID, because the
-// deduplication ID differs from it if the request has an Idempotency-Key.
+// Delayed builds the message that holds m in DelayStream until m.Delay has passed. target is the queue subject to which the
+// message is then moved. The message ID is also stored in HeaderID, because the deduplication ID differs from the message ID
+// if the request has an Idempotency-Key.
 func Delayed(queue dms.QueueID, id dms.MessageID, target string, m dms.Message, now time.Time) *nats.Msg {
 	due := now.Add(m.Delay)
 	return &nats.Msg{
@@ -73,7 +74,7 @@ func NewDueMessage(f streams.Message) (*DueMessage, error) {
 	return &DueMessage{Message: f, Queue: queue, Due: time.UnixMilli(at)}, nil
 }
 
-// InQueue returns the message to publish to the queue's stream.
+// InQueue converts the delayed message d, which is now due, into the message to publish to its queue's stream.
 func (d *DueMessage) InQueue() *nats.Msg {
 	m := &nats.Msg{Subject: d.Header.Get(HeaderSubject), Data: d.Payload, Header: nats.Header{jetstream.MsgIDHeader: {d.Header.Get(HeaderID)}}}
 	for _, name := range [...]string{HeaderTrace, HeaderKey, HeaderForwarded} {

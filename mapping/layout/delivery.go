@@ -8,7 +8,8 @@ import (
 	"dms/tenancy/stored"
 )
 
-// Delivery is the stored form of dms.DeliveryPolicy.
+// Delivery is the JSON form in which a consumer group's dms.DeliveryPolicy is stored: pause state, rate limit, in-flight
+// limit and retry backoff.
 type Delivery struct {
 	Paused      bool    `json:"paused,omitempty"`
 	Rate        float64 `json:"rate,omitempty"`
@@ -19,7 +20,8 @@ type Delivery struct {
 	stored.Members `json:"-"`
 }
 
-// Policy returns the policy, which is zero if d is nil.
+// Policy converts the stored settings d to a dms.DeliveryPolicy. If d is nil, it returns the zero policy, which imposes no
+// limits.
 func (d *Delivery) Policy() dms.DeliveryPolicy {
 	if d == nil {
 		return dms.DeliveryPolicy{}
@@ -28,7 +30,8 @@ func (d *Delivery) Policy() dms.DeliveryPolicy {
 	return dms.DeliveryPolicy{Paused: d.Paused, Rate: d.Rate, MaxInFlight: d.MaxInFlight, Retry: retry}
 }
 
-// with returns a copy that stores p, or nil if there is nothing to store.
+// with returns the stored form of policy p, keeping any unknown JSON fields of d, which may be nil. It returns nil if p is
+// the zero policy and there are no such fields.
 func (d *Delivery) with(p dms.DeliveryPolicy) *Delivery {
 	next := Delivery{Paused: p.Paused, Rate: p.Rate, MaxInFlight: p.MaxInFlight, RetryMin: int(p.Retry.Min / time.Second), RetryMax: int(p.Retry.Max / time.Second)}
 	if d != nil {
@@ -40,7 +43,8 @@ func (d *Delivery) with(p dms.DeliveryPolicy) *Delivery {
 	return &next
 }
 
-// HTTPTarget is the stored form of dms.HTTPTarget. It has the secret and the Authorization value only in sealed form.
+// HTTPTarget is the stored form of dms.HTTPTarget, the endpoint to which a consumer group pushes its messages. The signing
+// secret and the Authorization header value are stored only in encrypted ("sealed") form.
 type HTTPTarget struct {
 	URL         string `json:"url"`
 	Sealed      string `json:"secret,omitempty"`
@@ -48,7 +52,7 @@ type HTTPTarget struct {
 	Timeout     int    `json:"timeout_seconds,omitempty"`
 	MaxAttempts int    `json:"max_attempts,omitempty"`
 
-	SealedAuthorization string `json:"authorization,omitempty"` // requires data format 7
+	SealedAuthorization string `json:"authorization,omitempty"` // encrypted Authorization header value; requires DMS data format 7
 
 	stored.Members `json:"-"`
 }
@@ -63,7 +67,7 @@ func (t *HTTPTarget) get() *dms.HTTPTarget {
 	}
 }
 
-// with returns a copy of t with the given settings, preserving unknown JSON fields. It returns nil if the argument is
+// with returns a copy of t with the given settings, preserving unknown JSON fields. It returns nil if the parameter to is
 // nil.
 func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
 	if to == nil {
@@ -79,19 +83,22 @@ func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
 	return &next
 }
 
-// UsesDelivery reports whether any group has a delivery policy or an HTTP target, which earlier versions would ignore.
+// UsesDelivery reports whether any consumer group of the queue has a delivery policy or an HTTP target. Earlier DMS versions
+// would ignore both settings.
 func (r *Record) UsesDelivery() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Delivery != nil || g.Target != nil && g.Target.HTTP != nil })
 }
 
-// UsesAuthorization reports whether any HTTP target has an Authorization value, which earlier versions would not send.
+// UsesAuthorization reports whether any consumer group of the queue pushes to an HTTP endpoint with an Authorization header
+// configured. Earlier DMS versions would not send that header.
 func (r *Record) UsesAuthorization() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool {
 		return g.Target != nil && g.Target.HTTP != nil && g.Target.HTTP.SealedAuthorization != ""
 	})
 }
 
-// EverRouted reports whether any group has or once had a filter, a target or a delivery policy.
+// EverRouted reports whether any consumer group of the queue has or once had a message filter, a target (a queue or HTTP
+// endpoint to which DMS pushes its messages) or a delivery policy.
 func (r *Record) EverRouted() bool {
 	return r.HasRouting() || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Revision > 0 })
 }

@@ -34,18 +34,19 @@ const (
 type Receipt struct {
 	Ref         dms.GroupRef
 	Kind        dms.Kind
-	Batch       [16]byte // ID of the consume request
-	Place, Size byte     // zero-based index in the batch, and the batch size
+	Batch       [16]byte // ID of the consume request that returned the message
+	Place, Size byte     // Place is the message's zero-based index in the delivered batch of Size messages
 	Node        [8]byte  // ID of the node process that delivered the message
 	Deliveries  uint32
-	Seq         uint64 // sequence in the stream that the message was read from
-	ConsumerSeq uint64 // nonzero only in receipt handles of earlier versions
+	Seq         uint64 // the message's sequence number in the stream that it was read from
+	ConsumerSeq uint64 // JetStream consumer sequence; nonzero only in receipt handles issued by earlier DMS versions
 	Deadline    time.Time
-	Gen         uint32    // the group's generation, which each seek increments
-	origin      time.Time // when the queue was last restored; in earlier versions, when an extended delivery began
+	Gen         uint32    // the consumer group's generation: how often its position had been reset at the time of delivery
+	origin      time.Time // when the queue was last restored, or zero; in earlier DMS versions, when an extended delivery began
 }
 
-// version returns the lowest handle format version that can encode r, and its plaintext size.
+// version returns the lowest handle format version that can encode r, and the size in bytes of r in that format before
+// encryption.
 func (r Receipt) version() (version byte, size int) {
 	if r.Gen == 0 && r.origin.IsZero() {
 		return handleVersion, receiptSize

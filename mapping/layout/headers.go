@@ -28,8 +28,9 @@ func TraceOf(f streams.Message) string {
 	return ""
 }
 
-// IDOf returns the ID of a stored message. Batched messages, delayed messages and dead letters carry it in HeaderID.
-// Messages of bulk requests derive it from their BatchID.
+// IDOf returns the ID of a stored message. Batched messages, delayed messages and dead letters carry the ID in the HeaderID
+// header. Messages of bulk requests derive the ID from their BatchID. For other messages the ID is the JetStream
+// deduplication ID or, with SQS deduplication, derives from the sequence number.
 func IDOf(f streams.Message) dms.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
 		return dms.MessageID(id)
@@ -53,14 +54,15 @@ func OnceID(text string) string {
 	return OncePrefix + hex.EncodeToString(sum[:])
 }
 
-// SequenceID derives a message ID from the queue and sequence number, for messages whose deduplication ID is reusable.
-// A duplicate send gets the same ID, because JetStream reports the original's sequence.
+// SequenceID derives a message ID from the queue and sequence number. It is used for messages with an SQS deduplication ID,
+// which a client may reuse and which therefore cannot identify a message. A duplicate send gets the same ID, because
+// JetStream reports the original's sequence.
 func SequenceID(queue dms.QueueID, seq uint64) dms.MessageID {
 	return dms.MessageID(uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s %d", queue, seq)).String())
 }
 
-// OriginOf returns the time at which a message was originally sent. Dead letters carry it in a header. For other
-// messages, and dead letters of earlier versions, it is the time of storage.
+// OriginOf returns the time at which a message was originally sent. Dead letters carry that time in a header. For other
+// messages, and dead letters of earlier versions, OriginOf returns the time at which f was stored.
 func OriginOf(f streams.Message) time.Time {
 	if at, err := strconv.ParseInt(f.Header.Get(HeaderOrigin), 10, 64); err == nil {
 		return time.Unix(0, at)
@@ -70,25 +72,26 @@ func OriginOf(f streams.Message) time.Time {
 
 func OriginHeader(sent time.Time) []string { return []string{strconv.FormatInt(sent.UnixNano(), 10)} }
 
-// GroupKeyHash returns the hash by which the queue coordinator identifies the message's group key, or 0 if the message
-// has no key.
+// GroupKeyHash returns the 64-bit hash of the message's group key (like an SQS MessageGroupId), read from the HeaderKey header. It
+// returns 0 if the message has no such header.
 func GroupKeyHash(f streams.Message) uint64 {
 	text := f.Header[HeaderKey]
 	if len(text) != 1 {
 		return 0
 	}
-	key, _ := strconv.ParseUint(text[0], 16, 64) // DMS always writes a valid hash
+	key, _ := strconv.ParseUint(text[0], 16, 64) // the error is ignored because DMS always writes a valid hash
 	return key
 }
 
 // A message's group key is stored in its payload. A header carries a 64-bit hash of the key, which the queue
 // coordinator uses to distinguish keys. Two keys with the same hash would be ordered as one key.
 
-// GroupKeyHeader returns the hash of a group key, encoded as the value of HeaderKey.
+// GroupKeyHeader returns the hash of a message's group key (like an SQS MessageGroupId) in hexadecimal, for use as the value of the
+// HeaderKey header.
 func GroupKeyHeader(key string) string { return strconv.FormatUint(hashKey(key), 16) }
 
-// PayloadKeyHash returns the hash of the group key in a payload, or 0 if it has none. It is for messages stored without
-// HeaderKey.
+// PayloadKeyHash returns the hash of the group key (like an SQS MessageGroupId) in a message's JSON payload, or 0 if there is no key.
+// It is for messages stored without HeaderKey.
 func PayloadKeyHash(payload []byte) uint64 {
 	if key := GroupKeyOf(payload); key != "" {
 		return hashKey(key)
@@ -98,10 +101,10 @@ func PayloadKeyHash(payload []byte) uint64 {
 
 func hashKey(key string) uint64 {
 	sum := sha256.Sum256([]byte(key))
-	return binary.BigEndian.Uint64(sum[:]) | 1 // 0 is reserved for messages without a key
+	return binary.BigEndian.Uint64(sum[:]) | 1 // set the lowest bit, because hash 0 means that a message has no key
 }
 
-// GroupKeyOf reads the group key out of a payload.
+// GroupKeyOf returns the "group_key" field (like an SQS MessageGroupId) of a message's JSON payload, or "" if there is none.
 func GroupKeyOf(payload []byte) string {
 	var m struct {
 		GroupKey string `json:"group_key"`
@@ -110,7 +113,7 @@ func GroupKeyOf(payload []byte) string {
 	return m.GroupKey
 }
 
-// LabelsOf returns the message tags in a payload.
+// LabelsOf returns the "tags" field of a message's JSON payload, or nil if there is none.
 func LabelsOf(payload []byte) []string {
 	var m struct {
 		Tags []string `json:"tags"`

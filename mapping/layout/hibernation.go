@@ -13,18 +13,20 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Stream records a queue's current stream, its hibernation state, and the processes that may use the stream. The zero
-// value means the stream that the queue was created with.
+// Stream records which JetStream stream holds a queue's messages, which node processes may use it, and whether the queue is
+// hibernating (idle and without a stream). The zero value means that the queue still has the stream that it was created
+// with.
 type Stream struct {
-	Number uint32 `json:"number,omitempty"` // number of the current stream, or of the last one while the queue hibernates
-	First  uint32 `json:"first,omitempty"`  // number of the queue's first stream, which may not exist yet
-	// Users are the processes that may use the stream.
+	Number uint32 `json:"number,omitempty"` // numeric suffix of the current stream's name, or of the last stream's while the queue has none
+	First  uint32 `json:"first,omitempty"`  // Number of the queue's first stream: 1 if the queue was created without a stream
+	// Users are the node processes that have registered to use the queue's stream. Each must agree before the idle stream is
+	// deleted.
 	Users []User `json:"users,omitempty"`
-	// Closing identifies a hibernation attempt in progress. A process that starts using the queue clears it, which
-	// aborts the attempt.
+	// Closing is the ID of an attempt in progress to hibernate the queue (delete its idle stream), or "" if there is none. A
+	// process that starts using the queue clears the field, which aborts the attempt.
 	Closing string `json:"closing,omitempty"`
-	// Next is the configuration of the stream to create on resume. It is set only while the queue hibernates and has no
-	// stream.
+	// Next is the JSON configuration of the stream to create when the queue is used again. It is set only while the queue is
+	// hibernating (idle and without a stream).
 	Next json.RawMessage `json:"next,omitempty"`
 
 	stored.Members `json:"-"`
@@ -38,24 +40,25 @@ type User struct {
 	stored.Members `json:"-"`
 }
 
-// Asleep reports whether the queue is hibernating.
+// Asleep reports whether the queue is hibernating (idle and without a stream).
 func (s *Stream) Asleep() bool { return len(s.Next) > 0 }
 
-// NeverWoken reports whether the queue was created in hibernation and never resumed, so it has never had a stream, a
-// coordinator or a journal.
+// NeverWoken reports whether the queue was created without a stream and has not been used since. Such a queue has never had
+// a stream, a coordinating node or stored delivery state.
 func (s *Stream) NeverWoken() bool { return s.Asleep() && s.Number < s.First }
 
-// Admit registers a process as a user of the stream, and aborts any hibernation attempt. It replaces the entry of the
-// node's previous process, which has exited.
+// Admit registers process u as a user of the queue's stream, and aborts any attempt to delete the stream as idle. u replaces
+// the entry of an earlier process of the same node, because that process has exited.
 func (s *Stream) Admit(u User) {
 	s.Closing = ""
 	s.Users = append(slices.DeleteFunc(s.Users, func(have User) bool { return have.Node == u.Node }), u)
 }
 
-// Sleep marks the queue as hibernating. The stream created on resume will continue after seq.
+// Sleep marks the queue as hibernating (idle and without a stream). last and seq are the configuration and the last sequence
+// number of the stream being given up. The queue's next stream will have the same settings and start at seq+1.
 func (s *Stream) Sleep(id dms.QueueID, last jetstream.StreamConfig, seq uint64) {
 	last.Name = NumberedStream(id, s.Number+1)
-	last.Subjects = []string{QueueSubjects(id)} // no name subject: a record now reserves the queue's name
+	last.Subjects = []string{QueueSubjects(id)} // omit NameSubject, because a metadata record now reserves the queue's name
 	last.FirstSeq = seq + 1
 	kept := make(map[string]string)
 	for key, value := range last.Metadata {
@@ -67,14 +70,16 @@ func (s *Stream) Sleep(id dms.QueueID, last jetstream.StreamConfig, seq uint64) 
 	*s = Stream{Number: s.Number, First: s.First, Next: streams.JSON(last), Members: s.Members}
 }
 
-// Unused returns the state of a queue that is created in hibernation, without a stream.
+// Unused returns the Stream value for a new queue that gets no stream until its first use. first is the configuration for
+// that stream.
 func Unused(id dms.QueueID, first jetstream.StreamConfig) Stream {
 	s := Stream{First: 1}
 	s.Sleep(id, first, 0)
 	return s
 }
 
-// Wake marks a hibernating queue as resumed, and advances to the next stream number.
+// Wake marks a queue that was hibernating (idle and without a stream) as active again, and increments s.Number to refer to
+// the queue's new stream.
 func (s *Stream) Wake() { *s = Stream{Number: s.Number + 1, First: s.First, Members: s.Members} }
 
 // NextConfig returns the configuration of the stream to create when the queue resumes from hibernation.

@@ -7,8 +7,8 @@ import (
 	"dms/tenancy/stored"
 )
 
-// Job is the record of a redrive job in the control bucket. It is updated only by compare-and-set: the last writer owns
-// the job, and a previous owner stops at its next update.
+// Job is the stored state of a redrive job, which moves dead letters in the background. It is updated only by
+// compare-and-set: the node that wrote it last owns the job, and a previous owner stops when its next update fails.
 type Job struct {
 	Queue   dms.QueueID  `json:"queue"`
 	Group   dms.GroupID  `json:"group"`
@@ -22,7 +22,7 @@ type Job struct {
 	Skipped int64        `json:"skipped"`
 	Failed  int64        `json:"failed"`
 	Problem string       `json:"problem,omitempty"`
-	Created int64        `json:"created"` // epoch milliseconds
+	Created int64        `json:"created"` // creation time of the job, in Unix milliseconds
 	Updated int64        `json:"updated"`
 
 	FilterErrors dms.SearchFailures `json:"filter_errors,omitzero"`
@@ -30,7 +30,7 @@ type Job struct {
 	stored.Members `json:"-"`
 }
 
-// JobRequest holds the immutable parameters of a job. It preserves the original JSON, because a node of an older
+// JobRequest holds the immutable parameters of a redrive job. It preserves the original JSON, because a node of an older
 // version, which would drop unknown fields, may take the job over.
 type JobRequest struct {
 	dms.Redrive

@@ -6,8 +6,9 @@ import (
 	"dms/mapping/dms"
 )
 
-// Names used by versions up to ca962f0. Those versions served each group of a NORMAL queue with a JetStream consumer,
-// and stored the positions of other groups in cursor records. The queue coordinator migrates both.
+// Names used by DMS releases up to commit ca962f0. Those releases served each consumer group of a NORMAL (non-FIFO) queue
+// with a JetStream consumer, and stored the read positions of other groups in key-value records. Both kinds of state are
+// migrated by the queue coordinator (the node that manages the queue's deliveries).
 
 const (
 	MoverName = "mover"
@@ -30,13 +31,14 @@ func CursorKey(ref dms.GroupRef, kind dms.Kind) string {
 	return store + QueueToken(ref.Queue) + "." + GroupToken(ref.Group)
 }
 
-// TallyKey returns the key of the legacy record that lists which deliveries of a message count as failed attempts.
+// TallyKey returns the key of the metadata record in which earlier DMS versions listed the deliveries of message seq that
+// count as failed attempts for a consumer group.
 func TallyKey(at GroupGeneration, seq uint64) string {
 	return "tally." + QueueToken(at.Queue) + "." + GroupToken(at.Group) + "." + strconv.FormatUint(seq, 10) + generationSuffix("-", at.Gen)
 }
 
-// EarlierKeys returns key patterns that match all legacy records (versions up to ca962f0) of the queue's consumer
-// groups.
+// EarlierKeys returns key patterns that match all metadata records that DMS releases up to commit ca962f0 kept for the
+// queue's consumer groups.
 func EarlierKeys(id dms.QueueID) []string {
 	k := QueueToken(id)
 	return []string{"cursor." + k + ".*", "deadcursor." + k + ".*", "againcursor." + k + ".*", "failed." + k + ".*.*", "tally." + k + ".*.*"}

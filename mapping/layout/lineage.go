@@ -13,22 +13,24 @@ import (
 )
 
 const (
-	headerAccepted  = "Dms-Accepted"   // send time of a delayed message, in epoch nanoseconds
-	headerFormerIDs = "Dms-Former-Ids" // see Lineage.FormerIDs
+	headerAccepted  = "Dms-Accepted"   // header with the send time of a delayed message, in Unix nanoseconds
+	headerFormerIDs = "Dms-Former-Ids" // header with the message's previous IDs, comma-separated, oldest first
 )
 
 // maxFormerIDs limits the number of previous message IDs in the header of a message that is redriven repeatedly.
 const maxFormerIDs = 4
 
-// Lineage is the history that a message keeps when it is stored again, for example as a dead letter.
+// Lineage is the history (send time and previous IDs) that a message keeps when it is stored again, for example as a dead
+// letter.
 type Lineage struct {
-	Accepted time.Time // send time; zero unless the message was delayed
-	// FormerIDs lists the IDs that the message had before it was copied to a target or redriven to a queue, oldest
-	// first, separated by commas.
+	Accepted time.Time // when DMS accepted the message from its sender; zero unless the message was delayed
+	// FormerIDs lists the IDs that the message had before it was forwarded or redriven to a queue, oldest first, separated
+	// by commas.
 	FormerIDs string
 }
 
-// LineageOf reads the lineage of a stored message.
+// LineageOf reads a stored message's history (the send time of a delayed message, and previous message IDs) from its
+// headers. Missing headers give zero fields.
 func LineageOf(m streams.Message) Lineage {
 	l := Lineage{FormerIDs: m.Header.Get(headerFormerIDs)}
 	if text := m.Header.Get(headerAccepted); text != "" {
@@ -39,8 +41,9 @@ func LineageOf(m streams.Message) Lineage {
 	return l
 }
 
-// Renamed returns the lineage for a copy that gets a new message ID, by appending the previous ID. A full list keeps
-// the two oldest IDs, which the producer and the first consumer know, and the latest ones.
+// Renamed returns the history for a copy of a message that gets a new ID: l.FormerIDs with previous appended. If the list
+// then exceeds maxFormerIDs, the third ID is dropped. The two oldest IDs stay because the producer and the first consumer
+// know them.
 func (l Lineage) Renamed(previous dms.MessageID) Lineage {
 	ids := strings.FieldsFunc(l.FormerIDs+","+string(previous), func(r rune) bool { return r == ',' })
 	if len(ids) > maxFormerIDs {
@@ -49,7 +52,7 @@ func (l Lineage) Renamed(previous dms.MessageID) Lineage {
 	return Lineage{FormerIDs: strings.Join(ids, ",")}
 }
 
-// Put adds the lineage to the headers of a message.
+// Put writes the send time and the previous message IDs in l to the message headers h. It omits zero fields.
 func (l Lineage) Put(h nats.Header) {
 	if !l.Accepted.IsZero() {
 		h[headerAccepted] = OriginHeader(l.Accepted)
@@ -59,7 +62,8 @@ func (l Lineage) Put(h nats.Header) {
 	}
 }
 
-// HasID reports whether a stored message has or had the ID, which must be a complete UUID.
+// HasID reports whether id is the current ID of message m, or an ID that m had before it was forwarded or redriven. id must
+// be a complete UUID.
 func HasID(m streams.Message, id dms.MessageID) bool {
 	return IDOf(m) == id || strings.Contains(m.Header.Get(headerFormerIDs), string(id))
 }

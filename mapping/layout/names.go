@@ -15,13 +15,13 @@ import (
 // characters are validated.
 
 const (
-	CtlStream     = "KV_ctl" // compare-and-set records of a project; the name makes it a KV bucket
+	CtlStream     = "KV_ctl" // stream of a project's metadata records; the "KV_" prefix makes it a JetStream key-value bucket
 	CtlPrefix     = "$KV.ctl."
 	DeadStream    = "dead"
 	DelayStream   = "delay"
-	GroupsStream  = "groups" // the journals of all queues
+	GroupsStream  = "groups" // stream that logs the state changes of all consumer groups of a project
 	JournalPrefix = "n.groups."
-	AuditStream   = "audit" // managed by tenancy/audit/trail; does not count towards the quota
+	AuditStream   = "audit" // stream of audit events, managed by tenancy/audit/trail; exempt from the storage quota
 	queuePrefix   = "q_"
 	noTag         = "~"
 	// QueuePrefixSubject matches the subjects of all queue streams, and of no other stream.
@@ -30,17 +30,17 @@ const (
 	WakeCtl            = "wake.ctl."
 	WakeQueue          = "wake.q."
 	WakeDead           = "wake.dead."
-	HeaderID           = "Dms-Id"     // message ID; see IDOf
-	HeaderSubject      = "Dms-Target" // subject to which a delayed message is moved when it is due
+	HeaderID           = "Dms-Id"     // header with the message ID that clients see; see IDOf
+	HeaderSubject      = "Dms-Target" // header with the queue subject to which a delayed message is moved when it is due
 	// HeaderTrace carries the W3C trace context of the send request. Most messages have none.
 	HeaderTrace    = "traceparent"
-	HeaderRequest  = "Dms-Request" // fingerprint of the send request, if it had an Idempotency-Key
-	HeaderKey      = "Dms-Key"     // hash of the message's group key, if it has one
-	headerReason   = "Dms-Reason"  // a dead letter's last failure reason, URL-escaped
+	HeaderRequest  = "Dms-Request" // header with a hash of the send request's content, if the request had an Idempotency-Key
+	HeaderKey      = "Dms-Key"     // header with the hash of the message's group key (like an SQS MessageGroupId), if it has one
+	headerReason   = "Dms-Reason"  // header with a dead letter's last failure reason, URL-escaped
 	headerFailures = "Dms-Failures"
-	headerDeadFrom = "Dms-Dead-From" // name of the source queue, on a message in a dead-letter queue
-	HeaderSource   = "Dms-Source"    // original queue sequence of a message that was redriven to its group
-	HeaderOrigin   = "Dms-Origin"    // a dead letter's original send time, in epoch nanoseconds
+	headerDeadFrom = "Dms-Dead-From" // header with the name of the source queue, on a message in a dead-letter queue
+	HeaderSource   = "Dms-Source"    // header with the sequence number that a redriven dead letter originally had in its queue
+	HeaderOrigin   = "Dms-Origin"    // header with a dead letter's original send time, in Unix nanoseconds
 )
 
 // QueueToken returns the subject token for a queue: its ID without hyphens, 32 hexadecimal digits.
@@ -55,12 +55,12 @@ func Hyphenate(key string) string {
 	return key[:8] + "-" + key[8:12] + "-" + key[12:16] + "-" + key[16:20] + "-" + key[20:]
 }
 
-// StreamName returns the name of a queue's initial stream. Package project resolves this name to the queue's current
-// stream.
+// StreamName returns the name of a queue's initial stream. An idle queue's stream may be deleted and later recreated under
+// another name. Package project resolves the initial name to the queue's current stream.
 func StreamName(id dms.QueueID) string { return queuePrefix + QueueToken(id) }
 
-// NumberedStream returns the name of one of a queue's streams. The initial stream has number 0, and each resume from
-// hibernation increments the number.
+// NumberedStream returns the name of one of a queue's streams. The initial stream has number 0, and the number grows by one
+// each time an idle queue without a stream gets a new one.
 func NumberedStream(id dms.QueueID, number uint32) string {
 	if number == 0 {
 		return StreamName(id)
@@ -68,13 +68,15 @@ func NumberedStream(id dms.QueueID, number uint32) string {
 	return StreamName(id) + "_" + strconv.FormatUint(uint64(number), 10)
 }
 
-// ParseStreamName returns the queue that a stream belongs to; other streams give false.
+// ParseStreamName returns the ID of the queue whose stream is named s. It returns false if s is not the name of a queue's
+// stream.
 func ParseStreamName(s string) (dms.QueueID, bool) {
 	id, _, ok := ParseNumberedStream(s)
 	return id, ok
 }
 
-// ParseNumberedStream is the inverse of NumberedStream.
+// ParseNumberedStream extracts the queue ID and the numeric suffix (0 if absent) from a stream name that NumberedStream
+// built. ok is false for any other name.
 func ParseNumberedStream(s string) (id dms.QueueID, number uint32, ok bool) {
 	key, ok := strings.CutPrefix(s, queuePrefix)
 	key, suffix, numbered := strings.Cut(key, "_")
@@ -91,11 +93,12 @@ func ParseNumberedStream(s string) (id dms.QueueID, number uint32, ok bool) {
 	return id, number, err == nil
 }
 
-// GroupGeneration identifies a consumer group between two seeks. A seek ends all deliveries and resets all failure
-// counts, so a message can be dead-lettered again. Dead-letter subjects and IDs therefore include a nonzero generation.
+// GroupGeneration identifies a consumer group during the period between two seeks (resets of its read position). A seek ends
+// all deliveries and resets all failure counts, so a message can be dead-lettered again. Dead-letter subjects and IDs
+// therefore include the generation, which is the number of seeks so far, unless it is 0.
 type GroupGeneration struct {
 	dms.GroupRef
-	Gen uint32 // number of seeks so far
+	Gen uint32 // generation: how often the consumer group's read position has been reset
 }
 
 func generationSuffix(mark string, gen uint32) string {
@@ -127,7 +130,7 @@ func MessageSubject(id dms.QueueID, labels []string) string {
 	return "q." + QueueToken(id) + "." + strings.Join(sorted, ".")
 }
 
-// QueueOfSubject is the queue a message subject belongs to.
+// QueueOfSubject returns the queue ID in the subject of a queue message. It returns false for any other subject.
 func QueueOfSubject(subject string) (dms.QueueID, bool) {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) != 2+dms.MaxLabels || tokens[0] != "q" || len(tokens[1]) != 32 {
@@ -169,8 +172,9 @@ func LabelFilters(id dms.QueueID, labels []string, match dms.Match) []string {
 	return filters
 }
 
-// LabelSubjects returns subject filters for the messages that have all the given tags: one filter for each way to place
-// the sorted tags in the subject's three tag tokens. No message matches two filters.
+// LabelSubjects returns subject filters for the queue's messages that have all the tags in sorted. A message's subject ends
+// in three tokens for its sorted tags, so there is one filter for each choice of positions for the wanted tags. No message
+// matches two filters.
 func LabelSubjects(id dms.QueueID, sorted []string) []string {
 	var filters []string
 	places := make([]string, dms.MaxLabels)
@@ -194,7 +198,8 @@ func LabelSubjects(id dms.QueueID, sorted []string) []string {
 	return filters
 }
 
-// MatchesLabels reports whether a message with the given tags passes a tag filter.
+// MatchesLabels reports whether a message's tags (labels) include any or all of the tags in filter, as match specifies. An
+// empty filter matches every message.
 func MatchesLabels(filter []string, match dms.Match, labels []string) bool {
 	if len(filter) == 0 {
 		return true
@@ -213,22 +218,23 @@ func MatchesLabels(filter []string, match dms.Match, labels []string) bool {
 
 // Keys in the control bucket, the key-value store for a project's metadata.
 
-// RecordPrefix is the key prefix of queue records in the control bucket.
+// RecordPrefix is the key prefix of the per-queue records in the control bucket (the project's key-value store of metadata).
 const RecordPrefix = "queue."
 
 func RecordKey(id dms.QueueID) string { return RecordPrefix + QueueToken(id) }
 
-// NameKey returns the key of the record that maps a name to a queue ID. A queue gets this record when it first
-// hibernates.
+// NameKey returns the key of the metadata record that maps a queue name to a queue ID. A queue gets this record when it
+// first hibernates (gives up its stream because it is idle).
 func NameKey(name string) string { return "name." + nameHash(name) }
 
-// SleptPrefix is the key prefix of the marker records of queues that have ever hibernated. The markers allow queues
-// without a stream to be listed.
+// SleptPrefix is the key prefix of the marker records of queues that have ever been hibernating (idle and without a stream).
+// The markers allow queues without a stream to be listed.
 const SleptPrefix = "slept."
 
 func SleptKey(id dms.QueueID) string { return SleptPrefix + QueueToken(id) }
 
-// ParseSleptSubject returns the queue ID in the subject of a hibernation marker (see SleptPrefix).
+// ParseSleptSubject returns the queue ID in the subject of a record that marks a queue as having been hibernating (idle and
+// without a stream). It returns false for any other subject.
 func ParseSleptSubject(subject string) (dms.QueueID, bool) {
 	key, ok := strings.CutPrefix(subject, CtlPrefix+SleptPrefix)
 	if !ok || len(key) != 32 {
@@ -238,12 +244,14 @@ func ParseSleptSubject(subject string) (dms.QueueID, bool) {
 	return id, err == nil
 }
 
-// QueueCtlKeys returns key patterns that match all control-bucket records of a queue, except its name record.
+// QueueCtlKeys returns key patterns that match all of a queue's records in the control bucket (the project's key-value store
+// of metadata), except the record that maps the queue's name to its ID.
 func QueueCtlKeys(id dms.QueueID) []string {
 	return append(EarlierKeys(id), RecordKey(id), SleptKey(id), DelayedLabelsKey(id))
 }
 
-// DelayedLabelsKey is the key of the record that lists the tag sets of a queue's delayed messages.
+// DelayedLabelsKey returns the key of the metadata record that lists the tag sets (distinct combinations of message tags) of
+// a queue's delayed messages.
 func DelayedLabelsKey(id dms.QueueID) string { return "delayedtags." + QueueToken(id) }
 
 // LockKey returns the key of the record that implements the named cluster-wide lock.
@@ -251,14 +259,14 @@ func LockKey(name string) string { return "lock." + name }
 
 // Subjects of dead letters and delayed messages.
 
-// DeadSubject returns the subject of a dead letter. The subject holds at most one message, because a group dead-letters
-// a message only once between seeks.
+// DeadSubject returns the subject under which a consumer group stores queue message seq as a dead letter. The subject holds
+// at most one message, because a group dead-letters a message only once between two resets of its read position.
 func DeadSubject(at GroupGeneration, seq uint64) string {
 	return deadFilterPrefix(at.GroupRef) + strconv.FormatUint(seq, 10) + generationSuffix("-", at.Gen)
 }
 
-// ParseDeadSubject returns the group and the message sequence in a subject built by DeadSubject. It ignores a suffix
-// after a hyphen, such as that of a redriven message that failed again.
+// ParseDeadSubject returns the group and the message sequence in a subject built by DeadSubject. It ignores a suffix after a
+// hyphen, such as that of a redriven message that failed again. ok is false for any other subject.
 func ParseDeadSubject(subject string) (group dms.GroupID, seq uint64, ok bool) {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) != 4 || tokens[0] != "dead" || len(tokens[2]) != 32 {
@@ -295,7 +303,8 @@ func RedrivenSubject(ref dms.GroupRef, seq uint64) string {
 	return redrivenFilterPrefix(ref) + strconv.FormatUint(seq, 10)
 }
 
-// RedrivenGroup returns the group in the subject of a redriven message, or "".
+// RedrivenGroup returns the ID of the consumer group to which a dead letter was redriven, given the redriven message's
+// subject. It returns "" if the subject has another form.
 func RedrivenGroup(subject string) dms.GroupID {
 	if tokens := strings.Split(subject, "."); len(tokens) == 5 && len(tokens[3]) == 32 {
 		return dms.GroupID("g-" + Hyphenate(tokens[3]))
@@ -328,10 +337,11 @@ func AllOfSlot(due time.Time) string { return delaySlots(due) + ">" }
 // AllOfHour returns the subject filter for the delayed messages of all queues that are due in the same hour as due.
 func AllOfHour(due time.Time) string { return delayHours(due) + ">" }
 
-// AllDelayed matches the delayed messages of all queues.
+// AllDelayed is the subject filter for the delayed messages of all queues.
 const AllDelayed = "dly.>"
 
-// AllDue matches the delayed messages of all queues that JetStream has republished as due.
+// AllDue is the subject filter for the delayed messages, of all queues, that JetStream has republished because their delay
+// has ended.
 const AllDue = "due.>"
 
 // DelayHour returns the subject filter for the queue's delayed messages that are due in the same hour as due.
@@ -381,8 +391,8 @@ func StreamOf(subject string) string {
 	return ""
 }
 
-// OwnSubject returns a subject filter that only the given queue stream uses, for checking whether the stream still
-// exists. It returns "" for other streams, which are never deleted.
+// OwnSubject returns a subject filter that matches only the given queue stream. Callers look the filter up to check whether
+// the stream still exists. It returns "" for streams that do not belong to a queue, because those are never deleted.
 func OwnSubject(stream string) string {
 	if id, ok := ParseStreamName(stream); ok {
 		return QueueSubjects(id)
@@ -390,7 +400,8 @@ func OwnSubject(stream string) string {
 	return ""
 }
 
-// QueueInSubject returns the queue that owns a dead letter, a delayed message or a copy, or "" if the subject names none.
+// QueueInSubject returns the queue ID in the subject of a dead letter, a delayed message or a message copy in AsideStream.
+// It returns "" if the subject contains no queue ID.
 func QueueInSubject(subject string) dms.QueueID {
 	for token := range strings.SplitSeq(subject, ".") {
 		if len(token) == 32 {

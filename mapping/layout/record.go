@@ -23,12 +23,13 @@ type Record struct {
 	stored.Members `json:"-"`
 }
 
-// Attributes holds the queue attributes that were updated after creation. A nil field is unchanged.
+// Attributes holds the queue attributes that were updated after creation. A nil field means that the attribute still has its
+// creation-time value.
 type Attributes struct {
 	Description *string           `json:"description,omitempty"`
-	MaxConsume  *int              `json:"max_consume_count,omitempty"` // 0 disables dead-lettering
+	MaxConsume  *int              `json:"max_consume_count,omitempty"` // failed attempts before a message is dead-lettered; 0 means never
 	Retention   *int              `json:"retention_hours,omitempty"`
-	Seconds     *int              `json:"retention_seconds,omitempty"` // exact retention period, if it is not a whole number of hours
+	Seconds     *int              `json:"retention_seconds,omitempty"` // retention period in seconds; nil if it is a whole number of hours
 	Keep        *dms.Keep         `json:"keep,omitempty"`
 	SQS         map[string]string `json:"sqs,omitempty"`
 
@@ -72,7 +73,7 @@ func (a *Attributes) ChangeSQS(c dms.SQSChange) {
 		a.MaxConsume = c.MaxConsumeCount
 	}
 	if c.Retention != nil {
-		hours := int((*c.Retention + time.Hour - 1) / time.Hour) // earlier versions read only the hours
+		hours := int((*c.Retention + time.Hour - 1) / time.Hour) // round up, for earlier DMS versions that read only the hours
 		a.Retention, a.Seconds = &hours, nil
 		if seconds := int(*c.Retention / time.Second); seconds%3600 != 0 {
 			a.Seconds = &seconds
@@ -107,30 +108,35 @@ type tagRecord struct {
 type Group struct {
 	ID      dms.GroupID `json:"id"`
 	Name    string      `json:"name"`
-	Created int64       `json:"created"` // epoch milliseconds
-	// Used is set by the first consume request, which also locks the group's tag filter until the next seek.
+	Created int64       `json:"created"` // creation time of the consumer group, in Unix milliseconds
+	// Used is set by the consumer group's first consume request. That request also fixes the group's tag filter, which
+	// cannot change until the group's read position is reset.
 	Used   bool      `json:"used,omitempty"`
-	Labels []string  `json:"labels,omitempty"` // the tag filter, sorted
+	Labels []string  `json:"labels,omitempty"` // the message tags by which the group filters, sorted
 	Match  dms.Match `json:"match,omitempty"`
-	// Freed counts the seeks that unlocked the tag filter, so that the next consume request could set a new one. The
-	// coordinator keeps the same count, and uses it to detect a node with a stale cached record.
+	// Freed counts how often a reset of the group's read position has unlocked its tag filter, allowing the next consume
+	// request to set a new filter. The queue coordinator (the node that manages the queue's deliveries) keeps the same
+	// count, and compares the two to detect a node with a stale copy of this record.
 	Freed uint32 `json:"freed,omitempty"`
-	// Start is the sequence at which the group starts reading; 0 and 1 mean the beginning. Gen is a legacy field: the
-	// number of seeks of a group of a NORMAL queue.
+	// Gen is a legacy field: how often the read position of a NORMAL (non-FIFO) queue's group was reset. Start is the
+	// sequence number at which the group starts reading; 0 and 1 both mean the beginning of the queue.
 	Gen   uint32 `json:"gen,omitempty"`
 	Start uint64 `json:"start,omitempty"`
-	// Since is the queue's first sequence at the time a group without a Start was created, or 0 if unknown. The group's
-	// outcome counters (acknowledged, expired and so on) start at this sequence.
+	// Since is the sequence number of the queue's oldest message at the time the group was created, or 0 if unknown. It
+	// applies to groups without a Start position. The group's outcome counters (messages acknowledged, expired and so on)
+	// count from this message on.
 	Since uint64 `json:"since,omitempty"`
-	// DefaultStart means that the group was created with a target and no explicit start position. Messages before Start
-	// then do not count as consumed, so the group does not cause their deletion.
+	// DefaultStart means that the group was created with a target (a queue or HTTP endpoint to which DMS pushes its
+	// messages) and no explicit start position. Messages before sequence number Start then do not count as consumed, so the
+	// group does not cause their deletion.
 	DefaultStart bool `json:"default_start,omitempty"`
 	// Redriven is set once dead letters have been redriven to this group.
 	Redriven bool `json:"again,omitempty"`
-	// SQS marks the group from which SQS clients receive. Its failed attempts are counted for each message
-	// independently of its batch.
+	// SQS marks the group from which SQS clients receive. In this group, a message's failed attempts are counted
+	// independently of the other messages that were delivered with it.
 	SQS bool `json:"sqs,omitempty"`
-	// Revision counts the changes of Filter, Target and Delivery, so that a coordinator never goes back to older ones.
+	// Revision counts the changes to the group's Filter, Target and Delivery fields, so that the node that delivers the
+	// group's messages never replaces newer settings with older ones.
 	Revision uint32    `json:"revision,omitempty"`
 	Filter   string    `json:"filter,omitempty"`
 	Target   *Target   `json:"target,omitempty"`
@@ -148,14 +154,15 @@ func (r *Record) Find(id dms.GroupID) *Group {
 	return nil
 }
 
-// AddGroups calls AddGroupsWithin with the given limit for ordinary groups, and the default limit for groups with a
-// target.
+// AddGroups adds all the consumer groups to the queue's record, or none if it returns an error. limit is the maximum number
+// of groups from which clients consume. Groups that push to a queue or HTTP endpoint have a separate, default maximum.
 func (r *Record) AddGroups(groups []Group, limit int) error {
 	return r.AddGroupsWithin(groups, tenancy.Limits{GroupsPerQueue: limit})
 }
 
-// AddGroupsWithin adds all groups or none. It skips a group whose ID exists, so it is idempotent. Groups with and
-// without a target have separate limits, and exceeding one limit does not block groups of the other kind.
+// AddGroupsWithin adds all the consumer groups to the queue's record, or none if a name is taken or there would be too many
+// groups. It skips a group whose ID exists, so it is idempotent. Groups that push to a queue or HTTP endpoint are limited
+// separately from other groups, and an excess of one kind does not block the other.
 func (r *Record) AddGroupsWithin(groups []Group, limits tenancy.Limits) error {
 	added := slices.Clone(r.Groups)
 	for _, g := range groups {
@@ -199,7 +206,8 @@ func (r *Record) RemoveGroup(id dms.GroupID) error {
 	return nil
 }
 
-// LockLabels sets the group's tag filter on first use. Later calls must pass the same filter.
+// LockLabels sets the tag filter (labels and match) of consumer group id when the group is first used. Later calls return an
+// error unless they pass the same filter.
 func (r *Record) LockLabels(id dms.GroupID, labels []string, match dms.Match) error {
 	g := r.Find(id)
 	if g == nil {
@@ -212,7 +220,8 @@ func (r *Record) LockLabels(id dms.GroupID, labels []string, match dms.Match) er
 	return nil
 }
 
-// CheckLabels returns an error unless the tag filter equals the group's. labels must be sorted.
+// CheckLabels returns an error unless labels (message tags) and match equal the consumer group's tag filter. labels must be
+// sorted.
 func (g *Group) CheckLabels(labels []string, match dms.Match) error {
 	// With a single tag, "any" and "all" are equivalent.
 	if slices.Equal(g.Labels, labels) && (g.Match == match || len(labels) < 2) {
@@ -227,7 +236,8 @@ func (g *Group) CheckLabels(labels []string, match dms.Match) error {
 // PutTags adds queue tags, and overwrites the values of existing keys.
 func (r *Record) PutTags(tags []dms.Tag) error { return r.PutTagsUpTo(tags, dms.MaxTags) }
 
-// PutTagsUpTo is like PutTags, with a custom limit on the number of tags.
+// PutTagsUpTo adds queue tags, and overwrites the values of existing keys. It returns an error if the number of tags then
+// exceeds most.
 func (r *Record) PutTagsUpTo(tags []dms.Tag, most int) error {
 	for _, t := range tags {
 		i := slices.IndexFunc(r.Tags, func(have tagRecord) bool { return have.Key == t.Key })

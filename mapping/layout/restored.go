@@ -13,12 +13,13 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A restored queue continues after its last sequence in the backup, so it assigns sequences that the original queue has used
-// too. Nothing derived from those sequences may match a new message.
+// A queue restored from a backup numbers new messages from the end of the backup on, so it reuses sequence numbers that the
+// original queue assigned after the backup. Old receipt handles and IDs that contain those numbers must not match the new
+// messages.
 
-// Restored marks the record of a queue that was restored from a backup.
+// Restored describes a queue's restore from a backup. It is stored in the queue's metadata record.
 type Restored struct {
-	At   int64  `json:"at"`   // epoch milliseconds; identifies the restore
+	At   int64  `json:"at"`   // time of the restore in Unix milliseconds; also serves as the ID of the restore
 	Last uint64 `json:"last"` // the queue's last sequence in the backup
 
 	stored.Members `json:"-"`
@@ -31,20 +32,22 @@ func (r *Restored) UnmarshalJSON(b []byte) error {
 }
 func (r Restored) MarshalJSON() ([]byte, error) { return stored.Write(plainRestored(r), r.Members) }
 
-// Stamp marks a receipt as issued after the restore. The receiver is nil for a queue that was never restored.
+// Stamp writes the time of the queue's restore from a backup into receipt, to mark the receipt handle as issued after that
+// restore. It does nothing if r is nil, which means that the queue was never restored.
 func (r *Restored) Stamp(receipt *Receipt) {
 	if r != nil {
 		receipt.origin = time.UnixMilli(r.At)
 	}
 }
 
-// Outdates reports whether a receipt is invalid because it was issued before the restore, for a sequence that may now
-// belong to another message.
+// Outdates reports whether a receipt handle is invalid because it was issued before the queue was restored from a backup,
+// for a sequence number that may now belong to another message. It returns false if r is nil (never restored).
 func (r *Restored) Outdates(receipt Receipt) bool {
 	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != dms.Live || receipt.Seq > r.Last)
 }
 
-// QueueOfRecord returns the queue whose record is stored under the subject.
+// QueueOfRecord returns the ID of the queue whose metadata record is stored under subject. It returns false for any other
+// subject.
 func QueueOfRecord(subject string) (dms.QueueID, bool) {
 	token, ok := strings.CutPrefix(subject, CtlPrefix+RecordPrefix)
 	if !ok {
@@ -53,7 +56,8 @@ func QueueOfRecord(subject string) (dms.QueueID, bool) {
 	return ParseStreamName(queuePrefix + token)
 }
 
-// LetterSource returns the group and the source sequence of a dead letter, in DeadStream or in a dead-letter queue.
+// LetterSource returns the consumer group that dead-lettered m, and the sequence number that m had in its source queue. m
+// may be from DeadStream or from a dead-letter queue. ok is false if m is not a dead letter.
 func LetterSource(m streams.Message) (group dms.GroupID, seq uint64, ok bool) {
 	parts := strings.SplitN(m.Header.Get(jetstream.MsgIDHeader), "-", 4)
 	if len(parts) < 3 || parts[0] != "dead" || len(parts[1]) != 32 {
@@ -65,8 +69,8 @@ func LetterSource(m streams.Message) (group dms.GroupID, seq uint64, ok bool) {
 
 const restoredSuffix = "-restored"
 
-// Detach removes the deduplication ID of a restored message, so that later messages are not discarded as its
-// duplicates. The message ID that clients see does not change.
+// Detach removes the deduplication ID of a message that is being restored from a backup, so that later messages are not
+// discarded as its duplicates. The message ID that clients see does not change.
 func Detach(m *streams.Message) {
 	if id := IDOf(*m); id != "" {
 		m.Header.Set(HeaderID, string(id))
@@ -77,16 +81,19 @@ func Detach(m *streams.Message) {
 	}
 }
 
-// HasClientID reports whether the message is deduplicated by an ID that its sender may use again.
+// HasClientID reports whether the message is deduplicated by an ID that its sender may use again: an Idempotency-Key or an
+// SQS deduplication ID.
 func HasClientID(m streams.Message) bool {
 	return m.Header.Get(HeaderRequest) != "" || strings.HasPrefix(m.Header.Get(jetstream.MsgIDHeader), OncePrefix)
 }
 
-// RestoringKey is the key of the record that holds the ID under which the named queue is being restored.
+// RestoringKey returns the key of the metadata record that holds a queue's new ID while the queue with the given name is
+// being restored from a backup.
 func RestoringKey(name string) string { return "restoring." + nameHash(name) }
 
-// RestoredConfig returns the stream configuration for restoring a queue under a new ID and name. It uses stream number
-// 1, which nodes find only through the queue's record, so the queue is invisible until that record is written.
+// RestoredConfig returns the stream configuration for restoring a queue under a new ID and name. The stream's name has the
+// suffix "_1", which nodes learn only from the queue's metadata record, so the queue is invisible until that record is
+// written.
 func RestoredConfig(c jetstream.StreamConfig, id dms.QueueID, name string) jetstream.StreamConfig {
 	c.Name, c.Subjects, c.FirstSeq, c.Placement = NumberedStream(id, 1), []string{QueueSubjects(id)}, 0, nil
 	c.Metadata = maps.Clone(c.Metadata)

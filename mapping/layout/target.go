@@ -11,10 +11,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// HeaderForwarded marks a copy that was delivered to a target. It is not forwarded again, so targets cannot form a cycle.
+// HeaderForwarded names the header that marks a message that a consumer group forwarded to another queue. Such a message is
+// not forwarded again, which prevents forwarding loops.
 const HeaderForwarded = "Dms-Forwarded"
 
-// Target is the stored form of dms.GroupTarget.
+// Target is the stored form of dms.GroupTarget: the queue or HTTP endpoint to which a consumer group pushes its messages.
 type Target struct {
 	Queue      Destination       `json:"queue"`
 	DeadLetter Destination       `json:"dead_letter,omitzero"`
@@ -25,7 +26,8 @@ type Target struct {
 	stored.Members `json:"-"`
 }
 
-// Destination is the stored form of dms.Destination.
+// Destination is the stored form of dms.Destination: a reference, by ID or by name, to a queue that receives forwarded
+// messages.
 type Destination struct {
 	ID     dms.QueueID `json:"id,omitempty"`
 	Name   string      `json:"name,omitempty"`
@@ -40,7 +42,8 @@ func (d Destination) get() dms.Destination {
 
 func (d *Destination) set(to dms.Destination) { d.ID, d.Name, d.ByName = to.ID, to.Name, to.ByName }
 
-// Routing returns a deep copy of the group's filter, target and delivery policy.
+// Routing returns a deep copy of the group's message filter, target (a queue or HTTP endpoint to which DMS pushes its
+// messages) and delivery policy.
 func (g *Group) Routing() dms.Routing {
 	r := dms.Routing{Filter: g.Filter, Delivery: g.Delivery.Policy()}
 	if t := g.Target; t != nil {
@@ -49,7 +52,8 @@ func (g *Group) Routing() dms.Routing {
 	return r
 }
 
-// SetRouting stores a filter, a target and a delivery policy under the next revision. It never removes a target.
+// SetRouting sets the consumer group's message filter, push target and delivery policy from r, and increments g.Revision. If
+// r.Target is nil, the group keeps its current target.
 func (g *Group) SetRouting(r dms.Routing) {
 	g.Filter, g.Delivery = r.Filter, g.Delivery.with(r.Delivery)
 	g.Revision++
@@ -67,15 +71,18 @@ func (g *Group) SetRouting(r dms.Routing) {
 	g.Target = &t
 }
 
-// HasTargets reports whether any group has a target.
+// HasTargets reports whether any consumer group of the queue has a target (a queue or HTTP endpoint to which DMS pushes its
+// messages).
 func (r *Record) HasTargets() bool { return countTargets(r.Groups) > 0 }
 
-// Forwards reports whether the target of any group may store copies in a queue.
+// Forwards reports whether any consumer group of the queue is configured so that it may forward copies of messages to a
+// queue.
 func (r *Record) Forwards() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Routing().Target.Forwards() })
 }
 
-// HasRouting reports whether any group has a filter, a target or a delivery policy.
+// HasRouting reports whether any consumer group of the queue has a message filter, a target (a queue or HTTP endpoint to
+// which DMS pushes its messages) or a delivery policy.
 func (r *Record) HasRouting() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Filter != "" || g.Target != nil || g.Delivery != nil })
 }
@@ -89,7 +96,8 @@ func countTargets(groups []Group) (n int) {
 	return n
 }
 
-// CheckRoutingSize limits the size of a record, because every change of it is sent to all nodes.
+// CheckRoutingSize returns QuotaExceeded if the queue's consumer groups use filters, push targets or delivery policies, and
+// their JSON exceeds dms.MaxRoutingBytes. The size is limited because every change of r is sent to all nodes.
 func (r *Record) CheckRoutingSize() error {
 	if r.HasRouting() && len(streams.JSON(r.Groups)) > dms.MaxRoutingBytes {
 		return dms.Errorf(dms.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", dms.MaxRoutingBytes)
@@ -97,7 +105,8 @@ func (r *Record) CheckRoutingSize() error {
 	return nil
 }
 
-// IsTopicStream reports whether a stream stores a topic.
+// IsTopicStream reports whether the stream with configuration c belongs to a publish/subscribe topic rather than an ordinary
+// queue.
 func IsTopicStream(c jetstream.StreamConfig) bool {
 	return dms.NewQueue{Name: c.Metadata[metaName]}.IsTopic()
 }

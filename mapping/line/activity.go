@@ -12,10 +12,12 @@ type Failure struct {
 	Reason string `json:"reason"`
 }
 
-// LastFailure returns the latest failure. The journal has no failure times, so At is 0 after a replay.
+// LastFailure returns the consumer group's latest failed delivery attempt, or the zero Failure if there is none. Failure
+// times are not persisted, so At is 0 if the failure was loaded from storage.
 func (l *Line) LastFailure() Failure { return l.lastFailure }
 
-// ReasonOf returns the reason of an unsettled message's last failure.
+// ReasonOf returns the reason for the last failed delivery of message seq, or "" if the message has not failed or the group
+// has finished with it.
 func (l *Line) ReasonOf(seq uint64) string {
 	if m := l.tracked[seq]; m != nil {
 		return m.reason
@@ -23,18 +25,20 @@ func (l *Line) ReasonOf(seq uint64) string {
 	return ""
 }
 
-// Activity counts a group's unsettled messages and FIFO keys by state, to explain why they are still pending.
+// Activity counts a consumer group's unfinished messages and FIFO group keys by state, to explain why they are still
+// pending.
 type Activity struct {
 	Delayed      int   `json:"d,omitempty"`
-	Retrying     int   `json:"r,omitempty"` // messages in flight after an earlier failure
-	OpenKeys     int   `json:"o,omitempty"` // FIFO keys with a deliverable message
-	ClosedKeys   int   `json:"c,omitempty"` // FIFO keys without a deliverable message
+	Retrying     int   `json:"r,omitempty"` // number of messages in flight after an earlier failure
+	OpenKeys     int   `json:"o,omitempty"` // number of FIFO keys whose next message can be delivered now
+	ClosedKeys   int   `json:"c,omitempty"` // number of FIFO keys whose next message cannot be delivered now
 	BlockedKeys  int   `json:"b,omitempty"`
-	BlockedSince int64 `json:"s,omitempty"` // the earliest BlockedKey.Since
+	BlockedSince int64 `json:"s,omitempty"` // earliest first delivery of a failed message that blocks a FIFO key, in Unix milliseconds
 	LastFailure  int64 `json:"f,omitempty"`
 }
 
-// AddActivity adds the counts for all messages with a sequence of at least first to a.
+// AddActivity adds l's counts of delayed and retrying messages, and of FIFO keys by state, to a. It ignores messages with a
+// sequence number below first. now is in Unix milliseconds.
 func (l *Line) AddActivity(a *Activity, now int64, first uint64) {
 	a.LastFailure = max(a.LastFailure, l.lastFailure.At)
 	for seq, m := range l.tracked {
@@ -60,7 +64,7 @@ func (l *Line) AddActivity(a *Activity, now int64, first uint64) {
 	}
 }
 
-// HasKey reports whether a FIFO group has waiting or in-flight messages with the group key.
+// HasKey reports whether a FIFO group has waiting or in-flight messages with the given group key hash.
 func (l *Line) HasKey(key uint64) bool { return l.orderedKeys[key] != nil }
 
 // BlockedKey describes a FIFO group key whose first message has failed, which blocks the later ones.
@@ -69,14 +73,14 @@ type BlockedKey struct {
 	Seq      uint64 `json:"seq"`
 	Failures int    `json:"failures"`
 	Reason   string `json:"reason"`
-	Behind   uint64 `json:"behind"` // number of later messages with this key that have been read
-	Since    int64  `json:"since"`  // time of the failed message's first delivery
+	Behind   uint64 `json:"behind"` // number of messages read so far that wait behind the failed message
+	Since    int64  `json:"since"`  // time of the failed message's first delivery, in Unix milliseconds
 	InFlight bool   `json:"in_flight"`
-	Next     int64  `json:"next"` // when the delay or visibility timeout ends; 0 if deliverable now
+	Next     int64  `json:"next"` // end of the message's delay or visibility timeout, in Unix milliseconds; 0 if deliverable now
 }
 
 // BlockedKeys yields, in no particular order, the FIFO keys whose first message has failed. It ignores messages before
-// sequence first.
+// sequence first. now is in Unix milliseconds.
 func (l *Line) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
 	return func(yield func(BlockedKey) bool) {
 		for m := range l.keyHeads(first) {
@@ -110,14 +114,15 @@ func (l *Line) countOfKey(key uint64) uint64 {
 	return n
 }
 
-// keyHeads yields the earliest tracked message of each FIFO key, ignoring messages before sequence first.
+// keyHeads yields, for each FIFO group key, the earliest unfinished message that l holds in memory. It ignores sequence
+// numbers below first.
 func (l *Line) keyHeads(first uint64) iter.Seq[*message] {
 	first = max(first, l.purged+1)
 	return func(yield func(*message) bool) {
 		if !l.ordered {
 			return
 		}
-		unread := make(map[uint64]*message) // known only from the journal, so possibly missing from orderedKeys
+		unread := make(map[uint64]*message) // by key, the first message beyond the read position; orderedKeys may lack it
 		for _, seq := range l.ahead {
 			if m := l.tracked[seq]; seq >= first && unread[m.key] == nil {
 				unread[m.key] = m

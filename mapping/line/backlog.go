@@ -4,35 +4,36 @@ package line
 // other keys. Only the first messages of such a key are tracked individually. The rest are kept as sequence ranges: the
 // key's backlog. Backlogs are not journaled, because rereading the stream rebuilds them.
 
-// MaxBacklog limits the total number of messages in a group's per-key backlogs. Each new coordinator must reread them
-// to learn their keys.
+// MaxBacklog limits how many waiting messages a consumer group may keep in compact form, as sequence ranges per message group
+// key. The ranges are not persisted, so a node that takes over the queue must reread all these messages to learn their keys.
 const MaxBacklog = 2_000_000
 
 // backlogs holds, for each group key, the sequence ranges of the waiting messages that are not tracked individually.
 type backlogs struct {
-	byKey    map[uint64]Runs // sequence ranges by group key; never empty
+	byKey    map[uint64]Runs // sequence ranges of waiting messages by group key hash; no entry is empty
 	runs     int
 	messages uint64
 }
 
-// backlogThresholds holds the two thresholds that must both be reached before a key's further messages are kept only as sequence
-// ranges.
+// backlogThresholds decides when a Line saves memory by keeping a message group key's further messages only as sequence ranges,
+// instead of one entry each. Both thresholds must be reached.
 type backlogThresholds struct {
-	tracked int // threshold for the tracked messages of all keys
-	perKey  int // threshold for the waiting messages of one key
+	tracked int // number of messages in memory, over all keys, from which further ones may be kept as ranges
+	perKey  int // number of waiting messages of one key from which its further ones may be kept as ranges
 }
 
 // HasBacklog reports whether any group key has waiting messages that are kept only as sequence ranges.
 func (l *Line) HasBacklog() bool { return l.backlogs.runs > 0 }
 
-// joinsBacklog reports whether the key's next message is added to its backlog ranges instead of being tracked
-// individually. A queue without group keys needs no backlog, because there are no other keys to read ahead for.
+// joinsBacklog reports whether the next message with the given message group key is kept only in that key's compact sequence
+// ranges (its backlog), instead of getting its own entry. This leaves memory for reading ahead to other keys, so it is never
+// done in a queue without keys.
 func (l *Line) joinsBacklog(key uint64) bool {
 	return l.backlogs.byKey[key] != nil || l.keyed && len(l.tracked) >= min(l.thresholds.tracked, l.Room()/2) && l.waitingBefore(key, l.read) >= l.thresholds.perKey
 }
 
-// waitingBefore returns how many tracked messages of the key await delivery. In a FIFO group, only those before seq
-// count.
+// waitingBefore returns how many messages with the given message group key have an entry in memory and await delivery. In a FIFO
+// group, only those before seq count.
 func (l *Line) waitingBefore(key, seq uint64) int {
 	if k := l.orderedKeys[key]; k != nil {
 		return k.waitingBefore(seq)
@@ -43,11 +44,13 @@ func (l *Line) waitingBefore(key, seq uint64) int {
 	return 0
 }
 
-// refillFromBacklogs moves messages from the backlog ranges to individual tracking, for keys with few tracked messages
-// left, so that a batch of the given size can be filled.
+// refillFromBacklogs takes waiting messages that are kept only as sequence ranges, and gives them their own entries so that
+// they can be delivered. It does so for each message group key that has few such entries left. batch is the number of messages
+// that the next delivery needs.
 func (l *Line) refillFromBacklogs(batch int) {
 	for key, runs := range l.backlogs.byKey {
-		// A FIFO key has only one batch in flight, so it never needs more capacity than when its backlog began.
+		// A FIFO group skips the capacity check: a key has only one batch in flight, so it never needs more entries than
+		// when its backlog began.
 		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.thresholds.perKey, batch) && (l.ordered || len(l.tracked) < MaxKnown && len(l.tracked)-len(l.ahead) < l.Room()) {
 			seq := runs[0][0]
 			l.backlogs.removeOf(key, Run{seq, seq})
@@ -57,7 +60,7 @@ func (l *Line) refillFromBacklogs(batch int) {
 	}
 }
 
-// add adds a message to the backlog of its key.
+// add adds sequence number seq to the ranges of waiting messages with the given message group key.
 func (b *backlogs) add(key, seq uint64) {
 	if b.byKey == nil {
 		b.byKey = make(map[uint64]Runs)

@@ -2,16 +2,17 @@ package line
 
 import "math/bits"
 
-// SetBackoff sets the redelivery delay after a visibility timeout that counts as a failure. delay receives the failure
-// count including that one, and returns milliseconds; nil means no delay. The journal stores the resulting times, not
-// this setting.
+// SetBackoff sets the function that computes the redelivery delay after a visibility timeout that counts as a failed
+// attempt. delay receives the message's number of failures, including that timeout, and returns milliseconds. A nil delay
+// means immediate redelivery. The resulting redelivery times are persisted, but this setting is not.
 func (l *Line) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
 
-// PreferFresh makes Next return never-delivered messages before all others. The journal does not store this setting.
+// PreferFresh sets whether Next returns never-delivered messages before all others. The setting is not persisted.
 func (l *Line) PreferFresh(on bool) { l.preferFresh = on }
 
-// backOff requeues those messages of the timeout operation o that get a backoff delay, with one operation per failure
-// count. It returns o reduced to the remaining messages.
+// backOff applies the retry backoff to o, a pending operation that requeues the timed-out messages of batch b. It requeues
+// the messages that need a delay itself, with one operation per failure count. It returns o with only the other messages,
+// for the caller to apply.
 func (l *Line) backOff(b *batch, o Op, now int64) Op {
 	if l.backoff == nil {
 		return o
@@ -38,18 +39,21 @@ func (l *Line) backOff(b *batch, o Op, now int64) Op {
 	return o
 }
 
-// only restricts a timeout operation to the batch indexes in a bitmask.
+// only returns a copy of the requeue operation o that affects only the messages selected by places. Bit i of places selects
+// message i of the batch.
 func (o Op) only(places uint16) Op {
 	o.Places, o.Charged, o.Late = o.Places&places, o.Charged&places, o.Late&places
 	return o
 }
 
-// HasDelayed reports whether a message waits for a delay to end.
+// HasDelayed reports whether any message is scheduled for later delivery because its delivery delay or retry delay has not
+// ended.
 func (l *Line) HasDelayed() bool { return l.has(delayed) }
 
-// NotePaced records the time of a rate-limited delivery. The journal stores the latest time, so that a new coordinator
-// knows when the next delivery is allowed.
+// NotePaced records that a delivery subject to the group's rate limit took place at now, in Unix milliseconds. The latest
+// such time is persisted, so that a node that takes over the queue knows when the next delivery is allowed.
 func (l *Line) NotePaced(now int64) { l.paced, l.pacedUnsaved = max(l.paced, now), true }
 
-// Paced returns the time of the latest rate-limited delivery, or 0.
+// Paced returns the time of the latest delivery that was subject to the group's rate limit, in Unix milliseconds, or 0 if
+// there was none.
 func (l *Line) Paced() int64 { return l.paced }

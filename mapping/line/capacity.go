@@ -8,32 +8,34 @@ import (
 // The coordinator limits how many messages a Line tracks in memory. Messages that were read but never delivered can be
 // evicted. The state is then the same as after a journal replay, and they are read again later.
 
-// Approximate heap sizes in bytes.
+// Approximate heap sizes, in bytes, of a Line and of each item that it holds. Footprint uses them to estimate memory use.
 const (
 	lineCost    = 1200
 	messageCost = 130
-	slotCost    = 30 // per map slot; Go maps never shrink
+	slotCost    = 30 // bytes per map entry, counted at the peak size because Go maps never shrink
 	keyCost     = 90
 	runCost     = 24
 	batchCost   = 200
 
-	// EntryCost is the size of a tracked message that has a group key of its own.
+	// EntryCost is the approximate memory, in bytes, that a Line needs for one message whose message group key no other message
+	// shares.
 	EntryCost = messageCost + keyCost + 2*slotCost
 )
 
 // window holds the capacity and memory accounting for the messages that a Line tracks.
 type window struct {
-	capacity int    // limit on tracked entries; 0 means MaxKnown
-	scanned  uint64 // highest read position before Shed rewound it
-	slots    int    // peak number of map entries that Footprint has observed
+	capacity int    // maximum number of messages and sequence ranges to keep in memory; 0 means MaxKnown
+	scanned  uint64 // highest sequence number that had been read before Shed evicted messages
+	slots    int    // peak total number of entries in the Line's maps, as observed by Footprint
 	reasons  int    // total bytes of the tracked messages' failure reasons
 }
 
-// SetRoom sets the capacity: the number of tracked messages and backlog ranges at which Full returns true. It evicts
-// nothing.
+// SetRoom sets how many entries (single messages, or ranges of waiting messages) l may hold in memory before Full returns
+// true. Lowering the number evicts nothing.
 func (l *Line) SetRoom(entries int) { l.window.capacity = max(entries, 1) }
 
-// Room returns the capacity for tracked messages that SetRoom has set, at most MaxKnown.
+// Room returns how many entries (single messages, or ranges of waiting messages) l may hold in memory: the value given to
+// SetRoom, with MaxKnown as the default and the maximum.
 func (l *Line) Room() int {
 	if l.window.capacity == 0 {
 		return MaxKnown
@@ -41,12 +43,12 @@ func (l *Line) Room() int {
 	return min(l.window.capacity, MaxKnown)
 }
 
-// Tracked returns the number of messages and backlog ranges in memory, up to the read position. Later messages,
-// replayed from the journal, must not use up the capacity, because a FIFO group can deliver them only after reading up
-// to them.
+// Tracked returns the number of entries (single messages, or ranges of waiting messages) that count against l's memory
+// capacity. It excludes messages that were loaded from saved state and lie beyond the stream read position. If those filled
+// the capacity, a FIFO group could never read far enough to deliver them.
 func (l *Line) Tracked() int { return len(l.tracked) - len(l.ahead) + l.backlogs.runs }
 
-// Pinned estimates how many tracked messages cannot be evicted, because they are in flight or were requeued.
+// Pinned estimates how many messages cannot be evicted from memory, because they are in flight or were requeued.
 func (l *Line) Pinned() int {
 	return min(l.inFlight+len(l.lists[prompt])+len(l.lists[retry])+len(l.lists[delayed]), l.Tracked())
 }
@@ -76,9 +78,10 @@ func (m *message) evictable() bool {
 	return m.batch == nil && m.ticket == 0 && m.failures == 0 && m.notBefore == 0
 }
 
-// Shed evicts undelivered messages by rewinding the read position, until at most keep such messages and backlog ranges
-// remain. It reports whether the position moved. Redriven messages are never evicted, because their keys block live
-// messages.
+// Shed frees memory by evicting never-delivered messages, and moves the stream read position back so that they are read
+// again later. keep is the maximum number of evictable entries (messages or ranges of them) to retain. It reports whether
+// anything was evicted. Redriven dead letters are never evicted, because they must keep blocking the queue's messages with
+// the same message group key.
 func (l *Line) Shed(keep int) bool {
 	if l.redriven || l.ledger.Shared || l.Tracked() <= keep {
 		return false
@@ -122,10 +125,12 @@ func (l *Line) rewind(to uint64) {
 	l.read, l.window.scanned = to, max(l.window.scanned, l.read)
 }
 
-// Scanned returns the sequence up to which every message is settled, tracked, or was evicted by Shed.
+// Scanned returns the sequence number up to which the stream has been examined. Every message up to it is settled
+// (acknowledged or otherwise finished), is held in memory, or was read and then evicted by Shed.
 func (l *Line) Scanned() uint64 { return l.nextUnsettled(max(l.read, l.window.scanned)) - 1 }
 
-// ShedFrom counts the evicted messages with a sequence of at least first that have not been reread.
+// ShedFrom counts the messages that Shed evicted from memory and that have not been read from the stream again. It ignores
+// sequence numbers below first.
 func (l *Line) ShedFrom(first uint64) int {
 	from, to := max(first, l.read+1, l.floor+1, l.purged+1), l.window.scanned
 	if from > to {
@@ -136,7 +141,8 @@ func (l *Line) ShedFrom(first uint64) int {
 	return int(to-from+1-l.settled.Count(from)+l.settled.Count(to+1)) - (j - i)
 }
 
-// ForgetBatches drops all batch state if nothing is in flight. It is for groups that issue no receipt handles.
+// ForgetBatches frees the state kept about delivered batches, provided that no message is in flight. That state serves to
+// check receipt handles, so call it only for consumer groups that issue none.
 func (l *Line) ForgetBatches() {
 	if l.inFlight == 0 && len(l.timers) > 0 {
 		clear(l.batches)

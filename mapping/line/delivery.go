@@ -4,8 +4,8 @@ import (
 	"slices"
 )
 
-// Lease marks messages as in flight in batch id, with a visibility timeout that expires at until. seqs must be the
-// result of Next, or a prefix of it.
+// Lease marks the messages seqs as in flight in a new batch with the given id. now is the delivery time and until is the end
+// of the visibility timeout, both in Unix milliseconds. seqs must be the result of Next, or a prefix of that result.
 func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
 	l.advance(seqs)
 	for part := range slices.Chunk(seqs, partSize) {
@@ -31,10 +31,11 @@ func (l *Line) leasePart(id uint64, now, until int64, seqs []uint64) {
 type Delivery struct {
 	Seq      uint64
 	Failures int   // failed attempts before this delivery
-	First    int64 // time of the first delivery
+	First    int64 // time of the message's first delivery, in Unix milliseconds
 }
 
-// Leased returns a batch's messages and visibility deadline, or nil unless all of them are still in flight.
+// Leased returns the messages delivered in batch id, and the end of their visibility timeout in Unix milliseconds. It
+// returns nil and 0 if the batch is unknown or any of its messages is no longer in flight.
 func (l *Line) Leased(id uint64) (all []Delivery, until int64) {
 	if l.batches[id] == nil {
 		return nil, 0
@@ -51,7 +52,7 @@ func (l *Line) Leased(id uint64) (all []Delivery, until int64) {
 	return all, l.batches[id].until
 }
 
-// Given returns the time at which a message was delivered in batch id, or 0 if the batch is unknown.
+// Given returns the time at which message seq was delivered in batch id, in Unix milliseconds, or 0 if the batch is unknown.
 func (l *Line) Given(id, seq uint64) int64 {
 	if b, _ := l.find(id, seq); b != nil {
 		return b.delivered
@@ -59,7 +60,8 @@ func (l *Line) Given(id, seq uint64) int64 {
 	return 0
 }
 
-// BatchOf returns the batch in which a message is in flight.
+// BatchOf returns the ID of the delivered batch in which message seq is in flight, or 0 and false if the message is not in
+// flight.
 func (l *Line) BatchOf(seq uint64) (id uint64, inFlight bool) {
 	if m := l.tracked[seq]; m != nil && m.batch != nil {
 		return m.batch.id, true
@@ -69,18 +71,19 @@ func (l *Line) BatchOf(seq uint64) (id uint64, inFlight bool) {
 
 func fullMask(n int) uint16 { return 1<<n - 1 }
 
-// Fate is the status of a delivery.
+// Fate is the status of one delivery of a message: in flight, acknowledged, failed by the client, or ended otherwise.
 type Fate int
 
 const (
-	Ended   Fate = iota // timed out or requeued
-	Held                // still in flight
-	Settled             // acknowledged with this delivery's receipt handle
-	Failed              // failed or released by the client
+	Ended   Fate = iota // the delivery timed out, or the server requeued the message
+	Held                // the message is still in flight
+	Settled             // the message was acknowledged with this delivery's receipt handle
+	Failed              // the client reported a failure or released the message for redelivery
 )
 
-// find returns the batch of a delivery, and a bitmask with the message's index in it. Deliveries migrated from the
-// JetStream consumers of earlier versions are looked up by sequence, because their batch IDs are unknown.
+// find looks up the delivery of message seq in batch id. It returns the batch and the mask 1<<i, where i is the message's
+// index in the batch. The mask is 0 if there is no such delivery. Deliveries migrated from earlier DMS versions are found by
+// seq alone, because their batch IDs are unknown.
 func (l *Line) find(id, seq uint64) (*batch, uint16) {
 	for offset := range maxParts {
 		if b := l.batches[partID(id, offset)]; b != nil {
@@ -114,8 +117,8 @@ func (l *Line) Fate(id, seq uint64) Fate {
 	return Settled
 }
 
-// Knows reports whether the batch is still tracked. A batch is dropped as soon as all its messages are acknowledged
-// with its own receipt handles.
+// Knows reports whether l still has state for the delivered batch id. A batch is dropped as soon as all its messages are
+// acknowledged with the receipt handles issued for that batch.
 func (l *Line) Knows(id uint64) bool {
 	for range l.parts(id) {
 		return true
@@ -123,21 +126,22 @@ func (l *Line) Knows(id uint64) bool {
 	return false
 }
 
-// First reports whether a message is the first in-flight message of its group key in its batch.
+// First reports whether message seq is in flight in batch id, and no earlier message of that batch with the same message group
+// key is still in flight.
 func (l *Line) First(id, seq uint64) bool {
 	m := l.firstOfKey(id, seq)
 	return m != nil && m.seq == seq
 }
 
-// CanSettleUnknown reports whether a delivery from an unknown batch can be acknowledged, which requires that the
-// message is not in flight to another consumer. Such a delivery comes from an earlier version, or from a coordinator
-// that crashed before journaling it.
+// CanSettleUnknown reports whether message seq can be acknowledged although l does not know batch id, in which it was
+// delivered. The group must be non-FIFO, and the message must be waiting for delivery. Unknown batches come from an earlier
+// DMS version, or from a node that crashed before saving the delivery.
 func (l *Line) CanSettleUnknown(id, seq uint64) bool {
 	m := l.tracked[seq]
 	return !l.ordered && m != nil && m.batch == nil && !l.isExhausted(m) && !l.Knows(id)
 }
 
-// FailuresOf returns a message's number of failed attempts, or 0 if it is not tracked.
+// FailuresOf returns the number of failed delivery attempts of message seq, or 0 if l does not hold the message in memory.
 func (l *Line) FailuresOf(seq uint64) int {
 	if m := l.tracked[seq]; m != nil {
 		return m.failures
@@ -148,7 +152,8 @@ func (l *Line) FailuresOf(seq uint64) int {
 // Settle acknowledges the delivery of message seq in batch id.
 func (l *Line) Settle(id, seq uint64) { l.SettleAs(id, seq, Acknowledged) }
 
-// SettleAs is like Settle, but counts the message under outcome o instead of Acknowledged.
+// SettleAs finishes message seq, delivered in batch id, so that it is not delivered again. The group's statistics count the
+// message under outcome o.
 func (l *Line) SettleAs(id, seq uint64, o Outcome) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opSettle, Batch: b.id, Places: bit, outcome: o})
@@ -157,31 +162,32 @@ func (l *Line) SettleAs(id, seq uint64, o Outcome) {
 	}
 }
 
-// Fail records that the client reported a delivery as failed. The message can be redelivered at time from.
+// Fail records that the client reported the delivery of message seq in batch id as failed. The message can be redelivered at
+// time from, in Unix milliseconds.
 func (l *Line) Fail(id, seq uint64, from int64, reason string) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Charged: bit, Told: bit, From: from, Reason: reason})
 	}
 }
 
-// Return requeues an in-flight message without counting a failed attempt. It is for deliveries that did not reach a
-// client, or that the client did not fail.
+// Return requeues message seq, which is in flight in batch id, without counting a failed attempt. It is for deliveries that
+// did not reach a client, or that the client did not report as failed.
 func (l *Line) Return(id, seq uint64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit})
 	}
 }
 
-// Release requeues an in-flight message at the client's request, without counting a failed attempt. The message can be
-// redelivered at time from.
+// Release requeues message seq, which is in flight in batch id, at the client's request, without counting a failed attempt.
+// The message can be redelivered at time from, in Unix milliseconds.
 func (l *Line) Release(id, seq uint64, from int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Told: bit, From: from})
 	}
 }
 
-// ReturnAll requeues all in-flight messages of the batch that contains the given delivery, without counting failed
-// attempts.
+// ReturnAll requeues all in-flight messages of batch id, without counting failed attempts. It does nothing unless message
+// seq was delivered in that batch.
 func (l *Line) ReturnAll(id, seq uint64) {
 	if b, bit := l.find(id, seq); bit != 0 {
 		l.ReturnBatch(b.id)
@@ -197,14 +203,15 @@ func (l *Line) ReturnBatch(id uint64) {
 	}
 }
 
-// Extend sets the time at which a delivery's visibility timeout expires.
+// Extend makes the visibility timeout of message seq, which is in flight in batch id, expire at until (Unix milliseconds).
 func (l *Line) Extend(id, seq uint64, until int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opExtend, Batch: b.id, Places: bit, Until: until})
 	}
 }
 
-// Hide delays the delivery of a waiting message until time from.
+// Hide postpones the delivery of message seq. from is the earliest delivery time, in Unix milliseconds. Hide does nothing
+// unless the message is waiting for delivery.
 func (l *Line) Hide(seq uint64, from int64) {
 	if m := l.tracked[seq]; m != nil && m.batch == nil {
 		o := m.state()
@@ -213,9 +220,9 @@ func (l *Line) Hide(seq uint64, from int64) {
 	}
 }
 
-// Reached records that the client has received a batch, so that its visibility timeouts count as failed attempts.
-// Timeouts that have already expired are counted now, with the given reason. It returns false if the receipt was
-// already recorded.
+// Reached records that the client has received batch id, so that its visibility timeouts count as failed attempts. Timeouts
+// that have already expired are counted now, with the given failure reason. It returns false if the batch is unknown or was
+// already marked as received.
 func (l *Line) Reached(id uint64, reason string) bool {
 	changed := false
 	for b := range l.parts(id) {
@@ -227,11 +234,12 @@ func (l *Line) Reached(id uint64, reason string) bool {
 	return changed
 }
 
-// Withdraw settles a message as skipped, without needing a receipt handle. The message may be unread, waiting or in
-// flight.
+// Withdraw removes message seq from the consumer group's pending messages and counts it as Skipped, without needing a
+// receipt handle. The message may be unread, waiting or in flight.
 func (l *Line) Withdraw(seq uint64) { l.WithdrawAs(seq, Skipped) }
 
-// WithdrawAs is like Withdraw, but counts the message under outcome o instead of Skipped.
+// WithdrawAs removes message seq from the consumer group's pending messages, without needing a receipt handle, and counts it
+// under outcome o.
 func (l *Line) WithdrawAs(seq uint64, o Outcome) {
 	if m := l.tracked[seq]; m != nil && m.batch != nil {
 		m.batch.withdrawn |= 1 << slices.Index(m.batch.seqs, seq)
@@ -239,7 +247,8 @@ func (l *Line) WithdrawAs(seq uint64, o Outcome) {
 	l.FinishAs(Runs{{seq, seq}}, o)
 }
 
-// Withdrawn reports whether Withdraw ended the delivery. The journal does not record this.
+// Withdrawn reports whether Withdraw removed message seq while it was in flight in batch id. This fact is kept only in
+// memory.
 func (l *Line) Withdrawn(id, seq uint64) bool {
 	b, bit := l.find(id, seq)
 	return bit != 0 && b.withdrawn&bit != 0

@@ -2,8 +2,8 @@ package line
 
 import "slices"
 
-// Tick advances the time. It requeues deliveries whose visibility timeout has expired, with the given failure reason,
-// and makes messages deliverable whose delay has ended.
+// Tick advances l's clock to now, in Unix milliseconds. It requeues deliveries whose visibility timeout has expired, with
+// the given failure reason, and makes messages deliverable whose delay has ended.
 func (l *Line) Tick(now int64, reason string) {
 	l.now = now
 	l.pruneEnded()
@@ -30,14 +30,15 @@ func (l *Line) Tick(now int64, reason string) {
 }
 
 // A batch with nothing in flight is kept only to respond to retried requests and to reject its used receipt handles.
-// The latest minEnded batches are kept until their handles expire, and others for keepEnded. At most maxEnded are kept,
-// or proportionally fewer if SetRoom has lowered the capacity.
+// minEnded is how many of the latest such batches are kept until their handles expire; older ones are kept for keepEnded
+// milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetRoom has lowered the Line's memory
+// capacity.
 const (
 	minEnded = 256
 	maxEnded = 10_000
 )
 
-// noteIfEnded queues a batch for pruneEnded once it has nothing in flight.
+// noteIfEnded schedules batch b for later removal from memory (by pruneEnded) if none of its messages is in flight any more.
 func (l *Line) noteIfEnded(b *batch) {
 	if b.inFlight == 0 && b.keepUntil == 0 {
 		b.keepUntil = max(l.now, b.delivered) + keepEnded
@@ -56,11 +57,11 @@ func (l *Line) pruneEnded() {
 	}
 }
 
-// minTimersToPrune is the number of timer entries below which pruning is not worthwhile.
+// minTimersToPrune is the number of timer entries below which removing the obsolete ones is not worthwhile.
 const minTimersToPrune = 1000
 
-// pruneTimers reduces the timer heap to one entry per batch whenever its size has doubled. Obsolete entries could
-// otherwise stay for up to twelve hours.
+// pruneTimers reduces the timer heap to one entry per batch whenever the heap has doubled in size since the last pruning.
+// Obsolete entries could otherwise stay for up to twelve hours.
 func (l *Line) pruneTimers() {
 	if len(l.timers) < 2*l.keptTimers+minTimersToPrune {
 		return
@@ -73,7 +74,7 @@ func (l *Line) pruneTimers() {
 	l.keptTimers = len(l.timers)
 }
 
-// Wakes returns the next time at which Tick must be called, or 0 if nothing is scheduled.
+// Wakes returns the next time at which Tick must be called, in Unix milliseconds, or 0 if nothing is scheduled.
 func (l *Line) Wakes() (at int64) {
 	if len(l.timers) > 0 {
 		at = l.timers[0].at
@@ -84,7 +85,8 @@ func (l *Line) Wakes() (at int64) {
 	return at
 }
 
-// timedOut returns a bitmask of the batch's in-flight messages whose visibility timeout has expired.
+// timedOut returns a bitmask of the batch's in-flight messages whose visibility timeout has expired at now (Unix
+// milliseconds). Bit i stands for message i of the batch.
 func (b *batch) timedOut(now int64) (places uint16) {
 	for i := range b.seqs {
 		if bit := uint16(1) << i; b.inFlight&bit != 0 && b.deadline(i) <= now {
@@ -101,8 +103,8 @@ func (b *batch) deadline(place int) int64 {
 	return b.until
 }
 
-// nextTimer returns the batch's next visibility deadline or, if nothing is in flight, the time at which the batch can
-// be dropped.
+// nextTimer returns the batch's next visibility deadline or, if nothing is in flight, the time at which the batch can be
+// dropped from memory. The result is in Unix milliseconds.
 func (b *batch) nextTimer() int64 {
 	if b.inFlight == 0 {
 		return b.lastDeadline() + keepEnded
@@ -116,7 +118,7 @@ func (b *batch) nextTimer() int64 {
 	return next
 }
 
-// lastDeadline returns the time at which the batch's last receipt handle expires.
+// lastDeadline returns the time at which the batch's last receipt handle expires, in Unix milliseconds.
 func (b *batch) lastDeadline() int64 {
 	last := b.until
 	for _, until := range b.extended {
@@ -125,9 +127,9 @@ func (b *batch) lastDeadline() int64 {
 	return last
 }
 
-// failedOnTimeout reduces a bitmask of timed-out messages to those that count as failed attempts. In a FIFO group that
-// is only the first message of each key, because the client never got to the others. seen holds the keys from earlier
-// batches of the same lease.
+// failedOnTimeout returns which of the timed-out messages in over count as failed attempts. In both masks, bit i stands for
+// message i of batch b. In a FIFO group without SQS semantics only the first message of each message group key counts, because
+// the client never got to the others. seen collects the keys already met, across all batches of one consume response.
 func (l *Line) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
 	if !l.ordered || l.perMessage {
 		return over
@@ -146,11 +148,12 @@ func (l *Line) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint
 	return over
 }
 
-// Dying returns the messages that have exhausted their attempts and are no longer delivered. The coordinator
-// dead-letters them and then calls Buried.
+// Dying returns the messages that have exhausted their delivery attempts and are no longer delivered. The caller
+// dead-letters them and then calls Buried for each.
 func (l *Line) Dying() []Dying { return l.FirstDying(len(l.exhausted)) }
 
-// FirstDying returns the first messages that await dead-lettering, up to the given number.
+// FirstDying returns the first messages that have exhausted their delivery attempts and await dead-lettering. most is the
+// maximum number to return.
 func (l *Line) FirstDying(most int) (all []Dying) {
 	for len(l.exhausted) > 0 && !l.IsDying(l.exhausted[0]) {
 		l.exhausted = l.exhausted[1:]
@@ -181,20 +184,21 @@ type Dying struct {
 	Reason   string
 }
 
-// Buried settles a message after it has been dead-lettered.
+// Buried records that message seq has been stored as a dead letter, so the consumer group has finished with it.
 func (l *Line) Buried(seq uint64) { l.finishWaiting(seq, DeadLettered) }
 
-// GiveUpOnly is an attempt limit (see SetLimit) so high that only GiveUp dead-letters messages.
+// GiveUpOnly is a value for SetLimit, the maximum number of delivery attempts, that is too high to be reached. With it, a
+// message is dead-lettered only by an explicit call of GiveUp.
 const GiveUpOnly = 1 << 30
 
-// GiveUp fails a delivery permanently: the message will be dead-lettered regardless of its failure count. The attempt
-// limit must be GiveUpOnly.
+// GiveUp fails the delivery of message seq in batch id permanently: the message will be dead-lettered regardless of its
+// failure count. The caller must have called SetLimit(GiveUpOnly).
 func (l *Line) GiveUp(id, seq uint64, reason string) {
 	if l.Fate(id, seq) != Held {
 		return
 	}
 	l.Fail(id, seq, 0, reason)
-	if m := l.tracked[seq]; m != nil { // nil if the message was purged
+	if m := l.tracked[seq]; m != nil { // m is nil if the message was purged
 		o := m.state()
 		o.Exempt = -GiveUpOnly
 		l.do(o)

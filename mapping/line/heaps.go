@@ -6,14 +6,15 @@ import (
 	"slices"
 )
 
-// messageHeap is a min-heap of scheduled messages, ordered by rank and then by sequence. Each message stores its heap
-// index, so any of them can be removed.
+// messageHeap is a min-heap of scheduled messages, ordered by their rank field and then by sequence. Each message stores its
+// heap index, so any of them can be removed.
 type messageHeap []*message
 
 func (h *messageHeap) add(m *message)    { heap.Push(h, m) }
 func (h *messageHeap) remove(m *message) { heap.Remove(h, int(m.index)) }
 
-// ascending yields the messages in order without modifying the heap. It is efficient only for the first few.
+// ascending yields the messages in order without modifying the heap. It is efficient only if the caller stops after a few
+// messages.
 func (h messageHeap) ascending(yield func(*message) bool) {
 	if len(h) == 0 {
 		return
@@ -59,10 +60,11 @@ func (h *messageHeap) Pop() any {
 	return m
 }
 
-// timer is a time at which Tick has work to do: a batch or a pause expires.
+// timer is a time at which Tick has work to do: a delivered batch times out or can be forgotten, or a pause of delivery
+// ends.
 type timer struct {
 	at      int64
-	batchID uint64 // ID of the batch that expires
+	batchID uint64 // ID of the delivered batch to check when the timer fires; 0 for the end of a pause
 	batch   bool
 }
 

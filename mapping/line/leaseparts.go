@@ -2,21 +2,22 @@ package line
 
 import "iter"
 
-// The journal addresses the messages of a batch with a 16-bit mask. A larger lease is stored as several batches, its
-// parts, which every version can replay. The first part has the lease's random ID, and the IDs of the others follow at
-// a fixed stride.
+// A lease is the set of messages delivered by one call of Lease. Stored operations select the messages of a batch with a
+// 16-bit mask, so a larger lease is split into up to maxParts batches of partSize messages, a form that every DMS version
+// can read. The first part has the lease's random ID, and each further part's ID is partStride higher.
 const (
 	partSize   = 16
 	maxParts   = 7
 	partStride = 0x9e3779b97f4a7c15
 
-	// MaxLease is the largest number of messages in a lease.
+	// MaxLease is the largest number of messages that one call of Line.Lease can mark as in flight.
 	MaxLease = partSize * maxParts
 )
 
 func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStride }
 
-// parts yields, in order, the tracked batches into which a lease was split, given the ID of any of them.
+// parts yields, in order, the batches of up to 16 messages into which one call of Lease split its messages. id is the ID of
+// any of these batches. Batches that are no longer in memory are skipped.
 func (l *Line) parts(id uint64) iter.Seq[*batch] {
 	return func(yield func(*batch) bool) {
 		for offset := 1 - maxParts; offset < maxParts; offset++ {
@@ -27,8 +28,8 @@ func (l *Line) parts(id uint64) iter.Seq[*batch] {
 	}
 }
 
-// firstOfKey returns the lease's first in-flight message with the same group key as message seq, or nil if seq is no
-// longer in flight in that lease.
+// firstOfKey returns the first in-flight message that was delivered together with message seq, under batch ID id, and has
+// the same message group key. That may be message seq itself. It returns nil if that delivery of seq is no longer in flight.
 func (l *Line) firstOfKey(id, seq uint64) *message {
 	own, bit := l.find(id, seq)
 	if bit == 0 || own.inFlight&bit == 0 {
@@ -45,7 +46,8 @@ func (l *Line) firstOfKey(id, seq uint64) *message {
 	return nil
 }
 
-// timeOut requeues the deliveries of a lease whose visibility timeout has expired.
+// timeOut requeues the messages delivered under batch ID id whose visibility timeout has expired at now (Unix milliseconds).
+// reason is recorded as their failure reason.
 func (l *Line) timeOut(id uint64, now int64, reason string) {
 	seenKeys := make(map[uint64]bool, 1)
 	for b := range l.parts(id) {

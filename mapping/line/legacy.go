@@ -4,22 +4,22 @@ import (
 	"slices"
 )
 
-// firstKnownBatch is greater than every synthetic batch ID that Migrate assigns to deliveries whose real batch ID is
-// unknown.
+// firstKnownBatch separates real batch IDs from placeholders. Migrate assigns IDs below this value to deliveries made by
+// earlier DMS versions whose real batch ID is unknown.
 const firstKnownBatch = 1 << 32
 
-// EarlierState is the consumer-group state that versions up to ca962f0 stored.
+// EarlierState is the consumer-group state that DMS releases up to commit ca962f0 stored.
 type EarlierState struct {
 	Gen    uint32
 	Floor  uint64
 	Labels Labels
-	Done   Runs // settled ranges above Floor
+	Done   Runs // sequence ranges above Floor that the group has finished with
 	Out    []Handed
 	Failed []Op
 	Pause  Pause
 }
 
-// Handed is a batch of in-flight messages in the state of an earlier version.
+// Handed is a batch of in-flight messages as an earlier DMS version stored it.
 type Handed struct {
 	Batch   uint64 // batch ID; 0 if unknown
 	Seqs    []uint64
@@ -52,7 +52,8 @@ func (l *Line) Migrate(now int64, p EarlierState) {
 	}
 }
 
-// Failures returns the operation that restores a message's failure count, for use in EarlierState.Failed.
+// Failures returns the operation that restores the failure count and last failure reason of message seq, for use in
+// EarlierState.Failed. first is the time of the message's first delivery, in Unix milliseconds.
 func Failures(seq uint64, count int, first int64, reason string) Op {
 	return Op{Do: opMessageState, Seqs: []uint64{seq}, Count: count, At: first, Reason: reason}
 }

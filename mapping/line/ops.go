@@ -5,44 +5,45 @@ import (
 	"slices"
 )
 
-// Op is a journaled change of consumer-group state. Applying all operations in order rebuilds the state, except for
-// messages that were read but never delivered.
+// Op is one change of a consumer group's state, as stored in the group's log of changes (the journal). Applying all
+// operations in order rebuilds the state, except for messages that were read but never delivered.
 type Op struct {
 	Do      string   `json:"do"`
 	Batch   uint64   `json:"batch,omitempty"`
 	Seqs    []uint64 `json:"seqs,omitempty"`
 	Keys    []uint64 `json:"keys,omitempty"`    // group key hash for each of Seqs; nil if no message has a key
-	At      int64    `json:"at,omitempty"`      // delivery time
-	Until   int64    `json:"until,omitempty"`   // visibility deadline
-	Places  uint16   `json:"places,omitempty"`  // bitmask of the affected messages, by index in the batch
-	Charged uint16   `json:"charged,omitempty"` // bitmask of the deliveries that count as failed attempts
-	Told    uint16   `json:"told,omitempty"`    // bitmask of the deliveries that the client failed or released
-	Late    uint16   `json:"late,omitempty"`    // bitmask of timeouts that count as failures once the client is known to have received the batch
+	At      int64    `json:"at,omitempty"`      // when the messages were delivered, in Unix milliseconds
+	Until   int64    `json:"until,omitempty"`   // end of the visibility timeout, in Unix milliseconds
+	Places  uint16   `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
+	Charged uint16   `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
+	Told    uint16   `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
+	Late    uint16   `json:"late,omitempty"`    // bit i: message i timed out, a failure once the client is known to have the batch
 	Ended   uint16   `json:"ended,omitempty"`
 	Reached bool     `json:"reached,omitempty"`
-	From    int64    `json:"from,omitempty"` // earliest time of redelivery
+	From    int64    `json:"from,omitempty"` // earliest time of redelivery, in Unix milliseconds
 	Reason  string   `json:"reason,omitempty"`
 	Runs    []Run    `json:"runs,omitempty"`
 	Gen     uint32   `json:"gen,omitempty"`
 	Floor   uint64   `json:"floor,omitempty"`
-	Count   int      `json:"count,omitempty"` // number of failed attempts
+	Count   int      `json:"count,omitempty"` // failed delivery attempts of each message in Seqs
 	Labels  *Labels  `json:"labels,omitempty"`
 	Longer  []Longer `json:"longer,omitempty"`
 	Pause   *Pause   `json:"pause,omitempty"`
 
 	// Earlier versions reject unknown operations but ignore unknown fields, so the fields below extend existing
 	// operations.
-	Purged    uint64 `json:"purged,omitempty"`    // the stream has no messages up to this sequence
-	Unlimited *bool  `json:"unlimited,omitempty"` // set when dead-lettering is disabled (true) or enabled (false)
-	Exempt    int    `json:"exempt,omitempty"`    // failures in Count that do not count towards the limit
-	Tally     *Tally `json:"tally,omitempty"`     // the outcome counters after this operation
-	Expected  []Run  `json:"expected,omitempty"`  // sequences of redriven messages; see Line.Expect
-	Paced     int64  `json:"paced,omitempty"`     // time of the latest rate-limited delivery
+	Purged    uint64 `json:"purged,omitempty"`    // the stream has deleted all messages up to this sequence number
+	Unlimited *bool  `json:"unlimited,omitempty"` // true disables dead-lettering, false enables it, nil changes nothing
+	Exempt    int    `json:"exempt,omitempty"`    // how many of the Count failures do not count towards dead-lettering
+	Tally     *Tally `json:"tally,omitempty"`     // the group's totals of acknowledged, expired etc. messages after this operation, or nil
+	Expected  []Run  `json:"expected,omitempty"`  // sequence ranges of redriven dead letters yet to be counted; see Line.Expect
+	Paced     int64  `json:"paced,omitempty"`     // time of the latest rate-limited delivery, in Unix milliseconds
 
-	outcome Outcome // outcome of the messages that the operation settles; journaled only as part of Tally
+	outcome Outcome // how the messages that this operation finishes are counted; only the totals in Tally are persisted
 }
 
-// Longer is an extended visibility deadline for the message at index Place of a batch.
+// Longer is an extended visibility deadline (Until, in Unix milliseconds) for the message at index Place of a delivered
+// batch.
 type Longer struct {
 	Place int   `json:"place"`
 	Until int64 `json:"until"`
@@ -50,21 +51,21 @@ type Longer struct {
 
 // Operation types (Op.Do), each with the fields of Op that it uses.
 const (
-	opSeek     = "begin"   // seek; uses Gen, Floor
-	opSetTags  = "choose"  // set the tag filter; uses Labels
-	opPause    = "hold"    // pause delivery; uses Pause
-	opFinish   = "finish"  // settle sequence ranges; uses Runs, Purged, Unlimited
-	opLease    = "lease"   // deliver a batch; uses Batch, At, Until, Seqs, Keys
-	opSettle   = "settle"  // acknowledge deliveries; uses Batch, Places
-	opRequeue  = "back"    // requeue deliveries; uses Batch, Places, Charged, Told, Late, From, Reason
-	opExtend   = "extend"  // change visibility timeouts; uses Batch, Places, Until
-	opReceived = "reached" // confirm that the client received a batch; uses Batch, Reason
+	opSeek     = "begin"   // reset the group's read position; uses the Op fields Gen and Floor
+	opSetTags  = "choose"  // set the group's tag filter; uses Op.Labels
+	opPause    = "hold"    // pause delivery; uses Op.Pause
+	opFinish   = "finish"  // mark sequence ranges as finished; uses the Op fields Runs, Purged and Unlimited
+	opLease    = "lease"   // deliver a batch; uses the Op fields Batch, At, Until, Seqs, Keys
+	opSettle   = "settle"  // acknowledge deliveries; uses the Op fields Batch, Places
+	opRequeue  = "back"    // requeue deliveries; uses the Op fields Batch, Places, Charged, Told, Late, From, Reason
+	opExtend   = "extend"  // change visibility timeouts; uses the Op fields Batch, Places, Until
+	opReceived = "reached" // confirm that the client received a batch; uses the Op fields Batch, Reason
 	// The next two operations appear in snapshots and in state migrated from earlier versions.
-	opBatchState   = "handed" // restore a batch; uses the fields of a lease, the bitmasks, and Reason (for Late)
-	opMessageState = "past"   // restore failure counts and delays; uses Seqs, Keys, Count, Exempt, At, From, Reason
+	opBatchState   = "handed" // restore a delivered batch; uses the Op fields of opLease, the bitmasks, and Reason (for Op.Late)
+	opMessageState = "past"   // restore failure counts and delays; uses the Op fields Seqs, Keys, Count, Exempt, At, From, Reason
 )
 
-// Known reports whether this version supports the operation type.
+// Known reports whether this DMS version supports the operation type o.Do.
 func (o Op) Known() bool {
 	return slices.Contains([]string{opSeek, opSetTags, opPause, opFinish, opLease, opSettle, opRequeue, opExtend, opReceived, opBatchState, opMessageState}, o.Do)
 }
@@ -79,7 +80,7 @@ func (l *Line) do(o Op) {
 	l.ops = append(l.ops, o)
 }
 
-// Unsaved returns the operations since the previous call, in order, for the caller to journal.
+// Unsaved returns the state changes made since the previous call, in order. The caller must persist them.
 func (l *Line) Unsaved() []Op {
 	ops := l.withoutSettled(l.ops)
 	l.ops = nil
@@ -94,8 +95,8 @@ func (l *Line) Unsaved() []Op {
 	return ops
 }
 
-// withoutSettled drops the operations of batches that were both delivered and fully settled since the last journal
-// write. Only their settled sequences need to be stored.
+// withoutSettled returns ops without the operations of batches that were both delivered and completely finished since the
+// state was last saved. Only the sequence numbers of those messages need to be stored, so it adds them to l.skipped.
 func (l *Line) withoutSettled(ops []Op) []Op {
 	settled := make(map[uint64]bool)
 	for _, o := range ops {
@@ -120,7 +121,7 @@ func (l *Line) withoutSettled(ops []Op) []Op {
 	})
 }
 
-// Apply applies an operation to the state without journaling it.
+// Apply applies operation o to the group's state. It does not add o to the changes that Unsaved returns for storage.
 func (l *Line) Apply(o Op) {
 	switch o.Do {
 	case opSeek:
@@ -140,7 +141,7 @@ func (l *Line) Apply(o Op) {
 		l.tagFilter = *o.Labels
 	case opPause:
 		l.pause = *o.Pause
-		l.timers.push(timer{l.pause.Until, 0, false}) // wake the coordinator when the pause ends, so that it calls Next
+		l.timers.push(timer{l.pause.Until, 0, false}) // make the caller wake up and call Next when the pause ends
 	case opFinish:
 		l.paced = max(l.paced, o.Paced)
 		for _, r := range o.Runs {
@@ -181,7 +182,8 @@ func (l *Line) Apply(o Op) {
 	l.ledger.apply(o)
 }
 
-// applyFinish settles all messages in a range, including those in flight.
+// applyFinish marks all messages in sequence range r as finished, including those in flight, and counts them under outcome
+// o.
 func (l *Line) applyFinish(r Run, o Outcome) {
 	if r[0] == r[1] || len(l.tracked) > 0 {
 		for _, seq := range l.trackedIn(r) {
@@ -237,7 +239,7 @@ func keyAt(o Op, i int) uint64 {
 }
 
 func (l *Line) applyLease(o Op, out uint16) *batch {
-	l.begun = true // a poll that was already waiting can get a lease before Begin is called
+	l.begun = true // a consume request that was already waiting can receive messages before Begin is called
 	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.Reached}
 	for i, seq := range o.Seqs {
 		if out&(1<<i) == 0 {
@@ -284,7 +286,7 @@ func (l *Line) applyTo(b *batch, o Op) {
 			}
 			if seq <= l.purged {
 				l.untrack(seq)
-				l.finish(seq, seq, Unknown) // the purge has already counted its outcome
+				l.finish(seq, seq, Unknown) // the message was already counted when it was purged
 				continue
 			}
 			m := l.tracked[seq]
@@ -307,7 +309,7 @@ func (l *Line) applyTo(b *batch, o Op) {
 		l.markReceived(b, o.Reason)
 	}
 	if b.inFlight|b.requeued == 0 {
-		delete(l.batches, b.id) // fully acknowledged, so the settled ranges suffice to handle retries
+		delete(l.batches, b.id) // all messages are acknowledged, so Done can answer a repeated acknowledgement
 	} else {
 		l.noteIfEnded(b)
 	}
@@ -405,11 +407,12 @@ func (m *message) state() Op {
 	return o
 }
 
-// maxMerged limits the messages in one operation of a snapshot, which has to fit into a journal page.
+// maxMerged limits how many messages share one operation in a state snapshot, because an operation must fit into a single
+// stored page of the journal (the stored log of consumer-group state changes).
 const maxMerged = 1000
 
-// appendState appends the state of a message to a snapshot. Consecutive messages that failed together share one operation, and so
-// one copy of their reason.
+// appendState appends state, the operation that restores one message's failures and delay, to the snapshot ops. Consecutive
+// messages that failed together share one operation, and so one copy of their failure reason.
 func appendState(ops []Op, state Op) []Op {
 	last := &ops[len(ops)-1]
 	if last.Do != opMessageState || len(last.Seqs) == maxMerged || (last.Keys == nil) != (state.Keys == nil) || last.Count != state.Count ||

@@ -5,11 +5,13 @@ import (
 	"slices"
 )
 
-// Every message gets one outcome when it leaves the backlog. The counts are journaled as totals, with every write that settles messages.
-// Replay counts each settlement as Unknown until the totals that follow correct it, so only the work of a coordinator that wrote no
-// totals stays unknown.
+// Every message gets one outcome, such as Acknowledged or Expired, when the consumer group finishes with it. The totals per
+// outcome are added to every write to the journal (the stored log of consumer-group state changes) that finishes messages.
+// When the journal is replayed, each finished message counts as Unknown until the next stored totals correct that. Only
+// messages finished by a node that wrote no totals stay Unknown.
 
-// Outcome is how a message left the backlog. Its value is an index in journaled Counts.
+// Outcome is the way in which a consumer group finished with a message, such as acknowledgement or expiry. Its numeric value
+// is an index into Counts, which is persisted.
 type Outcome uint8
 
 const (
@@ -22,40 +24,43 @@ const (
 	Expired
 	outcomeCount
 
-	// Absent is for sequences that were not in the queue when the group started. They are not counted.
+	// Absent is the outcome of messages that were not in the queue when the consumer group started. They are not counted.
 	Absent Outcome = 255
 	// unread marks sequences that a read of the stream did not find. They are counted as Expired.
 	unread Outcome = 254
 )
 
-// Counts has the number of messages by Outcome.
+// Counts holds the number of messages that ended in each way (acknowledged, expired and so on), indexed by Outcome.
 type Counts [outcomeCount]uint64
 
-// Tally is the journaled state of a consumer group's outcome counters.
+// Tally is the persisted state of a consumer group's outcome counters (messages acknowledged, expired and so on).
 type Tally struct {
-	Total  Counts `json:"total"`            // since the group was created
-	AtSeek Counts `json:"at_seek,omitzero"` // value of Total at the last seek
-	// Counted is the sequence up to which every message's outcome has been counted, even if the message is still in
-	// flight or unread.
+	Total  Counts `json:"total"`            // number of messages per outcome since the consumer group was created
+	AtSeek Counts `json:"at_seek,omitzero"` // value of Total when the group's read position was last reset
+	// Counted is the sequence number up to which all messages are accounted for in the totals and must not be counted again,
+	// even if they are still in flight or unread.
 	Counted uint64 `json:"counted,omitempty"`
-	// Purge is the sequence up to which missing messages count as purged rather than expired.
+	// Purge is the sequence number up to which messages missing from the stream count as purged (outcome Skipped) rather
+	// than expired.
 	Purge uint64 `json:"purge,omitempty"`
-	// Unsure means that the group's first sequence is unknown: messages missing from the front of the stream may have
-	// been removed before the group was created.
+	// Unsure means that the sequence number of the consumer group's first message is unknown: messages missing from the
+	// front of the stream may have been removed before the group was created.
 	Unsure bool `json:"unsure,omitempty"`
-	// Shared means that the stream also holds other groups' messages, so outcomes cannot be inferred from sequence
-	// ranges. An unrecorded outcome then sets Partial instead of being counted.
+	// Shared means that the stream also holds other consumer groups' messages, so the length of a sequence range is not a
+	// count of this group's messages. A range whose outcome was not recorded then sets Partial, which marks the totals as
+	// incomplete.
 	Shared  bool `json:"shared,omitempty"`
 	Partial bool `json:"partial,omitempty"`
 
-	// Spared is the queue's last sequence at the time the group started, by default, at the end of the queue. Messages
-	// up to it do not count as consumed by the group.
+	// Spared is the sequence number of the last message that the group passed over because it started at the end of the
+	// queue by default, or 0 if there is none. The messages up to that number do not count as consumed by the group.
 	Spared uint64 `json:"spared,omitempty"`
 
 	FilterErrors uint64 `json:"filter_errors,omitempty"`
 }
 
-// SinceSeek returns the counts since the group's start or last seek.
+// SinceSeek returns the number of messages per outcome since the consumer group's read position was last reset or, if it
+// never was, since the group was created.
 func (t Tally) SinceSeek() (c Counts) {
 	for o := range c {
 		c[o] = t.Total[o] - t.AtSeek[o]
@@ -63,24 +68,27 @@ func (t Tally) SinceSeek() (c Counts) {
 	return c
 }
 
-// maxExpected limits the sequence ranges of redriven messages that Expect keeps. Messages beyond the limit are counted
-// once they are read.
+// maxExpected limits how many sequence ranges of redriven messages (dead letters sent back to the group) Line.Expect
+// remembers for the group's statistics. Messages in further ranges are counted only after they have been read.
 const maxExpected = 1000
 
-// ledger holds a group's outcome counters and the in-memory state that maintains them.
+// ledger holds a consumer group's outcome counters (messages acknowledged, expired and so on) and the in-memory state that
+// maintains them.
 type ledger struct {
 	Tally
 	open, unsaved bool
-	expected      Runs // redriven messages that have no outcome yet; see Expect
+	expected      Runs // sequence ranges of redriven dead letters not yet counted as acknowledged, expired etc.; see Expect
 	observer      func(Run, Outcome)
 }
 
-// Observe registers f to be called for each range of messages whose outcome is counted.
+// Observe registers f to be called whenever a range of messages is counted as acknowledged, expired and so on. f receives
+// the sequence range and that outcome.
 func (l *Line) Observe(f func(Run, Outcome)) { l.ledger.observer = f }
 
-// OpenTally starts counting outcomes at sequence first, unless the journal already has counters. Messages that are
-// already settled count as Unknown. If sure is false, first may be lower than the group's real first message. If spare
-// is true, earlier messages do not count as consumed (see Tally.Spared).
+// OpenTally starts the group's outcome counters (messages acknowledged, expired and so on) at sequence number first, unless
+// they already exist. Messages that are already finished count as Unknown. If sure is false, first may be lower than the
+// number of the group's real first message. If spare is true, messages before first do not count as consumed by the group
+// (see Tally.Spared).
 func (l *Line) OpenTally(first uint64, sure, spare bool) {
 	if l.ledger.open {
 		return
@@ -97,11 +105,12 @@ func (l *Line) OpenTally(first uint64, sure, spare bool) {
 	l.ledger.Tally, l.ledger.open, l.ledger.unsaved = t, true, true
 }
 
-// Spared returns the last sequence that the group passed over, without consuming it, by starting at the end of the
-// queue by default.
+// Spared returns the sequence number of the last message that the group passed over, without consuming it, because the group
+// started at the end of the queue by default. It returns 0 if there is none.
 func (l *Line) Spared() uint64 { return l.ledger.Spared }
 
-// OpenSharedTally starts counting the outcomes of redriven messages, whose stream is shared with other groups.
+// OpenSharedTally starts the outcome counters (messages acknowledged, expired and so on) of a Line that tracks redriven dead
+// letters, whose stream also holds other groups' messages. It does nothing if the counters exist.
 func (l *Line) OpenSharedTally() {
 	if !l.ledger.open {
 		l.ledger.Tally = Tally{Shared: true, Partial: l.floor > 0 || len(l.settled) > 0}
@@ -109,7 +118,8 @@ func (l *Line) OpenSharedTally() {
 	}
 }
 
-// Expect records the sequences of redriven messages, so that they are counted even if they expire or are purged unread.
+// Expect records the sequence numbers of newly stored redriven messages (dead letters sent back to the group), so that the
+// group's statistics include them even if they expire or are purged before they are read.
 func (l *Line) Expect(stored Runs) {
 	var left Runs
 	for _, r := range stored {
@@ -120,7 +130,8 @@ func (l *Line) Expect(stored Runs) {
 	}
 }
 
-// CountFilterErrors adds failed evaluations of the group's filter. They are journaled with the next operation.
+// CountFilterErrors adds n to the number of times that the group's message filter could not be evaluated. The count is
+// persisted with the next state change.
 func (l *Line) CountFilterErrors(n int) {
 	if n > 0 {
 		l.ledger.FilterErrors += uint64(n)
@@ -128,7 +139,8 @@ func (l *Line) CountFilterErrors(n int) {
 	}
 }
 
-// ExpectPurge records that the messages up to last are about to be purged, so a read that misses them does not count them as expired.
+// ExpectPurge records that the messages up to sequence number last are about to be purged, so a read that misses them does
+// not count them as expired.
 func (l *Line) ExpectPurge(last uint64) {
 	if l.ledger.open && last > l.ledger.Purge {
 		l.ledger.Purge = last
@@ -136,16 +148,16 @@ func (l *Line) ExpectPurge(last uint64) {
 	}
 }
 
-// CountRemoved counts the unsettled messages up to sequence last under outcome o, except those in absent. It does not
-// affect their delivery.
+// CountRemoved adds the unfinished messages up to sequence number last to the group's counter for outcome o, except the
+// messages in absent. It changes only the statistics, not which messages are delivered.
 func (l *Line) CountRemoved(last uint64, absent Runs, o Outcome) {
 	if l.countThrough(last, absent, o) {
 		l.SaveTally()
 	}
 }
 
-// countThrough counts all uncounted messages up to sequence last under outcome o, except those in absent. It reports
-// whether the counters changed.
+// countThrough adds the messages up to sequence number last to the group's counter for outcome o, except those already
+// counted or listed in absent. It reports whether the counters' state changed and must be saved.
 func (l *Line) countThrough(last uint64, absent Runs, o Outcome) bool {
 	if !l.ledger.open || last <= max(l.ledger.Counted, l.floor) {
 		return false
@@ -157,15 +169,17 @@ func (l *Line) countThrough(last uint64, absent Runs, o Outcome) bool {
 	return true
 }
 
-// SaveTally adds the outcome counters to the next journal write, even if no message was settled.
+// SaveTally makes the next call of Unsaved include the group's outcome counters (messages acknowledged, expired and so on),
+// even if no message was finished.
 func (l *Line) SaveTally() {
 	l.ledger.unsaved = true
 	l.do(Op{Do: opFinish})
 }
 
-// Account returns the outcome counters and the backlog size, given the first and last sequence that the stream retains.
-// Unsettled messages before first count as expired, even if no read has detected that yet. ok is false if counting has
-// not started.
+// Account returns the group's outcome counters (messages acknowledged, expired and so on) and its number of pending
+// messages. first and last are the sequence numbers that bound the stream's contents, and absent lists numbers to ignore.
+// Unfinished messages before first count as expired, even if no read has detected that yet. ok is false if counting has not
+// started.
 func (l *Line) Account(first, last uint64, absent Runs) (t Tally, backlog uint64, ok bool) {
 	first = max(first, 1)
 	preview := ledger{Tally: l.ledger.Tally}
@@ -175,7 +189,8 @@ func (l *Line) Account(first, last uint64, absent Runs) (t Tally, backlog uint64
 	return preview.Tally, l.backlogIn(first, last, absent).Count(0), l.ledger.open
 }
 
-// HasUncountedDelivery reports whether a message up to last has been delivered and has no outcome, so it may still be acknowledged.
+// HasUncountedDelivery reports whether any message up to sequence number last has been delivered but not yet counted as
+// finished, so it may still be acknowledged.
 func (l *Line) HasUncountedDelivery(last uint64) bool {
 	counted := max(l.floor, l.ledger.Counted)
 	if !l.ledger.open || last <= counted {
@@ -189,8 +204,9 @@ func (l *Line) HasUncountedDelivery(last uint64) bool {
 	return false
 }
 
-// SkipTo seeks forward to purge the group's backlog. Unlike Begin, it does not restart the outcome counters, and later
-// messages that are settled stay settled.
+// SkipTo discards the group's pending messages by moving its read position forward to sequence number from. gen is the
+// group's new count of position resets. Unlike Begin, SkipTo does not restart the outcome counters (messages acknowledged,
+// expired and so on), and later messages that are already finished stay finished.
 func (l *Line) SkipTo(gen uint32, from uint64) {
 	before, later := l.ledger.Tally, l.Settled(len(l.settled)).Within(max(from, 1), l.LastKnown())
 	l.Begin(gen, from)
@@ -198,7 +214,8 @@ func (l *Line) SkipTo(gen uint32, from uint64) {
 	l.FinishAs(later, Absent)
 }
 
-// backlogIn returns the messages in [from, to] whose outcome has not been counted yet.
+// backlogIn returns the group's messages in the sequence range [from, to] that have not yet been counted as acknowledged,
+// expired and so on. absent lists sequence numbers to leave out.
 func (l *Line) backlogIn(from, to uint64, absent Runs) (all Runs) {
 	all = slices.Collect(l.uncounted(from, to))
 	switch {
@@ -215,7 +232,8 @@ func (l *Line) backlogIn(from, to uint64, absent Runs) (all Runs) {
 	return all
 }
 
-// uncounted yields the ranges in [from, to] that are neither settled nor included in the outcome counters.
+// uncounted yields the sequence ranges within [from, to] whose messages are neither finished nor included in the group's
+// outcome counters (messages acknowledged, expired and so on).
 func (l *Line) uncounted(from, to uint64) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
 		from := max(from, l.floor+1, l.ledger.Counted+1)
@@ -234,11 +252,12 @@ func (l *Line) uncounted(from, to uint64) iter.Seq[Run] {
 	}
 }
 
-// count records outcome o for the messages in [from, to], which are about to be settled.
+// count adds the messages in the sequence range [from, to], which are about to be marked as finished, to the group's counter
+// for outcome o. It skips those already counted.
 func (l *Line) count(from, to uint64, o Outcome) {
 	g := &l.ledger
 	for r := range l.uncounted(from, to) {
-		g.unsaved = true // even if no count changes, because replay counts the range as Unknown
+		g.unsaved = true // save the totals even if unchanged, or reloading the state would count the range as Unknown
 		switch {
 		case !g.open:
 		case g.Shared && (o == unread || o == Unknown):
@@ -253,7 +272,8 @@ func (l *Line) count(from, to uint64, o Outcome) {
 	g.expected.remove(Run{from, to})
 }
 
-// add counts a range of messages under an outcome. All counting goes through it.
+// add adds the messages in sequence range r to the total for outcome o. Missing messages count as Skipped instead of Expired
+// if they were purged. All counting goes through this method.
 func (g *ledger) add(r Run, o Outcome) {
 	if o == Absent {
 		return
@@ -276,13 +296,14 @@ func (g *ledger) add(r Run, o Outcome) {
 	}
 }
 
-// afterSeek returns the outcome counters for a group that seeks to the sequence after floor.
+// afterSeek returns the outcome counters (messages acknowledged, expired and so on) as they must be after the group's read
+// position is reset to sequence number floor+1.
 func (g ledger) afterSeek(floor uint64) ledger {
 	g.AtSeek, g.Counted, g.Spared, g.Unsure, g.unsaved = g.Total, floor, 0, false, true
 	return g
 }
 
-// apply applies the fields of an operation that affect the outcome counters.
+// apply updates the group's outcome counters (messages acknowledged, expired and so on) from o.Tally and o.Expected.
 func (g *ledger) apply(o Op) {
 	for _, r := range o.Expected {
 		g.expected.Add(r[0], r[1])
@@ -294,15 +315,17 @@ func (g *ledger) apply(o Op) {
 	g.expected = g.expected[:min(len(g.expected), maxExpected)]
 }
 
-// appendTo attaches the outcome counters to the last operation, if a journal replay needs them.
+// appendTo attaches the group's outcome counters (messages acknowledged, expired and so on) to the last operation in ops, if
+// the counters have unsaved changes.
 func (g *ledger) appendTo(ops []Op) {
 	if g.open && g.unsaved && len(ops) > 0 {
 		ops[len(ops)-1].Tally, g.unsaved = new(g.Tally), false
 	}
 }
 
-// TallySnapshot returns operations that restore only the outcome counters of redriven messages, for use with a stream
-// whose sequences differ.
+// TallySnapshot returns operations that restore only the outcome counters (messages acknowledged, expired and so on) of a
+// Line for redriven dead letters. They contain no sequence numbers, so they remain valid for a stream whose messages are
+// renumbered.
 func (l *Line) TallySnapshot() []Op {
 	l.OpenSharedTally()
 	t := l.ledger.Tally

@@ -1,12 +1,14 @@
 package line
 
-// A group with an HTTP target paces retries separately from untried messages. Its lines have the limit GiveUpOnly, and keep every message
-// that has failed in the retry list.
+// A consumer group that pushes to an HTTP endpoint limits the rate of retries separately from that of first attempts. Its
+// Lines use GiveUpOnly as their attempt limit, and schedule every message that has failed in the retry list.
 
-// hasFailed reports whether a request for the message has failed, with or without counting. It gives the same result after a replay.
+// hasFailed reports whether an attempt to deliver the message has failed, even one that only set a retry time and did not
+// raise the failure count. It uses only persisted fields, so the result survives a reload of the state.
 func (m *message) hasFailed() bool { return m.failures > 0 || m.notBefore != 0 }
 
-// NextOf is Next for one message, which is a retry if retries is true, and otherwise untried.
+// NextOf returns the sequence number of at most one message to deliver at now (Unix milliseconds). It picks a message that
+// has failed before if retries is true, and one that has not otherwise. The result is empty if no such message is ready.
 func (l *Line) NextOf(now int64, retries bool) []uint64 {
 	if retries {
 		return l.nextFrom(now, 1, retry)
@@ -14,8 +16,9 @@ func (l *Line) NextOf(now int64, retries bool) []uint64 {
 	return l.nextFrom(now, 1, prompt, fresh)
 }
 
-// RetryState reports whether a message that has failed is in flight or scheduled for a retry, and whether it could be leased at the
-// latest Tick. A message that waits for redriven messages is not scheduled.
+// RetryState describes the retry of message seq. retrying means that the message has failed before, and is in flight or
+// scheduled for another attempt. due means that it was ready for delivery at the latest Tick. A message that is blocked
+// behind redriven dead letters does not count as scheduled.
 func (l *Line) RetryState(seq uint64) (retrying, due bool) {
 	m := l.tracked[seq]
 	if m == nil || !m.hasFailed() {
@@ -25,7 +28,7 @@ func (l *Line) RetryState(seq uint64) (retrying, due bool) {
 	return m.batch != nil || scheduled, scheduled && m.list == retry && !l.Held(l.now)
 }
 
-// RetryNow ends the retry delays of all messages.
+// RetryNow ends the retry delays of all messages at now, in Unix milliseconds.
 func (l *Line) RetryNow(now int64) {
 	for _, seq := range l.trackedIn(Run{l.floor + 1, max(l.LastKnown(), l.floor+1)}) {
 		if l.tracked[seq].notBefore > now {

@@ -6,13 +6,13 @@ import (
 	"sort"
 )
 
-// Run is a range of sequences, both ends included.
+// Run is a range of message sequence numbers: {first, last}, both inclusive.
 type Run [2]uint64
 
-// Runs is a set of sequences, stored as sorted ranges that neither overlap nor touch.
+// Runs is a set of message sequence numbers, stored as sorted ranges that neither overlap nor touch.
 type Runs []Run
 
-// after returns the index of the first range that ends at or after seq.
+// after returns the index of the first range that ends at or after seq, or len(r) if there is none.
 func (r Runs) after(seq uint64) int {
 	return sort.Search(len(r), func(i int) bool { return r[i][1] >= seq })
 }
@@ -71,7 +71,8 @@ func (r Runs) Count(first uint64) (n uint64) {
 	return n
 }
 
-// Settled returns the settled sequences: all up to Floor, and at most the given number of ranges above it.
+// Settled returns the sequence numbers of the messages that the group has finished with: the unbroken range that starts at
+// 1, followed by the ranges finished out of order. most limits the number of those later ranges.
 func (l *Line) Settled(most int) Runs {
 	var all Runs
 	all.Add(1, l.floor)
@@ -106,7 +107,7 @@ func (r Runs) Union(other Runs) (all Runs) {
 // Within returns the sequences of r from first to last, inclusive.
 func (r Runs) Within(first, last uint64) Runs { return r.Intersect(Runs{{first, last}}) }
 
-// Gaps returns the sequences from first to last, inclusive, that are not in r. First must be positive.
+// Gaps returns the sequences from first to last, inclusive, that are not in r. The argument first must be positive.
 func (r Runs) Gaps(first, last uint64) (gaps Runs) {
 	for _, run := range r.Within(first, last) {
 		gaps.Add(first, run[0]-1)

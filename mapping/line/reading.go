@@ -1,9 +1,10 @@
 package line
 
-// ReadFrom returns the next stream sequence that the coordinator must read.
+// ReadFrom returns the sequence number of the next message that the caller must read from the stream and pass to Read.
 func (l *Line) ReadFrom() uint64 { return l.nextUnsettled(l.read) }
 
-// nextUnsettled returns the first unsettled sequence after seq.
+// nextUnsettled returns the first sequence number after seq whose message is not settled (acknowledged or otherwise
+// finished).
 func (l *Line) nextUnsettled(seq uint64) uint64 {
 	next := max(seq, l.floor) + 1
 	if i := l.settled.after(next); i < len(l.settled) && l.settled[i][0] <= next {
@@ -12,11 +13,13 @@ func (l *Line) nextUnsettled(seq uint64) uint64 {
 	return next
 }
 
-// Read adds the next message of the stream. Sequences between the previous message and this one are settled: they have
-// expired or are not for this group.
+// Read adds the stream's next message, with sequence number seq and group key hash key (0 for none). wanted is false if
+// the group's filter rejects the message. Sequence numbers skipped since the previous message are marked as finished: those
+// messages have expired or are not for this group.
 func (l *Line) Read(seq, key uint64, wanted bool) { l.ReadDelayed(seq, key, wanted, 0) }
 
-// ReadDelayed is like Read for a FIFO message that must not be delivered before time due. 0 means no delay.
+// ReadDelayed adds the stream's next message to l, as Read does, for a FIFO message that must not be delivered before due
+// (Unix milliseconds). A due of 0 means no delay.
 func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	if seq <= l.read {
 		return
@@ -31,7 +34,7 @@ func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	case l.Done(seq):
 	case !wanted:
 		l.skip(seq, seq, Filtered)
-	case due == 0 && l.joinsBacklog(key): // backlog ranges cannot store a due time
+	case due == 0 && l.joinsBacklog(key): // a delayed message needs its own entry, because a sequence range cannot store a due time
 		l.backlogs.add(key, seq)
 	default:
 		l.makeAvailable(l.track(seq, key))
@@ -42,7 +45,8 @@ func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	}
 }
 
-// ReadTo advances the read position to last. The stream has no more messages for the group up to that sequence.
+// ReadTo advances the stream read position to sequence number last. Call it when the stream has no unread messages for the
+// group up to that number.
 func (l *Line) ReadTo(last uint64) {
 	at := max(l.read, l.floor) + 1
 	if last < at {
@@ -58,8 +62,8 @@ func (l *Line) ReadTo(last uint64) {
 	l.skip(at, last, unread)
 }
 
-// reachTracked reports whether a message that was just read was already tracked from the journal. In a FIFO group, such a
-// message becomes deliverable only now.
+// reachTracked is called when reading the stream reaches message seq. It reports whether l already had that message from
+// saved state. In a FIFO group, such a message becomes deliverable only with this call.
 func (l *Line) reachTracked(seq uint64) bool {
 	if len(l.ahead) == 0 || l.ahead[0] != seq {
 		return false
@@ -71,8 +75,8 @@ func (l *Line) reachTracked(seq uint64) bool {
 	return true
 }
 
-// skip settles a range of messages that the group will not receive. This need not be journaled immediately, because a
-// new coordinator would skip them again.
+// skip marks the messages in the sequence range [from, to], which the group will not receive, as finished with outcome o.
+// The change need not be persisted immediately, because a node that takes over the queue would skip them again.
 func (l *Line) skip(from, to uint64, o Outcome) {
 	if from > to {
 		return
@@ -95,7 +99,8 @@ func (l *Line) finish(from, to uint64, o Outcome) {
 	}
 }
 
-// Expired settles a waiting message that is no longer in the stream.
+// Expired marks the waiting message seq as finished and counts it as expired. Call it when the stream no longer has the
+// message.
 func (l *Line) Expired(seq uint64) { l.finishWaiting(seq, Expired) }
 
 func (l *Line) finishWaiting(seq uint64, o Outcome) {
@@ -104,10 +109,11 @@ func (l *Line) finishWaiting(seq uint64, o Outcome) {
 	}
 }
 
-// Finish settles messages as acknowledged, including those in flight.
+// Finish marks the messages in the given sequence ranges as acknowledged, including those in flight.
 func (l *Line) Finish(all Runs) { l.FinishAs(all, Acknowledged) }
 
-// FinishAs settles messages with outcome o, including those in flight.
+// FinishAs marks the messages in the given sequence ranges as finished, including those in flight, and counts them under
+// outcome o.
 func (l *Line) FinishAs(all Runs, o Outcome) {
 	if len(all) > 0 {
 		l.do(Op{Do: opFinish, Runs: all, outcome: o})

@@ -1,9 +1,9 @@
 package line
 
-// Link schedules a group's live messages together with its redriven messages. Afterwards, Next returns messages from at
-// most one of the two Lines: the one whose next message has priority. In a FIFO group, a redriven message waits for the
-// in-flight messages of its key, and blocks that key's live messages until it is settled. The caller must read all
-// redriven messages before calling live.Next.
+// Link joins the scheduling of a consumer group's two Lines: live tracks the queue's own messages, and redriven tracks dead
+// letters that were sent back to the group. Afterwards, Next returns messages from at most one of the two Lines: the one
+// whose next message has priority. In a FIFO group, a redriven message waits for the in-flight messages of its key, and
+// blocks that key's live messages until it is finished. The caller must read all redriven messages before calling live.Next.
 func Link(live, redriven *Line) {
 	if live.peer == redriven {
 		return
@@ -16,12 +16,13 @@ func Link(live, redriven *Line) {
 	live.rescheduleKeys()
 }
 
-// BlocksPeer reports whether l tracks the redriven messages of a FIFO group and has no capacity to read more. Unread
-// redriven messages could have any key, so the caller must not deliver live messages while some may exist. Next
-// therefore stops yielding to live messages.
+// BlocksPeer reports whether l tracks a FIFO group's redriven messages (dead letters sent back to the group) and has no
+// memory capacity to read more of them. The unread ones could have any message group key, so the caller must not deliver the
+// queue's own messages while some may exist. In this state l.Next no longer gives the queue's own messages priority.
 func (l *Line) BlocksPeer() bool { return l.redriven && l.ordered && l.Full() }
 
-// peerLeads reports whether the linked Line (see Link) has the highest-priority message in the given scheduler list.
+// peerLeads reports whether the next message of priority class id should come from l.peer rather than from l. l.peer is the
+// same consumer group's other Line: one tracks queue messages, and the other redriven dead letters.
 func (l *Line) peerLeads(id listID) bool {
 	switch {
 	case !l.peer.has(id):
@@ -34,7 +35,8 @@ func (l *Line) peerLeads(id listID) bool {
 	return l.peer.redriven
 }
 
-// peerBlocks reports whether a FIFO key is blocked by messages with the same key in the linked Line (see Link).
+// peerBlocks reports whether a FIFO key is blocked by messages with the same key in l.peer, the same consumer group's other
+// Line. One of the two tracks queue messages, and the other redriven dead letters.
 func (l *Line) peerBlocks(key uint64) bool {
 	if l.peer == nil {
 		return false
@@ -43,8 +45,8 @@ func (l *Line) peerBlocks(key uint64) bool {
 	return k != nil && (l.peer.redriven || len(k.inFlight) > 0)
 }
 
-// correctKey sets the key of a message that is known from the journal and has not been read yet. Earlier versions journal redriven
-// messages without their keys.
+// correctKey sets the message group key of message seq, which was loaded from saved state and is only now read from the stream.
+// This is needed because earlier DMS versions saved redriven messages without their keys.
 func (l *Line) correctKey(seq, key uint64) {
 	m := l.tracked[seq]
 	if m == nil || m.key == key || !l.ordered {

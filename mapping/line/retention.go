@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Purged records that the stream has no messages up to sequence last. In-flight messages among them unblock their FIFO
-// keys and are never redelivered, but their receipt handles stay valid. The messages count as expired unless
-// ExpectPurge has covered them.
+// Purged records that the stream has no messages up to sequence last. In-flight messages among them unblock their FIFO keys
+// and are never redelivered, but their receipt handles stay valid. The messages count as expired unless ExpectPurge
+// announced their removal beforehand.
 func (l *Line) Purged(last uint64) {
 	l.ReadTo(last)
 	gone := l.backlogs.upTo(last)
@@ -36,7 +36,8 @@ func (l *Line) applyPurged(last uint64) {
 	}
 }
 
-// NoteStored records when a message was stored. It reports whether the message waits for delivery.
+// NoteStored records that message seq was stored in the stream at the given time, in Unix milliseconds. It reports whether
+// the message is waiting for delivery, as opposed to in flight or unknown.
 func (l *Line) NoteStored(seq uint64, at int64) (waits bool) {
 	m := l.tracked[seq]
 	if m == nil {
@@ -48,8 +49,8 @@ func (l *Line) NoteStored(seq uint64, at int64) (waits bool) {
 	return m.batch == nil
 }
 
-// Oldest returns the first message that has been read and is neither settled nor purged, and when it was stored. The
-// sequence is 0 if there is none, and the time is 0 if it is unknown.
+// Oldest returns the sequence number of the first message that has been read and is neither finished nor purged, or 0 if
+// there is none. stored is when the stream stored that message, in Unix milliseconds, or 0 if unknown.
 func (l *Line) Oldest() (seq uint64, stored int64) {
 	seq = l.nextUnsettled(l.purged)
 	if m := l.tracked[seq]; m != nil && seq <= l.read {
@@ -58,7 +59,8 @@ func (l *Line) Oldest() (seq uint64, stored int64) {
 	return 0, 0
 }
 
-// LastStoredBefore returns the last message known to have been stored before the time, or 0.
+// LastStoredBefore returns the highest sequence number among the messages in memory that are known to have been stored
+// before at (Unix milliseconds). It returns 0 if there is none.
 func (l *Line) LastStoredBefore(at int64) (last uint64) {
 	for seq, m := range l.tracked {
 		if m.stored != 0 && m.stored < at {
@@ -68,7 +70,8 @@ func (l *Line) LastStoredBefore(at int64) (last uint64) {
 	return last
 }
 
-// SetDelay sets how long after it was stored a message is first delivered. It also applies to messages that are already waiting.
+// SetDelay sets how many milliseconds must pass between storing a message and its first delivery. The delay also applies to
+// messages that are already waiting.
 func (l *Line) SetDelay(delay int64) {
 	if l.delay == delay {
 		return

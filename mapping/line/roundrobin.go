@@ -8,12 +8,12 @@ import (
 // keyRing holds the never-delivered messages of a non-FIFO group. Group keys are served round-robin, one message at a
 // time, and a new key joins at the back. Messages without a key are treated as one key.
 type keyRing struct {
-	order list.List // *ringKey elements in round-robin order
+	order list.List // one *ringKey per group key, in the order in which the keys are served
 	byKey map[uint64]*ringKey
 }
 
 type ringKey struct {
-	seqs    sortedSeqs // never empty
+	seqs    sortedSeqs // sequence numbers of the key's never-delivered messages; never empty
 	element *list.Element
 }
 
@@ -36,7 +36,8 @@ func (r *keyRing) remove(m *message) {
 
 func (r *keyRing) moveToBack(key uint64) { r.order.MoveToBack(r.byKey[key].element) }
 
-// fill appends messages to seqs in round-robin order until its length reaches the limit. It does not modify the ring.
+// fill appends message sequence numbers to seqs, taking one from each key in turn, until len(seqs) reaches most or none are
+// left. It returns the extended slice, and does not modify the ring.
 func (r *keyRing) fill(seqs []uint64, most int) []uint64 {
 	for round, found := 0, true; found; round++ {
 		found = false
@@ -49,7 +50,8 @@ func (r *keyRing) fill(seqs []uint64, most int) []uint64 {
 	return seqs
 }
 
-// sortedSeqs is an ascending set of sequences. Adding a last one and removing the first take constant time.
+// sortedSeqs is a set of sequence numbers in ascending order. Adding a new highest number and removing the lowest take
+// constant time.
 type sortedSeqs []uint64
 
 func (s *sortedSeqs) add(seq uint64) {

@@ -1,30 +1,31 @@
 package line
 
-// The scheduler orders units. A unit is a deliverable message of a non-FIFO group, or the first message of a
-// deliverable key of a FIFO group. A strike is a message's own failure, release or timeout.
+// The scheduler decides which messages are delivered next. It orders all deliverable messages of a non-FIFO group, or the
+// first message of each deliverable key of a FIFO group. A message gets a "strike" when it fails, is released or times out.
 //
-// A batch is filled from the prompt, fresh and retry lists, in that order. After a batch that took fresh units and left
-// all retries waiting, retries precede fresh units. The order is not stored: replaying the journal rebuilds it from
-// failures and sequences.
+// A batch is filled from three lists, in this order: prompt (few strikes, or newly redriven), fresh (never delivered) and
+// retry (the rest). If a batch took fresh messages and left all retries waiting, the next batch takes retries before fresh
+// messages. The order is not stored: it is rebuilt from the saved failures and sequence numbers.
 
-// listID identifies the scheduler list that holds a waiting message.
+// listID identifies one of the lists (prompt, fresh, retry, delayed) into which a Line sorts waiting messages by delivery
+// priority.
 type listID uint8
 
 const (
 	unlisted listID = iota
-	prompt          // delivered first: newly redriven, or requeued only a few times; ordered by sequence
-	fresh           // never delivered; ordered by sequence if FIFO, otherwise round-robin by key
-	retry           // all other requeued messages, in the order in which they became available
-	delayed         // not deliverable yet; ordered by due time
+	prompt          // list of messages to deliver first: newly redriven, or requeued only a few times; ordered by sequence
+	fresh           // list of never-delivered messages; ordered by sequence if FIFO, otherwise round-robin by key
+	retry           // list of requeued messages that have lost their priority, in the order in which they became available
+	delayed         // list of messages whose delay has not ended; ordered by due time
 	listCount
 )
 
 // promptStrikes is how many failures, releases or timeouts a message may have and still be redelivered ahead of new
-// messages. With CountEach, the limit is zero.
+// messages. In a group with SQS semantics (see CountEach), a message loses that priority with the first such event.
 const promptStrikes = 3
 
-// Next returns the sequences of the next batch to deliver, in order. The messages stay scheduled until they are passed
-// to Lease.
+// Next returns the sequence numbers of the messages to deliver at now (Unix milliseconds), in order. most is the maximum
+// number to return. The messages stay scheduled until they are passed to Lease.
 func (l *Line) Next(now int64, most int) []uint64 {
 	switch {
 	case l.preferFresh:
@@ -35,7 +36,8 @@ func (l *Line) Next(now int64, most int) []uint64 {
 	return l.nextFrom(now, most, prompt, fresh, retry)
 }
 
-// nextFrom fills a batch from the given lists, in that order.
+// nextFrom selects messages to deliver from the lists of waiting messages named in order, and returns their sequence
+// numbers. most is the maximum number to select. It returns nil if delivery is paused or no message is ready.
 func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
 	if l.Held(now) {
 		return nil
@@ -63,7 +65,8 @@ func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
 	return seqs
 }
 
-// prepare updates the scheduler lists before a batch of the given size is selected.
+// prepare readies l for selecting a batch whose maximum size is most. It ends the delays that have expired at now (Unix
+// milliseconds), and gives entries to waiting messages that were kept only as sequence ranges.
 func (l *Line) prepare(now int64, most int) {
 	l.now = now
 	l.endDelays(now)
@@ -74,7 +77,8 @@ func (l *Line) has(id listID) bool {
 	return len(l.lists[id]) > 0 || id == fresh && len(l.ring.byKey) > 0
 }
 
-// fill appends messages from one scheduler list to seqs until its length reaches the limit.
+// fill appends the sequence numbers of deliverable messages from list id to seqs, until len(seqs) reaches most or the list
+// ends. It returns the extended slice.
 func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
 	if id == fresh && !l.ordered {
 		return l.ring.fill(seqs, most)
@@ -96,8 +100,8 @@ func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
 	return seqs
 }
 
-// advance updates the fairness state for a batch that is about to be leased: the round-robin order of keys, and whether
-// retries go first next time.
+// advance updates the fairness state for the messages seqs, which are about to be delivered: the round-robin order of keys,
+// and whether retries go first next time.
 func (l *Line) advance(seqs []uint64) {
 	var took [listCount]bool
 	for _, seq := range seqs {
@@ -114,10 +118,11 @@ func (l *Line) advance(seqs []uint64) {
 
 func (l *Line) retriesWait() bool { return l.has(retry) || l.peer != nil && l.peer.has(retry) }
 
-// NeedsFresh reports whether retries would fill the next batches unless more messages are read.
+// NeedsFresh reports whether retries are waiting while no never-delivered message is ready. The caller should then read more
+// messages from the stream, or retries alone would fill the next batches.
 func (l *Line) NeedsFresh() bool { return l.retriesWait() && !l.has(fresh) }
 
-// reschedule updates the scheduler lists after the state of a message has changed.
+// reschedule recomputes the place of message m, or of its FIFO key, in the delivery order after the state of m has changed.
 func (l *Line) reschedule(m *message) {
 	if !l.ordered {
 		l.enlist(m)
@@ -146,8 +151,8 @@ func (l *Line) scheduleKey(key uint64, k *orderedKey) {
 	}
 }
 
-// keyChanged reschedules a FIFO key, here and in the linked Line, after one of its messages was added, removed or
-// leased.
+// keyChanged recomputes a FIFO key's place in the delivery order after one of its messages was added, removed or delivered.
+// It does the same in l.peer, the consumer group's other Line (see Link).
 func (l *Line) keyChanged(key uint64, k *orderedKey) {
 	l.scheduleKey(key, k)
 	if len(k.waiting)+len(k.inFlight) == 0 {
@@ -160,7 +165,8 @@ func (l *Line) keyChanged(key uint64, k *orderedKey) {
 	}
 }
 
-// classify returns the scheduler list for a message, and its sort key in that list. Ties are ordered by sequence.
+// classify returns the list of waiting messages in which m belongs, and m's sort key in that list. Equal keys are ordered by
+// sequence number. It returns unlisted if m is in flight or has exhausted its attempts.
 func (l *Line) classify(m *message) (listID, int64) {
 	switch {
 	case m.batch != nil || l.isExhausted(m):
@@ -203,7 +209,8 @@ func (l *Line) unlist(m *message) {
 	m.list, m.rank = unlisted, 0
 }
 
-// endDelays makes messages deliverable whose delay ends by the given time, which must not be after l.now.
+// endDelays makes messages deliverable whose delay ends by the given time (Unix milliseconds), which must not be after
+// l.now.
 func (l *Line) endDelays(by int64) {
 	for l.has(delayed) && l.lists[delayed][0].rank <= by {
 		m := l.lists[delayed][0]
@@ -214,9 +221,9 @@ func (l *Line) endDelays(by int64) {
 	}
 }
 
-// noteRequeue updates the retry order of a requeued message. strike means that the message itself failed, was released
-// or timed out, which moves it to the back. Otherwise it keeps its position, ahead of the message that caused the
-// requeue.
+// noteRequeue updates the retry order of a requeued message. strike means that the message itself failed, was released or
+// timed out, which moves m to the back of that order. Otherwise m was requeued through no failure of its own and keeps its
+// position, ahead of any message that caused the requeue.
 func (l *Line) noteRequeue(m *message, strike bool) {
 	if strike {
 		m.strikes = min(m.strikes, promptStrikes) + 1
@@ -234,9 +241,9 @@ func (l *Line) nextTicket() int64 {
 	return l.ticket
 }
 
-// OutOfTurn records that a client responded to a delivery but skipped an earlier one with the same key in the same
-// batch. The skipped message loses scheduling priority as if it had failed. Otherwise a client that always skips it
-// would receive the same batch forever.
+// OutOfTurn records that a client responded to message seq of batch id, but skipped an earlier message of that batch with
+// the same message group key. The skipped message loses scheduling priority as if it had failed. Otherwise a client that always
+// skips it would receive the same batch forever.
 func (l *Line) OutOfTurn(id, seq uint64) {
 	if m := l.firstOfKey(id, seq); m != nil && m.seq != seq {
 		l.noteRequeue(m, true)

@@ -7,24 +7,25 @@ import (
 	"dms/mapping/dms"
 )
 
-// The control bucket's leader broadcasts every record that it stores. Caching these announcements saves reading a
-// record that has just changed. An announcement can be lost, so the cache may be stale; a write based on a stale
-// revision fails its compare-and-set.
+// The leader of the control bucket (the project's key-value store of metadata) broadcasts every record that it stores.
+// Caching these broadcasts, called announcements, saves reading a record that has just changed. An announcement can be lost,
+// so the cache may be stale; a write based on a stale revision fails its compare-and-set.
 
 const (
-	maxAnnouncements     = 1024    // limit on cached records per project
-	maxAnnouncementBytes = 4 << 20 // limit on the total size of the cached records
+	maxAnnouncements     = 1024    // maximum number of broadcast queue records that a node caches per project
+	maxAnnouncementBytes = 4 << 20 // maximum total size, in bytes, of the broadcast queue records cached per project
 	announcementTTL      = time.Minute
 )
 
-// announcementCache caches the queue records from recent change announcements.
+// announcementCache caches the recently changed metadata records of a project's queues. JetStream broadcasts ("announces")
+// each new revision of a record to all nodes.
 type announcementCache struct {
 	mu      sync.Mutex
 	last    map[dms.QueueID]announcement
-	bytes   int       // total size of the cached records
-	latest  time.Time // when the latest announcement arrived
-	newest  uint64    // highest revision received
-	dropped uint64    // upper bound on the revisions evicted from the cache
+	bytes   int       // total size of the cached queue records, in bytes
+	latest  time.Time // when the latest broadcast of a changed queue record arrived
+	newest  uint64    // highest revision of any queue record received so far
+	dropped uint64    // no queue record evicted from this cache had a higher revision than this
 }
 
 type announcement struct {
@@ -46,7 +47,8 @@ func (a *announcementCache) add(id dms.QueueID, value []byte, revision uint64) {
 	a.last[id], a.newest = announcement{value, revision, a.latest}, max(a.newest, revision)
 }
 
-// get returns the latest announcement of a queue's record, unless it is missing or has expired.
+// get returns the most recently broadcast version of the metadata record of queue id. ok is false if none is cached or it is
+// older than announcementTTL.
 func (a *announcementCache) get(id dms.QueueID) (last announcement, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -54,7 +56,7 @@ func (a *announcementCache) get(id dms.QueueID) (last announcement, ok bool) {
 	return last, ok && time.Since(last.received) < announcementTTL
 }
 
-// size returns the total bytes of the cached records. It first frees them if all have expired.
+// size returns the total bytes of the cached queue records. It first frees them if all have expired.
 func (a *announcementCache) size() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -64,7 +66,7 @@ func (a *announcementCache) size() int {
 	return a.bytes
 }
 
-// dropValues frees the cached records, but keeps their revision numbers.
+// dropValues frees the contents of the cached queue records, but keeps their revision numbers.
 func (a *announcementCache) dropValues() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -80,7 +82,8 @@ func (a *announcementCache) dropValuesLocked() {
 	}
 }
 
-// changedAfter reports whether a later revision of a queue's record may have been announced.
+// changedAfter reports whether this node may have received a broadcast of the queue's metadata record that is newer than
+// revision. It can return a false positive after cache evictions.
 func (a *announcementCache) changedAfter(id dms.QueueID, revision uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -13,14 +13,14 @@ import (
 type atomicBatch struct {
 	s        *Project
 	out      []*Outgoing
-	call     *streams.Call   // nil until the first publish
-	oneByOne bool            // the batch was rejected as a duplicate, so each message is confirmed individually
-	id       *layout.BatchID // set if the message IDs derive from the batch ID
+	call     *streams.Call   // receives JetStream's response to the batch; nil until the first publish
+	oneByOne bool            // the batch was rejected as a duplicate, so each message is published and confirmed individually
+	id       *layout.BatchID // the batch ID from which the message IDs are computed; nil if the messages carry their own IDs
 	attempts int
 }
 
-// store makes one attempt to store the batch. Deduplication IDs are the same in every attempt, so a retry after a lost
-// response is rejected as a duplicate, which proves that the batch is stored.
+// store makes one attempt to store the batch, and records the result in each message of t.out. Deduplication IDs are the
+// same in every attempt, so a retry after a lost response is rejected as a duplicate, which proves that the batch is stored.
 func (t *atomicBatch) store(ctx context.Context) {
 	if t.oneByOne {
 		t.storeOneByOne(ctx)
@@ -52,8 +52,9 @@ func (t *atomicBatch) store(ctx context.Context) {
 	}
 }
 
-// storeOneByOne publishes each message individually. With an Idempotency-Key, the first message claims the key: until
-// it is stored, the others are not published and share its error.
+// storeOneByOne publishes each message of the batch individually. If the request has an Idempotency-Key, the first message
+// must be stored first, because it reserves that key. Until then the other messages are not published, and get the first
+// one's error.
 func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 	if first := t.out[0]; first.fingerprint != "" && !first.Stored {
 		if t.s.StoreEach(ctx, t.out[:1]); !first.Stored {
@@ -66,8 +67,8 @@ func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 	t.s.StoreEach(ctx, t.out)
 }
 
-// publish publishes or republishes the batch, and waits for the response to any attempt. The response describes the
-// last message, and is decoded unless into is nil.
+// publish publishes or republishes the batch, and waits for JetStream's response to this or an earlier attempt. The response
+// describes the batch's last message. It is decoded into the value that into points to, unless into is nil.
 func (t *atomicBatch) publish(ctx context.Context, into any) error {
 	if t.call == nil {
 		t.call = t.s.Calls.Expect()
@@ -90,7 +91,7 @@ func (t *atomicBatch) put(all []*nats.Msg) error {
 	return t.call.PutBatch(t.id.Header(t.attempts), all)
 }
 
-// release stops waiting for the batch's response.
+// release stops waiting for JetStream's response to the published batch.
 func (t *atomicBatch) release() {
 	if t.call != nil {
 		t.call.Forget()

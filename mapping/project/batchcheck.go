@@ -13,19 +13,21 @@ import (
 type BatchCheck struct {
 	s       *Project
 	q       *Queue
-	pending []string                 // subjects of the batch's validated tagged messages, which are not in the stream yet
-	delays  map[string]time.Duration // longest delay per tag set, keyed by subject without the queue prefix
+	pending []string                 // subjects of the tagged messages that have passed validation but are not stored yet
+	delays  map[string]time.Duration // longest delivery delay for each combination of tags, keyed by the tag part of the subject
 }
 
-// CheckBatch starts the validation of a batch.
+// CheckBatch returns a BatchCheck with which to validate messages that will be stored together in queue q.
 func (s *Project) CheckBatch(q *Queue) *BatchCheck { return &BatchCheck{s: s, q: q} }
 
-// CheckMessage returns an error if the queue cannot store the message. It validates a batch of one.
+// CheckMessage returns an error if queue q cannot store the single message m, because m is too large or q has too many tag
+// sets (distinct combinations of message tags).
 func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) error {
 	return s.CheckBatch(q).Message(ctx, m)
 }
 
-// Message rejects a message that the queue cannot store.
+// Message validates m as the next message of the batch. It returns an error if m is too large, or if the queue would have
+// too many tag sets (distinct combinations of message tags).
 func (b *BatchCheck) Message(ctx context.Context, m dms.Message) error {
 	// Whitespace inside a body is stored, but does not count towards the documented size limit.
 	if len(m.Payload) > layout.LargestPayload {
@@ -42,8 +44,8 @@ func (b *BatchCheck) Message(ctx context.Context, m dms.Message) error {
 	return nil
 }
 
-// Labels rejects a message's tag set if it would exceed the queue's limit of distinct tag sets. Concurrent batches can
-// together exceed the limit.
+// Labels returns an error if a message with the given tags (labels) would exceed the queue's limit on tag sets (distinct
+// combinations of message tags). Batches that are checked concurrently can together exceed that limit.
 func (b *BatchCheck) Labels(ctx context.Context, labels []string) error {
 	if len(labels) == 0 {
 		return nil

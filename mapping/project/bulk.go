@@ -13,16 +13,17 @@ import (
 	"dms/tenancy/streams"
 )
 
-// Bulk is a large send request whose message IDs derive from a layout.BatchID, so its messages need no ID header. It
-// requires data format 6.
+// Bulk is a large send request that is stored as one atomic batch. Its message IDs are computed from the batch's ID and each
+// message's position, so the messages need no ID header. It requires version 6 of the DMS data format.
 type Bulk struct {
 	Messages []*Outgoing
 	id       layout.BatchID
-	key      string // the Idempotency-Key
+	key      string // the request's Idempotency-Key, or "" if it has none
 }
 
-// NewBulk prepares a request that satisfies CanShareID and has more than dms.MaxBatch messages. fingerprint is RequestOf(req).
-// The deduplication ID is the one that StoreShared would use.
+// NewBulk prepares the messages of a large send request for StoreBulk. req must satisfy CanShareID and have more than
+// dms.MaxBatch messages. fingerprint is the content hash RequestOf(req). The whole batch gets one deduplication ID, the same
+// that StoreShared would use.
 func NewBulk(q *Queue, req dms.Send, fingerprint string) *Bulk {
 	b := &Bulk{Messages: make([]*Outgoing, len(req.Messages)), id: layout.NewBatchID(time.Now()), key: req.Key}
 	untagged := layout.MessageSubject(q.Ref.Queue, nil)
@@ -47,7 +48,8 @@ func NewBulk(q *Queue, req dms.Send, fingerprint string) *Bulk {
 	return b
 }
 
-// StoreBulk stores all messages or none, like StoreShared.
+// StoreBulk stores the messages of the large send request b in queue q atomically: all of them or none. The result is
+// recorded in each of b.Messages.
 func (s *Project) StoreBulk(ctx context.Context, q *Queue, b *Bulk) error {
 	done, err := s.useFor(ctx, q, b.Messages[len(b.Messages)-1:])
 	if err != nil {
@@ -62,8 +64,8 @@ func (s *Project) StoreBulk(ctx context.Context, q *Queue, b *Bulk) error {
 	return s.retrySend(ctx, q, batch.attempt)
 }
 
-// maxConcurrentBulk is how many bulk sends a node publishes to one queue concurrently. More would only wait in the leader's memory,
-// and it drops messages when 100,000 or 128 MiB are waiting.
+// maxConcurrentBulk is how many bulk sends a node publishes to one queue concurrently. More would only wait in the memory of
+// the queue's stream leader, which drops messages when 100,000 of them or 128 MiB are waiting.
 const maxConcurrentBulk = 3
 
 type bulkSlots struct {
@@ -71,7 +73,8 @@ type bulkSlots struct {
 	taken chan struct{}
 }
 
-// AdmitBulk waits until a bulk send may start. The caller calls release when it has ended.
+// AdmitBulk waits until this node has fewer than maxConcurrentBulk large sends to q in progress, or returns Unavailable
+// after a timeout. The caller must call release when its send has ended.
 func (q *Queue) AdmitBulk(ctx context.Context) (release func(), err error) {
 	q.bulk.once.Do(func() { q.bulk.taken = make(chan struct{}, maxConcurrentBulk) })
 	select {

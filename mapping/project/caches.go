@@ -13,13 +13,13 @@ import (
 	"dms/tenancy/streams"
 )
 
-// Approximate heap sizes in bytes.
+// Approximate heap sizes, in bytes, of one cached queue, one cached combination of tags, and one cached message count.
 const (
 	queueCost    = 1 << 10
 	tagSetCost   = 256
 	tagCountCost = 400
-	// smallRecord is the size up to which a record stays cached under memory pressure. Rereading it would cost more
-	// than evicting it saves.
+	// smallRecord is the size in bytes up to which a queue's metadata record stays cached under memory pressure. Rereading
+	// it would cost more than evicting it saves.
 	smallRecord = 4 << 10
 )
 
@@ -31,8 +31,8 @@ type cacheCharge struct {
 
 func recordCost(r *layout.Record) int { return 2 * len(streams.JSON(r)) }
 
-// TrimCaches counts the cached records, tag sets and tag counts against the project's memory budget, and evicts entries
-// if the budget is exceeded.
+// TrimCaches measures this node's caches for the project (queue metadata, tag combinations and message counts) and counts
+// their size against the project's memory budget. It evicts entries if the budget is exceeded.
 func (s *Project) TrimCaches() {
 	s.caches.mu.Lock()
 	defer s.caches.mu.Unlock()
@@ -71,8 +71,8 @@ func (q *Queue) cacheSize() int {
 	return bytes
 }
 
-// dropCaches evicts the queue's cached tag sets and record if they are large. It keeps the tag counts, which are small
-// and expensive to recompute.
+// dropCaches evicts the queue's cached tag combinations and metadata record if they are large. It keeps the cached message
+// counts per tag filter, which are small and expensive to recompute.
 func (q *Queue) dropCaches() {
 	q.tagSets.drop()
 	q.mu.Lock()

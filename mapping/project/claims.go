@@ -16,14 +16,18 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Reserve counts a send once per node, so a large request would never fit into a small quota. A claim counts once: all claims of a
-// project are in one record, which is replaced by compare-and-set and announced to every node.
+// A claim reserves storage quota for one large request across the whole cluster. An ordinary reservation (quota.Reserve)
+// multiplies the size by the number of nodes, so a large request would never fit into a small quota. A claim counts only
+// once: all claims of a project are in one metadata record, which is replaced by compare-and-set and broadcast to every
+// node.
 
 const (
-	// claimTTL is how long a claim outlives a node that crashes. It exceeds claimRenewal plus the time for storing one part.
+	// claimTTL is how long a cluster-wide reservation of storage quota (a claim) lasts unless it is renewed, for example
+	// after its node crashes. It exceeds claimRenewal plus the time for storing one batch of a large request.
 	claimTTL     = 20 * time.Second
 	claimRenewal = 5 * time.Second
-	// With unclaimedRoom bytes to spare, a request needs no claim. It is several times the size of the largest request.
+	// unclaimedRoom is the free storage quota, in bytes, above which a large request needs no cluster-wide reservation. It
+	// is several times the size of the largest request.
 	unclaimedRoom = 1 << 30
 )
 
@@ -34,10 +38,12 @@ type claim struct {
 	Expires time.Time `json:"expires"`
 }
 
-// claims is the content of the record, by claim ID.
+// claims holds a project's cluster-wide reservations of storage quota for large requests, by reservation ID. It is stored as
+// one metadata record.
 type claims map[string]claim
 
-// parseClaims returns the claims that have not expired. An unreadable record counts as empty, because it would expire within claimTTL.
+// parseClaims decodes the JSON record of a project's storage quota reservations, and returns those that have not expired. An
+// unreadable record counts as empty, because it would expire within claimTTL.
 func parseClaims(record []byte) claims {
 	var all claims
 	if json.Unmarshal(record, &all) != nil || all == nil {
@@ -47,7 +53,7 @@ func parseClaims(record []byte) claims {
 	return all
 }
 
-// bytes returns the total size of the claims that have not expired. The receiver can be nil.
+// bytes returns the total bytes of storage quota that the unexpired reservations hold. It returns 0 for a nil receiver.
 func (all *claims) bytes() (sum int64) {
 	if all == nil {
 		return 0
@@ -60,7 +66,8 @@ func (all *claims) bytes() (sum int64) {
 	return sum
 }
 
-// receiveClaims handles an announcement of the record.
+// receiveClaims updates this node's copy of the project's storage quota reservations from m, the broadcast that is sent
+// whenever they change.
 func (q *quota) receiveClaims(m *nats.Msg) {
 	all := parseClaims(m.Data)
 	q.mu.Lock()
@@ -68,7 +75,8 @@ func (q *quota) receiveClaims(m *nats.Msg) {
 	q.claims = &all
 }
 
-// putClaim adds or replaces a claim. admit, if set, receives the size of the other claims and can reject this one.
+// putClaim adds or replaces the cluster-wide reservation id, which holds size bytes of storage quota for ttl. If admit is
+// not nil, it is first called with the bytes already reserved, and can reject the reservation by returning an error.
 func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Duration, admit func(claimed int64) error) error {
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
@@ -94,8 +102,10 @@ func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Du
 	}
 }
 
-// ReserveSeries is Reserve for all parts of a dms.Series. The rest of a resumed series may fill the first eighth of the reserve,
-// because its stored parts are recognized only within the deduplication window.
+// ReserveSeries reserves size bytes of storage quota for a large request that is stored in several batches (a dms.Series).
+// The caller must call settle when the write has ended. resumed means that an earlier attempt stored some of the batches.
+// The rest may then use an eighth of the headroom above the quota, because the request must complete while deduplication
+// still recognizes the stored batches.
 func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (settle func(), err error) {
 	if err := q.checkSpace(size); err != nil {
 		return nil, err
@@ -106,7 +116,7 @@ func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (se
 	}
 	id := rand.Text()
 	err = q.putClaim(ctx, id, size, claimTTL, func(claimed int64) error {
-		if err := q.refresh(ctx); err != nil { // the usage must include the claims that have just expired
+		if err := q.refresh(ctx); err != nil { // the usage must include the bytes stored under reservations that have just expired
 			return ToError(err)
 		}
 		return q.checkClaim(size, claimed, resumed)
@@ -136,7 +146,8 @@ func (q *quota) checkClaim(size, claimed int64, resumed bool) error {
 	return dms.Errorf(dms.QuotaExceeded, "the request needs %d bytes, %s the project's storage quota of %d bytes (%s)", size, problem, q.limit, raiseQuota)
 }
 
-// keepClaim renews a claim until its request has ended, and then until the usage includes it. After an error the claim expires.
+// keepClaim renews the storage quota reservation id until ended is closed. It then keeps the reservation for usageLag
+// longer, until JetStream's reported usage includes the stored bytes. If renewals fail, the reservation expires.
 func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 	for {
 		select {
@@ -151,8 +162,9 @@ func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 	}
 }
 
-// CheckPart stops a series before it takes the space of journals and records. That can happen despite its reservation if the quota
-// was lowered, or if a node has missed the claim.
+// CheckPart returns QuotaExceeded if storing the next size bytes of a multi-batch request would endanger the space set aside
+// for consumer-group state and metadata. That can happen despite the request's reservation if the quota was lowered, or if a
+// node missed the reservation.
 func (q *quota) CheckPart(ctx context.Context, size int64) error {
 	settle, err := q.reserve(ctx, 0, func() bool { return q.used+size <= q.limit+q.reserveSize()/4*deadLetterQuarters })
 	if err == nil {

@@ -14,8 +14,8 @@ import (
 // rejected or times out, each request is retried separately with the same IDs.
 
 const (
-	maxCombined      = 1000    // limit on the messages in a combined batch
-	maxCombinedBytes = 1 << 20 // approximate limit on the size of a combined batch
+	maxCombined      = 1000    // maximum number of messages in an atomic batch that combines several send requests
+	maxCombinedBytes = 1 << 20 // approximate maximum payload bytes in an atomic batch that combines several send requests
 )
 
 // sendCombiner combines this node's concurrent sends to one queue into atomic batches.
@@ -25,11 +25,11 @@ type sendCombiner struct {
 	waiting []*waitingSend
 
 	commit   groupCommit
-	expected int           // number of requests that the next batch waits for, including the one that writes it
-	gathered chan struct{} // closed when the expected requests have arrived; nil unless a batch is waiting
+	expected int           // number of send requests that the next batch waits for, including the one that writes it
+	gathered chan struct{} // closed when enough send requests have arrived for the next batch; nil unless a batch is waiting
 }
 
-// waitingSend is a request that waits to be stored.
+// waitingSend is a send request that waits to be stored in one atomic batch with other sends to the same queue.
 type waitingSend struct {
 	out      []*Outgoing
 	mustLead chan bool // receives true if this request must write the next batch, or false if another request's batch included it
@@ -42,7 +42,8 @@ func (p *waitingSend) size() (n int) {
 	return n
 }
 
-// store makes one attempt to store the messages as part of a combined batch, and reports whether all were stored.
+// store makes one attempt to store the messages in one atomic batch together with concurrent sends to the same queue, and
+// reports whether all messages in out were stored.
 func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) bool {
 	p := &waitingSend{out: out, mustLead: make(chan bool, 1)}
 	j.mu.Lock()
@@ -70,7 +71,8 @@ func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) b
 	return !slices.ContainsFunc(out, func(o *Outgoing) bool { return !o.Stored })
 }
 
-// leave removes a cancelled request from the waiting list. The request may already be part of a batch in progress.
+// leave removes the cancelled send request p from the waiting list. If p is already part of a batch being written, leave
+// waits for that write. If p was chosen to write the next batch, leave passes the task on.
 func (j *sendCombiner) leave(p *waitingSend) {
 	j.mu.Lock()
 	i := slices.Index(j.waiting, p)
@@ -83,8 +85,8 @@ func (j *sendCombiner) leave(p *waitingSend) {
 	}
 }
 
-// lead stores own and the waiting requests as one batch. It then makes a request that arrived meanwhile the writer of
-// the next batch.
+// lead stores the caller's send request (own) and the waiting requests as one atomic batch. It then makes a request that
+// arrived meanwhile the writer of the next batch.
 func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	defer j.next()
 	j.gather()
@@ -125,8 +127,8 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	}
 }
 
-// gather delays the next batch until the number of requests that groupCommit expects has arrived, or the wait times
-// out.
+// gather briefly delays the next batch so that more send requests can join it. It returns when as many have arrived as the
+// previous batch predicts, or when the wait times out.
 func (j *sendCombiner) gather() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -147,7 +149,8 @@ func (j *sendCombiner) gather() {
 	j.commit.noteWait(1 + len(j.waiting))
 }
 
-// take removes the waiting requests that fit into a batch with own, and reports whether any did not fit.
+// take removes from the waiting list the send requests that fit into one batch with the caller's request, own. It returns
+// all messages of that batch, the removed requests, and whether any request was left waiting for lack of room.
 func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitingSend, full bool) {
 	all, size := slices.Clone(own.out), own.size()
 	j.mu.Lock()
@@ -162,7 +165,8 @@ func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitin
 	return all, others, len(j.waiting) > 0
 }
 
-// OncePerBatch calls f, unless another request in the same combined batch has. In either case f has finished when it returns.
+// OncePerBatch calls f once among all the send requests that were stored in the same atomic batch as the messages in out. If
+// out was stored on its own, f is always called. That one call has finished by the time OncePerBatch returns.
 func OncePerBatch(out []*Outgoing, f func()) {
 	if len(out) > 0 && out[0].batch != nil {
 		out[0].batch.Do(f)
@@ -171,7 +175,7 @@ func OncePerBatch(out []*Outgoing, f func()) {
 	f()
 }
 
-// next makes the longest-waiting request the writer of the next batch, or marks the combiner idle.
+// next makes the longest-waiting send request the writer of the next batch, or marks j as idle if no request is waiting.
 func (j *sendCombiner) next() {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -12,21 +12,25 @@ import (
 	"github.com/google/uuid"
 )
 
-// This file stores copies of unsettled messages in layout.AsideStream, so that the queue's stream can be purged past
-// them. The queue's journal records which copies are valid.
+// This file stores copies of messages that some consumer group still needs in a separate stream, layout.AsideStream, so that
+// the queue's stream can be purged past them. The queue's journal (the stored log of consumer-group state changes) records
+// which copies are valid.
 
-// ErrNoCopy means that neither the nearest replica nor the leader of layout.AsideStream has a copy of the message.
+// ErrNoCopy means that neither the nearest replica nor the leader of layout.AsideStream has the requested message. That
+// stream holds copies of still-needed messages that were purged from their queues.
 var ErrNoCopy = errors.New("the copy of the message was not found")
 
-// StoredCopies lists one queue's message copies in layout.AsideStream.
+// StoredCopies lists the messages of one queue that were copied to layout.AsideStream so that the queue's own stream could
+// be purged.
 type StoredCopies struct {
-	Exists   bool              // whether the project has the stream
-	Epoch    string            // identifies the stream's latest restore; see layout.AsideEpoch
-	Subjects map[uint64]string // subject of each copy, keyed by the original's sequence
-	End      uint64            // the stream's last sequence number
+	Exists   bool              // whether the project has the stream of message copies, layout.AsideStream
+	Epoch    string            // ID of the latest restore of layout.AsideStream from a backup; "" if never restored
+	Subjects map[uint64]string // subject of each message copy, keyed by the original message's sequence number
+	End      uint64            // last sequence number of layout.AsideStream, the stream of message copies
 }
 
-// ListCopies lists a queue's message copies, as reported by the leader of layout.AsideStream.
+// ListCopies lists the messages of a queue that were copied to layout.AsideStream so that the originals could be purged. It
+// asks that stream's leader, and returns the zero value if the stream does not exist.
 func (s *Project) ListCopies(ctx context.Context, id dms.QueueID) (StoredCopies, error) {
 	info, err := s.Info(ctx, layout.AsideStream, streams.JSON(map[string]string{"subjects_filter": layout.CopiesFilter(id)}))
 	if streams.NoStream(err) {
@@ -44,7 +48,8 @@ func (s *Project) ListCopies(ctx context.Context, id dms.QueueID) (StoredCopies,
 	return c, nil
 }
 
-// PrepareCopies creates layout.AsideStream if necessary, and returns its epoch. It fails while a node runs a version that
+// PrepareCopies creates the project's stream of message copies (layout.AsideStream) if necessary. epoch identifies that
+// stream's latest restore from a backup, and is "" if there was none. Creation fails while any node runs a DMS version that
 // cannot read copies.
 func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 	info, err := s.Info(ctx, layout.AsideStream, nil)
@@ -63,7 +68,8 @@ func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 	return layout.AsideEpoch(info.Config), err
 }
 
-// StoreCopy returns nil once a quorum has a copy of the message, from this call or an earlier one.
+// StoreCopy copies message m of queue id to layout.AsideStream, so that the original can be purged. It returns nil once a
+// quorum of replicas has the copy, from this call or an earlier one.
 func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m streams.Message) error {
 	settle, err := s.Quota.ReserveMove(ctx, int64(len(m.Payload))+RecordOverhead)
 	if err != nil {
@@ -72,13 +78,15 @@ func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m streams.Messa
 	defer settle()
 	_, err = s.Publish(ctx, layout.CopyOf(id, m), uuid.NewString())
 	if streams.WrongSequence(err) {
-		// JetStream also reports a conflict with a write that is only proposed, and may never be committed.
+		// A conflict does not prove that the copy exists: JetStream also reports one for a write that is only proposed and
+		// may never be committed. Read the copy to be sure.
 		_, err = s.ReadCopy(ctx, id, m.Seq)
 	}
 	return err
 }
 
-// ReadCopy reads a message's copy from layout.AsideStream and returns it in its original form, or ErrNoCopy.
+// ReadCopy reads the copy of the queue's message seq from layout.AsideStream, and returns the message as the queue stored
+// it. The error wraps ErrNoCopy if there is no copy.
 func (s *Project) ReadCopy(ctx context.Context, id dms.QueueID, seq uint64) (streams.Message, error) {
 	got, err := s.ScanToEnd(ctx, layout.AsideStream, layout.CopyFilter(id, seq), 1, 1, 1)
 	if err != nil && !streams.NoStream(err) {

@@ -28,8 +28,9 @@ const (
 	overloadedCreateSlots = 2
 )
 
-// Create creates a stream, or finds the one that an earlier attempt created. It returns once the JetStream meta leader
-// lists the stream, even if another node created it. Until then, readers would get "stream not found".
+// Create creates a stream, or finds the one that an earlier attempt created. It returns once the JetStream meta leader (the
+// server that manages the cluster's streams) lists the stream, even if another node created it. Until then, readers would
+// get "stream not found".
 //
 // It first waits until every server would accept a replica for the project. Otherwise JetStream would delete the stream
 // again, along with any messages stored meanwhile.
@@ -60,8 +61,8 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 }
 
 // acquireCreateSlot acquires a stream-creation slot from the project's semaphore and then from the node's, so a project that
-// resumes many queues cannot starve other projects. The slot is released by done, or after slotTimeout. An overloaded
-// node allows one creation per project, with a longer timeout.
+// resumes many queues cannot starve other projects. Both slots are released by calling done, or automatically after
+// slotTimeout. An overloaded node allows one creation per project, with a longer timeout.
 func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, overloaded bool) (done func(), err error) {
 	ofProject, ofNode, longest := int64(1), int64(1), slotTimeout
 	if overloaded {
@@ -87,7 +88,8 @@ func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, o
 	}, nil
 }
 
-// ensure creates a stream unless it exists. Like Create, it returns once the JetStream meta leader lists the stream.
+// ensure creates a stream unless it exists. Like Create, it returns once the JetStream meta leader (the server that manages
+// the cluster's streams) lists the stream.
 func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 	err := streams.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.Stream(ctx, c.Name)
@@ -109,9 +111,9 @@ func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 type lazyStream struct {
 	create func(context.Context) error
 
-	lock     streams.Turn // guards the fields below
+	lock     streams.Turn // mutex with a cancellable wait; guards done, failure and failedAt
 	done     bool
-	failure  error // error of the last attempt that was not cancelled
+	failure  error // error of the last failed attempt to create the stream, ignoring cancelled attempts
 	failedAt time.Time
 }
 

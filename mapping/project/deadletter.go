@@ -13,8 +13,9 @@ import (
 	"dms/tenancy/streams"
 )
 
-// BuryIn dead-letters a message to the queue target. If that queue no longer exists, or has reached its limit of tag
-// sets, the message goes to the group's own dead letters instead.
+// BuryIn moves a failed message to the dead-letter queue target. from is the source queue's name, l describes the failure,
+// and f is the stored message. If target no longer exists, or has reached its limit on tag sets (distinct combinations of
+// message tags), the message is stored among the consumer group's own dead letters instead.
 func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l layout.Letter, f streams.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
@@ -47,8 +48,9 @@ func (s *Project) checkDeadLetterTags(ctx context.Context, target dms.QueueID, m
 	return s.CheckLabels(ctx, q, labels)
 }
 
-// Bury dead-letters a message by storing it among its group's dead letters. It is idempotent, because JetStream accepts
-// only one message under the dead letter's subject. The caller must settle the original only after Bury succeeds.
+// Bury dead-letters a message by storing it among its consumer group's dead letters. It is idempotent, because JetStream
+// accepts only one message under the dead letter's subject. The caller must mark the original message as finished only after
+// Bury succeeds.
 func (s *Project) Bury(ctx context.Context, l layout.Letter) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err
@@ -78,8 +80,8 @@ func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string)
 	}
 }
 
-// DeadQueueOf returns the queue that receives a group's dead letters, or "" if the group keeps them. A redrive policy applies
-// to the SQS group only.
+// DeadQueueOf returns the ID of the dead-letter queue for a consumer group of q, or "" if the group stores its own dead
+// letters. Only the group that serves SQS clients can have such a queue, which the SQS redrive policy names.
 func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group dms.GroupID) (dms.QueueID, error) {
 	r, err := s.RecordOf(ctx, q)
 	if err != nil {
@@ -107,8 +109,9 @@ func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group dms.GroupID) 
 	return target, err
 }
 
-// rebindDeadQueue looks for a queue that was recreated under the name of a deleted dead-letter queue, and stores its ID
-// in the record of q.
+// rebindDeadQueue is called when the dead-letter queue of q has been deleted. It looks for a new queue with the same name,
+// stores that queue's ID in the metadata record of q, and returns the ID, or "" if no queue qualifies. source holds the
+// current settings of q.
 func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source dms.Queue) (dms.QueueID, error) {
 	name := source.DeadQueueName()
 	if name == "" {
@@ -127,7 +130,7 @@ func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source dms.Queu
 		return "", nil
 	}
 	_, err = s.ChangeExisting(ctx, q, func(r *layout.Record) error {
-		if now := q.Settings(r); now.DeadLettersGoTo(target) { // the policy may have changed meanwhile
+		if now := q.Settings(r); now.DeadLettersGoTo(target) { // the SQS redrive policy may have changed meanwhile
 			r.Attributes.SQS = maps.Clone(now.SQS)
 			r.Attributes.SQS[dms.SQSDeadQueue] = string(id)
 		}

@@ -12,20 +12,20 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A delayed message cannot be rejected when it comes due, so its tag set must count towards the queue's limit from the
-// time it is sent. The queue's stream does not contain that set yet, so a record lists each such set until its last
-// message is due.
+// A queue has a limit on its tag sets (distinct combinations of message tags). A delayed message cannot be rejected when it
+// comes due, so its tag set must count towards that limit from the time it is sent. The queue's stream does not contain that
+// set yet, so a metadata record lists each such set until its last message is due.
 
 const (
-	// delayedTagsSlack is added, with an eighth of the delay, to the expiry time of a delayed message's tag set, so
-	// that few sends have to update the record.
+	// delayedTagsSlack is extra time for which a delayed message's combination of tags stays registered after the message is
+	// due. An eighth of the delay is added as well, so that few sends have to extend the registration.
 	delayedTagsSlack = time.Minute
-	// delayedTagsTTL is how long a node caches the record of delayed messages' tag sets.
+	// delayedTagsTTL is how long a node caches the stored list of the tag combinations that a queue's delayed messages use.
 	delayedTagsTTL = 10 * time.Second
 )
 
-// delayedTagSets maps each tag set of delayed messages (its subject without the queue prefix) to the Unix time until
-// which it counts towards the queue's tag-set limit.
+// delayedTagSets maps each combination of tags on a queue's delayed messages to the time, in Unix seconds, until which it
+// counts towards the queue's limit on distinct combinations. The key is the message subject without the queue prefix.
 type delayedTagSets map[string]int64
 
 func errTooManyTagSets() error {
@@ -50,7 +50,8 @@ func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagS
 	return all, revision, nil
 }
 
-// addDelayedSubjects adds the subjects that the queue's delayed messages will have.
+// addDelayedSubjects adds to the set subjects each subject under which a tagged, delayed message will enter queue q when it
+// is due.
 func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
 	all, _, err := s.readDelayedTagSets(ctx, q)
 	for set := range all {
@@ -59,7 +60,8 @@ func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map
 	return ToError(err)
 }
 
-// extend postpones the expiry of each tag set until after its delay, and reports whether any entry changed.
+// extend makes sure that each tag combination in delays stays in d until its delay, counted from now, has passed. It reports
+// whether d changed.
 func (d delayedTagSets) extend(delays map[string]time.Duration) (changed bool) {
 	now := time.Now()
 	for set, delay := range delays {
@@ -78,8 +80,8 @@ func (d delayedTagSets) lifetime() time.Duration {
 	return time.Until(time.Unix(last, 0))
 }
 
-// RecordDelayed makes the tag sets of the batch's delayed messages count towards the queue's limit on all nodes. It must succeed
-// before they are stored.
+// RecordDelayed stores the tag combinations of the batch's delayed messages, so that every node counts them towards the
+// queue's limit on distinct combinations. It must succeed before the messages are stored.
 func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	if len(b.delays) == 0 {
 		return nil
@@ -110,7 +112,8 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	}
 }
 
-// ForgetDelayedLabels frees the tag sets of a queue's delayed messages after they were purged.
+// ForgetDelayedLabels deletes the stored list of tag combinations that the queue's delayed messages use, so that these no
+// longer count towards the queue's limit on distinct combinations. Call it after purging the delayed messages.
 func (s *Project) ForgetDelayedLabels(ctx context.Context, q *Queue) error {
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err

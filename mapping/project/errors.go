@@ -60,8 +60,8 @@ func Has(err error, c dms.Code) bool {
 	return ok && own.Code == c
 }
 
-// Read decodes a JSON record; about names the record in errors. If decoding fails, the error wraps
-// stored.ErrUnreadable, and the caller must not overwrite the record.
+// Read decodes value, the JSON of a stored metadata record. about describes that record in error messages. If decoding
+// fails, the error wraps stored.ErrUnreadable, and the caller must not overwrite the record.
 func (s *Project) Read(about string, value []byte, into any) error {
 	err := json.Unmarshal(value, into)
 	if err != nil {
@@ -70,5 +70,5 @@ func (s *Project) Read(about string, value []byte, into any) error {
 	return s.Host.Unreadable.Met(about, err)
 }
 
-// Unreadable reports whether err means that a single record could not be decoded.
+// Unreadable reports whether err means that a single stored metadata record could not be decoded.
 func Unreadable(err error) bool { return errors.Is(err, stored.ErrUnreadable) }

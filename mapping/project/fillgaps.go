@@ -23,16 +23,17 @@ const (
 	// maxGapRead limits how many missing messages are fetched from other replicas at a time.
 	maxGapRead       = 100
 	gapRetryInterval = 500 * time.Millisecond
-	// maxStepDowns limits the leadership transfers made to read from a different replica. stepDownTimeout is the timeout of
-	// each, because a restarting server does not respond.
+	// maxStepDowns limits how often a stream's leader is asked to step down so that missing messages can be read from a
+	// different replica. stepDownTimeout is the timeout of each such request, because a restarting server does not respond.
 	maxStepDowns    = 4
 	stepDownTimeout = 2 * time.Second
 )
 
 var errMissing = errors.New("no queried replica has all the messages")
 
-// FillGap checks messages that were read starting at sequence from, and returns those before the first gap. If the gap
-// is at the start, it returns the missing messages instead, read from another replica.
+// FillGap checks that got, the messages read from a queue starting at sequence number from, has no gaps, which a corrupt
+// replica can cause. It returns the messages before the first gap. If the gap is at the start, it returns the missing
+// messages instead, read from another replica.
 func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, got []streams.Message) ([]streams.Message, error) {
 	for i, f := range got {
 		if f.Seq == from+uint64(i) {
@@ -53,7 +54,8 @@ func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, 
 	return got, nil
 }
 
-// ReadFromOthers reads a range of messages that one replica is missing from the other replicas.
+// ReadFromOthers fetches the queue's messages in the sequence range [from, to] from other replicas, after one replica failed
+// to return them. The result is in sequence order.
 func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, to uint64) ([]streams.Message, error) {
 	all := make(map[uint64]streams.Message)
 	err := s.readRange(ctx, queue, from, to, all)
@@ -67,8 +69,8 @@ func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, 
 	return got, nil
 }
 
-// AddMissing appends to got the wanted messages that the stream leader did not return, by reading other replicas. It
-// skips expired and purged messages.
+// AddMissing completes got, the stream leader's response to a read of the sequence numbers in wanted. It reads the missing
+// messages from other replicas, and returns got with them appended. It skips expired and purged messages.
 func (s *Project) AddMissing(ctx context.Context, queue dms.QueueRef, wanted []uint64, got []streams.Message) ([]streams.Message, error) {
 	missing := slices.DeleteFunc(slices.Clone(wanted), func(seq uint64) bool {
 		return slices.ContainsFunc(got, func(f streams.Message) bool { return f.Seq == seq })
@@ -93,8 +95,8 @@ func (s *Project) AddMissing(ctx context.Context, queue dms.QueueRef, wanted []u
 	return got, nil
 }
 
-// readRange reads all messages in [from, to], and retries until none is missing. A leader that lacks some may be the
-// corrupt replica, so readRange transfers leadership between attempts.
+// readRange reads the queue's messages in the sequence range [from, to] into the given map, and retries until none is
+// missing. A stream leader that lacks some may be the corrupt replica, so readRange transfers leadership between attempts.
 func (s *Project) readRange(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]streams.Message) error {
 	var gone error // describes the messages that the latest attempt did not find
 	for attempt := 0; ; attempt++ {
@@ -123,11 +125,11 @@ func (s *Project) readRange(ctx context.Context, queue dms.QueueRef, from, to ui
 	}
 }
 
-// tryReadRange reads the messages in [from, to] from the nearest replica and from the leader, and returns how many are still
-// missing. Expired messages do not count as missing.
+// tryReadRange reads the queue's messages in the sequence range [from, to] from the nearest replica and from the stream
+// leader, adds them to the map, and returns how many are still missing. Expired messages do not count as missing.
 func (s *Project) tryReadRange(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]streams.Message) (missing int, err error) {
 	stream := layout.StreamName(queue.Queue)
-	for next := from; next <= to; { // each response has a size limit
+	for next := from; next <= to; { // read repeatedly, because each response has a size limit
 		near, err := s.Scan(ctx, stream, ">", next, int(to-next+1), dms.MaxMessageSize)
 		if err != nil {
 			return 0, err
@@ -160,7 +162,7 @@ func (s *Project) tryReadRange(ctx context.Context, queue dms.QueueRef, from, to
 	if len(gone) == 0 {
 		return 0, nil
 	}
-	front, err := s.FirstSeq(ctx, queue) // can take seconds, but is rarely needed
+	front, err := s.FirstSeq(ctx, queue) // FirstSeq can take seconds, but is rarely needed
 	if err != nil {
 		return 0, err
 	}

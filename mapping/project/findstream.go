@@ -10,15 +10,16 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// CheckExists returns QueueNotFound if JetStream no longer has the queue. Callers use it when the queue's stream does
-// not respond, to distinguish a deletion, possibly through another node, from a leader election. It resumes a
-// hibernating queue.
+// CheckExists returns QueueNotFound if JetStream no longer has the queue. Callers use it when the queue's stream does not
+// respond, to distinguish a deletion, possibly through another node, from a leader election. If the queue is hibernating
+// (idle and without a stream), CheckExists creates a stream for it.
 func (s *Project) CheckExists(ctx context.Context, id dms.QueueID) error {
 	_, err := s.StreamInfo(ctx, id, nil)
 	return ToError(err)
 }
 
-// StreamInfo returns a queue's stream info from the stream leader. It resumes a hibernating queue. request may be nil.
+// StreamInfo returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
+// it first creates the stream. request is the JSON body of the JetStream info request, or nil for the defaults.
 func (s *Project) StreamInfo(ctx context.Context, id dms.QueueID, request []byte) (jetstream.StreamInfo, error) {
 	for {
 		info, asleep, err := s.FindStream(ctx, id, request)
@@ -33,8 +34,8 @@ func (s *Project) StreamInfo(ctx context.Context, id dms.QueueID, request []byte
 	}
 }
 
-// PresentInfo returns the info of the queue's current stream. For a hibernating queue it derives the info from the
-// record, without resuming the queue.
+// PresentInfo returns the JetStream info of the queue's current stream. If the queue is hibernating (idle and without a
+// stream), it builds the info from the queue's metadata record and creates no stream.
 func (s *Project) PresentInfo(ctx context.Context, id dms.QueueID) (jetstream.StreamInfo, error) {
 	info, asleep, err := s.FindStream(ctx, id, nil)
 	if asleep == nil || err != nil {
@@ -43,17 +44,19 @@ func (s *Project) PresentInfo(ctx context.Context, id dms.QueueID) (jetstream.St
 	return hibernatedInfo(asleep)
 }
 
-// hibernatedInfo derives stream info from the record of a hibernating queue.
+// hibernatedInfo builds the info of an empty stream from r, the metadata record of a queue that is hibernating (idle and
+// without a stream).
 func hibernatedInfo(r *layout.Record) (info jetstream.StreamInfo, err error) {
 	info.Config, err = r.Stream.NextConfig()
 	info.State.FirstSeq, info.State.LastSeq = info.Config.FirstSeq, info.Config.FirstSeq-1
 	return info, err
 }
 
-// FindStream returns a queue's stream info from the stream leader. If the queue is hibernating and has no stream, it
-// returns the queue's record instead.
+// FindStream returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
+// it returns the queue's metadata record as asleep instead; otherwise asleep is nil. request is the optional JSON body of
+// the info request.
 func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte) (info jetstream.StreamInfo, asleep *layout.Record, err error) {
-	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // probably still hibernating, so try the record before a stream lookup
+	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
 		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {
 			return info, r, nil
 		}
@@ -79,8 +82,9 @@ func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte
 	}
 }
 
-// resolveMissingStream reads the queue's record to determine why a stream was not found. If exists is true, the queue is hibernating
-// or has a newer stream, whose name is now cached. Another goroutine may have cached that name since the failed lookup.
+// resolveMissingStream reads the queue's metadata record to determine why the named stream was not found. If exists is true,
+// the queue is hibernating (idle and without a stream) or has a newer stream, whose name is now cached. Another goroutine
+// may have cached that name since the failed lookup. If exists is false, the queue was deleted.
 func (s *Project) resolveMissingStream(ctx context.Context, id dms.QueueID, stream string) (r *layout.Record, exists bool, err error) {
 	r, revision, err := s.Records.Of(ctx, id)
 	if err != nil || r.Stream.Asleep() {
@@ -93,7 +97,7 @@ func (s *Project) resolveMissingStream(ctx context.Context, id dms.QueueID, stre
 	if isEmptyRecord(r, revision) {
 		return r, false, nil
 	}
-	// A stale leader may have returned an outdated record.
+	// A replaced leader of the metadata store may have returned an outdated record, so read it again linearizably.
 	if r, _, err = s.Records.latest(ctx, id); err != nil {
 		return r, false, err
 	}

@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	// firstSeqTimeout is the timeout for nodes to report their first sequences. firstSeqPause is the interval between
-	// two requests, long enough for an expiry or purge to reach all replicas.
+	// firstSeqTimeout is the timeout for nodes to report the first sequence number in their replica of a queue.
+	// firstSeqPause is the interval between two such requests, long enough for an expiry or purge to reach all replicas.
 	firstSeqTimeout = 3 * time.Second
 	firstSeqPause   = time.Second
-	// minReplicaResponses is how many replicas must respond if the cluster has that many nodes. A single response could
-	// come from the corrupt replica.
+	// minReplicaResponses is how many replicas must report a queue's first sequence number, provided that the cluster has
+	// that many nodes. A single response could come from the corrupt replica.
 	minReplicaResponses = 2
 )
 
 var errTooFewReplicas = dms.Wrap(dms.Unavailable, errors.New("too few replicas reported the queue's first sequence"))
 
-// FirstSeq returns the sequence of a queue's first message. A leader that has lost its first messages would report them
-// as expired, so all replicas are queried. A lower sequence than the leader's wins if it is still reported after a
-// short pause.
+// FirstSeq returns the sequence number of a queue's oldest stored message. A stream leader that has lost its first messages
+// to corruption would report them as expired, so all replicas are queried. If a replica still reports a lower number than
+// the leader after a short pause, that number is returned.
 func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
 	info, err := s.StreamInfo(ctx, queue.Queue, nil)
 	if err != nil {
@@ -45,8 +45,8 @@ func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, err
 	return s.lowestFirstSeq(ctx, queue, first)
 }
 
-// lowestFirstSeq returns the minimum of first and the first sequences of all non-empty replicas. It fails if too few
-// replicas respond.
+// lowestFirstSeq asks the queue's replicas for the sequence number of their oldest message, and returns the lowest answer,
+// or first if that is lower. It ignores empty replicas, and fails if too few replicas respond.
 func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstSeqTimeout)
 	defer cancel()
@@ -72,8 +72,8 @@ func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first 
 	return first, nil
 }
 
-// localFirstSeq returns the first sequence of the nearest replica, which is this node's if it has one. It returns 0 if
-// the replica is empty.
+// localFirstSeq returns the sequence number of the oldest message in the queue's nearest replica, which is the local one if
+// this node has a replica. It returns 0 if the replica is empty.
 func (s *Project) localFirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
 	found, err := s.Scan(ctx, layout.StreamName(queue.Queue), ">", 1, 1, dms.MaxMessageSize)
 	if err != nil || len(found) == 0 {

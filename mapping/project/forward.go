@@ -7,7 +7,8 @@ import (
 	"dms/mapping/layout"
 )
 
-// FindDestination looks a queue up without a cache and without resuming it. It returns nil if there is none.
+// FindDestination returns the queue that d identifies by name or ID, or nil and no error if there is no such queue. It
+// checks with JetStream instead of trusting the cache, and creates no stream for an idle queue that has none.
 func (s *Project) FindDestination(ctx context.Context, d dms.Destination) (q *Queue, err error) {
 	if d.ByName {
 		d.ID, err = s.FindByName(ctx, d.Name)
@@ -21,16 +22,16 @@ func (s *Project) FindDestination(ctx context.Context, d dms.Destination) (q *Qu
 	return q, err
 }
 
-// CachedRecord returns the queue's cached record, or nil.
+// CachedRecord returns the queue's metadata record from this node's cache, or nil if the record is not cached.
 func (q *Queue) CachedRecord() *layout.Record {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.record
 }
 
-// ReserveForwarded reserves quota for messages that are forwarded to a target queue. They may use the first eighth of
-// the reserve above the quota. A topic in a full project can therefore drain, and space remains for the dead letters
-// that unblock a FIFO target.
+// ReserveForwarded reserves storage quota for messages that are forwarded to another queue. They may use the first eighth of
+// the headroom that a project has above its quota. A topic in a full project can therefore still be emptied, and space
+// remains for the dead letters that unblock a receiving FIFO queue. The caller must call settle when the write has ended.
 func (q *quota) ReserveForwarded(ctx context.Context, out []*Outgoing) (settle func(), err error) {
 	var size int64
 	for _, o := range out {
@@ -44,7 +45,8 @@ func (q *quota) ReserveForwarded(ctx context.Context, out []*Outgoing) (settle f
 	})
 }
 
-// StorePrefix stores messages in order and stops at the first error of any kind, so that none overtakes one that is retried.
+// StorePrefix stores messages in order and stops at the first error of any kind, so that no message overtakes an earlier one
+// that the caller will retry.
 func (s *Project) StorePrefix(ctx context.Context, q *Queue, out []*Outgoing) error {
 	done, err := s.useFor(ctx, q, out)
 	if err != nil {

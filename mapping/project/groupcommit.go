@@ -3,33 +3,38 @@ package project
 import "time"
 
 const (
-	// minGroup is the minimum number of concurrent senders at which a batch waits for more sends.
+	// minGroup is the minimum number of concurrent send requests to a queue for which it is worth delaying a write so that
+	// more of them can join its batch.
 	minGroup = 4
-	// maxGroupWait limits how long a batch waits for more sends after a slow write, such as one during a failover.
+	// maxGroupWait caps how long a write is delayed so that more sends can join its batch. The delay is otherwise as long as
+	// the previous write took, which can be long during a failover.
 	maxGroupWait = 10 * time.Millisecond
-	// maxSkippedWaits limits how many batches are written without waiting after a wait that collected too few sends.
+	// maxSkippedWaits caps a backoff: when delaying a batch has attracted too few additional sends, up to this many
+	// following batches are written without a delay.
 	maxSkippedWaits = 32
 )
 
-// groupCommit decides how long a batch waits for more sends.
+// groupCommit decides how long to delay a write so that more send requests can join its batch.
 //
-// Clients that send again as soon as they get a response otherwise split into two alternating halves, and need twice the replicated
-// writes. So a batch waits for the senders of the previous one, for at most as long as that one took. Clients that send at a fixed
-// rate do not come back in time, and the batches then stop waiting for them.
+// Without a delay, clients that send again as soon as they get a response split into two alternating halves, which doubles
+// the replicated writes. A batch therefore waits for the senders of the previous batch, for at most as long as the previous
+// write took. Clients that send at a fixed rate do not send again that soon, and batches then stop waiting for them.
 type groupCommit struct {
-	completed int       // requests in the previous batch
-	behind    int       // requests that were waiting when the previous batch completed
-	until     time.Time // deadline for writing the next batch
-	penalty   int       // backoff in batches; grows when a wait collects too few sends, and shrinks otherwise
-	skip      int       // remaining batches to write without waiting
+	completed int       // number of send requests that the previous batch stored
+	behind    int       // number of send requests that were waiting when the previous batch completed
+	until     time.Time // latest time until which the next batch may wait for more sends
+	penalty   int       // batches to write undelayed after the next wait that collects too few sends; grows with each such wait
+	skip      int       // number of upcoming batches to write without waiting for more sends
 }
 
-// noteBatch records a stored batch that had room for all waiting requests.
+// noteBatch records a completed write of a batch that was not full, in order to plan the next one. answered is the number of
+// send requests in the batch, behind is the number that are waiting now, and begun and ended are the times of the write.
 func (g *groupCommit) noteBatch(answered, behind int, begun, ended time.Time) {
 	g.completed, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(begun), maxGroupWait))
 }
 
-// plan returns how many requests the next batch expects, and how long it waits for them. It does not wait if wait is 0.
+// plan returns how many send requests the next batch should wait for, and for how long at most. present is the number that
+// have already arrived. A wait of 0 means that the batch should be written at once.
 func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.Duration) {
 	expected, wait = g.completed+g.behind, g.until.Sub(now)
 	g.until = time.Time{}
@@ -43,8 +48,8 @@ func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.
 	return expected, wait
 }
 
-// noteWait adjusts the backoff, given the number of requests present after a wait. The wait was worthwhile if three
-// quarters of the previous batch's senders sent again.
+// noteWait records that present send requests had arrived when a batch stopped waiting for more. The wait was worthwhile if
+// three quarters of the previous batch's senders sent again. If it was not, a growing number of later batches skip the wait.
 func (g *groupCommit) noteWait(present int) {
 	if 4*(present-g.behind) >= 3*g.completed {
 		g.penalty = max(g.penalty-1, 0)

@@ -16,24 +16,25 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// An empty, unused queue hibernates: its stream is deleted. That must not happen during a publish. The queue's record
-// therefore lists every process that may use the stream, and the stream is deleted only after each has confirmed that
+// An empty, unused queue hibernates: its stream is deleted. That must not happen during a publish. The queue's metadata
+// record therefore lists every process that may use the stream, and the stream is deleted only after each has confirmed that
 // it is not using it.
 
-// streamUses tracks the queues for which this process is registered as a stream user, which blocks their hibernation.
+// streamUses tracks the queues whose streams this process has registered to use. A queue cannot hibernate (have its idle
+// stream deleted) without the consent of each registered process.
 type streamUses struct {
 	mu  sync.Mutex
 	all map[dms.QueueID]*streamUse
 }
 
 type streamUse struct {
-	users int       // guarded by streamUses.mu
-	ended time.Time // when the stream was last in use
-	// registered maps a project ID to a weak pointer to the Project that registered in the queue's record. The queue ID
-	// alone is not enough: a restore replaces the Project and the record, and a restored copy of a project has the same
-	// queue IDs.
+	users int       // number of callers in this process that are using the queue's stream; guarded by streamUses.mu
+	ended time.Time // when a caller in this process last finished using the queue's stream
+	// registered maps a project ID to a weak pointer to the Project through which this process was added, as a user of the
+	// stream, to the queue's metadata record. Tracking this by queue ID alone is not enough: a restore from a backup
+	// replaces the Project and the record, and a restored copy of a project has the same queue IDs.
 	registered  sync.Map
-	registering chan struct{} // semaphore held while a caller registers this process in the queue's record
+	registering chan struct{} // semaphore held while a caller registers this process in the queue's metadata record
 }
 
 func (u *streamUse) isRegistered(s *Project) bool {
@@ -60,8 +61,8 @@ func (u *streamUses) end(one *streamUse) {
 	u.mu.Unlock()
 }
 
-// release reports whether this process has left the queue's stream unused for the given duration. If so, the process
-// must register again before its next use.
+// release reports whether this process has left the queue's stream unused for the given duration. If so, the process must
+// register in the queue's metadata record again before it next uses the stream.
 func (u *streamUses) release(id dms.QueueID, unused time.Duration) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -73,14 +74,15 @@ func (u *streamUses) release(id dms.QueueID, unused time.Duration) bool {
 	return true
 }
 
-// ReleaseStream consents to a queue's hibernation if this node has not used its stream for the given duration. The node
-// must then register again before its next use. A node that started more recently than that returns false.
+// ReleaseStream reports whether this node agrees to the deletion of an idle queue's stream (hibernation). It agrees if it
+// has been running, and has not used the stream, for at least the duration unused. After agreeing, the node must register in
+// the queue's metadata record again before it uses the stream.
 func (h *Host) ReleaseStream(id dms.QueueID, unused time.Duration) bool {
 	return time.Since(h.started) >= unused && h.uses.release(id, unused)
 }
 
-// Use prevents a queue from hibernating until done is called, and resumes it if necessary. Every publisher and every
-// queue coordinator must call it.
+// Use makes sure that the queue has a stream, and prevents the stream from being deleted as idle (hibernation) until done is
+// called. All code that publishes to the queue or manages its deliveries must call Use.
 func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err error) {
 	u := s.Host.uses.begin(id)
 	done = func() { s.Host.uses.end(u) }
@@ -105,8 +107,8 @@ func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err err
 
 var errHibernating = errors.New("the queue is hibernated")
 
-// register registers this process in the queue's record as a user of its stream, and resumes the queue if it is
-// hibernating.
+// register adds this process to the users of the queue's stream, which the queue's metadata record lists. If the queue is
+// hibernating (idle and without a stream), it first creates the stream.
 func (s *Project) register(ctx context.Context, id dms.QueueID, u *streamUse) error {
 	for !u.isRegistered(s) {
 		r, revision, err := s.Records.Of(ctx, id)
@@ -137,7 +139,8 @@ func (s *Project) register(ctx context.Context, id dms.QueueID, u *streamUse) er
 	return nil
 }
 
-// addSelf adds this process to the stream's users in r. It returns errHibernating if the queue is hibernating.
+// addSelf adds this process to the users of a queue's stream, which the queue's metadata record r lists. It returns
+// errHibernating if the queue is hibernating (idle and without a stream).
 func (s *Project) addSelf(r *layout.Record) error {
 	if r.Stream.Asleep() {
 		return errHibernating
@@ -146,8 +149,9 @@ func (s *Project) addSelf(r *layout.Record) error {
 	return nil
 }
 
-// resume creates the next stream of a hibernating queue, and registers this process as its user. If several nodes do so
-// concurrently, one creates the stream and the others find it.
+// resume creates a new stream for a queue that is hibernating (idle and without a stream), and registers this process as the
+// stream's user. It takes the queue's metadata record r and returns the updated record. If several nodes do so concurrently,
+// one creates the stream and the others find it.
 func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) (*layout.Record, error) {
 	number := r.Stream.Number
 	config, err := r.Stream.NextConfig()
@@ -161,7 +165,8 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 		if err = s.Create(ctx, config); streams.Code(err) != streams.CodeSubjectsOverlap {
 			break
 		}
-		// The record may have come from a stale leader.
+		// Another stream has the queue's subjects. Record r may have come from a replaced leader of the metadata store, so
+		// read it again linearizably.
 		now, _, err := s.Records.latest(ctx, id)
 		if err == nil && (now.Stream.Number != number || !now.Stream.Asleep()) {
 			err = errHibernating
@@ -204,7 +209,8 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 	return r, s.ApplyRetention(ctx, q)
 }
 
-// RemoveStreams deletes a queue's obsolete streams: those with a stream number up to and including number.
+// RemoveStreams deletes a queue's obsolete streams: those whose name has a numeric suffix of at most number. A name without
+// a suffix counts as 0.
 func (s *Project) RemoveStreams(ctx context.Context, id dms.QueueID, number uint32) error {
 	names, err := s.Names(ctx, layout.QueueSubjects(id))
 	if err != nil {
@@ -220,9 +226,9 @@ func (s *Project) RemoveStreams(ctx context.Context, id dms.QueueID, number uint
 	return nil
 }
 
-// EndStreams deletes a queue's stream and clears its record, so that the queue cannot be resumed. Another node may
-// resume or hibernate the queue meanwhile, so it retries if the record has changed. Before clearing the record it calls
-// endHome, which stops the coordinator and notifies waiting requests.
+// EndStreams deletes a queue's stream and clears the queue's metadata record, so that no node can recreate the stream.
+// Another node may create or delete a stream for the queue meanwhile, so EndStreams retries if the record has changed.
+// Before clearing the record it calls endHome, which must stop the queue's deliveries and notify waiting requests.
 func (s *Project) EndStreams(ctx context.Context, id dms.QueueID, endHome func()) error {
 	for {
 		r, revision, err := s.Records.Of(ctx, id)
@@ -234,8 +240,8 @@ func (s *Project) EndStreams(ctx context.Context, id dms.QueueID, endHome func()
 			return err
 		}
 		s.LearnStream(id, r.Stream.Number)
-		// Clear the record last. While the stream or the coordinator still exists, a missing record would make the
-		// deleted queue look like a queue without groups.
+		// Clear the queue's metadata record last. While the stream or the queue's coordinator still exists, a missing record
+		// would make the deleted queue look like a queue without groups.
 		if err := s.EndStream(ctx, id, s.PresentStream(id)); err != nil {
 			return err
 		}
@@ -267,7 +273,8 @@ func (s *Project) DeleteStream(ctx context.Context, name string) error {
 	return err
 }
 
-// LearnStream caches the number of a queue's current stream. It ignores a number lower than the cached one.
+// LearnStream caches the numeric suffix in the name of a queue's current stream, which grows each time the stream is
+// recreated. It ignores a number lower than the cached one.
 func (s *Project) LearnStream(id dms.QueueID, number uint32) {
 	for number > 0 {
 		known, found := s.streamNumbers.LoadOrStore(id, number)
@@ -278,7 +285,8 @@ func (s *Project) LearnStream(id dms.QueueID, number uint32) {
 	}
 }
 
-// resolveStream maps the name of a queue's initial stream to that of its current stream. It returns other names unchanged.
+// resolveStream maps the name of a queue's initial stream to that of its current stream, which differs once the stream has
+// been deleted as idle and recreated. It returns other names unchanged.
 func (s *Project) resolveStream(stream string) string {
 	if !s.hasStreamNumbers.Load() {
 		return stream
@@ -298,8 +306,8 @@ func (s *Project) PresentStream(id dms.QueueID) string {
 	return layout.StreamName(id)
 }
 
-// expectCurrentStream sets a header so that only the queue's current stream accepts the message. A lagging server may still have
-// a stream from before the last hibernation.
+// expectCurrentStream sets a header so that only the queue's current stream accepts the message. A lagging server may still
+// have an older stream of the queue, which was deleted while the queue was idle.
 func (s *Project) expectCurrentStream(id dms.QueueID, m *nats.Msg) {
 	first, _ := s.firstStreamNumbers.Load(id)
 	if number, ok := s.streamNumbers.Load(id); ok && number != first {
@@ -307,5 +315,5 @@ func (s *Project) expectCurrentStream(id dms.QueueID, m *nats.Msg) {
 	}
 }
 
-// isOutdated reports whether a message was rejected because it reached an obsolete stream of the queue.
+// isOutdated reports whether err means that a message was rejected because it reached an obsolete stream of the queue.
 func isOutdated(err error) bool { return streams.Code(err) == streams.CodeOtherStream }

@@ -21,8 +21,8 @@ import (
 
 // A request with an Idempotency-Key is stored once, however often it is sent. Each message's deduplication ID, which
 // JetStream keeps for two minutes, derives from the key and the message's index in the request. A header carries the
-// request's fingerprint, so that a different request with the same key is rejected. The first message claims the key:
-// no other message is stored before it.
+// request's fingerprint (a hash of its content), so that a different request with the same key is rejected. The first
+// message claims the key: no other message is stored before it.
 
 // RequestOf returns a request's fingerprint: a hash of all its stored content except the trace context. It
 // distinguishes requests that use the same Idempotency-Key, and is empty if there is no key.
@@ -38,10 +38,10 @@ func RequestOf(req dms.Send) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
 }
 
-// NewIdempotent prepares a message of a request with an Idempotency-Key. place is the deduplication ID derived from the
-// key and the message's index, and request is the fingerprint. A delayed message gets a separate message ID, because
-// the key may have been reused by the time it is due. If older is set, the cluster has nodes of earlier versions, and
-// the message ID is place, as on those nodes.
+// NewIdempotent prepares message m of a request with an Idempotency-Key for publishing. place is the deduplication ID,
+// derived from the key and the message's index, and request is the hash of the request's content. place is also the message
+// ID, except for a delayed message, because the key may have been reused by the time that message is due. older means that
+// the cluster has nodes of earlier DMS versions; the message ID is then always place, as on those nodes.
 func NewIdempotent(q *Queue, m dms.Message, place dms.MessageID, request string, older bool) *Outgoing {
 	id := place
 	if m.Delay > 0 && !older {
@@ -54,7 +54,8 @@ func NewIdempotent(q *Queue, m dms.Message, place dms.MessageID, request string,
 	return o
 }
 
-// StoreOnce is like Store for a request with an Idempotency-Key.
+// StoreOnce stores the messages of a request with an Idempotency-Key, and records the result in each. A repeated request
+// stores nothing new. It returns KeyReused if a different request has used the key.
 func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) error {
 	defer Forget(out)
 	first := out[0]
@@ -109,8 +110,9 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 	})
 }
 
-// checkOtherStream checks whether the Idempotency-Key was used by a request whose first message went to a different
-// stream. Delayed and immediate messages are in separate streams, and JetStream deduplicates per stream.
+// checkOtherStream returns KeyReused if another request has used the same Idempotency-Key in a different stream than the one
+// for first, this request's first message. Delayed and immediate messages are in separate streams, and JetStream
+// deduplicates per stream.
 func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoing) error {
 	if first.Delayed {
 		at, err := s.lookupDeduplicationID(ctx, layout.MessageSubject(q.Ref.Queue, nil), first.keyedID)
@@ -133,7 +135,7 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 	if streams.Code(err) == streams.CodeDuplicateInWork {
 		return err
 	}
-	return nil // ignore other errors: immediate sends must not wait for the delay stream's leader
+	return nil // ignore other errors: sends without a delay must work while the stream of delayed messages has no leader
 }
 
 // lookupDeduplicationID returns the sequence of the message stored under a deduplication ID, or 0 if there is none in the
@@ -167,11 +169,12 @@ func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 	return s.compareStored(ctx, o, ack.Stream, ack.Sequence)
 }
 
-// ErrKeyPurged rejects a reused Idempotency-Key whose messages were purged, so that the two requests cannot be compared.
+// ErrKeyPurged is returned when a request repeats an Idempotency-Key, but the earlier request's messages have been purged,
+// so that DMS cannot check whether the two requests are the same.
 var ErrKeyPurged = dms.Errorf(dms.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
 
-// compareStored returns nil if the message stored at the given sequence came from the same request as o. It returns
-// KeyReused if that message came from a different request or no longer exists.
+// compareStored returns nil if the message stored at the given sequence number came from the same send request as the
+// outgoing message o. It returns KeyReused if that message came from a different request or no longer exists.
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
 	m, err := s.GetStored(ctx, stream, at)
 	if queue, ok := layout.ParseStreamName(stream); ok && streams.Code(err) == streams.CodeNoMessage {
@@ -190,8 +193,8 @@ func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string,
 	return o.adoptStored(m)
 }
 
-// adoptStored sets o.ID to the ID of the stored message if both came from the same request. Otherwise it returns
-// KeyReused.
+// adoptStored sets o.ID to the ID of the stored message f if o and f came from the same send request. Otherwise it returns
+// KeyReused, the error for a reused Idempotency-Key.
 func (o *Outgoing) adoptStored(f streams.Message) error {
 	if !o.sameRequest(f) {
 		return &dms.Error{Code: dms.KeyReused}
@@ -200,8 +203,8 @@ func (o *Outgoing) adoptStored(f streams.Message) error {
 	return nil
 }
 
-// sameRequest reports whether a stored message came from the same request as o. Earlier versions store no request
-// fingerprint, so their messages are compared by subject and payload.
+// sameRequest reports whether a stored message came from the same send request as o, by comparing the hashes of the
+// requests' content. Earlier DMS versions store no such hash, so their messages are compared by subject and payload.
 func (o *Outgoing) sameRequest(f streams.Message) bool {
 	if request := f.Header.Get(layout.HeaderRequest); request != "" {
 		return request == o.fingerprint
@@ -210,9 +213,10 @@ func (o *Outgoing) sameRequest(f streams.Message) bool {
 		bytes.Equal(f.Payload, o.Message.Data)
 }
 
-// compareMoved checks for Idempotency-Key reuse when the original delayed message has already come due. A different
-// request's message has a different ID in the queue, so finding no match means KeyReused. A stale leader would find
-// none either, so the leaders are confirmed first.
+// compareMoved checks whether the delayed message o repeats an earlier request with the same Idempotency-Key, when that
+// request's message has already come due. It returns nil if it finds a matching message. Otherwise it returns KeyReused,
+// because a different request's message has a different ID. Before doing so it confirms the leaders of the streams that it
+// searched, since a replaced leader could also miss the message.
 func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
@@ -235,10 +239,10 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 
 var errNotDue = errors.New("no message with the id has come due")
 
-// compareDue searches for the stored original of a delayed message that has come due, and returns errNotDue if there is
-// none. The message is either under its due subject, where JetStream republishes it for earlier versions, or in its
-// queue. In the queue, a matching ID proves that the request is the same, unless a node of an earlier version moved the
-// message.
+// compareDue looks for an earlier send of the delayed message o that has already come due. It returns nil if that message
+// came from the same request, KeyReused if it did not, and errNotDue if there is none. It searches layout.DueSubject, where
+// JetStream republishes due messages for earlier DMS versions, and then the queue. In the queue, a matching ID proves that
+// the request is the same, unless a node of an earlier version moved the message.
 func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 	subject := o.Message.Header.Get(layout.HeaderSubject)
 	queue, _ := layout.QueueOfSubject(subject)
@@ -261,8 +265,8 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 	return errNotDue
 }
 
-// FindDuplicate returns the sequence of the message that was stored under the deduplication ID of o within the deduplication
-// window, or 0. It stores nothing, and does not resume a hibernating queue.
+// FindDuplicate returns the sequence number of the message that was stored under the deduplication ID of o within the
+// deduplication window, or 0 if there is none. It stores nothing, and creates no stream for an idle queue that has none.
 func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
 	id := cmp.Or(dms.MessageID(o.Message.Header.Get(jetstream.MsgIDHeader)), o.keyedID)
 	err = streams.Hold(ctx, func(ctx context.Context) (err error) {

@@ -9,34 +9,37 @@ import (
 	"dms/tenancy/streams"
 )
 
-// The size of a project's journals is read again once this node has written journalRefreshBytes, or writes after journalRefreshAge.
+// A node measures the size of a project's journals (the stored logs of consumer-group state changes) again after it has
+// written journalRefreshBytes to them, or when it writes and the last measurement is older than journalRefreshAge.
 const (
 	journalRefreshBytes = 128 << 10
 	journalRefreshAge   = 10 * time.Second
 )
 
-// journalSpace tracks the size of a project's journals, which share half of the storage reserve above the quota with
-// its records. Journals are "tight" once they fill an eighth of the reserve. They then store only delivery state, and
-// are compacted sooner.
+// journalSpace tracks the size of a project's journals, the stored logs of consumer-group state changes. A project has
+// storage headroom above its quota, half of which is for journals and metadata records. Once the journals fill an eighth of
+// the headroom they are "tight": they store only delivery state, and are compacted sooner.
 type journalSpace struct {
 	s *Project
 
 	mu        sync.Mutex
-	quota     int64 // the project's storage quota; 0 until it is known
-	stored    int64 // journal bytes of all nodes at the last measurement
-	written   int64 // bytes that this node has written since the last measurement began
+	quota     int64 // the project's storage quota in bytes; 0 until it is known
+	stored    int64 // size in bytes of the project's consumer-group state logs at the last measurement
+	written   int64 // bytes that this node has added to the consumer-group state logs since the last measurement began
 	measured  time.Time
 	measuring bool
 }
 
-// room returns how many bytes this node may write before the journals reach their soft size limit, assuming that every
-// other node writes as many.
+// room returns how many bytes this node may write before the project's journals (the stored logs of consumer-group state
+// changes) reach their soft size limit, assuming that every other node writes as many. The result is negative if the limit
+// is exceeded.
 func (j *journalSpace) room() int64 {
 	reserve := tenancy.Limits{StoredBytes: j.quota}.Footprint() - tenancy.AuditBytes - j.quota
 	return (reserve/8-j.stored)/int64(j.s.Host.NodeCount()) - j.written
 }
 
-// JournalsTight reports whether the project's journals must be kept small.
+// JournalsTight reports whether the project's journals (the stored logs of consumer-group state changes) have reached their
+// soft size limit, so that writers must keep them small.
 func (q *quota) JournalsTight() bool {
 	j := &q.journals
 	j.mu.Lock()
@@ -44,7 +47,8 @@ func (q *quota) JournalsTight() bool {
 	return j.room() <= 0
 }
 
-// ReserveJournal grants up to wanted bytes of journal space for optional content.
+// ReserveJournal reserves space for nonessential content in a journal (the stored log of consumer-group state changes). It
+// returns the number of bytes granted, from 0 to wanted.
 func (q *quota) ReserveJournal(wanted int) (granted int) {
 	j := &q.journals
 	j.mu.Lock()
@@ -54,7 +58,8 @@ func (q *quota) ReserveJournal(wanted int) (granted int) {
 	return granted
 }
 
-// CountJournal counts bytes that were written to a journal, apart from those that ReserveJournal has granted.
+// CountJournal adds bytes to this node's count of data written to the project's journals (the stored logs of consumer-group
+// state changes). The caller must leave out bytes that ReserveJournal granted, which are already counted.
 func (q *quota) CountJournal(bytes int) {
 	j := &q.journals
 	j.mu.Lock()
@@ -67,8 +72,9 @@ func (q *quota) CountJournal(bytes int) {
 	}
 }
 
-// measure reads the current size of the journals, and subtracts counted, which that size includes, from j.written.
-// After an error the counters are unchanged.
+// measure reads the current size of the project's consumer-group state logs from JetStream. counted is the value that
+// j.written had before the read; the new size includes those bytes, so they are subtracted from j.written. After an error
+// the counters are unchanged.
 func (j *journalSpace) measure(counted int64) {
 	info, err := j.s.Info(j.s.Base, layout.GroupsStream, nil)
 	var p tenancy.Project

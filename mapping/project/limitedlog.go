@@ -20,7 +20,7 @@ type limitedLog struct {
 
 type limitedText struct {
 	last       time.Time
-	suppressed int // occurrences suppressed since the last log entry
+	suppressed int // how often the warning was suppressed since it was last logged
 }
 
 func newLimitedLog(log *slog.Logger) *limitedLog {

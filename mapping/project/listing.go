@@ -17,10 +17,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Listed is an entry of a queue listing. Record is nil if it cannot be decoded. If the queue has no stream either, its
-// ID is used as its name.
+// Listed is an entry of a queue listing. Record, the queue's metadata record, is nil if it cannot be decoded. If such a
+// queue also has no stream, its name is unknown and its ID is used instead.
 type Listed struct {
-	dms.Queue // creation-time attributes, and the current message count
+	dms.Queue // the attributes that the queue was created with, and its current message count
 	Record    *layout.Record
 	LastSeq   uint64 // last sequence of the queue's stream
 }
@@ -36,11 +36,11 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	if err != nil {
 		return nil, ToError(err)
 	}
-	slept, err := s.Slept(ctx) // read after the stream names, so a queue that hibernates meanwhile is in at least one list
+	slept, err := s.Slept(ctx) // read after the stream names, so that a queue whose idle stream is deleted meanwhile is not missed
 	if err != nil {
 		return nil, ToError(err)
 	}
-	present := make(map[dms.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // nil for a queue without a stream
+	present := make(map[dms.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // the value is nil for a queue without a stream
 	numbers := make(map[dms.QueueID]uint32)
 	for _, id := range slept {
 		present[id] = nil
@@ -62,7 +62,7 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	for i, id := range ids {
 		q, last, err := s.listed(ctx, dms.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
 		if Has(err, dms.QueueNotFound) || Unreadable(err) {
-			continue // list the remaining queues
+			continue // skip a deleted or undecodable queue, and list the others
 		}
 		if err != nil {
 			return nil, err
@@ -75,7 +75,8 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	return queues, nil
 }
 
-// listed returns a queue's listing entry and last sequence. info is nil if the queue has no stream.
+// listed returns a queue's attributes and message count for a listing, and its last sequence number. info is nil if the
+// queue has no stream, and r is nil if the queue's metadata record cannot be decoded.
 func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.StreamInfo, r *layout.Record) (q dms.Queue, last uint64, err error) {
 	var state jetstream.StreamState
 	switch {
@@ -89,14 +90,15 @@ func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.
 		}
 	case r == nil: // the name is unknown; list the queue under its ID so that it can be deleted
 		q = dms.Queue{Ref: ref, NewQueue: dms.NewQueue{Name: string(ref.Queue), Mode: dms.Normal}}
-	default: // the queue was resumed or deleted meanwhile
+	default: // the queue got a new stream, or was deleted, after the streams were listed
 		q, state, err = s.ReadQueue(ctx, ref)
 	}
 	q.Messages = int64(state.Msgs)
 	return q, state.LastSeq, ToError(err)
 }
 
-// ListQueues returns all queues, newest first, without their records.
+// ListQueues returns all queues of the project, newest first, without their mutable metadata (consumer groups, tags and
+// updated attributes).
 func (s *Project) ListQueues(ctx context.Context) ([]dms.Queue, error) {
 	all, err := s.List(ctx)
 	queues := make([]dms.Queue, len(all))
@@ -123,7 +125,8 @@ func parseInfo(ref dms.QueueRef, info jetstream.StreamInfo) (dms.Queue, jetstrea
 	return q, info.State, ToError(err)
 }
 
-// Slept returns the queues that have ever hibernated. Some may since have been resumed or deleted.
+// Slept returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
+// become active again or been deleted.
 func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
 	info, err := s.Info(ctx, layout.CtlStream, streams.JSON(map[string]any{"subjects_filter": layout.CtlPrefix + layout.SleptPrefix + "*"}))
 	if streams.NoStream(err) {
@@ -137,13 +140,14 @@ func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
 	return ids, err
 }
 
-// AwaitListed waits until the JetStream meta leader's stream list reflects a creation (exists is true) or a deletion.
-// The stream's replicas respond earlier. Until then, the meta leader reports a new stream as missing, or a deleted
-// stream's name as taken.
+// AwaitListed waits until the JetStream meta leader (the server that manages the cluster's streams) lists the stream under
+// subject or, if exists is false, no longer lists it. That server can lag behind the stream's replicas, and meanwhile
+// reports a new stream as missing, or a deleted stream's name as taken. AwaitListed gives up silently after an error or
+// listingTimeout.
 func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // back off, because each request adds load on the meta leader
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // each request loads the JetStream meta leader
 		names, err := s.Names(ctx, subject)
 		if err != nil || slices.Contains(names, stream) == exists {
 			return // best effort: the next request will report a persistent error
@@ -166,6 +170,6 @@ func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
 	}
 }
 
-// listingTimeout is how long the JetStream meta leader may take to list a stream creation or deletion. It applies the
-// changes of all projects sequentially.
+// listingTimeout is how long to wait for a stream's creation or deletion to show in JetStream's list of streams. One server,
+// the meta leader, applies these changes for all projects sequentially.
 const listingTimeout = 10 * time.Second

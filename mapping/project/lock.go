@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/streams"
 )
 
-// lockTTL is how long a lock outlives a node that crashes while it holds the lock.
+// lockTTL is the time after which a cluster-wide lock expires, so that a node that crashes cannot hold it forever.
 const lockTTL = 10 * time.Second
 
 const (
@@ -18,8 +18,8 @@ const (
 	lockFree = "false"
 )
 
-// Lock acquires a named cluster-wide lock, to serialize a limit check and the creation that depends on it. The lock
-// expires after lockTTL, so it can protect a limit, but not data.
+// Lock acquires a named cluster-wide lock, to serialize checking a limit on the number of resources and then creating one.
+// The lock expires after lockTTL, even if it is still in use, so it must not be relied on to keep data consistent.
 func (s *Project) Lock(ctx context.Context, name string) (unlock func(), err error) {
 	key := layout.LockKey(name)
 	deadline := time.Now().Add(lockTTL + streams.HoldFor)

@@ -23,8 +23,8 @@ func (s *Project) CheckNameFree(ctx context.Context, name string) error {
 	return s.checkUnclaimed(ctx, name)
 }
 
-// checkUnclaimed returns an error if a name record assigns the name to an existing queue. Only queues that have ever
-// hibernated have name records.
+// checkUnclaimed returns an error if a metadata record assigns the name to an existing queue. Only queues that have ever
+// been hibernating (idle and without a stream) have such a record.
 func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
 	owner, err := s.OwnerOfName(ctx, name)
 	if err != nil || owner == "" {
@@ -33,15 +33,15 @@ func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
 	return cmp.Or(ToError(s.ensureListed(ctx, owner)), NameTaken(name))
 }
 
-// CheckNoStreamHas returns an error if a stream reserves the queue name. That is the case for queues that were created
-// with a stream and have never hibernated.
+// CheckNoStreamHas returns QueueExists if an existing stream reserves the queue name through its subjects (see
+// layout.NameSubject). A name is reserved in that way while its queue still has the stream that it was created with.
 func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
 	for end := time.Now().Add(listingTimeout); ; {
 		taken, err := s.Names(ctx, layout.NameSubject(name))
 		if err != nil || len(taken) == 0 {
 			return ToError(err)
 		}
-		// After a project is deleted and recreated, a lagging meta leader may list a stream that no longer exists.
+		// After a project is deleted and recreated, a lagging JetStream meta leader may list a stream that no longer exists.
 		asked, cancel := context.WithTimeout(ctx, streams.AttemptFor)
 		_, err = s.Info(asked, taken[0], nil)
 		cancel()
@@ -82,8 +82,9 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 // maxNameReads limits how many uncached queues one call of streamMayHave loads to learn their names.
 const maxNameReads = 16
 
-// streamMayHave reports whether a queue seen by the last CountQueues may reserve the name through its stream, without a
-// name record. Each call loads some of the uncached queues in the background.
+// streamMayHave reports whether the queue name may be taken by a queue that reserves its name through a stream subject
+// rather than a metadata record. It considers the queues seen by the last CountQueues, and returns true if any of their
+// names is not cached. Each call loads some of the uncached queues in the background.
 func (s *Project) streamMayHave(name string) bool {
 	unclaimed := s.unclaimed.Load()
 	if unclaimed == nil {
@@ -102,7 +103,7 @@ func (s *Project) streamMayHave(name string) bool {
 		s.Spawn(func() {
 			defer s.readsNames.Store(false)
 			for _, id := range unknown {
-				if _, err := s.Queue(s.Base, id); err != nil { // not retried until the next CountQueues
+				if _, err := s.Queue(s.Base, id); err != nil { // the load is not retried until the next CountQueues
 					s.unclaimed.CompareAndSwap(unclaimed, nil)
 					return
 				}
@@ -112,7 +113,8 @@ func (s *Project) streamMayHave(name string) bool {
 	return len(unknown) > 0
 }
 
-// FindByName returns the ID of the queue with a name, or QueueNotFound. It does not resume a hibernating queue.
+// FindByName returns the ID of the queue with the given name, or QueueNotFound. It creates no stream for an idle queue that
+// has none.
 func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, error) {
 	found, err := s.Names(ctx, layout.NameSubject(name))
 	if err != nil {
@@ -132,8 +134,9 @@ func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, err
 	return owner, ToError(err)
 }
 
-// OwnerOfName returns the ID of the queue with the name, if that queue has ever hibernated. Otherwise it returns "",
-// and a stream may still reserve the name.
+// OwnerOfName returns the ID of the existing queue to which a metadata record assigns the name, or "" if there is none. Only
+// queues that have ever been hibernating (idle and without a stream) have such a record, so "" does not prove that the name
+// is free.
 func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, error) {
 	owner, _, err := s.claimOf(ctx, name)
 	if err != nil || owner == "" {
@@ -145,7 +148,8 @@ func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, er
 	return owner, err
 }
 
-// claimOf reads the record that assigns a name to a queue. The queue may have been deleted.
+// claimOf reads the metadata record that assigns a name to a queue. owner is "" if the name is unassigned, and may be a
+// queue that was since deleted. revision is 0 if there is no record.
 func (s *Project) claimOf(ctx context.Context, name string) (owner dms.QueueID, revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, layout.NameKey(name))
 	if err == nil && revision > 0 {
@@ -154,13 +158,14 @@ func (s *Project) claimOf(ctx context.Context, name string) (owner dms.QueueID, 
 	return owner, revision, err
 }
 
-// ReleaseName frees the name of a deleted queue, if a name record reserves it.
+// ReleaseName frees the name of the deleted queue id, if a metadata record still assigns the name to that queue.
 func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) error {
 	claimed, revision, err := s.claimOf(ctx, name)
 	if err != nil || claimed != id {
 		return err
 	}
-	// Use compare-and-set, because a purge could remove a claim that another queue has made meanwhile.
+	// Overwrite the name's record by compare-and-set instead of purging it, because another queue may have taken the name
+	// meanwhile.
 	_, err = s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, namePlaceholderTTL)
 	if errors.Is(err, ErrConflict) {
 		return nil
@@ -168,20 +173,20 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) 
 	return err
 }
 
-// namePlaceholderTTL is the TTL of a placeholder name record. It is much longer than a stream creation takes, and than a queue
-// count is cached.
+// namePlaceholderTTL is the lifetime of a metadata record that marks a queue name as recently used without assigning it to a
+// queue. It is much longer than the time to create a stream, and than the time for which nodes cache their count of queues.
 const namePlaceholderTTL = 5 * time.Minute
 
-// MarkName writes a placeholder name record, and must be called before a queue is created with a stream. The record
-// lasts until every node's CountQueues has seen the stream, so MakeAsleep can skip the search for a new stream if a
-// name has no record.
+// MarkName writes a temporary metadata record for a queue name, and must be called before a queue is created with a stream.
+// The record lasts until every node has seen the new stream in CountQueues. If a name has no record, MakeAsleep (which
+// creates queues without streams) therefore need not search for a new stream with that name.
 func (s *Project) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
 		if _, err := s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
 			return err
 		}
 		claimed, now, err := s.claimOf(ctx, name)
-		if err != nil || claimed != "" { // an existing claim stays, or is replaced by a placeholder when released
+		if err != nil || claimed != "" { // a record that assigns the name to a queue serves as the mark, and leaves a temporary one when released
 			return err
 		}
 		if now == revision && !streams.Sleep(ctx, streams.FirstPause) {
@@ -191,8 +196,8 @@ func (s *Project) MarkName(ctx context.Context, name string) error {
 	}
 }
 
-// MakeAsleep creates a queue in hibernation: it has no stream until its first use. CountQueues must have been called
-// recently.
+// MakeAsleep creates a queue that has no stream until its first use. first is the configuration for that stream. CountQueues
+// must have been called recently, because the check for a duplicate name relies on the queues that it saw.
 func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
 	if s.streamMayHave(name) {
@@ -220,7 +225,8 @@ func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.S
 	return err
 }
 
-// ListSlept writes a queue's hibernation marker, so that Slept returns the queue.
+// ListSlept writes the metadata record that marks a queue as having been hibernating (idle and without a stream). Listings
+// find queues without a stream through these markers (see Slept).
 func (s *Project) ListSlept(ctx context.Context, id dms.QueueID) error {
 	_, err := s.Records.Put(ctx, layout.SleptKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {
@@ -229,8 +235,9 @@ func (s *Project) ListSlept(ctx context.Context, id dms.QueueID) error {
 	return err
 }
 
-// ensureListed writes the hibernation marker of a queue whose creation was interrupted. A client that retries the
-// creation gets "already exists", so the queue must appear in listings.
+// ensureListed writes the marker record through which listings find a queue without a stream, in case an interrupted
+// creation left the marker out. A client that retries the creation gets "already exists", so the queue must appear in
+// listings.
 func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
 	_, revision, err := s.Records.Get(ctx, layout.SleptKey(id))
 	if err != nil || revision > 0 {
@@ -239,7 +246,8 @@ func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
 	return s.ListSlept(ctx, id)
 }
 
-// ClaimName reserves a name with a record, for a queue that will have no stream to reserve it.
+// ClaimName writes a metadata record that reserves the name for queue id. A queue needs this record when it has no stream
+// whose subjects reserve the name. It returns QueueExists if another queue has the name.
 func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) error {
 	return s.claimName(ctx, name, id, func(w write) error {
 		_, err := s.Records.Put(ctx, w.key, w.value, w.revision, 0)
@@ -247,7 +255,8 @@ func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) er
 	})
 }
 
-// claimName calls put to write the record that assigns a name to a queue, unless another queue has the name.
+// claimName calls put to write the metadata record that assigns a name to a queue, and retries when put returns ErrConflict.
+// It returns QueueExists if another queue has the name.
 func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, put func(write) error) error {
 	for revision := uint64(0); ; { // assume at first that the name has no record
 		if err := put(write{layout.NameKey(name), streams.JSON(id), revision}); !errors.Is(err, ErrConflict) {
@@ -262,7 +271,7 @@ func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, pu
 				return err
 			}
 		}
-		if now == revision && !streams.Sleep(ctx, streams.FirstPause) { // a concurrent claim is not visible yet
+		if now == revision && !streams.Sleep(ctx, streams.FirstPause) { // a concurrent write of the name's record is not visible yet
 			return context.Cause(ctx)
 		}
 		revision = now

@@ -26,7 +26,7 @@ type Tenants interface {
 	Connect(context.Context, tenancy.ProjectID) (*nats.Conn, error)
 	// Settle waits until every node accepts storage requests for the project.
 	Settle(context.Context, tenancy.ProjectID) error
-	// Project returns the project's current limits.
+	// Project returns the project's current settings, including its quotas.
 	Project(context.Context, tenancy.ProjectID) (tenancy.Project, error)
 }
 
@@ -34,7 +34,8 @@ type Tenants interface {
 type Host struct {
 	Tenants Tenants
 	Nodes   int
-	// CurrentNodes, if set, replaces Nodes.
+	// CurrentNodes returns the current number of nodes in the cluster. If it is nil, the fixed number in the Nodes field is
+	// used.
 	CurrentNodes func() int
 	Damaged      func()
 	Unreadable   *stored.Unreadable
@@ -45,12 +46,13 @@ type Host struct {
 	Overloaded   func() bool
 	HasSpace     func(size int64) bool
 	Node         string // node name; stable across restarts
-	Process      string // process ID; changes with each restart
+	Process      string // identifies this run of the node's process; changes with each restart
 
-	// AllowCopies, if set, must succeed before a project gets its layout.AsideStream.
+	// AllowCopies, if not nil, is called before a project's stream of message copies (layout.AsideStream) is created. An
+	// error prevents the creation.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
 
-	// Memory, if set, limits the memory that each project holds.
+	// Memory tracks and limits the memory that each project uses on this node. If it is nil, there is no limit.
 	Memory *tenancy.MemoryLedger
 
 	purgedEarly *atomic.Uint64
@@ -86,7 +88,7 @@ func NewHost(h Host) *Host {
 	return &h
 }
 
-// NodeCount returns how many nodes currently serve the same projects, at least 1.
+// NodeCount returns the current number of nodes in the cluster, including this one. The result is at least 1.
 func (h *Host) NodeCount() int {
 	if h.CurrentNodes != nil {
 		return max(h.CurrentNodes(), 1)
@@ -94,14 +96,14 @@ func (h *Host) NodeCount() int {
 	return max(h.Nodes, 1)
 }
 
-// Project is a node's connection to one project's streams and records, with its caches. All of its state can be
-// discarded and reloaded.
+// Project is a node's connection to one project's (tenant's) streams and metadata records, with its caches. All of its state
+// can be discarded and reloaded.
 type Project struct {
-	*streams.Account // nil until Connect
+	*streams.Account // access to the streams in the project's NATS account; nil until Connect is called
 	Host             *Host
 	ID               tenancy.ProjectID
 	Log              *slog.Logger
-	LimitedLog       *limitedLog // rate-limited, for warnings that a tenant can trigger at will
+	LimitedLog       *limitedLog // rate-limited logger for warnings that a tenant can trigger at will
 	Memory           *tenancy.MemoryAccount
 
 	JS          jetstream.JetStream
@@ -109,9 +111,9 @@ type Project struct {
 	Quota       *quota
 	DeadStore   *lazyStream
 	DelayStore  *lazyStream
-	Delays      atomic.Bool // set once this node knows that the delay stream exists
+	Delays      atomic.Bool // set once this node knows that the project's stream of delayed messages exists
 	GroupsStore *lazyStream
-	Dropped     func(dms.QueueID) // called when a queue was deleted
+	Dropped     func(dms.QueueID) // called when this node removes a deleted queue from its cache
 
 	Base context.Context // cancelled when this node stops using the project
 	Stop context.CancelCauseFunc
@@ -128,12 +130,12 @@ type Project struct {
 	queues   map[dms.QueueID]*Queue
 	caches   cacheCharge
 
-	unclaimed  atomic.Pointer[[]dms.QueueID] // queues without a name record at the last CountQueues
-	readsNames atomic.Bool                   // a background read of queue names is running
+	unclaimed  atomic.Pointer[[]dms.QueueID] // queues whose name only their stream reserves, as of the last CountQueues; nil if unknown
+	readsNames atomic.Bool                   // true while a background read of queue names is running
 
-	streamNumbers      sync.Map    // queue ID to current stream number, for queues that have hibernated
-	hasStreamNumbers   atomic.Bool // set once any stream number is cached
-	firstStreamNumbers sync.Map    // queue ID to first stream number, for queues that this process uses
+	streamNumbers      sync.Map    // maps a queue ID to the numeric suffix (uint32) of its current stream's name, if it has one
+	hasStreamNumbers   atomic.Bool // true once streamNumbers has an entry; until then lookups in it are skipped
+	firstStreamNumbers sync.Map    // maps the ID of a queue used by this process to the numeric suffix of its first stream
 }
 
 // New returns a project that is not connected yet.
@@ -193,7 +195,7 @@ func (s *Project) Spawn(f func()) {
 	}
 }
 
-// Finish waits for all goroutines of the project. No new ones start.
+// Finish waits for all goroutines that Spawn started, and makes later calls of Spawn do nothing.
 func (s *Project) Finish() {
 	s.closing.Lock()
 	s.closing.begun = true

@@ -11,31 +11,33 @@ import (
 	"dms/mapping/layout"
 )
 
-// Queue is a node's cached state of a queue. The queue's record is reread after another node changes it, or when a
-// requested group is missing from it.
+// Queue is a node's cached state of a queue. The queue's metadata record is reread after another node changes it, or when a
+// requested consumer group is missing from it.
 type Queue struct {
-	dms.Queue   // creation-time attributes, without counters
+	dms.Queue   // the attributes that the queue was created with; message counts are not filled in
 	tagSets     tagSets
 	maxAttempts atomic.Int64                    // failed attempts after which a message is dead-lettered; 0 disables dead-lettering
-	hadLimit    atomic.Bool                     // dead-lettering is enabled, or may have been in the past
-	KeptFor     atomic.Int64                    // retention period, in nanoseconds
-	Trims       atomic.Bool                     // messages are deleted once all groups have settled them
+	hadLimit    atomic.Bool                     // the queue has or may have had a delivery attempt limit, so dead letters may exist
+	KeptFor     atomic.Int64                    // how long the queue retains messages, in nanoseconds
+	Trims       atomic.Bool                     // true if messages are deleted as soon as all consumer groups have finished with them
 	Delay       atomic.Int64                    // delivery delay for all messages of a FIFO queue, in nanoseconds
 	deadQueue   atomic.Value                    // dms.QueueID of the dead-letter queue; "" if each group stores its own dead letters
-	hibernating atomic.Bool                     // the queue was hibernating when its record was last read
-	next        atomic.Uint64                   // first sequence after resuming; see NextSequence
-	Restored    atomic.Pointer[layout.Restored] // nil unless the queue was restored from a backup
+	hibernating atomic.Bool                     // true if the queue was idle and had no stream when its metadata was last read
+	next        atomic.Uint64                   // first sequence number of the stream that an idle queue without one will get; 0 if unknown
+	Restored    atomic.Pointer[layout.Restored] // describes the queue's restore from a backup; nil if it was never restored
 	combiner    sendCombiner
 	bulk        bulkSlots
 
-	expiryForced atomic.Pointer[time.Time] // when this node last forced the expiry of overdue messages
+	expiryForced atomic.Pointer[time.Time] // when this node last made JetStream delete messages past their retention; nil if never
 
 	mu         sync.Mutex
-	record     *layout.Record // nil if not cached
-	recordCost int            // estimated heap size of record, in bytes
-	// version counts cache invalidations, so that a record read before a change is not cached after it.
+	record     *layout.Record // the queue's cached metadata record; nil if not cached
+	recordCost int            // estimated heap size of the cached metadata record, in bytes
+	// version counts the invalidations of the queue's cached metadata record. A read is cached only if version did not
+	// change meanwhile, so an outdated record is never cached.
 	version uint64
-	// settingsVersion is the value that version had when the read of the cached settings began.
+	// settingsVersion is the value of the cache invalidation counter (the version field) at the start of the read that
+	// supplied the cached queue settings. It keeps an older read from overwriting them.
 	settingsVersion uint64
 }
 
@@ -54,14 +56,15 @@ func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
 	return s.cacheQueue(found, &layout.Record{}), nil
 }
 
-// SleptQueue returns a queue and its record, optimized for a queue that is probably hibernating. The record then has
-// all attributes, which saves a stream lookup.
+// SleptQueue returns a queue and its metadata record. It is optimized for a queue that is probably hibernating (idle and
+// without a stream). The record then has all attributes, which saves a stream lookup.
 func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layout.Record, error) {
 	if _, known := s.KnownQueue(id); !known {
 		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
 			info, err := hibernatedInfo(r)
 			if found, _, unparsed := parseInfo(dms.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
-				// A change announced before the queue was cached did not invalidate it, so check for one.
+				// A change to the record that was broadcast before the queue was cached had no cache entry to invalidate, so
+				// check for such a change before caching the record.
 				if q := s.cacheQueue(found, r); !s.Records.announcements.changedAfter(id, revision) {
 					q.cacheRecord(r, 0)
 				}
@@ -88,7 +91,7 @@ func (s *Project) cacheQueue(found dms.Queue, r *layout.Record) *Queue {
 	return q
 }
 
-// KnownQueue returns a queue if it is cached.
+// KnownQueue returns a queue from this node's cache, or nil and false if the queue is not cached.
 func (s *Project) KnownQueue(id dms.QueueID) (*Queue, bool) {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
@@ -103,22 +106,24 @@ func (q *Queue) MaxConsume() int { return int(q.maxAttempts.Load()) }
 // DeadLetters reports whether the queue may have dead letters. Disabling dead-lettering keeps the existing ones.
 func (q *Queue) DeadLetters() bool { return q.hadLimit.Load() }
 
-// Settings returns the queue with the changes in its record applied.
+// Settings returns the queue's current attributes: those it was created with, overridden by the updates in its metadata
+// record r.
 func (q *Queue) Settings(r *layout.Record) dms.Queue {
 	now := q.Queue
 	r.Attributes.Apply(&now)
 	return now
 }
 
-// Learn updates the cached settings from the queue's record.
+// Learn updates the settings cached in q, such as the retention period and the attempt limit, from the queue's metadata
+// record r.
 func (q *Queue) Learn(r *layout.Record) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.applySettings(r, q.version)
 }
 
-// applySettings updates the cached settings from a record whose read began at the given cache version. It does nothing if a
-// later read has already been applied. The caller holds q.mu.
+// applySettings updates the settings cached in q from the queue's metadata record r. version is the value that q.version had
+// when the read of r began. The call does nothing if a later read has already been applied. The caller holds q.mu.
 func (q *Queue) applySettings(r *layout.Record, version uint64) {
 	if version < q.settingsVersion {
 		return
@@ -143,18 +148,18 @@ func (q *Queue) applySettings(r *layout.Record, version uint64) {
 // DeadQueue returns the ID of the dead-letter queue, or "" if each group stores its own dead letters.
 func (q *Queue) DeadQueue() dms.QueueID { return q.deadQueue.Load().(dms.QueueID) }
 
-// NextSequence returns the sequence at which the queue will resume, if it was hibernating when its record was last
-// read. 0 means unknown.
+// NextSequence returns the sequence number that the queue's next message will get, provided that the queue was hibernating
+// (idle and without a stream) when its metadata was last read. 0 means unknown.
 func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 
-// RecordChanged handles the notification that a queue's record has changed: it keeps the announced value and
-// invalidates the cached record.
+// RecordChanged handles the notification that a queue's metadata record has changed. It keeps the record's new JSON (value)
+// and revision for later reads, and invalidates the decoded record that is cached for the queue.
 func (s *Project) RecordChanged(id dms.QueueID, value []byte, revision uint64) {
 	s.Records.announcements.add(id, value, revision)
 	s.Forget(id)
 }
 
-// Forget invalidates the queue's cached record.
+// Forget removes the queue's metadata record from this node's cache, so that the next use reads it again.
 func (s *Project) Forget(id dms.QueueID) {
 	s.queuesMu.Lock()
 	q := s.queues[id]
@@ -178,8 +183,8 @@ func (s *Project) Drop(id dms.QueueID) {
 	s.Dropped(id)
 }
 
-// FreshRecord reads the queue's record from the control bucket's leader, bypassing the cache. A leader that was just
-// replaced may return a stale record.
+// FreshRecord reads the queue's metadata record from the leader of the stream that stores it, bypassing the cache. A leader
+// that was just replaced may return a stale record.
 func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, error) {
 	q.mu.Lock()
 	version := q.version
@@ -192,20 +197,22 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, er
 	return r, nil
 }
 
-// cacheRecord caches a record, unless the cache was invalidated since version. The record's settings are applied even then,
-// because the cached ones are older: before the first read, they are the creation-time settings.
+// cacheRecord caches the queue's metadata record r, unless the cache was invalidated while r was being read. version is the
+// value of q.version before that read. The queue settings in r are applied even after an invalidation, because the cached
+// settings are older still: at first they are those that the queue was created with.
 func (q *Queue) cacheRecord(r *layout.Record, version uint64) {
 	cost := recordCost(r)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.Restored.Store(r.Restored) // the same in every revision
+	q.Restored.Store(r.Restored) // safe even if r is outdated: Restored is the same in every revision
 	if q.version == version {
 		q.record, q.recordCost = r, cost
 	}
 	q.applySettings(r, version)
 }
 
-// RecordOf returns the queue's record from the cache, or reads it.
+// RecordOf returns the queue's metadata record (consumer groups, tags and updated attributes) from the cache, or else reads
+// it from JetStream.
 func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error) {
 	q.mu.Lock()
 	r := q.record
@@ -216,7 +223,8 @@ func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error
 	return s.FreshRecord(ctx, q)
 }
 
-// Group returns a consumer group's record. It rereads the queue's record if the cached one lacks the group.
+// Group returns the stored settings of a consumer group of q, or GroupNotFound. It rereads the queue's metadata record if
+// the cached record lacks the group.
 func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.Group, error) {
 	q.mu.Lock()
 	r := q.record
@@ -246,14 +254,15 @@ func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.G
 	return layout.Group{}, dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
 }
 
-// LatestRecord is a linearizable read of the queue's record: the result is current even if a stale leader responds. It
-// costs a write.
+// LatestRecord is a linearizable read of the queue's metadata record: the result is current even if a replaced leader of the
+// metadata store responds. It costs a write.
 func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*layout.Record, error) {
 	r, _, err := s.Records.latest(ctx, q.Ref.Queue)
 	return r, ToError(err)
 }
 
-// Change updates the queue's record with f, and invalidates the cached record.
+// Change applies f to the queue's metadata record, stores and returns the result, and invalidates the cached record. f may
+// be called more than once, for example after a concurrent update.
 func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
 	r, err := s.Records.change(ctx, q.Ref.Queue, f)
 	if Has(err, dms.GroupNotFound) {
@@ -270,8 +279,8 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) e
 	return r, nil
 }
 
-// ChangeExisting is like Change, but first checks that the queue still exists. A hibernating queue needs no stream
-// lookup, because its record proves that it exists.
+// ChangeExisting updates the queue's metadata record with f, as Change does, but first checks that the queue still exists. A
+// queue that is hibernating (idle and without a stream) needs no stream lookup, because its record proves that it exists.
 func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
 	asked := !q.hibernating.Load()
 	if asked {
@@ -289,8 +298,8 @@ func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.R
 	})
 }
 
-// ExistingQueue returns the queue after confirming with JetStream that it exists. It does not resume a hibernating
-// queue.
+// ExistingQueue returns the queue after confirming with JetStream that it exists. It creates no stream for an idle queue
+// that has none.
 func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
 	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
 		return nil, ToError(err)
@@ -298,7 +307,8 @@ func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, 
 	return s.Queue(ctx, ref.Queue)
 }
 
-// AwakeQueue is like ExistingQueue, but resumes a hibernating queue, for callers that need its stream.
+// AwakeQueue returns the queue after confirming with JetStream that it exists. If the queue is hibernating (idle and without
+// a stream), it creates the stream, for callers that need one.
 func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return nil, err
@@ -306,7 +316,7 @@ func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, err
 	return s.Queue(ctx, ref.Queue)
 }
 
-// GroupNow reads a consumer group's record, bypassing the cache.
+// GroupNow reads a consumer group's stored settings, bypassing the cache.
 func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return layout.Group{}, err
@@ -319,7 +329,8 @@ func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group,
 	return s.Group(ctx, q, ref.Group)
 }
 
-// CachedGroupName returns a group's name from the cached record, or "" if no cached record has the group.
+// CachedGroupName returns a consumer group's name from the queue's cached metadata record, or "" if that record is not
+// cached or lacks the group.
 func (q *Queue) CachedGroupName(id dms.GroupID) string {
 	q.mu.Lock()
 	r := q.record

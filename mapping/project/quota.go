@@ -11,48 +11,48 @@ import (
 	"dms/tenancy/streams"
 )
 
-// RecordOverhead is the maximum number of bytes that JetStream stores in addition to a message's payload: the record
-// header, a subject with three tags, and the ID, fingerprint and trace headers.
+// RecordOverhead is the maximum number of bytes that JetStream stores in addition to a message's payload: the record header,
+// a subject with three tags, and the headers for the message ID, the request hash and the trace context.
 const RecordOverhead = 576
 
 const raiseQuota = `an operator can raise it with "dms project update --stored"`
 
-// Cached usage older than usageRefreshAge is refreshed in the background. If it is older than maxUsageAge, or leaves no room
-// for a send, that send waits for the refresh.
+// A project's cached storage usage is refreshed in the background once it is older than usageRefreshAge. If it is older than
+// maxUsageAge, or leaves no room for a send, that send waits for the refresh.
 const (
 	usageRefreshAge = time.Second
 	maxUsageAge     = 30 * time.Second
 )
 
-// quota rejects sends that would exceed a project's storage quota. The bytes that this node has sent since the last
-// usage refresh are multiplied by the node count, because each other node may have sent as much. The JetStream account
-// limit exceeds the quota by a reserve; see reserve.go.
+// quota rejects sends that would exceed a project's storage quota. The bytes that this node has sent since the last usage
+// refresh are multiplied by the node count, because each other node may have sent as much. The JetStream account limit is
+// higher than the quota, which leaves headroom for dead letters and internal state; see reserve.go.
 type quota struct {
 	s        *Project
 	replicas replicaUsage
 	journals journalSpace
-	claiming streams.Turn // serializes this node's changes to the claims
+	claiming streams.Turn // lock that serializes this node's updates of the cluster-wide quota reservations
 
 	mu         sync.Mutex
 	limit      int64
-	used       int64     // bytes stored, as last reported by JetStream
-	refreshed  time.Time // time of the last refresh; zero before the first
-	since      int64     // bytes sent by this node that the reported usage may not include yet
+	used       int64     // bytes that the project stores, as last reported by JetStream
+	refreshed  time.Time // when the storage usage and quota were last read; zero if never
+	since      int64     // bytes that this node has sent and that JetStream's last usage report may not include yet
 	inFlight   int64
 	recent     recentBytes
-	claims     *claims // cluster-wide reservations for large requests, as last announced
+	claims     *claims // cluster-wide quota reservations for large requests, as last broadcast; nil before any broadcast
 	refreshing bool
 
-	exempt          int64     // audit and journal bytes, which are exempt from the quota and grow slowly
-	exemptRefreshed time.Time // time of the last refresh; zero before the first
+	exempt          int64     // bytes of the audit trail and consumer-group state logs, which grow slowly and are exempt from the quota
+	exemptRefreshed time.Time // when the bytes exempt from the quota were last measured; zero if never
 }
 
 func newQuota(s *Project) *quota {
 	return &quota{s: s, replicas: replicaUsage{s: s}, journals: journalSpace{s: s}}
 }
 
-// Reserve reserves quota for a send, or returns QuotaExceeded. The caller must call settle when the send has ended.
-// While ample quota is left, Reserve does not wait for a usage refresh.
+// Reserve reserves size bytes of the project's storage quota for a send, or returns QuotaExceeded. The caller must call
+// settle when the send has ended. While ample quota is left, Reserve does not wait for fresh usage data from JetStream.
 func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err error) {
 	if err := q.checkSpace(size * int64(q.s.Host.NodeCount())); err != nil {
 		return nil, err
@@ -60,7 +60,8 @@ func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err err
 	return q.reserve(ctx, size, func() bool { return q.expected(size)+q.claims.bytes() <= q.limit })
 }
 
-// reserve counts size bytes as used if they fit. It calls fits with q.mu held.
+// reserve counts size bytes against the project's storage quota if fits returns true, and otherwise returns QuotaExceeded.
+// fits is called with q.mu held. The caller must call settle when the write has ended.
 func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (settle func(), err error) {
 	q.mu.Lock()
 	known := !q.refreshed.IsZero() && time.Since(q.refreshed) < maxUsageAge && fits()
@@ -102,8 +103,8 @@ func (q *quota) expected(size int64) int64 {
 	return q.used + (q.since+size)*int64(q.s.Host.NodeCount())
 }
 
-// refresh reloads the project's usage and limit. The reported usage may not include recent and in-flight sends, so they
-// remain counted locally.
+// refresh reloads the project's storage usage and quota. The usage that JetStream reports may not include recent and
+// in-flight sends, so they remain counted locally.
 func (q *quota) refresh(ctx context.Context) error {
 	project, err := q.s.Host.Tenants.Project(ctx, q.s.ID)
 	if err != nil {
@@ -139,7 +140,7 @@ func (q *quota) refresh(ctx context.Context) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.limit, q.refreshed, q.since = project.Limits.StoredBytes, time.Now(), unsure+q.since-before
-	q.since = max(q.since, q.inFlight+q.recent.sum(time.Now())) // concurrent calls each subtract the same bytes
+	q.since = max(q.since, q.inFlight+q.recent.sum(time.Now())) // lower bound, because concurrent refreshes each subtract the same bytes
 	q.used = used
 	if !known {
 		q.exempt, q.exemptRefreshed = apart, time.Now()
@@ -147,7 +148,8 @@ func (q *quota) refresh(ctx context.Context) error {
 	return nil
 }
 
-// readExempt reads how many bytes the audit trail and the journals take, which do not count towards the quota.
+// readExempt returns the total size in bytes of the project's audit trail and consumer-group state logs. Neither counts
+// towards the storage quota.
 func (q *quota) readExempt(ctx context.Context) (all int64, err error) {
 	for _, stream := range []string{layout.AuditStream, layout.GroupsStream} {
 		info, err := q.s.Info(ctx, stream, nil)
@@ -160,15 +162,15 @@ func (q *quota) readExempt(ctx context.Context) (all int64, err error) {
 }
 
 const (
-	// largeSend is about the size of the largest send request.
+	// largeSend is the approximate size in bytes of the largest send request.
 	largeSend = 1 << 20
-	// While more than ampleRoom bytes of the quota are free, usage may be cached for ampleAge.
+	// While more than ampleRoom bytes of a project's storage quota are free, its measured usage may be cached for ampleAge.
 	ampleRoom = 4 << 30
 	ampleAge  = 10 * time.Second
 )
 
-// Pressure returns the project's quota and whether space must be freed at once: more than 75% of the quota is used, or a
-// large send would be rejected.
+// Pressure returns the project's storage quota in bytes. tight reports whether space must be freed at once, because more
+// than 75% of the quota is used, or a large send would be rejected.
 func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -186,7 +188,8 @@ func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err erro
 	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit, err
 }
 
-// CountPurgedEarly counts messages that were purged within their deduplication window because space was tight.
+// CountPurgedEarly adds n to the node's count of messages that were purged before their deduplication window ended, because
+// their project was short of storage.
 func (h *Host) CountPurgedEarly(n uint64) { h.purgedEarly.Add(n) }
 
 // PurgedEarly returns the number of messages that were purged within their deduplication window to free space.

@@ -17,15 +17,15 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// records accesses the project's control bucket, a key-value store of metadata. Reads go to the leader, never to a
-// lagging follower. Writes use compare-and-set on the revision.
+// records accesses the project's control bucket, a key-value store of metadata. Reads go to the leader of the bucket's
+// stream, never to a lagging follower. Writes use compare-and-set on the record's revision.
 //
-// Each write has a deduplication ID, and is retried with that ID while the bucket has no leader. The caller therefore
-// learns whether its own write succeeded.
+// Each write has a deduplication ID, and is retried with that ID while the bucket has no leader. The caller therefore learns
+// whether its own write succeeded.
 type records struct {
 	s             *Project
 	bucket        *lazyStream
-	find          func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) // reads from the stream leader
+	find          func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) // reads one message from the stream leader
 	announcements announcementCache
 }
 
@@ -33,10 +33,10 @@ func newRecords(s *Project) *records {
 	return &records{s: s, bucket: newLazyStream(s, layout.CtlConfig), find: s.Find}
 }
 
-// ErrConflict means that the record has changed since it was read.
+// ErrConflict means that a compare-and-set of a metadata record failed because the record has changed since it was read.
 var ErrConflict = errors.New("the record has changed")
 
-// Get returns a record and its revision; revision 0 means that there is none.
+// Get returns the metadata record stored under key, and its revision. Revision 0 means that there is no such record.
 func (c *records) Get(ctx context.Context, key string) (value []byte, revision uint64, err error) {
 	m, err := c.find(ctx, layout.CtlStream, map[string]any{"last_by_subj": layout.CtlPrefix + key})
 	if streams.Absent(err) {
@@ -45,8 +45,8 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 	return m.Payload, m.Seq, err
 }
 
-// Put replaces the record if it is at the given revision (0 creates it), and returns the new revision or ErrConflict. A
-// ttl of 0 means no expiry.
+// Put stores value under key if the key's current revision equals revision; 0 means that the key must not exist. It returns
+// the new revision, or ErrConflict on a mismatch. A ttl of 0 means no expiry.
 func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (uint64, error) {
 	if err := c.bucket.Ensure(ctx); err != nil {
 		return 0, err
@@ -62,7 +62,7 @@ func (c *records) Put(ctx context.Context, key string, value []byte, revision ui
 	return ack.Sequence, err
 }
 
-// write is a compare-and-set of one record. revision is the expected revision, or 0 for a new record.
+// write is a compare-and-set of one metadata record. revision is the expected revision, or 0 for a new record.
 type write struct {
 	key      string
 	value    []byte
@@ -76,7 +76,8 @@ func (w write) message() *nats.Msg {
 	return m
 }
 
-// putAtomic applies all writes atomically. If any revision does not match, it applies none and returns ErrConflict.
+// putAtomic applies all writes atomically. If any record is not at the revision that its write expects, it applies none and
+// returns ErrConflict.
 func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 	if err := c.bucket.Ensure(ctx); err != nil {
 		return err
@@ -103,8 +104,9 @@ func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 	}
 }
 
-// allowBatches enables atomic batches on a control bucket that an earlier version created. Servers apply stream updates
-// sequentially, even no-ops, so calls are serialized here and most find the update already done.
+// allowBatches enables atomic batches on the control bucket (the project's key-value store of metadata) if an earlier DMS
+// version created it without them. Servers apply stream updates sequentially, even no-ops, so calls are serialized here and
+// most find the update already done.
 func (c *records) allowBatches(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, slotTimeout)
 	defer cancel()
@@ -119,7 +121,7 @@ func (c *records) allowBatches(ctx context.Context) error {
 	return c.s.updateStream(ctx, info.Config)
 }
 
-// Purge removes all records whose keys match.
+// Purge removes all of the project's metadata records that match any of keys, which may contain NATS wildcards.
 func (c *records) Purge(ctx context.Context, keys ...string) error {
 	for _, k := range keys {
 		if err := c.s.Purge(ctx, layout.CtlStream, layout.CtlPrefix+k, 0); err != nil {
@@ -129,8 +131,8 @@ func (c *records) Purge(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// change reads a queue's record, modifies it with f, and writes it back, retrying after a concurrent update. An error
-// from f is returned only once the record is confirmed to be current.
+// change reads a queue's metadata record, modifies it with f, and writes it back, retrying after a concurrent update. An
+// error from f is returned only once the record is confirmed to be current.
 func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Record) error) (*layout.Record, error) {
 	if r, revision, ok := c.announced(id); ok && f(r) == nil {
 		if _, err := c.Put(ctx, layout.RecordKey(id), streams.JSON(r), revision, 0); err == nil {
@@ -161,15 +163,15 @@ func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Rec
 	}
 }
 
-// emptyRecord is the empty record, which is equivalent to a missing one.
+// emptyRecord is the JSON of a queue's metadata record with no content. It is treated like a missing record.
 const emptyRecord = "{}"
 
 func isEmptyRecord(r *layout.Record, revision uint64) bool {
 	return revision == 0 || string(streams.JSON(r)) == emptyRecord
 }
 
-// latest is a linearizable read of a queue's record. A stale leader can return an outdated record, so latest writes the
-// value back by compare-and-set, which fails if there is a newer revision.
+// latest is a linearizable read of a queue's metadata record and its revision. A replaced leader of the metadata store can
+// return an outdated record, so latest writes the value back by compare-and-set, which fails if there is a newer revision.
 func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
 	for {
 		value, revision, err := c.Get(ctx, layout.RecordKey(id))
@@ -192,10 +194,11 @@ func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, u
 	}
 }
 
-// maxConcurrentReads is how many records are read at the same time.
+// maxConcurrentReads is how many queues' metadata records OfEach reads at the same time.
 const maxConcurrentReads = 64
 
-// OfEach reads the records of many queues concurrently. A record that cannot be decoded is nil in the result.
+// OfEach reads the metadata records of many queues concurrently, and returns them in the order of ids. A record that cannot
+// be decoded is nil in the result.
 func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Record, error) {
 	all := make([]*layout.Record, len(ids))
 	readers, ctx := errgroup.WithContext(ctx)
@@ -211,14 +214,16 @@ func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Reco
 	return all, readers.Wait()
 }
 
-// announced returns a queue's record from the cache of recent change announcements, if it is there and can be decoded.
+// announced returns a queue's metadata record and its revision from the cache of recently broadcast changes. ok is false if
+// the record is not in that cache or cannot be decoded.
 func (c *records) announced(id dms.QueueID) (r *layout.Record, revision uint64, ok bool) {
 	last, ok := c.announcements.get(id)
 	r = &layout.Record{}
 	return r, last.revision, ok && json.Unmarshal(last.value, r) == nil
 }
 
-// recent returns a queue's record from the announcement cache, which may be stale, or else from the leader.
+// recent returns a queue's metadata record and its revision. It prefers the cache of recently broadcast changes, which may
+// be stale, and otherwise reads from JetStream.
 func (c *records) recent(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
 	if r, revision, ok := c.announced(id); ok {
 		return r, revision, nil
@@ -226,7 +231,8 @@ func (c *records) recent(ctx context.Context, id dms.QueueID) (*layout.Record, u
 	return c.Of(ctx, id)
 }
 
-// Of returns the record of a queue, which is empty if there is none, and its revision.
+// Of reads a queue's metadata record and its revision from JetStream. If the queue has no record, it returns an empty one
+// and revision 0.
 func (c *records) Of(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
 	value, revision, err := c.Get(ctx, layout.RecordKey(id))
 	if err != nil {

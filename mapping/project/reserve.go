@@ -9,15 +9,17 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A project's account has a storage reserve above its quota. Dead letters may fill the first quarter of it. Moves such
-// as redrives, which free as much as they use, may fill the first half, so that dead letters cannot block their own
-// redrive. The second half is for journals and records, without which nothing can be consumed, acknowledged or purged.
+// A project's NATS account may store more than the project's quota; this headroom is called the reserve. Dead letters may
+// fill the first quarter of it. Moves such as redrives, which free as much as they use, may fill the first half, so that
+// dead letters cannot block their own redrive. The second half is for consumer-group state logs and metadata records,
+// without which nothing can be consumed, acknowledged or purged.
 const (
 	deadLetterQuarters = 1
 	moveQuarters       = 2
 )
 
-// reserveSize returns the size of the reserve. The caller holds q.mu.
+// reserveSize returns how many bytes the project may store above its quota, as headroom for dead letters, redrives and
+// internal state. The caller holds q.mu.
 func (q *quota) reserveSize() int64 {
 	return tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
 }
@@ -38,8 +40,9 @@ func (q *quota) checkSpace(size int64) error {
 	return nil
 }
 
-// ReserveMove reserves quota for messages whose originals are deleted afterwards. It also succeeds in a full project,
-// where it may wait until the reported usage reflects earlier moves.
+// ReserveMove reserves size bytes of storage for copies of messages whose originals are deleted afterwards. It can succeed
+// even if the project's quota is used up, but may then wait until JetStream's reported usage reflects earlier moves. The
+// caller must call settle when the write has ended.
 func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
 	for end := time.Now().Add(2 * usageLag); ; {
 		settle, err = q.reserveAbove(ctx, size, moveQuarters)

@@ -11,18 +11,19 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A queue is restored under a new ID that no client can see, and then published by one atomic write. A marker record holds the ID
-// in between, so that the next restore of the name can remove what a crashed one has left.
+// A queue is restored from a backup under a new ID that no client can see, and then made visible by one atomic write.
+// Meanwhile a marker record holds that ID, so that the next restore of the same queue name can remove the data that a
+// crashed restore has left.
 
 // ErrRestoreReplaced means that another restore of the same queue name has started.
 var ErrRestoreReplaced = dms.Errorf(dms.QueueExists, "another restore of this queue has started")
 
-// errUsedEarly means that a node, for example of version 0.4.0, wrote the queue's record before the restore was
-// complete.
+// errUsedEarly means that a node, for example of version 0.4.0, wrote the metadata record of a queue before that queue's
+// restore from a backup was complete.
 var errUsedEarly = dms.Errorf(dms.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
 
-// MarkRestore records that a queue is being restored under the ID, and returns the marker's revision. It discards an unfinished
-// restore of the name.
+// MarkRestore writes a marker record which says that the named queue is being restored from a backup under id, and returns
+// that record's revision. It first deletes the data of any unfinished restore of the same name.
 func (s *Project) MarkRestore(ctx context.Context, name string, id dms.QueueID) (revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, layout.RestoringKey(name))
 	var unfinished dms.QueueID
@@ -46,9 +47,9 @@ func (s *Project) putMarker(ctx context.Context, name string, id dms.QueueID, re
 	return revision, err
 }
 
-// DiscardRestore deletes the data of an unfinished restore whose marker record is still at the given revision, and
-// returns the new revision. It rewrites the marker first, which guarantees that the restore has not completed and never
-// will.
+// DiscardRestore deletes the data of an unfinished restore of a queue from a backup. The marker record that MarkRestore
+// wrote must still be at revision. DiscardRestore rewrites that record first, which guarantees that the restore has not
+// completed and never will, and returns the record's new revision.
 func (s *Project) DiscardRestore(ctx context.Context, name string, id dms.QueueID, revision uint64) (uint64, error) {
 	revision, err := s.putMarker(ctx, name, id, revision)
 	if err != nil {
@@ -69,7 +70,8 @@ func (s *Project) DeleteUnpublished(ctx context.Context, id dms.QueueID) error {
 	)
 }
 
-// PublishRestore makes a restored queue visible, if its name is free and its marker is still at the revision.
+// PublishRestore makes a queue that was restored from a backup visible to clients, with r as its metadata record. revision
+// is the result of MarkRestore. It fails if the name is taken, or if another restore of the name has started since.
 func (s *Project) PublishRestore(ctx context.Context, name string, id dms.QueueID, r *layout.Record, revision uint64) error {
 	if err := s.CheckNoStreamHas(ctx, name); err != nil {
 		return err

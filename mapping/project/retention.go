@@ -12,8 +12,9 @@ import (
 	"dms/tenancy/streams"
 )
 
-// ApplyRetention sets the retention period of the queue's stream to the value in the queue's record. Another node may
-// concurrently write a stale value, so it rereads both until they agree.
+// ApplyRetention sets the retention period of the queue's stream to the value in the queue's metadata record. Another node
+// may concurrently write a stale value, so ApplyRetention rereads the record and the stream's configuration until they
+// agree.
 func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 	for range retentionTries {
 		r, err := s.FreshRecord(ctx, q)
@@ -48,23 +49,24 @@ func (s *Project) updateStream(ctx context.Context, c jetstream.StreamConfig) er
 	})
 }
 
-// After a crash, the server rebuilds a stream from its Raft log. It applies the last entry only once a leader is elected, when the
-// other messages may have expired again. That entry's messages then stay for a whole retention period, however old they are.
-// Any update of the stream makes its replicas delete what has expired.
-// Source: nats-server v2.15.3, server/stream.go, prepareForWALReplay, and server/filestore.go, startAgeChk and UpdateConfig.
+// After a crash, the NATS server rebuilds a stream from its Raft log. It applies the last entry only once a leader is
+// elected, when the other messages may have expired again. That entry's messages then stay for a whole retention period,
+// however old they are. Any update of the stream makes its replicas delete what has expired. Source: nats-server v2.15.3,
+// server/stream.go, prepareForWALReplay, and server/filestore.go, startAgeChk and UpdateConfig.
 
 const (
-	// expiryGrace is how long messages may outlive their retention period before their expiry is forced.
+	// expiryGrace is how long messages may outlive their retention period before DMS makes JetStream delete them.
 	expiryGrace = 3 * time.Second
-	// forceExpiryEvery is the minimum interval at which a node forces the expiry of one queue's messages.
+	// forceExpiryEvery is the minimum interval at which a node makes JetStream delete one queue's messages that have
+	// outlived their retention period.
 	forceExpiryEvery = time.Minute
-	// forceExpiryUpTo is the largest stream, in messages, whose expiry is forced. The deletion delays all other
-	// metadata changes in the cluster.
+	// forceExpiryUpTo is the maximum number of messages that a stream may hold for DMS to force the deletion of its expired
+	// messages. The limit exists because that deletion delays all other metadata changes in the cluster.
 	forceExpiryUpTo = 10_000
 )
 
 // forceExpiry makes the NATS server delete messages that have outlived their retention period, and reports whether it
-// did.
+// triggered the deletion successfully.
 func (s *Project) forceExpiry(ctx context.Context, id dms.QueueID, info *jetstream.StreamInfo) bool {
 	if info.Config.MaxAge == 0 || info.State.Msgs == 0 || info.State.Msgs > forceExpiryUpTo || info.State.FirstTime.IsZero() ||
 		info.TimeStamp.Sub(info.State.FirstTime) < info.Config.MaxAge+expiryGrace {
@@ -81,7 +83,8 @@ func (s *Project) forceExpiry(ctx context.Context, id dms.QueueID, info *jetstre
 	update, cancelUpdate := context.WithTimeout(ctx, streams.AttemptFor)
 	defer cancelUpdate()
 	err := s.updateStream(update, info.Config)
-	// The update may have overwritten a concurrent change of the retention, so the caller must not cancel the correction.
+	// The stream update may have overwritten a concurrent change of the retention, so apply the stored retention again, even
+	// if ctx is cancelled.
 	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.HoldFor)
 	defer cancel()
 	return s.ApplyRetention(correction, q) == nil && err == nil

@@ -16,12 +16,14 @@ import (
 // Every replica keeps each deduplication ID in memory. Messages that are only ever published as one atomic batch need just
 // one ID, because JetStream rejects a whole batch that contains a duplicate. See "Deduplication IDs" in DESIGN.md.
 
-// maxSharedPayload is the largest payload in a batch with a shared deduplication ID. It fits the streams of every
-// version, because a rejected batch does not report which message was too large.
+// maxSharedPayload is the largest payload, in bytes, of a message in an atomic batch that has a single deduplication ID.
+// Streams created by any DMS version accept this size. That matters because JetStream does not report which message of a
+// rejected batch was too large.
 const maxSharedPayload = layout.FormerMaxStored - 4<<10
 
-// CanShareID reports whether StoreShared can store the request. The result depends on the request alone, so that all retries
-// with an Idempotency-Key agree. Small requests with a key are excluded: an earlier version may receive the retry.
+// CanShareID reports whether the request's messages can be stored as one atomic batch under a single deduplication ID (see
+// StoreShared). The result depends on the request alone, so that all retries with an Idempotency-Key are stored in the same
+// way. Small requests with a key are excluded, because a node of an earlier DMS version may receive the retry.
 func CanShareID(req dms.Send) bool {
 	if len(req.Messages) < 2 || req.InOrder || req.Key != "" && len(req.Messages) <= dms.MaxBatch {
 		return false
@@ -31,8 +33,9 @@ func CanShareID(req dms.Send) bool {
 	})
 }
 
-// shareID reduces a batch to one deduplication ID. It uses the first message's ID, which identifies the
-// Idempotency-Key, and puts it on the last message, which is stored last and removed last.
+// shareID rewrites the headers of the messages so that the whole batch has only one deduplication ID. That ID is the first
+// message's, which derives from the request's Idempotency-Key if there is one. It is put on the last message, which is
+// stored last and removed last.
 func shareID(out []*Outgoing) {
 	for _, o := range out {
 		h := o.Message.Header
@@ -46,7 +49,8 @@ func shareID(out []*Outgoing) {
 	out[last].Message.Header[jetstream.MsgIDHeader] = []string{string(out[0].ID)}
 }
 
-// StoreShared stores all messages or none, under one deduplication ID. Their request must satisfy CanShareID.
+// StoreShared stores the messages in queue q as one atomic batch with a single deduplication ID, and records the result in
+// each. They must come from a send request for which CanShareID is true.
 func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) error {
 	shareID(out)
 	done, err := s.useFor(ctx, q, out[len(out)-1:]) // an expected-stream header on one message protects the whole batch
@@ -66,7 +70,7 @@ func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) er
 type sharedBatch struct {
 	atomicBatch
 	q *Queue
-	// keyedID returns the ID that a message has if it derives from the Idempotency-Key.
+	// keyedID returns the message ID that is derived from the request's Idempotency-Key for the message at the given index.
 	keyedID func(index int) dms.MessageID
 }
 
@@ -107,8 +111,9 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 	return nil
 }
 
-// adoptStored copies the message IDs from the stored request with the same Idempotency-Key. Those IDs may derive from a
-// batch ID or from the key.
+// adoptStored handles a repeated request: it gives b's messages the IDs under which the earlier request with the same
+// Idempotency-Key stored them. seq is the sequence number of that request's last message. The IDs may derive from its batch
+// ID or from the key. It returns KeyReused if the two requests differ.
 func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	last := b.out[len(b.out)-1]
 	if err := b.s.compareStored(ctx, last, layout.StreamName(b.q.Ref.Queue), seq); err != nil {
@@ -125,8 +130,9 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	return nil
 }
 
-// submit publishes the batch and waits for the result. A bulk batch is published again only if the leader does not know its
-// ID: repeating it would overload a leader that is merely slow.
+// submit publishes the batch and waits for JetStream's acknowledgement. On a retry, a batch of more than dms.MaxBatch
+// messages is published again only if the stream leader does not know its deduplication ID: repeating it would overload a
+// leader that is merely slow.
 func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
 	if b.call != nil && len(b.out) > dms.MaxBatch {
 		last := b.out[len(b.out)-1].Message
@@ -134,7 +140,7 @@ func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
 		switch {
 		case errors.Is(err, nats.ErrNoResponders):
 			return ack, err
-		case err != nil: // in progress or unknown; an earlier attempt may still get its response
+		case err != nil: // the batch is still being stored, or its state is unknown; wait for the response to an earlier attempt
 			err = b.call.Committed(ctx, &ack)
 			return ack, err
 		case at > 0:

@@ -23,21 +23,22 @@ type Outgoing struct {
 	Message       *nats.Msg
 	ID            dms.MessageID
 	Delayed       bool
-	fingerprint   string        // request fingerprint; empty without an Idempotency-Key
+	fingerprint   string        // hash of the send request's content; empty if the request has no Idempotency-Key
 	keyedID       dms.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
-	call          *streams.Call // nil until the first publish
-	isProbe       bool          // an existence probe, which the stream leader is expected to reject
-	needsSequence bool          // the caller needs Sequence to be set
-	Sequence      uint64        // the message's sequence in the queue
+	call          *streams.Call // receives JetStream's response to the message; nil until the first publish
+	isProbe       bool          // the message only tests whether the queue exists; the stream leader is expected to reject it
+	needsSequence bool          // the stored message's sequence number must be recorded in the Sequence field
+	Sequence      uint64        // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
 	storedBy      uint64        // sequence of the message, or of the last message in its atomic batch; 0 if unknown
-	batch         *sync.Once    // shared by the requests of a combined batch; see OncePerBatch
+	batch         *sync.Once    // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
 	Stored        bool
-	Err           error // permanent error; the message is not retried
-	Last          error // transient error of the latest attempt
+	Err           error // permanent error from publishing; the message is not retried
+	Last          error // retryable error from the latest attempt to publish the message
 }
 
-// Store publishes the messages in now to the queue, and those in later to the delay stream. It retries each unconfirmed
-// message until it is stored or rejected, or the request times out.
+// Store publishes the messages in now to the queue, and those in later to the stream that holds delayed messages until they
+// are due. It retries each unconfirmed message until it is stored or rejected, or the request times out. The result is
+// recorded in each message.
 func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) error {
 	done, err := s.useFor(ctx, q, now)
 	if err != nil {
@@ -64,8 +65,8 @@ func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) e
 	})
 }
 
-// useFor prevents the queue from hibernating until done is called, and marks the messages so that only the queue's
-// current stream accepts them.
+// useFor prevents the queue's stream from being deleted as idle until done is called, and marks the messages so that only
+// the queue's current stream accepts them.
 func (s *Project) useFor(ctx context.Context, q *Queue, out []*Outgoing) (done func(), err error) {
 	done, err = s.Use(ctx, q.Ref.Queue)
 	if err != nil {
@@ -91,7 +92,8 @@ func (s *Project) retrySend(ctx context.Context, q *Queue, attempt func(context.
 	}))
 }
 
-// Unknown returns the latest error of the first message that is neither stored nor rejected, or nil if there is none.
+// Unknown finds the first message whose result is still unknown (neither stored nor permanently rejected), and returns the
+// error of its latest publish attempt. It returns nil if there is no such message.
 func Unknown(out []*Outgoing) error {
 	for _, o := range out {
 		if !o.Stored && o.Err == nil {
@@ -101,7 +103,8 @@ func Unknown(out []*Outgoing) error {
 	return nil
 }
 
-// LastSequence returns an upper bound on the sequences of the stored messages, or 0 if it is unknown.
+// LastSequence returns an upper bound on the sequence numbers of those messages in out that were stored, or 0 if no bound is
+// known.
 func LastSequence(out []*Outgoing) (last uint64) {
 	for _, o := range out {
 		seq := max(o.Sequence, o.storedBy)
@@ -113,8 +116,9 @@ func LastSequence(out []*Outgoing) (last uint64) {
 	return last
 }
 
-// StoreEach publishes or republishes all pending messages, and then waits for their acknowledgements. The caller must
-// eventually call Forget.
+// StoreEach publishes, individually, each message in out that is not yet stored or rejected. It then waits for JetStream's
+// acknowledgements and records the result in each message. The caller must eventually call Forget(out) to stop listening for
+// late responses.
 func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 	for _, o := range out {
 		if o.Stored || o.Err != nil {
@@ -160,8 +164,8 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 	}
 }
 
-// mayBeStored reports whether a message may have been stored despite err. Only a rejection is a definite failure. A
-// wait that ends without a response, as during shutdown, is not.
+// mayBeStored reports whether a message may have been stored despite err. Only a rejection by JetStream is a definite
+// failure. If the wait ends without a response, as during shutdown, the result is unknown.
 func mayBeStored(ctx context.Context, err error) bool {
 	return streams.Passing(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 }
@@ -169,7 +173,8 @@ func mayBeStored(ctx context.Context, err error) bool {
 var errSizeLimitRaised = errors.New("the stream takes the message now")
 
 // raiseSizeLimit raises the message size limit of a stream that an earlier version created, after the stream has rejected a
-// message as too large. It returns errSizeLimitRaised if the caller should retry, and passes unrelated errors through.
+// message as too large. refused is the error from publishing to subject. The result is errSizeLimitRaised if the caller
+// should retry, or refused itself if that error has another cause.
 func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused error) error {
 	if streams.Code(refused) != streams.CodeTooLarge {
 		return refused
@@ -212,9 +217,9 @@ func NewOutgoing(q *Queue, m dms.Message, id dms.MessageID) *Outgoing {
 	return o
 }
 
-// NewQuestion returns a probe that tests whether the queue exists. The probe names a wrong expected stream, so the
-// queue's leader rejects it; a deleted queue has no responders. A stream info request would also work, but takes
-// seconds with many senders, because each server has only two API workers.
+// NewQuestion returns a probe message that tests whether the queue exists. The probe names a wrong expected stream, so the
+// leader of the queue's stream rejects it; a deleted queue has no responders. A stream info request would also work, but
+// takes seconds with many senders, because each server has only two API workers.
 func NewQuestion(q *Queue) *Outgoing {
 	return &Outgoing{isProbe: true, Message: &nats.Msg{
 		Subject: layout.MessageSubject(q.Ref.Queue, nil),
@@ -222,7 +227,8 @@ func NewQuestion(q *Queue) *Outgoing {
 	}}
 }
 
-// setOptionalHeaders records the message's group key, and the trace to which its consumer's trace will link.
+// setOptionalHeaders adds headers to o for the hash of m's group key (like an SQS MessageGroupId) and for m's trace context, if m has
+// them. The trace context lets a consumer's trace link to the sender's.
 func (o *Outgoing) setOptionalHeaders(m dms.Message) {
 	if m.Trace != "" {
 		o.Message.Header[layout.HeaderTrace] = []string{m.Trace}
@@ -233,7 +239,7 @@ func (o *Outgoing) setOptionalHeaders(m dms.Message) {
 }
 
 // MessageID returns a random message ID if key is empty. Otherwise it derives the ID from that Idempotency-Key and the
-// message's index in the request, so a retry gets the same IDs on every node.
+// message's index in the request (place), so a retry gets the same IDs on every node.
 func MessageID(ref dms.QueueRef, key string, place int) dms.MessageID {
 	if key == "" {
 		id, err := uuid.NewV7()
@@ -249,6 +255,6 @@ func DerivedID(from []byte) dms.MessageID {
 	sum := sha256.Sum256(from)
 	var id uuid.UUID
 	copy(id[:], sum[:])
-	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // version 8, the variant of RFC 9562
+	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // set the UUID version (8) and variant bits, as RFC 9562 defines them
 	return dms.MessageID(id.String())
 }

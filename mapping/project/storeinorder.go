@@ -58,7 +58,7 @@ func (s *Project) tryAtomic(ctx context.Context, out []*Outgoing) {
 	}
 }
 
-// storeSequenced stores one message and sets o.Sequence.
+// storeSequenced stores one message and sets o.Sequence to the message's sequence number in queue q.
 func (s *Project) storeSequenced(ctx context.Context, q *Queue, o *Outgoing) error {
 	one := []*Outgoing{o}
 	defer Forget(one)

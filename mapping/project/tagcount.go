@@ -13,15 +13,15 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// To count by subject from the middle of a stream, JetStream reads every block up to the nearer
-// end, and blocks writes meanwhile. A node therefore caches such a count, and updates it by reading
-// only the messages that were sent or consumed since.
+// To count the messages with given subjects from a position in the middle of a stream, JetStream reads every storage block
+// between that position and the nearer end of the stream, and blocks writes meanwhile. A node therefore caches such a count,
+// and updates it by reading only the messages that were sent or consumed since.
 
 const (
-	// cheapCount is the most bytes that counting messages by tag may scan when it bypasses the cache or updates it
-	// incrementally.
+	// cheapCount is the amount of stream data, in bytes, that is considered cheap to scan when counting messages by tag. Up
+	// to this amount, a count is made without the cache, or a cached count is updated by reading the messages.
 	cheapCount = 16 << 20
-	// maxTagCounts limits the number of cached tag-filter counts per queue.
+	// maxTagCounts limits how many results of counting messages by tag filter a node caches per queue.
 	maxTagCounts = 32
 	// replicaLag is how long after the last send all replicas are assumed to have the same messages.
 	replicaLag = time.Second
@@ -31,10 +31,11 @@ const (
 type tagCount struct {
 	filter       layout.Group
 	from, end, n uint64
-	exact        bool // false if concurrent sends may have skewed JetStream's count
+	exact        bool // whether the message count is exact; false if sends during the counting may have skewed it
 }
 
-// distance returns how many messages must be read to adjust c to the sequence range of the argument.
+// distance returns how many messages must be read to turn the cached message count c into a count for the sequence range
+// [to.from, to.end).
 func (c tagCount) distance(to tagCount) uint64 {
 	return max(c.from, to.from) - min(c.from, to.from) + to.end - c.end
 }
@@ -45,7 +46,9 @@ type tagCounts struct {
 	all []tagCount
 }
 
-// near returns the newest count from which want can be derived by reading at most limit messages.
+// near returns the newest cached message count that has the same tag filter as want, and can be adjusted to want's sequence
+// range by reading at most limit messages. It ignores counts that start before first, the stream's first sequence number. It
+// returns false if no count qualifies.
 func (t *tagCounts) near(want tagCount, first, limit uint64) (tagCount, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,7 +67,8 @@ func (t *tagCounts) len() int {
 	return len(t.all)
 }
 
-// put replaces the cached count of a group.
+// put caches the message count c, replacing any earlier count for the same consumer group. It evicts the oldest count if the
+// cache is full.
 func (t *tagCounts) put(c tagCount) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -72,7 +76,8 @@ func (t *tagCounts) put(c tagCount) {
 	t.all = t.all[max(0, len(t.all)-maxTagCounts):]
 }
 
-// CountLabelled counts the messages that match the group's tags, starting at a sequence.
+// CountLabelled counts the messages in queue q that match the tag filter of consumer group g, starting at sequence number
+// from.
 func (s *Project) CountLabelled(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
 	if from <= 1 {
 		return s.countAtServer(ctx, q, g, from)
@@ -86,13 +91,13 @@ func (s *Project) countCached(ctx context.Context, q *Queue, g layout.Group, fro
 		return 0, err
 	}
 	state := info.State
-	cheap := cheapBytes / max(1, state.Bytes/max(1, state.Msgs)) // in messages
+	cheap := cheapBytes / max(1, state.Bytes/max(1, state.Msgs)) // cheapBytes converted to a number of average-sized messages
 	if from <= state.FirstSeq+cheap || from+cheap > state.LastSeq {
 		return s.countAtServer(ctx, q, g, from)
 	}
 	c := tagCount{filter: g, from: from, end: state.LastSeq + 1}
 	old, ok := q.tagSets.counts.near(c, state.FirstSeq, cheap)
-	// An inexact count is repeated once sends have stopped.
+	// Reuse an inexact cached count only while new messages keep arriving. Once sends have stopped, count again.
 	if ok = ok && (old.exact || old.end < c.end); ok {
 		c.exact = old.exact
 		c.n, ok = s.updateCount(ctx, q, old, c)
@@ -106,8 +111,8 @@ func (s *Project) countCached(ctx context.Context, q *Queue, g layout.Group, fro
 	return c.n, nil
 }
 
-// recount requests a full count of the matching messages from JetStream. exact reports whether the stream stayed
-// unchanged meanwhile.
+// recount asks JetStream to count all messages that match c's tag filter, starting at sequence number c.from. before is the
+// stream's state before the call. exact is true if no message was sent shortly before or during the count.
 func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
 	idle := time.Since(before.LastTime) > replicaLag
 	if n, err = s.countAtServer(ctx, q, c.filter, c.from); err != nil || !idle {
@@ -117,8 +122,8 @@ func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jets
 	return n, after.State.LastSeq == before.LastSeq, err
 }
 
-// updateCount computes the count for c's sequence range by adjusting the cached count old. It returns false if a read
-// fails.
+// updateCount computes the number of messages in c's sequence range that match c's tag filter, by adjusting the cached count
+// old. It returns false if a read fails.
 func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (uint64, bool) {
 	sent, ok1 := s.countByReading(ctx, q, c.filter, old.end, c.end)
 	rewound, ok2 := s.countByReading(ctx, q, c.filter, c.from, old.from)
@@ -127,8 +132,9 @@ func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (u
 	return total - min(passed, total), ok1 && ok2 && ok3
 }
 
-// countByReading counts the messages in [from, end) that match the group's tags. It filters locally, because a filtered
-// read makes JetStream do an expensive count. It returns false if a message cannot be read.
+// countByReading counts the messages in the sequence range [from, end) that match the tag filter of consumer group g. It
+// filters locally, because a filtered read makes JetStream do an expensive count. It returns false if a message cannot be
+// read.
 func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, from, end uint64) (n uint64, ok bool) {
 	for from < end {
 		got, err := s.ScanToEnd(ctx, layout.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
@@ -148,8 +154,9 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, 
 	return n, true
 }
 
-// countAtServer has JetStream count the messages that match the group's tags, starting at sequence from. The subject
-// filters for one tag set are disjoint, but those of different sets overlap, so "any of" uses inclusion-exclusion.
+// countAtServer has JetStream count the messages that match the tag filter of consumer group g, starting at sequence number
+// from. The subject filters for "has all of these tags" are disjoint, so their counts are added. Those for different tags
+// overlap, so "has any of these tags" is computed by inclusion-exclusion.
 func (s *Project) countAtServer(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
 	if g.Match == dms.AllLabels {
 		return s.countAll(ctx, q, g.Labels, from)

@@ -9,29 +9,30 @@ import (
 	"dms/tenancy/streams"
 )
 
-// tagSets caches the distinct tag sets of a queue's messages. Their number is limited, because each is a stream
+// tagSets caches the distinct combinations of tags on a queue's messages. Their number is limited, because each is a stream
 // subject, and JetStream needs memory for every subject.
 type tagSets struct {
-	lock      streams.Turn // guards the fields below
+	lock      streams.Turn // mutex with a cancellable wait; guards the fields from known to delayedRead
 	known     map[string]struct{}
-	refreshed time.Time // when the tag sets were last read from the stream
-	spare     int       // new tag sets that this node may add before it rereads them
+	refreshed time.Time // when the tag combinations in use were last read from the queue's stream
+	spare     int       // how many new tag combinations this node may accept before it rereads those in use
 
-	delayed     delayedTagSets // cached record of the delayed messages' tag sets
+	delayed     delayedTagSets // cached list of the tag combinations that the queue's delayed messages use
 	delayedRead time.Time
 
-	size   atomic.Int64 // len(known), readable without the lock
-	counts tagCounts    // has its own lock
+	size   atomic.Int64 // number of cached tag combinations, len(known); readable without the lock
+	counts tagCounts    // cached message counts per tag filter; guarded by its own mutex
 }
 
 const (
-	// Reading a stream's tag sets returns all of them, which is expensive. For tagSetsTTL after a read, a node may
-	// therefore use 1/tagSetShares of the remaining limit without reading again.
+	// A queue has a limit on its tag sets (distinct combinations of message tags), and reading those in use from its stream
+	// is expensive. For tagSetsTTL after a read, a node may therefore accept new tag sets without reading again, up to
+	// 1/tagSetShares of the number that the limit still allows.
 	tagSetShares = 16
 	tagSetsTTL   = time.Second
 )
 
-// drop evicts the cached tag sets, unless they are small or a send is using them.
+// drop evicts a queue's cached tag combinations, unless there are only a few or a send is using them.
 func (l *tagSets) drop() {
 	if l.size.Load() > smallRecord/tagSetCost && l.lock.TryTake() {
 		defer l.lock.End()
@@ -40,15 +41,17 @@ func (l *tagSets) drop() {
 	}
 }
 
-// CheckLabels rejects a single message's tag set if it would exceed the queue's limit of distinct tag sets.
+// CheckLabels returns an error if one message with the given tags (labels) would exceed the queue's limit on tag sets
+// (distinct combinations of message tags).
 func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) error {
 	return s.CheckBatch(q).Labels(ctx, labels)
 }
 
-// admitTagSet rejects a new tag set, given as its subject, if the queue's stored and pending tag sets have reached
-// the limit.
+// admitTagSet returns an error if subject encodes a new combination of message tags, and the queue already has the maximum
+// number of combinations (layout.MaxLabelSets). pending lists the subjects of accepted messages that are not stored yet,
+// which count too.
 func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
-	end := time.Now().Add(streams.HoldFor) // includes the wait for the lock, whose earlier holders have earlier deadlines
+	end := time.Now().Add(streams.HoldFor) // this deadline includes the wait for the lock, whose earlier holders have earlier deadlines
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
 	}

@@ -17,22 +17,23 @@ const replicaUsageTimeout = 300 * time.Millisecond
 type replicaUsage struct {
 	s *Project
 
-	mu        sync.Mutex // held during a query, so that concurrent sends share it
+	mu        sync.Mutex // held while the nodes are asked for their usage, so that concurrent sends share one query
 	stored    int64
-	supported bool      // an earlier query succeeded, so the nodes support it
-	until     time.Time // when the cached usage expires
+	supported bool      // true once the nodes have answered a storage usage query, which proves that they support it
+	until     time.Time // when the cached storage usage expires
 }
 
 // mayMissReplica reports whether JetStream's total usage, divided by three replicas, may significantly understate a
 // project's usage. The total omits a node that is down, and includes the low usage of one that is still catching up. If
 // every node has all replicas, this shows as a difference between the local usage (own) and a third of the total (all).
+// limit is the project's quota; all three values are in bytes.
 func mayMissReplica(all, own, limit int64, nodes int) bool {
 	differs := all/layout.Replicas - own
 	return all/(layout.Replicas-1) > limit/2 && (nodes > layout.Replicas || max(differs, -differs) > limit/16)
 }
 
-// get returns the storage usage that the nodes report. Failures are cached too: nodes of earlier versions do not
-// support the request, and sends must not wait for a timeout each time.
+// get returns the project's storage usage in bytes, as the nodes report it, and caches the result. Failures are cached too:
+// nodes of earlier versions do not support the request, and sends must not wait for a timeout each time.
 func (f *replicaUsage) get() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -54,16 +55,17 @@ func (f *replicaUsage) get() int64 {
 	return stored
 }
 
-// usageLag is the maximum time until JetStream's reported usage includes a send.
+// usageLag is the maximum time until JetStream's reported storage usage includes a message that was just stored.
 const usageLag = 2 * time.Second
 
 // recentSlot is the width of the time buckets in which recently sent bytes are counted.
 const recentSlot = usageLag / 8
 
-// recentBytes counts the bytes that were sent within usageLag.
+// recentBytes counts the bytes that this node has sent during the last usageLag, which JetStream's reported storage usage
+// may not include yet.
 type recentBytes struct {
 	slots [usageLag/recentSlot + 1]int64
-	last  int64 // number of the latest time bucket, counted from the Unix epoch
+	last  int64 // index of the latest time bucket: the time since the Unix epoch divided by recentSlot
 }
 
 func (r *recentBytes) advance(now time.Time) {
