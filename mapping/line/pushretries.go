@@ -36,3 +36,14 @@ func (l *Line) RetryNow(now int64) {
 		}
 	}
 }
+
+// NewestUntried returns the highest sequence among the deliverable messages that have been read and never delivered, or 0 if there is
+// none. It takes time in proportion to the number of messages in memory.
+func (l *Line) NewestUntried() (newest uint64) {
+	for seq, m := range l.tracked {
+		if m.list == fresh {
+			newest = max(newest, seq)
+		}
+	}
+	return newest
+}

@@ -41,20 +41,27 @@ func (b *Breaker) Admit(now time.Time, running int) (ok bool, wake time.Time) {
 }
 
 // Next returns the message to send next, if there is one and it is of the given kind.
-func (b *Breaker) Next(now time.Time, lines Lines, kind dms.Kind, running int) []uint64 {
-	s := &b.streak
+func (b *Breaker) Next(now time.Time, lines Lines, kind dms.Kind, running int) (seqs []uint64) {
+	s, l := &b.streak, lines(kind)
 	untried, retries, suspectDue := s.untried.admits(now, running), s.retries.admits(now, running), b.checkSuspect(lines)
 	switch {
 	case suspectDue && s.wantsSuspect(now, running):
 		if s.suspect.Kind == kind {
 			return []uint64{s.suspect.Seq}
 		}
+		return nil
 	case untried && retries:
-		return lines(kind).Next(now.UnixMilli(), 1)
+		seqs = l.Next(now.UnixMilli(), 1)
 	case untried || retries:
-		return lines(kind).NextOf(now.UnixMilli(), retries)
+		seqs = l.NextOf(now.UnixMilli(), retries)
 	}
-	return nil
+	// Bad messages often come together, so every second probe with an untried message takes the newest.
+	if len(seqs) > 0 && s.untried.active() && s.untriedFailures%2 == 1 {
+		if retrying, _ := l.RetryState(seqs[0]); !retrying {
+			seqs[0] = max(seqs[0], l.NewestUntried())
+		}
+	}
+	return seqs
 }
 
 // checkSuspect reports whether the suspect's retry is due. It drops a suspect that cannot be retried, as after a purge or a seek.
@@ -90,8 +97,10 @@ func (b *Breaker) ForgetMessages() { b.history.failed = nil }
 func (b *Breaker) recordFailure(now time.Time, a Attempt) (counts bool, uncounted int) {
 	previous := b.history.failed[a.Message]
 	r := b.history.after(previous, now, a)
-	if counts = r.bad && !b.Probing(); !counts {
-		b.streak.add(now, a, previous.at)
+	if counts = r.bad && b.history.saved.take(a.Class); !counts {
+		if b.streak.add(now, a, previous.at); b.Probing() {
+			b.history.saved = savings{}
+		}
 		counts = !b.history.isRateLimit(a) && b.streak.charge(now, a)
 	}
 	if r.uncounted++; counts {
@@ -102,7 +111,7 @@ func (b *Breaker) recordFailure(now time.Time, a Attempt) (counts bool, uncounte
 }
 
 func (b *Breaker) recordSuccess(now time.Time, a Attempt) {
-	b.history.noteSuccess(now, a)
+	b.history.noteSuccess(now, a, b.streak.budget)
 	b.streak = streak{}
 }
 

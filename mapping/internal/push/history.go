@@ -16,9 +16,27 @@ const (
 // history identifies bad messages: those that keep failing with the same status although other messages succeed in between.
 type history struct {
 	failed map[Message]record
+	saved  savings
 	// successBegan is when the latest successful request began. Its end proves nothing: a slow request can succeed during an outage.
 	successBegan   time.Time
 	retrySucceeded time.Time // when a retry last succeeded
+}
+
+// savings are the attempts that earlier streaks have left of their budgets. They pay for the failures of bad messages, so a rare success
+// during an outage cannot turn the backlog into dead letters.
+type savings struct{ first, further int }
+
+// take reports whether an attempt was left for a failure of the given class.
+func (s *savings) take(class dms.PushClass) bool {
+	switch {
+	case class == dms.PushFailed && s.further > 0:
+		s.further--
+	case s.first > 0:
+		s.first--
+	default:
+		return false
+	}
+	return true
 }
 
 // record describes the latest failures of one message.
@@ -54,8 +72,11 @@ func (h *history) store(m Message, r record) {
 	}
 }
 
-// noteSuccess discards all records when a retry succeeds, because the endpoint has then failed a good message.
-func (h *history) noteSuccess(now time.Time, a Attempt) {
+// noteSuccess saves the rest of the budget of the streak that has ended. It discards all records when a retry succeeds, because the
+// endpoint has then failed a good message.
+func (h *history) noteSuccess(now time.Time, a Attempt, spent budget) {
+	h.saved.first += firstAttempts - spent.first
+	h.saved.further += max(errorAttempts-spent.further, 0)
 	if a.Retry {
 		h.failed, h.retrySucceeded = nil, now
 	}

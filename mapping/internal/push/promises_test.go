@@ -82,20 +82,50 @@ func TestBacklogWithBadMessagesKeepsItsSpeed(t *testing.T) {
 	})
 }
 
-func TestGoodMessageBehindBadOnesArrivesAtFullSpeed(t *testing.T) {
-	for bad, statuses := range map[int][]int{100: errorStatuses, 1000: {500}, 10_000: {400}} {
-		for attempts := 1; attempts <= 3 && attempts*bad <= 10_000; attempts += 2 {
-			eachCase(t, fmt.Sprint(bad, "x", attempts), statuses, settings{concurrency: 4, attempts: attempts}, func(s *simulation, _ dms.PushResult) {
-				for i := range bad {
-					s.send(0, i, true)
-				}
-				good := s.send(0, bad, false)
-				s.run(2 * time.Hour)
-				if s.wantSorted(); good.settled > time.Duration(bad)*maxLatency/4 {
-					s.t.Errorf("the good message arrived after %v", good.settled)
-				}
-			})
-		}
+func TestGoodMessageBehindBadOnesArrivesSoon(t *testing.T) {
+	for bad, statuses := range map[int][]int{100: allStatuses, 1000: {500}, 10_000: {400}} {
+		eachCase(t, fmt.Sprint(bad), statuses, settings{concurrency: 4, attempts: 1}, func(s *simulation, failure dms.PushResult) {
+			for i := range bad {
+				s.send(0, i, true)
+			}
+			good, within := s.send(0, bad, false), time.Duration(bad)*maxLatency/4
+			unavailable := dms.ClassifyPush(failure) == dms.PushUnavailable
+			if unavailable { // a few probes
+				within = 5*time.Second + 4*min(failure.RetryAfter, 10*time.Minute)
+			}
+			if s.run(within); !good.delivered {
+				s.t.Errorf("the good message still waits after %v", within)
+			}
+			if bad == 100 && !unavailable {
+				s.run(day)
+				s.wantSorted()
+			}
+		})
+	}
+}
+
+func TestKeysWithSeveralBadMessagesAreUnblocked(t *testing.T) {
+	s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: 12, policy: everySecond, seed: *seed}, dms.PushResult{Status: 400})
+	for i := range 24 {
+		s.send(0, i%8, i < 16)
+	}
+	s.run(3 * time.Minute)
+	s.wantSorted()
+}
+
+func TestOneSuccessDuringAnOutageSparesTheBacklog(t *testing.T) {
+	for _, at := range []time.Duration{12 * time.Second, 5 * time.Minute} {
+		eachCase(t, at.String(), allStatuses, settings{concurrency: 16, attempts: 4}, func(s *simulation, failure dms.PushResult) {
+			for i := range 300 {
+				s.send(0, i, i >= 100)
+			}
+			s.send(at, 300, false)
+			s.run(time.Second) // the first failures overlap with successes
+			before := len(s.charged)
+			if s.run(time.Hour); len(s.charged)-before > 2*outageCost(failure, 30*time.Minute) {
+				s.t.Errorf("the outage cost %d attempts", len(s.charged)-before)
+			}
+		})
 	}
 }
 
@@ -124,8 +154,8 @@ func TestBadMessagesUnblockTheirKeys(t *testing.T) {
 		{8, 400, 12, everySecond, 30 * time.Second},
 		{30, 500, 5, everySecond, 15 * time.Second},
 		{30, 502, 5, everySecond, 15 * time.Minute},
-		{30, 500, 20, DefaultRetry, 4 * time.Hour},
-		{30, 0, 20, DefaultRetry, 12 * time.Hour},
+		{30, 500, 20, DefaultRetry, day},
+		{8, 0, 20, DefaultRetry, day}, // 15 of each message's attempts take ten minutes
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: c.attempts, policy: c.policy, seed: *seed}, dms.PushResult{Status: c.status})

@@ -25,7 +25,7 @@ type streak struct {
 	messages int // how many different ones have failed
 	budget   budget
 
-	// suspect is the message that is charged until it becomes a dead letter. It is zero until the next counted failure.
+	// suspect is the message that is charged until it becomes a dead letter. It is zero while there is none.
 	suspect      Message
 	suspectClass dms.PushClass // of its latest failure
 
@@ -90,7 +90,10 @@ func (s *streak) charge(now time.Time, a Attempt) (counts bool) {
 	if counts {
 		s.budget.spend(now, s.messages == 1)
 	}
-	if counts && vacant || a.Message == s.suspect {
+	// In a FIFO queue, an untried message follows the previous suspect in its key. That key is the closest to a good message, but may
+	// have none, so half of the budget is kept for the other keys.
+	follows := !a.Retry && a.Class == dms.PushFailed && s.budget.further < errorAttempts/2
+	if vacant && (counts || follows) || a.Message == s.suspect {
 		s.suspect, s.suspectClass = a.Message, a.Class
 	}
 	return counts
