@@ -17,9 +17,9 @@ type component struct {
 
 type stop func(context.Context) error
 
-// components lists the node's components in startup order; they stop in reverse. New starts the components in the result
-// first, after which the listeners are open and the API responds 503. Start starts those in others; the one named "requests"
-// enables the API.
+// components returns two lists of the node's components, in startup order. Components stop in reverse order. New starts
+// the first list: the listeners are then open, and the API responds 503. Start starts the second list, whose "requests"
+// component enables the API.
 func (n *Node) components() (first, others []component) {
 	first = []component{
 		{"dev directory", func(context.Context) (stop, error) { return n.unlock, nil }},
@@ -120,9 +120,9 @@ func (n *Node) start(ctx context.Context, components []component) error {
 // closing adapts f to a stop function that never fails.
 func closing(f func()) stop { return func(context.Context) error { f(); return nil } }
 
-// service converts start, which returns a plain func to stop it or nil, to the start function of a component. The component
-// list is built before any component starts, so start must not be a method value of a pointer field of Node: the field is
-// still nil then.
+// service adapts a function for use as a component's start function. The function returns a plain stop function, or nil.
+// Do not pass a method value of one of Node's pointer fields: those fields are still nil when the component list is
+// built.
 func service(start func() (func(), error)) func(context.Context) (stop, error) {
 	return func(context.Context) (stop, error) {
 		end, err := start()

@@ -22,10 +22,10 @@ type ackEntry struct {
 	err     error     // why the entry was rejected, or nil
 }
 
-// Acknowledge acknowledges deliveries in order, up to the first that is marked as failed or is out of order. That delivery
-// and all later ones are requeued, and those marked as failed count as failed attempts. settled is the number of deliveries
-// acknowledged. An invalid receipt handle fails the whole call without any effect. On return, the acknowledgements are on
-// disk on a quorum of nodes.
+// Acknowledge acknowledges deliveries in order. It stops at the first delivery that is marked as failed or is out of
+// order, and requeues that delivery and all later ones. Deliveries marked as failed count as failed attempts. settled is
+// the number of deliveries acknowledged. An invalid receipt handle fails the whole call without any effect. On return, a
+// quorum of nodes has the acknowledgements on disk.
 func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (settled int, err error) {
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountPrefix(acks, settled, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
@@ -170,10 +170,10 @@ func sameKind(all []*ackEntry) int {
 	return len(all)
 }
 
-// settle sends the acknowledgements in run, which all have the same Kind, to the node that coordinates the queue. It returns
-// how many were applied before the first failure. If stopped is set, an earlier entry has failed, and all messages in run
-// are requeued. If each is set, the entries are applied independently, their results are in their err fields, and the count
-// is 0.
+// settle sends acknowledgements of one Kind to the node that coordinates the queue. It returns how many were applied
+// before the first failure. The stopped flag means that an earlier entry has failed: the coordinator then requeues all
+// these messages. The flag named each applies the entries independently: settle then stores the results in their err
+// fields and returns 0.
 func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef, run []*ackEntry, stopped, each bool) (int, error) {
 	w := home.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
 	out, err := home.Ask(ctx, s.Homes, q, home.ToSettle, w)
@@ -197,9 +197,9 @@ func settlementOf(run []*ackEntry) []home.Delivery {
 	return all
 }
 
-// ObserveSettlements sets the function that is called after every request that acknowledges or fails deliveries through this
-// node: REST acknowledgements, SQS deletes and visibility changes, move tasks and batches forwarded to target queues or
-// URLs. The function must not block.
+// ObserveSettlements registers a callback, which must not block. This node calls it after every request that acknowledges
+// or fails deliveries. That covers REST acknowledgements, SQS deletes and visibility changes, move tasks, and batches
+// forwarded to target queues or URLs.
 func (b *Broker) ObserveSettlements(observe func(context.Context, dms.Settlement)) {
 	b.settlementObserver.Store(&observe)
 }

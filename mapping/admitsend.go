@@ -36,8 +36,8 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 	return settle, nil
 }
 
-// mayBeRetry reports whether a rejected send could be the retry of a stored one. A rejection tells the client that nothing is
-// stored, so it must not hide a stored message.
+// mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
+// messages first, because a rejection tells the client that nothing is stored.
 func mayBeRetry(req dms.Send, rejection error) bool {
 	return req.Deduplicated() && (req.Rejection != nil || project.Has(rejection, dms.QuotaExceeded) || project.Has(rejection, dms.BadLabel))
 }

@@ -50,9 +50,9 @@ type BackedUp struct {
 // that it has received for that stream.
 type TakeMessages func(stream string, anew bool, all []streams.Message) error
 
-// Backup passes everything that a project stores to the callback take, and returns a description of each stream. For queue
-// streams, have gives the last sequence that the caller already holds. The backup contains every message that was accepted
-// before the call and has not been consumed, purged or expired.
+// Backup passes all of a project's data to the take callback, and returns a description of each stream. The map named
+// have gives the last sequence that the caller already holds of each queue stream. The backup contains every message
+// accepted before the call, unless the message has been consumed, purged or expired.
 func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take TakeMessages) ([]BackedUp, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
@@ -83,7 +83,7 @@ type backupRun struct {
 	// The fields below are reset for each round of the backup.
 	queues      []string                       // names of the queue streams
 	records     map[dms.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
-	recordsAsOf uint64                         // sequence in the project's metadata stream up to which the copied records are current
+	recordsAsOf uint64                         // the copied records are current up to this sequence of the project's metadata stream
 	watch       *recordWatch
 	oldJobs     map[dms.JobID]bool // true for redrive jobs that finished before this round of the backup
 }
@@ -116,8 +116,8 @@ func (c *backupRun) restart(name string) error {
 	return c.take(name, true, nil)
 }
 
-// catchUp copies the new messages of all queues, and resets each queue's first sequence in the backup to the current
-// one.
+// catchUp copies the new messages of all queues into the backup. It also updates the backup's record of each queue's
+// first sequence.
 func (c *backupRun) catchUp(ctx context.Context) error {
 	names, err := c.Names(ctx, layout.QueuePrefixSubject)
 	if err != nil {
@@ -136,7 +136,7 @@ func (c *backupRun) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// The streams other than queues, in reading order. Any of them may be created during the backup.
+// A backup reads these project-wide streams in the listed order. Any of them may be created during the backup.
 var (
 	// stateStreams names the streams that hold consumer-group progress and the project's metadata. Each round of a backup
 	// copies them in full.
@@ -178,9 +178,9 @@ func (c *backupRun) round(ctx context.Context) (all []BackedUp, err error) {
 	return all, nil
 }
 
-// selectQueues reconciles the backup's list of queue streams with the queue records that it has copied, and returns the
-// streams that have not been read. Queues that forward messages come first, which shortens the window in which their
-// deletion can restart the backup.
+// selectQueues updates the backup's list of queue streams to match the copied queue records. It returns the streams that
+// are still unread. It lists forwarding queues first, because deleting such a queue before it is read can restart the
+// backup.
 func (c *backupRun) selectQueues() (unread []string) {
 	c.queues = slices.DeleteFunc(c.queues, func(name string) bool {
 		id, number, _ := layout.ParseNumberedStream(name)

@@ -41,9 +41,9 @@ func (c *backupRun) destinations(ctx context.Context, name string) (next []strin
 	return append(next, targets...), err
 }
 
-// receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. It returns
-// errQueuesChanged if the backup's copy of the queue's record lacks a group or setting that determines where messages go, or
-// whether they are found there.
+// receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. The queue's groups and
+// settings determine where those messages go, and whether a restore finds them. If the backup's copy of these groups and
+// settings is outdated, the error is errQueuesChanged.
 func (c *backupRun) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	q, err := c.ExistingQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id})
 	var record *layout.Record
@@ -116,7 +116,8 @@ func (c *backupRun) targetStreams(ctx context.Context, source dms.QueueID) ([]st
 	return append([]string{layout.DelayStream}, names...), err
 }
 
-// queueStreams returns the streams to read for messages that can have moved to a queue, or to any queue if id is empty.
+// queueStreams returns the streams in which a backup must look for messages that moved to the given queue. An empty id
+// means all queues.
 func (c *backupRun) queueStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	subject := layout.QueuePrefixSubject
 	if id != "" {

@@ -39,8 +39,8 @@ func streamIsGone(err error) bool {
 	return streams.NoStream(err) || project.Has(err, dms.QueueNotFound)
 }
 
-// noteGone handles a stream that disappeared during the backup. A deleted queue is dropped from the backup. A
-// hibernated queue keeps an empty stream, because its copied record refers to one.
+// noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
+// the queue hibernated, the backup keeps an empty stream, because the copied queue record refers to a stream.
 func (c *backupRun) noteGone(ctx context.Context, id dms.QueueID, name string) error {
 	now, err := c.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
@@ -66,7 +66,7 @@ func (c *backupRun) readExisting(ctx context.Context, name string) (missed bool,
 	}
 	id, isQueue := layout.ParseStreamName(name)
 	if isQueue {
-		if info.Config.Name != name { // requests for a queue's initial stream are redirected to its current one
+		if info.Config.Name != name { // the named stream is gone, so the request was redirected to the queue's current stream
 			return false, &dms.Error{Code: dms.QueueNotFound}
 		}
 		c.last[name] = max(c.last[name]+1, info.Config.FirstSeq) - 1 // sequence numbers continue after hibernation

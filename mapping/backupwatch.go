@@ -51,8 +51,8 @@ func (h *queueHistory) addRecord(r *layout.Record) {
 	}
 }
 
-// usesStream reports whether the queue record r shows that the queue currently has a JetStream stream. The record always
-// shows this before the queue stores a message.
+// usesStream reports whether a queue has a JetStream stream, according to its record r. A queue always records its stream
+// before it stores a message.
 func usesStream(r *layout.Record) bool {
 	return !r.Stream.Asleep() && (r.Stream.Number > 0 || len(r.Stream.Users) > 0)
 }
@@ -109,8 +109,8 @@ func (w *recordWatch) update(id dms.QueueID, change func(*queueHistory)) {
 	change(w.queues[id])
 }
 
-// history returns a queue's settings history, and whether it includes every record with a sequence in (from, to]. It
-// may not, because change notifications can be lost.
+// history returns a queue's settings history. complete is true if the history includes every record with a sequence in
+// (from, to]. A lost change notification makes the history incomplete.
 func (w *recordWatch) history(ctx context.Context, id dms.QueueID, from, to uint64) (h queueHistory, complete bool) {
 	for deadline := time.Now().Add(streams.AttemptFor); ; {
 		w.mu.Lock()

@@ -80,8 +80,8 @@ type Options struct {
 	Crowded func() bool
 	// Node is the name of this node. It is stable across restarts.
 	Node string
-	// Rest calls Broker.Rest on all nodes to check whether a queue is idle and can hibernate, that is, give up its stream
-	// until its next use. If Rest is nil, no queue hibernates.
+	// Rest calls Broker.Rest on all nodes to check whether a queue is idle and can hibernate. A hibernating queue has no
+	// stream until its next use. If this field is nil, no queue hibernates.
 	Rest func(context.Context, RestQuestion) ([]Rest, error)
 	// MadeAsleep, if set, reports whether new queues are created in hibernation, without a stream until their first
 	// use. All nodes must support hibernation.
@@ -98,8 +98,8 @@ type Options struct {
 	// AllowAuthorization, if set, is called before a project stores an HTTP target with an Authorization header value. An
 	// error rejects the change.
 	AllowAuthorization func(context.Context, tenancy.ProjectID) error
-	// BatchIDs reports whether a project may store a bulk send with one batch ID, from which the IDs of its messages are
-	// derived. If BatchIDs is nil, all projects may.
+	// BatchIDs reports whether a project may store a bulk send under a single batch ID. The message IDs then derive from
+	// the batch ID. If BatchIDs is nil, all projects may do so.
 	BatchIDs func(tenancy.ProjectID) bool
 	// CompileSubscription compiles the settings of an SNS subscription for delivery. If it is nil, subscriptions cannot be
 	// created, and existing ones deliver nothing.

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// shareConsumersEvery is the interval at which a node broadcasts the deliveries that were acknowledged, failed or
-	// extended through it. Inactive consumers are evicted every evictConsumersEvery intervals.
+	// shareConsumersEvery is how often a node broadcasts which deliveries its clients have acknowledged, failed or
+	// extended. The node evicts inactive consumers once per evictConsumersEvery such intervals.
 	shareConsumersEvery = time.Second
 	evictConsumersEvery = 10
 )
@@ -26,8 +26,8 @@ type Attendance struct {
 	Tell func(context.Context, []consumers.Word)
 }
 
-// noteAcknowledged records in the list of active consumers that the client has acknowledged or failed the deliveries in run.
-// If whole is set, the other messages of the same batches are no longer in flight either.
+// noteAcknowledged updates the list of active consumers after a client has acknowledged or failed the given deliveries.
+// If whole is set, the other messages of the same batches also stop counting as in flight.
 func (b *Broker) noteAcknowledged(ctx context.Context, run []*ackEntry, whole bool) {
 	by, known := dms.CallerOf(ctx)
 	if !known || len(run) == 0 || run[0].Kind == dms.Dead {
@@ -59,8 +59,8 @@ func (b *Broker) noteReturned(batch string, size int) {
 	}
 }
 
-// updateFor returns a blank update for the tracker of active consumers, and the bit that stands for delivery e in the
-// update's Places mask. The update covers the block of dms.MaxBatch messages that contains e.
+// updateFor returns a blank update for the list of active consumers. The update covers a block of dms.MaxBatch
+// deliveries, including e. The second result is the bit for e in the update's Places mask.
 func updateFor(e *ackEntry) (consumers.Word, uint16) {
 	bit := e.Place % dms.MaxBatch
 	return consumers.Word{Batch: e.BatchKey(), Offset: int(e.Place - bit)}, 1 << bit
@@ -104,8 +104,8 @@ func (b *Broker) shareConsumers() {
 // Attending returns the group's active consumers on this node.
 func (b *Broker) Attending(ref dms.GroupRef) dms.Consumers { return b.consumers.Consumers(ref) }
 
-// Attended updates this node's list of active consumers with another node's reports of deliveries that have ended or been
-// extended.
+// Attended applies another node's updates to this node's list of active consumers. The updates identify deliveries that
+// have ended or been extended.
 func (b *Broker) Attended(words []consumers.Word) { b.consumers.Hear(words) }
 
 // Consumers returns the group's active consumers on all nodes.

@@ -53,8 +53,8 @@ func (s *session) messageToTest(ctx context.Context, q *project.Queue, test dms.
 	return home.Filterable(m), err
 }
 
-// checkRouting validates next, the filter or SNS subscription that replaces old in a consumer group. An unchanged filter is
-// exempt from the limits that apply to new filters.
+// checkRouting validates a consumer group's new filter or SNS subscription. The limits on new filters apply only if the
+// filter has changed.
 func (s *session) checkRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, old, next dms.Routing) error {
 	if next.Filter != old.Filter {
 		if _, err := s.compile(ctx, dms.Search{Filter: next.Filter}); err != nil {

@@ -82,8 +82,8 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 	return groups, nil
 }
 
-// checkGroupCounts returns an error if the wanted consumer groups alone exceed the project's limits on groups per queue. It
-// is a cheap check that runs before their filters are compiled and their targets looked up.
+// checkGroupCounts returns an error if a request asks for more consumer groups than the project allows per queue. It
+// ignores existing groups. This cheap check runs before the request compiles filters and looks up targets.
 func checkGroupCounts(wanted []dms.NewGroup, limits tenancy.Limits) error {
 	groups := make([]layout.Group, len(wanted))
 	for i, w := range wanted {
@@ -169,16 +169,16 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 	}
 	s.DeleteDurable(ref)
 	s.StartRemoving(ctx, q, r)
-	// Removing the group from the queue's record has deleted it. Leftover data is unreachable, because group IDs are never
-	// reused.
+	// The group is now deleted, so purge its dead letters and redriven messages. If that fails, they stay unreachable,
+	// because group IDs are never reused.
 	if err := errors.Join(s.Purge(ctx, layout.DeadStream, layout.DeadFilter(ref), 0), s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(ref), 0)); err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted group; some of its data remains", slog.String("group", string(ref.Group)), slog.Any("err", err))
 	}
 	return err
 }
 
-// lockTagFilter sets the group's tag filter on the first consume request after its creation or a seek. Later requests must
-// use the same filter.
+// lockTagFilter sets or checks a group's tag filter. After a group's creation or a seek, the first consume request sets
+// the filter. Later requests with a different filter get an error.
 func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id dms.GroupID, labels []string, match dms.Match) (layout.Group, error) {
 	g, err := s.Group(ctx, q, id)
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 // its next use.
 type RestQuestion struct {
 	Queue dms.QueueRef `json:"queue"`
-	// Unused is how long a node must not have used the queue's stream to agree to hibernation. After agreeing, the node must
-	// register as a user of the stream before it uses the stream again.
+	// Unused is the required idle time. A node agrees to hibernation only if it has not used the queue's stream for this
+	// long. After agreeing, the node must register again before it uses the stream.
 	Unused time.Duration `json:"unused"`
 	// Replicas, if true, asks the node for the state of its replicas of the queue's stream, instead of its consent to
 	// hibernation.
@@ -65,8 +65,8 @@ const coordinatorStopTimeout = 200 * time.Millisecond
 // errQueueInUse aborts a hibernation attempt because the queue is in use.
 var errQueueInUse = errors.New("the queue is used")
 
-// Sleep hibernates a queue (deletes its stream until the next use) if the queue is empty and no node has used it for the
-// given duration. It reports whether the queue is hibernating.
+// Sleep hibernates a queue, which deletes the queue's stream until the next use. Sleep acts only if the queue is empty
+// and has been unused on all nodes for the given duration. It reports whether the queue is hibernating.
 func (b *Broker) Sleep(ctx context.Context, ref dms.QueueRef, unused time.Duration) (bool, error) {
 	if b.checkIdle == nil {
 		return false, nil
@@ -166,8 +166,8 @@ func (s *session) hasDelayed(ctx context.Context, id dms.QueueID) (bool, error) 
 	return false, nil
 }
 
-// confirmIdle requests all nodes' consent to hibernate a queue. Every process registered for the stream must consent, or
-// have exited; otherwise the result is errQueueInUse.
+// confirmIdle asks all nodes whether a queue may hibernate. users lists the processes that have registered to use the
+// queue's stream. The result is errQueueInUse unless each of them agrees or has exited.
 func (s *session) confirmIdle(ctx context.Context, ref dms.QueueRef, users []layout.User, unused time.Duration) error {
 	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Unused: unused})
 	if err != nil {

@@ -163,8 +163,8 @@ func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	return nil
 }
 
-// addRedriven adds to the history the result of the latest redrive of the message back to the group. The redriven copy may
-// be gone, because it is deleted soon after the group has finished with it.
+// addRedriven records the result of the message's latest redrive to this group. The redriven copy may be gone, because it
+// is deleted soon after the group settles it.
 func (h *groupHistory) addRedriven(ctx context.Context) error {
 	recorded := h.progress.Message.Redriven.Outcome
 	f, stored := h.t.redriven[h.g.ID]
@@ -193,8 +193,8 @@ func (h *groupHistory) unrecorded() bool {
 	return h.Outcome == dms.OutcomeSettled || h.Outcome == dms.OutcomeUnknown
 }
 
-// addCopies adds to the history the queues to which this group forwarded or dead-lettered the message. If the outcome is not
-// recorded, it adds the possible destinations as unconfirmed.
+// addCopies records where this group forwarded or dead-lettered the message. If the outcome is unknown, addCopies lists
+// the possible destination queues as unconfirmed.
 func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 	target, first, again := h.g.Routing().Target, h.progress.Message.First, h.progress.Message.Redriven
 	id := h.t.id

@@ -24,8 +24,8 @@ func (t *trace) inQueue() bool {
 	return t.presence == dms.PresenceStored || t.presence == dms.PresenceConsumed
 }
 
-// setMessage records the message as found in its queue. e determines whether it is still visible, or consumed and
-// awaiting deletion.
+// setMessage records that m was found in its queue. The extent e shows whether m is still visible, or has been consumed
+// and awaits deletion.
 func (t *trace) setMessage(m streams.Message, e home.Extent) {
 	t.presence, t.seq, t.message = dms.PresenceStored, m.Seq, m
 	if m.Seq <= e.Removed && !e.Copies.Has(m.Seq) {
@@ -33,8 +33,8 @@ func (t *trace) setMessage(m streams.Message, e home.Extent) {
 	}
 }
 
-// addLetter records a dead letter or redriven message with the searched ID; callers pass them newest first. It ignores
-// those of an earlier message with that ID, such as the original of a message that was redriven to its queue. It always
+// addLetter adds a dead letter or redriven copy to the trace. Callers pass these newest first. Two messages can share an
+// ID, for example after a redrive to the same queue. addLetter then ignores the copies of the earlier message. It always
 // returns true, to continue the scan.
 func (t *trace) addLetter(m streams.Message) bool {
 	into := &t.letters

@@ -9,9 +9,9 @@ import (
 	"dms/tenancy"
 )
 
-// A message may be forwarded to a target only once. These checks reject configurations with a second hop. They read
-// other queues without a lock, so two concurrent changes can still create one; the forwarder then dead-letters the
-// messages.
+// A message may be forwarded to a target only once. The checks in this file reject configurations with a second hop. They
+// read other queues without a lock, so two concurrent changes can still create a second hop. The forwarder then
+// dead-letters the messages.
 
 // Flows returns where each queue and topic automatically sends messages: its targets and dead-letter queues.
 func (b *Broker) Flows(ctx context.Context, id tenancy.ProjectID) (dms.Flows, error) {
@@ -108,8 +108,8 @@ func (s *session) checkHopDestination(ctx context.Context, to *project.Queue) er
 	return flows.Hops().CheckDestination(to.Name)
 }
 
-// checkHopRedrive returns an error if the redrive policy in next, the named queue's new SQS attributes, would dead-letter
-// forwarded messages into a queue that forwards them again.
+// checkHopRedrive checks the redrive policy in a queue's new SQS attributes. It returns an error if forwarded messages
+// could reach the dead-letter queue and be forwarded again from there.
 func (s *session) checkHopRedrive(ctx context.Context, name string, old, next map[string]string) error {
 	if next[dms.SQSDeadQueue] == old[dms.SQSDeadQueue] {
 		return nil

@@ -22,8 +22,8 @@ func newPushConfig(o Options) (c push.Config, err error) {
 	return c, err
 }
 
-// CheckHTTPTarget validates an HTTP target that replaces old, which is nil for a new one. An unchanged URL is not checked again, so
-// a target that the operator has stopped allowing can still be paused.
+// CheckHTTPTarget validates a new or changed HTTP target. old is the previous target, or nil. An unchanged URL is not
+// checked again, so a user can still pause a target after the operator has disallowed its URL.
 func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
 	switch t := next.HTTP; {
 	case b.Pushing.Pusher == nil, next.IsSubscription() && b.Pushing.Compile == nil:
@@ -59,8 +59,8 @@ func (b *Broker) HasTargetAuthorization(id tenancy.ProjectID, t *dms.HTTPTarget,
 	return value != "" && subtle.ConstantTimeCompare([]byte(stored), []byte(value)) == 1
 }
 
-// sealTarget validates next, the delivery target that replaces old in a consumer group; either can be nil. It returns a copy
-// with encrypted secrets if next is an HTTP target, and next itself otherwise.
+// sealTarget validates a change of a consumer group's target from old to next. Either can be nil. For an HTTP target, it
+// returns a copy with encrypted secrets. It returns any other target unchanged.
 func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, error) {
 	if old != nil && old.IsHTTP() != next.IsHTTP() {
 		return nil, dms.Errorf(dms.BadManageBody, "a target cannot change between a queue and a URL; create another group")
@@ -92,8 +92,8 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 	return &target, nil
 }
 
-// reserveSealed fills stored with placeholders as long as the encrypted secrets of t will be, so that its final size can be
-// checked.
+// reserveSealed writes a placeholder into the stored target for each secret of t. A placeholder has the length of the
+// encrypted secret, so the caller can check the target's final size.
 func reserveSealed(stored *layout.HTTPTarget, t *dms.HTTPTarget) {
 	placeholder := func(value dms.TargetSecret) string {
 		if value == "" {
@@ -115,8 +115,8 @@ func (b *Broker) enableAuthorization(ctx context.Context, id tenancy.ProjectID) 
 	return project.ToError(b.allowAuthorization(ctx, id))
 }
 
-// noteMissingSecrets sets in status which secrets of an HTTP target are missing, or cannot be decrypted because they come
-// from another project or cluster.
+// noteMissingSecrets flags an HTTP target's missing secrets in status. A secret from another project or cluster cannot be
+// decrypted, so it also counts as missing.
 func (s *session) noteMissingSecrets(t *dms.GroupTarget, status *dms.TargetStatus) {
 	if t.IsHTTP() {
 		status.NeedsSecret = !t.IsSubscription() && s.b.Pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
@@ -171,9 +171,9 @@ func (s *session) reseal(g *layout.Group) (changed bool) {
 	return changed
 }
 
-// reviseSubscriptions increments the revision of each SNS subscription in r that signs messages or delivers over HTTP, and
-// reports whether there are any. Their messages depend on the topic's attributes, which the topic's coordinator rereads only
-// when the revision changes.
+// reviseSubscriptions increments the revision of each SNS subscription that signs messages or delivers over HTTP. It
+// reports whether r has such a subscription. These subscriptions depend on the topic's attributes. The topic's
+// coordinator rereads the attributes only when a revision changes.
 func reviseSubscriptions(r *layout.Record) (revised bool) {
 	for i := range r.Groups {
 		if routing := r.Groups[i].Routing(); routing.Target.IsSubscription() && (routing.Target.IsHTTP() || routing.Target.SNS["SignMessages"] == "true") {

@@ -137,7 +137,7 @@ func (js *jobs) takeOverIfStalled(ctx context.Context, id dms.JobID) error {
 	return nil
 }
 
-// start runs a job that this node owns in the background.
+// start runs one of this node's jobs in the background.
 func (js *jobs) start(id dms.JobID, j layout.Job, revision uint64) {
 	js.mu.Lock()
 	delete(js.others, id)

@@ -140,8 +140,9 @@ func (l *locator) readSource(ctx context.Context) error {
 	return err
 }
 
-// findLetters searches the dead letters and the redriven messages for the requested ID. For a message in the queue, the
-// search is needed only after a redrive or a seek: otherwise its dead letter has a known subject.
+// findLetters searches the dead letters and the redriven messages for the requested ID. If the message is still in the
+// queue, findLetters searches only after a redrive or a seek. Without either, the message's dead letter can be read
+// directly by its NATS subject.
 func (l *locator) findLetters(ctx context.Context) error {
 	t := &l.trace
 	moved := slices.ContainsFunc(l.record.Groups, func(g layout.Group) bool { return g.Redriven || g.Freed > 0 })

@@ -69,8 +69,8 @@ func (l *idSearch) newest(ctx context.Context, part int, v *view) (first streams
 	return first, found, err
 }
 
-// Message IDs that contain a timestamp or derive from a sequence reveal the message's position, so one call can find it
-// even in a long queue.
+// Some message IDs contain a timestamp or derive from a sequence. Such an ID reveals the message's position, so one
+// Locate call can find the message even in a long queue.
 const (
 	nearMessages = 8 * peekBatch // number of messages to scan around the timestamp in an ID
 	hashedIDs    = 250_000       // number of recent sequences to hash when looking for a sequence-derived ID
@@ -105,8 +105,8 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m streams.Message
 	return m, false, nil
 }
 
-// sequenceOfID returns the queue sequence from which the ID of an SQS or SNS FIFO message was derived. It tries the
-// hashedIDs sequences up to last, and returns 0 if none matches.
+// sequenceOfID recovers the queue sequence of an SQS or SNS FIFO message from its ID, which is a hash of that sequence.
+// It tries at most hashedIDs sequences, counting down from last. It returns 0 if none matches.
 func sequenceOfID(queue dms.QueueID, id dms.MessageID, last uint64) uint64 {
 	if uuid.MustParse(string(id)).Version() != 5 {
 		return 0

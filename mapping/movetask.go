@@ -16,9 +16,9 @@ import (
 // SQS uses dead-letter queues instead of per-group dead letters. A move task is a job that empties such a queue: it
 // receives messages as a client would, stores them at their destination, and deletes them.
 
-// MoveQueued starts an SQS message move task for the messages that SQS clients would receive from a queue. They move to the
-// queue whose ID is given in to or, if no ID is given, back to their source queues. rate is in messages per second; 0 means
-// no limit. If the caller in ctx has only per-queue permissions, messages return only to queues that the caller manages.
+// MoveQueued starts an SQS message move task. The task moves the messages that SQS clients would receive from a queue. If
+// the destination ID is empty, messages return to their source queues. A caller (in ctx) with only per-queue permissions
+// can return messages only to queues that it manages. rate is in messages per second; 0 means no limit.
 func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.QueueID, name string, rate int) (dms.Job, error) {
 	s, release, err := b.session(ctx, from.Project)
 	if err != nil {
@@ -77,8 +77,8 @@ const (
 	movePoll = 2 * time.Second
 	// maxUnroutable is how many messages without a destination an SQS move task skips before it gives up.
 	maxUnroutable = 1000
-	// maxUnconfirmed limits how many copied messages an SQS move task remembers after failing to delete them from the source
-	// queue. Further such messages may be counted as skipped instead of moved.
+	// maxUnconfirmed limits the length of moveTask.unconfirmed, the list of copied messages whose deletion returned an
+	// error. Messages beyond the limit may count as skipped instead of moved.
 	maxUnconfirmed = 1000
 	// maxQuotaWait is how long a move task waits for free quota before it fails.
 	maxQuotaWait = 30 * time.Second
@@ -91,15 +91,15 @@ type moveTask struct {
 	// keeps these messages in flight to reach those behind them.
 	unroutable map[uint64]func()
 	heldSince  time.Time // lower bound on when the unroutable messages were received
-	overQuota  time.Time // when the full storage quota began to block the task; zero if it does not
+	overQuota  time.Time // when the storage quota began to block the task; zero while the task is not blocked
 	waiting    string    // why the last step found nothing to move
-	// unconfirmed has the sequences of messages that are stored at their destination, and whose deletion returned an error.
-	// The deletion may still have taken effect, so those that are not received again count as moved.
+	// unconfirmed lists the sequences of copied messages whose deletion from the source queue returned an error. The
+	// deletion may still have succeeded. If the task does not receive such a message again, the message counts as moved.
 	unconfirmed []uint64
 }
 
-// release requeues the messages that the task holds in flight. It must run before their visibility timeout expires: an
-// expiry would count as a receive, and could dead-letter messages that the user who started the task may not consume.
+// release requeues the messages that the move task holds in flight. Call it before their visibility timeout expires. An
+// expiry counts as a receive and could dead-letter them, although the task's creator may lack permission to consume them.
 func (t *moveTask) release() {
 	for _, release := range t.unroutable {
 		release()
@@ -158,8 +158,8 @@ func (r *redrive) awaitQuota() error {
 	return dms.Errorf(dms.QuotaExceeded, dms.ProblemOverQuota)
 }
 
-// checkRemaining runs after a move task's poll returned nothing. It checks whether the messages left to move can still be
-// received, and otherwise counts them as moved, skipped or failed.
+// checkRemaining runs after a move task's poll has returned nothing. If the task can no longer receive its remaining
+// messages, checkRemaining counts them as moved, skipped or failed.
 func (r *redrive) checkRemaining(ctx context.Context) error {
 	mode, counts, err := r.s.b.backlogOf(ctx, r.ref)
 	switch {

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// addOutcomes sets the counts of messages by outcome (acknowledged, expired and so on) in groups, which must be in the same
-// order as r.Groups. It does not resume a hibernating queue.
+// addOutcomes sets each group's message counts by outcome (acknowledged, expired and so on). groups must have the same
+// order as r.Groups. The call does not resume a hibernating queue.
 func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.Record, state jetstream.StreamState, groups []dms.Group) error {
 	at := home.Retained{First: state.FirstSeq, Last: state.LastSeq}
 	redriven := make(map[dms.GroupID]int64)
@@ -43,8 +43,8 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.R
 	return project.ToError(err)
 }
 
-// noteOrigin records in g the sequence from which a new consumer group counts messages as acknowledged, expired and so on.
-// g.Start must already be set.
+// noteOrigin records the starting sequence for the outcome counts (acknowledged, expired and so on) of the new consumer
+// group g. The caller must set g.Start first.
 func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted dms.NewGroup, g *layout.Group) {
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return

@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/streams"
 )
 
-// Cost limits for one peek. If a limit ends the scan, the page's cursor continues it.
+// Cost limits for one peek. A peek that reaches a limit returns a cursor, so that the next request can continue the scan.
 const (
 	peekMessages      = 20_000            // limit on messages scanned
 	peekBytes         = 64 << 20          // limit on bytes scanned

@@ -54,8 +54,8 @@ func (s *session) peekPage(ctx context.Context, v *view, p dms.Peek, wanted *fil
 	return page, nil
 }
 
-// remainingParts returns the ranges that a peek has yet to read (the group's redriven messages, and v), in order, starting
-// at the request's cursor.
+// remainingParts returns the views that a peek has yet to read, in scan order. A peek covers v and the group's redriven
+// messages. The result starts at the request's cursor.
 func (s *session) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*view, error) {
 	if err := v.begin(ctx, p); err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 	return n + redriven, project.ToError(err)
 }
 
-// purgeSource implements Purge, except that it leaves dead letters that were redriven to a group in place.
+// purgeSource implements Purge, but does not remove a group's redriven messages.
 func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
 	if p.Source == dms.InBacklog {
 		m, err := b.seekGroup(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, seek{dms.Position{To: dms.AtEnd}, p.DryRun, true})

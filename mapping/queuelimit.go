@@ -11,20 +11,20 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A queue that is being created is not counted yet. The closer a project is to its queue limit, the fewer queues a node
-// therefore creates concurrently. The last few are created under a cluster-wide lock. A creation that another node started
-// earlier, further from the limit, can still exceed the limit.
+// A project's queue count omits queues that are still being created. A node therefore runs fewer creations at once as the
+// project nears its queue limit. The last few creations take a cluster-wide lock. The project can still exceed the limit
+// if another node finishes a creation that began while there was more room.
 
 const (
 	maxConcurrentCreates = 16                  // concurrent queue creations per project and node, far from the queue limit
-	createSlotTimeout    = 2 * streams.HoldFor // wait for a turn to create a queue; earlier creations may be creating shared streams
-	// countTTL is how long a project's cached queue count stays valid after the latest metadata change notification, whose
-	// sequence number proves that no notification was lost. maxCountAge is the maximum age of the count, needed because
-	// creating a queue together with its stream sends no notification.
+	createSlotTimeout    = 2 * streams.HoldFor // longest wait for a creation slot; the slots' holders may be busy creating shared streams
+	// countTTL is how long a cached queue count stays valid after the latest metadata change notification. That
+	// notification's sequence number proves that no earlier one was lost. The count always expires after maxCountAge,
+	// because creating a queue together with its stream sends no notification.
 	countTTL    = 2 * time.Second
 	maxCountAge = 30 * time.Second
-	// countHeadroom is how many queues per node a project must be below its queue limit for a cached queue count to be
-	// trusted. The margin covers new queues whose notifications have not arrived yet.
+	// countHeadroom is a safety margin, in queues per node. A node trusts its cached queue count only if the project is
+	// at least this far below its limit. The margin covers new queues whose notifications have not arrived yet.
 	countHeadroom = 4
 )
 
@@ -60,7 +60,7 @@ func limitFor(q dms.NewQueue, l tenancy.Limits) queueLimit {
 // time.
 type recentCount struct {
 	mu              sync.Mutex
-	notified        int       // notifications of created or first-time hibernated queues since the session began
+	notified        int       // number of notifications in this session that a queue was created or first hibernated
 	counted         int       // number of queues at the last count, plus local creations since
 	notifiedAtCount int       // number of queue notifications received before the last count
 	at              time.Time // when the queues were last counted (start of the count)
@@ -157,9 +157,9 @@ func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn 
 	return existing, done, nil
 }
 
-// countQueues returns an upper bound on the number of the project's queues. If that reaches limit.most, it counts exactly,
-// excluding deleted queues and separating topics from queues. If queues are created in hibernation (asleep), every creation
-// is announced, so a cached count suffices except near the limit.
+// countQueues returns an upper bound on the number of the project's queues. If the bound reaches limit.most, countQueues
+// counts exactly: it excludes deleted queues and separates topics from queues. asleep means that new queues start in
+// hibernation. Every creation then sends a notification, so a cached count suffices except near the limit.
 func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool) (int, error) {
 	if asleep { // concurrent calls share the first call's count, unless counting takes too long
 		waiting, cancel := context.WithTimeout(ctx, streams.LongestPause)
@@ -176,7 +176,7 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool
 	if err != nil {
 		return 0, err
 	}
-	if asleep { // caching is safe only once every node calls MarkName before it creates a stream
+	if asleep { // cache the count; this is safe only once every node calls MarkName before it creates a stream
 		counted(n)
 	}
 	if n < limit.most {

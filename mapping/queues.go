@@ -94,7 +94,8 @@ func (s *session) createWithStream(ctx context.Context, id dms.QueueID, name str
 		err := s.Create(ctx, config)
 		switch {
 		case err == nil:
-			// A queue with this name may have hibernated meanwhile, which freed its name subject for the new stream.
+			// Check the name again. Another queue with this name may have hibernated meanwhile, and released the NATS
+			// subject that reserves the name.
 			if owner, err := s.OwnerOfName(ctx, name); err != nil || owner != "" {
 				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.EndStream(ctx, id, config.Name))
 			}
@@ -104,16 +105,15 @@ func (s *session) createWithStream(ctx context.Context, id dms.QueueID, name str
 		case time.Now().After(end):
 			return project.NameTaken(name)
 		}
-		// The name is in use. If no listed stream has it, a stream is being created or deleted, so wait for the listing
-		// to show which.
+		// The name is in use, but no listed stream has it. A stream is being created or deleted, so wait and try again.
 		if !streams.Sleep(ctx, streams.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// prepareJournals creates the stream that stores consumer-group progress, along with a project's first queue. Without
-// capacity for that stream, no queue could be consumed.
+// prepareJournals ensures that the project has a stream for consumer-group progress. The stream is created with the
+// project's first queue, because no queue can be consumed without it.
 func (s *session) prepareJournals(ctx context.Context, first bool) error {
 	if !s.b.Serving() {
 		return nil // earlier versions do not support the journal stream
@@ -262,8 +262,8 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueC
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		r.Attributes.Change(c)
 		if now := q.Settings(r); !now.DeadLetters() && now.SQS[dms.SQSDeadQueue] != "" {
-			// Drop the redrive policy, so that re-enabling dead-lettering cannot revive a dead-letter queue that the
-			// caller may not use.
+			// Drop the redrive policy. Otherwise a caller could re-enable dead-lettering, and so use the old dead-letter
+			// queue without permission.
 			r.Attributes.SQS = maps.Clone(now.SQS)
 			for _, name := range []string{dms.SQSRedrivePolicy, dms.SQSDeadQueue, dms.SQSDeadQueueARN} {
 				delete(r.Attributes.SQS, name)

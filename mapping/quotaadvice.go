@@ -87,8 +87,8 @@ func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
 	return s.sharedHolder(ctx, stream)
 }
 
-// queueHolder returns quota advice that names a queue and, if the queue deletes consumed messages, the group that is
-// furthest behind.
+// queueHolder returns advice on freeing a queue's storage. If the queue deletes consumed messages, the advice also names
+// the group that is furthest behind.
 func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder, error) {
 	q, r, err := s.queueWithRecord(ctx, id)
 	if err != nil {
@@ -112,8 +112,8 @@ func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder,
 	return spaceHolder{id, fmt.Sprintf("queue %q uses the most space and %s", q.Name, advice)}, nil
 }
 
-// sharedHolder returns quota advice that names the queue, and any consumer group, that owns the oldest message in a stream
-// that all queues share.
+// sharedHolder returns advice on freeing storage in a project-wide stream. The advice names the owner of the stream's
+// oldest message: a queue and, if there is one, a consumer group.
 func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder, error) {
 	oldest, err := s.Next(ctx, stream, ">", 1)
 	if err != nil || oldest == nil {

@@ -212,7 +212,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 		r.Through = r.End
 		return nil, nil
 	}
-	c, err := r.s.ProgressOf(ctx, r.q, r.ref, dms.Dead) // after the scan, or dead letters acknowledged meanwhile would be redriven
+	c, err := r.s.ProgressOf(ctx, r.q, r.ref, dms.Dead) // read the progress after the scan, to exclude dead letters that were acknowledged meanwhile
 	if err != nil {
 		return nil, err
 	}

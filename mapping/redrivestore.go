@@ -111,8 +111,9 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 	return true, nil
 }
 
-// holdDeadLetters pauses delivery of the group's dead letters, and locks them against other jobs, until release is
-// called. If halfway is true, release renews the pause instead, so that the job can retry a partly moved batch.
+// holdDeadLetters pauses delivery of the group's dead letters, and locks them against other jobs. The returned function
+// ends the pause and the lock. If its halfway argument is true, it renews them instead, so that the job can retry a
+// partly moved batch.
 func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven line.Runs), err error) {
 	hold := home.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
 	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {

@@ -31,8 +31,8 @@ type QueueBackup struct {
 	Bytes  int64 // total size in bytes, including the messages in Related
 	// BatchIDs is true if some messages store no ID of their own, and derive it from the batch in which they were sent.
 	BatchIDs bool
-	// Load creates the stream from the queue's messages, each changed by rewrite, and waits until it is replicated. It is not
-	// called if State has no messages.
+	// Load creates the queue's stream from the backed-up messages, and waits until the stream is replicated. It applies
+	// rewrite to each message. RestoreQueue skips Load if State has no messages.
 	Load func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error
 	// Related yields the queue's journal (its log of consumer-group progress), followed by its entries in the other
 	// project-wide streams, such as dead letters and delayed messages. It is read after Load.
@@ -255,8 +255,8 @@ func (r *queueRestore) unsettled(m streams.Message) bool {
 	return false
 }
 
-// reschedule addresses a delayed message to the restored queue. An overdue message becomes due now, because
-// coordinators do not search for due times long before a message was stored.
+// reschedule addresses a delayed message to the restored queue. An overdue message becomes due now. A coordinator would
+// miss a message whose due time is much earlier than its storage time.
 func (r *queueRestore) reschedule(m *streams.Message) error {
 	d, err := layout.NewDueMessage(*m)
 	if err != nil {

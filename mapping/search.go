@@ -10,7 +10,8 @@ import (
 	"dms/mapping/project"
 )
 
-// searchSlots returns how many filter expressions a project may compile or evaluate at once for requests and jobs on a node.
+// searchSlots returns how many filter expressions a project's requests and jobs may compile or evaluate at once. The
+// limit applies per node.
 func searchSlots() int64 { return cores.Share(4) }
 
 // inSearchSlot runs work, which compiles or evaluates a filter expression, under the project's concurrency limit. Such

@@ -132,8 +132,8 @@ func (s *session) countBetween(ctx context.Context, q *project.Queue, g layout.G
 	return int64(upper) - int64(lower), err
 }
 
-// seekTo seeks the group to a sequence, and unlocks its tag filter for the next consume request to set. The queue's record
-// is written first, so that no request sets the filter before the seek.
+// seekTo seeks the group to a sequence. It also unlocks the group's tag filter, so the next consume request can set a new
+// one. It writes the queue's record first, so that no request sets the filter before the seek.
 func (s *session) seekTo(ctx context.Context, q *project.Queue, ref dms.GroupRef, place uint64, purge bool) error {
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		g := r.Find(ref.Group)
@@ -150,8 +150,8 @@ func (s *session) seekTo(ctx context.Context, q *project.Queue, ref dms.GroupRef
 	return err
 }
 
-// refreshCoordinator passes a changed queue record to the queue's coordinator, if that runs on this node. The
-// coordinator drops deleted groups and applies changed settings.
+// refreshCoordinator passes a changed queue record to the queue's coordinator. The coordinator drops deleted groups and
+// applies changed settings. The call does nothing unless this node coordinates the queue.
 func (s *session) refreshCoordinator(id dms.QueueID) {
 	q, known := s.KnownQueue(id)
 	h := s.HomeOf(id)

@@ -10,9 +10,8 @@ import (
 	"dms/tenancy"
 )
 
-// Send stores messages in a queue. On a FIFO queue, the messages without a delay are stored atomically. The whole call
-// fails if nothing was rejected but the result for a message is unknown; retrying with the same Idempotency-Key is
-// safe.
+// Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
+// is unknown and no message was rejected, the whole call fails. A retry with the same Idempotency-Key is safe.
 func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dms.Sent, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -41,7 +40,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		return nil, rejection
 	case req.Key == "":
 		return s.resolveDuplicates(ctx, q, p.all, rejection)
-	default: // if the first message is stored, this is a retry of an admitted request, and may store the rest
+	default: // continue only if the first message is already stored: this request then retries an admitted one
 		if seq, err := s.FindDuplicate(ctx, q, p.all[0]); err != nil || seq == 0 {
 			return nil, cmp.Or(err, rejection)
 		}
@@ -78,8 +77,8 @@ func (b *Broker) usesBatchIDs(id tenancy.ProjectID) bool {
 func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p preparedSend) (_ []dms.Sent, err error) {
 	out, now, later := p.all, p.now, p.later
 	if len(later) > 0 {
-		// The delay stream accepts messages even if another node has deleted the queue, so probe the queue if nothing
-		// else is published to it.
+		// If all messages are delayed, add a probe that checks whether the queue exists. The stream of delayed messages
+		// would accept them even after another node has deleted the queue.
 		if len(now) == 0 && !p.keyed {
 			later = append(later, project.NewQuestion(q))
 		}

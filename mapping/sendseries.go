@@ -9,9 +9,9 @@ import (
 	"dms/mapping/project"
 )
 
-// The bytes that JetStream stores beside the payload of a message in a series (a large send request that is stored in
-// parts). project.RecordOverhead allows for message tags and further headers, and would overestimate a request of short
-// lines threefold.
+// A series is a large send request that is stored in parts. These constants estimate its storage overhead in bytes. The
+// general estimate, project.RecordOverhead, allows for message tags and more headers. For a request of short lines, it
+// would be three times too high.
 const (
 	seriesOverhead = 152 // bytes per message for JetStream's framing, the subject and the batch headers
 	idOverhead     = 48
@@ -34,9 +34,9 @@ func (b *Broker) seriesSize(q *project.Queue, req dms.Send, parts []dms.PartSize
 	return size
 }
 
-// partKey returns the idempotency key of one part of a multi-part send request. The first part has the key of the request,
-// so it detects a reused key. The others include the digest of the request's content, so their deduplication IDs prove that
-// they belong to this request even after their messages were purged.
+// partKey returns the idempotency key of one part of a multi-part send request. The first part uses the request's own
+// key, so that a reused key is detected. Later parts add a digest of the request's content. Their deduplication IDs thus
+// identify this request even after a purge of the messages.
 func partKey(req dms.Send, part int) string {
 	if req.Key == "" || part == 0 {
 		return req.Key
@@ -68,7 +68,7 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 		req.Key, fingerprint = partKey(req, req.Part), req.Series.Digest
 	}
 	sent, err := b.store(ctx, s, q, b.prepare(q, req, fingerprint))
-	if errors.Is(err, project.ErrKeyPurged) { // after a conflict error, the client would not retry the other parts
+	if errors.Is(err, project.ErrKeyPurged) { // return a retryable error; after a conflict error, the client would not retry the other parts
 		return nil, dms.Errorf(dms.Unavailable, "the messages that were stored under this Idempotency-Key have been purged and cannot be compared; retry after two minutes")
 	}
 	return sent, err
@@ -106,9 +106,8 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 	return nil
 }
 
-// countStoredParts returns how many parts of a multi-part send earlier requests with the same idempotency key have stored.
-// It searches from the end: a stored part proves that all before it were stored, even if their deduplication IDs have
-// expired.
+// countStoredParts returns how many parts of a multi-part send are already stored under its idempotency key. It searches
+// from the end. A stored part proves that all earlier parts were stored, even if their deduplication IDs have expired.
 func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req dms.Send) (int, error) {
 	for n := len(req.Series.Parts); n > 0 && req.Key != ""; n-- {
 		probe := project.NewOutgoing(q, dms.Message{}, project.MessageID(q.Ref, partKey(req, n-1), 0))
@@ -119,9 +118,9 @@ func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req dm
 	return 0, nil
 }
 
-// reserveSend reserves storage quota for a send request that is stored in one piece; settle releases the reservation. size
-// is a generous estimate in bytes. If it is rejected and would take most of the quota, a request with req.Series set is
-// tried again with a tighter estimate, because its sender cannot make it smaller.
+// reserveSend reserves storage quota for a single-part send request. settle releases the reservation. size is a generous
+// estimate in bytes. The sender of a request with req.Series cannot make it smaller. If such a request is rejected and
+// would take most of the quota, reserveSend retries with a tighter estimate.
 func (b *Broker) reserveSend(ctx context.Context, s *session, q *project.Queue, req dms.Send, size int64) (settle func(), err error) {
 	settle, err = s.Quota.Reserve(ctx, size)
 	if req.Series == nil || !project.Has(err, dms.QuotaExceeded) {

@@ -92,8 +92,8 @@ func (s *session) connect(ctx context.Context) error {
 	return nil
 }
 
-// resume takes over work that a stopped node has left: jobs, and queues without a coordinator that have in-flight or
-// delayed messages.
+// resume takes over the work of stopped nodes. It resumes their jobs, and starts missing coordinators for queues with
+// in-flight or delayed messages.
 func (s *session) resume() {
 	if _, err := s.Info(s.Base, layout.DelayStream, nil); err == nil {
 		s.Delays.Store(true)

@@ -30,7 +30,7 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 			return err
 		}
 		g := record.Find(ref.Group)
-		if r.DeadLetter && (g == nil || g.Target == nil) && !q.Settings(record).DeadLetters() { // the dead letter could be neither counted nor consumed
+		if r.DeadLetter && (g == nil || g.Target == nil) && !q.Settings(record).DeadLetters() { // reject the request: clients could neither count nor consume the dead letter
 			return dms.Errorf(dms.BadManageBody, "dead-lettering is disabled for this queue: enable it, or skip the message")
 		}
 		found, err := s.locateLive(ctx, q, &r)

@@ -17,8 +17,9 @@ import (
 // maxAgeReads limits how many messages one statistics pass reads to determine their age.
 const maxAgeReads = 200
 
-// Figures computes a project's queue statistics from the queues' metadata and from logs, the stream statistics of all nodes.
-// It reads only data that has changed since the last call, so an idle queue costs no request.
+// Figures computes a project's queue statistics from queue metadata and stream statistics. logs holds the stream
+// statistics of all nodes. Figures reads only data that has changed since the last call, so an idle queue costs no
+// request.
 func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []LogFigures) ([]dms.QueueFigures, error) {
 	s, release, err := b.session(ctx, project)
 	if err != nil {
@@ -50,8 +51,8 @@ type statsCollector struct {
 	hibernatedStale bool
 }
 
-// cachedJournal caches the stored consumer-group progress (journal) of a queue that no node currently serves, and the
-// queue's record at the time of that read.
+// cachedJournal caches a queue's journal (its stored consumer-group progress) while no node serves the queue. It also
+// keeps the queue record that was current when the journal was read.
 type cachedJournal struct {
 	journal *home.Unserved
 	record  *layout.Record
@@ -241,8 +242,8 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 	return out, nil
 }
 
-// withoutCoordinator returns the progress of a queue's groups from its stored progress log (journal), for a queue that no
-// node currently serves. Such groups are idle, so the journal is reread only occasionally.
+// withoutCoordinator returns the progress of a queue's groups while no node serves the queue. It reads the queue's stored
+// progress log (journal). The groups are idle, so it rereads the journal only occasionally.
 func (f *statsCollector) withoutCoordinator(ctx context.Context, q *project.Queue, r *layout.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
 	if r.Stream.NeverWoken() {
 		return nil, nil
@@ -251,7 +252,7 @@ func (f *statsCollector) withoutCoordinator(ctx context.Context, q *project.Queu
 	if known.journal != nil && known.journal.Outdated(r, at) {
 		known.journal = nil
 	}
-	// With a stale journal, messages that have since been consumed or purged would count as expired.
+	// Reread the journal if it may be stale. Otherwise recently consumed or purged messages would count as expired.
 	if known.journal == nil || refresh || first != known.first || r.Stream.Asleep() && r != known.record {
 		journal, err := f.s.ReadUnserved(ctx, q, known.journal)
 		if err != nil {

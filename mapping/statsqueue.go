@@ -57,8 +57,8 @@ type queueSettings struct {
 	record *layout.Record
 }
 
-// markDeadQueues reports the backlog of each dead-letter queue, whether of a queue or of a subscription, as dead letters.
-// They are attributed to the dead-letter queue's consumer group for SQS clients, or else to its first group.
+// markDeadQueues counts the backlog of each dead-letter queue as dead letters. This includes the dead-letter queues of
+// subscriptions. The count goes to the dead-letter queue's SQS consumer group, or else to its first group.
 func (f *statsCollector) markDeadQueues(all []dms.QueueFigures) {
 	queues := make([]dms.Queue, 0, len(f.settings))
 	for _, s := range f.settings {

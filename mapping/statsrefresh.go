@@ -14,12 +14,12 @@ import (
 // has cached from the stream, spread over several sampling passes.
 
 const (
-	// activeRefreshPasses is the number of statistics sampling passes over which refreshing the cached data of active queues
-	// is spread.
+	// activeRefreshPasses is how many sampling passes the statistics collector takes to refresh its cache of all active
+	// queues.
 	activeRefreshPasses = 6
-	// hibernatedRefreshPasses is the number of statistics sampling passes over which refreshing the cached data of
-	// hibernating queues is spread. It can be high: most such queues change only by resuming, which the list of streams
-	// reveals.
+	// hibernatedRefreshPasses is how many sampling passes the statistics collector takes to refresh its cache of all
+	// hibernating queues. The number can be high: most such queues change only by resuming, and a resumed queue appears
+	// in the list of streams.
 	hibernatedRefreshPasses = 60
 	// maxCachedPasses is the number of statistics sampling passes after which an unchanged stream is reread anyway, in case
 	// a stale stream leader served the last read.
@@ -32,8 +32,8 @@ type refreshSchedule struct {
 	records, journals, dead streamChange
 
 	gaps gapDetector
-	// trustedFrom is the sampling pass from which change notifications are trusted to keep the records of hibernating
-	// queues current. 0 means that they are not trusted yet.
+	// trustedFrom is the first sampling pass that relied on change notifications to keep the records of hibernating
+	// queues current. It is 0 until a pass does so.
 	trustedFrom int
 }
 
@@ -52,8 +52,8 @@ func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string
 	r.pass++
 	r.checkRecords(logs[layout.CtlStream])
 	r.dead.update(r.pass, logs[layout.DeadStream])
-	// Node statistics omit the journal stream. Requesting its state is worthwhile only if that can save more than one
-	// read.
+	// The nodes' statistics omit the stream of consumer-group progress. Request its state only if that can save more than
+	// one read.
 	var journals *LogFigures
 	if len(logs) > 2*activeRefreshPasses {
 		asking, cancel := context.WithTimeout(ctx, streams.AttemptFor)
@@ -64,8 +64,9 @@ func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string
 	r.journals.update(r.pass, journals)
 }
 
-// checkRecords checks log, the statistics of the project's metadata stream, for changes. Records of hibernating queues are
-// reread only if a change notification may have been lost, and once every maxCachedPasses passes.
+// checkRecords looks for changes in the project's metadata stream, given that stream's statistics. It schedules a reread
+// of the hibernating queues' records in two cases: a change notification may have been lost, or maxCachedPasses passes
+// have elapsed.
 func (r *refreshSchedule) checkRecords(log *LogFigures) {
 	r.records.update(r.pass, log)
 	switch {
@@ -99,9 +100,9 @@ func (r *refreshSchedule) invalidateAll() {
 	}
 }
 
-// due reports whether this sampling pass must refresh a queue's cached data after the stream change c. Refreshes are spread
-// over a cycle of round passes, and part selects the queue's turn in the cycle. Active queues are refreshed twice, because a
-// replica may lag.
+// due reports whether this sampling pass must refresh a queue's cached data after the stream change c. Queues take turns
+// in a cycle: round is the cycle's length in passes, and part selects this queue's turn. Active queues are refreshed
+// twice, because a replica may lag.
 func (r *refreshSchedule) due(c streamChange, part, round int) bool {
 	return part%round == r.pass%round && r.pass-c.pass < round+activeRefreshPasses
 }

@@ -145,9 +145,9 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 	return selected, nil
 }
 
-// learnStreams caches the current stream number of each queue, which changes when the queue resumes from hibernation. A
-// numbered stream of a queue that is not known to have hibernated may belong to an unfinished restore, which must stay
-// invisible. In that case the number comes from the queue's record.
+// learnStreams caches each queue's current stream number. The number changes when a queue resumes from hibernation. An
+// unfinished restore also has a numbered stream, which must stay invisible. learnStreams therefore takes the number from
+// the queue's record unless the queue is known to have hibernated.
 func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*LogFigures) error {
 	slept := make(map[dms.QueueID]bool, len(f.hibernated))
 	for _, id := range f.hibernated {

@@ -13,8 +13,8 @@ import (
 	"dms/tenancy/streams"
 )
 
-// defaultDrain is how long an update or deletion of a consumer group or queue waits for its target queues and URLs to
-// receive the messages that were sent earlier.
+// defaultDrain limits the wait for a backlog to reach its target queues and URLs. This wait precedes the update or
+// deletion of a consumer group or queue.
 const defaultDrain = 5 * time.Second
 
 // Routes lists the queue's consumer groups with their filters and targets, but without message counters. It does not resume
@@ -68,9 +68,9 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 	return r.CheckRoutingSize()
 }
 
-// UpdateGroup changes a group's filter, target or delivery policy. It passes a deep copy of these settings to the callback
-// change, possibly several times, and returns the callback's error unchanged. A filter or target applies to every message
-// that is sent after the call returns, and a policy to every delivery that starts after it.
+// UpdateGroup changes a group's filter, target or delivery policy. The change callback edits a deep copy of these
+// settings, and may run several times. UpdateGroup returns the callback's error as is. After UpdateGroup returns, all new
+// messages use the new filter and target, and all new deliveries use the new policy.
 func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (updated dms.Group, err error) {
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *layout.Record) error {
 		s.beforeUpdate(ctx, q, current, ref, change)
@@ -107,9 +107,9 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(
 	return updated, err
 }
 
-// beforeUpdate gives a forwarding consumer group time to deliver its backlog before its filter or destination queue changes.
-// A new delivery policy does not wait for the backlog, and neither does a change that pauses an HTTP target or alters its
-// settings.
+// beforeUpdate gives a forwarding consumer group time to deliver its backlog before an update changes the filter or
+// destination queue. It skips the wait if only the delivery policy changes, or if the update pauses or reconfigures an
+// HTTP target.
 func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.Record, ref dms.GroupRef, change func(*dms.Routing) error) {
 	g := r.Find(ref.Group)
 	if g == nil {
@@ -125,8 +125,8 @@ func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.
 	switch {
 	case err != nil, reflect.DeepEqual(old, next):
 	case old.Target.IsHTTP() && *old.Target.HTTP != *next.Target.HTTP:
-		// The coordinator cancels pending retry delays when it sees the URL or secret change, so it must know the old values
-		// first. If this call fails, the delays expire normally.
+		// Send the old settings to the coordinator first. It can then detect the change of URL or secret, and cancel
+		// pending retry delays. If this call fails, the delays expire normally.
 		ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
 		defer cancel()
 		_ = s.announceRoutes(ctx, q, r, g.Redriven)
@@ -173,7 +173,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 	return nil
 }
 
-// bind checks that the queue source may forward messages to the queue d, and returns d with its name filled in.
+// bind checks that the source queue may forward messages to destination d. It returns d with the queue name filled in.
 func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupTarget, d dms.Destination) (dms.Destination, error) {
 	if d.ByName {
 		d.ID = ""
@@ -192,8 +192,8 @@ func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupT
 	return d, s.checkHopDestination(ctx, to)
 }
 
-// enableRouting returns an error if the project's data format cannot hold topics, filters and targets or, if delivery is
-// true, delivery policies and HTTP targets. It must be called before any of these is stored.
+// enableRouting returns an error if the project's data format cannot hold topics, filters and targets. If delivery is
+// true, the check also covers delivery policies and HTTP targets. Call it before storing any of these.
 func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delivery bool) error {
 	allow := b.allowTargets
 	if delivery {
@@ -205,8 +205,8 @@ func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delive
 	return project.ToError(allow(ctx, id))
 }
 
-// announceRoutes makes the queue's coordinator apply the filters and targets in r, a queue record that was just written. A
-// hibernating queue has no coordinator, and needs one only for redriven messages.
+// announceRoutes makes the queue's coordinator apply the filters and targets in the stored queue record r. It skips a
+// hibernating queue, unless that queue needs a coordinator for redriven messages.
 func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *layout.Record, redriven bool) error {
 	if r.Stream.Asleep() && !redriven {
 		return nil
@@ -244,9 +244,9 @@ func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
 	}
 }
 
-// ResumeDelivery ensures that a queue's messages up to sequence last are being delivered to its target queues and URLs, and
-// reports whether all have been. last is 0 for an empty stream: any remaining work is then flagged in the queue's stored
-// progress log, which is checked when the project is opened.
+// ResumeDelivery ensures that a queue is delivering messages to its target queues and URLs. It reports whether delivery
+// has reached the sequence given in last. For an empty stream, last is 0 and the call only opens the project. Opening a
+// project resumes any work that its stored progress logs flag.
 func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
 	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {

@@ -16,12 +16,12 @@ import (
 // If a queue deletes consumed messages, its stream may still hold some of them, and unacknowledged messages may exist only
 // as copies in a separate stream; see home.Extent. These helpers return the queue as users see it.
 
-// maxExtentReads is how many queues' progress logs (journals) a queue listing reads concurrently to correct its message
-// counts.
+// maxExtentReads limits the concurrent reads of progress logs (journals) during a queue listing. The listing needs the
+// journals to correct its message counts.
 const maxExtentReads = 32
 
-// countVisible replaces the stream message counts in a queue listing with the counts that users see, which exclude consumed
-// messages that await deletion, and include unacknowledged ones that were moved to a separate stream.
+// countVisible corrects the message counts in a queue listing. It subtracts consumed messages that await deletion. It
+// adds unacknowledged messages that were moved to a separate stream.
 func (s *session) countVisible(ctx context.Context, all []project.Listed) error {
 	readers, ctx := errgroup.WithContext(ctx)
 	readers.SetLimit(maxExtentReads)
@@ -51,7 +51,7 @@ func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint
 	if found = err == nil; !found && streams.Code(err) != streams.CodeNoMessage {
 		return m, false, err
 	}
-	c, err := s.ContentsOf(ctx, q) // after the stream read, in case the message is being moved out of the stream
+	c, err := s.ContentsOf(ctx, q) // look for a copy after reading the stream, because the message may be moving out of the stream
 	if err != nil || seq > c.Removed {
 		return m, found, err
 	}

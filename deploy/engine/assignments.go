@@ -14,10 +14,10 @@ import (
 // timeout.
 const assignmentsTimeout = 10 * time.Second
 
-// finishAssignments stops the server from accepting new stream replicas from the cluster, and waits until the accepted
-// streams are open. Otherwise a shutdown makes their Raft groups fail to start, and nats-server never closes their Raft
-// logs. A leaked log would write to the data directory of the next server in this process. Source: nats-server v2.15.3,
-// server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
+// finishAssignments prepares the server for shutdown. It stops accepting new stream replicas from the cluster, and waits
+// until the accepted streams are open. If a shutdown interrupts the opening of a stream, the stream's Raft group fails to
+// start, and nats-server never closes its Raft log. That log would write to the data directory of the next server in this
+// process. Source: nats-server v2.15.3, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
 func (m *Member) finishAssignments() {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 const (
 	coalescedSubject = "dms.rollcall"
 	// minCoalescedTimeout is the shortest wait for responses to a coalesced heartbeat (one message for many idle Raft
-	// groups). A per-group heartbeat sent after this wait still arrives within the 3 s for which nats-server considers a
-	// replica current.
+	// groups). After a timeout, the leader sends individual heartbeats. These still arrive in time, because nats-server
+	// considers a replica current for 3 s.
 	minCoalescedTimeout = heartbeatGrace
 	// coalescedTimeoutPerGroup is how much each Raft group adds to the wait for responses to a coalesced heartbeat. Falling
 	// back to many individual heartbeats would saturate the CPU and delay later responses too.
@@ -107,9 +107,9 @@ func (r *heartbeatCoalescer) send(ctx context.Context, idle []server.RaftNode) (
 	return left
 }
 
-// request broadcasts a coalesced heartbeat and returns each peer's response, one status byte per Raft group, by the peer's
-// Raft ID. It returns nil unless all connected peers respond, because a silent peer may be waiting for a heartbeat to join a
-// group, unknown to the leader.
+// request broadcasts a coalesced heartbeat, and returns the responses by each peer's Raft ID. A response has one status
+// byte per Raft group. The result is nil unless all connected peers respond: the leader cannot know whether a silent peer
+// needs a heartbeat to join a group.
 func (r *heartbeatCoalescer) request(ctx context.Context, payload []byte, groups int) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, min(max(minCoalescedTimeout, time.Duration(groups)*coalescedTimeoutPerGroup), maxCoalescedTimeout))
 	defer cancel()
@@ -131,8 +131,9 @@ func (r *heartbeatCoalescer) request(ctx context.Context, payload []byte, groups
 	return all
 }
 
-// currentFollowers returns the peers whose heartbeat responses, in statuses, show an up-to-date replica of the Raft group at
-// index group. ok is false if there are none, or if any replica needs an individual heartbeat.
+// currentFollowers returns the peers that have an up-to-date replica of one Raft group. statuses holds the peers'
+// heartbeat responses, and group is an index into each response. ok is false if no peer is up to date, or if any replica
+// needs an individual heartbeat.
 func currentFollowers(statuses map[string]string, group int) (members []string, ok bool) {
 	for member, of := range statuses {
 		switch of[group] {

@@ -238,8 +238,8 @@ var cannotOpen = regexp.MustCompile(`^Stream create failed for '(\w+) > ([\w-]+)
 // corruptStream identifies a replica that failed to open because of a corrupt record.
 type corruptStream struct{ account, stream string }
 
-// reopen restarts the server for each stream that failed to open, after quarantining the stream's index and requesting
-// a check of all files. The server then verifies each record, as after a crash, and drops corrupt ones. Each stream
+// reopen recovers streams that failed to open. For each stream, it quarantines the index, requests a check of all files,
+// and restarts the server. The server then verifies each record, as after a crash, and drops corrupt ones. Each stream
 // gets one attempt, because restarts disturb the healthy replicas.
 func (s *Supervisor) reopen(ctx context.Context, all <-chan corruptStream) {
 	tried := make(map[corruptStream]bool)

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// A partitioned or crashed leader may hold log entries that no other replica has. As a follower it discards one of them
-// per catch-up request. The rest of the response triggers another request, but on a subject where the leader ignores
-// it, so each entry costs a 2 s timeout. Meanwhile the group's quorum depends on the other follower.
+// A partitioned or crashed Raft leader may hold log entries that no other replica has. When it rejoins as a follower, it
+// discards one such entry per catch-up request. The rest of the new leader's response triggers another request. The
+// leader ignores that request because of its subject, so each entry costs a 2 s timeout. Meanwhile the group's quorum
+// depends on the other follower.
 // Source: nats-server v2.15.3, server/raft.go, processAppendEntry and runCatchup.
 
 // divergedLine matches the warning that nats-server logs, at most once a second, when a follower's Raft log has

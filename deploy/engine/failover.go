@@ -26,8 +26,9 @@ const (
 	// maxIdleElections limits the concurrent elections of idle Raft groups while more than maxElections groups are
 	// leaderless. Each election writes to disk several times, which delays active queues.
 	maxIdleElections = 8
-	// After a peer fails, the search for the Raft groups that it led is repeated every searchEvery for the duration
-	// searchFor, because the peer's last messages may not have been processed at first.
+	// After a peer fails, this server searches repeatedly for the Raft groups that the peer led. The first search may run
+	// before the peer's last messages are processed. searchEvery is the interval between searches, and searchFor is their
+	// total duration.
 	searchEvery = time.Second
 	searchFor   = 3 * time.Second
 )
@@ -184,9 +185,9 @@ func (s *failover) isRequested(group string) bool {
 	return s.requested != nil && s.requested.has(group)
 }
 
-// electionLimit returns how many elections may run concurrently if Raft group v is to start one. needed is true while an
-// active group has no leader. Idle groups first wait for active ones, and then run a few at a time. Both restrictions
-// expire, since an election may never succeed.
+// electionLimit returns the limit on concurrent elections that applies to Raft group v. needed is true while an active
+// group has no leader. Idle groups first wait for active groups, and then hold only a few elections at a time. Both
+// restrictions expire, since an election may never succeed.
 func (s *failover) electionLimit(v *leaderlessGroup, now time.Time, needed bool) int {
 	switch {
 	case !v.idle || !s.backlogged() || now.Sub(s.failedAt) >= searchFor:
@@ -220,7 +221,7 @@ func (s *failover) search(ctx context.Context, now time.Time) {
 type leaderlessGroup struct {
 	group string
 	node  voter
-	late  bool // true if only a later search, not the first after the peer failure, found this Raft group
+	late  bool // true if the first search after the peer failure missed this Raft group
 	raftView
 	seen         bool      // true once the group's Raft state has been read at least once
 	failedLeader string    // Raft ID of the group's failed leader; empty if unknown

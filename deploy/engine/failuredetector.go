@@ -14,15 +14,14 @@ const (
 	// restartedPolls is the number of failure-detector polls for which a peer counts as down if it restarted before its
 	// absence was detected. The peer cannot regain Raft leadership that soon.
 	restartedPolls = 5
-	// maxPollGap is the longest pause between failure-detector polls after which the peers' state is still trusted. During a
-	// longer pause, peers may have closed their connections. These reconnect one by one, so failure detection is then
-	// suspended for reconnectGrace.
+	// maxPollGap is the longest pause between polls that the failure detector tolerates. During a longer pause, peers may
+	// have closed their connections. They reconnect one by one, so the detector then suspects no peer for reconnectGrace.
 	maxPollGap     = maxMissedPings * routePingInterval
 	reconnectGrace = 2 * time.Second
 
-	// routePingInterval is the interval between pings on a route (a connection between two servers). A peer that has missed
-	// two pings when the third is due is hung or partitioned, and loses the route within 2.7 s. nats-server's defaults are
-	// 30 s and two pings.
+	// routePingInterval is the interval between pings on a route (a connection between two servers). If two pings are
+	// unanswered when the third is due, the route closes. A hung or partitioned peer thus loses its route within 2.7 s.
+	// nats-server's defaults are 30 s and two pings.
 	routePingInterval = 900 * time.Millisecond
 	maxMissedPings    = 2
 )

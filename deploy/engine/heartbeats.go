@@ -15,15 +15,15 @@ import (
 const (
 	// heartbeatInterval is nats-server's own Raft heartbeat interval.
 	heartbeatInterval = time.Second
-	// heartbeatGrace is how late a Raft heartbeat that this package sends in a batch may be before nats-server sends its
-	// own.
+	// heartbeatGrace is the allowed delay of this package's batched Raft heartbeats. After a longer delay, nats-server
+	// sends its own heartbeat.
 	heartbeatGrace = heartbeatInterval / 5
 	// maxHeartbeatBatch limits the number of Raft heartbeats that are sent in one burst, so that other work does not wait
 	// for the CPU.
 	maxHeartbeatBatch = 200
-	// If a server leads more than manyLed Raft groups, those without writes for idleAfter get heartbeats at half the
-	// rate. nats-server tolerates that, because it sometimes skips a heartbeat itself. The cost is that a follower
-	// which missed a new group or an entry waits longer for the next heartbeat.
+	// A Raft group is idle once it has had no writes for idleAfter. If a server leads more than manyLed groups, the idle
+	// ones get heartbeats at half the rate. nats-server tolerates that, because its own timer also skips some heartbeats.
+	// As a cost, a follower takes longer to notice that it missed a new group or an entry.
 	manyLed   = 50
 	idleAfter = 10 * time.Second
 )
@@ -92,10 +92,10 @@ func sendHeartbeats(ctx context.Context, due []server.RaftNode) {
 	}
 }
 
-// holdHeartbeat suppresses nats-server's own heartbeat for a Raft group until this package's next batch of heartbeats is
-// overdue. held reports whether the caller must send the heartbeat. It is false if the Raft node is locked, or if no
-// heartbeat is due because of a recent write or heartbeat. If many is set, the heartbeat of a long-idle group is suppressed
-// for two intervals, and idle is true.
+// holdHeartbeat suppresses nats-server's own heartbeat for a Raft group. The suppression ends when this package's next
+// batch of heartbeats is overdue. If held is true, the caller must send the heartbeat. held is false if the Raft node is
+// locked, or has recently sent a write or heartbeat. If the many flag is set and the group has long been idle, the
+// suppression lasts two intervals and idle is true.
 func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool) {
 	active := now.Add(heartbeatGrace)
 	if idle = many && now.Sub(natspriv.LastAppend(n, now)) > idleAfter; idle {
@@ -105,9 +105,10 @@ func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool
 	return held, held && idle
 }
 
-// A lagging follower notices its lag only with the leader's next entry, and the entries that it then fetches count
-// towards a quorum only after it confirms one more. If the other follower has failed, writers are blocked and no next
-// entry comes. Each step would then wait a second for a heartbeat.
+// A Raft follower notices that it lags only when the leader sends another entry. The follower then fetches the missing
+// entries. They count towards a quorum only after it confirms one more entry. If the other follower has failed, writers
+// are blocked and the leader has no entry to send. Both steps would then wait a second for a heartbeat, so quorumWatch
+// sends extra ones.
 // Source: nats-server v2.15.3, server/raft.go, processAppendEntry.
 
 // quorumWatch sends extra heartbeats after a peer failure, from local Raft leaders whose log entries are waiting for a

@@ -133,8 +133,8 @@ func (want identity) write(dir string) error {
 }
 
 // budget returns the storage limit for streams in bytes: MaxStore, or else this server's share of 65% of the disk. The
-// rest holds Raft logs and snapshots, which nats-server does not count, and must stay partly free, because full disks
-// stop the cluster.
+// rest of the disk holds Raft logs and snapshots, which nats-server does not count. It also provides spare space, because
+// full disks stop the cluster.
 func (o Options) budget() (int64, error) {
 	least, budget := cmp.Or(o.MinStore, defaultMinStore), o.MaxStore
 	if budget == 0 {
@@ -154,8 +154,8 @@ func share(disk int64, members int) int64 {
 	return disk / 100 * 65 / int64(max(members, 1))
 }
 
-// Preflight returns the storage limit in bytes of the server that o configures, or the error with which Start would reject
-// that limit or the data directory. It changes nothing, and can run while the server is running.
+// Preflight checks a server's data directory and storage limit as Start would, and returns the limit in bytes. It changes
+// nothing, and is safe while the server runs.
 func Preflight(o Options) (limit int64, err error) {
 	all, err := o.Keys.Store()
 	if err != nil {

@@ -18,9 +18,9 @@ const (
 	// The pause between polls of a leadership transfer is four times the duration of a poll, within these bounds.
 	minTransferPause = 5 * time.Millisecond
 	maxTransferPause = 50 * time.Millisecond
-	// busyAfter is how long a leadership transfer waits for a pause in a Raft group's writes before it proceeds anyway. A
-	// pause counts if the group's log is unchanged for 1/quietShare of the remaining wait, initially 100 ms. The server
-	// keeps serving while it waits.
+	// busyAfter is how long a leadership transfer waits for a Raft group's writes to pause. After that time, the transfer
+	// proceeds anyway. The group's log must stay unchanged for 1/quietShare of the remaining wait, initially 100 ms, to
+	// count as paused. The server keeps serving meanwhile.
 	busyAfter  = 5 * time.Second
 	quietShare = 50
 

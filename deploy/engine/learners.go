@@ -20,8 +20,8 @@ const (
 	// moveSubject is the subject on which a stream leader reports the progress of a replica move. Every leader, even a newly
 	// elected one, reports before it adds the new, not yet voting replica (the learner).
 	moveSubject = "$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE"
-	// learnersEvery is how often the last-contact time of a new, non-voting Raft replica (a learner) is refreshed while the
-	// replica does not respond. nats-server expires that time after 3 s.
+	// learnersEvery is how often this package refreshes the last-contact time of a silent learner (a new, non-voting Raft
+	// replica). nats-server expires that time after 3 s.
 	learnersEvery = time.Second
 )
 

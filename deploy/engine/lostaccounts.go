@@ -65,10 +65,10 @@ func (o Options) lostAccounts(known map[string]bool) (map[string]bool, error) {
 // streamLoadTimeout is how long the server may take to load the streams of a restored NATS account before it is restarted.
 const streamLoadTimeout = 3 * time.Second
 
-// restore stores the NATS accounts that were missing at startup; tokens maps public keys to JWTs. It reports whether the
-// server must restart, since recovery abandons the streams of a missing account. Also, an account that is fetched just as a
-// peer announces it is registered twice. Its streams then open in the registration that clients cannot reach, where they
-// look healthy and may become leaders.
+// restore stores the NATS accounts that were missing at startup. tokens maps public keys to JWTs. restore reports whether
+// the server must restart, which has two possible causes. First, recovery abandons the streams of a missing account.
+// Second, the server registers an account twice if it fetches the account just as a peer announces it. The streams then
+// open in a registration that clients cannot reach, yet they look healthy and may become leaders.
 func (m *Member) restore(ctx context.Context, tokens map[string]string) (restart bool, err error) {
 	if err := m.storage(); err != nil {
 		return false, err
@@ -139,8 +139,8 @@ func (s *Supervisor) reloadStreams(ctx context.Context) error {
 	return s.Work(ctx, func(string) error { return nil })
 }
 
-// awaitAccounts restarts the server once a peer has supplied a NATS account whose file was lost but whose streams are still
-// on disk. It covers restarted servers, because Restore is called only at process startup.
+// awaitAccounts waits for a peer to supply a lost NATS account whose streams are still on disk. It then restarts the
+// server. Restore handles such accounts only at process startup, so awaitAccounts handles them after later server starts.
 func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
 	t := time.NewTicker(recheckInterval)
 	defer t.Stop()

@@ -43,8 +43,9 @@ type Member struct {
 
 	replayed replayedGroups
 
-	// delay is the recent wait for a CPU in nanoseconds, and paced the number of Raft groups with rate-limited elections.
-	// starved and electing flag overload from lack of CPU and from many elections. Load reports these values.
+	// Load reports these four values. delay is the recent wait for a CPU, in nanoseconds. paced is the number of Raft
+	// groups with rate-limited elections. starved is true while the server lacks CPU. electing is true while many
+	// elections overload the server.
 	delay, paced      atomic.Int64
 	starved, electing atomic.Bool
 
@@ -279,8 +280,8 @@ func (m *Member) Abort() error {
 	return m.shutdown(nil)
 }
 
-// shutdown stops the server and waits for it to exit. If the parameter also is not nil, shutdown waits until that channel is
-// closed too.
+// shutdown stops the server and waits for it to exit. If the given channel is not nil, shutdown waits for it to close
+// too.
 func (m *Member) shutdown(also <-chan struct{}) error {
 	defer m.logLimiter.flush()
 	done := make(chan struct{})

@@ -37,10 +37,10 @@ const (
 	routeHandshake = 15 * time.Second
 	// diskOperations limits the concurrent file operations, each of which blocks a thread. The server's default is 4,096.
 	diskOperations = 256
-	// storeSlack is the number of bytes added to nats-server's storage limit, so that it is never reached; DMS enforces the
-	// real limit on sends instead. At its own limit the server would also reject acknowledgements, and it charges each
-	// stream's MaxBytes against the limit even if the stream is empty. Source: nats-server v2.15.3, server/jetstream.go,
-	// wouldExceedLimits and checkBytesLimits.
+	// storeSlack raises nats-server's storage limit by this many bytes, so that the server never reaches it. DMS enforces
+	// the real limit when clients send. nats-server's limit has two drawbacks: it also blocks acknowledgements, and it
+	// counts each stream's MaxBytes as used even if the stream is empty. Source: nats-server v2.15.3,
+	// server/jetstream.go, wouldExceedLimits and checkBytesLimits.
 	storeSlack = 1 << 50
 	// zoneTag is the prefix of the server tag that names a server's zone.
 	zoneTag = "zone:"
@@ -59,8 +59,8 @@ type Options struct {
 	// Zone is the server's failure domain. If it is set, each stream's replicas are placed in different zones, and
 	// every server needs a zone.
 	Zone string
-	// Peers lists all servers, including this one. Without the list, streams cannot be created while a server has been down
-	// since before JetStream's metadata leader started.
+	// Peers lists all servers, including this one. JetStream's metadata leader needs the list if a server was already
+	// down when the leader started. Without the list, no stream can be created until that server returns.
 	Peers []Peer
 
 	MaxStore  int64 // storage limit for streams in bytes; 0 means 65% of the disk, divided by SharedBy
@@ -79,8 +79,9 @@ type Options struct {
 	// Encrypted enables encryption at rest with a key from Keys. It cannot change later: Start rejects a data directory
 	// with the other setting.
 	Encrypted bool
-	// DisableRaftOptimizations turns off every use of private server state that only saves time or CPU: fast failover,
-	// rate-limited elections, fast log repair, coalesced heartbeats and the short timeout of peer connections.
+	// DisableRaftOptimizations turns off fast failover, rate-limited elections, fast log repair, coalesced heartbeats and
+	// the short timeout of peer connections. These are all the features that use nats-server's private state only to save
+	// time or CPU.
 	DisableRaftOptimizations bool
 
 	Log *slog.Logger // nil disables logging

@@ -39,9 +39,9 @@ const (
 	recoveryTime = time.Minute
 	// maxSlack limits the time that a CPU-starved server adds to each election wait.
 	maxSlack = 30 * time.Second
-	// Urgent Raft elections are queued as if they had been due this much earlier: deniedLead if this server denied another
-	// candidate its vote, requestedLead if a client is waiting, and firstChoiceLead if this server is the preferred
-	// candidate. The head start is bounded, so other elections cannot starve.
+	// Urgent Raft elections get a head start in the election queue. deniedLead applies if this server denied another
+	// candidate its vote. requestedLead applies if a client is waiting. firstChoiceLead applies if this server is the
+	// preferred candidate. The head start is bounded, so other elections cannot starve.
 	deniedLead      = time.Minute
 	requestedLead   = 30 * time.Second
 	firstChoiceLead = 10 * time.Second
@@ -127,9 +127,10 @@ func (p *pacer) poll(ctx context.Context, now time.Time, routes []route, delay t
 	}
 }
 
-// admit starts rate-limiting the elections of Raft groups that had no leader in two consecutive checks, if there are more
-// than paceAbove. If the server has no connected peer (alone), the groups in which it is a follower are included
-// immediately: it cannot win, and its higher terms would force their leaders to step down when it rejoins.
+// admit finds the Raft groups that had no leader in two consecutive checks. If there are more than paceAbove, it starts
+// to rate-limit their elections. alone means that this server has no connected peer. admit then immediately includes the
+// groups in which the server is a follower. Such a server cannot win, and its higher terms would depose the leaders when
+// it rejoins.
 func (p *pacer) admit(alone bool) {
 	var lasting []string
 	suspects := make(map[string]bool)

@@ -55,10 +55,10 @@ func (m *Member) announceCapacity(ctx context.Context) {
 	}
 }
 
-// JetStream's metadata leader places replicas of a new stream on a server that is down only if that server has reported its
-// capacity since the leader started. Two of three servers that started without the third could thus create no stream, and no
-// hibernated queue could resume. DMS therefore registers the missing peer as if it had just stopped. The peer's own report
-// replaces that entry.
+// JetStream's metadata leader can place a new replica on an offline server, but only if that server has reported its
+// capacity since the leader started. If two of three servers started alone, they could thus neither create a stream nor
+// resume a hibernated queue. DMS therefore registers the missing peer as if it had just stopped. The peer's own report
+// later replaces this registration.
 
 // registerOfflinePeers marks peers that have never reported to this server as known but offline, until enough servers are
 // known to place three replicas of a new stream. It does nothing unless this server is JetStream's metadata leader.

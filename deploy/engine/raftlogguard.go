@@ -41,8 +41,8 @@ func newRaftLogGuard(accounts func() int) *raftLogGuard {
 	return &raftLogGuard{accounts: accounts, begun: make(chan struct{})}
 }
 
-// observe is called synchronously with the server's log lines. It blocks on a line that precedes the deletion of a Raft log
-// on a full disk, until JetStream shuts down and can no longer delete the log.
+// observe receives each of the server's log lines synchronously. On a full disk, one line shows that the server is about
+// to delete a Raft log. observe then blocks until the JetStream shutdown has made the deletion impossible.
 func (g *raftLogGuard) observe(text string) {
 	switch {
 	case strings.Contains(text, outOfSpaceLine):

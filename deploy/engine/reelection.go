@@ -11,8 +11,8 @@ const (
 	// listLedEvery is how often a server records the Raft groups that it leads while a peer is down. Once the peer has
 	// rejoined, the server may already have lost the leadership of those groups.
 	listLedEvery = time.Second
-	// rejoinWindow is how long after a peer rejoins this server tries to win back lost Raft leaderships. It covers the time
-	// that the peer may need to open its connections and receive a heartbeat.
+	// rejoinWindow is how long this server tries to win back lost Raft leaderships after a peer rejoins. It gives the
+	// peer time to open its connections and receive a heartbeat.
 	rejoinWindow = 5 * time.Second
 )
 

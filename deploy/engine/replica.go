@@ -64,9 +64,9 @@ func (m *Member) replicasWith(o server.JSzOptions) ([]Replica, error) {
 // ErrBehind means that a local replica has not caught up with its leader.
 var ErrBehind = errors.New("the member has not caught up")
 
-// Held returns the account's storage usage on this server in bytes, for the streams for which the function counts returns
-// true. account is a public key. If the error is ErrBehind, a replica is lagging and the result is a lower bound. Held does
-// not read the disk.
+// Held returns how many bytes a NATS account uses on this server. account is a public key, and the counts callback
+// selects the streams to include. If the error is ErrBehind, a replica is lagging and the result is a lower bound. Held
+// does not read the disk.
 func (m *Member) Held(account string, counts func(stream string) bool) (held int64, err error) {
 	all, err := m.HeldByStream(account, counts)
 	for _, bytes := range all {
@@ -75,8 +75,8 @@ func (m *Member) Held(account string, counts func(stream string) bool) (held int
 	return held, err
 }
 
-// HeldByStream returns the bytes that each stream of a NATS account uses on this server, for the streams for which counts
-// returns true. If the error is ErrBehind, a replica is lagging and the sizes are lower bounds.
+// HeldByStream returns how many bytes each stream of a NATS account uses on this server. The counts callback selects the
+// streams to include. If the error is ErrBehind, a replica is lagging and the sizes are lower bounds.
 func (m *Member) HeldByStream(account string, counts func(stream string) bool) (held map[string]int64, err error) {
 	if err := m.storage(); err != nil {
 		return nil, err

@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// requestedGroups is the set of Raft groups whose streams clients are waiting for. A client whose write times out
-// checks that the stream still exists, and every server receives those requests from all accounts.
+// requestedGroups is the set of Raft groups that have waiting clients. After a write times out, a client asks whether the
+// stream still exists. Every server receives these requests from all accounts, and so learns where clients are waiting.
 type requestedGroups struct {
 	groups sync.Map // set of Raft group names
 	stop   context.CancelFunc

@@ -12,18 +12,18 @@ import (
 )
 
 const (
-	// runawayPolls is the number of consecutive polls, a second apart, that must find a goroutine indexing the same
-	// JetStream message block before the scan counts as endless. Indexing usually takes 0.1 s.
+	// runawayPolls is the threshold for an endless scan while storage is unresponsive. This many consecutive polls must
+	// find a goroutine indexing the same JetStream message block. Polls are a second apart, and indexing usually takes
+	// 0.1 s.
 	runawayPolls = 3
-	// runawayPollsResponsive is how many consecutive polls must find the same message block being indexed before the scan
-	// counts as endless, while storage still responds. It exceeds runawayPolls, because a busy machine is then the likelier
-	// cause.
+	// runawayPollsResponsive replaces runawayPolls while storage still responds. It is higher, because slow indexing is
+	// then more likely to mean a busy machine than an endless scan.
 	runawayPollsResponsive = 5
 	// heapStep is the growth of the heap, in bytes beyond its previous peak, that triggers a search for a goroutine that is
 	// endlessly scanning a corrupt file.
 	heapStep        = 64 << 20
 	maxDumpBytes    = 64 << 20 // size limit of a goroutine dump
-	maxSkippedPolls = 30       // most checks for an endless scan that are skipped after a slow goroutine profile
+	maxSkippedPolls = 30       // the scan detector skips at most this many polls after a slow goroutine profile
 )
 
 // runawayScan detects an endless scan caused by a corrupt sequence number. nats-server iterates up to a record's
@@ -33,12 +33,12 @@ const (
 type runawayScan struct {
 	indexing map[string]int // for each message block being indexed, the number of consecutive polls that saw it
 	peakHeap uint64         // heap size in bytes when heap growth last triggered a goroutine inspection
-	skip     int            // number of polls left that skip the goroutine inspection despite unresponsive storage
+	skip     int            // for this many more polls, unresponsive storage triggers no goroutine inspection
 }
 
-// poll reports whether nats-server has been indexing one message block for too long. That takes a goroutine dump, which
-// stops the world, so poll checks only after heap growth or while storage is unresponsive (silent). heap is the current heap
-// size in bytes.
+// poll reports whether nats-server has been indexing one message block for too long. The check needs a goroutine dump,
+// which stops the world. poll therefore checks only after heap growth or while storage is unresponsive (silent). heap is
+// the current heap size in bytes.
 func (r *runawayScan) poll(silent bool, heap uint64) bool {
 	grown := heap >= r.peakHeap+heapStep
 	if grown {

@@ -43,9 +43,9 @@ var cannotRead = regexp.MustCompile(`^Received an error looking up message .*for
 // Source: nats-server v2.15.3, server/raft.go and server/filestore.go, setWriteErrLocked and setWriteErr.
 const cannotWrite = "Critical write error: "
 
-// isSystemFault reports whether a log argument is an error of the disk or process, which warrants a server restart. It
-// excludes read errors, since one unreadable file would fail every restart, and a full disk, on which nats-server
-// disables JetStream itself.
+// isSystemFault reports whether a log argument is a disk or process error that warrants a server restart. Read errors do
+// not count, because one unreadable file would fail every restart. A full disk does not count either, because nats-server
+// then disables JetStream.
 func isSystemFault(arg any) bool {
 	err, _ := arg.(error)
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "read" {
@@ -136,7 +136,8 @@ func (b serverLogger) write(level slog.Level, format string, v []any) {
 	b.log.LogAttrs(ctx, level, "engine", slog.String("text", text))
 }
 
-// startupPeriod is how long after the embedded server starts its routine log lines are logged at a lower level.
+// startupPeriod is how long the embedded server counts as starting. During this time, its routine log lines get a lower
+// level.
 const startupPeriod = time.Minute
 
 // Routine log lines of a starting server.

@@ -57,8 +57,9 @@ type routeHistory struct {
 	silent   int   // number of consecutive checks without data or a ping response from the peer
 }
 
-// expireIfSilent makes the connections (routes) to one peer time out early if none has shown activity for silentChecks
-// checks. It reads their history from the map before, and writes the updated history to the map now.
+// expireIfSilent makes all connections (routes) to one peer time out early if the peer is silent. A peer is silent after
+// silentChecks checks without activity on any route. The first map holds the routes' previous history, and the second
+// receives the updated history.
 func expireIfSilent[R routeConn](routes []R, before, now map[uint64]routeHistory) {
 	alive := false
 	for _, r := range routes {

@@ -143,9 +143,9 @@ func (m *Member) After(w Whole, sequence uint64) Whole {
 	return w
 }
 
-// PeersOf returns the PeerID of every server that may hold messages of a stream, this one included: the peers of its Raft
-// group and the servers that the cluster has assigned to it. The two sets differ, and have more than three servers, while a
-// replica moves.
+// PeersOf returns the PeerID of every server that may hold messages of a stream, including this server. It combines two
+// sets: the peers of the stream's Raft group, and the servers assigned to the stream. While a replica moves, the sets
+// differ and cover more than three servers.
 func (m *Member) PeersOf(account, stream string) ([]string, error) {
 	all, err := m.replicas(server.JSzOptions{Account: account})
 	if err != nil {
@@ -175,8 +175,8 @@ func (m *Member) PeersOf(account, stream string) ([]string, error) {
 // ErrNotStalled means that a replica has gained a leader or more messages since it was reported as stalled.
 var ErrNotStalled = errors.New("the replica is no longer stalled")
 
-// Forward unblocks replicas that lack messages which their Raft snapshot covers, by marking the missing sequences as
-// deleted. Call it only if no other replica holds any of those messages.
+// Forward unblocks stalled replicas. Such a replica lacks messages that its Raft snapshot covers, and Forward marks those
+// messages as deleted. Call it only if no other replica holds any of them.
 func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 	m := s.Member()
 	if m == nil {

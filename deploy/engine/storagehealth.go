@@ -52,12 +52,12 @@ func (m *Member) storage() error {
 	return nil
 }
 
-// unresponsivePolls is the number of polls, a second apart, for which a storage probe may be pending before storage counts
-// as unresponsive and goroutines are inspected. A probe normally takes milliseconds.
+// unresponsivePolls is how many polls a storage probe may stay pending. After that, storage counts as unresponsive, which
+// triggers a goroutine inspection. Polls are a second apart, and a probe normally takes milliseconds.
 const unresponsivePolls = 2
 
-// storageProbe measures how long storage has been unresponsive. One lock that is never released eventually blocks all
-// storage, while the Raft groups keep their leadership, so no peer takes over.
+// storageProbe measures how long storage has been unresponsive. A single stuck lock eventually blocks all storage. The
+// server still leads its Raft groups in that state, so no peer takes over.
 type storageProbe struct {
 	probe func()        // blocks until storage responds
 	done  chan struct{} // closed when the current probe returns; nil before the first probe

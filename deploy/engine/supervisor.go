@@ -129,8 +129,8 @@ func (s *Supervisor) run(ctx context.Context) {
 	}
 }
 
-// giveUp abandons a server that does not shut down, and reports that on Failed, since no replacement can run in this
-// process. It first waits until the disk is usable, because a new process could not start before then.
+// giveUp abandons a server that does not shut down. No replacement can run in this process, so giveUp sends the reason to
+// the Failed channel. It first waits until the disk is usable, because a new process could not start before then.
 func (s *Supervisor) giveUp(ctx context.Context, reason error) {
 	s.markDown(reason)
 	t := time.NewTicker(recheckInterval)
@@ -296,8 +296,8 @@ func (s *Supervisor) Work(ctx context.Context, f func(store string) error) error
 	return <-j.done // the shutdown has a timeout, and f must limit its own duration
 }
 
-// BeforeWork registers a hook that runs before each stop for maintenance. The server keeps serving until notice
-// returns, which it must do when its context ends. The returned end function is called after the maintenance.
+// BeforeWork registers a hook that runs before each stop for maintenance. The server keeps serving while the hook runs.
+// The hook must return when its context ends. The supervisor calls the hook's end function after the maintenance.
 func (s *Supervisor) BeforeWork(notice func(context.Context) (end func())) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
