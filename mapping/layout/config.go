@@ -101,7 +101,7 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 }
 
 // WithRetention returns the queue stream configuration c with the given message retention period. It also sets the
-// deduplication window, which JetStream does not allow to exceed the retention period.
+// deduplication window, because JetStream rejects a window longer than the retention period.
 func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.StreamConfig {
 	window := dedupeWindow
 	if _, sqs := c.Metadata[metaSQS]; sqs && c.Metadata[metaMode] == string(dms.FIFO) {

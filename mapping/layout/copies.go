@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// AsideStream is the name of the stream that holds copies of messages that some consumer group has not finished with. Once
-// these are copied, the queue's own stream can be purged of them and of the finished messages around them.
+// AsideStream is the name of the stream that holds copies of unfinished messages: those that a consumer group still needs.
+// The copies let DMS purge the originals from the queue's stream, along with the finished messages around them.
 const AsideStream = "aside"
 
 const (
@@ -30,8 +30,8 @@ const (
 // project. The stream has no age limit, because each queue has its own retention period.
 func AsideConfig() jetstream.StreamConfig { return baseConfig(AsideStream, asidePrefix+">") }
 
-// RestoredAside returns c, the configuration of the stream of message copies (AsideStream), with a new random restore ID,
-// called the epoch. A changed epoch tells nodes that the stream comes from a backup, which captured it and the
+// RestoredAside returns c with a new random restore ID, called the epoch. c is the configuration of AsideStream, the stream
+// of message copies. A changed epoch tells nodes that the stream comes from a backup. A backup captures the copies and the
 // consumer-group state at different times.
 func RestoredAside(c jetstream.StreamConfig) jetstream.StreamConfig {
 	metadata := make(map[string]string)

@@ -49,8 +49,8 @@ func FailedElsewhere(f streams.Message) (queue string, failures int) {
 	return queue, failures
 }
 
-// redriveSuffix returns the subject and ID suffix for a redriven message that failed again, so that it is not a duplicate of
-// its earlier dead letter. It returns "" if the message was never redriven.
+// redriveSuffix returns the subject and ID suffix for a redriven message that failed again. The suffix keeps the new dead
+// letter from being a duplicate of the earlier one. redriveSuffix returns "" if the message was never redriven.
 func (l Letter) redriveSuffix() string {
 	if l.RedrivenSeq == 0 {
 		return ""

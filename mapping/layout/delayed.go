@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The subject of a delayed message encodes the hour (SlotHour) in which the message is due, and the interval (SlotLength)
-// within that hour. A subject filter can therefore select only the messages that are due soon.
+// The subject of a delayed message encodes its due time as an hour (SlotHour) and an interval (SlotLength) within that hour.
+// A subject filter can therefore select only the messages that are due soon.
 const (
 	SlotLength = 10 * time.Second
 	SlotHour   = time.Hour

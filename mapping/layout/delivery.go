@@ -67,8 +67,8 @@ func (t *HTTPTarget) get() *dms.HTTPTarget {
 	}
 }
 
-// with returns a copy of t with the given settings, preserving unknown JSON fields. It returns nil if the parameter to is
-// nil.
+// with returns a copy of t with the given settings, preserving unknown JSON fields. The parameter "to" holds the settings;
+// if it is nil, so is the result.
 func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
 	if to == nil {
 		return nil

@@ -29,8 +29,8 @@ func TraceOf(f streams.Message) string {
 }
 
 // IDOf returns the ID of a stored message. Batched messages, delayed messages and dead letters carry the ID in the HeaderID
-// header. Messages of bulk requests derive the ID from their BatchID. For other messages the ID is the JetStream
-// deduplication ID or, with SQS deduplication, derives from the sequence number.
+// header. Messages of bulk requests derive the ID from their BatchID. Messages with an SQS deduplication ID derive the ID
+// from their sequence number. All other messages use their JetStream deduplication ID.
 func IDOf(f streams.Message) dms.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
 		return dms.MessageID(id)
@@ -54,8 +54,8 @@ func OnceID(text string) string {
 	return OncePrefix + hex.EncodeToString(sum[:])
 }
 
-// SequenceID derives a message ID from the queue and sequence number. It is used for messages with an SQS deduplication ID,
-// which a client may reuse and which therefore cannot identify a message. A duplicate send gets the same ID, because
+// SequenceID derives a message ID from the queue and sequence number. It is used for messages with an SQS deduplication ID.
+// That ID cannot identify a message, because a client may reuse it. A duplicate send gets the same message ID, because
 // JetStream reports the original's sequence.
 func SequenceID(queue dms.QueueID, seq uint64) dms.MessageID {
 	return dms.MessageID(uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s %d", queue, seq)).String())

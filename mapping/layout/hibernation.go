@@ -17,7 +17,7 @@ import (
 // hibernating (idle and without a stream). The zero value means that the queue still has the stream that it was created
 // with.
 type Stream struct {
-	Number uint32 `json:"number,omitempty"` // numeric suffix of the current stream's name, or of the last stream's while the queue has none
+	Number uint32 `json:"number,omitempty"` // numeric suffix in the name of the queue's latest stream, even during hibernation
 	First  uint32 `json:"first,omitempty"`  // Number of the queue's first stream: 1 if the queue was created without a stream
 	// Users are the node processes that have registered to use the queue's stream. Each must agree before the idle stream is
 	// deleted.

@@ -31,7 +31,7 @@ type Job struct {
 }
 
 // JobRequest holds the immutable parameters of a redrive job. It preserves the original JSON, because a node of an older
-// version, which would drop unknown fields, may take the job over.
+// version may take over the job. That node would otherwise drop unknown fields.
 type JobRequest struct {
 	dms.Redrive
 	text string

@@ -31,8 +31,8 @@ func CursorKey(ref dms.GroupRef, kind dms.Kind) string {
 	return store + QueueToken(ref.Queue) + "." + GroupToken(ref.Group)
 }
 
-// TallyKey returns the key of the metadata record in which earlier DMS versions listed the deliveries of message seq that
-// count as failed attempts for a consumer group.
+// TallyKey returns the key of a metadata record of earlier DMS versions. The record lists a consumer group's failed delivery
+// attempts for message seq.
 func TallyKey(at GroupGeneration, seq uint64) string {
 	return "tally." + QueueToken(at.Queue) + "." + GroupToken(at.Group) + "." + strconv.FormatUint(seq, 10) + generationSuffix("-", at.Gen)
 }

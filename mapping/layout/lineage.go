@@ -41,9 +41,9 @@ func LineageOf(m streams.Message) Lineage {
 	return l
 }
 
-// Renamed returns the history for a copy of a message that gets a new ID: l.FormerIDs with previous appended. If the list
-// then exceeds maxFormerIDs, the third ID is dropped. The two oldest IDs stay because the producer and the first consumer
-// know them.
+// Renamed returns the history for a copy of a message that gets a new ID. It appends the previous ID to l.FormerIDs. If the
+// list then exceeds maxFormerIDs, the third ID is dropped. The two oldest IDs stay because the producer and the first
+// consumer know them.
 func (l Lineage) Renamed(previous dms.MessageID) Lineage {
 	ids := strings.FieldsFunc(l.FormerIDs+","+string(previous), func(r rune) bool { return r == ',' })
 	if len(ids) > maxFormerIDs {

@@ -60,7 +60,7 @@ func Hyphenate(key string) string {
 func StreamName(id dms.QueueID) string { return queuePrefix + QueueToken(id) }
 
 // NumberedStream returns the name of one of a queue's streams. The initial stream has number 0, and the number grows by one
-// each time an idle queue without a stream gets a new one.
+// each time the queue resumes from hibernation.
 func NumberedStream(id dms.QueueID, number uint32) string {
 	if number == 0 {
 		return StreamName(id)
@@ -172,9 +172,9 @@ func LabelFilters(id dms.QueueID, labels []string, match dms.Match) []string {
 	return filters
 }
 
-// LabelSubjects returns subject filters for the queue's messages that have all the tags in sorted. A message's subject ends
-// in three tokens for its sorted tags, so there is one filter for each choice of positions for the wanted tags. No message
-// matches two filters.
+// LabelSubjects returns subject filters for the queue's messages that have all the given tags. The tags must be sorted. The
+// last three tokens of a message's subject hold its sorted tags. Each filter covers one way to place the given tags in those
+// tokens. No message matches two filters.
 func LabelSubjects(id dms.QueueID, sorted []string) []string {
 	var filters []string
 	places := make([]string, dms.MaxLabels)
@@ -233,8 +233,8 @@ const SleptPrefix = "slept."
 
 func SleptKey(id dms.QueueID) string { return SleptPrefix + QueueToken(id) }
 
-// ParseSleptSubject returns the queue ID in the subject of a record that marks a queue as having been hibernating (idle and
-// without a stream). It returns false for any other subject.
+// ParseSleptSubject returns the queue ID in the subject of a hibernation marker record (see SleptPrefix). It returns false
+// for any other subject.
 func ParseSleptSubject(subject string) (dms.QueueID, bool) {
 	key, ok := strings.CutPrefix(subject, CtlPrefix+SleptPrefix)
 	if !ok || len(key) != 32 {
@@ -290,7 +290,7 @@ func deadFilterPrefix(ref dms.GroupRef) string {
 func DeadQueueFilter(id dms.QueueID) string { return "dead." + QueueToken(id) + ".>" }
 
 // redrivenPrefix is the subject prefix of dead letters that were redriven to their own consumer group. They stay in the
-// dead-letter stream, because all groups would read them in the queue's stream.
+// dead-letter stream. In the queue's stream, every group would read them.
 const redrivenPrefix = "dead.again."
 
 func redrivenFilterPrefix(ref dms.GroupRef) string {
@@ -340,8 +340,8 @@ func AllOfHour(due time.Time) string { return delayHours(due) + ">" }
 // AllDelayed is the subject filter for the delayed messages of all queues.
 const AllDelayed = "dly.>"
 
-// AllDue is the subject filter for the delayed messages, of all queues, that JetStream has republished because their delay
-// has ended.
+// AllDue is the subject filter for the due messages of all queues. JetStream republishes a delayed message under such a
+// subject when its delay ends.
 const AllDue = "due.>"
 
 // DelayHour returns the subject filter for the queue's delayed messages that are due in the same hour as due.

@@ -114,17 +114,17 @@ type Group struct {
 	Used   bool      `json:"used,omitempty"`
 	Labels []string  `json:"labels,omitempty"` // the message tags by which the group filters, sorted
 	Match  dms.Match `json:"match,omitempty"`
-	// Freed counts how often a reset of the group's read position has unlocked its tag filter, allowing the next consume
-	// request to set a new filter. The queue coordinator (the node that manages the queue's deliveries) keeps the same
-	// count, and compares the two to detect a node with a stale copy of this record.
+	// Freed counts how often the group's tag filter was unlocked. A reset of the read position unlocks the filter, so that the
+	// next consume request can set a new one. The same count is kept by the queue coordinator (the node that manages the queue's
+	// deliveries). The coordinator compares the two counts to detect a node with a stale copy of this record.
 	Freed uint32 `json:"freed,omitempty"`
 	// Gen is a legacy field: how often the read position of a NORMAL (non-FIFO) queue's group was reset. Start is the
 	// sequence number at which the group starts reading; 0 and 1 both mean the beginning of the queue.
 	Gen   uint32 `json:"gen,omitempty"`
 	Start uint64 `json:"start,omitempty"`
-	// Since is the sequence number of the queue's oldest message at the time the group was created, or 0 if unknown. It
-	// applies to groups without a Start position. The group's outcome counters (messages acknowledged, expired and so on)
-	// count from this message on.
+	// Since is the sequence number of the queue's oldest message at the time the group was created, or 0 if unknown. It applies
+	// to groups without a Start position. That oldest message is the first one in the group's outcome counters (messages
+	// acknowledged, expired and so on).
 	Since uint64 `json:"since,omitempty"`
 	// DefaultStart means that the group was created with a target (a queue or HTTP endpoint to which DMS pushes its
 	// messages) and no explicit start position. Messages before sequence number Start then do not count as consumed, so the
@@ -135,8 +135,8 @@ type Group struct {
 	// SQS marks the group from which SQS clients receive. In this group, a message's failed attempts are counted
 	// independently of the other messages that were delivered with it.
 	SQS bool `json:"sqs,omitempty"`
-	// Revision counts the changes to the group's Filter, Target and Delivery fields, so that the node that delivers the
-	// group's messages never replaces newer settings with older ones.
+	// Revision counts the changes to the group's Filter, Target and Delivery fields. The queue coordinator compares revisions,
+	// so it never replaces newer settings with older ones.
 	Revision uint32    `json:"revision,omitempty"`
 	Filter   string    `json:"filter,omitempty"`
 	Target   *Target   `json:"target,omitempty"`
@@ -236,8 +236,8 @@ func (g *Group) CheckLabels(labels []string, match dms.Match) error {
 // PutTags adds queue tags, and overwrites the values of existing keys.
 func (r *Record) PutTags(tags []dms.Tag) error { return r.PutTagsUpTo(tags, dms.MaxTags) }
 
-// PutTagsUpTo adds queue tags, and overwrites the values of existing keys. It returns an error if the number of tags then
-// exceeds most.
+// PutTagsUpTo adds queue tags, and overwrites the values of existing keys. The parameter "most" limits the resulting number
+// of tags; exceeding it is an error.
 func (r *Record) PutTagsUpTo(tags []dms.Tag, most int) error {
 	for _, t := range tags {
 		i := slices.IndexFunc(r.Tags, func(have tagRecord) bool { return have.Key == t.Key })

@@ -13,9 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A queue restored from a backup numbers new messages from the end of the backup on, so it reuses sequence numbers that the
-// original queue assigned after the backup. Old receipt handles and IDs that contain those numbers must not match the new
-// messages.
+// A restored queue continues from the last sequence number in its backup. It therefore reuses the numbers that the original
+// queue assigned after the backup. Old receipt handles and IDs that contain those numbers must not match the new messages.
 
 // Restored describes a queue's restore from a backup. It is stored in the queue's metadata record.
 type Restored struct {
@@ -40,8 +39,9 @@ func (r *Restored) Stamp(receipt *Receipt) {
 	}
 }
 
-// Outdates reports whether a receipt handle is invalid because it was issued before the queue was restored from a backup,
-// for a sequence number that may now belong to another message. It returns false if r is nil (never restored).
+// Outdates reports whether the queue's restore from a backup has invalidated a receipt handle. A handle is invalid if it
+// predates the restore and its sequence number may now belong to another message. Outdates returns false if r is nil (never
+// restored).
 func (r *Restored) Outdates(receipt Receipt) bool {
 	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != dms.Live || receipt.Seq > r.Last)
 }
@@ -87,8 +87,8 @@ func HasClientID(m streams.Message) bool {
 	return m.Header.Get(HeaderRequest) != "" || strings.HasPrefix(m.Header.Get(jetstream.MsgIDHeader), OncePrefix)
 }
 
-// RestoringKey returns the key of the metadata record that holds a queue's new ID while the queue with the given name is
-// being restored from a backup.
+// RestoringKey returns the key of the marker record for a restore of the named queue from a backup. The record holds the
+// queue's new ID during the restore.
 func RestoringKey(name string) string { return "restoring." + nameHash(name) }
 
 // RestoredConfig returns the stream configuration for restoring a queue under a new ID and name. The stream's name has the

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// HeaderForwarded names the header that marks a message that a consumer group forwarded to another queue. Such a message is
+// HeaderForwarded is the header that a consumer group adds when it forwards a message to another queue. Such a message is
 // not forwarded again, which prevents forwarding loops.
 const HeaderForwarded = "Dms-Forwarded"
 
@@ -75,8 +75,7 @@ func (g *Group) SetRouting(r dms.Routing) {
 // messages).
 func (r *Record) HasTargets() bool { return countTargets(r.Groups) > 0 }
 
-// Forwards reports whether any consumer group of the queue is configured so that it may forward copies of messages to a
-// queue.
+// Forwards reports whether any consumer group of the queue has a target that may forward copies of messages to a queue.
 func (r *Record) Forwards() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Routing().Target.Forwards() })
 }
@@ -96,8 +95,9 @@ func countTargets(groups []Group) (n int) {
 	return n
 }
 
-// CheckRoutingSize returns QuotaExceeded if the queue's consumer groups use filters, push targets or delivery policies, and
-// their JSON exceeds dms.MaxRoutingBytes. The size is limited because every change of r is sent to all nodes.
+// CheckRoutingSize returns QuotaExceeded if the JSON of the queue's consumer groups exceeds dms.MaxRoutingBytes. The limit
+// applies only if a group has a filter, a push target or a delivery policy. The size is limited because every change of r is
+// sent to all nodes.
 func (r *Record) CheckRoutingSize() error {
 	if r.HasRouting() && len(streams.JSON(r.Groups)) > dms.MaxRoutingBytes {
 		return dms.Errorf(dms.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", dms.MaxRoutingBytes)

@@ -33,11 +33,11 @@ type Activity struct {
 	OpenKeys     int   `json:"o,omitempty"` // number of FIFO keys whose next message can be delivered now
 	ClosedKeys   int   `json:"c,omitempty"` // number of FIFO keys whose next message cannot be delivered now
 	BlockedKeys  int   `json:"b,omitempty"`
-	BlockedSince int64 `json:"s,omitempty"` // earliest first delivery of a failed message that blocks a FIFO key, in Unix milliseconds
+	BlockedSince int64 `json:"s,omitempty"` // lowest first-delivery time among the failed messages that block FIFO keys, in Unix milliseconds
 	LastFailure  int64 `json:"f,omitempty"`
 }
 
-// AddActivity adds l's counts of delayed and retrying messages, and of FIFO keys by state, to a. It ignores messages with a
+// AddActivity adds l's counts to a: delayed messages, retrying messages, and FIFO keys by state. It ignores messages with a
 // sequence number below first. now is in Unix milliseconds.
 func (l *Line) AddActivity(a *Activity, now int64, first uint64) {
 	a.LastFailure = max(a.LastFailure, l.lastFailure.At)
@@ -122,7 +122,7 @@ func (l *Line) keyHeads(first uint64) iter.Seq[*message] {
 		if !l.ordered {
 			return
 		}
-		unread := make(map[uint64]*message) // by key, the first message beyond the read position; orderedKeys may lack it
+		unread := make(map[uint64]*message) // each key's first message beyond the read position; orderedKeys may lack these messages
 		for _, seq := range l.ahead {
 			if m := l.tracked[seq]; seq >= first && unread[m.key] == nil {
 				unread[m.key] = m

@@ -15,19 +15,19 @@ type backlogs struct {
 	messages uint64
 }
 
-// backlogThresholds decides when a Line saves memory by keeping a message group key's further messages only as sequence ranges,
-// instead of one entry each. Both thresholds must be reached.
+// backlogThresholds decides when a message group key starts a backlog. A backlog saves memory: it holds the key's further
+// messages as sequence ranges instead of one entry each. It starts only when both thresholds are reached.
 type backlogThresholds struct {
-	tracked int // number of messages in memory, over all keys, from which further ones may be kept as ranges
-	perKey  int // number of waiting messages of one key from which its further ones may be kept as ranges
+	tracked int // threshold for the number of messages in memory, over all keys
+	perKey  int // threshold for the number of waiting messages of one key
 }
 
 // HasBacklog reports whether any group key has waiting messages that are kept only as sequence ranges.
 func (l *Line) HasBacklog() bool { return l.backlogs.runs > 0 }
 
-// joinsBacklog reports whether the next message with the given message group key is kept only in that key's compact sequence
-// ranges (its backlog), instead of getting its own entry. This leaves memory for reading ahead to other keys, so it is never
-// done in a queue without keys.
+// joinsBacklog reports whether the next message of the given group key goes into the key's backlog (compact sequence ranges)
+// instead of getting its own entry. Backlogs leave memory for reading ahead to other keys, so a queue without keys has no
+// backlog.
 func (l *Line) joinsBacklog(key uint64) bool {
 	return l.backlogs.byKey[key] != nil || l.keyed && len(l.tracked) >= min(l.thresholds.tracked, l.Room()/2) && l.waitingBefore(key, l.read) >= l.thresholds.perKey
 }
@@ -44,9 +44,9 @@ func (l *Line) waitingBefore(key, seq uint64) int {
 	return 0
 }
 
-// refillFromBacklogs takes waiting messages that are kept only as sequence ranges, and gives them their own entries so that
-// they can be delivered. It does so for each message group key that has few such entries left. batch is the number of messages
-// that the next delivery needs.
+// refillFromBacklogs moves waiting messages from backlogs (compact sequence ranges) to individual entries, so that they can
+// be delivered. It refills each message group key that has few entries left. batch is the number of messages that the next
+// delivery needs.
 func (l *Line) refillFromBacklogs(batch int) {
 	for key, runs := range l.backlogs.byKey {
 		// A FIFO group skips the capacity check: a key has only one batch in flight, so it never needs more entries than

@@ -2,16 +2,17 @@ package line
 
 import "math/bits"
 
-// SetBackoff sets the function that computes the redelivery delay after a visibility timeout that counts as a failed
-// attempt. delay receives the message's number of failures, including that timeout, and returns milliseconds. A nil delay
-// means immediate redelivery. The resulting redelivery times are persisted, but this setting is not.
+// SetBackoff sets the function that computes the redelivery delay after a visibility timeout. The function applies only if
+// the timeout counts as a failed attempt. delay receives the message's number of failures, including that timeout, and
+// returns milliseconds. A nil delay means immediate redelivery. The resulting redelivery times are persisted, but this
+// setting is not.
 func (l *Line) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
 
 // PreferFresh sets whether Next returns never-delivered messages before all others. The setting is not persisted.
 func (l *Line) PreferFresh(on bool) { l.preferFresh = on }
 
-// backOff applies the retry backoff to o, a pending operation that requeues the timed-out messages of batch b. It requeues
-// the messages that need a delay itself, with one operation per failure count. It returns o with only the other messages,
+// backOff applies the retry backoff to o, a pending operation that requeues the timed-out messages of batch b. If messages
+// need a delay, backOff requeues them with one new operation per failure count. It returns o with only the other messages,
 // for the caller to apply.
 func (l *Line) backOff(b *batch, o Op, now int64) Op {
 	if l.backoff == nil {
@@ -50,8 +51,8 @@ func (o Op) only(places uint16) Op {
 // ended.
 func (l *Line) HasDelayed() bool { return l.has(delayed) }
 
-// NotePaced records that a delivery subject to the group's rate limit took place at now, in Unix milliseconds. The latest
-// such time is persisted, so that a node that takes over the queue knows when the next delivery is allowed.
+// NotePaced records a delivery under the group's rate limit. now is the delivery time in Unix milliseconds. The latest such
+// time is persisted, so that a node that takes over the queue knows when the next delivery is allowed.
 func (l *Line) NotePaced(now int64) { l.paced, l.pacedUnsaved = max(l.paced, now), true }
 
 // Paced returns the time of the latest delivery that was subject to the group's rate limit, in Unix milliseconds, or 0 if

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// The coordinator limits how many messages a Line tracks in memory. Messages that were read but never delivered can be
-// evicted. The state is then the same as after a journal replay, and they are read again later.
+// The queue coordinator limits how many messages a Line tracks in memory. Messages that were read but never delivered can be
+// evicted. The state is then the same as after a journal replay, and the evicted messages are read again later.
 
 // Approximate heap sizes, in bytes, of a Line and of each item that it holds. Footprint uses them to estimate memory use.
 const (
@@ -17,8 +17,7 @@ const (
 	runCost     = 24
 	batchCost   = 200
 
-	// EntryCost is the approximate memory, in bytes, that a Line needs for one message whose message group key no other message
-	// shares.
+	// EntryCost is the approximate memory, in bytes, that a Line needs for one message with a unique message group key.
 	EntryCost = messageCost + keyCost + 2*slotCost
 )
 
@@ -152,7 +151,7 @@ func (l *Line) ForgetBatches() {
 	}
 }
 
-// Compact frees the memory that maps and slices keep from a time when they were much larger.
+// Compact frees the excess capacity of maps and slices that have shrunk a lot.
 func (l *Line) Compact() {
 	if l.window.slots <= 2*l.slotsInUse()+32 {
 		return

@@ -126,16 +126,15 @@ func (l *Line) Knows(id uint64) bool {
 	return false
 }
 
-// First reports whether message seq is in flight in batch id, and no earlier message of that batch with the same message group
-// key is still in flight.
+// First reports whether message seq is the first in-flight message of its message group key in batch id.
 func (l *Line) First(id, seq uint64) bool {
 	m := l.firstOfKey(id, seq)
 	return m != nil && m.seq == seq
 }
 
 // CanSettleUnknown reports whether message seq can be acknowledged although l does not know batch id, in which it was
-// delivered. The group must be non-FIFO, and the message must be waiting for delivery. Unknown batches come from an earlier
-// DMS version, or from a node that crashed before saving the delivery.
+// delivered. It returns true only if the group is non-FIFO and the message is waiting for delivery. Unknown batches come
+// from an earlier DMS version, or from a node that crashed before saving the delivery.
 func (l *Line) CanSettleUnknown(id, seq uint64) bool {
 	m := l.tracked[seq]
 	return !l.ordered && m != nil && m.batch == nil && !l.isExhausted(m) && !l.Knows(id)
@@ -162,8 +161,8 @@ func (l *Line) SettleAs(id, seq uint64, o Outcome) {
 	}
 }
 
-// Fail records that the client reported the delivery of message seq in batch id as failed. The message can be redelivered at
-// time from, in Unix milliseconds.
+// Fail records a client's failure report for message seq in batch id. The message can be redelivered at time from, in Unix
+// milliseconds.
 func (l *Line) Fail(id, seq uint64, from int64, reason string) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Charged: bit, Told: bit, From: from, Reason: reason})
@@ -178,8 +177,8 @@ func (l *Line) Return(id, seq uint64) {
 	}
 }
 
-// Release requeues message seq, which is in flight in batch id, at the client's request, without counting a failed attempt.
-// The message can be redelivered at time from, in Unix milliseconds.
+// Release requeues the in-flight message seq of batch id at the client's request. It counts no failed attempt. The message
+// can be redelivered at time from, in Unix milliseconds.
 func (l *Line) Release(id, seq uint64, from int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Told: bit, From: from})
@@ -203,7 +202,8 @@ func (l *Line) ReturnBatch(id uint64) {
 	}
 }
 
-// Extend makes the visibility timeout of message seq, which is in flight in batch id, expire at until (Unix milliseconds).
+// Extend sets a new visibility deadline for the in-flight message seq of batch id. until is the deadline in Unix
+// milliseconds.
 func (l *Line) Extend(id, seq uint64, until int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opExtend, Batch: b.id, Places: bit, Until: until})

@@ -2,8 +2,8 @@ package line
 
 import "slices"
 
-// Tick advances l's clock to now, in Unix milliseconds. It requeues deliveries whose visibility timeout has expired, with
-// the given failure reason, and makes messages deliverable whose delay has ended.
+// Tick advances l's clock to now, in Unix milliseconds. It requeues deliveries whose visibility timeout has expired, and
+// records reason as their failure reason. Messages become deliverable if their delay has ended.
 func (l *Line) Tick(now int64, reason string) {
 	l.now = now
 	l.pruneEnded()
@@ -29,8 +29,8 @@ func (l *Line) Tick(now int64, reason string) {
 	l.endDelays(now)
 }
 
-// A batch with nothing in flight is kept only to respond to retried requests and to reject its used receipt handles.
-// minEnded is how many of the latest such batches are kept until their handles expire; older ones are kept for keepEnded
+// A batch has ended when it has nothing in flight. A Line keeps ended batches only to respond to retried requests and to
+// reject used receipt handles. The latest minEnded batches stay until their handles expire. Older ones stay for keepEnded
 // milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetRoom has lowered the Line's memory
 // capacity.
 const (
@@ -127,9 +127,10 @@ func (b *batch) lastDeadline() int64 {
 	return last
 }
 
-// failedOnTimeout returns which of the timed-out messages in over count as failed attempts. In both masks, bit i stands for
-// message i of batch b. In a FIFO group without SQS semantics only the first message of each message group key counts, because
-// the client never got to the others. seen collects the keys already met, across all batches of one consume response.
+// failedOnTimeout returns a mask of the messages whose timeout counts as a failed attempt. The mask "over" selects all
+// timed-out messages. In both masks, bit i stands for message i of batch b. In a FIFO group without SQS semantics only the
+// first message of each message group key counts, because the client never got to the others. seen collects the keys already
+// met, across all batches of one consume response.
 func (l *Line) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
 	if !l.ordered || l.perMessage {
 		return over
@@ -187,8 +188,8 @@ type Dying struct {
 // Buried records that message seq has been stored as a dead letter, so the consumer group has finished with it.
 func (l *Line) Buried(seq uint64) { l.finishWaiting(seq, DeadLettered) }
 
-// GiveUpOnly is a value for SetLimit, the maximum number of delivery attempts, that is too high to be reached. With it, a
-// message is dead-lettered only by an explicit call of GiveUp.
+// GiveUpOnly is an attempt limit for SetLimit that no message can reach. With this limit, only a call of GiveUp dead-letters
+// a message.
 const GiveUpOnly = 1 << 30
 
 // GiveUp fails the delivery of message seq in batch id permanently: the message will be dead-lettered regardless of its

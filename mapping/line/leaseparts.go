@@ -16,7 +16,7 @@ const (
 
 func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStride }
 
-// parts yields, in order, the batches of up to 16 messages into which one call of Lease split its messages. id is the ID of
+// parts yields the batches of one Lease call in order. Lease splits its messages into batches of up to 16. id is the ID of
 // any of these batches. Batches that are no longer in memory are skipped.
 func (l *Line) parts(id uint64) iter.Seq[*batch] {
 	return func(yield func(*batch) bool) {
@@ -28,8 +28,8 @@ func (l *Line) parts(id uint64) iter.Seq[*batch] {
 	}
 }
 
-// firstOfKey returns the first in-flight message that was delivered together with message seq, under batch ID id, and has
-// the same message group key. That may be message seq itself. It returns nil if that delivery of seq is no longer in flight.
+// firstOfKey returns the first in-flight message with the same message group key as message seq. It searches the messages
+// delivered under batch ID id, including seq. It returns nil if seq is no longer in flight under that ID.
 func (l *Line) firstOfKey(id, seq uint64) *message {
 	own, bit := l.find(id, seq)
 	if bit == 0 || own.inFlight&bit == 0 {
@@ -46,8 +46,8 @@ func (l *Line) firstOfKey(id, seq uint64) *message {
 	return nil
 }
 
-// timeOut requeues the messages delivered under batch ID id whose visibility timeout has expired at now (Unix milliseconds).
-// reason is recorded as their failure reason.
+// timeOut requeues the timed-out messages that were delivered under batch ID id, and records reason as their failure reason.
+// now is in Unix milliseconds.
 func (l *Line) timeOut(id uint64, now int64, reason string) {
 	seenKeys := make(map[uint64]bool, 1)
 	for b := range l.parts(id) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 )
 
-// firstKnownBatch separates real batch IDs from placeholders. Migrate assigns IDs below this value to deliveries made by
-// earlier DMS versions whose real batch ID is unknown.
+// firstKnownBatch separates real batch IDs from placeholders. A delivery from an earlier DMS version may have no known batch
+// ID. Migrate then assigns an ID below this value.
 const firstKnownBatch = 1 << 32
 
 // EarlierState is the consumer-group state that DMS releases up to commit ca962f0 stored.

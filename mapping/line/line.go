@@ -10,8 +10,8 @@ import (
 // one.
 const MaxKnown = 120_000
 
-// keepEnded is how many milliseconds a partly unacknowledged batch is kept after its visibility deadline. Otherwise a
-// node with a slow clock could accept its expired receipt handles.
+// keepEnded is how many milliseconds a partly unacknowledged batch is kept after its visibility deadline. Otherwise a node
+// with a slow clock could accept the batch's expired receipt handles.
 const keepEnded = 60_000
 
 // Line is the state of one consumer group in one stream: the ranges of messages that are settled (acknowledged or otherwise
@@ -36,7 +36,7 @@ type Line struct {
 	now       int64 // time passed to the latest Tick or Next, in Unix milliseconds
 	lists     [listCount]messageHeap
 	ring      keyRing
-	ticket    int64 // latest number given to a requeued message to fix its place in the retry order
+	ticket    int64 // last position in the retry order that was assigned to a requeued message
 	retryOwed bool  // retries were passed over, so the next batch takes them before never-delivered messages
 	peer      *Line // the group's other Line, or nil: one tracks queue messages, the other redriven dead letters
 	redriven  bool  // this Line tracks redriven dead letters rather than the queue's own messages
@@ -84,14 +84,14 @@ type message struct {
 	firstDelivered int64  // time of the first delivery, in Unix milliseconds; 0 if never delivered
 	failures       int
 	reason         string // reason for the last failure
-	exempt         int    // number of failures that do not count towards dead-lettering, because they predate its activation
+	exempt         int    // number of failures from before dead-lettering was enabled; the attempt limit ignores them
 	stored         int64  // when the message was stored in the stream, in Unix milliseconds; 0 if unknown
 
 	ticket  int64 // place in the retry order (lower became available earlier); 0 if the message was never requeued
 	rank    int64 // sort key in the message's heap: the due time if delayed, the place in the retry order if retried, else 0
 	index   int32 // position in the messageHeap that holds the message
 	list    listID
-	strikes uint8 // how often the message failed, was released or timed out, up to promptStrikes+1; lowers its priority
+	strikes uint8 // number of failures, releases and timeouts, at most promptStrikes+1; strikes lower the message's priority
 }
 
 // orderedKey holds the waiting and in-flight messages of one FIFO group key.
@@ -110,8 +110,8 @@ type batch struct {
 	inFlight         uint16        // bit i is set if message i of the batch is in flight
 	requeued         uint16        // bit i is set if message i of the batch was requeued
 	reported         uint16        // bit i is set if message i of the batch was reported as failed, or released, by the client
-	late             uint16        // bit i: message i timed out, which counts as a failure once the client is known to have received the batch
-	lateReason       string        // failure reason for timeouts that occurred before the client was known to have received the batch
+	late             uint16        // bit i is set if message i timed out; the failure counts once the batch is marked as received
+	lateReason       string        // failure reason for the timeouts in the late mask
 	withdrawn        uint16        // bit i is set if message i of the batch was removed by Withdraw while in flight
 	received         bool
 	keepUntil        int64 // when the finished batch may be dropped from memory, in Unix milliseconds; 0 while in flight
@@ -292,13 +292,14 @@ func (l *Line) KeyWaits(key uint64) bool {
 // Keyed reports whether any message that l has seen so far had a group key (like an SQS MessageGroupId).
 func (l *Line) Keyed() bool { return l.keyed }
 
-// Full reports whether l holds as many messages in memory as it may, so that the caller should stop reading from the stream.
+// Full reports whether l has reached its capacity for messages in memory. The caller should then stop reading from the
+// stream.
 func (l *Line) Full() bool {
 	return l.AtLimit() || l.Tracked() >= l.Room()
 }
 
-// AtLimit reports whether a fixed limit on the number of messages in memory (MaxKnown or MaxBacklog) is reached, so that
-// raising the capacity with SetRoom would not help.
+// AtLimit reports whether l has reached MaxKnown or MaxBacklog, the fixed limits on messages in memory. Raising the capacity
+// with SetRoom then does not help.
 func (l *Line) AtLimit() bool {
 	return len(l.tracked)+l.backlogs.runs >= MaxKnown || l.backlogs.messages >= MaxBacklog
 }
@@ -310,8 +311,8 @@ type View struct {
 	Failures int    `json:"failures,omitempty"`
 }
 
-// Views returns, in all, the in-flight and failed messages in sequence order. done holds the sequence ranges that the group
-// finished out of order, after its first pending message.
+// Views returns the in-flight and failed messages in sequence order. done holds the sequence ranges that the group finished
+// out of order, after its first pending message.
 func (l *Line) Views() (all []View, done Runs) {
 	for _, m := range l.tracked {
 		if m.batch == nil && m.failures == 0 {

@@ -17,7 +17,7 @@ type Op struct {
 	Places  uint16   `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
 	Charged uint16   `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
 	Told    uint16   `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
-	Late    uint16   `json:"late,omitempty"`    // bit i: message i timed out, a failure once the client is known to have the batch
+	Late    uint16   `json:"late,omitempty"`    // bit i is set if message i timed out; the failure counts once the batch is marked as received
 	Ended   uint16   `json:"ended,omitempty"`
 	Reached bool     `json:"reached,omitempty"`
 	From    int64    `json:"from,omitempty"` // earliest time of redelivery, in Unix milliseconds
@@ -95,8 +95,8 @@ func (l *Line) Unsaved() []Op {
 	return ops
 }
 
-// withoutSettled returns ops without the operations of batches that were both delivered and completely finished since the
-// state was last saved. Only the sequence numbers of those messages need to be stored, so it adds them to l.skipped.
+// withoutSettled removes a batch's operations from ops if the batch was both delivered and completely finished since the
+// last save. Only the sequence numbers of such a batch need to be stored, so withoutSettled adds them to l.skipped.
 func (l *Line) withoutSettled(ops []Op) []Op {
 	settled := make(map[uint64]bool)
 	for _, o := range ops {
@@ -411,8 +411,8 @@ func (m *message) state() Op {
 // stored page of the journal (the stored log of consumer-group state changes).
 const maxMerged = 1000
 
-// appendState appends state, the operation that restores one message's failures and delay, to the snapshot ops. Consecutive
-// messages that failed together share one operation, and so one copy of their failure reason.
+// appendState appends one operation to the snapshot ops. That operation (state) restores one message's failures and delay.
+// Consecutive messages that failed together share one operation, and so one copy of their failure reason.
 func appendState(ops []Op, state Op) []Op {
 	last := &ops[len(ops)-1]
 	if last.Do != opMessageState || len(last.Seqs) == maxMerged || (last.Keys == nil) != (state.Keys == nil) || last.Count != state.Count ||

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Every message gets one outcome, such as Acknowledged or Expired, when the consumer group finishes with it. The totals per
-// outcome are added to every write to the journal (the stored log of consumer-group state changes) that finishes messages.
-// When the journal is replayed, each finished message counts as Unknown until the next stored totals correct that. Only
-// messages finished by a node that wrote no totals stay Unknown.
+// Every message gets one outcome, such as Acknowledged or Expired, when the consumer group finishes with it. The journal is
+// the stored log of consumer-group state changes. If a journal write finishes messages, it includes the totals per outcome.
+// During a replay, a finished message counts as Unknown until the next stored totals replace the counts. Only messages
+// finished by a node that wrote no totals stay Unknown.
 
 // Outcome is the way in which a consumer group finished with a message, such as acknowledgement or expiry. Its numeric value
 // is an index into Counts, which is persisted.
@@ -46,14 +46,13 @@ type Tally struct {
 	// Unsure means that the sequence number of the consumer group's first message is unknown: messages missing from the
 	// front of the stream may have been removed before the group was created.
 	Unsure bool `json:"unsure,omitempty"`
-	// Shared means that the stream also holds other consumer groups' messages, so the length of a sequence range is not a
-	// count of this group's messages. A range whose outcome was not recorded then sets Partial, which marks the totals as
-	// incomplete.
+	// Shared means that the stream also holds other consumer groups' messages, so the length of a sequence range is not a count
+	// of this group's messages. If a range has no recorded outcome, the Line then sets Partial to mark the totals as incomplete.
 	Shared  bool `json:"shared,omitempty"`
 	Partial bool `json:"partial,omitempty"`
 
-	// Spared is the sequence number of the last message that the group passed over because it started at the end of the
-	// queue by default, or 0 if there is none. The messages up to that number do not count as consumed by the group.
+	// Spared applies to a group that started at the end of the queue by default. It is the sequence number of the last message
+	// before that start, or 0 if there is none. The messages up to that number do not count as consumed by the group.
 	Spared uint64 `json:"spared,omitempty"`
 
 	FilterErrors uint64 `json:"filter_errors,omitempty"`
@@ -68,8 +67,8 @@ func (t Tally) SinceSeek() (c Counts) {
 	return c
 }
 
-// maxExpected limits how many sequence ranges of redriven messages (dead letters sent back to the group) Line.Expect
-// remembers for the group's statistics. Messages in further ranges are counted only after they have been read.
+// maxExpected limits the sequence ranges that Line.Expect keeps for the group's statistics. The ranges hold redriven
+// messages (dead letters sent back to the group). Messages in further ranges are counted only after they have been read.
 const maxExpected = 1000
 
 // ledger holds a consumer group's outcome counters (messages acknowledged, expired and so on) and the in-memory state that
@@ -105,8 +104,8 @@ func (l *Line) OpenTally(first uint64, sure, spare bool) {
 	l.ledger.Tally, l.ledger.open, l.ledger.unsaved = t, true, true
 }
 
-// Spared returns the sequence number of the last message that the group passed over, without consuming it, because the group
-// started at the end of the queue by default. It returns 0 if there is none.
+// Spared returns the sequence number of the last message before the group's start, if the group started at the end of the
+// queue by default. The group has not consumed that message. Spared returns 0 if there is no such message.
 func (l *Line) Spared() uint64 { return l.ledger.Spared }
 
 // OpenSharedTally starts the outcome counters (messages acknowledged, expired and so on) of a Line that tracks redriven dead
@@ -296,8 +295,8 @@ func (g *ledger) add(r Run, o Outcome) {
 	}
 }
 
-// afterSeek returns the outcome counters (messages acknowledged, expired and so on) as they must be after the group's read
-// position is reset to sequence number floor+1.
+// afterSeek returns the outcome counters (messages acknowledged, expired and so on) for a group whose read position has just
+// been reset to sequence number floor+1.
 func (g ledger) afterSeek(floor uint64) ledger {
 	g.AtSeek, g.Counted, g.Spared, g.Unsure, g.unsaved = g.Total, floor, 0, false, true
 	return g

@@ -1,14 +1,15 @@
 package line
 
 // A consumer group that pushes to an HTTP endpoint limits the rate of retries separately from that of first attempts. Its
-// Lines use GiveUpOnly as their attempt limit, and schedule every message that has failed in the retry list.
+// Lines use GiveUpOnly as their attempt limit, and put every failed message in the retry list.
 
 // hasFailed reports whether an attempt to deliver the message has failed, even one that only set a retry time and did not
 // raise the failure count. It uses only persisted fields, so the result survives a reload of the state.
 func (m *message) hasFailed() bool { return m.failures > 0 || m.notBefore != 0 }
 
-// NextOf returns the sequence number of at most one message to deliver at now (Unix milliseconds). It picks a message that
-// has failed before if retries is true, and one that has not otherwise. The result is empty if no such message is ready.
+// NextOf returns the sequence number of at most one message to deliver at now (Unix milliseconds). If retries is true, it
+// picks a message that has failed before. Otherwise it picks a message that has never failed. The result is empty if no such
+// message is ready.
 func (l *Line) NextOf(now int64, retries bool) []uint64 {
 	if retries {
 		return l.nextFrom(now, 1, retry)

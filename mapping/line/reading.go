@@ -13,13 +13,13 @@ func (l *Line) nextUnsettled(seq uint64) uint64 {
 	return next
 }
 
-// Read adds the stream's next message, with sequence number seq and group key hash key (0 for none). wanted is false if
-// the group's filter rejects the message. Sequence numbers skipped since the previous message are marked as finished: those
-// messages have expired or are not for this group.
+// Read adds the stream's next message to l. seq is its sequence number, and key is its group key hash (0 for none). wanted
+// is false if the group's filter rejects the message. Sequence numbers skipped since the previous message are marked as
+// finished: those messages have expired or are not for this group.
 func (l *Line) Read(seq, key uint64, wanted bool) { l.ReadDelayed(seq, key, wanted, 0) }
 
-// ReadDelayed adds the stream's next message to l, as Read does, for a FIFO message that must not be delivered before due
-// (Unix milliseconds). A due of 0 means no delay.
+// ReadDelayed adds the stream's next message to l, as Read does. It is for delayed FIFO messages: due is the earliest
+// delivery time in Unix milliseconds. A due of 0 means no delay.
 func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	if seq <= l.read {
 		return
@@ -62,8 +62,8 @@ func (l *Line) ReadTo(last uint64) {
 	l.skip(at, last, unread)
 }
 
-// reachTracked is called when reading the stream reaches message seq. It reports whether l already had that message from
-// saved state. In a FIFO group, such a message becomes deliverable only with this call.
+// reachTracked is called when the stream read position reaches message seq. It reports whether l already had that message
+// from saved state. In a FIFO group, such a message becomes deliverable only with this call.
 func (l *Line) reachTracked(seq uint64) bool {
 	if len(l.ahead) == 0 || l.ahead[0] != seq {
 		return false
@@ -75,8 +75,8 @@ func (l *Line) reachTracked(seq uint64) bool {
 	return true
 }
 
-// skip marks the messages in the sequence range [from, to], which the group will not receive, as finished with outcome o.
-// The change need not be persisted immediately, because a node that takes over the queue would skip them again.
+// skip finishes the messages in the sequence range [from, to] with outcome o. The group will not receive them. The change
+// need not be persisted immediately, because a node that takes over the queue would skip them again.
 func (l *Line) skip(from, to uint64, o Outcome) {
 	if from > to {
 		return

@@ -18,7 +18,8 @@ func Link(live, redriven *Line) {
 
 // BlocksPeer reports whether l tracks a FIFO group's redriven messages (dead letters sent back to the group) and has no
 // memory capacity to read more of them. The unread ones could have any message group key, so the caller must not deliver the
-// queue's own messages while some may exist. In this state l.Next no longer gives the queue's own messages priority.
+// queue's own messages while unread redriven messages may exist. In this state l.Next no longer gives the queue's own
+// messages priority.
 func (l *Line) BlocksPeer() bool { return l.redriven && l.ordered && l.Full() }
 
 // peerLeads reports whether the next message of priority class id should come from l.peer rather than from l. l.peer is the
@@ -45,8 +46,8 @@ func (l *Line) peerBlocks(key uint64) bool {
 	return k != nil && (l.peer.redriven || len(k.inFlight) > 0)
 }
 
-// correctKey sets the message group key of message seq, which was loaded from saved state and is only now read from the stream.
-// This is needed because earlier DMS versions saved redriven messages without their keys.
+// correctKey sets the message group key of message seq when the message is read from the stream. A message loaded from saved
+// state may lack its key, because earlier DMS versions saved redriven messages without keys.
 func (l *Line) correctKey(seq, key uint64) {
 	m := l.tracked[seq]
 	if m == nil || m.key == key || !l.ordered {

@@ -36,8 +36,9 @@ func (l *Line) Next(now int64, most int) []uint64 {
 	return l.nextFrom(now, most, prompt, fresh, retry)
 }
 
-// nextFrom selects messages to deliver from the lists of waiting messages named in order, and returns their sequence
-// numbers. most is the maximum number to select. It returns nil if delivery is paused or no message is ready.
+// nextFrom returns the sequence numbers of the messages to deliver. The parameter "order" names the lists of waiting
+// messages to search, and "most" limits the number of results. nextFrom returns nil if delivery is paused or no message is
+// ready.
 func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
 	if l.Held(now) {
 		return nil
@@ -65,8 +66,8 @@ func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
 	return seqs
 }
 
-// prepare readies l for selecting a batch whose maximum size is most. It ends the delays that have expired at now (Unix
-// milliseconds), and gives entries to waiting messages that were kept only as sequence ranges.
+// prepare readies l for selecting a batch. most is the maximum batch size. prepare ends the delays that have expired at now
+// (Unix milliseconds), and gives entries to waiting messages that were kept only as sequence ranges.
 func (l *Line) prepare(now int64, most int) {
 	l.now = now
 	l.endDelays(now)
@@ -122,7 +123,7 @@ func (l *Line) retriesWait() bool { return l.has(retry) || l.peer != nil && l.pe
 // messages from the stream, or retries alone would fill the next batches.
 func (l *Line) NeedsFresh() bool { return l.retriesWait() && !l.has(fresh) }
 
-// reschedule recomputes the place of message m, or of its FIFO key, in the delivery order after the state of m has changed.
+// reschedule updates the delivery order after the state of message m has changed. It repositions m or m's FIFO key.
 func (l *Line) reschedule(m *message) {
 	if !l.ordered {
 		l.enlist(m)
@@ -165,8 +166,8 @@ func (l *Line) keyChanged(key uint64, k *orderedKey) {
 	}
 }
 
-// classify returns the list of waiting messages in which m belongs, and m's sort key in that list. Equal keys are ordered by
-// sequence number. It returns unlisted if m is in flight or has exhausted its attempts.
+// classify returns the list of waiting messages in which m belongs, and m's sort key in that list. Messages with equal sort
+// keys are ordered by sequence number. classify returns unlisted if m is in flight or has exhausted its attempts.
 func (l *Line) classify(m *message) (listID, int64) {
 	switch {
 	case m.batch != nil || l.isExhausted(m):
@@ -209,8 +210,8 @@ func (l *Line) unlist(m *message) {
 	m.list, m.rank = unlisted, 0
 }
 
-// endDelays makes messages deliverable whose delay ends by the given time (Unix milliseconds), which must not be after
-// l.now.
+// endDelays makes delayed messages deliverable if they are due by the given time (Unix milliseconds). The caller must not
+// pass a time after l.now.
 func (l *Line) endDelays(by int64) {
 	for l.has(delayed) && l.lists[delayed][0].rank <= by {
 		m := l.lists[delayed][0]
@@ -221,9 +222,8 @@ func (l *Line) endDelays(by int64) {
 	}
 }
 
-// noteRequeue updates the retry order of a requeued message. strike means that the message itself failed, was released or
-// timed out, which moves m to the back of that order. Otherwise m was requeued through no failure of its own and keeps its
-// position, ahead of any message that caused the requeue.
+// noteRequeue updates the position of the requeued message m in the retry order. strike means that m failed, was released or
+// timed out; m then moves to the back. Otherwise m keeps its position, ahead of any message that caused the requeue.
 func (l *Line) noteRequeue(m *message, strike bool) {
 	if strike {
 		m.strikes = min(m.strikes, promptStrikes) + 1

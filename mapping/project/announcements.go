@@ -7,9 +7,9 @@ import (
 	"dms/mapping/dms"
 )
 
-// The leader of the control bucket (the project's key-value store of metadata) broadcasts every record that it stores.
-// Caching these broadcasts, called announcements, saves reading a record that has just changed. An announcement can be lost,
-// so the cache may be stale; a write based on a stale revision fails its compare-and-set.
+// The leader of the control bucket (the project's key-value store of metadata) broadcasts every record that it stores. Each
+// node caches these broadcasts, called announcements, so that it need not read a record that has just changed. An
+// announcement can be lost, so the cache may be stale; a write based on a stale revision fails its compare-and-set.
 
 const (
 	maxAnnouncements     = 1024    // maximum number of broadcast queue records that a node caches per project
@@ -25,7 +25,7 @@ type announcementCache struct {
 	bytes   int       // total size of the cached queue records, in bytes
 	latest  time.Time // when the latest broadcast of a changed queue record arrived
 	newest  uint64    // highest revision of any queue record received so far
-	dropped uint64    // no queue record evicted from this cache had a higher revision than this
+	dropped uint64    // upper bound on the revisions of the evicted queue records
 }
 
 type announcement struct {
@@ -56,7 +56,7 @@ func (a *announcementCache) get(id dms.QueueID) (last announcement, ok bool) {
 	return last, ok && time.Since(last.received) < announcementTTL
 }
 
-// size returns the total bytes of the cached queue records. It first frees them if all have expired.
+// size returns the total bytes of the cached queue records. If all records have expired, size frees them first.
 func (a *announcementCache) size() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()

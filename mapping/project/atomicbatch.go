@@ -52,9 +52,9 @@ func (t *atomicBatch) store(ctx context.Context) {
 	}
 }
 
-// storeOneByOne publishes each message of the batch individually. If the request has an Idempotency-Key, the first message
-// must be stored first, because it reserves that key. Until then the other messages are not published, and get the first
-// one's error.
+// storeOneByOne publishes each message of the batch individually. With an Idempotency-Key, it waits until the first message
+// is stored, because that message reserves the key. If the first message fails, the others get its error and are not
+// published.
 func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 	if first := t.out[0]; first.fingerprint != "" && !first.Stored {
 		if t.s.StoreEach(ctx, t.out[:1]); !first.Stored {
@@ -68,7 +68,7 @@ func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 }
 
 // publish publishes or republishes the batch, and waits for JetStream's response to this or an earlier attempt. The response
-// describes the batch's last message. It is decoded into the value that into points to, unless into is nil.
+// describes the batch's last message. The parameter "into" receives the decoded response, and may be nil.
 func (t *atomicBatch) publish(ctx context.Context, into any) error {
 	if t.call == nil {
 		t.call = t.s.Calls.Expect()

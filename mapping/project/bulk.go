@@ -14,7 +14,7 @@ import (
 )
 
 // Bulk is a large send request that is stored as one atomic batch. Its message IDs are computed from the batch's ID and each
-// message's position, so the messages need no ID header. It requires version 6 of the DMS data format.
+// message's position, so the messages need no ID header. Bulk sends require version 6 of the DMS data format.
 type Bulk struct {
 	Messages []*Outgoing
 	id       layout.BatchID
@@ -22,8 +22,8 @@ type Bulk struct {
 }
 
 // NewBulk prepares the messages of a large send request for StoreBulk. req must satisfy CanShareID and have more than
-// dms.MaxBatch messages. fingerprint is the content hash RequestOf(req). The whole batch gets one deduplication ID, the same
-// that StoreShared would use.
+// dms.MaxBatch messages. fingerprint is the content hash RequestOf(req). The whole batch gets one deduplication ID.
+// StoreShared would use the same ID.
 func NewBulk(q *Queue, req dms.Send, fingerprint string) *Bulk {
 	b := &Bulk{Messages: make([]*Outgoing, len(req.Messages)), id: layout.NewBatchID(time.Now()), key: req.Key}
 	untagged := layout.MessageSubject(q.Ref.Queue, nil)

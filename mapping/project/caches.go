@@ -18,8 +18,8 @@ const (
 	queueCost    = 1 << 10
 	tagSetCost   = 256
 	tagCountCost = 400
-	// smallRecord is the size in bytes up to which a queue's metadata record stays cached under memory pressure. Rereading
-	// it would cost more than evicting it saves.
+	// smallRecord is a size in bytes. A queue's metadata record of at most this size stays cached under memory pressure, because
+	// the memory saved would not justify another read.
 	smallRecord = 4 << 10
 )
 

@@ -22,8 +22,8 @@ import (
 // node.
 
 const (
-	// claimTTL is how long a cluster-wide reservation of storage quota (a claim) lasts unless it is renewed, for example
-	// after its node crashes. It exceeds claimRenewal plus the time for storing one batch of a large request.
+	// claimTTL is the lifetime of a claim (a cluster-wide reservation of storage quota). A claim expires if its node stops
+	// renewing it, for example after a crash. claimTTL exceeds claimRenewal plus the time to store one batch of a large request.
 	claimTTL     = 20 * time.Second
 	claimRenewal = 5 * time.Second
 	// unclaimedRoom is the free storage quota, in bytes, above which a large request needs no cluster-wide reservation. It
@@ -116,7 +116,7 @@ func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (se
 	}
 	id := rand.Text()
 	err = q.putClaim(ctx, id, size, claimTTL, func(claimed int64) error {
-		if err := q.refresh(ctx); err != nil { // the usage must include the bytes stored under reservations that have just expired
+		if err := q.refresh(ctx); err != nil { // refresh the usage, so that it includes the bytes stored under reservations that have just expired
 			return ToError(err)
 		}
 		return q.checkClaim(size, claimed, resumed)

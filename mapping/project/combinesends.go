@@ -25,7 +25,7 @@ type sendCombiner struct {
 	waiting []*waitingSend
 
 	commit   groupCommit
-	expected int           // number of send requests that the next batch waits for, including the one that writes it
+	expected int           // number of send requests that the next batch waits for, including the batch's writer
 	gathered chan struct{} // closed when enough send requests have arrived for the next batch; nil unless a batch is waiting
 }
 
@@ -72,7 +72,7 @@ func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) b
 }
 
 // leave removes the cancelled send request p from the waiting list. If p is already part of a batch being written, leave
-// waits for that write. If p was chosen to write the next batch, leave passes the task on.
+// waits for that write. If p was chosen to write the next batch, leave chooses another writer.
 func (j *sendCombiner) leave(p *waitingSend) {
 	j.mu.Lock()
 	i := slices.Index(j.waiting, p)
@@ -127,8 +127,8 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	}
 }
 
-// gather briefly delays the next batch so that more send requests can join it. It returns when as many have arrived as the
-// previous batch predicts, or when the wait times out.
+// gather briefly delays the next batch so that more send requests can join it. It returns when the expected number of
+// requests has arrived, or when the wait times out. The expected number derives from the previous batch.
 func (j *sendCombiner) gather() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -149,8 +149,9 @@ func (j *sendCombiner) gather() {
 	j.commit.noteWait(1 + len(j.waiting))
 }
 
-// take removes from the waiting list the send requests that fit into one batch with the caller's request, own. It returns
-// all messages of that batch, the removed requests, and whether any request was left waiting for lack of room.
+// take fills one batch with the caller's send request (own) and the waiting requests that fit. It removes those requests
+// from the waiting list. It returns all messages of that batch, the removed requests, and whether any request was left
+// waiting for lack of room.
 func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitingSend, full bool) {
 	all, size := slices.Clone(own.out), own.size()
 	j.mu.Lock()
@@ -165,8 +166,8 @@ func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitin
 	return all, others, len(j.waiting) > 0
 }
 
-// OncePerBatch calls f once among all the send requests that were stored in the same atomic batch as the messages in out. If
-// out was stored on its own, f is always called. That one call has finished by the time OncePerBatch returns.
+// OncePerBatch calls f once per atomic batch, even if several send requests share the batch. out holds the messages of one
+// request. If that request was stored alone, OncePerBatch always calls f. Every caller waits until f has returned.
 func OncePerBatch(out []*Outgoing, f func()) {
 	if len(out) > 0 && out[0].batch != nil {
 		out[0].batch.Do(f)

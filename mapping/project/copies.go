@@ -12,9 +12,9 @@ import (
 	"github.com/google/uuid"
 )
 
-// This file stores copies of messages that some consumer group still needs in a separate stream, layout.AsideStream, so that
-// the queue's stream can be purged past them. The queue's journal (the stored log of consumer-group state changes) records
-// which copies are valid.
+// A message that a consumer group still needs prevents the purge of later messages. This file copies such messages to a
+// separate stream, layout.AsideStream, so that the queue's stream can be purged. The queue's journal (the stored log of
+// consumer-group state changes) records which copies are valid.
 
 // ErrNoCopy means that neither the nearest replica nor the leader of layout.AsideStream has the requested message. That
 // stream holds copies of still-needed messages that were purged from their queues.

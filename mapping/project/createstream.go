@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Each NATS server creates streams sequentially. Excess requests would queue there, time out and be retried, which adds
-// work for all servers. The node therefore limits concurrent stream creations itself.
+// Each NATS server creates streams sequentially. Excess requests would queue there, time out and be retried, which adds work
+// for all servers. The node therefore limits concurrent stream creations.
 
 const (
 	// nodeCreateSlots limits concurrent stream creations on a node, and projectCreateSlots limits them for one project.
@@ -28,12 +28,12 @@ const (
 	overloadedCreateSlots = 2
 )
 
-// Create creates a stream, or finds the one that an earlier attempt created. It returns once the JetStream meta leader (the
-// server that manages the cluster's streams) lists the stream, even if another node created it. Until then, readers would
-// get "stream not found".
+// Create creates a stream, or finds the one that an earlier attempt created. It returns once the stream is listed by the
+// JetStream meta leader (the server that manages the cluster's streams). It waits for that listing even if another node
+// created the stream. Until then, readers would get "stream not found".
 //
-// It first waits until every server would accept a replica for the project. Otherwise JetStream would delete the stream
-// again, along with any messages stored meanwhile.
+// Before the creation, Create waits until every server would accept a replica for the project. Otherwise JetStream would
+// delete the stream again, along with any messages stored meanwhile.
 func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 	done, err := acquireCreateSlot(ctx, s.createSlots, s.Host.createSlots, s.Host.Overloaded())
 	if err != nil {
@@ -88,8 +88,8 @@ func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, o
 	}, nil
 }
 
-// ensure creates a stream unless it exists. Like Create, it returns once the JetStream meta leader (the server that manages
-// the cluster's streams) lists the stream.
+// ensure creates a stream unless it exists. Like Create, it returns once the stream is listed by the JetStream meta leader
+// (the server that manages the cluster's streams).
 func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 	err := streams.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.Stream(ctx, c.Name)

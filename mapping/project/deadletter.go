@@ -13,9 +13,9 @@ import (
 	"dms/tenancy/streams"
 )
 
-// BuryIn moves a failed message to the dead-letter queue target. from is the source queue's name, l describes the failure,
-// and f is the stored message. If target no longer exists, or has reached its limit on tag sets (distinct combinations of
-// message tags), the message is stored among the consumer group's own dead letters instead.
+// BuryIn moves a failed message to a dead-letter queue. target is that queue's ID, from is the source queue's name, l
+// describes the failure, and f is the stored message. BuryIn falls back to the consumer group's own dead letters if target
+// no longer exists or has reached its limit on tag sets (distinct combinations of message tags).
 func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l layout.Letter, f streams.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
@@ -81,7 +81,7 @@ func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string)
 }
 
 // DeadQueueOf returns the ID of the dead-letter queue for a consumer group of q, or "" if the group stores its own dead
-// letters. Only the group that serves SQS clients can have such a queue, which the SQS redrive policy names.
+// letters. Only the group that serves SQS clients can have a dead-letter queue. The SQS redrive policy names that queue.
 func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group dms.GroupID) (dms.QueueID, error) {
 	r, err := s.RecordOf(ctx, q)
 	if err != nil {

@@ -17,15 +17,16 @@ import (
 // set yet, so a metadata record lists each such set until its last message is due.
 
 const (
-	// delayedTagsSlack is extra time for which a delayed message's combination of tags stays registered after the message is
-	// due. An eighth of the delay is added as well, so that few sends have to extend the registration.
+	// delayedTagsSlack is how long a delayed message's tag combination stays registered after the message is due. An eighth of
+	// the delay is added as well, so that few sends have to extend the registration.
 	delayedTagsSlack = time.Minute
 	// delayedTagsTTL is how long a node caches the stored list of the tag combinations that a queue's delayed messages use.
 	delayedTagsTTL = 10 * time.Second
 )
 
-// delayedTagSets maps each combination of tags on a queue's delayed messages to the time, in Unix seconds, until which it
-// counts towards the queue's limit on distinct combinations. The key is the message subject without the queue prefix.
+// delayedTagSets maps each tag combination of a queue's delayed messages to an expiry time in Unix seconds. Until then, the
+// combination counts towards the queue's limit on distinct combinations. The key is the message subject without the queue
+// prefix.
 type delayedTagSets map[string]int64
 
 func errTooManyTagSets() error {
@@ -50,8 +51,8 @@ func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagS
 	return all, revision, nil
 }
 
-// addDelayedSubjects adds to the set subjects each subject under which a tagged, delayed message will enter queue q when it
-// is due.
+// addDelayedSubjects adds the subjects of q's tagged, delayed messages to the given set. These are the subjects that the
+// messages will have in the queue when they are due.
 func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
 	all, _, err := s.readDelayedTagSets(ctx, q)
 	for set := range all {
@@ -60,8 +61,8 @@ func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map
 	return ToError(err)
 }
 
-// extend makes sure that each tag combination in delays stays in d until its delay, counted from now, has passed. It reports
-// whether d changed.
+// extend keeps each tag combination of delays in d until at least now plus the combination's delay. It reports whether d
+// changed.
 func (d delayedTagSets) extend(delays map[string]time.Duration) (changed bool) {
 	now := time.Now()
 	for set, delay := range delays {
@@ -81,7 +82,7 @@ func (d delayedTagSets) lifetime() time.Duration {
 }
 
 // RecordDelayed stores the tag combinations of the batch's delayed messages, so that every node counts them towards the
-// queue's limit on distinct combinations. It must succeed before the messages are stored.
+// queue's limit on distinct combinations. The caller may store the messages only after RecordDelayed succeeds.
 func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	if len(b.delays) == 0 {
 		return nil

@@ -23,17 +23,17 @@ const (
 	// maxGapRead limits how many missing messages are fetched from other replicas at a time.
 	maxGapRead       = 100
 	gapRetryInterval = 500 * time.Millisecond
-	// maxStepDowns limits how often a stream's leader is asked to step down so that missing messages can be read from a
-	// different replica. stepDownTimeout is the timeout of each such request, because a restarting server does not respond.
+	// maxStepDowns limits the requests that ask a stream's leader to step down. A new leader may have the missing messages.
+	// stepDownTimeout is the timeout of each such request, because a restarting server does not respond.
 	maxStepDowns    = 4
 	stepDownTimeout = 2 * time.Second
 )
 
 var errMissing = errors.New("no queried replica has all the messages")
 
-// FillGap checks that got, the messages read from a queue starting at sequence number from, has no gaps, which a corrupt
-// replica can cause. It returns the messages before the first gap. If the gap is at the start, it returns the missing
-// messages instead, read from another replica.
+// FillGap looks for sequence gaps, which a corrupt replica can cause. got holds the messages that were read from a queue,
+// starting at sequence number from. FillGap returns the messages before the first gap. If the gap is at the start, it
+// returns the missing messages instead, read from another replica.
 func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, got []streams.Message) ([]streams.Message, error) {
 	for i, f := range got {
 		if f.Seq == from+uint64(i) {

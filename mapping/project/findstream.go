@@ -53,8 +53,8 @@ func hibernatedInfo(r *layout.Record) (info jetstream.StreamInfo, err error) {
 }
 
 // FindStream returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
-// it returns the queue's metadata record as asleep instead; otherwise asleep is nil. request is the optional JSON body of
-// the info request.
+// the result "asleep" holds the queue's metadata record instead. Otherwise asleep is nil. request is the optional JSON body
+// of the info request.
 func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte) (info jetstream.StreamInfo, asleep *layout.Record, err error) {
 	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
 		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {

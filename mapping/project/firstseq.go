@@ -45,8 +45,8 @@ func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, err
 	return s.lowestFirstSeq(ctx, queue, first)
 }
 
-// lowestFirstSeq asks the queue's replicas for the sequence number of their oldest message, and returns the lowest answer,
-// or first if that is lower. It ignores empty replicas, and fails if too few replicas respond.
+// lowestFirstSeq asks the queue's replicas for the sequence number of their oldest message. It returns the minimum of their
+// responses and the parameter "first". It ignores empty replicas, and fails if too few replicas respond.
 func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstSeqTimeout)
 	defer cancel()

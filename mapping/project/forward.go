@@ -8,7 +8,7 @@ import (
 )
 
 // FindDestination returns the queue that d identifies by name or ID, or nil and no error if there is no such queue. It
-// checks with JetStream instead of trusting the cache, and creates no stream for an idle queue that has none.
+// checks with JetStream instead of trusting the cache. It does not create a stream for a hibernating queue.
 func (s *Project) FindDestination(ctx context.Context, d dms.Destination) (q *Queue, err error) {
 	if d.ByName {
 		d.ID, err = s.FindByName(ctx, d.Name)

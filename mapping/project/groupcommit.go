@@ -3,14 +3,13 @@ package project
 import "time"
 
 const (
-	// minGroup is the minimum number of concurrent send requests to a queue for which it is worth delaying a write so that
-	// more of them can join its batch.
+	// minGroup is the number of concurrent send requests that a queue needs before a write waits for more to join its batch.
 	minGroup = 4
 	// maxGroupWait caps how long a write is delayed so that more sends can join its batch. The delay is otherwise as long as
 	// the previous write took, which can be long during a failover.
 	maxGroupWait = 10 * time.Millisecond
-	// maxSkippedWaits caps a backoff: when delaying a batch has attracted too few additional sends, up to this many
-	// following batches are written without a delay.
+	// maxSkippedWaits limits how many consecutive batches skip the wait for more sends. Batches skip that wait after an earlier
+	// wait has collected too few sends.
 	maxSkippedWaits = 32
 )
 
@@ -23,7 +22,7 @@ type groupCommit struct {
 	completed int       // number of send requests that the previous batch stored
 	behind    int       // number of send requests that were waiting when the previous batch completed
 	until     time.Time // latest time until which the next batch may wait for more sends
-	penalty   int       // batches to write undelayed after the next wait that collects too few sends; grows with each such wait
+	penalty   int       // next value of skip; grows whenever a wait collects too few sends
 	skip      int       // number of upcoming batches to write without waiting for more sends
 }
 
@@ -48,8 +47,9 @@ func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.
 	return expected, wait
 }
 
-// noteWait records that present send requests had arrived when a batch stopped waiting for more. The wait was worthwhile if
-// three quarters of the previous batch's senders sent again. If it was not, a growing number of later batches skip the wait.
+// noteWait records the result of a batch's wait for more send requests. present is the number of requests at the end of the
+// wait. The wait was worthwhile if three quarters of the previous batch's senders sent again. If it was not, a growing
+// number of later batches skip the wait.
 func (g *groupCommit) noteWait(present int) {
 	if 4*(present-g.behind) >= 3*g.completed {
 		g.penalty = max(g.penalty-1, 0)

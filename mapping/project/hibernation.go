@@ -17,8 +17,8 @@ import (
 )
 
 // An empty, unused queue hibernates: its stream is deleted. That must not happen during a publish. The queue's metadata
-// record therefore lists every process that may use the stream, and the stream is deleted only after each has confirmed that
-// it is not using it.
+// record therefore lists every process that may use the stream, and the stream is deleted only after each process has
+// confirmed that the stream is unused.
 
 // streamUses tracks the queues whose streams this process has registered to use. A queue cannot hibernate (have its idle
 // stream deleted) without the consent of each registered process.
@@ -30,9 +30,9 @@ type streamUses struct {
 type streamUse struct {
 	users int       // number of callers in this process that are using the queue's stream; guarded by streamUses.mu
 	ended time.Time // when a caller in this process last finished using the queue's stream
-	// registered maps a project ID to a weak pointer to the Project through which this process was added, as a user of the
-	// stream, to the queue's metadata record. Tracking this by queue ID alone is not enough: a restore from a backup
-	// replaces the Project and the record, and a restored copy of a project has the same queue IDs.
+	// registered tracks the registrations of this process as a user of the stream. It maps a project ID to a weak pointer to the
+	// Project that wrote the registration to the queue's metadata record. The queue ID alone is not enough: a restore from a
+	// backup replaces the Project and the record, and a restored copy of a project has the same queue IDs.
 	registered  sync.Map
 	registering chan struct{} // semaphore held while a caller registers this process in the queue's metadata record
 }
@@ -74,9 +74,9 @@ func (u *streamUses) release(id dms.QueueID, unused time.Duration) bool {
 	return true
 }
 
-// ReleaseStream reports whether this node agrees to the deletion of an idle queue's stream (hibernation). It agrees if it
-// has been running, and has not used the stream, for at least the duration unused. After agreeing, the node must register in
-// the queue's metadata record again before it uses the stream.
+// ReleaseStream reports whether this node agrees to the deletion of an idle queue's stream (hibernation). The parameter
+// "unused" is a minimum duration: the node agrees if it has run that long without using the stream. After agreeing, the node
+// must register in the queue's metadata record again before it uses the stream.
 func (h *Host) ReleaseStream(id dms.QueueID, unused time.Duration) bool {
 	return time.Since(h.started) >= unused && h.uses.release(id, unused)
 }
@@ -158,7 +158,7 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 	if err != nil {
 		return nil, err
 	}
-	if kept, changed := r.Attributes.KeptFor(); changed { // the retention may have changed while the queue was entering hibernation
+	if kept, changed := r.Attributes.KeptFor(); changed { // apply the stored retention, which may have changed while the queue was entering hibernation
 		config = layout.WithRetention(config, kept)
 	}
 	for {
@@ -202,15 +202,15 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 	if kept, changed := r.Attributes.KeptFor(); !changed || kept == config.MaxAge {
 		return r, nil
 	}
-	q, err := s.Queue(ctx, id) // a concurrent retention update saw a hibernating queue, and did not update the stream
+	q, err := s.Queue(ctx, id) // reapply the retention: a concurrent update saw a hibernating queue and skipped the stream
 	if err != nil {
 		return nil, err
 	}
 	return r, s.ApplyRetention(ctx, q)
 }
 
-// RemoveStreams deletes a queue's obsolete streams: those whose name has a numeric suffix of at most number. A name without
-// a suffix counts as 0.
+// RemoveStreams deletes a queue's obsolete streams. The parameter "number" is the highest name suffix to delete. A name
+// without a suffix counts as 0.
 func (s *Project) RemoveStreams(ctx context.Context, id dms.QueueID, number uint32) error {
 	names, err := s.Names(ctx, layout.QueueSubjects(id))
 	if err != nil {

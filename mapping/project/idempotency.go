@@ -39,9 +39,11 @@ func RequestOf(req dms.Send) string {
 }
 
 // NewIdempotent prepares message m of a request with an Idempotency-Key for publishing. place is the deduplication ID,
-// derived from the key and the message's index, and request is the hash of the request's content. place is also the message
-// ID, except for a delayed message, because the key may have been reused by the time that message is due. older means that
-// the cluster has nodes of earlier DMS versions; the message ID is then always place, as on those nodes.
+// derived from the key and the message's index, and request is the hash of the request's content.
+//
+// place is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
+// message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always place, as on
+// those nodes.
 func NewIdempotent(q *Queue, m dms.Message, place dms.MessageID, request string, older bool) *Outgoing {
 	id := place
 	if m.Delay > 0 && !older {
@@ -110,9 +112,9 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 	})
 }
 
-// checkOtherStream returns KeyReused if another request has used the same Idempotency-Key in a different stream than the one
-// for first, this request's first message. Delayed and immediate messages are in separate streams, and JetStream
-// deduplicates per stream.
+// checkOtherStream returns KeyReused if another request has used the same Idempotency-Key in a different stream. Delayed and
+// immediate messages are in separate streams, and JetStream deduplicates per stream. The parameter "first" is this request's
+// first message, and determines which stream to check.
 func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoing) error {
 	if first.Delayed {
 		at, err := s.lookupDeduplicationID(ctx, layout.MessageSubject(q.Ref.Queue, nil), first.keyedID)
@@ -139,8 +141,8 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 }
 
 // lookupDeduplicationID returns the sequence of the message stored under a deduplication ID, or 0 if there is none in the
-// deduplication window. It publishes a probe that the subject's stream either reports as a duplicate or rejects, so
-// nothing is stored.
+// deduplication window. It publishes a probe message to subject. The stream rejects the probe or reports it as a duplicate,
+// so nothing is stored.
 func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id dms.MessageID) (at uint64, err error) {
 	c, err := s.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
 		jetstream.MsgIDHeader:           {string(id)},
@@ -213,10 +215,10 @@ func (o *Outgoing) sameRequest(f streams.Message) bool {
 		bytes.Equal(f.Payload, o.Message.Data)
 }
 
-// compareMoved checks whether the delayed message o repeats an earlier request with the same Idempotency-Key, when that
-// request's message has already come due. It returns nil if it finds a matching message. Otherwise it returns KeyReused,
-// because a different request's message has a different ID. Before doing so it confirms the leaders of the streams that it
-// searched, since a replaced leader could also miss the message.
+// compareMoved checks whether the delayed message o repeats an earlier request with the same Idempotency-Key. It handles the
+// case in which the earlier message has already come due. It returns nil if it finds a matching message. A replaced stream
+// leader could miss that message, so after a miss compareMoved confirms the leaders and searches again. A second miss
+// returns KeyReused, because a different request's message has a different ID.
 func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
@@ -266,7 +268,7 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 }
 
 // FindDuplicate returns the sequence number of the message that was stored under the deduplication ID of o within the
-// deduplication window, or 0 if there is none. It stores nothing, and creates no stream for an idle queue that has none.
+// deduplication window, or 0 if there is none. It stores nothing, and does not create a stream for a hibernating queue.
 func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
 	id := cmp.Or(dms.MessageID(o.Message.Header.Get(jetstream.MsgIDHeader)), o.keyedID)
 	err = streams.Hold(ctx, func(ctx context.Context) (err error) {

@@ -9,8 +9,9 @@ import (
 	"dms/tenancy/streams"
 )
 
-// A node measures the size of a project's journals (the stored logs of consumer-group state changes) again after it has
-// written journalRefreshBytes to them, or when it writes and the last measurement is older than journalRefreshAge.
+// These thresholds decide when a node remeasures a project's journals (the stored logs of consumer-group state changes). A
+// write triggers a measurement if the node has written journalRefreshBytes since the last one, or if the last one is older
+// than journalRefreshAge.
 const (
 	journalRefreshBytes = 128 << 10
 	journalRefreshAge   = 10 * time.Second
@@ -30,9 +31,9 @@ type journalSpace struct {
 	measuring bool
 }
 
-// room returns how many bytes this node may write before the project's journals (the stored logs of consumer-group state
-// changes) reach their soft size limit, assuming that every other node writes as many. The result is negative if the limit
-// is exceeded.
+// room returns how many more bytes this node may write to the project's journals (the stored logs of consumer-group state
+// changes) within their soft size limit. It assumes that every other node writes as many. The result is negative if the
+// limit is exceeded.
 func (j *journalSpace) room() int64 {
 	reserve := tenancy.Limits{StoredBytes: j.quota}.Footprint() - tenancy.AuditBytes - j.quota
 	return (reserve/8-j.stored)/int64(j.s.Host.NodeCount()) - j.written

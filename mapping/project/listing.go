@@ -17,8 +17,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Listed is an entry of a queue listing. Record, the queue's metadata record, is nil if it cannot be decoded. If such a
-// queue also has no stream, its name is unknown and its ID is used instead.
+// Listed is an entry of a queue listing. Record is the queue's metadata record, or nil if the record cannot be decoded. A
+// queue with neither a readable record nor a stream is listed under its ID, because its name is unknown.
 type Listed struct {
 	dms.Queue // the attributes that the queue was created with, and its current message count
 	Record    *layout.Record
@@ -36,7 +36,7 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	if err != nil {
 		return nil, ToError(err)
 	}
-	slept, err := s.Slept(ctx) // read after the stream names, so that a queue whose idle stream is deleted meanwhile is not missed
+	slept, err := s.Slept(ctx) // read after the stream names, to include queues that hibernate meanwhile
 	if err != nil {
 		return nil, ToError(err)
 	}
@@ -140,14 +140,14 @@ func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
 	return ids, err
 }
 
-// AwaitListed waits until the JetStream meta leader (the server that manages the cluster's streams) lists the stream under
-// subject or, if exists is false, no longer lists it. That server can lag behind the stream's replicas, and meanwhile
-// reports a new stream as missing, or a deleted stream's name as taken. AwaitListed gives up silently after an error or
-// listingTimeout.
+// AwaitListed waits until JetStream lists the stream under subject. If exists is false, it waits until the stream is no
+// longer listed. The list comes from the meta leader, the server that manages the cluster's streams. That server can lag
+// behind the stream's replicas, and meanwhile reports a new stream as missing, or a deleted stream's name as taken.
+// AwaitListed gives up silently after an error or listingTimeout.
 func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // each request loads the JetStream meta leader
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // back off, because each request adds load to the JetStream meta leader
 		names, err := s.Names(ctx, subject)
 		if err != nil || slices.Contains(names, stream) == exists {
 			return // best effort: the next request will report a persistent error

@@ -82,9 +82,9 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 // maxNameReads limits how many uncached queues one call of streamMayHave loads to learn their names.
 const maxNameReads = 16
 
-// streamMayHave reports whether the queue name may be taken by a queue that reserves its name through a stream subject
-// rather than a metadata record. It considers the queues seen by the last CountQueues, and returns true if any of their
-// names is not cached. Each call loads some of the uncached queues in the background.
+// streamMayHave reports whether a stream subject may reserve the queue name. It ignores names that metadata records reserve.
+// It considers the queues seen by the last CountQueues, and returns true if any of their names is not cached. Each call
+// loads some of the uncached queues in the background.
 func (s *Project) streamMayHave(name string) bool {
 	unclaimed := s.unclaimed.Load()
 	if unclaimed == nil {
@@ -113,8 +113,8 @@ func (s *Project) streamMayHave(name string) bool {
 	return len(unknown) > 0
 }
 
-// FindByName returns the ID of the queue with the given name, or QueueNotFound. It creates no stream for an idle queue that
-// has none.
+// FindByName returns the ID of the queue with the given name, or QueueNotFound. It does not create a stream for a
+// hibernating queue.
 func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, error) {
 	found, err := s.Names(ctx, layout.NameSubject(name))
 	if err != nil {
@@ -134,9 +134,9 @@ func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, err
 	return owner, ToError(err)
 }
 
-// OwnerOfName returns the ID of the existing queue to which a metadata record assigns the name, or "" if there is none. Only
-// queues that have ever been hibernating (idle and without a stream) have such a record, so "" does not prove that the name
-// is free.
+// OwnerOfName reads the metadata record that assigns the name to a queue, and returns that queue's ID. It returns "" if the
+// record or the queue does not exist. Only queues that have ever been hibernating (idle and without a stream) have such a
+// record, so "" does not prove that the name is free.
 func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, error) {
 	owner, _, err := s.claimOf(ctx, name)
 	if err != nil || owner == "" {
@@ -173,20 +173,20 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) 
 	return err
 }
 
-// namePlaceholderTTL is the lifetime of a metadata record that marks a queue name as recently used without assigning it to a
-// queue. It is much longer than the time to create a stream, and than the time for which nodes cache their count of queues.
+// namePlaceholderTTL is the lifetime of a placeholder record, which marks a queue name as recently used but assigns it to no
+// queue. The lifetime far exceeds both a stream's creation time and the time for which nodes cache their queue count.
 const namePlaceholderTTL = 5 * time.Minute
 
 // MarkName writes a temporary metadata record for a queue name, and must be called before a queue is created with a stream.
-// The record lasts until every node has seen the new stream in CountQueues. If a name has no record, MakeAsleep (which
-// creates queues without streams) therefore need not search for a new stream with that name.
+// The record lasts until every node has seen the new stream in CountQueues. MakeAsleep, which creates queues without
+// streams, relies on this: it need not search for a new stream if the name has no record.
 func (s *Project) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
 		if _, err := s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
 			return err
 		}
 		claimed, now, err := s.claimOf(ctx, name)
-		if err != nil || claimed != "" { // a record that assigns the name to a queue serves as the mark, and leaves a temporary one when released
+		if err != nil || claimed != "" { // an assigned name needs no mark: it has a record, and ReleaseName leaves a temporary one
 			return err
 		}
 		if now == revision && !streams.Sleep(ctx, streams.FirstPause) {
@@ -235,9 +235,8 @@ func (s *Project) ListSlept(ctx context.Context, id dms.QueueID) error {
 	return err
 }
 
-// ensureListed writes the marker record through which listings find a queue without a stream, in case an interrupted
-// creation left the marker out. A client that retries the creation gets "already exists", so the queue must appear in
-// listings.
+// ensureListed writes the queue's marker record if an interrupted creation left it out. Listings need the marker to find a
+// queue without a stream. A client that retries the creation gets "already exists", so the queue must appear in listings.
 func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
 	_, revision, err := s.Records.Get(ctx, layout.SleptKey(id))
 	if err != nil || revision > 0 {

@@ -48,8 +48,8 @@ type Host struct {
 	Node         string // node name; stable across restarts
 	Process      string // identifies this run of the node's process; changes with each restart
 
-	// AllowCopies, if not nil, is called before a project's stream of message copies (layout.AsideStream) is created. An
-	// error prevents the creation.
+	// AllowCopies is an optional check that runs before the node creates a project's stream of message copies
+	// (layout.AsideStream). An error prevents the creation.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
 
 	// Memory tracks and limits the memory that each project uses on this node. If it is nil, there is no limit.
@@ -130,7 +130,7 @@ type Project struct {
 	queues   map[dms.QueueID]*Queue
 	caches   cacheCharge
 
-	unclaimed  atomic.Pointer[[]dms.QueueID] // queues whose name only their stream reserves, as of the last CountQueues; nil if unknown
+	unclaimed  atomic.Pointer[[]dms.QueueID] // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
 	readsNames atomic.Bool                   // true while a background read of queue names is running
 
 	streamNumbers      sync.Map    // maps a queue ID to the numeric suffix (uint32) of its current stream's name, if it has one
@@ -174,7 +174,7 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 	if _, err = conn.Subscribe(layout.WakeCtl+claimsKey, s.Quota.receiveClaims); err != nil {
 		return err
 	}
-	_, err = conn.Subscribe(streams.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // another node may create the delay stream at any time
+	_, err = conn.Subscribe(streams.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // notice when another node creates the delay stream
 	return err
 }
 

@@ -23,7 +23,7 @@ type Queue struct {
 	Delay       atomic.Int64                    // delivery delay for all messages of a FIFO queue, in nanoseconds
 	deadQueue   atomic.Value                    // dms.QueueID of the dead-letter queue; "" if each group stores its own dead letters
 	hibernating atomic.Bool                     // true if the queue was idle and had no stream when its metadata was last read
-	next        atomic.Uint64                   // first sequence number of the stream that an idle queue without one will get; 0 if unknown
+	next        atomic.Uint64                   // first sequence number of a hibernating queue's next stream; 0 if unknown
 	Restored    atomic.Pointer[layout.Restored] // describes the queue's restore from a backup; nil if it was never restored
 	combiner    sendCombiner
 	bulk        bulkSlots
@@ -36,8 +36,8 @@ type Queue struct {
 	// version counts the invalidations of the queue's cached metadata record. A read is cached only if version did not
 	// change meanwhile, so an outdated record is never cached.
 	version uint64
-	// settingsVersion is the value of the cache invalidation counter (the version field) at the start of the read that
-	// supplied the cached queue settings. It keeps an older read from overwriting them.
+	// settingsVersion keeps an older read from overwriting the cached queue settings. It holds the value of the version field
+	// from the start of the read that supplied those settings.
 	settingsVersion uint64
 }
 
@@ -63,8 +63,8 @@ func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layo
 		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
 			info, err := hibernatedInfo(r)
 			if found, _, unparsed := parseInfo(dms.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
-				// A change to the record that was broadcast before the queue was cached had no cache entry to invalidate, so
-				// check for such a change before caching the record.
+				// Cache the record only if no newer revision was broadcast. Until now the queue had no cache entry, so a broadcast could not
+				// invalidate it.
 				if q := s.cacheQueue(found, r); !s.Records.announcements.changedAfter(id, revision) {
 					q.cacheRecord(r, 0)
 				}
@@ -199,7 +199,7 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, er
 
 // cacheRecord caches the queue's metadata record r, unless the cache was invalidated while r was being read. version is the
 // value of q.version before that read. The queue settings in r are applied even after an invalidation, because the cached
-// settings are older still: at first they are those that the queue was created with.
+// settings are even older. They start as the queue's creation-time settings.
 func (q *Queue) cacheRecord(r *layout.Record, version uint64) {
 	cost := recordCost(r)
 	q.mu.Lock()
@@ -298,8 +298,8 @@ func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.R
 	})
 }
 
-// ExistingQueue returns the queue after confirming with JetStream that it exists. It creates no stream for an idle queue
-// that has none.
+// ExistingQueue returns the queue after confirming with JetStream that it exists. It does not create a stream for a
+// hibernating queue.
 func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
 	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
 		return nil, ToError(err)

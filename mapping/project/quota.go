@@ -17,16 +17,16 @@ const RecordOverhead = 576
 
 const raiseQuota = `an operator can raise it with "dms project update --stored"`
 
-// A project's cached storage usage is refreshed in the background once it is older than usageRefreshAge. If it is older than
-// maxUsageAge, or leaves no room for a send, that send waits for the refresh.
+// A project's cached storage usage is refreshed in the background once it is older than usageRefreshAge. A send waits for
+// the refresh if the cached usage is older than maxUsageAge or leaves no room for the send.
 const (
 	usageRefreshAge = time.Second
 	maxUsageAge     = 30 * time.Second
 )
 
-// quota rejects sends that would exceed a project's storage quota. The bytes that this node has sent since the last usage
-// refresh are multiplied by the node count, because each other node may have sent as much. The JetStream account limit is
-// higher than the quota, which leaves headroom for dead letters and internal state; see reserve.go.
+// quota rejects sends that would exceed a project's storage quota. It counts the bytes that this node has sent since the
+// last usage refresh. It multiplies them by the node count, because each other node may have sent as much. The JetStream
+// account limit is higher than the quota, which leaves headroom for dead letters and internal state; see reserve.go.
 type quota struct {
 	s        *Project
 	replicas replicaUsage
@@ -140,7 +140,7 @@ func (q *quota) refresh(ctx context.Context) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.limit, q.refreshed, q.since = project.Limits.StoredBytes, time.Now(), unsure+q.since-before
-	q.since = max(q.since, q.inFlight+q.recent.sum(time.Now())) // lower bound, because concurrent refreshes each subtract the same bytes
+	q.since = max(q.since, q.inFlight+q.recent.sum(time.Now())) // keep in-flight and recent sends counted, even if concurrent refreshes subtract the same bytes twice
 	q.used = used
 	if !known {
 		q.exempt, q.exemptRefreshed = apart, time.Now()

@@ -93,7 +93,7 @@ func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 			if err := c.allowBatches(ctx); err != nil {
 				return err
 			}
-			if streams.Sleep(ctx, streams.FirstPause) { // the bucket's leader may not have applied the new configuration yet
+			if streams.Sleep(ctx, streams.FirstPause) { // pause, because the bucket's leader may not have applied the new configuration yet
 				continue
 			}
 		}
@@ -104,9 +104,9 @@ func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 	}
 }
 
-// allowBatches enables atomic batches on the control bucket (the project's key-value store of metadata) if an earlier DMS
-// version created it without them. Servers apply stream updates sequentially, even no-ops, so calls are serialized here and
-// most find the update already done.
+// allowBatches enables atomic batches on the control bucket (the project's key-value store of metadata) if they are off.
+// Earlier DMS versions created the bucket without them. Servers apply stream updates sequentially, even no-ops, so calls are
+// serialized here and most find the update already done.
 func (c *records) allowBatches(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, slotTimeout)
 	defer cancel()

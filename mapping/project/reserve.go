@@ -10,8 +10,8 @@ import (
 )
 
 // A project's NATS account may store more than the project's quota; this headroom is called the reserve. Dead letters may
-// fill the first quarter of it. Moves such as redrives, which free as much as they use, may fill the first half, so that
-// dead letters cannot block their own redrive. The second half is for consumer-group state logs and metadata records,
+// fill the first quarter of it. Moves, such as redrives, free as much space as they use. They may fill the first half, so
+// that dead letters cannot block their own redrive. The second half is for consumer-group state logs and metadata records,
 // without which nothing can be consumed, acknowledged or purged.
 const (
 	deadLetterQuarters = 1

@@ -57,11 +57,10 @@ func (s *Project) updateStream(ctx context.Context, c jetstream.StreamConfig) er
 const (
 	// expiryGrace is how long messages may outlive their retention period before DMS makes JetStream delete them.
 	expiryGrace = 3 * time.Second
-	// forceExpiryEvery is the minimum interval at which a node makes JetStream delete one queue's messages that have
-	// outlived their retention period.
+	// forceExpiryEvery is the minimum interval between two forced deletions of expired messages, per node and queue.
 	forceExpiryEvery = time.Minute
-	// forceExpiryUpTo is the maximum number of messages that a stream may hold for DMS to force the deletion of its expired
-	// messages. The limit exists because that deletion delays all other metadata changes in the cluster.
+	// forceExpiryUpTo is a message count. DMS does not force the deletion of expired messages in a larger stream, because that
+	// deletion delays all other metadata changes in the cluster.
 	forceExpiryUpTo = 10_000
 )
 

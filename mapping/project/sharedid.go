@@ -33,9 +33,9 @@ func CanShareID(req dms.Send) bool {
 	})
 }
 
-// shareID rewrites the headers of the messages so that the whole batch has only one deduplication ID. That ID is the first
-// message's, which derives from the request's Idempotency-Key if there is one. It is put on the last message, which is
-// stored last and removed last.
+// shareID rewrites the headers of the messages so that the whole batch has only one deduplication ID. The batch uses the
+// first message's ID, which derives from the request's Idempotency-Key if there is one. The last message carries that ID,
+// because JetStream stores and removes that message last.
 func shareID(out []*Outgoing) {
 	for _, o := range out {
 		h := o.Message.Header
@@ -70,7 +70,7 @@ func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) er
 type sharedBatch struct {
 	atomicBatch
 	q *Queue
-	// keyedID returns the message ID that is derived from the request's Idempotency-Key for the message at the given index.
+	// keyedID derives a message ID from the request's Idempotency-Key and the message's index.
 	keyedID func(index int) dms.MessageID
 }
 
@@ -131,8 +131,8 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 }
 
 // submit publishes the batch and waits for JetStream's acknowledgement. On a retry, a batch of more than dms.MaxBatch
-// messages is published again only if the stream leader does not know its deduplication ID: repeating it would overload a
-// leader that is merely slow.
+// messages is published again only if the stream leader does not know its deduplication ID. A repeated batch would overload
+// a leader that is merely slow.
 func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
 	if b.call != nil && len(b.out) > dms.MaxBatch {
 		last := b.out[len(b.out)-1].Message

@@ -36,9 +36,9 @@ type Outgoing struct {
 	Last          error // retryable error from the latest attempt to publish the message
 }
 
-// Store publishes the messages in now to the queue, and those in later to the stream that holds delayed messages until they
-// are due. It retries each unconfirmed message until it is stored or rejected, or the request times out. The result is
-// recorded in each message.
+// Store publishes two lists of messages. The first list (now) goes to the queue. The second (later) goes to the stream that
+// holds delayed messages until they are due. Store retries each unconfirmed message until it is stored or rejected, or the
+// request times out. The result is recorded in each message.
 func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) error {
 	done, err := s.useFor(ctx, q, now)
 	if err != nil {
@@ -173,8 +173,8 @@ func mayBeStored(ctx context.Context, err error) bool {
 var errSizeLimitRaised = errors.New("the stream takes the message now")
 
 // raiseSizeLimit raises the message size limit of a stream that an earlier version created, after the stream has rejected a
-// message as too large. refused is the error from publishing to subject. The result is errSizeLimitRaised if the caller
-// should retry, or refused itself if that error has another cause.
+// message as too large. refused is the error from publishing to subject. raiseSizeLimit returns errSizeLimitRaised if the
+// caller should retry. If the old limit did not cause the rejection, it returns refused unchanged.
 func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused error) error {
 	if streams.Code(refused) != streams.CodeTooLarge {
 		return refused

@@ -18,12 +18,12 @@ import (
 // and updates it by reading only the messages that were sent or consumed since.
 
 const (
-	// cheapCount is the amount of stream data, in bytes, that is considered cheap to scan when counting messages by tag. Up
-	// to this amount, a count is made without the cache, or a cached count is updated by reading the messages.
+	// cheapCount is the amount of stream data, in bytes, that is considered cheap to scan when counting messages by tag. Within
+	// this amount, the node counts without the cache, or reads the messages to update a cached count.
 	cheapCount = 16 << 20
-	// maxTagCounts limits how many results of counting messages by tag filter a node caches per queue.
+	// maxTagCounts limits a node's cached message counts per queue. Each count is for one tag filter.
 	maxTagCounts = 32
-	// replicaLag is how long after the last send all replicas are assumed to have the same messages.
+	// replicaLag is the time that a sent message is assumed to need to reach all replicas.
 	replicaLag = time.Second
 )
 
@@ -46,9 +46,9 @@ type tagCounts struct {
 	all []tagCount
 }
 
-// near returns the newest cached message count that has the same tag filter as want, and can be adjusted to want's sequence
-// range by reading at most limit messages. It ignores counts that start before first, the stream's first sequence number. It
-// returns false if no count qualifies.
+// near returns the newest cached message count that is close to want. A close count has the same tag filter, and needs at
+// most limit message reads to cover want's sequence range. near ignores counts that start before first, the stream's first
+// sequence number. It returns false if no count qualifies.
 func (t *tagCounts) near(want tagCount, first, limit uint64) (tagCount, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,7 +15,7 @@ type tagSets struct {
 	lock      streams.Turn // mutex with a cancellable wait; guards the fields from known to delayedRead
 	known     map[string]struct{}
 	refreshed time.Time // when the tag combinations in use were last read from the queue's stream
-	spare     int       // how many new tag combinations this node may accept before it rereads those in use
+	spare     int       // how many new tag combinations this node may accept before it queries the stream again
 
 	delayed     delayedTagSets // cached list of the tag combinations that the queue's delayed messages use
 	delayedRead time.Time
@@ -25,9 +25,9 @@ type tagSets struct {
 }
 
 const (
-	// A queue has a limit on its tag sets (distinct combinations of message tags), and reading those in use from its stream
-	// is expensive. For tagSetsTTL after a read, a node may therefore accept new tag sets without reading again, up to
-	// 1/tagSetShares of the number that the limit still allows.
+	// A queue has a limit on its tag sets (distinct combinations of message tags). Reading the current tag sets from the stream
+	// is expensive. For tagSetsTTL after a read, a node therefore accepts new tag sets without reading again. It accepts at most
+	// 1/tagSetShares of the remaining allowance in this way.
 	tagSetShares = 16
 	tagSetsTTL   = time.Second
 )
@@ -51,7 +51,7 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 // number of combinations (layout.MaxLabelSets). pending lists the subjects of accepted messages that are not stored yet,
 // which count too.
 func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
-	end := time.Now().Add(streams.HoldFor) // this deadline includes the wait for the lock, whose earlier holders have earlier deadlines
+	end := time.Now().Add(streams.HoldFor) // start the timeout before waiting for the lock; earlier lock holders time out sooner
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
 	}

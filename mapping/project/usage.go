@@ -23,9 +23,9 @@ type replicaUsage struct {
 	until     time.Time // when the cached storage usage expires
 }
 
-// mayMissReplica reports whether JetStream's total usage, divided by three replicas, may significantly understate a
-// project's usage. The total omits a node that is down, and includes the low usage of one that is still catching up. If
-// every node has all replicas, this shows as a difference between the local usage (own) and a third of the total (all).
+// mayMissReplica reports whether a project may use significantly more storage than a third of JetStream's total for the
+// three replicas. The total omits a node that is down, and includes the low usage of one that is still catching up. If every
+// node has all replicas, either case shows as a difference between the local usage (own) and a third of the total (all).
 // limit is the project's quota; all three values are in bytes.
 func mayMissReplica(all, own, limit int64, nodes int) bool {
 	differs := all/layout.Replicas - own
