@@ -59,7 +59,8 @@ func (t *trace) addLetter(m streams.Message) bool {
 	return true
 }
 
-// describe returns the traced message in the form that Peek returns, or nil if no stored form of it was found.
+// describe converts the traced message to a result of Peek. It returns nil if the message was not found in its queue, among
+// the delayed messages, or as a dead letter or redriven message.
 func (t *trace) describe() *dms.Peeked {
 	var m dms.Peeked
 	var isLetter bool

@@ -95,7 +95,7 @@ func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source,
 		v.low, v.high = 1, 0 // the stream was never created, so the view is empty
 		return v, nil
 	}
-	if streams.NoStream(err) { // the queue may be hibernating
+	if streams.NoStream(err) { // an idle, empty queue has no stream while it hibernates
 		info, err = s.PresentInfo(ctx, q.Ref.Queue)
 	}
 	if err != nil {

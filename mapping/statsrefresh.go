@@ -10,8 +10,9 @@ import (
 	"dms/tenancy/streams"
 )
 
-// Change notifications can be lost. After a stream changes, the statistics collector therefore rereads all data that it
-// has cached from the stream, spread over several sampling passes.
+// The statistics collector updates its cache from change notifications, which can be lost. It therefore also checks each
+// stream's last sequence and message count. If either has changed, the collector rereads all its cached data of that stream.
+// It spreads these reads over several sampling passes.
 
 const (
 	// activeRefreshPasses is how many sampling passes the statistics collector takes to refresh its cache of all active

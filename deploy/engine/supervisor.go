@@ -66,7 +66,7 @@ func Supervise(o Options) (*Supervisor, error) {
 	o.onUnreadable = func(stream string) {
 		select {
 		case unreadable <- stream:
-		default: // safe to drop: the server reports the corrupt message again
+		default: // the channel is full: drop this report of an unreadable stream, which the server will repeat
 		}
 	}
 	o.openFailures = make(chan corruptStream, maxUnreadable)

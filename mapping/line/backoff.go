@@ -11,9 +11,9 @@ func (l *Line) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
 // PreferFresh sets whether Next returns never-delivered messages before all others. The setting is not persisted.
 func (l *Line) PreferFresh(on bool) { l.preferFresh = on }
 
-// backOff applies the retry backoff to o, a pending operation that requeues the timed-out messages of batch b. If messages
-// need a delay, backOff requeues them with one new operation per failure count. It returns o with only the other messages,
-// for the caller to apply.
+// backOff delays the retries of timed-out messages. The operation o would requeue the timed-out messages of batch b at once.
+// backOff removes those that need a retry delay from o, and requeues them with that delay. Messages that have failed equally
+// often get the same delay. The caller applies the returned operation to requeue the rest.
 func (l *Line) backOff(b *batch, o Op, now int64) Op {
 	if l.backoff == nil {
 		return o
