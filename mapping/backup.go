@@ -83,7 +83,7 @@ type backupRun struct {
 	// The fields below are reset for each round of the backup.
 	queues      []string                       // names of the queue streams
 	records     map[dms.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
-	recordsAsOf uint64                         // the copied records are current up to this sequence of the project's metadata stream
+	recordsAsOf uint64                         // the backup includes the project's metadata up to this sequence of the metadata stream
 	watch       *recordWatch
 	oldJobs     map[dms.JobID]bool // true for redrive jobs that finished before this round of the backup
 }

@@ -59,8 +59,7 @@ func (t *trace) addLetter(m streams.Message) bool {
 	return true
 }
 
-// describe converts the traced message to a result of Peek. It returns nil if the message was not found in its queue, among
-// the delayed messages, or as a dead letter or redriven message.
+// describe returns the message that a lookup by ID has found. It returns nil if the lookup found no stored message.
 func (t *trace) describe() *dms.Peeked {
 	var m dms.Peeked
 	var isLetter bool

@@ -66,7 +66,7 @@ func Supervise(o Options) (*Supervisor, error) {
 	o.onUnreadable = func(stream string) {
 		select {
 		case unreadable <- stream:
-		default: // the channel is full: drop this report of an unreadable stream, which the server will repeat
+		default: // The channel is full, so drop this corruption report. nats-server will report the corruption again.
 		}
 	}
 	o.openFailures = make(chan corruptStream, maxUnreadable)

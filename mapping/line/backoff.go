@@ -11,9 +11,9 @@ func (l *Line) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
 // PreferFresh sets whether Next returns never-delivered messages before all others. The setting is not persisted.
 func (l *Line) PreferFresh(on bool) { l.preferFresh = on }
 
-// backOff delays the retries of timed-out messages. The operation o would requeue the timed-out messages of batch b at once.
-// backOff removes those that need a retry delay from o, and requeues them with that delay. Messages that have failed equally
-// often get the same delay. The caller applies the returned operation to requeue the rest.
+// backOff applies the consumer group's retry backoff after a visibility timeout. The operation o lists the timed-out messages
+// of batch b. If a message's timeout counts as a failed attempt, backOff requeues that message with a delay. The returned
+// operation lists the remaining messages, which the caller requeues without a delay.
 func (l *Line) backOff(b *batch, o Op, now int64) Op {
 	if l.backoff == nil {
 		return o
