@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"path"
 	"strconv"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"dms/e2e"
 	"dms/e2e/cluster"
 	"dms/tenancy/testkit"
 )
@@ -125,18 +127,75 @@ func (w *quietWork) round(node int) error {
 	return nil
 }
 
+// readStatus requires complete reports.
+func (w *quietWork) readStatus(node int) {
+	for _, url := range []string{w.project() + "/health", w.project() + "/quotas?include_storage=true", w.groups[node] + "/consumers"} {
+		var report struct{ Complete *bool }
+		check(w.t, w.call(node, "GET", url, "", &report))
+		for attempt := 1; report.Complete != nil && !*report.Complete; attempt++ {
+			if attempt == attempts {
+				w.t.Fatalf("quiet tenant on node %d: %s is incomplete", node+1, url)
+			}
+			w.retries.Add(1)
+			check(w.t, w.call(node, "GET", url, "", &report))
+		}
+	}
+}
+
+// withdrawAccess creates a key, revokes a token of it, and deletes the key.
+func (w *quietWork) withdrawAccess(node int) {
+	var key struct{ ID, Secret string }
+	check(w.t, w.call(node, "POST", w.project()+"/access-keys", `{"roles":["viewer"]}`, &key))
+	signedIn, err := w.attempt(node, "POST", "/v3/auth/tokens", signInBody(key.ID, key.Secret))
+	check(w.t, err)
+	check(w.t, w.call(node, "DELETE", "/v3/auth/tokens", "", nil, "X-Subject-Token", signedIn.Header.Get("X-Subject-Token")))
+	check(w.t, w.call(node, "DELETE", w.project()+"/access-keys/"+key.ID, "", nil))
+}
+
+// awaitNotifications waits for the webhook of a new alarm, and for a message at a new HTTP target.
+func (w *quietWork) awaitNotifications() {
+	var called sync.Map // by path
+	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { called.Store(r.URL.Path, true) }))
+	defer endpoint.Close()
+	var queue, alarm struct{ ID string }
+	check(w.t, w.call(0, "POST", w.project()+"/queues", encode(object{"name": "notified-" + rand.Text()}), &queue))
+	url := w.project() + "/queues/" + queue.ID
+	check(w.t, w.call(0, "POST", url+"/groups", encode(object{"groups": []object{httpGroup(0, endpoint.URL+"/target", nil)}}), nil))
+	check(w.t, w.call(0, "POST", url+"/messages", encode(object{"messages": times(1, plain)}), nil))
+	check(w.t, w.call(0, "POST", w.project()+"/alarms", encode(object{
+		"name": queue.ID, "queue_id": queue.ID, "metric": "available_messages", "comparison": ">=", "threshold": 0, "for_seconds": 0,
+		"webhooks": []object{{"url": endpoint.URL + "/alarm", "secret": letters(16)}},
+	}), &alarm))
+	for _, path := range []string{"/target", "/alarm"} {
+		testkit.Eventually(w.t, func() (string, bool) {
+			_, ok := called.Load(path)
+			return "the quiet tenant has received no notification at " + path, ok
+		})
+	}
+	check(w.t, w.call(0, "DELETE", w.project()+"/alarms/"+alarm.ID, "", nil))
+	check(w.t, w.call(0, "DELETE", url, "", nil))
+}
+
+func (q *quietTenant) project() string { return "/v2/" + q.c.Projects[quietProject].ID }
+
+// call decodes the response, unless into is nil.
 func (w *quietWork) call(node int, method, url, body string, into any, header ...string) error {
+	a, err := w.attempt(node, method, url, body, header...)
+	if err != nil || into == nil {
+		return err
+	}
+	return json.Unmarshal(a.Body, into)
+}
+
+func (w *quietWork) attempt(node int, method, url, body string, header ...string) (e2e.Answer, error) {
 	for attempt := 1; ; attempt++ {
 		a, err := w.c.At(node, quietProject).Do(w.ctx, method, url, body, header...)
-		if err != nil {
-			return err
-		}
-		if a.Status/100 == 2 {
-			return json.Unmarshal(a.Body, into)
+		if err != nil || a.Status/100 == 2 {
+			return a, err
 		}
 		seconds, err := strconv.Atoi(a.Header.Get("Retry-After"))
 		if a.Status != http.StatusServiceUnavailable || err != nil || attempt == attempts {
-			return fmt.Errorf("%s %s, attempt %d: %v", method, url, attempt, a)
+			return a, fmt.Errorf("%s %s, attempt %d: %v", method, url, attempt, a)
 		}
 		w.retries.Add(1)
 		<-time.After(time.Duration(seconds) * time.Second)

@@ -54,7 +54,7 @@ func runRows(t *testing.T, rows []row) {
 				"requests_per_second": requestsPerSecond, "bytes_per_second": bytesPerSecond, "connections_per_source": connections,
 				"polls_per_project": polls, "streams_per_project": streams, "uploads_per_source": uploadBytes,
 			},
-			"monitoring": object{"alarms_per_project": alarms},
+			"monitoring": object{"alarms_per_project": alarms, "sample_every": "5s", "webhook_allow": []string{"http://127.0.0.1"}},
 			"targets":    object{"allow": []string{"http://127.0.0.1"}},
 		},
 	})
@@ -77,6 +77,11 @@ func runRow(t *testing.T, c *cluster.Cluster, quiet *quietTenant, r row, number 
 
 	r.noise(n)
 	work.awaitRounds()
+	for node := range c.Nodes {
+		work.readStatus(node)
+		work.withdrawAccess(node)
+	}
+	work.awaitNotifications()
 	check(t, c.Backup(ctx, t.TempDir()))
 	work.awaitRounds()
 	work.stop()

@@ -119,10 +119,14 @@ func (n *tenant) rest(method, path string, body any, header ...string) request {
 	}
 }
 
-func (n *tenant) signIn(secret string) request {
-	body := encode(object{"auth": object{"identity": object{
-		"methods": []string{"application_credential"}, "application_credential": object{"id": n.key, "secret": secret},
+func signInBody(key, secret string) string {
+	return encode(object{"auth": object{"identity": object{
+		"methods": []string{"application_credential"}, "application_credential": object{"id": key, "secret": secret},
 	}}})
+}
+
+func (n *tenant) signIn(secret string) request {
+	body := signInBody(n.key, secret)
 	return func(ctx context.Context) (e2e.Answer, error) {
 		return n.client.Do(ctx, "POST", "/v3/auth/tokens", body)
 	}
