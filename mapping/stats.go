@@ -12,6 +12,8 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // maxAgeReads limits how many messages one statistics pass reads to determine their age.
@@ -33,7 +35,7 @@ func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []
 type statsCollector struct {
 	s *session
 
-	passMu    sync.Mutex // serializes sampling passes; guards all fields except those under mu and the gap detector
+	pass      *semaphore.Weighted // serializes sampling passes; guards all fields except those under mu and the gap detector
 	schedule  refreshSchedule
 	ageReads  int // how many more messages this sampling pass may read to find their age
 	deadAt    uint64
@@ -81,7 +83,8 @@ type firstUnsettled struct {
 
 func newStatsCollector(s *session) *statsCollector {
 	return &statsCollector{
-		s: s, dead: make(map[dms.GroupID]deadLetterCounts), firsts: make(map[dms.GroupID]firstUnsettled), counted: make(map[dms.GroupID]taggedCount),
+		pass: semaphore.NewWeighted(1),
+		s:    s, dead: make(map[dms.GroupID]deadLetterCounts), firsts: make(map[dms.GroupID]firstUnsettled), counted: make(map[dms.GroupID]taggedCount),
 		journals: make(map[dms.QueueID]cachedJournal), dirty: make(map[string]bool),
 		scheduled: make(map[dms.QueueID]scheduledCount), settings: make(map[dms.QueueID]queueSettings),
 	}
@@ -103,8 +106,10 @@ func (f *statsCollector) hibernatedChanged() {
 }
 
 func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigures) (all []dms.QueueFigures, err error) {
-	f.passMu.Lock()
-	defer f.passMu.Unlock()
+	if err := f.pass.Acquire(ctx, 1); err != nil { // the sample of all projects must not wait beyond its deadline
+		return nil, project.ToError(err)
+	}
+	defer f.pass.Release(1)
 	defer func() {
 		if err != nil {
 			f.schedule.invalidateAll()

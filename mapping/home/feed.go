@@ -59,7 +59,7 @@ type feed struct {
 }
 
 func (s *Homes) durableOf(ref dms.GroupRef) pull.Consumer {
-	return pull.Consumer{Conn: s.Conn, JS: s.JS, Stream: s.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: s.n.creating}
+	return pull.Consumer{Conn: s.Conn, JS: s.JS, Stream: s.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: s.creating}
 }
 
 // DeleteDurable deletes the consumer of a deleted group in the background.

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/cores"
 	"dms/mapping/internal/forward"
+	"dms/mapping/internal/pull"
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -27,6 +28,7 @@ type Homes struct {
 	migrated atomic.Bool // no group of version 0.1.0 remains
 
 	slots         *forward.Slots
+	creating      *pull.Throttle      // a share of Node.creating
 	deadLettering *semaphore.Weighted // see deadLetterBytes
 	pushShare     push.Share          // of Node.pushSlots
 	rendering     *semaphore.Weighted // see renderRequest
@@ -48,6 +50,7 @@ func New(n *Node, p *project.Project) *Homes {
 	s.reached.s = s
 	s.ensureCoordinator = s.startIfNeeded
 	s.slots = forward.NewSlots(n.forwarding, p.Memory)
+	s.creating = n.creating.Share()
 	s.deadLettering = semaphore.NewWeighted(deadLetterBytes)
 	s.rendering = semaphore.NewWeighted(cores.Share(2))
 	return s

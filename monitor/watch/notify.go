@@ -9,6 +9,7 @@ import (
 
 	"dms/monitor/alarm"
 	"dms/monitor/webhook"
+	"dms/tenancy"
 )
 
 // result is the result of an attempt to deliver a notification.
@@ -28,19 +29,25 @@ func (r *watcher) send(ctx context.Context) {
 	for _, res := range unrecorded {
 		r.finish(res)
 	}
+	held := make(map[tenancy.ProjectID]int)
+	for _, project := range r.sending {
+		held[project]++
+	}
 	for _, a := range r.alarms {
 		for _, n := range a.state.Due(now) {
 			key := n.ID + " " + n.Webhook
-			if ctx.Err() != nil || r.sending[key] || len(r.sending) >= mostSends {
+			// A project holds fewer slots than are free, so slow webhooks leave some to other projects.
+			if ctx.Err() != nil || r.sending[key] != "" || held[a.project] >= min(projectSends, mostSends-len(r.sending)) {
 				continue
 			}
+			held[a.project]++
 			m, err := r.message(a, n)
 			if err != nil {
-				r.sending[key] = true
+				r.sending[key] = a.project
 				r.results <- result{a, n, err} // has room for every sending
 				continue
 			}
-			r.sending[key] = true
+			r.sending[key] = a.project
 			// The watcher waits for the result.
 			go func() { r.results <- result{a, n, r.deliver(ctx, m)} }()
 		}

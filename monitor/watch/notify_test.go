@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dms/monitor/alarm"
+	"dms/tenancy"
 	"dms/tenancy/testkit"
 )
 
@@ -317,4 +318,18 @@ func TestAStateWhoseAnswerIsLostIsInTheHistory(t *testing.T) {
 		fired := slices.ContainsFunc(all, func(h Happening) bool { return h.Change != nil && h.Change.To == alarm.Firing })
 		return fmt.Sprintf("lost %v, the history is %+v, %v", lost, all, err), lost && fired
 	})
+}
+
+func TestUnfinishedNotificationsLeaveSlotsToOtherProjects(t *testing.T) {
+	r := newWatcher(newWorld(t).node("n1", func(o *Options) { o.Begin = make(chan struct{}) }))
+	for _, id := range []tenancy.ProjectID{"noisy", "other"} {
+		for i := range mostSends {
+			key := fmt.Sprint(id, i)
+			r.alarms[key] = &watchedAlarm{project: id, state: alarm.State{Outbox: []alarm.Notice{{ID: key}}}}
+		}
+		before := len(r.sending)
+		if r.send(t.Context()); len(r.sending)-before != projectSends {
+			t.Errorf("project %s started %d notifications, want %d", id, len(r.sending)-before, projectSends)
+		}
+	}
 }

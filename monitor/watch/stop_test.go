@@ -26,7 +26,7 @@ func TestAWatcherStopsInTimeWhenResultsCannotBeStored(t *testing.T) {
 		r.alarms[journalKey(project, a.rule.ID)] = a
 		for i := range mostSends {
 			n := alarm.Notice{ID: strconv.Itoa(i)}
-			r.sending[n.ID+" "+n.Webhook] = true
+			r.sending[n.ID+" "+n.Webhook] = project
 			r.results <- result{a: a, n: n}
 		}
 		ctx, stop := context.WithCancel(t.Context())

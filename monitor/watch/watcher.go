@@ -27,7 +27,7 @@ type watcher struct {
 	nextRevision uint64                   // first revision of rules that was not read yet
 
 	results chan result
-	sending map[string]bool // notifications that are being sent, by id and webhook
+	sending map[string]tenancy.ProjectID // notifications that are being sent, by id and webhook
 	// unrecorded are attempts that have ended but whose results could not be stored yet.
 	unrecorded []result
 	// recording ends some time after the watcher is told to stop, so that attempts under way can be stored.
@@ -42,8 +42,9 @@ type watchedAlarm struct {
 }
 
 const (
-	mostSends   = 16          // notifications that are being sent at the same time
-	outboxEvery = time.Second // between looks for notifications that are due
+	mostSends    = 256         // notifications that are being sent at the same time
+	projectSends = 16          // those of one project
+	outboxEvery  = time.Second // between looks for notifications that are due
 )
 
 func newWatcher(w *Watch) *watcher {
@@ -53,7 +54,7 @@ func newWatcher(w *Watch) *watcher {
 	return &watcher{
 		w: w, recorder: w.o.History.Recorder(), unsampled: make(sample.Unsampled),
 		trackers: make(map[tenancy.ProjectID]*sample.Tracker), alarms: make(map[string]*watchedAlarm),
-		results: make(chan result, mostSends), sending: make(map[string]bool),
+		results: make(chan result, mostSends), sending: make(map[string]tenancy.ProjectID),
 	}
 }
 

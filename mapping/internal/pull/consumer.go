@@ -29,7 +29,7 @@ type Consumer struct {
 	Conn         *nats.Conn
 	JS           jetstream.JetStream
 	Stream, Name string
-	Creating     *Throttle // shared by all consumers of a node
+	Creating     *Throttle // the project's share
 }
 
 // Name returns the name of a group's consumer.

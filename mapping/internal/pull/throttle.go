@@ -10,6 +10,8 @@ import (
 const (
 	// MaxCreating is the number of consumers that one node creates at a time.
 	MaxCreating = 16
+	// projectCreating is how many of those one project holds or waits for.
+	projectCreating = MaxCreating / 2
 	// After a burst, a node creates consumers at createRate per second.
 	createBurst = 100
 	createRate  = 3
@@ -19,12 +21,18 @@ const (
 // and thousands of them at once delay the heartbeats of all streams.
 type Throttle struct {
 	slots *semaphore.Weighted
-	rate  *rate.Limiter
+	rate  *rate.Limiter // of a node
+	node  *Throttle     // of a share
 }
 
 // NewThrottle returns a throttle with its whole burst available.
 func NewThrottle() *Throttle {
-	return &Throttle{semaphore.NewWeighted(MaxCreating), rate.NewLimiter(createRate, createBurst)}
+	return &Throttle{slots: semaphore.NewWeighted(MaxCreating), rate: rate.NewLimiter(createRate, createBurst)}
+}
+
+// Share returns the throttle of one project, so that other projects do not wait behind all of its consumers.
+func (t *Throttle) Share() *Throttle {
+	return &Throttle{slots: semaphore.NewWeighted(projectCreating), node: t}
 }
 
 // Acquire waits until the caller may create a consumer. The caller then calls Release.
@@ -32,13 +40,23 @@ func (t *Throttle) Acquire(ctx context.Context) error {
 	if err := t.slots.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	// Only the holders of a slot reserve a token, so cancelled callers cannot delay later ones for long.
-	err := t.rate.Wait(ctx)
+	var err error
+	if t.node != nil {
+		err = t.node.Acquire(ctx)
+	} else {
+		// Only the holders of a slot reserve a token, so cancelled callers cannot delay later ones for long.
+		err = t.rate.Wait(ctx)
+	}
 	if err != nil {
-		t.Release()
+		t.slots.Release(1)
 	}
 	return err
 }
 
 // Release ends a creation.
-func (t *Throttle) Release() { t.slots.Release(1) }
+func (t *Throttle) Release() {
+	if t.node != nil {
+		t.node.Release()
+	}
+	t.slots.Release(1)
+}

@@ -25,3 +25,23 @@ func TestThrottleAllowsABurstAndThenItsRate(t *testing.T) {
 		}
 	})
 }
+
+func TestAProjectDoesNotWaitBehindAllConsumersOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, begin := NewThrottle(), time.Now()
+		create := func(share *Throttle) {
+			if share.Acquire(t.Context()) == nil {
+				share.Release()
+			}
+		}
+		noisy := node.Share()
+		for range 10 * createBurst {
+			go create(noisy)
+		}
+		synctest.Wait()
+		create(node.Share())
+		if waited := time.Since(begin).Round(time.Second); waited > (projectCreating+1)*time.Second/createRate {
+			t.Errorf("the other project waited %v", waited)
+		}
+	})
+}
