@@ -143,17 +143,17 @@ limits:
   requests_per_second: 20000
   # Bandwidth per project, requests and responses combined.
   bytes_per_second: 512MiB
-  # Authentication failures per client address (per /64 for IPv6).
+  # Authentication failures per client address (per /64 for IPv6). Recently verified clients are exempt.
   failures_per_second: 10
   # Connections per client address. Trusted proxies are exempt.
   connections_per_source: 10000
-  # Waiting long polls per client address.
+  # Waiting long polls of one project per client address.
   polls_per_source: 4096
   # Waiting long polls per project. 0 means three quarters of the node's 4096.
   polls_per_project: 0
-  # Total size of the request bodies being received from one client address.
+  # Bytes of pending uploads per client address. Above it, the slowest are closed.
   uploads_per_source: 128MiB
-  # Event streams, such as open console pages, per client address.
+  # Event streams, such as open console pages, of one project per client address.
   streams_per_source: 64
   # Event streams per project. 0 means three quarters of the node's 512.
   streams_per_project: 0

@@ -173,8 +173,12 @@ func TestConcurrentLongPollsAreLimited(t *testing.T) {
 		if got := s.do("GET", base+"/queues", ""); got.status != 200 {
 			t.Errorf("%s: a request that is not a poll: %d %s", what, got.status, got.body)
 		}
+		go func() {
+			answers <- s.do("GET", strings.Replace(groupPath, project, foreign, 1)+"/messages?time_wait=60", "", "X-Auth-Token", "stranger", "X-Forwarded-For", "192.0.2.1")
+		}()
+		testkit.Eventually(t, func() (string, bool) { return "another project at the address is not waiting", parked.Load() == 3 })
 		s.api.Drain()
-		for range 2 {
+		for range 3 {
 			if got := <-answers; got.status != 200 {
 				t.Errorf("%s: a waiting poll: %d %s", what, got.status, got.body)
 			}

@@ -129,10 +129,10 @@ type Limits struct {
 	RequestsPerSecond int // per project; also the burst size
 	BytesPerSecond    int // per project, requests and responses together
 	FailuresPerSecond int // authentication failures per address; the burst is five seconds' worth
-	PollsPerSource    int // concurrent long polls per address
+	PollsPerSource    int // concurrent long polls of a project per address
 	PollsPerProject   int // concurrent long polls per project; 0 means three quarters of Capacity.Polls
 	UploadsPerSource  int // bytes per address of bodies that are being read before their request is admitted
-	StreamsPerSource  int // event streams per address
+	StreamsPerSource  int // event streams of a project per address
 	StreamsPerProject int // event streams per project; 0 means three quarters of Capacity.Streams
 }
 

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"net/http"
 	"time"
+
+	"dms/facade/internal/gate"
 )
 
 const (
@@ -26,4 +28,10 @@ func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
+}
+
+// LimitAnonymousConnections limits the server's connections on which no request has authenticated, according to the node's memory
+// budget in bytes. At the limit, a new connection replaces the oldest. It sets the server's ConnContext and ConnState.
+func LimitAnonymousConnections(s *http.Server, memoryBudget int64) {
+	gate.LimitAnonymousConnections(s, memoryBudget)
 }

@@ -8,7 +8,9 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -27,12 +29,17 @@ const bodySize = 1000 // the length that upload declares
 // body.
 func (s *service) upload(method, path string, headers ...string) (net.Conn, *bufio.Reader, int) {
 	s.t.Helper()
+	return s.uploadOf(bodySize, method, path, headers...)
+}
+
+func (s *service) uploadOf(size int, method, path string, headers ...string) (net.Conn, *bufio.Reader, int) {
+	s.t.Helper()
 	conn, err := net.Dial("tcp", s.server.Listener.Addr().String())
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { _ = conn.Close() })
-	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: dms\r\nContent-Length: %d\r\nExpect: 100-continue\r\n", method, path, bodySize)
+	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: dms\r\nContent-Length: %d\r\nExpect: 100-continue\r\n", method, path, size)
 	for i := 0; i < len(headers); i += 2 {
 		head += headers[i] + ": " + headers[i+1] + "\r\n"
 	}
@@ -56,7 +63,10 @@ func (s *service) status(answers *bufio.Reader) int {
 // withSignIn makes the service accept one access key and its signatures.
 func withSignIn() *fake {
 	f, known := populated(), identityService(map[tenancy.ProjectID]tenancy.Grant{project: {Name: "shop"}})
-	f.secret, f.idToken, f.issue = known.secret, known.idToken, known.issue
+	f.idToken, f.issue = known.idToken, known.issue
+	f.secret = func(id, secret, _ string) (tenancy.Identity, time.Time, error) {
+		return known.secret(id, secret, "127.0.0.1:1")
+	}
 	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
 	return f
 }
@@ -126,38 +136,134 @@ func TestSlowAuthenticationDoesNotBlockOthers(t *testing.T) {
 	}
 }
 
-func TestUploadsAreLimitedByAddress(t *testing.T) {
+// pendingPaths are the kinds of request whose body is read before a project is charged for it.
+var pendingPaths = map[string][]string{
+	"SQS":             {"/", "Authorization", "AWS4-HMAC-SHA256 Credential=KEY/20260101/r/sqs/aws4_request"},
+	"SNS":             {"/", "Authorization", "AWS4-HMAC-SHA256 Credential=KEY/20260101/r/sns/aws4_request"},
+	"STS and links":   {"/"},
+	"signed send":     {queuePath + "/messages", "Authorization", "SDK-HMAC-SHA256 Access=a"},
+	"signed lines":    {linesPath, "Authorization", "SDK-HMAC-SHA256 Access=a"},
+	"management":      {base + "/queues", "X-Auth-Token", "manager"},
+	"sign-in":         {tokensPath},
+	"exchange":        {exchangePath},
+	"console sign-in": {"/console/session", "Cookie", "any=1"},
+}
+
+func TestAnAddressAtItsLimitLosesItsSlowestUpload(t *testing.T) {
 	s := serve(t, withSignIn(), func(o *facade.Options, _ *http.Server) {
-		o.Limits.UploadsPerSource = 3 * bodySize
+		o.Limits.UploadsPerSource, o.Console, o.WebIdentity = 2*bodySize, &signedIn{}, webIdentities{}
 		o.Proxies = limit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
 	})
-	const busy, other = "192.0.2.1", "192.0.2.2"
-	var first net.Conn
-	for i, want := range []int{100, 100, 100, 429} {
-		conn, _, status := s.upload("POST", tokensPath, "X-Forwarded-For", busy)
-		if status != want {
-			t.Errorf("upload %d: got %d, want %d", i+1, status, want)
+	other, otherResponses, _ := s.upload("POST", tokensPath)
+	address := netip.MustParseAddr("192.0.2.0")
+	for name, c := range pendingPaths {
+		address = address.Next()
+		headers := append([]string{"X-Forwarded-For", address.String()}, c[1:]...)
+		_, oldest, _ := s.upload("POST", c[0], headers...)
+		s.upload("POST", c[0], headers...)
+		if got := s.do("POST", tokensPath, signIn, headers[:2]...); got.status != 201 {
+			t.Fatalf("%s: a prompt request got %d %s", name, got.status, got.body)
 		}
-		if first == nil {
-			first = conn
+		res, err := http.ReadResponse(oldest, nil)
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		if body, _ := io.ReadAll(res.Body); res.Header.Get("Retry-After") == "" || !strings.Contains(string(body), "pending uploads") {
+			t.Errorf("%s: the oldest upload got %d %s", name, res.StatusCode, body)
 		}
 	}
-	from := func(address string) response {
-		t.Helper()
-		return s.do("POST", exchangePath, `{"auth":{"id_token":{"id":"good.id.token"}}}`, "X-Auth-Token", "", "X-Idp-Id", "idp", "X-Forwarded-For", address)
+	if _, err := fmt.Fprintf(other, "%-*s", bodySize, signIn); err != nil || s.status(otherResponses) != 201 {
+		t.Errorf("the upload of another address failed: %v", err)
 	}
-	if got := from(busy); got.status != 429 || got.header.Get("Retry-After") == "" {
-		t.Errorf("signing in from there: %d %s", got.status, got.body)
+}
+
+func TestDeclaredLengthsHoldNeitherMemoryNorSlots(t *testing.T) {
+	s, ledger := serveWithLedger(t, populated())
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
 	}
-	if got := from(other); got.status != 201 {
-		t.Errorf("signing in from another address: %d %s", got.status, got.body)
+	before := heap()
+	for range 200 { // above the project's share of sends
+		for _, c := range [][]string{pendingPaths["SQS"], {linesPath, "X-Auth-Token", "manager"}} {
+			if _, _, status := s.uploadOf(3<<20, "POST", c[0], c[1:]...); status != 100 {
+				t.Fatalf("%s: got %d", c[0], status)
+			}
+		}
 	}
-	if err := first.Close(); err != nil {
-		t.Fatal(err)
+	if grown := heap() - before; grown > 32<<20 || ledger.Charges() != nil {
+		t.Errorf("the heap grew by %d bytes, and the charges are %v", grown, ledger.Charges())
 	}
-	testkit.Eventually(t, func() (string, bool) {
-		got := from(busy)
-		return got.body, got.status == 201
+	if got := s.do("POST", queuePath+"/messages", `{"messages":[{"body":1}]}`); got.status != 201 {
+		t.Errorf("a prompt send got %d %s", got.status, got.body)
+	}
+}
+
+func TestANodeAtItsTotalClosesSlowUploads(t *testing.T) {
+	for _, http2 := range []bool{false, true} {
+		s, _ := serveWithLedger(t, populated()) // with 24 MiB for pending uploads
+		s.server = httptest.NewUnstartedServer(s.api.Handler())
+		s.server.EnableHTTP2 = http2
+		s.server.StartTLS()
+		t.Cleanup(s.server.Close)
+		const uploads, fit = 12, 8
+		statuses := make(chan int, uploads)
+		for i := range uploads {
+			body, w := io.Pipe()
+			defer w.Close()
+			req, _ := http.NewRequestWithContext(t.Context(), "POST", s.server.URL+linesPath, body)
+			setHeaders(req, []string{"", "manager"}[i%2], pendingPaths["signed lines"][1:])
+			go func() {
+				if res, err := s.server.Client().Do(req); err == nil {
+					statuses <- res.StatusCode
+					res.Body.Close()
+				}
+			}()
+			_, _ = w.Write(make([]byte, 3<<20)) // the node may close this upload too
+		}
+		for range uploads - fit {
+			if status := <-statuses; status != 429 {
+				t.Errorf("HTTP/2 %v: a slow upload got %d", http2, status)
+			}
+		}
+		if got := s.with(s.server.Client(), "POST", linesPath, strings.Repeat("x", 100<<10)); got.status != 201 {
+			t.Errorf("HTTP/2 %v: a prompt send got %d %s", http2, got.status, got.body)
+		}
+	}
+}
+
+func TestANewConnectionReplacesTheOldestAnonymousOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api, err := facade.New(options(populated()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer api.Close()
+		server, l := facade.NewServer(api.Handler(), slog.New(slog.DiscardHandler)), make(pipes, 1)
+		facade.LimitAnonymousConnections(server, 0)
+		go func() { _ = server.Serve(l) }()
+		defer server.Close()
+		defer close(l)
+		responds := func(conn net.Conn, token string) bool {
+			fmt.Fprintf(conn, "HEAD %s/queues HTTP/1.1\r\nHost: a\r\nX-Auth-Token: %s\r\n\r\n", base, token)
+			_, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			return err == nil
+		}
+		var conns []net.Conn
+		for token := "manager"; len(conns) < 1+512+1; token = "nonsense" {
+			near, far := net.Pipe()
+			l <- far
+			if conns = append(conns, near); !responds(near, token) {
+				t.Fatalf("connection %d got no response", len(conns))
+			}
+		}
+		for i, want := range []bool{true, false, true} {
+			if got := responds(conns[i], "manager"); got != want {
+				t.Errorf("connection %d is open: %v", i, got)
+			}
+		}
 	})
 }
 

@@ -55,7 +55,8 @@ func memoryRows() []row {
 		}},
 		{name: "requests", limits: budget("requests"), quota: object{"stored_bytes": 32 << 20}, noise: func(n *tenant) {
 			queue := n.createQueue(object{"name": "large"})
-			n.holdConnections(5, n.unfinishedUpload(), nil)
+			// Definitions files hold their memory while they wait to be parsed.
+			n.repeat(12, n.apply("omitted: ["+strings.Repeat("aaaaaaaaaa,", 90_000)+"a]", true))
 			n.awaitAtBudget("requests")
 			n.throttleFor(atBudget, 4, n.sendBulk(queue, times(7, func(int) object { return object{"body": letters(256 << 10)} })...))
 			n.freeAfterDrain(queue)

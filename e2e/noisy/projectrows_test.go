@@ -182,9 +182,6 @@ func rateRows() []row {
 		limitRow("connections", section+"Connections per address", func(n *tenant) {
 			n.expectRefusal(connections+1, "GET /v3 HTTP/1.1\r\nHost: dms\r\n\r\n")
 		}),
-		limitRow("pending uploads", section+"Pending uploads per address", func(n *tenant) {
-			n.expectRefusal(2*uploadBytes>>20, n.unfinishedUpload())
-		}),
 		limitRow("long polls", section+"Long polls per address; per project", func(n *tenant) {
 			group := n.createGroup(n.createQueue(object{"name": "empty"}), object{"name": "g"})
 			n.throttle(polls+4, n.rest("GET", group+"/messages?time_wait=60", nil))

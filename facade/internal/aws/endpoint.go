@@ -62,9 +62,7 @@ func (a *Adapter) Middleware(next http.Handler) http.Handler {
 
 // run authenticates a call, finds its action in the body, authorizes it and executes it.
 func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
-	if err := a.gate.CheckAuthFailures(c); err != nil {
-		return err
-	}
+	c.DeferAuthFailures()
 	if c.Request.Method == http.MethodGet && !c.Request.URL.Query().Has("Action") {
 		return sqs.ErrUnknownOperation // a queue's URL in a browser
 	}
@@ -76,7 +74,7 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 	if err != nil {
 		return err
 	}
-	c.SetCaller(caller)
+	a.gate.SetCaller(c, caller)
 	request, err := sqs.Read(c.Request, c.Body)
 	if err != nil {
 		return err
@@ -109,6 +107,9 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 
 // authenticate identifies the caller and reads the body.
 func (a *Adapter) authenticate(c *gate.Call) (tenancy.Identity, error) {
+	if err := a.gate.CheckAuthFailures(c, gate.SignatureOf(c.Request)); err != nil {
+		return tenancy.Identity{}, err
+	}
 	if a.o.AnyCaller == nil {
 		return a.gate.VerifySignature(c)
 	}

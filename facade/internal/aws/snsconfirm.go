@@ -48,6 +48,7 @@ func confirmSubscription(a *Adapter, c *gate.Call, request sqs.Request) (any, er
 }
 
 // runConfirmation serves a request without a signature, such as a GET of SubscribeURL. The token alone selects the subscription.
+// A valid token passes the failure limit of its address: it cannot be guessed, and checking it needs no I/O.
 func (a *Adapter) runConfirmation(c *gate.Call, request sqs.Request) error {
 	in := sns.NewForm(request.Form())
 	c.Info.Action = confirmAction

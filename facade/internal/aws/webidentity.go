@@ -70,7 +70,7 @@ func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
 		return missing
 	}
 	c.Route.Public, c.Route.MaxBody = true, maxExchangeBody
-	if err := a.gate.ReadPublicBody(c); err != nil {
+	if err := a.gate.ReadBody(c); err != nil {
 		return err
 	}
 	request, err := sqs.Read(c.Request, c.Body)
@@ -106,6 +106,9 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 	if err != nil {
 		return nil, err
 	}
+	if err := a.gate.CheckAuthFailures(c, gate.Token(in.token)); err != nil {
+		return nil, err
+	}
 	id, notAfter, err := a.o.WebIdentity.VerifyWebIdentity(c.Context(), in.token)
 	if err == nil {
 		err = a.gate.CheckCertificate(c.Request, id)
@@ -113,11 +116,11 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 	if err != nil {
 		return nil, gate.TokenError(err)
 	}
-	c.SetCaller(id)
+	a.gate.SetCaller(c, id)
 	if id, err = a.narrowToRole(id, in.account, in.role); err != nil {
 		return nil, err
 	}
-	c.SetCaller(id)
+	a.gate.SetCaller(c, id)
 	c.Signed = false // only the token counts
 	project, _ := gate.OnlyProject(id)
 	release, err := a.gate.TakeSlot(c, project)
@@ -135,6 +138,7 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 	if err != nil {
 		return nil, gate.TokenError(err)
 	}
+	a.gate.NoteIssued(c, gate.SigningKey(issued.KeyID, issued.SessionToken))
 	out := exchangeResult{Subject: id.Subject, Provider: id.Issuer, Audience: audienceOf(in.token)}
 	out.ARN, out.RoleID = a.assumedRole(id, in.sessionName)
 	keys := &out.Credentials

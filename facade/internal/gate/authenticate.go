@@ -102,7 +102,7 @@ func (g *Gate) VerifySignature(c *Call) (tenancy.Identity, error) {
 	}
 	c.Signed = true
 	id, err := g.o.Signatures.VerifyRequest(c.Request, g.signedHosts(c), func() ([]byte, error) {
-		if err := g.readBodyFirst(c); err != nil {
+		if err := g.ReadBody(c); err != nil {
 			return nil, err
 		}
 		return c.Body, c.checkBodySigned()
@@ -125,7 +125,7 @@ func (g *Gate) VerifySignature(c *Call) (tenancy.Identity, error) {
 // SkipSignature treats the call as signed without verifying it, and reads its body. It is for development only.
 func (g *Gate) SkipSignature(c *Call) error {
 	c.Signed, c.unverified = true, true
-	return g.readBodyFirst(c)
+	return g.ReadBody(c)
 }
 
 // checkBodySigned rejects UNSIGNED-PAYLOAD where the body selects the action or its object. The routes that send and acknowledge
@@ -150,7 +150,8 @@ func (g *Gate) signedHosts(c *Call) []string {
 }
 
 // SetCaller stores the authenticated identity for the log, the audit trail and the handler.
-func (c *Call) SetCaller(caller tenancy.Identity) {
+func (g *Gate) SetCaller(c *Call, caller tenancy.Identity) {
+	g.noteVerified(c, c.Info.credential, caller)
 	c.Info.caller, c.Info.authenticated = caller, true
 	c.Request = c.Request.WithContext(tenancy.NewContext(c.Context(), caller))
 }

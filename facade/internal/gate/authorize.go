@@ -36,7 +36,7 @@ func (g *Gate) authorizeProject(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	c.SetCaller(caller)
+	g.SetCaller(c, caller)
 	if !caller.Member(id) {
 		return dms.Wrap(dms.ProjectMismatch, errors.New("the caller is not a member of the project"))
 	}
@@ -98,7 +98,7 @@ func (g *Gate) authorizeOperator(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	c.SetCaller(caller)
+	g.SetCaller(c, caller)
 	if err := g.mayOperate(caller, c.Signed); err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (g *Gate) identify(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	c.SetCaller(caller)
+	g.SetCaller(c, caller)
 	id, only := OnlyProject(caller)
 	if only {
 		if err := g.checkRate(c, id); err != nil {

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -14,8 +15,14 @@ import (
 // ErrIncompleteBody is the cause of the error for an upload that timed out or was interrupted.
 var ErrIncompleteBody = errors.New("incomplete request body")
 
-// readBody reads the whole body, once. Signature verification may need it before the handler runs.
-func (c *Call) readBody() error {
+// A body is read in chunks, so that its memory grows with the bytes received.
+const (
+	firstChunk = 8 << 10
+	maxChunk   = 32 << 10
+)
+
+// ReadBody reads the whole body, once. It counts as a pending upload until the call is admitted.
+func (g *Gate) ReadBody(c *Call) error {
 	if c.bodyRead {
 		return nil
 	}
@@ -23,61 +30,88 @@ func (c *Call) readBody() error {
 		c.shortenReadTimeout()
 	}
 	c.bodyRead = true
-	limit := c.Route.MaxBody
-	if c.Request.ContentLength > limit {
+	switch size := c.Request.ContentLength; {
+	case size == 0:
+		c.Body = []byte{}
+		return nil
+	case size > c.Route.MaxBody:
 		c.Writer.Header().Set("Connection", "close") // the rest of the body is not read
-		return c.tooLarge(c.Request.ContentLength)
+		return c.tooLarge(size)
 	}
-	src := http.MaxBytesReader(c.Writer, c.Request.Body, limit)
-	var body []byte
-	var err error
-	if n := c.Request.ContentLength; n > 0 {
-		body = make([]byte, n)
-		_, err = io.ReadFull(src, body)
-	} else {
-		body, err = io.ReadAll(src)
+	c.upload = c.newUpload()
+	chunks, err := g.readChunks(c)
+	if !g.limiters.uploads.finishReading(c.upload) {
+		c.Info.interrupted, c.stalled = true, c.upload.stalled
+		if c.Request.ProtoMajor == 1 {
+			c.Writer.Header().Set("Connection", "close")
+		}
+		return uploadClosed()
 	}
-	c.Info.received = int64(len(body))
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return c.tooLarge(0)
 	}
 	if err != nil {
 		return &dms.Error{Code: dms.BadRequest, Message: "failed to read the complete request body", Err: fmt.Errorf("%w: %w", ErrIncompleteBody, err)}
 	}
-	c.Body = body
+	if c.Body = chunks[0]; len(chunks) > 1 {
+		c.Body = bytes.Join(chunks, nil)
+	}
 	return nil
 }
 
-// readBodyFirst reads the body before the request enters a pool. The sender may be unauthenticated or slow, so these bytes are
-// limited per address.
-func (g *Gate) readBodyFirst(c *Call) error {
-	size := c.Request.ContentLength
-	if c.bodyRead || size == 0 {
-		return c.readBody()
+// newUpload describes the call's body. Closing the upload cancels the call's context.
+func (c *Call) newUpload() *upload {
+	const perRequest, perHeader = 24 << 10, 128 // estimates for the stack and buffers, and for a map entry
+	r, control := c.Request, http.NewResponseController(c.Writer)
+	u := &upload{declared: r.ContentLength, overhead: perRequest + int64(len(r.RequestURI)), cancel: c.cancel}
+	u.stopReading = func() { _ = control.SetReadDeadline(time.Unix(1, 0)) } // if this fails, the next chunk ends the upload
+	for name, values := range r.Header {
+		for _, value := range values {
+			u.overhead += int64(perHeader + len(name) + len(value))
+		}
 	}
-	if size < 0 || size > c.Route.MaxBody {
-		size = c.Route.MaxBody
+	if !c.Info.authenticated || c.Route.Class == Admin {
+		u.source = c.Info.source
 	}
-	done, err := g.admitUpload(c, size)
-	if err != nil {
-		return err
-	}
-	defer done()
-	return c.readBody()
+	return u
 }
 
-// admitUpload counts a body against the limit of its address until the caller calls done. A body above that limit is admitted alone,
-// because no retry could succeed otherwise.
-func (g *Gate) admitUpload(c *Call, size int64) (done func(), err error) {
-	source, counted := c.Info.source, min(int(size), g.o.Limits.UploadsPerSource)
-	if !g.limiters.uploads.Take(source, counted) {
-		return nil, dms.Errorf(dms.TooManyRequests, "too many concurrent uploads from this address (limits.uploads_per_source); retry later")
+func (g *Gate) readChunks(c *Call) (chunks [][]byte, err error) {
+	src, declared := http.MaxBytesReader(c.Writer, c.Request.Body, c.Route.MaxBody), c.Request.ContentLength
+	for err == nil && c.Info.received != declared {
+		size := min(max(c.Info.received, firstChunk), maxChunk)
+		if declared > 0 {
+			size = min(size, declared-c.Info.received)
+		}
+		if !g.limiters.uploads.grow(c.Context(), c.upload, size) {
+			return nil, uploadClosed()
+		}
+		chunk, filled := make([]byte, size), 0
+		for n := 0; err == nil && filled < len(chunk); filled += n { // io.ReadFull reports the end like a truncated body
+			n, err = src.Read(chunk[filled:])
+		}
+		chunks = append(chunks, chunk[:filled])
+		c.Info.received += int64(filled)
 	}
-	return func() { g.limiters.uploads.Return(source, counted) }, nil
+	if err == io.EOF && c.Info.received >= declared {
+		err = nil
+	}
+	return chunks, err
 }
 
-// ReadPublicBody reads the body of an unauthenticated request, for a protocol that finds its operation there.
-func (g *Gate) ReadPublicBody(c *Call) error { return g.readBodyFirst(c) }
+// endUpload stops counting the call's body as pending. It returns an error if the upload was closed.
+func (g *Gate) endUpload(c *Call) error {
+	u := c.upload
+	if c.upload = nil; u != nil && !g.limiters.uploads.end(u) {
+		return uploadClosed()
+	}
+	return nil
+}
+
+func uploadClosed() error {
+	return dms.Errorf(dms.TooManyRequests,
+		"the memory for pending uploads of this node or address (limits.uploads_per_source) is full, and this upload was the slowest; retry the request")
+}
 
 // shortenReadTimeout reduces the time that the client has to send the rest of its body.
 func (c *Call) shortenReadTimeout() {

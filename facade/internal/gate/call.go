@@ -36,9 +36,13 @@ type Call struct {
 	// VisibleNames caches the names of the queues that a queue-scoped caller may see.
 	VisibleNames map[string]bool
 
-	bodyRead   bool
-	gzipped    bool
-	unverified bool // the caller was assumed, not authenticated
+	upload       *upload            // nil unless the body is pending
+	cancel       context.CancelFunc // nil without a body
+	stalled      bool               // the upload was closed after the client had stopped sending
+	checkPending bool               // see DeferAuthFailures
+	bodyRead     bool
+	gzipped      bool
+	unverified   bool // the caller was assumed, not authenticated
 }
 
 const (

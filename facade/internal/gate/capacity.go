@@ -53,7 +53,7 @@ func newPools(c Capacity, l Limits) pools {
 			n = fallback
 		}
 		// One project can use three quarters of a pool, which leaves room for others.
-		return &pool{size: n, share: n - n/4, running: make(map[tenancy.ProjectID]int)}
+		return &pool{size: n, share: n - n/4, reserve: n / 4, running: make(map[tenancy.ProjectID]int)}
 	}
 	all := pools{
 		Admin: size(c.Admin, 128), Polls: size(c.Polls, 4096),
@@ -70,7 +70,7 @@ func newPools(c Capacity, l Limits) pools {
 
 // pool limits concurrent requests. mu guards the fields below it.
 type pool struct {
-	size, share int
+	size, share, reserve int
 
 	mu            sync.Mutex
 	rejectedFull  int64 // requests rejected because the pool was full
@@ -85,7 +85,9 @@ func (p *pool) enter(project tenancy.ProjectID, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.retries.advance(now)
-	if p.total >= p.size {
+	// Two projects can fill a pool with long requests, so it has a reserve for projects that hold few slots.
+	reserved := p.running[project] < p.size/32 && p.total < p.size+p.reserve
+	if p.total >= p.size && !reserved {
 		p.rejectedFull++
 		return dms.Errorf(dms.Unavailable, "this node is overloaded; retry the request")
 	}

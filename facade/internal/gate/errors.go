@@ -19,7 +19,7 @@ type Protocol interface {
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	info := InfoOf(r.Context())
 	row, _ := apierror.Lookup(err)
-	info.Code, info.cause, info.clientGone = row.Text(), apierror.Cause(err), r.Context().Err() != nil
+	info.Code, info.cause, info.clientGone = row.Text(), apierror.Cause(err), r.Context().Err() != nil && !info.interrupted
 	info.authFailed = row.Status == http.StatusUnauthorized
 	switch {
 	case w.Header().Get("Retry-After") != "": // a limit has set a better value
@@ -64,10 +64,12 @@ const (
 // reject writes an error response and then discards a large unread body. Many clients read the response only after they have
 // sent the whole request, and would see a connection reset instead. r is the original request: c.Request may have a canceled context.
 func reject(c *Call, r *http.Request, err error) {
+	complete := c.Body != nil
+	c.Body, c.Route.Handler = nil, nil // no limit counts the body while a slow client reads the error
 	c.shortenReadTimeout()
 	WriteError(c.Writer, r, err)
 	small := r.ContentLength >= 0 && r.ContentLength <= serverDiscards
-	if small || c.Body != nil || r.ContentLength > discardBytes || r.ProtoMajor != 1 || r.Header.Get("Expect") != "" {
+	if small || complete || c.stalled || r.ContentLength > discardBytes || r.ProtoMajor != 1 || r.Header.Get("Expect") != "" {
 		return
 	}
 	control := http.NewResponseController(c.Writer)

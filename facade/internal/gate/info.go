@@ -20,18 +20,20 @@ type Info struct {
 	// AWSService is "SQS", "SNS" or "STS" if Action is an action of that service.
 	AWSService string
 
-	protocol   Protocol
-	route      string
-	project    tenancy.ProjectID
-	cause      error // for operators only
-	clientGone bool  // the client disconnected before the response
-	received   int64 // bytes of the body
+	protocol    Protocol
+	route       string
+	project     tenancy.ProjectID
+	cause       error // for operators only
+	clientGone  bool  // the client disconnected before the response
+	interrupted bool  // the node stopped reading the body, which net/http treats as a disconnect
+	received    int64 // bytes of the body
 
 	address       netip.Addr   // of the client
 	source        netip.Prefix // the address or network by which limits count
 	forwardedHost string       // as a trusted proxy reports it
 	confidential  bool         // the request uses Basic authentication, over TLS or loopback
 
+	credential    Credential // as presented, valid or not
 	caller        tenancy.Identity
 	authenticated bool
 	member        bool // the caller belongs to the project, and the project exists

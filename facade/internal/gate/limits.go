@@ -3,7 +3,9 @@ package gate
 import (
 	"fmt"
 	"net/http"
+	"net/netip"
 	"strconv"
+	"sync"
 	"time"
 
 	"dms/facade/limit"
@@ -16,10 +18,10 @@ type Limits struct {
 	RequestsPerSecond int // per project; also the burst size
 	BytesPerSecond    int // per project, requests and responses together
 	FailuresPerSecond int // authentication failures per address; the burst is five seconds' worth
-	PollsPerSource    int // concurrent long polls per address
+	PollsPerSource    int // concurrent long polls of a project per address
 	PollsPerProject   int // concurrent long polls per project; 0 means three quarters of Capacity.Polls
 	UploadsPerSource  int // bytes per address of bodies that are being read before their request is admitted
-	StreamsPerSource  int // event streams per address
+	StreamsPerSource  int // event streams of a project per address
 	StreamsPerProject int // event streams per project; 0 means three quarters of Capacity.Streams
 }
 
@@ -34,25 +36,75 @@ func (l Limits) validate() error {
 type limiters struct {
 	projects *limit.Projects
 	failures *limit.Failures
-	polls    *limit.Counts
-	uploads  *limit.Counts // counts bytes
-	streams  *limit.Counts
+	verified *verifiedClients
+	uploads  *uploads
+	polls    *sourceCounts
+	streams  *sourceCounts
 }
 
-func newLimiters(l Limits) limiters {
+func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
+	budget := memory.Account(tenancy.Control).Pool(tenancy.MemoryStorage) // this pool is the node's whole budget
 	return limiters{
 		projects: limit.NewProjects(l.RequestsPerSecond, l.BytesPerSecond),
 		failures: limit.NewFailures(l.FailuresPerSecond),
-		polls:    limit.NewCounts(l.PollsPerSource),
-		uploads:  limit.NewCounts(l.UploadsPerSource),
-		streams:  limit.NewCounts(l.StreamsPerSource),
+		verified: newVerifiedClients(),
+		uploads:  newUploads(budget, int64(l.UploadsPerSource)),
+		polls:    &sourceCounts{limit: l.PollsPerSource, held: make(map[projectSource]int)},
+		streams:  &sourceCounts{limit: l.StreamsPerSource, held: make(map[projectSource]int)},
 	}
 }
 
-// CheckAuthFailures rejects an address with too many authentication failures. Call it before verifying a credential.
-func (g *Gate) CheckAuthFailures(c *Call) error {
-	wait, ok := g.limiters.failures.Allowed(c.Info.source, g.o.Now())
-	if ok {
+// sourceCounts limits concurrent requests per address. Each project has its own count, because projects can share an address.
+type sourceCounts struct {
+	limit int // 0 means none
+
+	mu   sync.Mutex
+	held map[projectSource]int
+}
+
+type projectSource struct {
+	project tenancy.ProjectID
+	source  netip.Prefix
+}
+
+func (s *sourceCounts) enter(key projectSource) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.limit > 0 && s.held[key] >= s.limit {
+		return false
+	}
+	s.held[key]++
+	return true
+}
+
+func (s *sourceCounts) leave(key projectSource) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.held[key]--; s.held[key] == 0 {
+		delete(s.held, key)
+	}
+}
+
+// DeferAuthFailures marks a call whose handler finds the credential, and then calls CheckAuthFailures. If the call fails before
+// that, the limit of its address applies.
+func (c *Call) DeferAuthFailures() { c.checkPending = true }
+
+// NoteIssued records a credential that the call has issued as verified from the caller's address.
+func (g *Gate) NoteIssued(c *Call, issued Credential) { g.noteVerified(c, issued, c.Info.caller) }
+
+func (g *Gate) noteVerified(c *Call, credential Credential, caller tenancy.Identity) {
+	keepConnection(c.Context())
+	g.limiters.verified.add(c.Info.source, credential, caller, g.o.Now())
+}
+
+// CheckAuthFailures rejects an address with too many authentication failures, unless the credential was recently verified from
+// there. Call it before verifying that credential.
+func (g *Gate) CheckAuthFailures(c *Call, presented Credential) error {
+	now := g.o.Now()
+	c.checkPending = false
+	wait, ok := g.limiters.failures.Allowed(c.Info.source, now)
+	if ok || g.limiters.verified.exempt(c.Info.source, presented, now) {
+		c.Info.credential = presented
 		return nil
 	}
 	c.retryAfter(wait)
@@ -83,6 +135,9 @@ func (g *Gate) chargeRequest(info *Info, status int, sent int64) {
 	// A request without a credential is not an attempt to guess one.
 	if status == http.StatusUnauthorized && !info.anonymous {
 		g.limiters.failures.Failed(info.source, g.o.Now())
+		g.limiters.verified.record(info.source, info.credential, false)
+	} else if info.authenticated && status < http.StatusBadRequest {
+		g.limiters.verified.record(info.source, info.credential, true)
 	}
 	if info.member {
 		g.limiters.projects.Charge(info.project, info.received+sent, g.o.Now())

@@ -11,7 +11,7 @@ import (
 func (g *Gate) AdmitLink(c *Call, caller tenancy.Identity, id tenancy.ProjectID) (err error) {
 	ctx, cancel := context.WithTimeout(c.Context(), authTimeout)
 	defer cancel()
-	c.SetCaller(caller)
+	g.SetCaller(c, caller)
 	c.Info.project, c.Info.member = id, true
 	if err := g.checkRate(c, id); err != nil {
 		return err

@@ -23,54 +23,46 @@ func (g *Gate) ReserveMemory(c *Call, use tenancy.MemoryUse, bytes int64) (relea
 	return release, nil
 }
 
+// awaitMemory leaves the body of a large send unread while its project has no memory for it.
+func (g *Gate) awaitMemory(c *Call) error {
+	size := c.Request.ContentLength
+	if c.bodyRead || c.Route.Class != Sends || size <= ManageBody || size > c.Route.MaxBody {
+		return nil
+	}
+	release, err := g.ReserveMemory(c, tenancy.MemoryRequests, c.bodyMemory(size))
+	if err == nil {
+		release()
+	}
+	return err
+}
+
+// largeAck is more than an acknowledgement request needs. The AWS endpoint accepts far larger bodies for every action.
+const largeAck = 256 << 10
+
 // admitMemory waits briefly until there is memory for an authorized call, and charges its body until the caller calls release.
-// Acknowledgements and small management requests never wait, because they may free memory.
+// Ordinary acknowledgements and small management requests never wait, because they may free memory.
 func (g *Gate) admitMemory(c *Call) (release func(), err error) {
-	size := c.bodyMemory()
+	size := int64(len(c.Body))
 	switch rt := c.Route; {
 	case c.Project.ID == "":
+	case rt.Class == Polls && size > NoBody:
+		return g.ReserveMemory(c, tenancy.MemoryResponses, c.bodyMemory(size))
 	case rt.Class == Polls:
 		return g.ReserveMemory(c, tenancy.MemoryResponses, 0) // waits while the project's clients are slow to read
 	case rt.Needs == tenancy.Inspect:
 		return g.ReserveMemory(c, tenancy.MemoryResponses, ScanMemory)
-	case rt.Class == Sends:
-		if c.bodyRead && rt.WorkMemory != nil { // a large signed body is in memory while it waits
-			done, err := g.admitUpload(c, size)
-			if err != nil {
-				return nil, err
-			}
-			defer done()
-		}
-		if release, err = g.ReserveMemory(c, tenancy.MemoryRequests, size); err != nil {
-			return nil, err
-		}
-		if err := g.admitSend(c); err != nil {
-			release()
-			return nil, err
-		}
-		return release, nil
-	case rt.Class == Admin && size > bodyCopies*ManageBody:
-		return g.ReserveMemory(c, tenancy.MemoryRequests, size)
+	case rt.Class == Sends, rt.Class == Admin && size > ManageBody, rt.Class == Acks && size > largeAck:
+		return g.ReserveMemory(c, tenancy.MemoryRequests, c.bodyMemory(size))
 	}
 	return func() {}, nil
 }
 
-// bodyMemory estimates the memory that the request body takes until the call ends.
-func (c *Call) bodyMemory() int64 {
-	copies := int64(bodyCopies)
+// bodyMemory estimates the memory that a request body of the given size takes until the call ends.
+func (c *Call) bodyMemory(size int64) int64 {
 	if c.Route.WorkMemory != nil {
-		copies = 1 // admitContent reserves the rest
+		return size // admitContent reserves the rest
 	}
-	switch size := c.Request.ContentLength; {
-	case c.bodyRead:
-		return copies * int64(len(c.Body))
-	case size < 0: // most are far below the limit
-		return c.Route.MaxBody
-	case size > c.Route.MaxBody: // it is rejected unread
-		return 0
-	default:
-		return copies * size
-	}
+	return bodyCopies * size
 }
 
 // admitSend delays a send while its project or all projects are throttled, and returns an error if that lasts.

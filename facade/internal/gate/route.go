@@ -17,7 +17,7 @@ type Route struct {
 	Needs      tenancy.Permission
 	CallerOnly bool // needs an authenticated caller, but no project
 	Public     bool
-	Login      bool // public, and the handler verifies a credential itself
+	Login      bool // public, and the handler calls CheckAuthFailures and verifies a credential itself
 	// AnyMember waives Needs for a call that AuthorizeOwnProject checks.
 	AnyMember bool
 	// QueueScoped admits queue-scoped callers although the URL names no queue. The handler must show only their queues.

@@ -2,11 +2,11 @@ package gate
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/audit"
 )
 
 // Handler returns the handler of a route. The checks run in a fixed order: project ID, caller, membership, permission, queue ID,
@@ -29,7 +29,19 @@ func (g *Gate) Serve(w http.ResponseWriter, r *http.Request, rt Route, run func(
 		info.protocol = rt.Protocol
 	}
 	c := &Call{Route: rt, Writer: w, Request: r, Info: info}
-	if err := run(c); err != nil {
+	if r.ContentLength != 0 {
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		c.Request, c.cancel = r.WithContext(ctx), cancel
+	}
+	err := func() error {
+		defer func() { _ = g.endUpload(c) }() // a call that is still pending has failed already
+		return run(c)
+	}()
+	if err != nil && c.checkPending && !info.authenticated {
+		err = cmp.Or(g.CheckAuthFailures(c, Credential{}), err)
+	}
+	if err != nil {
 		reject(c, r, err)
 	}
 }
@@ -39,8 +51,10 @@ func (g *Gate) run(c *Call) error {
 	if err := c.checkEncoding(); err != nil {
 		return err
 	}
-	if !rt.Public || rt.Login {
-		if err := g.CheckAuthFailures(c); err != nil {
+	if rt.Login {
+		c.DeferAuthFailures()
+	} else if !rt.Public {
+		if err := g.CheckAuthFailures(c, credentialOf(c.Request)); err != nil {
 			return err
 		}
 	}
@@ -67,15 +81,25 @@ func (g *Gate) Execute(c *Call) error {
 			return err
 		}
 	}
+	// A request takes its project's memory and a slot only after its body has arrived, so slow clients hold neither.
+	if err := g.awaitMemory(c); err != nil {
+		return err
+	}
+	if err := g.ReadBody(c); err != nil {
+		return err
+	}
 	release, err := g.admitMemory(c)
 	if err != nil {
 		return err
 	}
 	defer release()
-	// Sign-ins and operator calls share this pool with all other calls that move no messages. A request therefore enters it only
-	// after its body has arrived, and an unauthenticated request never does.
-	if rt.Class == Admin {
-		if err := g.readBodyFirst(c); err != nil {
+	if !rt.Login { // a login is pending until TakeSlot
+		if err := g.endUpload(c); err != nil {
+			return err
+		}
+	}
+	if rt.Class == Sends {
+		if err := g.admitSend(c); err != nil {
 			return err
 		}
 	}
@@ -90,21 +114,18 @@ func (g *Gate) Execute(c *Call) error {
 		}
 		defer pool.leave(holder)
 	}
-	source := c.Info.source
+	source := projectSource{c.Project.ID, c.Info.source}
 	switch rt.Class {
 	case Polls:
-		if !g.limiters.polls.Enter(source) {
+		if !g.limiters.polls.enter(source) {
 			return dms.Errorf(dms.TooManyRequests, "too many concurrent long polls from this address (limits.polls_per_source); retry later")
 		}
-		defer g.limiters.polls.Leave(source)
+		defer g.limiters.polls.leave(source)
 	case Streams:
-		if !g.limiters.streams.Enter(source) {
+		if !g.limiters.streams.enter(source) {
 			return dms.Errorf(dms.TooManyRequests, "too many event streams from this address (limits.streams_per_source); close one and retry")
 		}
-		defer g.limiters.streams.Leave(source)
-	}
-	if err := c.readBody(); err != nil {
-		return err
+		defer g.limiters.streams.leave(source)
 	}
 	releaseContent, err := g.admitContent(c)
 	if err != nil {
@@ -153,25 +174,12 @@ func (g *Gate) enterPool(c *Call, holder tenancy.ProjectID) (*pool, error) {
 
 // TakeSlot takes a concurrency slot for a login route, which holds none until its handler has verified the credential.
 func (g *Gate) TakeSlot(c *Call, project tenancy.ProjectID) (release func(), err error) {
+	if err := g.endUpload(c); err != nil {
+		return nil, err
+	}
 	pool, err := g.enterPool(c, project)
 	if err != nil {
 		return nil, err
 	}
 	return func() { pool.leave(project) }, nil
-}
-
-// ConsoleHandler wraps a handler of the web console. Addresses that guess sessions are limited like those that guess tokens.
-func (g *Gate) ConsoleHandler(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		info := InfoOf(r.Context())
-		info.route, info.anonymous = g.o.Console.Route(r.URL.Path), !g.o.Console.Presented(r)
-		if !info.anonymous {
-			if err := g.CheckAuthFailures(&Call{Writer: w, Request: r, Info: info}); err != nil {
-				WriteError(w, r, err)
-				return
-			}
-		}
-		origin := audit.Origin{Source: addressText(info), Network: sourceText(info), RequestID: info.RequestID}
-		h.ServeHTTP(w, r.WithContext(audit.WithOrigin(r.Context(), origin)))
-	})
 }

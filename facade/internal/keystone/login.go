@@ -24,6 +24,13 @@ func (a *Adapter) createToken(c *gate.Call) error {
 	if err != nil {
 		return decode.ManageError(err)
 	}
+	presented := gate.KeySecret(req.user, req.secret)
+	if req.method == methodToken {
+		presented = gate.Token(req.secret)
+	}
+	if err := a.gate.CheckAuthFailures(c, presented); err != nil {
+		return err
+	}
 	var id tenancy.Identity
 	var notAfter time.Time
 	if req.method == methodToken {
@@ -42,7 +49,7 @@ func (a *Adapter) createToken(c *gate.Call) error {
 	if err != nil {
 		return err
 	}
-	c.SetCaller(id)
+	a.gate.SetCaller(c, id)
 	return a.issueToken(c, tokenInfo{id: id, method: req.method, provider: id.Issuer, protocol: "oidc", expires: notAfter}, req.scope)
 }
 
@@ -66,6 +73,9 @@ func (a *Adapter) exchangeToken(c *gate.Call) error {
 
 // exchange responds with a token of this service in exchange for an identity provider's token.
 func (a *Adapter) exchange(c *gate.Call, raw, provider, protocol string, s scope) error {
+	if err := a.gate.CheckAuthFailures(c, gate.Token(raw)); err != nil {
+		return err
+	}
 	id, notAfter, err := a.o.Exchange.VerifyIDToken(c.Context(), provider, raw)
 	if err == nil {
 		err = a.gate.CheckCertificate(c.Request, id)
@@ -73,7 +83,7 @@ func (a *Adapter) exchange(c *gate.Call, raw, provider, protocol string, s scope
 	if err != nil {
 		return gate.TokenError(err)
 	}
-	c.SetCaller(id)
+	a.gate.SetCaller(c, id)
 	return a.issueToken(c, tokenInfo{id: id, method: "mapped", provider: provider, protocol: protocol, expires: notAfter}, s)
 }
 
@@ -114,6 +124,7 @@ func (a *Adapter) issueToken(c *gate.Call, i tokenInfo, s scope) error {
 	case err != nil:
 		return dms.Wrap(dms.Internal, err)
 	}
+	a.gate.NoteIssued(c, gate.Token(sealed))
 	i.issued, i.expires = a.o.Now(), expires
 	i.id.TokenID = "" // the ID belongs to the presented token
 	c.Writer.Header().Set(subjectTokenHeader, sealed)

@@ -1,0 +1,88 @@
+package gate
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"dms/tenancy"
+)
+
+// A Credential is the part of a request by which the gate recognizes a client before verification. It includes the secret wherever
+// the request has one. The zero value is never recognized.
+type Credential struct{ kind, id, secret string }
+
+const tokenKind = "token"
+
+// Token returns the credential for a token of this service or of an identity provider.
+func Token(token string) Credential { return Credential{kind: tokenKind, secret: token} }
+
+// KeySecret returns the credential for an access key that is sent with its secret.
+func KeySecret(keyID, secret string) Credential { return Credential{"secret", keyID, secret} }
+
+// SigningKey returns the credential for signatures. Only temporary credentials have a session token.
+func SigningKey(keyID, sessionToken string) Credential {
+	return Credential{"signature", keyID, sessionToken}
+}
+
+// SignatureOf returns the credential that a signed request claims.
+func SignatureOf(r *http.Request) Credential {
+	const securityToken = "X-Amz-Security-Token"
+	_, keyID, _ := strings.Cut(r.Header.Get("Authorization"), "=")
+	if len(r.Header.Values("Authorization")) == 0 {
+		keyID = r.URL.Query().Get("X-Amz-Credential")
+	}
+	if end := strings.IndexAny(keyID, "/, "); end >= 0 {
+		keyID = keyID[:end]
+	}
+	if !tenancy.IsTemporaryKeyID(keyID) {
+		return SigningKey(keyID, "")
+	}
+	return SigningKey(keyID, cmp.Or(r.Header.Get(securityToken), r.URL.Query().Get(securityToken)))
+}
+
+// credentialOf returns the credential that authenticate verifies.
+func credentialOf(r *http.Request) Credential {
+	if token := strings.TrimSpace(r.Header.Get("X-Auth-Token")); token != "" {
+		return Token(token)
+	}
+	switch scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " "); {
+	case scheme == "":
+		return sessionOf(r)
+	case strings.EqualFold(scheme, "Bearer"):
+		return Token(strings.TrimSpace(rest))
+	case usesBasic(r):
+		keyID, secret, _ := r.BasicAuth()
+		return KeySecret(keyID, secret)
+	}
+	return SignatureOf(r)
+}
+
+// sessionOf returns the credential in the console's session cookie, whose name can have a prefix and a suffix.
+func sessionOf(r *http.Request) Credential {
+	var found []string
+	for _, cookie := range r.Cookies() {
+		if strings.Contains(cookie.Name, "dms-session") && cookie.Value != "" {
+			found = append(found, cookie.Name, cookie.Value)
+		}
+	}
+	if found == nil {
+		return Credential{}
+	}
+	return Credential{kind: "session", secret: strings.Join(found, ";")}
+}
+
+// subject returns the issuer and subject that a JWT claims, by which a client is recognized after it has renewed its token.
+func (c Credential) subject() Credential {
+	if c.kind != tokenKind || strings.Count(c.secret, ".") != 2 {
+		return Credential{}
+	}
+	var claims struct{ Iss, Sub string }
+	payload, err := base64.RawURLEncoding.DecodeString(strings.Split(c.secret, ".")[1])
+	if err != nil || json.Unmarshal(payload, &claims) != nil || claims.Sub == "" {
+		return Credential{}
+	}
+	return Credential{kind: "subject", id: claims.Iss + " " + claims.Sub}
+}
