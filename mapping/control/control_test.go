@@ -12,6 +12,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/control"
 	"dms/tenancy/accounts"
+	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -305,5 +306,29 @@ func TestAllNodesAreAskedAndAnswerInPieces(t *testing.T) {
 	cancel()
 	if _, err := stores[0].Ask(ctx, "test", 3, time.Minute); err == nil {
 		t.Error("who has gone gets an answer")
+	}
+}
+
+func TestALargeProjectDoesNotEvictTheEntriesOfOthers(t *testing.T) {
+	const size, entry = 1 << 20, 4 << 10
+	l, err := open(t, 0).Log(t.Context(), control.LogOptions{Name: "shared", Bytes: size})
+	if err != nil {
+		t.Fatal(err)
+	}
+	write := func(key string, n int) {
+		for i := range n {
+			if err := l.Append(t.Context(), key, fmt.Sprint(key, i), make([]byte, entry)); err != nil {
+				t.Fatal(err)
+			}
+			testkit.Eventually(t, func() (string, bool) { return "a trim is running", !l.Trimming() })
+		}
+	}
+	write("small.a", 40)
+	for i := range 16 { // each key is smaller than the other project's
+		write(fmt.Sprint("large.", i), 32)
+	}
+	kept := 0
+	if err := l.Read(t.Context(), "small.a", time.Time{}, func(control.Entry) error { kept++; return nil }); err != nil || kept != 40 {
+		t.Errorf("the small project has %d of 40 entries: %v", kept, err)
 	}
 }

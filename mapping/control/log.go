@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"dms/tenancy/streams"
@@ -21,7 +22,7 @@ const (
 	readWithin = 10 * time.Second
 )
 
-// LogOptions say what a log keeps. It drops its oldest entries.
+// LogOptions say what a log keeps. It drops the oldest entries of the projects that hold the most.
 type LogOptions struct {
 	Name   string        // one word, part of the names it is stored under
 	MaxAge time.Duration // 0 keeps entries until there are too many
@@ -31,8 +32,12 @@ type LogOptions struct {
 
 // Log stores entries under keys. Entries never change.
 type Log struct {
-	s    *Store
-	name string
+	s     *Store
+	name  string
+	bytes int64
+
+	appended atomic.Int64 // bytes since the last trim
+	trimming atomic.Bool
 }
 
 // Entry is one entry of a log.
@@ -57,7 +62,7 @@ func (s *Store) Log(ctx context.Context, o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open log %s: %w", o.Name, err)
 	}
-	return &Log{s: s, name: o.Name}, nil
+	return &Log{s: s, name: o.Name, bytes: o.Bytes}, nil
 }
 
 // dedupe returns for how long the id of an entry is remembered.
@@ -78,6 +83,7 @@ func (l *Log) Append(ctx context.Context, key, id string, value []byte) error {
 	if err != nil {
 		return fmt.Errorf("append to log %s: %w", l.name, err)
 	}
+	l.noteAppended(len(value) + entryOverhead)
 	return nil
 }
 

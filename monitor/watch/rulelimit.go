@@ -14,6 +14,35 @@ func (r *Rules) errLimit() error {
 	return dms.Errorf(dms.QuotaExceeded, "the project may have at most %d alarms; an operator can raise monitoring.alarms_per_project", r.most)
 }
 
+// spareDeletions is how many deleted rules a project may have beyond its limit of alarms. The monitoring leader removes them one by
+// one, before it samples any project.
+const spareDeletions = 100
+
+// admit returns an error if the project may not create another rule now.
+func (r *Rules) admit(ctx context.Context, project tenancy.ProjectID) error {
+	records, err := r.records.List(ctx, ruleKey(project, "*"), 0)
+	if err != nil {
+		return unavailable(err)
+	}
+	live, deleted := 0, 0
+	for _, record := range records {
+		switch rule, err := decodeRule(record); {
+		case err != nil:
+		case rule.Deleted:
+			deleted++
+		default:
+			live++
+		}
+	}
+	switch {
+	case live >= r.most:
+		return r.errLimit()
+	case deleted >= r.most+spareDeletions:
+		return dms.Errorf(dms.TooManyRequests, "%d deleted alarms of the project are still being removed; retry after the next sample", deleted)
+	}
+	return nil
+}
+
 // undoIfOverLimit deletes a new rule if concurrent requests have reached the limit before it. The order of the writes decides, so
 // all nodes agree on the rules that stay.
 func (r *Rules) undoIfOverLimit(ctx context.Context, project tenancy.ProjectID, id alarm.ID) error {

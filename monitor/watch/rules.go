@@ -142,12 +142,8 @@ func (r *Rules) CreateAlarm(ctx context.Context, project tenancy.ProjectID, rule
 	if err := cmp.Or(r.check(rule), r.checkNewSecrets(project, rule, alarm.Rule{})); err != nil {
 		return alarm.Rule{}, err
 	}
-	have, _, err := r.Alarms(ctx, project)
-	if err != nil {
+	if err := r.admit(ctx, project); err != nil {
 		return alarm.Rule{}, err
-	}
-	if len(have) >= r.most {
-		return alarm.Rule{}, r.errLimit()
 	}
 	r.nameScope(ctx, project, &rule, alarm.Rule{})
 	r.sealSecrets(project, &rule)

@@ -70,7 +70,7 @@ func (s *Store) Revocations(ctx context.Context) (map[string][]byte, error) {
 	all := make(map[string][]byte)
 	for id, r := range s.mirror.revoked {
 		if r.until.After(s.opts.Now()) {
-			all[id] = streams.JSON(revoked{Until: r.until, By: r.by})
+			all[id] = streams.JSON(revoked{Until: r.until, By: r.by, Project: r.project})
 		}
 	}
 	return all, nil

@@ -39,6 +39,9 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 	if err := s.room(ctx, p.ID, tenancy.MaxAccessKeys-1); err != nil {
 		return tenancy.AccessKey{}, "", err
 	}
+	if err := s.admitTombstone(p.ID); err != nil {
+		return tenancy.AccessKey{}, "", err
+	}
 	id, secret := random(idLetters, idLength), accesskey.Secret(random(secretLetters, secretLength))
 	rec := record{
 		Project: p.ID, ProjectName: p.Name, Description: n.Description, BasicAuth: n.BasicAuth,
@@ -51,7 +54,7 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 	}
 	// If two nodes have created the last allowed key at the same time, both see that here.
 	if err := s.room(ctx, p.ID, tenancy.MaxAccessKeys); err != nil {
-		if undo := s.remove(ctx, id, e.revision); undo != nil {
+		if undo := s.remove(ctx, p.ID, id, e.revision); undo != nil {
 			return tenancy.AccessKey{}, "", explain(errors.Join(err, undo))
 		}
 		return tenancy.AccessKey{}, "", err
@@ -164,7 +167,7 @@ func (s *Store) Delete(ctx context.Context, project tenancy.ProjectID, id string
 		if err != nil {
 			return err
 		}
-		if err = s.remove(ctx, id, e.revision); err == nil {
+		if err = s.remove(ctx, project, id, e.revision); err == nil {
 			return nil
 		}
 		if !errors.Is(err, records.ErrConflict) {
@@ -258,8 +261,8 @@ func (s *Store) save(ctx context.Context, id string, at uint64, rec record) (ent
 	return entryOf(s.boxes, id, i), nil
 }
 
-func (s *Store) remove(ctx context.Context, id string, at uint64) error {
-	i, err := s.bucket.Write(ctx, kindKey+id, nil, at, markLife)
+func (s *Store) remove(ctx context.Context, project tenancy.ProjectID, id string, at uint64) error {
+	i, err := s.bucket.Delete(ctx, kindKey+id, string(project), at, markLife)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,9 @@ import (
 const (
 	usageEvery = 10 * time.Minute // the stored time of the last use is this exact
 	usageLife  = 400 * 24 * time.Hour
-	usageBatch = 20 // records that one refresh writes at most
+	usageBatch = 20 // records that one round writes, and removes, at most
+	// sweptLife is how long the tombstone of a last-use record lasts. A node that misses it removes the record again.
+	sweptLife = time.Minute
 )
 
 // usage is when keys were last used on this node.
@@ -76,6 +78,36 @@ func (s *Store) flushUsage(ctx context.Context) error {
 		s.learn(i)
 	}
 	return nil
+}
+
+// sweepUsage removes the last-use records of deleted keys.
+func (s *Store) sweepUsage(ctx context.Context) error {
+	for _, id := range s.orphanedUsage() {
+		i, err := s.bucket.Put(ctx, kindUsed+id, nil, sweptLife)
+		if err != nil {
+			return err
+		}
+		s.learn(i)
+	}
+	return nil
+}
+
+func (s *Store) orphanedUsage() (ids []string) {
+	now := s.opts.Now()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for id, at := range s.mirror.used {
+		e, known := s.mirror.keys[id]
+		if _, configured := s.configured.AccessKey(id); configured || e.rec != nil || e.unusable != nil {
+			continue
+		}
+		if known || now.Sub(at) > markLife { // an unknown key in recent use may be in another node's configuration
+			if ids = append(ids, id); len(ids) == usageBatch {
+				break
+			}
+		}
+	}
+	return ids
 }
 
 func usedOf(i records.Item) time.Time {

@@ -35,8 +35,6 @@ type record struct {
 }
 
 const (
-	// maxBytes leaves room for the other buckets of the account.
-	maxBytes = 32 << 20
 	// markLife is how long the mark of a deleted key lasts. A node that got no answers for a shorter
 	// time still learns of the deletion; after a longer time it reads everything again.
 	markLife = 25 * time.Hour
@@ -54,8 +52,7 @@ const (
 
 func bucket() records.Config {
 	return records.Config{
-		Name: "credentials", Description: "access keys and revoked tokens of the service",
-		MaxBytes: maxBytes, Lives: true,
+		Name: "credentials", Description: "access keys and revoked tokens of the service", Lives: true,
 	}
 }
 

@@ -8,25 +8,23 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/records"
 )
 
-// maxRevoked limits the revocations of one caller that are in force. Otherwise a caller could fill
-// the bucket by requesting tokens and revoking them.
-const maxRevoked = 1_000
-
 type revocation struct {
-	until time.Time // the end of the token
-	by    string    // who revoked it
+	until   time.Time // the end of the token
+	by      string    // who revoked it
+	project tenancy.ProjectID
 }
 
 // revoked is the stored record of a revocation.
 type revoked struct {
 	Until time.Time `json:"until"`
 	By    string    `json:"by"`
+	// Project is the project whose share holds the record. Earlier versions store none.
+	Project tenancy.ProjectID `json:"project,omitempty"`
 }
 
 // revocationOf reads a record. If that is impossible, the token is revoked until the record
@@ -36,26 +34,24 @@ func revocationOf(i records.Item) revocation {
 	if i.Data == nil || json.Unmarshal(i.Data, &r) != nil {
 		return revocation{until: i.Ends}
 	}
-	return revocation{until: r.Until, by: r.By}
+	return revocation{until: r.Until, by: r.By, project: r.Project}
 }
 
 // Revoke makes a token worthless, and all tokens that it was exchanged for. All nodes refuse them
 // within seconds. The id has at most 64 letters, digits and hyphens. If the token has ended, Revoke
-// does nothing.
+// does nothing. The revocation counts against a project of the caller.
 func (s *Store) Revoke(ctx context.Context, tokenID string, until time.Time, by tenancy.Identity) error {
 	if !isTokenID(tokenID) {
 		return fmt.Errorf("revoke token: malformed id %.80q", tokenID)
 	}
-	if !until.After(s.opts.Now()) {
+	if !until.After(s.opts.Now()) || s.Revoked(tokenID) {
 		return nil
 	}
-	who := by.Issuer + " " + by.Subject
-	if n, already := s.countRevoked(tokenID, who); already {
-		return nil
-	} else if n >= maxRevoked {
-		return dms.Errorf(dms.TooManyRequests, "too many revoked tokens; retry after some have expired")
+	project, err := s.admitRevocation(tokenID, by)
+	if err != nil {
+		return err
 	}
-	data, err := json.Marshal(revoked{Until: until.UTC(), By: who})
+	data, err := json.Marshal(revoked{Until: until.UTC(), By: callerOf(by), Project: project})
 	if err != nil {
 		return fmt.Errorf("revoke token: %w", err)
 	}
@@ -93,18 +89,6 @@ func (s *Store) prolong(ctx context.Context) error {
 		s.learn(there)
 	}
 	return nil
-}
-
-func (s *Store) countRevoked(tokenID, who string) (n int, already bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for _, r := range s.mirror.revoked {
-		if r.by == who {
-			n++
-		}
-	}
-	_, already = s.mirror.revoked[tokenID]
-	return n, already
 }
 
 // Revoked reports whether one of the tokens was revoked. It needs no I/O.

@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/records"
 	"dms/tenancy/seal"
@@ -107,28 +106,9 @@ func TestARevocationLastsAsLongAsItsToken(t *testing.T) {
 	}
 }
 
-func TestRevocationsAreBounded(t *testing.T) {
+func TestMalformedTokenIDsAreRejected(t *testing.T) {
 	s := newService()
-	store := s.open(t, 0, nil)
-	alice, bob := manager(enginetest.NewProject().ID), manager(enginetest.NewProject().ID)
-	bob.Subject = "bob"
-	store.mu.Lock()
-	for i := range maxRevoked - 1 {
-		store.mirror.revoked[fmt.Sprint(i)] = revocation{until: s.now().Add(time.Hour), by: alice.Issuer + " " + alice.Subject}
-	}
-	store.mu.Unlock()
-	end := s.now().Add(time.Hour)
-	for range 2 { // the second changes nothing
-		if err := store.Revoke(t.Context(), "last", end, alice); err != nil {
-			t.Errorf("the last one: %v", err)
-		}
-	}
-	if err := store.Revoke(t.Context(), "more", end, alice); !isCode(err, dms.TooManyRequests) {
-		t.Errorf("one more: %v", err)
-	}
-	if err := store.Revoke(t.Context(), "other", end, bob); err != nil {
-		t.Errorf("somebody else: %v", err)
-	}
+	store, bob, end := s.open(t, 0, nil), manager(enginetest.NewProject().ID), s.now().Add(time.Hour)
 	for _, id := range []string{"", "a.b", "*", ">", "a b", strings.Repeat("x", 65), "é"} {
 		if err := store.Revoke(t.Context(), id, end, bob); err == nil {
 			t.Errorf("token id %q: revoked", id)

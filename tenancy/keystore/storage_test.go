@@ -177,7 +177,7 @@ func TestANodeThatCouldNotAskForLongStartsOver(t *testing.T) {
 	one := s.open(t, 0, nil)
 	p := enginetest.NewProject()
 	k, secret := mustCreate(t, one, p, roles(tenancy.Viewer))
-	one.scanning.Lock()
+	must(t, one.scanning.Take(t.Context()))
 	// A key whose end, and whose mark, the node has missed.
 	one.mu.Lock()
 	ghost := one.mirror.keys[k.ID]
@@ -185,7 +185,7 @@ func TestANodeThatCouldNotAskForLongStartsOver(t *testing.T) {
 	one.mirror.keys["GHOST"] = ghost
 	one.mu.Unlock()
 	one.scanned = one.scanned.Add(-startOverAfter - time.Second)
-	one.scanning.Unlock()
+	one.scanning.End()
 	enginetest.Wait(t, func() string {
 		if _, ok := one.AccessKey("GHOST"); ok {
 			return "the node still has what is not in the bucket"

@@ -17,6 +17,7 @@ import (
 	"dms/tenancy/records"
 	"dms/tenancy/seal"
 	"dms/tenancy/stored"
+	"dms/tenancy/streams"
 )
 
 const (
@@ -26,8 +27,10 @@ const (
 	// freshEvery. freshWithin is how long such a caller waits.
 	freshEvery  = 100 * time.Millisecond
 	freshWithin = 2 * time.Second
-	// refreshWithin limits one refresh.
-	refreshWithin = 10 * time.Second
+	// maintainWithin limits one round of background writes.
+	maintainWithin = 10 * time.Second
+	// pruneEvery is the interval between passes over the whole mirror, during which authentication waits.
+	pruneEvery = 10 * time.Second
 	// If a node got no answers for startOverAfter, it reads all records again. By then it may have
 	// missed marks of deleted keys. It is shorter than markLife.
 	startOverAfter = time.Hour
@@ -59,11 +62,11 @@ type Store struct {
 	bucket *records.Bucket
 	boxes  *seal.Sealer
 	stop   context.CancelFunc
-	done   chan struct{} // closed when the refreshing goroutine has ended
+	done   chan struct{} // closed when the background goroutines have ended
 
 	// scanning lets only one scan run at a time. It is taken before mu, and mu before usage.mu.
-	scanning sync.Mutex
-	scanned  time.Time // when the last scan succeeded; guarded by scanning
+	scanning streams.Turn
+	scanned  time.Time // when the last successful scan began; guarded by scanning
 
 	mu         sync.RWMutex
 	configured accesskey.Set // replaced as a whole
@@ -83,14 +86,16 @@ type mirror struct {
 	keys    map[string]entry
 	revoked map[string]revocation
 	used    map[string]time.Time
+	ledger  ledger
+	pruned  time.Time
 }
 
 func newMirror() *mirror {
-	return &mirror{next: 1, keys: make(map[string]entry), revoked: make(map[string]revocation), used: make(map[string]time.Time)}
+	return &mirror{next: 1, keys: make(map[string]entry), revoked: make(map[string]revocation), used: make(map[string]time.Time), ledger: newLedger()}
 }
 
-// Open reads all records, and creates the bucket if there is none. It tries until ctx ends, for a
-// minute at most.
+// Open reads all records, and creates the bucket if there is none. It tries until ctx ends, or the
+// cluster stops responding.
 func Open(ctx context.Context, o Options) (*Store, error) {
 	if o.Conn == nil {
 		return nil, errors.New("keystore needs a connection")
@@ -110,9 +115,9 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, openWithin)
+	opening, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
-	b, err := records.Open(ctx, o.Conn, bucket())
+	b, err := records.Open(opening, o.Conn, bucket())
 	if err != nil {
 		return nil, fmt.Errorf("open keystore: %w", err)
 	}
@@ -126,7 +131,13 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		stop()
 		return nil, fmt.Errorf("open keystore: %w", err)
 	}
-	go s.refresh(life) // until Close
+	go func() { // until Close
+		defer close(s.done)
+		var writer sync.WaitGroup
+		writer.Go(func() { s.maintain(life) })
+		s.refresh(life)
+		writer.Wait()
+	}()
 	return s, nil
 }
 
@@ -157,29 +168,29 @@ func (s *Store) Close() {
 }
 
 // scan reads all changes since the last scan. Afterwards the mirror has every record that was in
-// the bucket when scan was called.
-func (s *Store) scan(ctx context.Context) error {
-	s.scanning.Lock()
-	defer s.scanning.Unlock()
-	m := s.mirror
+// the bucket when scan was called. Callers that wait at the same time share one scan.
+func (s *Store) scan(ctx context.Context) (err error) {
+	called := time.Now()
+	if err := s.scanning.Take(ctx); err != nil {
+		return err
+	}
+	defer s.scanning.End()
+	if s.scanned.After(called) {
+		return nil
+	}
+	m, began := s.mirror, time.Now()
 	if !s.scanned.IsZero() && time.Since(s.scanned) > startOverAfter {
 		m = newMirror()
 	}
-	for {
-		i, ok, err := s.bucket.Next(ctx, m.next)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			break
-		}
-		s.note(m, i)
-		m.next = i.Revision + 1
+	if m.next, err = s.bucket.Scan(ctx, m.next, func(i records.Item) { s.note(m, i) }); err != nil {
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mirror, s.scanned = m, time.Now()
-	s.mirror.prune(s.opts.Now())
+	s.mirror, s.scanned = m, began
+	if now := s.opts.Now(); now.Sub(m.pruned).Abs() >= pruneEvery {
+		m.prune(now)
+	}
 	return nil
 }
 
@@ -207,7 +218,6 @@ func (s *Store) Fresh() {
 
 // refresh scans until ctx ends.
 func (s *Store) refresh(ctx context.Context) {
-	defer close(s.done)
 	tick := time.NewTicker(refreshEvery)
 	defer tick.Stop()
 	pace := time.NewTimer(0)
@@ -230,7 +240,7 @@ func (s *Store) refresh(ctx context.Context) {
 		round := s.round
 		s.round = nil
 		s.waiting.Unlock()
-		err := s.refreshOnce(ctx)
+		err := s.scan(ctx)
 		if round != nil {
 			close(round)
 		}
@@ -241,13 +251,24 @@ func (s *Store) refresh(ctx context.Context) {
 	}
 }
 
-func (s *Store) refreshOnce(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, refreshWithin)
-	defer cancel()
-	if err := s.scan(ctx); err != nil {
-		return err
+// maintain makes the store's own writes until ctx ends. It runs beside refresh, so that these writes delay no revocation.
+func (s *Store) maintain(ctx context.Context) {
+	tick := time.NewTicker(refreshEvery)
+	defer tick.Stop()
+	for failing := false; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		round, cancel := context.WithTimeout(ctx, maintainWithin)
+		err := errors.Join(s.prolong(round), s.flushUsage(round), s.sweepUsage(round))
+		cancel()
+		if err != nil && ctx.Err() == nil && !failing { // logged once for each outage
+			s.log.LogAttrs(ctx, slog.LevelWarn, "failed to update last-use or revocation records; retrying", slog.Any("error", err))
+		}
+		failing = err != nil
 	}
-	return errors.Join(s.prolong(ctx), s.flushUsage(ctx))
 }
 
 // note puts a record into the mirror, unless the mirror has a newer one.
@@ -267,15 +288,19 @@ func (s *Store) note(m *mirror, i records.Item) {
 	case kindKey:
 		if e.revision > m.keys[id].revision {
 			m.keys[id] = e
+			m.ledger.charge(i.Key, charge{share{kind: kind, project: tenancy.ProjectID(i.Note)}, i.Ends})
 		}
 	case kindRevoked:
 		r := revocationOf(i)
 		m.revoked[id] = r
+		m.ledger.charge(i.Key, charge{share{kind, r.project, r.by}, r.until.Add(revokedSpare)})
 		if i.Ends.Before(r.until) && !i.Ends.IsZero() {
 			s.short = append(s.short, i)
 		}
 	case kindUsed:
-		if at := usedOf(i); at.After(m.used[id]) {
+		if i.Data == nil {
+			delete(m.used, id)
+		} else if at := usedOf(i); at.After(m.used[id]) {
 			m.used[id] = at
 		}
 	}
@@ -284,6 +309,8 @@ func (s *Store) note(m *mirror, i records.Item) {
 // prune removes revocations of tokens that have ended, and marks of keys that were deleted long
 // ago.
 func (m *mirror) prune(now time.Time) {
+	m.pruned = now
+	m.ledger.prune(now)
 	for id, e := range m.keys {
 		if e.rec == nil && e.unusable == nil && now.Sub(e.written) > startOverAfter {
 			delete(m.keys, id)

@@ -34,7 +34,7 @@ var (
 type Config struct {
 	Name        string // letters
 	Description string
-	MaxBytes    int64 // leaves room for the other buckets of the account; 0 is no limit
+	MaxBytes    int64 // 0 is no limit, and removes the limit of an existing bucket
 	Lives       bool  // records can expire; see Bucket.Write
 }
 
@@ -42,6 +42,7 @@ type Config struct {
 type Item struct {
 	Key      string
 	Data     []byte
+	Note     string // of a deleted record; see Bucket.Delete
 	Revision uint64 // counts the changes of the whole bucket; 0 if there never was such a record
 	Written  time.Time
 	Ends     time.Time // when it expires, to about a second; zero if never
@@ -51,6 +52,7 @@ type Item struct {
 type Bucket struct {
 	js       jetstream.JetStream
 	stream   jetstream.Stream
+	name     string // of the stream
 	subjects string // prefix
 	opened   time.Time
 }
@@ -89,10 +91,10 @@ func Made(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
 }
 
 func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, error) {
-	b := &Bucket{js: js, subjects: "$KV." + c.Name + ".", opened: time.Now()}
+	b := &Bucket{js: js, name: "KV_" + c.Name, subjects: "$KV." + c.Name + ".", opened: time.Now()}
 	// The key-value API of NATS would allow direct gets, which followers answer with old data.
 	config := jetstream.StreamConfig{
-		Name:              "KV_" + c.Name,
+		Name:              b.name,
 		Description:       c.Description,
 		Subjects:          []string{b.subjects + ">"},
 		Storage:           jetstream.FileStorage,
@@ -115,6 +117,12 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 	}
 	if got := stream.CachedInfo().Config; got.Replicas != replicas || got.AllowDirect || c.Lives && !got.AllowMsgTTL {
 		return nil, fmt.Errorf("%w: %s has %d replicas, direct gets %t, record TTLs %t", ErrUnsafe, c.Name, got.Replicas, got.AllowDirect, got.AllowMsgTTL)
+	}
+	if got := stream.CachedInfo().Config; c.MaxBytes == 0 && got.MaxBytes > 0 {
+		got.MaxBytes = -1 // earlier versions accept this, and do not restore their limit
+		if stream, err = js.UpdateStream(ctx, got); err != nil {
+			return nil, err
+		}
 	}
 	b.stream = stream
 	return b, nil
@@ -151,7 +159,7 @@ func (b *Bucket) Read(ctx context.Context, key string) (Item, error) {
 // knows the latest change of each record.
 func (b *Bucket) Next(ctx context.Context, from uint64) (i Item, ok bool, err error) {
 	i, ok, err = b.ask(ctx, func(ctx context.Context) (*jetstream.RawStreamMsg, error) {
-		return b.stream.GetMsg(ctx, from, jetstream.WithGetMsgSubject(b.subjects+">"))
+		return b.stream.GetMsg(ctx, from, jetstream.WithGetMsgSubject(">")) // the server matches no subjects for this filter
 	})
 	if err != nil {
 		err = fmt.Errorf("read changes: %w", err)
@@ -177,6 +185,8 @@ func (b *Bucket) ask(ctx context.Context, f func(context.Context) (*jetstream.Ra
 	}
 	if m.Header.Get(operation) == "" {
 		i.Data = m.Data
+	} else {
+		i.Note = string(m.Data)
 	}
 	return i, true, nil
 }
@@ -187,15 +197,20 @@ func (b *Bucket) ask(ctx context.Context, f func(context.Context) (*jetstream.Ra
 // ctx ends. If that fails with a conflict, Write reads the record to see whether the first request
 // has stored it.
 func (b *Bucket) Write(ctx context.Context, key string, data []byte, at uint64, life time.Duration) (Item, error) {
-	return b.publish(ctx, key, data, life, &at)
+	return b.publish(ctx, key, data, "", life, &at)
+}
+
+// Delete is Write with nil data, and stores a note in the tombstone. Earlier versions ignore the note.
+func (b *Bucket) Delete(ctx context.Context, key, note string, at uint64, life time.Duration) (Item, error) {
+	return b.publish(ctx, key, nil, note, life, &at)
 }
 
 // Put is Write without a comparison.
 func (b *Bucket) Put(ctx context.Context, key string, data []byte, life time.Duration) (Item, error) {
-	return b.publish(ctx, key, data, life, nil)
+	return b.publish(ctx, key, data, "", life, nil)
 }
 
-func (b *Bucket) publish(ctx context.Context, key string, data []byte, life time.Duration, at *uint64) (Item, error) {
+func (b *Bucket) publish(ctx context.Context, key string, data []byte, note string, life time.Duration, at *uint64) (Item, error) {
 	var opts []jetstream.PublishOpt
 	if at != nil {
 		opts = append(opts, jetstream.WithExpectLastSequencePerSubject(*at))
@@ -209,6 +224,7 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, life time
 		m := &nats.Msg{Subject: b.subjects + key, Data: data, Header: nats.Header{}}
 		if data == nil {
 			m.Header.Set(operation, "DEL")
+			m.Data = []byte(note)
 		}
 		ack, err := b.js.PublishMsg(ctx, m, opts...)
 		if streams.WrongSequence(err) {
@@ -225,7 +241,7 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, life time
 			unanswered = true // or JetStream has refused the write, which makes no difference here
 			return err
 		}
-		i = Item{Key: key, Data: data, Revision: ack.Sequence, Written: time.Now()}
+		i = Item{Key: key, Data: data, Note: note, Revision: ack.Sequence, Written: time.Now()}
 		if life > 0 {
 			i.Ends = i.Written.Add(life)
 		}

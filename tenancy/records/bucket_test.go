@@ -3,6 +3,7 @@ package records
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -181,5 +182,28 @@ func TestABucketThatFollowersAnswerIsRefused(t *testing.T) {
 	}
 	if _, err := Open(t.Context(), conn, Config{Name: "things"}); !errors.Is(err, ErrUnsafe) {
 		t.Errorf("opened: %v", err)
+	}
+}
+
+func TestScanReadsEveryRecordOnceDespiteGaps(t *testing.T) {
+	b := open(t, enginetest.NewProject().ID, 0)
+	want := make(map[string]uint64)
+	const writes = 12 * scanBatch
+	for n := range writes {
+		key := strconv.Itoa(n)
+		if n%3 == 0 || n > 3*scanBatch && n < 8*scanBatch {
+			key = "replaced"
+		}
+		want[key] = write(t, b, key, "x", want[key]).Revision
+	}
+	var mu sync.Mutex
+	got := make(map[string]uint64)
+	next, err := b.Scan(t.Context(), 1, func(i Item) {
+		mu.Lock()
+		defer mu.Unlock()
+		got[i.Key] += i.Revision
+	})
+	if diff := cmp.Diff(want, got); err != nil || next != writes+1 || diff != "" {
+		t.Errorf("next revision %d, %v\n%s", next, err, diff)
 	}
 }

@@ -106,18 +106,21 @@ func (r *Registry) reread(ctx context.Context, id tenancy.ProjectID, old uint64)
 }
 
 // scan reads all changes since the last scan. Afterwards the mirror has every record that was in the
-// bucket when scan was called.
-func (r *Registry) scan(ctx context.Context) error {
-	r.scanning.Lock()
-	defer r.scanning.Unlock()
-	for {
-		i, ok, err := r.bucket.Next(ctx, r.next)
-		if err != nil || !ok {
-			return err
-		}
-		r.note(tenancy.ProjectID(i.Key), entryOf(i))
-		r.next = i.Revision + 1
+// bucket when scan was called. Callers that wait at the same time share one scan.
+func (r *Registry) scan(ctx context.Context) (err error) {
+	called := time.Now()
+	if err := r.scanning.Take(ctx); err != nil {
+		return err
 	}
+	defer r.scanning.End()
+	if r.scanned.After(called) {
+		return nil
+	}
+	began := time.Now()
+	if r.next, err = r.bucket.Scan(ctx, r.next, func(i records.Item) { r.note(tenancy.ProjectID(i.Key), entryOf(i)) }); err == nil {
+		r.scanned = began
+	}
+	return err
 }
 
 // refresh scans until ctx ends.
@@ -132,9 +135,7 @@ func (r *Registry) refresh(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		once, cancel := context.WithTimeout(ctx, refreshEvery)
-		err := r.scan(once)
-		cancel()
+		err := r.scan(ctx)
 		if err != nil && ctx.Err() == nil && !failing { // logged once for each outage
 			r.log.LogAttrs(ctx, slog.LevelWarn, "failed to refresh the project list", slog.Any("error", err))
 		}

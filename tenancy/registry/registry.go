@@ -15,6 +15,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/records"
 	"dms/tenancy/stored"
+	"dms/tenancy/streams"
 )
 
 const (
@@ -68,8 +69,9 @@ type Registry struct {
 	locks  locks
 
 	// scanning lets only one scan run at a time. It is taken before mu.
-	scanning sync.Mutex
-	next     uint64 // first revision that was not scanned yet; guarded by scanning
+	scanning streams.Turn
+	scanned  time.Time // when the last successful scan began; guarded by scanning
+	next     uint64    // first revision that was not scanned yet; guarded by scanning
 
 	mu     sync.RWMutex
 	mirror map[tenancy.ProjectID]entry

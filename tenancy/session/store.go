@@ -25,9 +25,6 @@ const (
 	DefaultIdle = 30 * time.Minute
 	DefaultLife = 12 * time.Hour
 
-	// maxBytes leaves room for the other buckets of the account. It is enough for thousands of
-	// sessions.
-	maxBytes   = 32 << 20
 	openWithin = time.Minute
 	// startWithin allows for the election of a leader.
 	startWithin = 15 * time.Second
@@ -81,7 +78,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	ctx, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
 	s.bucket, err = records.Open(ctx, o.Conn, records.Config{
-		Name: "sessions", Description: "who has signed in to the console", MaxBytes: maxBytes, Lives: true,
+		Name: "sessions", Description: "who has signed in to the console", Lives: true,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open sessions: %w", err)

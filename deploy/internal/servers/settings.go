@@ -72,10 +72,14 @@ func AccountOptions(c config.Config, set *keys.Set) accounts.Options {
 	return accounts.Options{Signing: set.OperatorSigning(), Master: set.Master(), Nodes: c.Members()}
 }
 
+// controlBytes puts the storage limit of the control account out of reach. Each project's records there have their own limits. A
+// total would let full projects block the others, and at that total the servers would also reject deletions.
+const controlBytes = 1 << 40
+
 // ControlProject describes the control account. total is one server's storage limit, part of which is used for queue samples.
 func ControlProject(c config.Config, total int64) tenancy.Project {
 	return tenancy.Project{ID: accounts.Control, Limits: tenancy.Limits{
-		Queues: 16, GroupsPerQueue: 1, StoredBytes: 64<<20 + c.Monitoring.HistoryBytes(total),
+		Queues: 16, GroupsPerQueue: 1, StoredBytes: controlBytes + c.Monitoring.HistoryBytes(total),
 	}}
 }
 

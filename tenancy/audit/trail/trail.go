@@ -21,9 +21,10 @@ const (
 	idleAfter   = 2 * time.Minute  // then the connection of a project is closed
 	flushWithin = 10 * time.Second // time limit of one attempt for one project
 	closeWithin = 3 * time.Second
-	// maxPending limits the records that could not be written yet. While there are that many, the
-	// service refuses all changes.
-	maxPending = 1000
+	// maxPending is the pool for records that could not be written yet. A project may hold half of what the others leave, and always
+	// minPending. While its share is full, the service rejects its changes.
+	maxPending = 2000
+	minPending = 16
 	maxFlushes = 8 // projects that are written to at the same time
 )
 
@@ -60,7 +61,8 @@ type Trail struct {
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*projectTrail
 	pending  map[tenancy.ProjectID][]*pendingRecord
-	waiting  int // records in pending
+	waiting  int                       // records in pending, or being flushed
+	held     map[tenancy.ProjectID]int // the same by project
 	closed   bool
 }
 
@@ -88,7 +90,7 @@ func New(o Options) (*Trail, error) {
 		o: o, log: o.Log.With("component", "audit"), tally: audit.NewTally(o.Node),
 		done:     make(chan struct{}),
 		projects: make(map[tenancy.ProjectID]*projectTrail),
-		pending:  make(map[tenancy.ProjectID][]*pendingRecord),
+		held:     make(map[tenancy.ProjectID]int), pending: make(map[tenancy.ProjectID][]*pendingRecord),
 	}
 	t.base, t.stop = context.WithCancel(context.Background())
 	if o.Nodes != nil {
@@ -133,10 +135,10 @@ func (t *Trail) Close(ctx context.Context) {
 // there is none.
 func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 	t.mu.Lock()
-	full, known := t.waiting >= maxPending, t.projects[project]
+	full, known := t.shareFull(project), t.projects[project]
 	t.mu.Unlock()
 	if full {
-		return fmt.Errorf("%w: %d audit records are pending", tenancy.ErrUnavailable, maxPending)
+		return fmt.Errorf("%w: too many audit records of the project are pending", tenancy.ErrUnavailable)
 	}
 	if known != nil && known.justStored() { // it need not wait for the writes of other calls
 		return nil
@@ -238,12 +240,18 @@ func (t *Trail) writeLater(project tenancy.ProjectID, entries ...*pendingRecord)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, e := range entries {
-		if t.waiting >= maxPending {
+		if t.shareFull(project) {
 			t.log.LogAttrs(t.base, slog.LevelError, "audit record dropped",
 				slog.String("project", string(project)), slog.Any("record", e.record))
 			continue
 		}
 		t.pending[project] = append(t.pending[project], e)
 		t.waiting++
+		t.held[project]++
 	}
+}
+
+// shareFull reports whether the project may have no more pending records. The caller holds t.mu.
+func (t *Trail) shareFull(project tenancy.ProjectID) bool {
+	return t.held[project] >= max(maxPending-t.waiting, minPending)
 }

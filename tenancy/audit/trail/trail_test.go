@@ -371,3 +371,24 @@ func TestWithoutAQuorumNothingIsReady(t *testing.T) {
 		t.Errorf("records (-want +got):\n%s", diff)
 	}
 }
+
+func TestPendingRecordsBlockOnlyTheirProject(t *testing.T) {
+	tr, other := trailOf(t, 0, nil), newProject(t)
+	tr.stop() // the records stay pending
+	<-tr.done
+	for range 20 {
+		stuck := enginetest.NewProject().ID
+		for i := range maxPending {
+			tr.writeLater(stuck, &pendingRecord{record: change(i)})
+		}
+		if err := tr.Ready(t.Context(), stuck); !errors.Is(err, tenancy.ErrUnavailable) {
+			t.Fatalf("a project with a full share: %v", err)
+		}
+	}
+	if tr.waiting > maxPending+20*minPending {
+		t.Errorf("%d records are pending", tr.waiting)
+	}
+	if err := tr.Ready(t.Context(), other); err != nil {
+		t.Errorf("another project: %v", err)
+	}
+}

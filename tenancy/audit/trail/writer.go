@@ -68,6 +68,9 @@ func (t *Trail) flushProject(ctx context.Context, project tenancy.ProjectID, ent
 	})
 	t.mu.Lock()
 	t.waiting -= len(entries)
+	if t.held[project] -= len(entries); t.held[project] == 0 {
+		delete(t.held, project)
+	}
 	t.mu.Unlock()
 	switch {
 	case err == nil:

@@ -1,0 +1,103 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"dms/tenancy/streams"
+)
+
+const (
+	// scanBatch is how many records a scan reads one by one before it reads concurrently, and about how many a reader takes at a time.
+	scanBatch   = 32
+	scanReaders = 64
+	// scanTimeout limits each request of a scan, and allows for an election. A scan that makes progress has no limit.
+	scanTimeout = 15 * time.Second
+)
+
+// Scan calls f with every change at or after the revision, and returns the revision at which the next scan starts, also after an
+// error. It calls f concurrently for different keys, and in order for one key.
+//
+// A consumer would need fewer requests, but could read from a replica that has missed a deletion.
+func (b *Bucket) Scan(ctx context.Context, from uint64, f func(Item)) (next uint64, err error) {
+	for {
+		for range scanBatch {
+			i, ok, err := b.nextInTime(ctx, from)
+			if err != nil || !ok {
+				return from, err
+			}
+			f(i)
+			from = i.Revision + 1
+		}
+		if from, err = b.scanBacklog(ctx, from, f); err != nil {
+			return from, err
+		}
+	}
+}
+
+// scanBacklog reads concurrently up to the current last revision. A record that changes meanwhile moves beyond that revision.
+func (b *Bucket) scanBacklog(ctx context.Context, from uint64, f func(Item)) (next uint64, err error) {
+	state, err := b.state(ctx)
+	if err != nil || state.LastSeq < from {
+		return from, err
+	}
+	end := state.LastSeq + 1
+	step := scanBatch * max((end-from)/max(state.Msgs, 1), 1) // replaced and expired records leave gaps
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var taken atomic.Uint64
+	taken.Store(from)
+	var readers sync.WaitGroup
+	for range scanReaders {
+		readers.Go(func() {
+			for to := taken.Add(step); to-step < end; to = taken.Add(step) {
+				if err := b.scanRange(ctx, to-step, min(to, end), f); err != nil {
+					fail(err)
+					return
+				}
+			}
+		})
+	}
+	readers.Wait()
+	if err := context.Cause(ctx); err != nil {
+		return from, err
+	}
+	return end, nil
+}
+
+func (b *Bucket) scanRange(ctx context.Context, from, end uint64, f func(Item)) error {
+	for from < end {
+		i, ok, err := b.nextInTime(ctx, from)
+		if err != nil || !ok || i.Revision >= end {
+			return err
+		}
+		f(i)
+		from = i.Revision + 1
+	}
+	return nil
+}
+
+func (b *Bucket) nextInTime(ctx context.Context, from uint64) (Item, bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
+	defer cancel()
+	return b.Next(ctx, from)
+}
+
+func (b *Bucket) state(ctx context.Context) (state jetstream.StreamState, err error) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
+	defer cancel()
+	err = streams.RetryNew(ctx, b.opened, func(ctx context.Context) error {
+		stream, err := b.js.Stream(ctx, b.name) // b.stream.Info is not safe for concurrent use
+		if err != nil {
+			return fmt.Errorf("read the state of %s: %w", b.name, err)
+		}
+		state = stream.CachedInfo().State
+		return nil
+	})
+	return state, err
+}
