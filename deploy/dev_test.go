@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy/accesskey"
+	"dms/tenancy/testkit"
 )
 
 // startDev starts the development service in a directory, and returns it with its stop function.
@@ -213,7 +214,7 @@ func TestDevExchangesItsIDToken(t *testing.T) {
 	}
 	req.Header.Set("X-Idp-Id", env["DMS_IDP_ID"])
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
+	resp, err := (&http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

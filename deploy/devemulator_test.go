@@ -6,12 +6,14 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"dms/tenancy/testkit"
 )
 
 // expectQuery sends an unsigned request of the Query protocol and checks a part of the response.
 func expectQuery(t *testing.T, target, form, want string) {
 	t.Helper()
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	client := &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Post(target, "application/x-www-form-urlencoded", strings.NewReader(form))
 	if err != nil {
 		t.Fatal(err)

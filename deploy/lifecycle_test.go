@@ -26,6 +26,7 @@ import (
 	"dms/deploy/keys"
 	"dms/deploy/porttest"
 	"dms/tenancy"
+	"dms/tenancy/testkit"
 
 	"go.uber.org/goleak"
 )
@@ -65,7 +66,7 @@ func get(t *testing.T, url string) (status int, body string, header http.Header)
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	client := &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -260,7 +261,7 @@ func TestAPIUsesTLSWhenItHasACertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: pool}}}
+	client := &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: pool}}}
 	resp, err := client.Do(req)
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 
 	"dms/facade"
 	"dms/tenancy/certtest"
+	"dms/tenancy/testkit"
 )
 
 // tlsService is a test server that reloads its certificate. It responds with the common name of the client's
@@ -84,7 +85,7 @@ func (s *tlsService) client(certs ...tls.Certificate) *http.Client {
 		},
 	}}
 	s.t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: transport}
+	return &http.Client{CheckRedirect: testkit.NoRedirect, Transport: transport}
 }
 
 // get sends a request. It returns the common names of the client and server certificates, and whether the connection

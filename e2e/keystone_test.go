@@ -9,6 +9,8 @@ import (
 	"github.com/chnsz/golangsdk/openstack"
 	"github.com/chnsz/golangsdk/openstack/dms/v1/queues"
 	"github.com/chnsz/golangsdk/openstack/identity/v3/tokens"
+
+	"dms/tenancy/testkit"
 )
 
 // discovered returns the older vendor's client after it has found the service by itself:
@@ -21,7 +23,7 @@ func discovered(t *testing.T, endpoint string, options golangsdk.AuthOptionsProv
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	t.Cleanup(transport.CloseIdleConnections)
-	provider.HTTPClient = http.Client{Transport: Transport{Base: transport, Description: description}}
+	provider.HTTPClient = http.Client{CheckRedirect: testkit.NoRedirect, Transport: Transport{Base: transport, Description: description}}
 	if err := openstack.Authenticate(provider, options); err != nil {
 		return nil, err
 	}

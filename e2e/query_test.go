@@ -12,6 +12,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"dms/tenancy/testkit"
 )
 
 // noBody is the hash of a body without bytes.
@@ -37,7 +39,7 @@ func query(t *testing.T, path, action string, members ...string) (status int, el
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := http.DefaultClient.Do(r)
+	answer, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/deploy/porttest"
 	"dms/tenancy"
+	"dms/tenancy/testkit"
 )
 
 // shipperShape is the default request of a log shipper. Both Fluent Bit and Vector send one JSON array unless they are configured for lines.
@@ -87,7 +88,7 @@ func (s *shipping) post(ctx context.Context, url, contentType, body string) (sta
 	req.Close = true
 	req.Header.Set("Content-Type", contentType)
 	req.SetBasicAuth(s.key.ID, s.key.Secret)
-	res, err := http.DefaultClient.Do(req)
+	res, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(req)
 	if err != nil {
 		return 0, err.Error()
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/chnsz/golangsdk/openstack/dms/v1/groups"
 	"github.com/chnsz/golangsdk/openstack/dms/v1/queues"
 	"github.com/google/go-cmp/cmp"
+
+	"dms/tenancy/testkit"
 )
 
 // v1Clients are the older vendor's client for the first project, once with a token and
@@ -22,7 +24,7 @@ func v1Clients(t *testing.T) map[string]*golangsdk.ServiceClient {
 	client := func(provider *golangsdk.ProviderClient) *golangsdk.ServiceClient {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		t.Cleanup(transport.CloseIdleConnections)
-		provider.HTTPClient = http.Client{Transport: Transport{Base: transport, Description: description}}
+		provider.HTTPClient = http.Client{CheckRedirect: testkit.NoRedirect, Transport: Transport{Base: transport, Description: description}}
 		return &golangsdk.ServiceClient{ProviderClient: provider, Endpoint: env.Endpoint + "/v1.0/" + p.ID + "/"}
 	}
 	return map[string]*golangsdk.ServiceClient{

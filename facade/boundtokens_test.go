@@ -16,6 +16,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/certtest"
 	"dms/tenancy/oidc/oidctest"
+	"dms/tenancy/testkit"
 )
 
 // boundService is an API that requests client certificates and uses real verifiers.
@@ -69,7 +70,7 @@ func (b *boundService) over(t *testing.T, authority *certtest.Authority, cert *t
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &http.Client{Transport: checked}
+	return &http.Client{CheckRedirect: testkit.NoRedirect, Transport: checked}
 }
 
 // The test tries every kind of credential over every kind of connection, in a project that accepts all tokens and in one that

@@ -91,8 +91,8 @@ func serve(t *testing.T, f *fake, change func(*facade.Options, *http.Server)) *s
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.client = &http.Client{Transport: checked}
-	s.plain = &http.Client{Transport: transport}
+	s.client = &http.Client{CheckRedirect: testkit.NoRedirect, Transport: checked}
+	s.plain = &http.Client{CheckRedirect: testkit.NoRedirect, Transport: transport}
 	return s
 }
 

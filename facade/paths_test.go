@@ -9,6 +9,7 @@ import (
 	"dms/facade"
 	"dms/facade/openapitest"
 	"dms/tenancy"
+	"dms/tenancy/testkit"
 )
 
 // everyPath iterates over the documented paths that have the method, with their parameters filled in.
@@ -135,7 +136,7 @@ func TestUnavailableUsesTheClientsErrorFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &service{t: t, server: server, client: &http.Client{Transport: checked}}
+	s := &service{t: t, server: server, client: &http.Client{CheckRedirect: testkit.NoRedirect, Transport: checked}}
 	for _, path := range []string{base + "/queues", groupPath + "/messages", "/v3/auth/tokens", "/admin/v1/projects"} {
 		got := s.do(http.MethodGet, path, "", "X-Request-Id", "0123456789")
 		if got.status != 503 || got.header.Get("Retry-After") != "1" || got.header.Get("X-Request-Id") != "0123456789" || !strings.Contains(got.body, "the node is starting") {
@@ -144,7 +145,7 @@ func TestUnavailableUsesTheClientsErrorFormat(t *testing.T) {
 	}
 
 	// SQS clients retry only errors that they can parse.
-	s.client = http.DefaultClient
+	s.client = &http.Client{CheckRedirect: testkit.NoRedirect}
 	for kind, want := range map[string]string{
 		"application/x-amz-json-1.0": `"__type":"com.amazonaws.sqs#ServiceUnavailable"`, "application/x-www-form-urlencoded": "<Code>ServiceUnavailable</Code>",
 	} {

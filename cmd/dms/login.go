@@ -25,8 +25,11 @@ const (
 	tokenRenewal   = time.Hour        // lets endless commands outlive a token
 )
 
+// noRedirect keeps a client from sending a token or secret to the destination of a redirect.
+func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
 func (p profile) httpClient() (*http.Client, error) {
-	c := &http.Client{Timeout: requestTimeout}
+	c := &http.Client{Timeout: requestTimeout, CheckRedirect: noRedirect}
 	if p.CA == "" {
 		return c, nil
 	}

@@ -247,3 +247,14 @@ func TestDeviceFlowStaysSlowAfterAFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestSignInFollowsNoRedirect(t *testing.T) {
+	p := profile{Endpoint: testkit.Redirector(t).URL, AccessKey: "key", Secret: "secret"}
+	c, err := p.httpClient()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.signIn(t.Context(), c); err == nil || !strings.Contains(err.Error(), "307") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -48,10 +48,7 @@ func (l *oidcLogin) config() *oauth2.Config {
 
 // providerClient trusts the same CAs as c. It follows no redirects, which would forward tokens.
 func providerClient(c *http.Client) *http.Client {
-	return &http.Client{
-		Transport: c.Transport, Timeout: providerTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	return &http.Client{Transport: c.Transport, Timeout: providerTimeout, CheckRedirect: noRedirect}
 }
 
 // providerContext makes the OAuth libraries use providerClient.

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"dms/facade/client"
+	"dms/tenancy/testkit"
 )
 
 // TestFilesRoundTrip shares one service between the tests of definitions files and message files.
@@ -75,7 +76,7 @@ func (a apis) must(err error) {
 
 func (a apis) post(r *http.Request) (string, error) {
 	a.Helper()
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(r)
 	a.must(err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)

@@ -142,7 +142,7 @@ func (b *bundle) ask(ctx context.Context, listen, page string) {
 		b.add(page+".txt", nil, err)
 		return
 	}
-	answer, err := http.DefaultClient.Do(r)
+	answer, err := (&http.Client{CheckRedirect: noRedirect}).Do(r)
 	if err != nil {
 		b.add(page+".txt", nil, err)
 		return

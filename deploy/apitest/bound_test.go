@@ -12,6 +12,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/certtest"
 	"dms/tenancy/oidc/oidctest"
+	"dms/tenancy/testkit"
 )
 
 // Three nodes with two issuers and client certificates: what a token is bound to and
@@ -42,7 +43,7 @@ func TestBoundTokensOnThreeNodes(t *testing.T) {
 	}
 	over := func(i int, certs ...tls.Certificate) *deploytest.Caller {
 		k := deploytest.NewCaller(t, c.URL(t, i), bound, token(oidctest.M{"x5t#S256": certtest.Thumbprint(mine).String()}))
-		k.Client = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: authority.Pool(), Certificates: certs}}}
+		k.Client = &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: authority.Pool(), Certificates: certs}}}
 		return k
 	}
 	for i := range deploytest.Size {

@@ -17,6 +17,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/monitor/webhook"
 	"dms/tenancy"
+	"dms/tenancy/testkit"
 )
 
 // watched lets a cluster sample often, and notify on this machine.
@@ -243,7 +244,7 @@ func scrapeNode(t *testing.T, admin string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	res, err := http.DefaultClient.Do(req)
+	res, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -78,6 +78,21 @@ var gateCalls = []gateCall{
 	{"sns:Subscribe", 403, "TopicArn=$topic&Protocol=sqs&Endpoint=$arn:mine", ""},
 	{"sns:ConfirmSubscription", 400, "TopicArn=$topic&Token=x", ""},
 
+	// Settings that a subscription or a redrive policy inherits.
+	{"sns:SetTopicAttributes", 403, `TopicArn=$topic&AttributeName=DeliveryPolicy&AttributeValue={"http":{"defaultRequestPolicy":{"headerContentType":"application/json"}}}`, ""},
+	{"sns:SetTopicAttributes", 403, `TopicArn=$topic&AttributeName=DeliveryPolicy&AttributeValue={"http":{"defaultThrottlePolicy":{"maxReceivesPerSecond":1}}}`, ""},
+	{"sns:SetTopicAttributes", 403, `TopicArn=$topic&AttributeName=DeliveryPolicy&AttributeValue={"http":{"disableSubscriptionOverrides":true}}`, ""},
+	{"sns:SetTopicAttributes", 403, "TopicArn=$topic&AttributeName=SignatureVersion&AttributeValue=2", ""},
+	{"sns:SetTopicAttributes", 200, "TopicArn=$topic&AttributeName=DeliveryPolicy&AttributeValue=", ""}, // unchanged
+	{"sns:CreateTopic", 400, "Name=news&Attributes.entry.1.key=SignatureVersion&Attributes.entry.1.value=2", ""},
+	{"updateSQSAttributes", 400, "queue_id=$topicID", `{"attributes":{"sns.SignatureVersion":"2"}}`},
+	{"sns:SetTopicAttributes", 403, "TopicArn=$readable&AttributeName=SignatureVersion&AttributeValue=2", ""},
+	{"sns:SetTopicAttributes", 200, `TopicArn=$readable&AttributeName=DeliveryPolicy&AttributeValue={"http":{"disableSubscriptionOverrides":true}}`, ""},
+	{"updateQueue", 403, "queue_id=$feeding", `{"redrive_policy":"enable","max_consume_count":1}`},
+	{"updateQueue", 200, "queue_id=$feeding", `{"redrive_policy":"enable","max_consume_count":5}`}, // unchanged
+	{"updateQueue", 200, "queue_id=$feeding", `{"redrive_policy":"disable"}`},
+	{"updateQueue", 403, "", `{"redrive_policy":"enable","max_consume_count":2}`},
+
 	// Reading settings and counters.
 	{"listQueues", 200, "include_sqs=true&include_deadletter=true", ""},
 	{"showQueue", 200, "include_sqs=true&include_deadletter=true", ""},

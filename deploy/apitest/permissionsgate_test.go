@@ -18,6 +18,7 @@ import (
 	"dms/facade/openapitest"
 	awssqs "dms/facade/sqs"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/testkit"
 )
 
 // contents is part of every message, and of every failure reason, that the key must not see.
@@ -74,7 +75,11 @@ func newGate(a twoAPIs) *gate {
 	a.rest.Must(204, "POST", g.expand("/queues/$secret/groups/$workers/messages/1/dead-letter"), `{"reason":"`+contents+`"}`, nil)
 	a.body(g.expand("/queues/$secret/groups/$filtered/messages?time_wait=1"))
 	a.create("spare")
-	g.scoped = a.granted("mine manage produce consume inspect", "spare manage produce consume inspect", "secret manage produce", "topic:news manage produce").key
+	g.variables["feeding"] = path.Base(a.create("feeding", "RedrivePolicy", a.policy("spare", 5)))
+	g.variables["readable"] = a.topic("readable")
+	a.subscribeRaw(g.variables["readable"], "elsewhere")
+	g.scoped = a.granted("mine manage produce consume inspect", "spare manage produce consume inspect", "secret manage produce", "topic:news manage produce",
+		"feeding manage", "topic:readable manage consume").key
 	g.variables["keyID"], g.variables["keySecret"] = g.scoped.ID, string(g.scoped.Secret)
 
 	doc, err := openapitest.Document()
@@ -86,7 +91,7 @@ func newGate(a twoAPIs) *gate {
 	}
 	validating, err := openapitest.NewTransport(a.rest.Client.Transport)
 	a.check(err)
-	g.client = &http.Client{Transport: validating}
+	g.client = &http.Client{CheckRedirect: testkit.NoRedirect, Transport: validating}
 	return g
 }
 

@@ -49,7 +49,7 @@ func TestAFullStoreWithOvercommittedQuotasRejectsOnlySends(t *testing.T) {
 	}
 	message := `{"messages":[{"body":"` + strings.Repeat("x", 250_000) + `"}]}`
 	// On a persistent connection the server drains a rejected body of this size, instead of resetting the connection.
-	client := &http.Client{Transport: &http.Transport{}}
+	client := &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	send := func(p tenant) int {
 		caller := tenantCaller(t, c, p.ID)

@@ -9,6 +9,7 @@ import (
 
 	"dms/deploy/deploytest"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/testkit"
 )
 
 // sqs does an action as an SQS client of a node does, and returns the answer.
@@ -24,7 +25,7 @@ func sqs(t *testing.T, c *deploytest.Cluster, node int, action, body string) str
 	if err := accesskey.SignAmazon(r, []byte(body), key.ID, key.Secret, "eu-west-1", "sqs", time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -157,7 +157,7 @@ func TestWebIdentity(t *testing.T) {
 		c.IdentityProviders = []deploy.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}, ClockSkew: time.Second}}
 	})
 	clientWith := func(certificates ...tls.Certificate) *http.Client {
-		return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: authority.Pool(), Certificates: certificates}}}
+		return &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: authority.Pool(), Certificates: certificates}}}
 	}
 	tests := 0
 	run := func(name string, project tenancy.ProjectID, test func(workload)) {

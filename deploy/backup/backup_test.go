@@ -23,6 +23,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/streams"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/s2"
@@ -292,7 +293,7 @@ func TestOnlyTheKeysOfTheClusterOpenIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Header.Set("Authorization", header)
-		answer, err := http.DefaultClient.Do(r)
+		answer, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

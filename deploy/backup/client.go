@@ -36,7 +36,9 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 		return nil, err
 	}
 	c.Credential.sign(r, c.legacy)
-	answer, err := c.HTTP.Do(r)
+	client := *c.HTTP // which the caller may have set
+	client.CheckRedirect = noRedirect
+	answer, err := client.Do(r)
 	if err != nil || answer.StatusCode == http.StatusOK {
 		return answer, err
 	}
@@ -89,3 +91,6 @@ func (c *Client) withFallback(f func(*Client) error) error {
 	old.legacy = true
 	return f(&old)
 }
+
+// noRedirect keeps a client from sending credentials to the destination of a redirect.
+func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -66,7 +66,7 @@ func Reach(a Address) (*Client, error) {
 		}
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute}
-	return &Client{URL: a.URL, HTTP: &http.Client{Transport: transport}, Credential: credential, Tell: func(string) {}}, nil
+	return &Client{URL: a.URL, HTTP: &http.Client{Transport: transport, CheckRedirect: noRedirect}, Credential: credential, Tell: func(string) {}}, nil
 }
 
 // trust adds the certificates of a file to those of the system. A service that is reached by an IP address may have a certificate

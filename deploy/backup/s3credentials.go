@@ -45,7 +45,7 @@ func newCredentialChain(transport http.RoundTripper) *credentialChain {
 		{"shared credentials file", &sharedFile{}, os.Getenv("AWS_PROFILE") == ""},
 	}}
 	addRole := func(name, endpoint string) {
-		role := &credentials.IAM{Client: &http.Client{Transport: tokenDecoder{transport}, Timeout: roleTimeout}, Endpoint: endpoint}
+		role := &credentials.IAM{Client: &http.Client{Transport: tokenDecoder{transport}, Timeout: roleTimeout, CheckRedirect: noRedirect}, Endpoint: endpoint}
 		c.sources = append(c.sources, credentialSource{name: name, Provider: role})
 	}
 	switch {

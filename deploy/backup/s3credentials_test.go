@@ -185,3 +185,11 @@ func TestCredentialFilesAsPeopleSaveThem(t *testing.T) {
 		}
 	}
 }
+
+func TestAWebIdentityTokenFollowsNoRedirect(t *testing.T) {
+	s := testkit.Redirector(t)
+	setAWS(t, "AWS_WEB_IDENTITY_TOKEN_FILE="+tempFile(t, "good"), "AWS_ENDPOINT_URL_STS="+s.URL)
+	if _, err := newCredentialChain(mockOnly{s}).RetrieveWithCredContext(nil); err == nil {
+		t.Error("a redirect has yielded credentials")
+	}
+}

@@ -115,7 +115,10 @@ func startService(ctx context.Context, encrypted bool) (*service, error) {
 	s.server = facade.NewServer(api.Handler(), log)
 	go s.server.Serve(l) //nolint:errcheck // ends with the process
 	s.base = "http://" + l.Addr().String() + "/v2/" + string(s.project.ID)
-	s.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2000, DisableCompression: true}}
+	s.client = &http.Client{
+		Transport:     &http.Transport{MaxIdleConnsPerHost: 2000, DisableCompression: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	if s.conn, err = s.accounts().Connect(ctx, s.project.ID); err != nil {
 		return nil, errors.Join(err, s.stop())
 	}

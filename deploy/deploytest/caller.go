@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"dms/tenancy"
+	"dms/tenancy/testkit"
 )
 
 // Caller speaks to one node with a token, on connections of its own.
@@ -21,7 +22,7 @@ type Caller struct {
 
 // NewCaller has a token used for one project.
 func NewCaller(t *testing.T, url string, project tenancy.ProjectID, token string) *Caller {
-	return &Caller{t, url + "/v2/" + string(project), token, &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+	return &Caller{t, url + "/v2/" + string(project), token, &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}}
 }
 
 // Do answers with the status, after decoding a JSON answer into out.

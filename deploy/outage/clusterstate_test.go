@@ -18,13 +18,14 @@ import (
 	"dms/deploy/engine"
 	"dms/monitor/cluster"
 	"dms/tenancy"
+	"dms/tenancy/testkit"
 )
 
 // clusterState asks a node how the cluster is.
 func clusterState(t *testing.T, c *deploytest.Cluster, i int) (s cluster.State) {
 	t.Helper()
 	url := c.URL(t, i)
-	op := &deploytest.Caller{T: t, Base: url, Token: c.Token(t, c.AccessKey(0).Project, tenancy.Operator), Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+	op := &deploytest.Caller{T: t, Base: url, Token: c.Token(t, c.AccessKey(0).Project, tenancy.Operator), Client: &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}}
 	op.Must(200, "GET", "/admin/v1/cluster", "", &s)
 	return s
 }
@@ -41,7 +42,7 @@ func getAdmin(t *testing.T, c *deploytest.Cluster, i int, path string) (status i
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
+	resp, err := (&http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

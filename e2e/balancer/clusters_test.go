@@ -201,7 +201,7 @@ disk: {limit: 68719476736, keep_free: 67108864, reserve: 1048576}
 	}
 	endpoint := "http://" + host
 	signs := sqs.New(sqs.Options{
-		BaseEndpoint: &endpoint, Region: "local-1", HTTPClient: &http.Client{Transport: transport},
+		BaseEndpoint: &endpoint, Region: "local-1", HTTPClient: &http.Client{CheckRedirect: testkit.NoRedirect, Transport: transport},
 		Credentials: credentials.NewStaticCredentialsProvider(made.ID, made.Secret, ""),
 	})
 	if _, err := signs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: aws.String("orders")}); err != nil {

@@ -165,7 +165,7 @@ func (f *fanOut) post(n *cluster.Node, form string) (status int, body []byte, er
 	if err := accesskey.SignAmazon(r, []byte(form), f.c.Projects[0].Key, accesskey.Secret(f.c.Secret), "local-1", "sns", time.Now()); err != nil {
 		return 0, nil, err
 	}
-	response, err := http.DefaultClient.Do(r)
+	response, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(r)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -11,6 +11,7 @@ const { DMS_ENDPOINT, DMS_PROJECT_ID, DMS_TOKEN } = process.env;
 
 async function call(method, path, body) {
   const response = await fetch(`${DMS_ENDPOINT}/v2/${DMS_PROJECT_ID}${path}`, {
+    redirect: 'error',
     method,
     headers: { 'X-Auth-Token': DMS_TOKEN, 'Content-Type': 'application/json' },
     body: JSON.stringify(body),

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dms/e2e/history"
+	"dms/tenancy/testkit"
 )
 
 // tenant is a project and what it has.
@@ -118,7 +119,7 @@ func New(p Plan, path string) (*World, error) {
 	}
 	return &World{
 		plan: p, path: path, file: file, nodes: directory{urls: make([]string, cmp.Or(p.Nodes, 3))}, rec: history.NewRecorder(file), refusals: make(map[string]int),
-		http: &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: mostClients, IdleConnTimeout: idleFor}},
+		http: &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: mostClients, IdleConnTimeout: idleFor}},
 		mark: time.Now(), took: make(map[string]time.Duration),
 	}, nil
 }

@@ -22,7 +22,8 @@ type Options struct {
 	// renew the credential.
 	Token func(context.Context) (string, error)
 	// HTTP does the requests. nil means a client without a time limit, because consuming waits for
-	// up to a minute. Contexts limit the time of requests.
+	// up to a minute. Contexts limit the time of requests. New copies the client, and the copy follows
+	// no redirects, which would forward the token.
 	HTTP *http.Client
 }
 
@@ -53,11 +54,12 @@ func New(o Options) (*Client, error) {
 		return nil, errors.New("client: the token is missing")
 	}
 	root := strings.TrimSuffix(o.Endpoint, "/")
-	c := &Client{root: root, base: root + "/v2/" + url.PathEscape(o.Project), token: o.Token, http: o.HTTP}
-	if c.http == nil {
-		c.http = &http.Client{}
+	var own http.Client
+	if o.HTTP != nil {
+		own = *o.HTTP
 	}
-	return c, nil
+	own.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &Client{root: root, base: root + "/v2/" + url.PathEscape(o.Project), token: o.Token, http: &own}, nil
 }
 
 // Error is an error that the service answers.
@@ -154,6 +156,9 @@ func encode(v any) ([]byte, error) {
 
 func refusal(res *http.Response, answer []byte) error {
 	e := &Error{Status: res.StatusCode, Message: http.StatusText(res.StatusCode), RequestID: res.Header.Get("X-Request-Id")}
+	if to, err := res.Location(); err == nil && res.StatusCode/100 == 3 {
+		e.Message = fmt.Sprintf("the endpoint redirects to %s://%s; redirects are not followed, so use the service's own URL", to.Scheme, to.Host)
+	}
 	var told struct {
 		Code    string `json:"error_code"`
 		Message string `json:"error_msg"`

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dms/tenancy/testkit"
 )
 
 func serve(t *testing.T, h http.HandlerFunc) *Client {
@@ -160,5 +162,17 @@ func TestAwaitEndsWithItsContext(t *testing.T) {
 	defer cancel()
 	if j, err := c.Await(ctx, "j", time.Millisecond); err == nil {
 		t.Errorf("it ended with %+v", j)
+	}
+}
+
+func TestRedirectsAreNotFollowed(t *testing.T) {
+	for _, own := range []*http.Client{nil, {}} {
+		c, err := New(Options{Endpoint: testkit.Redirector(t).URL, Project: "p", Token: Fixed("secret"), HTTP: own})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Call(t.Context(), "GET", "/queues", nil, nil); err == nil || !strings.Contains(err.Error(), "redirects to http://127.0.0.1") {
+			t.Errorf("got %v", err)
+		}
 	}
 }

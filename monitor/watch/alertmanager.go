@@ -41,10 +41,13 @@ func NewAlertmanager(base string, every time.Duration) (*Alertmanager, error) {
 		return nil, fmt.Errorf("%q is not a valid Alertmanager URL", base)
 	}
 	return &Alertmanager{
-		client: &http.Client{Timeout: alertmanagerTimeout},
-		url:    strings.TrimRight(base, "/") + "/api/v2/alerts",
-		keep:   max(6*every, time.Minute),
-		told:   make(map[string]alert),
+		client: &http.Client{
+			Timeout:       alertmanagerTimeout,
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the URL can hold credentials
+		},
+		url:  strings.TrimRight(base, "/") + "/api/v2/alerts",
+		keep: max(6*every, time.Minute),
+		told: make(map[string]alert),
 	}, nil
 }
 

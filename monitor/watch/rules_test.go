@@ -150,3 +150,19 @@ func TestOnlyNewSecretsMustDecode(t *testing.T) {
 		t.Errorf("a new alarm: got %v", err)
 	}
 }
+
+func TestDeletedAlarmsThatAwaitRemovalAreLimited(t *testing.T) {
+	w := newWorld(t)
+	n := w.node("n1", nil)
+	stop(t, n) // no leader removes them
+	for range n.Rules().most + spareDeletions {
+		if err := n.Rules().DeleteAlarm(t.Context(), project, w.alarm(n, nil).ID); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := n.Rules().admit(t.Context(), project); !errors.Is(err, &dms.Error{Code: dms.TooManyRequests}) {
+		t.Errorf("one more: %v", err)
+	}
+	w.node("n2", nil)
+	testkit.Eventually(t, func() (string, bool) { return "the limit still applies", n.Rules().admit(t.Context(), project) == nil })
+}

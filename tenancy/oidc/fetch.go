@@ -55,20 +55,18 @@ func fetchKeys(ctx context.Context, client *http.Client, issuer string) ([]provi
 // NewClient returns a client for other requests to a provider. It follows no redirects, and limits
 // the time and size of the answers. Nil roots are those of the system.
 func NewClient(roots *x509.CertPool) *http.Client {
-	return guardedClient(&http.Client{Transport: NewTransport(roots)})
+	return guardedClient(&http.Client{Transport: NewTransport(roots), CheckRedirect: rejectRedirect})
 }
 
 // guardedClient returns a copy of the client with these limits.
 func guardedClient(base *http.Client) *http.Client {
-	client := http.Client{}
+	var client http.Client
 	if base != nil {
 		client = *base
 	}
 	client.Jar = nil
 	client.Timeout = fetchTimeout
-	client.CheckRedirect = func(*http.Request, []*http.Request) error {
-		return errors.New("the identity provider returned a redirect, which is not followed")
-	}
+	client.CheckRedirect = rejectRedirect
 	if client.Transport == nil {
 		client.Transport = NewTransport(nil)
 	}
@@ -108,4 +106,8 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponse)
 	return resp, nil
+}
+
+func rejectRedirect(*http.Request, []*http.Request) error {
+	return errors.New("the identity provider returned a redirect, which is not followed")
 }

@@ -172,13 +172,36 @@ func (a *Adapter) changeTopic(c *gate.Call, in snsRequest, f func(sns.Topic) (ma
 		if err != nil {
 			return dms.SQSChange{}, err
 		}
-		if topic, err = topic.With(changes); err != nil {
+		next, err := topic.With(changes)
+		if err == nil {
+			err = a.checkInherited(c, topic.InheritedDifferences(next))
+		}
+		if err != nil {
 			return dms.SQSChange{}, err
 		}
 		set = changes
-		return dms.SQSChange{Attributes: topic.Stored(stored)}, nil
+		return dms.SQSChange{Attributes: next.Stored(stored)}, nil
 	})
 	a.noteSNSAttributes(c, set) // also after an error, which may have followed the write
+	return err
+}
+
+// checkInherited checks that the caller could change every subscription that inherits one of the topic's attributes. Later
+// subscriptions inherit them too, so a topic without any also needs the "consume" permission.
+func (a *Adapter) checkInherited(c *gate.Call, attributes []string) error {
+	if len(attributes) == 0 {
+		return nil
+	}
+	operation := "changing the topic's " + attributes[0]
+	if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, operation); err != nil || c.ManagesProject() {
+		return err
+	}
+	groups, err := a.subscriptions(c, c.Queue)
+	for _, g := range groups {
+		if slices.ContainsFunc(attributes, sns.SubscriptionOf(g.Routing).Inherits) && c.CheckRouting(c.Queue.Queue, g.Routing) != nil {
+			return dms.Errorf(dms.AccessDenied, "%s requires the permission to change every subscription that inherits it", operation)
+		}
+	}
 	return err
 }
 

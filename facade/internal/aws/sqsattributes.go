@@ -14,6 +14,7 @@ import (
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy"
 	"dms/tenancy/audit"
 )
 
@@ -84,6 +85,30 @@ func (a *Adapter) ChangeAttributes(c *gate.Call, f func(sqs.Attributes) (sqs.Att
 	})
 	a.noteSQSAttributes(c, given, stored) // also after an error, which may have followed the write
 	return err
+}
+
+// CheckMaxConsumeCount checks a new max_consume_count of the call's queue. A redrive policy inherits it as its maxReceiveCount, so
+// it needs the permissions for setting that policy.
+func (a *Adapter) CheckMaxConsumeCount(c *gate.Call, count int) error {
+	if count == 0 || c.ManagesProject() && c.May(tenancy.Consume, gate.AllQueues) { // 0 removes the policy
+		return nil
+	}
+	q, err := a.o.Queues.Queue(c.Context(), c.Queue)
+	if err != nil || count == q.MaxConsumeCount || q.SQS[dms.SQSDeadQueue] == "" {
+		return err
+	}
+	target := dms.QueueID(q.SQS[dms.SQSDeadQueue])
+	if name, ok := a.queueOfARN(c, sqsqueue.Attributes(q).Redrive().Target); ok { // the queue may have been recreated
+		if ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, name, true); err == nil {
+			target = ref.Queue
+		} else if !apierror.Is(err, dms.QueueNotFound) {
+			return err
+		}
+	}
+	if !c.May(tenancy.Manage, target) {
+		return dms.Errorf(dms.AccessDenied, `changing max_consume_count requires the "manage" permission on the dead-letter queue`)
+	}
+	return c.CheckDeadLetterQueue(target)
 }
 
 // bindDeadLetterQueue validates the redrive policy in the attributes, and records which queue it refers to.

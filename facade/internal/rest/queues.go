@@ -63,6 +63,11 @@ func (a *queueAPI) updateQueue(c *gate.Call) error {
 	if err != nil {
 		return decode.ManageError(err)
 	}
+	if change.MaxConsumeCount != nil && a.sqs != nil {
+		if err := a.aws.CheckMaxConsumeCount(c, *change.MaxConsumeCount); err != nil {
+			return err
+		}
+	}
 	q, err := a.workbench.UpdateQueue(c.Context(), c.Queue, change)
 	if err != nil {
 		return err

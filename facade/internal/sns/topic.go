@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -133,6 +134,16 @@ var ErrFIFOName = Invalid(FifoTopic, "must be true if and only if the topic name
 // Differences returns the names of the attributes in which two topics differ.
 func (t Topic) Differences(other Topic) []string {
 	return topicRules.differences(t.Attributes, other.Attributes)
+}
+
+// InheritedDifferences returns the Differences that subscriptions inherit.
+func (t Topic) InheritedDifferences(other Topic) []string {
+	return slices.DeleteFunc(t.Differences(other), func(name string) bool { return name != deliveryPolicy && name != signatureVersion })
+}
+
+// Inherits reports whether one of a topic's InheritedDifferences can affect the subscription. Queues can get signed messages too.
+func (s Subscription) Inherits(attribute string) bool {
+	return s.IsHTTP() || attribute == signatureVersion
 }
 
 const defaultPolicy = `{"Version":"2008-10-17","Id":"__default_policy_ID","Statement":[{"Sid":"__default_statement_ID","Effect":"Allow",` +

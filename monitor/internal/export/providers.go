@@ -1,8 +1,13 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"net/http"
+	"os"
+	"strconv"
+	"time"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetricgrpc"
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
@@ -61,7 +66,7 @@ func (d *Destination) metricExporter() (sdkmetric.Exporter, error) {
 			otlpmetricgrpc.WithHeaders(d.headers), otlpmetricgrpc.WithTLSCredentials(d.credentials()))
 	}
 	return otlpmetrichttp.New(context.Background(), otlpmetrichttp.WithEndpointURL(d.Endpoint),
-		otlpmetrichttp.WithHeaders(d.headers), otlpmetrichttp.WithTLSClientConfig(d.tls))
+		otlpmetrichttp.WithHeaders(d.headers), otlpmetrichttp.WithHTTPClient(d.httpClient(metrics)))
 }
 
 func (d *Destination) spanExporter() (sdktrace.SpanExporter, error) {
@@ -74,7 +79,7 @@ func (d *Destination) spanExporter() (sdktrace.SpanExporter, error) {
 		encoding = otlptracehttp.EncodingJSON
 	}
 	return otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(d.Endpoint), otlptracehttp.WithEncoding(encoding),
-		otlptracehttp.WithHeaders(d.headers), otlptracehttp.WithTLSClientConfig(d.tls))
+		otlptracehttp.WithHeaders(d.headers), otlptracehttp.WithHTTPClient(d.httpClient(traces)))
 }
 
 func (d *Destination) credentials() credentials.TransportCredentials {
@@ -82,4 +87,22 @@ func (d *Destination) credentials() credentials.TransportCredentials {
 		return insecure.NewCredentials()
 	}
 	return credentials.NewTLS(d.tls)
+}
+
+// defaultTimeout is the default of OTEL_EXPORTER_OTLP_TIMEOUT.
+const defaultTimeout = 10 * time.Second
+
+// httpClient replaces the exporter's own client, which would send the configured headers to the destination of a redirect.
+// It runs within showOnly, so the variables that it reads are valid.
+func (d *Destination) httpClient(s signal) *http.Client {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.TLSClientConfig = d.tls.Clone()
+	client := &http.Client{
+		Transport: transport, Timeout: defaultTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	if ms, err := strconv.Atoi(cmp.Or(os.Getenv(otlpPrefix+string(s)+"_TIMEOUT"), os.Getenv(otlpPrefix+"TIMEOUT"))); err == nil {
+		client.Timeout = time.Duration(ms) * time.Millisecond
+	}
+	return client
 }

@@ -289,3 +289,12 @@ func TestManySeriesArriveOverGRPC(t *testing.T) {
 		t.Errorf("%d points arrived, want %d\n%s", points, instruments*series, &n.log)
 	}
 }
+
+func TestExportersFollowNoRedirect(t *testing.T) {
+	n := startNode(t, "*HEADERS=api-key=secret;*ENDPOINT="+testkit.Redirector(t).URL)
+	n.record(t)
+	_ = errors.Join(n.tracers.Shutdown(t.Context()), n.meters.Shutdown(t.Context()))
+	if log := n.log.String(); strings.Count(log, "failed to push telemetry") != 2 {
+		t.Errorf("the log is %s", log)
+	}
+}

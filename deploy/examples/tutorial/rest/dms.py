@@ -12,8 +12,9 @@ API = f"{os.environ['DMS_ENDPOINT']}/v2/{os.environ['DMS_PROJECT_ID']}"
 
 def call(method, path, body=None, headers=()):
     """Send a request. Retry transient errors for a minute, which is within the deduplication window."""
-    headers = {"X-Auth-Token": os.environ["DMS_TOKEN"], "Content-Type": "application/json", **dict(headers)}
+    headers = {"Content-Type": "application/json", **dict(headers)}
     request = Request(API + path, body and json.dumps(body).encode(), headers, method=method)
+    request.add_unredirected_header("X-Auth-Token", os.environ["DMS_TOKEN"])
     deadline = time.monotonic() + 60
     while True:
         try:

@@ -13,7 +13,7 @@ async function post(env, service, extraHeaders, body) {
   const key = scope.reduce(hmac, `AWS4${env.AWS_SECRET_ACCESS_KEY}`);
   const signature = hmac(key, ['AWS4-HMAC-SHA256', now, scope.join('/'), hash(canonical)].join('\n')).toString('hex');
   headers.authorization = `AWS4-HMAC-SHA256 Credential=${env.AWS_ACCESS_KEY_ID}/${scope.join('/')}, SignedHeaders=${names.join(';')}, Signature=${signature}`;
-  const response = await fetch(env.DMS_ENDPOINT, { method: 'POST', headers, body });
+  const response = await fetch(env.DMS_ENDPOINT, { method: 'POST', redirect: 'error', headers, body });
   const text = await response.text();
   if (!response.ok) throw new Error(`${service}: ${response.status} ${text}`);
   return text;

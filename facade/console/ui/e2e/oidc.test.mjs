@@ -165,6 +165,7 @@ test('dms login uses the device flow, and later commands refresh the token', asy
 
 test('a machine uses client credentials', async () => {
   const response = await fetch(`${issuer}/token`, {
+    redirect: 'error',
     method: 'POST',
     headers: { Authorization: `Basic ${btoa(`checkout:${secret}`)}` },
     body: new URLSearchParams({ grant_type: 'client_credentials' }),

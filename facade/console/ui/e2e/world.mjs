@@ -64,7 +64,7 @@ export async function service(options = []) {
 /** api calls the service as a program does. */
 export function api(env) {
   return async (path, body, method = body === undefined ? 'GET' : 'POST', project = env.DMS_PROJECT_ID, token = env.DMS_TOKEN) => {
-    const response = await fetch(`${env.DMS_ENDPOINT}/v2/${project}${path}`, { method, headers: { 'X-Auth-Token': token, 'Content-Type': 'application/json' }, ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }) });
+    const response = await fetch(`${env.DMS_ENDPOINT}/v2/${project}${path}`, { method, redirect: 'error', headers: { 'X-Auth-Token': token, 'Content-Type': 'application/json' }, ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }) });
     const text = await response.text();
     if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`);
     return text === '' ? undefined : JSON.parse(text);

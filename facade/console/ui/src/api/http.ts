@@ -60,6 +60,7 @@ export async function send(project: string, r: Request, o: Options = {}): Promis
     response = await fetch(root + r.path + queryString(r.query), {
       method: r.method,
       keepalive: o.keepalive ?? false,
+      redirect: 'error',
       credentials: 'same-origin',
       headers: { Accept: 'application/json', ...(r.body === undefined ? {} : { 'Content-Type': 'application/json' }), ...o.headers },
       ...(r.body === undefined ? {} : { body: r.body }),

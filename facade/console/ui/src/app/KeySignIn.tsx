@@ -11,6 +11,7 @@ async function signIn(form: FormData): Promise<Problem | null> {
   try {
     const response = await fetch('/console/session', {
       method: 'POST',
+      redirect: 'error',
       credentials: 'same-origin',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ access_key: form.get('access_key'), secret: form.get('secret') }),

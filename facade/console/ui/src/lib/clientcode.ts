@@ -60,11 +60,12 @@ import urllib.request
 
 queue = os.environ["DMS_ENDPOINT"] + "/v2/" + os.environ["DMS_PROJECT_ID"] + "/queues/${queue.id}"
 group = queue + "/groups/${group.id}"
-headers = {"X-Auth-Token": os.environ["DMS_TOKEN"], "Content-Type": "application/json"}
 
 def call(url, body=None):
     data = None if body is None else json.dumps(body).encode()
-    with urllib.request.urlopen(urllib.request.Request(url, data, headers)) as response:
+    request = urllib.request.Request(url, data, {"Content-Type": "application/json"})
+    request.add_unredirected_header("X-Auth-Token", os.environ["DMS_TOKEN"])
+    with urllib.request.urlopen(request) as response:
         return json.load(response)
 
 call(queue + "/messages", {"messages": [{"body": "hello"}]})

@@ -69,7 +69,8 @@ func main() {
 		log.Fatal(err)
 	}
 	req.Header.Set("X-Auth-Token", os.Getenv("DMS_TOKEN"))
-${r.body === undefined ? '' : '\treq.Header.Set("Content-Type", "application/json")\n'}	resp, err := http.DefaultClient.Do(req)
+${r.body === undefined ? '' : '\treq.Header.Set("Content-Type", "application/json")\n'}	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -84,15 +85,14 @@ ${r.body === undefined ? '' : '\treq.Header.Set("Content-Type", "application/jso
 export function python(r: Request): string {
   const { prefix, rest } = target(r);
   const url = prefix ? `os.environ["DMS_ENDPOINT"] + "/v2/" + os.environ["DMS_PROJECT_ID"] + ${JSON.stringify(rest)}` : `os.environ["DMS_ENDPOINT"] + ${JSON.stringify(rest)}`;
-  const headers = r.body === undefined ? '{"X-Auth-Token": os.environ["DMS_TOKEN"]}' : '{"X-Auth-Token": os.environ["DMS_TOKEN"], "Content-Type": "application/json"}';
   return `import os
 import urllib.request
 
 request = urllib.request.Request(
     ${url},
     method="${r.method}",
-    headers=${headers},
-${r.body === undefined ? '' : `    data=${JSON.stringify(r.body)}.encode(),\n`})
+${r.body === undefined ? '' : `    headers={"Content-Type": "application/json"},\n    data=${JSON.stringify(r.body)}.encode(),\n`})
+request.add_unredirected_header("X-Auth-Token", os.environ["DMS_TOKEN"])
 with urllib.request.urlopen(request) as response:
     print(response.read().decode())
 `;
