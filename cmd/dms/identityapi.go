@@ -46,6 +46,9 @@ func (p profile) callService(ctx context.Context, c *http.Client, path string, i
 		Message string `json:"error_msg"`
 	}
 	_ = decoder.Decode(&problem) // a proxy may not respond with JSON
+	if to, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
+		problem.Message = fmt.Sprintf("the endpoint redirects to %s://%s; redirects are not followed, so use the service's own URL", to.Scheme, to.Host)
+	}
 	return nil, &client.Error{
 		Status: response.StatusCode, RequestID: response.Header.Get("X-Request-Id"),
 		Message: cmp.Or(problem.Error.Message, problem.Message, http.StatusText(response.StatusCode)),

@@ -25,7 +25,7 @@ type row struct {
 }
 
 func allRows() []row {
-	return slices.Concat(memoryRows(), languageRows(), messageRows(), queueRows(), awsRows(), projectRows(), pushRows(), subscriberRows(), rateRows(), slotRows())
+	return slices.Concat(memoryRows(), languageRows(), messageRows(), queueRows(), awsRows(), projectRows(), storeRows(), pushRows(), subscriberRows(), rateRows(), slotRows())
 }
 
 // These limits are lower than their defaults, which two cores cannot reach.

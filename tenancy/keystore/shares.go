@@ -105,7 +105,7 @@ func (s *Store) admitRevocation(tokenID string, by tenancy.Identity) (tenancy.Pr
 		return project, nil
 	}
 	return "", dms.Errorf(dms.TooManyRequests, "the project has reached its limit of %d revoked tokens; delete the access key to revoke all of its tokens, "+
-		"or, for the credentials of an identity provider, ask an operator to set bound_only on the project or to rotate the sealing keys", maxRevocations)
+		"or, for an identity provider's subject, ask an operator to reject it in claims.rules and to replace the sealing key", maxRevocations)
 }
 
 // admitTombstone returns an error if the project's share has no room for the deletion of another key.

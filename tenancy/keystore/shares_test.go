@@ -124,7 +124,7 @@ func TestLastUseIsRemovedWithItsKey(t *testing.T) {
 func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 	s, p := newService(), enginetest.NewProject()
 	conn, earlier := cluster.ConnVia(t, 0, s.account), bucket()
-	earlier.MaxBytes = 32 << 20 // more records than one project may now have
+	earlier.MaxBytes = 2 << 20 // more records than one project may now have
 	_, err := records.Open(t.Context(), conn, earlier)
 	must(t, err)
 	js, err := jetstream.New(conn, jetstream.WithPublishAsyncTimeout(time.Minute))

@@ -179,7 +179,11 @@ func (b *Bucket) ask(ctx context.Context, f func(context.Context) (*jetstream.Ra
 	if err != nil {
 		return Item{}, false, err
 	}
-	i = Item{Key: strings.TrimPrefix(m.Subject, b.subjects), Revision: m.Sequence, Written: m.Time}
+	return b.itemOf(m), true, nil
+}
+
+func (b *Bucket) itemOf(m *jetstream.RawStreamMsg) Item {
+	i := Item{Key: strings.TrimPrefix(m.Subject, b.subjects), Revision: m.Sequence, Written: m.Time}
 	if life, err := time.ParseDuration(m.Header.Get(jetstream.MsgTTLHeader)); err == nil {
 		i.Ends = m.Time.Add(life)
 	}
@@ -188,7 +192,7 @@ func (b *Bucket) ask(ctx context.Context, f func(context.Context) (*jetstream.Ra
 	} else {
 		i.Note = string(m.Data)
 	}
-	return i, true, nil
+	return i
 }
 
 // Write replaces the record if it still has the revision at, otherwise it returns ErrConflict. Nil

@@ -22,8 +22,6 @@ const (
 
 // Scan calls f with every change at or after the revision, and returns the revision at which the next scan starts, also after an
 // error. It calls f concurrently for different keys, and in order for one key.
-//
-// A consumer would need fewer requests, but could read from a replica that has missed a deletion.
 func (b *Bucket) Scan(ctx context.Context, from uint64, f func(Item)) (next uint64, err error) {
 	for {
 		for range scanBatch {
@@ -40,13 +38,19 @@ func (b *Bucket) Scan(ctx context.Context, from uint64, f func(Item)) (next uint
 	}
 }
 
-// scanBacklog reads concurrently up to the current last revision. A record that changes meanwhile moves beyond that revision.
+// scanBacklog reads in bulk or concurrently, up to the current last revision. A record that changes meanwhile moves beyond that revision.
 func (b *Bucket) scanBacklog(ctx context.Context, from uint64, f func(Item)) (next uint64, err error) {
-	state, err := b.state(ctx)
-	if err != nil || state.LastSeq < from {
+	info, err := b.info(ctx)
+	if err != nil {
 		return from, err
 	}
-	end := state.LastSeq + 1
+	state, end := info.State, info.State.LastSeq+1
+	if end > from+bulkAbove && state.Msgs > bulkAbove && info.Cluster != nil {
+		from = b.readBulk(ctx, info.Cluster.Leader, from, f)
+	}
+	if from >= end {
+		return from, nil
+	}
 	step := scanBatch * max((end-from)/max(state.Msgs, 1), 1) // replaced and expired records leave gaps
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -88,7 +92,7 @@ func (b *Bucket) nextInTime(ctx context.Context, from uint64) (Item, bool, error
 	return b.Next(ctx, from)
 }
 
-func (b *Bucket) state(ctx context.Context) (state jetstream.StreamState, err error) {
+func (b *Bucket) info(ctx context.Context) (info *jetstream.StreamInfo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	err = streams.RetryNew(ctx, b.opened, func(ctx context.Context) error {
@@ -96,8 +100,8 @@ func (b *Bucket) state(ctx context.Context) (state jetstream.StreamState, err er
 		if err != nil {
 			return fmt.Errorf("read the state of %s: %w", b.name, err)
 		}
-		state = stream.CachedInfo().State
+		info = stream.CachedInfo()
 		return nil
 	})
-	return state, err
+	return info, err
 }

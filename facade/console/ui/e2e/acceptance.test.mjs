@@ -314,7 +314,7 @@ test('11: markup, 512 KB, bytes that are no UTF-8, control characters and long n
 
   // The service takes no bytes that are no UTF-8, and the console does not pass others off as them.
   const bytes = Buffer.from([0x22, 0xff, 0xfe, 0x22]);
-  const refused = await fetch(`${w.env.DMS_ENDPOINT}/v2/${w.env.DMS_PROJECT_ID}/queues/${queue}/messages`, { method: 'POST', headers: { 'X-Auth-Token': w.env.DMS_TOKEN, 'Content-Type': 'application/json' }, body: Buffer.concat([Buffer.from('{"messages":[{"body":'), bytes, Buffer.from('}]}')]) });
+  const refused = await fetch(`${w.env.DMS_ENDPOINT}/v2/${w.env.DMS_PROJECT_ID}/queues/${queue}/messages`, { method: 'POST', redirect: 'error', headers: { 'X-Auth-Token': w.env.DMS_TOKEN, 'Content-Type': 'application/json' }, body: Buffer.concat([Buffer.from('{"messages":[{"body":'), bytes, Buffer.from('}]}')]) });
   assert.equal(refused.status, 400);
   await visit(page, `/queues/${queue}?tab=test`);
   const field = page.locator('textarea').first();
