@@ -16,7 +16,7 @@ func (r *Rules) errLimit() error {
 
 // spareDeletions is how many deleted rules a project may have beyond its limit of alarms. The monitoring leader removes them one by
 // one, before it samples any project.
-const spareDeletions = 100
+const spareDeletions = 20
 
 // admit returns an error if the project may not create another rule now.
 func (r *Rules) admit(ctx context.Context, project tenancy.ProjectID) error {
