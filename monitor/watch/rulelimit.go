@@ -15,7 +15,7 @@ func (r *Rules) errLimit() error {
 }
 
 // spareDeletions is how many deleted rules a project may have beyond its limit of alarms. The monitoring leader removes them one by
-// one, before it samples any project.
+// one, between samples.
 const spareDeletions = 20
 
 // admit returns an error if the project may not create another rule now.

@@ -25,6 +25,7 @@ type watcher struct {
 	trackers     map[tenancy.ProjectID]*sample.Tracker
 	alarms       map[string]*watchedAlarm // by project and id
 	nextRevision uint64                   // first revision of rules that was not read yet
+	deleted      map[string]bool          // keys of the rules that await removal
 
 	results chan result
 	sending map[string]tenancy.ProjectID // notifications that are being sent, by id and webhook
@@ -52,7 +53,7 @@ func newWatcher(w *Watch) *watcher {
 		w.o.Alertmanager.told = make(map[string]alert) // another node may have told it since
 	}
 	return &watcher{
-		w: w, recorder: w.o.History.Recorder(), unsampled: make(sample.Unsampled),
+		w: w, recorder: w.o.History.Recorder(), unsampled: make(sample.Unsampled), deleted: make(map[string]bool),
 		trackers: make(map[tenancy.ProjectID]*sample.Tracker), alarms: make(map[string]*watchedAlarm),
 		results: make(chan result, mostSends), sending: make(map[string]tenancy.ProjectID),
 	}
@@ -85,6 +86,7 @@ func (r *watcher) run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-pass.C:
 			r.takeSample(ctx)
+			r.removeDeleted(ctx)
 		case <-outbox.C:
 			r.send(ctx)
 		case res := <-r.results:
@@ -192,9 +194,7 @@ func (r *watcher) readRules(ctx context.Context) error {
 			continue
 		}
 		if rule.Deleted {
-			if err := r.removeAlarm(ctx, project, id); err != nil {
-				return err
-			}
+			r.deleted[record.Key] = true
 			r.w.o.Unreadable.Forget(stateName + key)
 			delete(r.alarms, key)
 			continue
@@ -215,6 +215,27 @@ func (r *watcher) readRules(ctx context.Context) error {
 		r.nextRevision = records[n-1].Revision + 1
 	}
 	return nil
+}
+
+// removeDeleted removes deleted alarms in random order, for a quarter of the sampling interval, so that they cannot starve sampling.
+func (r *watcher) removeDeleted(ctx context.Context) {
+	end := time.Now().Add(r.w.o.SampleEvery / 4)
+	ctx, cancel := context.WithDeadline(ctx, end.Add(5*time.Second))
+	defer cancel()
+	for key := range r.deleted {
+		record, err := r.w.o.Records.Get(ctx, key)
+		if rule, unreadable := decodeRule(record); err == nil && unreadable == nil && rule.Deleted { // a restore can bring it back
+			project, id, _ := splitKey(key)
+			err = r.removeAlarm(ctx, project, id)
+		}
+		if err != nil {
+			r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to remove a deleted alarm; retrying", slog.Any("err", err))
+			return
+		}
+		if delete(r.deleted, key); time.Now().After(end) {
+			return
+		}
+	}
 }
 
 // removeAlarm deletes the records and the history of an alarm.
