@@ -217,7 +217,7 @@ lint-js: console
 sample:
 	$(GOTEST) ./mapping/modeltest
 overlays:
-	cd e2e && $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos
+	cd e2e && $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos ./cluster
 
 .PHONY: e2e
 e2e: tools ## Run the end-to-end tests of the default, compat, durability and soak tiers (needs root)

@@ -147,7 +147,7 @@ var (
 )
 
 func (c *backupRun) round(ctx context.Context) (all []BackedUp, err error) {
-	if c.watch, err = watchRecords(c.Conn); err != nil {
+	if c.watch, err = watchRecords(c.Conn, c.Log); err != nil {
 		return nil, err
 	}
 	defer c.watch.stop()

@@ -3,6 +3,7 @@ package mapping
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -76,9 +78,12 @@ type recordWatch struct {
 	queues      map[dms.QueueID]*queueHistory
 }
 
-func watchRecords(conn *nats.Conn) (w *recordWatch, err error) {
+func watchRecords(conn *nats.Conn, log *slog.Logger) (w *recordWatch, err error) {
 	w = &recordWatch{queues: make(map[dms.QueueID]*queueHistory)}
-	w.subscription, err = conn.Subscribe(layout.WakeCtl+">", w.receive)
+	w.subscription, err = conn.Subscribe(layout.WakeCtl+">", func(m *nats.Msg) {
+		defer panics.Recover(log, "backup", nil) // history then reports a gap
+		w.receive(m)
+	})
 	return w, err
 }
 

@@ -9,9 +9,8 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // maxBlockedKeyReads limits concurrent message reads when blocked keys are listed. The messages must be read because the
@@ -45,7 +44,7 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref dms.GroupRef) (out dms.Blo
 
 func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found home.Blocked) (dms.Blocked, error) {
 	keys := make([]dms.BlockedKey, len(found.Keys))
-	readers, ctx := errgroup.WithContext(ctx)
+	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxBlockedKeyReads)
 	for i, k := range found.Keys {
 		readers.Go(func() (err error) {

@@ -15,6 +15,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/seal"
 	"dms/tenancy/stored"
 
@@ -137,6 +138,7 @@ type Broker struct {
 	base       context.Context
 	background sync.WaitGroup
 
+	failedSamples      panics.Backoff // by queue ID
 	settlementObserver atomic.Pointer[func(context.Context, dms.Settlement)]
 
 	mu       sync.Mutex
@@ -289,6 +291,7 @@ func (b *Broker) discard(s *session) {
 
 // evictOne closes the project session that has been idle longest, and returns false if none is idle. The caller holds b.mu.
 func (b *Broker) evictOne() bool {
+	defer panics.Fatal() // the caller would keep b.mu
 	var oldest *session
 	for _, s := range b.sessions {
 		if s.users == 0 && !s.busy() && (oldest == nil || s.lastUse.Before(oldest.lastUse)) {

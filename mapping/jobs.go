@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
 
@@ -69,7 +70,7 @@ func (js *jobs) changed(id dms.JobID) {
 	js.others[id] = seenRevision{}
 	if !js.watching {
 		js.watching = true
-		js.s.Spawn(js.watch)
+		js.s.Spawn(panics.Retrying(js.s.Base, js.s.Log, "job scan", js.watch))
 	}
 }
 
@@ -145,7 +146,8 @@ func (js *jobs) start(id dms.JobID, j layout.Job, revision uint64) {
 	js.mu.Unlock()
 	js.s.Spawn(func() {
 		r := &redrive{s: js.s, id: id, Job: j, revision: revision}
-		err := r.run(js.s.Base)
+		// After a panic the job continues from its record, as after a node failure.
+		err := js.s.failed.Do(js.s.Log, "job", string(id), func() error { return r.run(js.s.Base) }, "job", string(id))
 		js.mu.Lock()
 		delete(js.mine, id)
 		js.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 )
 
 // A series is a large send request that is stored in parts. These constants estimate its storage overhead in bytes. The
@@ -100,6 +101,7 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 	series := req.Series
 	s.series.Store(series, stored)
 	context.AfterFunc(ctx, func() {
+		defer panics.Recover(s.Log, "quota", nil)
 		s.series.Delete(series)
 		settle()
 	})

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -32,6 +33,8 @@ type session struct {
 	once   sync.Once
 	err    error
 	isOpen atomic.Bool
+
+	failed panics.Backoff // by job ID or notification subject
 
 	stats    *statsCollector
 	jobs     *jobs
@@ -66,6 +69,12 @@ func (s *session) broken() bool { return s.opened() && s.Conn.IsClosed() }
 // others may be waiting for the same connection.
 func (s *session) open(ctx context.Context) error {
 	s.once.Do(func() {
+		defer func() {
+			if s.err != nil && s.Account != nil {
+				s.Conn.Close()
+			}
+		}()
+		defer panics.Recover(s.Log, "connection", &s.err)
 		dial, cancel := context.WithTimeout(s.Base, streams.HoldFor)
 		defer cancel()
 		if s.err = s.connect(dial); s.err == nil {
@@ -83,12 +92,11 @@ func (s *session) connect(ctx context.Context) error {
 		return err
 	}
 	s.stats = newStatsCollector(s)
-	if _, err := s.Conn.Subscribe("wake.>", s.handleNotification); err != nil {
-		s.Conn.Close()
+	if _, err := s.Conn.Subscribe("wake.>", s.receiveNotification); err != nil {
 		return err
 	}
 	s.Homes.Open()
-	s.Spawn(s.resume)
+	s.Spawn(panics.Retrying(s.Base, s.Log, "orphan scan", s.resume))
 	return nil
 }
 
@@ -102,6 +110,11 @@ func (s *session) resume() {
 		s.Log.LogAttrs(s.Base, slog.LevelWarn, "failed to list redrive jobs", slog.Any("err", err))
 	}
 	s.ResumeHomes(s.Base)
+}
+
+// receiveNotification drops a notification that causes a panic. Notifications can be lost anyway.
+func (s *session) receiveNotification(m *nats.Msg) {
+	_ = s.failed.Do(s.Log, "notification", m.Subject, func() error { s.handleNotification(m); return nil })
 }
 
 // handleNotification handles JetStream's notifications of a changed record, a new FIFO message or a new dead letter.

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -105,12 +106,28 @@ func (f *statsCollector) hibernatedChanged() {
 	f.hibernatedStale = true
 }
 
+// discardCaches drops the data that an interrupted pass may have left inconsistent. The caller holds f.pass.
+func (f *statsCollector) discardCaches() {
+	clear(f.dead)
+	clear(f.firsts)
+	clear(f.counted)
+	clear(f.journals)
+	clear(f.scheduled)
+	clear(f.settings)
+	f.schedule.invalidateAll()
+	f.hibernatedChanged()
+}
+
 func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigures) (all []dms.QueueFigures, err error) {
 	if err := f.pass.Acquire(ctx, 1); err != nil { // the sample of all projects must not wait beyond its deadline
 		return nil, project.ToError(err)
 	}
 	defer f.pass.Release(1)
 	defer func() {
+		if v := recover(); v != nil {
+			f.discardCaches()
+			panic(panics.Capture(v))
+		}
 		if err != nil {
 			f.schedule.invalidateAll()
 		}

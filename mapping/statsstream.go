@@ -90,12 +90,20 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 	for i := range logs {
 		l := &logs[i]
 		if h := here[l.Project][l.Name]; h != nil {
-			l.Home, l.Groups, l.Extent = true, h.SummariesOf(home.Retained{First: l.First, DeadFirst: deadFirst[l.Project]}), h.Extent()
-			l.Delays = h.HasDelayed()
+			b.addProgress(l, h, deadFirst[l.Project])
 			delete(here[l.Project], l.Name)
 		}
 	}
 	return logs
+}
+
+// addProgress leaves l unchanged after a panic, so the sample uses the queue's journal.
+func (b *Broker) addProgress(l *LogFigures, h *home.Home, deadFirst uint64) {
+	_ = b.failedSamples.Do(b.log, "sampling", string(h.Q.Ref.Queue), func() error {
+		groups, extent := h.SummariesOf(home.Retained{First: l.First, DeadFirst: deadFirst}), h.Extent()
+		l.Home, l.Groups, l.Extent, l.Delays = true, groups, extent, h.HasDelayed()
+		return nil
+	}, "project", string(l.Project))
 }
 
 // sampledStream holds the stream statistics that a sampling pass uses for a queue. A hibernating queue has an empty

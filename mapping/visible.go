@@ -7,10 +7,10 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
-	"golang.org/x/sync/errgroup"
 )
 
 // If a queue deletes consumed messages, its stream may still hold some of them, and unacknowledged messages may exist only
@@ -23,7 +23,7 @@ const maxExtentReads = 32
 // countVisible corrects the message counts in a queue listing. It subtracts consumed messages that await deletion. It
 // adds unacknowledged messages that were moved to a separate stream.
 func (s *session) countVisible(ctx context.Context, all []project.Listed) error {
-	readers, ctx := errgroup.WithContext(ctx)
+	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxExtentReads)
 	for i, q := range all {
 		if q.Record == nil || q.LastSeq == 0 {

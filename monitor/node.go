@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/panics"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
@@ -80,6 +81,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	capacity := i.gauge("dms.node.requests.capacity", "", "Concurrent request limit, by class.")
 	refused := i.total("dms.node.requests.shed", "", "Requests rejected by the concurrency limit of the node or project.")
 	purgedEarly := i.total("dms.node.messages.purged_early", "", "Consumed messages deleted within their deduplication window because the project was nearly full.")
+	panicked := i.total("dms.node.panics", "", "Panics that this node has recovered from. Each failed one request or one piece of background work.")
 	lostLeases := i.total("dms.node.leases.lost", "", "In-flight messages that a coordinator on this node had not journaled when it was replaced. They are redelivered before their visibility timeout.")
 	forwarded := i.total("dms.node.target.messages", "", "Messages of groups with a target, by result: delivered, filtered, dead_lettered, or discarded (the queue of an SNS subscription is missing).")
 	retried := i.total("dms.node.target.retries", "", "Failed attempts to deliver a batch to a target queue.")
@@ -154,6 +156,7 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(pushing, n.Routing.PushInFlight)
 		o.ObserveInt64(tooCostly, n.Routing.TooCostly)
 		o.ObserveInt64(purgedEarly, n.PurgedEarly)
+		o.ObserveInt64(panicked, panics.Count())
 		o.ObserveInt64(lostLeases, n.LostLeases)
 		o.ObserveInt64(tokens, n.TokensRecalled, with("from", "memory"))
 		o.ObserveInt64(tokens, n.TokensVerified, with("from", "signature"))

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
 	"github.com/klauspost/compress/s2"
@@ -121,15 +122,17 @@ func (r archiveReader) rest(yield func(streams.Message, error) bool) {
 // pipe connects write to read and waits for both. If write fails first, its error is the result.
 func pipe(write func(io.Writer) error, read func(io.Reader) error) error {
 	out, in := io.Pipe()
-	written := make(chan error, 1)
-	go func() {
-		err := write(in)
-		_ = in.CloseWithError(err) // never fails
-		written <- err
-	}()
+	defer out.Close() // ends write if read panics
+	var writer panics.Group
+	writer.Go(func() error {
+		err := panics.ErrPanicked                     // unless write returns
+		defer func() { _ = in.CloseWithError(err) }() // never fails
+		err = write(in)
+		return err
+	})
 	err := read(out)
 	_ = out.Close() // never fails
-	if failed := <-written; failed != nil && !errors.Is(failed, io.ErrClosedPipe) {
+	if failed := writer.Wait(); failed != nil && !errors.Is(failed, io.ErrClosedPipe) {
 		return failed
 	}
 	return err

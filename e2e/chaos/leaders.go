@@ -45,8 +45,8 @@ var (
 	isReplaced = []byte(`"re-executing the process"`)
 )
 
-// breakdown finds what the language's own runtime says before it ends a program.
-var breakdown = regexp.MustCompile(`^(panic: |fatal error: |WARNING: DATA RACE|SIG[A-Z]+: )`)
+// breakdown matches the Go runtime's report of a crash, and a node's report of a recovered panic.
+var breakdown = regexp.MustCompile(`^(panic: |fatal error: |WARNING: DATA RACE|SIG[A-Z]+: )|recovered from a panic`)
 
 // alarms returns what nodes said when they broke down, once.
 func (l *leaders) alarms() []string {

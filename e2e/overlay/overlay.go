@@ -51,7 +51,7 @@ func Flags(ctx context.Context, folder string, changes []Change) ([]string, erro
 		}
 		text = strings.Replace(text, c.Old, c.New, 1)
 		if strings.Contains(c.New, "planted.") && !strings.Contains(text, `"dms/planted"`) {
-			text = strings.Replace(text, "import (\n", "import (\n\t\"dms/planted\"\n", 1)
+			text = strings.Replace(text, "\nimport ", "\nimport \"dms/planted\"\nimport ", 1)
 		}
 		replace[file] = filepath.Join(folder, fmt.Sprintf("%d.go", i))
 		if err := os.WriteFile(replace[file], []byte(text), 0o600); err != nil {

@@ -62,7 +62,7 @@ func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
 		respond(Blocked{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.stopIfFenced()
 	g := h.group(r.Group)
 	var out Blocked

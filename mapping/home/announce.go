@@ -10,8 +10,9 @@ func (h *Home) newMessages() { h.announce(0) }
 
 // announce notifies all groups that messages are stored up to last, which is 0 if unknown.
 func (h *Home) announce(last uint64) {
+	defer h.contain()
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil {
 		return
 	}

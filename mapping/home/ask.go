@@ -56,7 +56,7 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, 
 			return result, nil
 		case s.Base.Err() != nil:
 			return result, ErrStopping
-		case errors.Is(err, ErrMoved):
+		case errors.Is(err, ErrMoved), errors.Is(err, errPanicked):
 			return result, err
 		case !isRetryable(err, located):
 			return result, readError(err)
@@ -82,17 +82,24 @@ func isRetryable(err error, located bool) bool {
 // callLocal makes one attempt at a coordinator on this node. It returns false if ctx ends first.
 func callLocal[Q, A any](ctx context.Context, h *Home, m method[Q, A], request Q) (r response[A], responded bool) {
 	responses := make(chan response[A], 1)
-	m.handle(h, request, func(a A, err error) {
+	respond := func(a A, err error) {
 		select {
 		case responses <- response[A]{a, err}:
 		default: // a response is already waiting
 		}
-	})
+	}
+	if !h.try(func() { m.handle(h, request, respond) }) {
+		return response[A]{err: errPanicked}, true
+	}
 	for {
 		select {
 		case r = <-responses:
 			if !errors.Is(r.err, peer.ErrStillWaiting) {
 				return r, true
+			}
+		case <-h.failure:
+			if len(responses) == 0 {
+				return response[A]{err: errFailed}, true
 			}
 		case <-ctx.Done():
 			return r, false

@@ -9,6 +9,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
 
@@ -57,7 +58,7 @@ func (s *Homes) startIfNeeded(id dms.QueueID, last uint64) {
 	if !c.add(last) {
 		return
 	}
-	s.Spawn(func() {
+	s.Spawn(panics.Retrying(s.Base, s.Log, "coordinator start", func() {
 		for last, due := c.take(); due; last, due = c.take() {
 			if q, r, err := s.SleptQueue(s.Base, id); err == nil && NeedsCoordinator(q, r) {
 				_, _ = s.SyncRoutes(s.Base, q, r, last)
@@ -66,7 +67,7 @@ func (s *Homes) startIfNeeded(id dms.QueueID, last uint64) {
 				return
 			}
 		}
-	})
+	}))
 }
 
 // removeUnsubscribed removes the messages of a topic without groups. It reads the last sequence before it confirms the
@@ -87,7 +88,7 @@ func (h *Home) removeUnsubscribed(ctx context.Context) error {
 		return err
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy == nil {
 		h.removeThrough(info.State.LastSeq, line.Absent)
 	}
@@ -96,7 +97,7 @@ func (h *Home) removeUnsubscribed(ctx context.Context) error {
 
 func (h *Home) hasBegunGroups() bool {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	for range h.liveLines {
 		return true
 	}

@@ -58,7 +58,7 @@ func (v *bufferedLine) keepBody(b body) {
 	v.bodies[b.Seq] = b
 	v.g.addCached(b.size())
 	if v.g.sweeper == nil {
-		v.g.sweeper = time.AfterFunc(sweepEvery, v.g.sweep)
+		v.g.sweeper = v.g.h.afterFunc(sweepEvery, v.g.sweep)
 	}
 }
 
@@ -110,8 +110,6 @@ func (g *servedGroup) evict() {
 
 // sweep returns the memory of idle lines to the node. It runs periodically while anything is cached.
 func (g *servedGroup) sweep() {
-	g.h.mu.Lock()
-	defer g.h.mu.Unlock()
 	for _, v := range g.lines {
 		if v.delivered || v.reading {
 			v.dropSettledBodies()
@@ -121,6 +119,6 @@ func (g *servedGroup) sweep() {
 		v.delivered = false
 	}
 	if g.sweeper = nil; g.cached > 0 {
-		g.sweeper = time.AfterFunc(sweepEvery, g.sweep)
+		g.sweeper = g.h.afterFunc(sweepEvery, g.sweep)
 	}
 }

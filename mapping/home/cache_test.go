@@ -33,7 +33,7 @@ func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 	}
 	h.mu.Unlock()
 	for _, g := range h.groups {
-		g.sweep()
+		h.locked(g.sweep)
 	}
 	if got := n.cached.Load(); got != 0 {
 		t.Errorf("idle groups keep %d bytes", got)

@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
 
@@ -50,7 +51,7 @@ func (r *deliveryConfirmer) add(q *project.Queue, b Batch, after time.Duration) 
 	r.all[id] = pendingConfirmation{q, b, time.Now().Add(after)}
 	if !r.running {
 		r.running = true
-		r.s.Spawn(r.confirmLoop)
+		r.s.Spawn(panics.Retrying(r.s.Base, r.s.Log, "delivery confirmation", r.confirmLoop))
 	}
 	return func() {
 		r.mu.Lock()
@@ -74,6 +75,7 @@ func (r *deliveryConfirmer) take(q *project.Queue) (all []Batch) {
 
 // confirmAll immediately confirms all batches whose coordinators are on other nodes, because this node is stopping.
 func (r *deliveryConfirmer) confirmAll(ctx context.Context) {
+	defer panics.Recover(r.s.Log, "delivery confirmation", nil)
 	r.mu.Lock()
 	queues := make(map[*project.Queue]bool)
 	for _, one := range r.all {
@@ -109,11 +111,11 @@ func (r *deliveryConfirmer) confirmLoop() {
 			queues[one.q.Ref.Queue] = one.q
 		}
 		r.mu.Unlock()
-		var wg sync.WaitGroup
+		var requests panics.Group
 		for id, all := range due {
-			wg.Go(func() { r.confirm(queues[id], all) })
+			requests.Go(func() error { r.confirm(queues[id], all); return nil })
 		}
-		wg.Wait()
+		_ = requests.Wait() // confirm logs its errors
 	}
 }
 
@@ -139,7 +141,7 @@ func (h *Home) confirmReached(all []Batch, respond func(struct{}, error)) {
 		respond(struct{}{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	changed := false
 	for _, b := range all {
 		changed = h.confirmBatchReached(b) || changed

@@ -25,7 +25,7 @@ func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
 		respond(Extent{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if r.PurgedTo > 0 {
 		h.notePurged(r.PurgedTo)
 		h.mustWrite = true // a replaced coordinator must not confirm the purge

@@ -11,9 +11,8 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // Dead-lettering of messages that have used up their attempts.
@@ -35,7 +34,7 @@ const quotaRetryPause = 2 * time.Second
 func (g *servedGroup) startDeadLettering(v *bufferedLine) {
 	if !v.deadLettering && len(v.FirstDying(1)) > 0 {
 		v.deadLettering = true
-		g.h.s.Spawn(func() { g.deadLetterAll(v) })
+		g.h.spawn(func() { g.deadLetterAll(v) })
 	}
 }
 
@@ -44,7 +43,7 @@ func (g *servedGroup) startDeadLettering(v *bufferedLine) {
 func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 	h := g.h
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	defer func() { v.deadLettering = false }()
 	backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause)
 	for maxCount := deadLetterConcurrency; ; {
@@ -56,7 +55,6 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 		written := make(chan error, 1)
 		h.changed[v.name] = v.Line
 		h.whenJournaled(func(err error) { written <- err })
-		h.mu.Unlock()
 		stored := make([]bool, len(exhausted))
 		expired := make([]bool, len(exhausted))
 		store := func(i int) error {
@@ -68,28 +66,31 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			stored[i], expired[i] = err == nil, outcome == line.Expired
 			return err
 		}
-		err := <-written
-		var concurrent errgroup.Group
-		for i := 0; i < len(exhausted) && err == nil; i++ {
-			if v.kind == dms.Live && h.Q.Mode == dms.Normal {
-				concurrent.Go(func() error { return store(i) })
-			} else { // an ordered line keeps its order, and stops at the first error
-				err = store(i)
+		var err error
+		h.unlocked(func() {
+			err = <-written
+			var concurrent panics.Group
+			for i := 0; i < len(exhausted) && err == nil; i++ {
+				if v.kind == dms.Live && h.Q.Mode == dms.Normal {
+					concurrent.Go(func() error { return store(i) })
+				} else { // an ordered line keeps its order, and stops at the first error
+					err = store(i)
+				}
 			}
-		}
-		err = cmp.Or(err, concurrent.Wait())
+			err = cmp.Or(err, concurrent.Wait())
+		})
 		maxCount = deadLetterConcurrency
 		if !slices.Contains(stored, true) {
-			h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", project.ErrAttr(err))
 			pause := backoff.Next()
 			if project.Has(err, dms.QuotaExceeded) {
 				pause, maxCount = quotaRetryPause, 1
 			}
-			streams.Sleep(h.s.Base, pause)
-			h.mu.Lock()
+			h.unlocked(func() {
+				h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", project.ErrAttr(err))
+				streams.Sleep(h.s.Base, pause)
+			})
 			continue
 		}
-		h.mu.Lock()
 		backoff.Reset()
 		for i, d := range exhausted {
 			if !stored[i] {

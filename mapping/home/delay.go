@@ -21,10 +21,11 @@ type DelayRequest struct {
 	Scheduled bool `json:"scheduled,omitempty"`
 }
 
-func (s *Homes) newMover(q *project.Queue) *delay.Mover {
+func (h *Home) newMover() *delay.Mover {
+	s := h.s
 	return delay.NewMover(delay.Config{
-		Queue: q, Storage: s.Project, Memory: s.Memory, Log: s.Log, Warn: s.LimitedLog,
-		Spawn: s.Spawn, ReadBySeq: s.readMessages, OnStored: s.TellStored,
+		Queue: h.Q, Storage: s.Project, Memory: s.Memory, Log: s.Log, Warn: s.LimitedLog,
+		Spawn: h.spawn, ReadBySeq: s.readMessages, OnStored: s.TellStored,
 	})
 }
 
@@ -34,7 +35,7 @@ func (h *Home) delay(d DelayRequest, respond func(struct{}, error)) {
 		respond(struct{}{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.mover.Notify(h.base, delay.Notice(d))
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }

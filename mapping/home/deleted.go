@@ -29,7 +29,7 @@ func (h *Home) ForgetDeleted(ctx context.Context, r *layout.Record) error {
 // was read.
 func (h *Home) GroupsNotIn(r *layout.Record) (missing []dms.GroupID) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	for id := range h.groups {
 		if r.Find(id) == nil {
 			missing = append(missing, id)
@@ -41,7 +41,7 @@ func (h *Home) GroupsNotIn(r *layout.Record) (missing []dms.GroupID) {
 // ForgetGroups removes deleted groups.
 func (h *Home) ForgetGroups(deleted []dms.GroupID) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	for _, id := range deleted {
 		h.noteDeleted(id)
 		if g := h.groups[id]; g != nil {

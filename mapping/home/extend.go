@@ -28,7 +28,7 @@ func (h *Home) extend(x ExtendRequest, respond func(settleResults, error)) {
 		respond(settleResults{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	g := h.group(x.Group)
 	v := g.line(x.Kind)
 	out, valid := settleResults{Refused: make([]rejection, len(x.All))}, true

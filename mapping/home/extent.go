@@ -88,7 +88,7 @@ func (h *Home) Extent() Extent { return h.currentExtent().summary() }
 
 func (h *Home) currentExtent() Extent {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	return h.space.extent
 }
 
@@ -117,15 +117,16 @@ func (h *Home) extentToStore(snapshot bool) Extent {
 // fails if this coordinator has been replaced.
 func (h *Home) journaledExtent(ctx context.Context, forceWrite bool) (Extent, error) {
 	written := make(chan error, 1)
-	h.mu.Lock()
-	e := h.space.extent
-	if h.endedBy != nil {
-		written <- h.endedBy
-	} else {
-		h.mustWrite = h.mustWrite || forceWrite
-		h.whenJournaled(func(err error) { written <- err })
-	}
-	h.mu.Unlock()
+	var e Extent
+	h.locked(func() {
+		e = h.space.extent
+		if h.endedBy != nil {
+			written <- h.endedBy
+		} else {
+			h.mustWrite = h.mustWrite || forceWrite
+			h.whenJournaled(func(err error) { written <- err })
+		}
+	})
 	select {
 	case err := <-written:
 		return e, err

@@ -76,7 +76,7 @@ func (g *servedGroup) useFeed(now time.Time) {
 		}
 		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.line(dms.Live), late: true, startBy: now.Add(startFor)}
 		f.ctx, f.cancel = context.WithCancel(g.h.base)
-		f.ticker = time.AfterFunc(feedTick, f.tick)
+		f.ticker = g.h.afterFunc(feedTick, f.tick)
 		g.feed = f
 		f.startPositioning()
 	}
@@ -127,8 +127,6 @@ func (g *servedGroup) dropFeed() {
 // tick closes the feed of an idle group. Otherwise it keeps the consumer alive, which may need no pull for a long time.
 func (f *feed) tick() {
 	g := f.v.g
-	g.h.mu.Lock()
-	defer g.h.mu.Unlock()
 	switch {
 	case g.feed != f:
 	case g.forwarder != nil && time.Since(f.lastPoll) > feedTick:
@@ -211,7 +209,7 @@ func (f *feed) startPositioning() {
 	f.detach()
 	f.positioning = true
 	s := f.v.g.h.s
-	s.Spawn(func() {
+	f.v.g.h.spawn(func() {
 		for backoff := streams.NewBackoff(time.Second, feedTick); ; {
 			err := f.position()
 			if err == nil || !backoff.Wait(f.ctx) {
@@ -235,19 +233,18 @@ func (f *feed) position() error {
 	if !f.exists || f.replace {
 		notCreated = f.consumer.Create(f.ctx, f.replace)
 	}
-	h.mu.Lock()
-	from := f.v.ReadFrom()
-	h.mu.Unlock()
+	var from uint64
+	h.locked(func() { from = f.v.ReadFrom() })
 	pending, err := f.consumer.Reset(f.ctx, from)
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if f.ctx.Err() != nil {
 		return nil
 	}
 	f.startBy = time.Time{}
 	var p *pull.Puller
 	if err == nil {
-		p, err = f.consumer.Subscribe(f.receive)
+		p, err = f.consumer.Subscribe(f.receive, h.fail)
 	}
 	if f.exists, f.replace, f.late = err == nil, err != nil, err != nil; err != nil {
 		return errors.Join(notCreated, err)
@@ -268,7 +265,7 @@ func (f *feed) receive(p *pull.Puller, got pull.Result) {
 	}
 	h := f.v.g.h
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if f.puller != p {
 		return
 	}
@@ -333,13 +330,13 @@ func (f *feed) await() bool {
 		}
 		woken := make(chan struct{})
 		f.waiter = woken
-		h.mu.Unlock()
-		select {
-		case <-woken:
-		case <-timer.C:
-			expired = true
-		}
-		h.mu.Lock()
+		h.unlocked(func() {
+			select {
+			case <-woken:
+			case <-timer.C:
+				expired = true
+			}
+		})
 		f.waiter = nil
 	}
 	return true

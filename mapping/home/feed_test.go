@@ -198,7 +198,7 @@ func TestAnUnusedConsumerExpiresDespiteUnacknowledgedMessages(t *testing.T) {
 		"idle": func(a testNode) {
 			var f *feed
 			a.withLine(func(v *bufferedLine) { f, v.g.feed.lastPoll = v.g.feed, time.Now().Add(-2*idleTimeout) })
-			f.tick()
+			f.v.g.h.locked(f.tick)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -30,9 +30,7 @@ func (f *feed) scheduleAck() {
 		return
 	}
 	f.acks.scheduled = true
-	time.AfterFunc(ackEvery, func() {
-		f.v.g.h.mu.Lock()
-		defer f.v.g.h.mu.Unlock()
+	f.v.g.h.afterFunc(ackEvery, func() {
 		f.acks.scheduled = false
 		f.ackThrough(f.acks.journaled)
 	})

@@ -25,7 +25,7 @@ func (h *Home) stopIfFenced() {
 		return
 	}
 	h.lastCheck = time.Now()
-	h.s.Spawn(func() {
+	h.spawn(func() {
 		if last, seq, err := h.s.lastPage(h.base, h.Q.Ref.Queue); err == nil && seq > 0 && last.Writer != h.journal.ID() {
 			h.handOverNow()
 		}

@@ -22,7 +22,7 @@ type filterFailures struct {
 func (r *route) noteFailure(seq uint64, verdict dms.Verdict) {
 	h, f := r.g.h, &r.failures
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	f.last = dms.FilterFailure{Reason: verdict.Reason, OverLimit: verdict.OverLimit, At: time.Now()}
 	v := r.g.line(dms.Live)
 	if f.gen != v.Gen() {

@@ -94,9 +94,9 @@ func (g *servedGroup) startForwarding() {
 	if f := g.forwarder; f != nil && !f.running && f.hasWork() {
 		f.running = true
 		if f.http != nil {
-			g.h.s.Spawn(f.http.run)
+			g.h.spawn(f.http.run)
 		} else {
-			g.h.s.Spawn(f.run)
+			g.h.spawn(f.run)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (f *forwarder) run() {
 
 func (f *forwarder) continues() bool {
 	f.g.h.mu.Lock()
-	defer f.g.h.mu.Unlock()
+	defer f.g.h.unlock()
 	if f.ctx.Err() != nil {
 		return false // running stays set, so the last journal page has Pending set
 	}
@@ -222,18 +222,18 @@ func (f *forwarder) deliver(b *forward.Batch) error {
 func (f *forwarder) awaitRead() bool {
 	h := f.g.h
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	v := f.g.line(dms.Live)
 	if v.reading {
 		idle := make(chan struct{})
 		v.whenIdle = append(v.whenIdle, func() { close(idle) })
-		h.mu.Unlock()
-		select {
-		case <-idle:
-		case <-time.After(maxReadWait):
-		case <-f.ctx.Done():
-		}
-		h.mu.Lock()
+		h.unlocked(func() {
+			select {
+			case <-idle:
+			case <-time.After(maxReadWait):
+			case <-f.ctx.Done():
+			}
+		})
 	}
 	return len(v.bodies) > 0
 }
@@ -244,7 +244,12 @@ func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan 
 	responses := make(chan response[Granted], 1)
 	p := &poll{
 		request: ConsumeRequest{Kind: dms.Live, Batch: id[:], Most: maxCount, AckWait: lease}, arrivedAt: now, until: now,
-		respond: func(got Granted, err error) { responses <- response[Granted]{got, err} },
+		respond: func(got Granted, err error) {
+			select {
+			case responses <- response[Granted]{got, err}:
+			default: // a failed coordinator also rejects the polls that it has just served
+			}
+		},
 	}
 	if g.hasRedriven {
 		g.line(dms.Redriven).begin(origin{})
@@ -259,14 +264,16 @@ func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan 
 
 // lease performs a short poll. It returns nil if no message is deliverable.
 func (f *forwarder) lease() (*forward.Batch, error) {
-	g := f.g
-	g.h.mu.Lock()
-	if !f.hasWork() {
-		g.h.mu.Unlock()
+	var p *poll
+	var responses <-chan response[Granted]
+	f.g.h.locked(func() {
+		if f.hasWork() {
+			p, responses = f.startPoll(forwardBatch, forwardLease)
+		}
+	})
+	if p == nil {
 		return nil, nil
 	}
-	p, responses := f.startPoll(forwardBatch, forwardLease)
-	g.h.mu.Unlock()
 	select {
 	case <-f.ctx.Done():
 		return nil, nil
@@ -289,7 +296,7 @@ func (f *forwarder) lease() (*forward.Batch, error) {
 func (f *forwarder) settle(b *forward.Batch) {
 	g, now := f.g, time.Now()
 	g.h.mu.Lock()
-	defer g.h.mu.Unlock()
+	defer g.h.unlock()
 	v := g.line(b.Kind)
 	if f.ctx.Err() != nil || v.Gen() != b.Gen {
 		return
@@ -324,7 +331,7 @@ func (f *forwarder) settle(b *forward.Batch) {
 func (f *forwarder) noteResult(err error) {
 	h, now := f.g.h, time.Now()
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if err == nil || f.ctx.Err() != nil {
 		f.status.FailingSince = time.Time{}
 		return

@@ -8,10 +8,10 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
-	"golang.org/x/sync/errgroup"
 )
 
 // Deletion of the data outside a queue's journaled Extent.
@@ -27,9 +27,8 @@ const (
 // stored messages, and users search them by ID. They therefore stay for the deduplication window, counted from their
 // removal, unless space is tight.
 func (h *Home) purgeRemoved(ctx context.Context) error {
-	h.mu.Lock()
-	due := h.space.purged < h.space.extent.Removed
-	h.mu.Unlock()
+	var due bool
+	h.locked(func() { due = h.space.purged < h.space.extent.Removed })
 	if !due {
 		return nil
 	}
@@ -62,7 +61,7 @@ func (h *Home) purgeRemoved(ctx context.Context) error {
 	}
 	h.space.remover.nextPurge = time.Now().Add(interval)
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.space.purged = max(h.space.purged, last)
 	return nil
 }
@@ -106,9 +105,8 @@ func (h *Home) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, 
 
 // sweepCopies deletes the stored copies that are outside the extent.
 func (h *Home) sweepCopies(ctx context.Context) error {
-	h.mu.Lock()
-	due := h.space.sweepDue
-	h.mu.Unlock()
+	var due bool
+	h.locked(func() { due = h.space.sweepDue })
 	if !due {
 		return nil
 	}
@@ -137,7 +135,7 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 	}
 	began := time.Now()
 	for some := range slices.Chunk(garbage, sweepAtOnce) {
-		var purges errgroup.Group
+		var purges panics.Group
 		for _, subject := range some {
 			purges.Go(func() error { return h.s.Purge(ctx, layout.AsideStream, subject, stored.End+1) })
 		}
@@ -146,16 +144,15 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 		}
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.space.unlisted, h.space.sweepDue = unlisted, !e.equal(h.space.extent)
 	return nil
 }
 
 // sweepIfDeleted deletes the copies that an ended coordinator may have stored while its queue was being deleted.
 func (h *Home) sweepIfDeleted() {
-	h.mu.Lock()
-	due := h.space.unlisted && project.Has(h.endedBy, dms.QueueNotFound)
-	h.mu.Unlock()
+	var due bool
+	h.locked(func() { due = h.space.unlisted && project.Has(h.endedBy, dms.QueueNotFound) })
 	if !due {
 		return
 	}

@@ -103,7 +103,7 @@ func (g *servedGroup) applySettings(v *bufferedLine) {
 // SettingsChanged applies the queue's current settings to all groups, including idle ones and those with waiting polls.
 func (h *Home) SettingsChanged() {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	for _, g := range h.groups {
 		for _, v := range g.lines {
 			v.recheckRetention() // two quick changes may look like none

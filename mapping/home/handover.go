@@ -40,8 +40,9 @@ func (g *servedGroup) noteUnsavedLeases(v *bufferedLine, messages int) {
 // handOverIf starts a handover if may, which runs under h.mu, returns true. The coordinator keeps serving until its requests to HTTP
 // targets have finished, and the journal has every lease, however slow storage is. Its successor serves the polls that wait here.
 func (h *Home) handOverIf(may func(*Home) bool) (started bool) {
+	defer h.contain()
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil || h.draining || h.leaving || !may(h) {
 		return false
 	}
@@ -49,10 +50,10 @@ func (h *Home) handOverIf(may func(*Home) bool) (started bool) {
 		h.leave()
 		return true
 	}
-	h.s.Spawn(func() {
+	h.spawn(func() {
 		drainRequests(h.base, func() []*Home { return []*Home{h} }, func(limit time.Duration) {
 			h.mu.Lock()
-			defer h.mu.Unlock()
+			defer h.unlock()
 			h.drainLimit = limit
 		})
 		h.handOverNow()
@@ -63,7 +64,7 @@ func (h *Home) handOverIf(may func(*Home) bool) (started bool) {
 // handOverNow is a handover that cancels the running requests to HTTP targets, for a coordinator that must not keep serving.
 func (h *Home) handOverNow() {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.leave()
 }
 
@@ -80,7 +81,7 @@ func (h *Home) endGracefully(cause error) {
 	if !h.beginEnding(cause) {
 		return
 	}
-	lines, waiting, pageHeader, due := h.takeChanges(true)
+	lines, pageHeader, due := h.takeChanges(true)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(h.s.Base), h.gracePeriod())
 	defer cancel()
 	var err error
@@ -88,15 +89,13 @@ func (h *Home) endGracefully(cause error) {
 		err = h.journal.Write(ctx, lines, pageHeader)
 	}
 	h.finishEnding(err)
-	for _, f := range waiting {
-		f(err)
-	}
+	callEach(&h.inWrite, err)
 }
 
 // beginEnding moves the coordinator from Homes.all to Homes.ending. It returns false if the coordinator has already ended.
 func (h *Home) beginEnding(cause error) bool {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil {
 		return false
 	}
@@ -113,7 +112,7 @@ func (h *Home) beginEnding(cause error) bool {
 // finishEnding takes the result of the last write, and unregisters the coordinator.
 func (h *Home) finishEnding(err error) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if err != nil {
 		h.reportLostLeases(err)
 	}
@@ -130,8 +129,9 @@ func (h *Home) finishEnding(err error) {
 
 // gracePeriod is how long a write may take once the coordinator is stopping.
 func (h *Home) gracePeriod() time.Duration {
+	defer h.contain()
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.leasesUnwritten+h.leasesInWrite > 0 {
 		return streams.HoldFor
 	}

@@ -22,7 +22,7 @@ func (h *Home) hold(w HoldRequest, respond func(bool, error)) {
 		respond(false, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	g := h.group(w.Group)
 	v := g.line(dms.Dead)
 	if !v.Begun() {

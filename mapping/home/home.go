@@ -9,12 +9,10 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
-	"dms/mapping/internal/peer"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-
-	"golang.org/x/sync/errgroup"
+	"dms/tenancy/panics"
 )
 
 // Home is the coordinator of one queue, and serves all its consumer groups. The coordinator is the node that wrote to the
@@ -29,10 +27,12 @@ type Home struct {
 	releaseStream func()        // allows the queue to hibernate
 	writeSignal   chan struct{} // wakes runWriter
 	writerDone    chan struct{} // closed when runWriter has returned
+	failure       chan struct{} // closed when failed is set
 
 	// Only runWriter uses these once it has started, except for journal.ID.
 	journal          *journal.Writer
-	pendingJournaled bool // the last page has Pending set
+	pendingJournaled bool          // the last page has Pending set
+	inWrite          []func(error) // the callbacks that wait for the current write
 
 	// mu guards the fields below and everything reachable from them, unless a field says otherwise.
 	//
@@ -40,7 +40,7 @@ type Home struct {
 	// deliveryConfirmer are taken under Home.mu, and none of those five is taken under them. No goroutine holds the locks of two coordinators.
 	//
 	// Do not wait for a reply or evaluate a filter under mu. A function that releases its caller's lock says so; any state may have
-	// changed when it returns.
+	// changed when it returns. Release it only with the functions of failure.go.
 	mu          sync.Mutex
 	groups      map[dms.GroupID]*servedGroup
 	changed     map[string]*line.Line // lines with operations that are not journaled yet, by journal.LineName
@@ -48,6 +48,7 @@ type Home struct {
 	mustWrite   bool                  // the next write happens even without changes, to prove that this coordinator is not fenced
 	lazyTimer   *time.Timer           // starts the write of changes that no request waits for
 	endedBy     error                 // why the coordinator has ended; nil while it serves
+	failed      bool                  // it has panicked, so its state may be inconsistent
 	opening     bool                  // the groups may lack their routes, and so their limits of attempts
 	lastUsed    time.Time             // when the last request arrived
 	lastWrite   time.Time             // when the latest successful write began; no other node was the coordinator then
@@ -85,7 +86,10 @@ func (s *Homes) openCoordinator(ctx context.Context, q *project.Queue, last jour
 	}
 	h := newHome(s, q)
 	h.releaseStream = sync.OnceFunc(done)
-	if err = h.open(ctx, last, seq); err != nil {
+	if !h.try(func() { err = h.open(ctx, last, seq) }) {
+		return nil, errPanicked
+	}
+	if err != nil {
 		h.releaseStream()
 		return nil, err
 	}
@@ -97,7 +101,7 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	// After a node failure each of the three streams may lack a leader, so the requests run concurrently.
 	var pages []journal.Page
 	var record *layout.Record
-	all, groupCtx := errgroup.WithContext(ctx)
+	all, groupCtx := panics.WithContext(ctx)
 	if seq > 0 {
 		all.Go(func() error { return h.s.CheckExists(groupCtx, h.Q.Ref.Queue) })
 	}
@@ -124,11 +128,11 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	if err := h.openExtent(ctx, record, last); err != nil {
 		return err
 	}
-	h.mu.Lock()
-	h.opening = true // the writer starts the removal of messages, which serves the groups
-	h.mu.Unlock()
+	h.locked(func() {
+		h.opening = true // the writer starts the removal of messages, which serves the groups
+	})
 	h.base, h.stop = context.WithCancelCause(h.s.Base)
-	h.s.Spawn(func() { h.runWriter(h.base) })
+	h.spawn(func() { h.runWriter(h.base) })
 	err := context.Cause(h.base) // a project that has stopped may not have started the writer
 	if err == nil {
 		err = h.readGroups(ctx, record)
@@ -142,9 +146,9 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 		h.s.n.peers.OnStored(h.base, h.Q.Ref.Queue, h.announce)
 	}
 	h.ApplyRoutes(record)
-	h.s.Spawn(func() { h.mover.Resume(h.base) })
+	h.spawn(func() { h.mover.Resume(h.base) })
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.opening = false
 	for _, g := range h.groups {
 		for _, v := range g.lines {
@@ -157,11 +161,13 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 
 func newHome(s *Homes, q *project.Queue) *Home {
 	id := RandomBatch()
-	return &Home{
-		s: s, Q: q, mover: s.newMover(q), journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
-		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}),
+	h := &Home{
+		s: s, Q: q, journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
+		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}), failure: make(chan struct{}),
 		groups: make(map[dms.GroupID]*servedGroup), changed: make(map[string]*line.Line),
 	}
+	h.mover = h.newMover()
+	return h
 }
 
 // apply replays the pages of the journal.
@@ -190,16 +196,16 @@ func (h *Home) apply(pages []journal.Page) error {
 // readGroups applies the queue's record: it marks the groups that have redriven messages or serve SQS clients, migrates
 // groups of version 0.1.0, and removes those that were deleted while the queue had no coordinator.
 func (h *Home) readGroups(ctx context.Context, r *layout.Record) error {
-	h.mu.Lock()
-	for _, g := range r.Groups {
-		if g.Redriven {
-			h.group(g.ID).hasRedriven = true
+	h.locked(func() {
+		for _, g := range r.Groups {
+			if g.Redriven {
+				h.group(g.ID).hasRedriven = true
+			}
+			if g.SQS {
+				h.group(g.ID).serveSQS()
+			}
 		}
-		if g.SQS {
-			h.group(g.ID).serveSQS()
-		}
-	}
-	h.mu.Unlock()
+	})
 	if !h.s.migrated.Load() {
 		if err := h.migrateGroups(ctx, r); err != nil {
 			return err
@@ -230,17 +236,14 @@ func (h *Home) group(id dms.GroupID) *servedGroup {
 // end stops the coordinator without a last write. Waiting requests are retried at its successor.
 func (h *Home) end(err error) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil {
 		return
 	}
 	h.rejectAll(err)
 	h.reportLostLeases(err)
 	h.releaseStream()
-	for _, f := range h.onJournaled {
-		f(err)
-	}
-	h.onJournaled = nil
+	callEach(&h.onJournaled, err)
 }
 
 // rejectAll rejects all waiting polls and further requests. The caller holds h.mu.
@@ -256,15 +259,4 @@ func (h *Home) rejectAll(err error) {
 		delete(h.s.all, h.Q.Ref.Queue)
 	}
 	h.s.mu.Unlock()
-}
-
-// lockOpen locks h.mu for a request. If the coordinator has ended, it returns an error without the lock.
-func (h *Home) lockOpen() error {
-	h.mu.Lock()
-	if h.endedBy != nil {
-		h.mu.Unlock()
-		return peer.ErrNotApplied
-	}
-	h.lastUsed = time.Now()
-	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -25,7 +26,9 @@ type Homes struct {
 	n *Node
 
 	reached  deliveryConfirmer
-	migrated atomic.Bool // no group of version 0.1.0 remains
+	migrated atomic.Bool    // no group of version 0.1.0 remains
+	restarts panics.Backoff // by queue ID; see checkRestart
+	orphaned atomic.Bool    // a coordinator has failed since the last scan for orphans
 
 	slots         *forward.Slots
 	creating      *pull.Throttle      // a share of Node.creating
@@ -92,7 +95,7 @@ func (s *Homes) queueDropped(id dms.QueueID) {
 	delete(s.lookups, id)
 	s.mu.Unlock()
 	if h != nil {
-		s.Spawn(func() { h.end(errQueueDeleted) })
+		h.spawn(func() { h.end(errQueueDeleted) })
 	}
 }
 
@@ -116,8 +119,9 @@ func (s *Homes) WakeGroup(queue, group string, kind dms.Kind) {
 	if h == nil {
 		return
 	}
+	defer h.contain()
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if g := h.groups[dms.GroupID("g-"+layout.Hyphenate(group))]; g != nil {
 		g.newMessages(kind)
 	}

@@ -103,12 +103,13 @@ func (s *Homes) HearMessage(queue string, header nats.Header) {
 		return
 	}
 	if h := s.HomeOf(dms.QueueID(layout.Hyphenate(queue))); h != nil {
-		h.mu.Lock()
-		if seq >= h.lastKey.last() {
-			h.lastKey.checked = time.Now()
-		}
-		h.lastKey.note(seq, layout.GroupKeyHash(streams.Message{Header: header}))
-		h.mu.Unlock()
+		defer h.contain()
+		h.locked(func() {
+			if seq >= h.lastKey.last() {
+				h.lastKey.checked = time.Now()
+			}
+			h.lastKey.note(seq, layout.GroupKeyHash(streams.Message{Header: header}))
+		})
 		h.announce(seq)
 	}
 }
@@ -128,12 +129,12 @@ func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
 	if unknown > 0 && !k.reading {
 		k.reading = true
 		gap := k.firstUnknown(from)
-		h.s.Spawn(func() { h.readKeys(gap) })
+		h.spawn(func() { h.readKeys(gap) })
 	}
 	if now.Sub(k.checked) >= recheck {
 		k.checked = now
 		last := k.last()
-		h.s.Spawn(func() { h.checkLastKey(last) })
+		h.spawn(func() { h.checkLastKey(last) })
 	}
 	return true
 }
@@ -144,13 +145,13 @@ func (h *Home) readKeys(from uint64) {
 	ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
 	defer cancel()
 	read, _ := h.s.ScanToEnd(ctx, layout.StreamName(h.Q.Ref.Queue), ">", from, readAhead, dms.MaxMessageSize)
-	h.mu.Lock()
-	k := &h.lastKey
-	if k.noteAll(read); !k.Runs.Has(from) {
-		k.discardThrough(from)
-	}
-	k.reading = false
-	h.mu.Unlock()
+	h.locked(func() {
+		k := &h.lastKey
+		if k.noteAll(read); !k.Runs.Has(from) {
+			k.discardThrough(from)
+		}
+		k.reading = false
+	})
 	h.newMessages()
 }
 
@@ -167,12 +168,12 @@ func (h *Home) checkLastKey(known uint64) {
 	if err == nil {
 		last, err = h.s.Get(ctx, stream, info.State.LastSeq)
 	}
-	h.mu.Lock()
-	if k := &h.lastKey; err == nil {
-		k.note(last.Seq, layout.GroupKeyHash(last))
-	} else {
-		k.discardThrough(known)
-	}
-	h.mu.Unlock()
+	h.locked(func() {
+		if k := &h.lastKey; err == nil {
+			k.note(last.Seq, layout.GroupKeyHash(last))
+		} else {
+			k.discardThrough(known)
+		}
+	})
 	h.newMessages()
 }

@@ -64,6 +64,9 @@ func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, er
 	if until := l.yieldsUntil.Load(); until != nil && time.Now().Before(*until) {
 		return nil, "", peer.ErrElsewhere
 	}
+	if err := s.checkRestart(q.Ref.Queue); err != nil {
+		return nil, "", err
+	}
 	l.takingOver.Store(true)
 	defer l.takingOver.Store(false)
 	h, err := s.openCoordinator(ctx, q, last, seq)
@@ -84,7 +87,7 @@ func (s *Homes) lastPage(ctx context.Context, queue dms.QueueID) (journal.Page, 
 // unregister it.
 func (s *Homes) register(h *Home) error {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil {
 		return h.endedBy
 	}

@@ -8,6 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/line"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
 
@@ -125,6 +126,7 @@ func (v *bufferedLine) shed(keep int) bool {
 
 // Reclaim enforces the budgets of all projects, which shrink when others need memory. It runs until the broker is closed.
 func (n *Node) Reclaim() {
+	var failed panics.Backoff
 	for pass := 1; streams.Sleep(n.base, reclaimEvery); pass++ {
 		if n.server != nil {
 			n.server.Expire()
@@ -134,7 +136,7 @@ func (n *Node) Reclaim() {
 		n.mu.Unlock()
 		for _, s := range projects {
 			if pass%fullPassEvery == 0 || s.nearLimit() {
-				s.reclaim()
+				_ = failed.Do(s.Log, "memory scan", string(s.ID), func() error { s.reclaim(); return nil })
 			}
 		}
 	}
@@ -170,8 +172,9 @@ func (s *Homes) reclaim() {
 
 // reclaim fits the groups into their shares. If the project is short of memory, groups that are not in use keep no look-ahead.
 func (h *Home) reclaim(short bool) {
+	defer h.contain()
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil {
 		return
 	}

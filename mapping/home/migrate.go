@@ -76,9 +76,7 @@ func (h *Home) migrateGroups(ctx context.Context, r *layout.Record) error {
 		}
 	}
 	written := make(chan error, 1)
-	h.mu.Lock()
-	h.whenJournaled(func(err error) { written <- err })
-	h.mu.Unlock()
+	h.locked(func() { h.whenJournaled(func(err error) { written <- err }) })
 	if err := <-written; err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ func (h *Home) openExtent(ctx context.Context, r *layout.Record, last journal.Pa
 		return nil
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.setExtent(next)
 	for _, v := range h.liveLines {
 		h.skipRemoved(v, line.Unknown)

@@ -60,6 +60,9 @@ const orphanScanEvery = 20 * time.Second
 // resumeOrphans checks the last page of every journal, unless the journals' stream still ends at quiet. It returns the
 // stream's last sequence if no queue had pending work, and otherwise 0.
 func (s *Homes) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
+	if s.orphaned.Swap(false) { // a failed coordinator writes no last page
+		idleAt = 0
+	}
 	ids, end, err := journal.Queues(ctx, s.Project)
 	if err != nil || end == idleAt {
 		return idleAt, err
@@ -75,7 +78,7 @@ func (s *Homes) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error
 		if err != nil {
 			continue // deleted meanwhile
 		}
-		if _, _, err := s.locate(ctx, q); err != nil && !errors.Is(err, peer.ErrElsewhere) {
+		if _, _, err := s.locate(ctx, q); err != nil && !errors.Is(err, peer.ErrElsewhere) && !errors.Is(err, errPanicked) {
 			return 0, err
 		}
 	}

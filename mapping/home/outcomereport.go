@@ -95,7 +95,7 @@ func (h *Home) report(req reportRequest, respond func(RouteReport, error)) {
 		return
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if req.Groups == nil {
 		respond(h.routeReport(0), nil)
 		return
@@ -115,7 +115,7 @@ func (h *Home) noteRemoval(req reportRequest, done func(error)) {
 		done(err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.openOrigins(req.Groups)
 	for id := range req.Groups {
 		if g := h.groups[id]; g != nil {
@@ -146,12 +146,12 @@ func (h *Home) needsExpiryCount(first uint64) bool {
 // countExpired queries the replicas for the queue's first sequence in the background, because one alone may be corrupt, and
 // counts the messages before it. Then it calls done with h.mu held. The caller holds h.mu.
 func (h *Home) countExpired(done func()) {
-	h.s.Spawn(func() {
+	h.spawn(func() {
 		ctx, cancel := context.WithTimeout(h.base, streams.AttemptFor)
 		defer cancel()
 		first, err := h.firstSeq(ctx)
 		h.mu.Lock()
-		defer h.mu.Unlock()
+		defer h.unlock()
 		if errors.Join(err, h.endedBy) == nil && first > 0 {
 			for _, v := range h.liveLines {
 				v.countRemoved(first-1, line.Expired)
@@ -223,6 +223,6 @@ func countsOf(c line.Counts) dms.OutcomeCounts {
 // OpenTallies starts counting for the groups of the queue's record that the journal has no counts for.
 func (u *Unserved) OpenTallies(r *layout.Record) {
 	u.mu.Lock()
-	defer u.mu.Unlock()
+	defer u.unlock()
 	u.openOrigins(originsOf(r.Groups))
 }

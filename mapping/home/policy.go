@@ -112,7 +112,7 @@ func (h *Home) throttledGroups() (all map[dms.GroupID]dms.Throttle) {
 // tokenWait returns how long a forwarder must wait for the policy's rate. Unlike the others, it takes h.mu.
 func (f *forwarder) tokenWait() time.Duration {
 	f.g.h.mu.Lock()
-	defer f.g.h.mu.Unlock()
+	defer f.g.h.unlock()
 	now := time.Now()
 	if _, wake := f.g.allowance(now); !wake.IsZero() {
 		return wake.Sub(now)

@@ -81,12 +81,18 @@ func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
 		respond(Granted{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	g := h.group(request.Group)
 	g.hasRedriven = g.hasRedriven || request.Redriven
-	if g.setRoute(request.Revision, dms.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil) {
-		defer g.serve() // the new policy may allow waiting polls
+	changed := g.setRoute(request.Revision, dms.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil)
+	g.addPoll(request, respond)
+	if changed {
+		g.serve() // the new policy may allow waiting polls
 	}
+}
+
+// addPoll starts a poll, or continues the one that the request repeats. The caller holds h.mu.
+func (g *servedGroup) addPoll(request ConsumeRequest, respond func(Granted, error)) {
 	if request.SQS && !g.forSQS {
 		g.serveSQS()
 	}
@@ -136,7 +142,7 @@ func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []line.Delivery,
 		seqs[i] = d.Seq
 	}
 	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: until}
-	g.h.s.Spawn(func() {
+	g.h.spawn(func() {
 		ctx, cancel := context.WithTimeout(g.h.s.Base, streams.HoldFor)
 		defer cancel()
 		got, err := g.readBySeq(ctx, v, seqs)
@@ -152,7 +158,7 @@ func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []line.Delivery,
 			}
 		}
 		g.h.mu.Lock()
-		defer g.h.mu.Unlock()
+		defer g.h.unlock()
 		if g.h.endedBy != nil {
 			p.respond(Granted{}, peer.ErrElsewhere)
 			return
@@ -174,7 +180,7 @@ func (h *Home) cancel(b Batch, respond func(struct{}, error)) {
 		respond(struct{}{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.group(b.Group).cancel(b.Kind, b.Batch)
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }

@@ -67,7 +67,7 @@ func (h *Home) progress(l ProgressRequest, respond func(Progress, error)) {
 		respond(Progress{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.stopIfFenced()
 	g := h.group(l.Group)
 	v := g.line(l.Kind)

@@ -22,9 +22,8 @@ func (h *Home) settledRedriven() (floors map[dms.GroupRef]uint64) {
 
 // purgeRedriven frees the space of settled redriven messages, which nothing can list or replay.
 func (h *Home) purgeRedriven(ctx context.Context) error {
-	h.mu.Lock()
-	floors := h.settledRedriven()
-	h.mu.Unlock()
+	var floors map[dms.GroupRef]uint64
+	h.locked(func() { floors = h.settledRedriven() })
 	if len(floors) == 0 {
 		return nil
 	}
@@ -35,12 +34,12 @@ func (h *Home) purgeRedriven(ctx context.Context) error {
 		if err := h.s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(group), floor+1); err != nil {
 			return err
 		}
-		h.mu.Lock()
-		if h.space.purgedRedriven == nil {
-			h.space.purgedRedriven = make(map[dms.GroupID]uint64)
-		}
-		h.space.purgedRedriven[group.Group] = floor
-		h.mu.Unlock()
+		h.locked(func() {
+			if h.space.purgedRedriven == nil {
+				h.space.purgedRedriven = make(map[dms.GroupID]uint64)
+			}
+			h.space.purgedRedriven[group.Group] = floor
+		})
 	}
 	return nil
 }

@@ -41,9 +41,7 @@ func drainRequests(ctx context.Context, homes func() []*Home, limit func(time.Du
 	for allowed := time.Duration(0); ; {
 		var slowest time.Duration
 		for _, h := range homes() {
-			h.mu.Lock()
-			slowest = max(slowest, h.slowestRequest())
-			h.mu.Unlock()
+			h.try(func() { h.locked(func() { slowest = max(slowest, h.slowestRequest()) }) })
 		}
 		if slowest == 0 && allowed == 0 { // so no request has started during the check
 			return

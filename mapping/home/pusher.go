@@ -113,19 +113,20 @@ func (p *pusher) run() {
 // dispatch starts a request if it can. Otherwise wake is when time alone may change that, or zero.
 func (p *pusher) dispatch() (started bool, wake time.Time) {
 	h := p.g.h
-	h.mu.Lock()
-	t := p.current
-	h.mu.Unlock()
+	var t *pushTarget
+	h.locked(func() { t = p.current })
 	endpoint, err := t.endpoint()
 	if err != nil {
 		p.noteOwnFailure(err)
 		return false, wake
 	}
 
-	h.mu.Lock()
-	admitted, wake := p.admits(endpoint)
-	size, probe := int64(p.g.line(dms.Live).meanSize), p.breaker.Throttled()
-	h.mu.Unlock()
+	var admitted, probe bool
+	var size int64
+	h.locked(func() {
+		admitted, wake = p.admits(endpoint)
+		size, probe = int64(p.g.line(dms.Live).meanSize), p.breaker.Throttled()
+	})
 	if !admitted {
 		return false, wake
 	}
@@ -133,16 +134,20 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	if r.slot == nil {
 		return false, wake
 	}
-	started = r.lease(endpoint)
+	defer func() {
+		if !started {
+			r.slot.Release()
+		}
+	}()
+	leased := r.lease(endpoint)
 
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	if p.leasing = false; !started {
-		r.slot.Release()
+	defer h.unlock()
+	if p.leasing = false; !leased {
 		return false, p.nextChange(wake)
 	}
 	r.began, p.requests = time.Now(), append(p.requests, r)
-	go r.run() // Spawn would drop it, and so the slot, in a project that is closing; it ends with p.ctx
+	go h.try(r.run) // spawn would drop it, and so the slot, in a project that is closing; it ends with p.ctx
 	return true, wake
 }
 
@@ -188,18 +193,22 @@ func (p *pusher) nextChange(next time.Time) time.Time {
 // lease reports whether a short poll has got a message. It does not wait for the journal if it can avoid that, so that the leases of
 // concurrent requests share one write.
 func (r *pushRequest) lease(endpoint dms.Endpoint) bool {
+	return r.startLease(endpoint) && (r.journaled || r.awaitGrant())
+}
+
+// startLease starts the poll, unless the request is no longer admitted.
+func (r *pushRequest) startLease(endpoint dms.Endpoint) bool {
 	g := r.g
 	g.h.mu.Lock()
+	defer g.h.unlock()
 	if admitted, _ := r.admits(endpoint); !admitted { // which may have changed during the wait for the slot
-		g.h.mu.Unlock()
 		return false
 	}
 	r.leasing = true
 	poll, responses := r.startPoll(1, r.current.Timeout+pushLeaseMargin)
 	r.batch, r.granted = poll.request.id(), responses
 	r.journaled = len(responses) == 0 && !slices.Contains(g.polls[dms.Live], poll)
-	g.h.mu.Unlock()
-	return r.journaled || r.awaitGrant()
+	return true
 }
 
 // noteOwnFailure records a failure that is not the endpoint's, and so counts no attempt.
@@ -207,7 +216,7 @@ func (p *pusher) noteOwnFailure(err error) {
 	h := p.g.h
 	h.s.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), project.ErrAttr(err))
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	p.noteFailure("the request cannot be prepared at the moment", time.Now())
 }
 

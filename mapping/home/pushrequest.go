@@ -52,15 +52,11 @@ func (r *pushRequest) awaitGrant() bool {
 
 // run sends the request and ends the lease.
 func (r *pushRequest) run() {
-	var settle func(*bufferedLine, time.Time)
-	if r.awaitGrant() && r.awaitOrder() {
-		settle = r.send()
-	}
-	r.slot.Release()
+	settle := r.sendInSlot()
 
 	g := r.g
 	g.h.mu.Lock()
-	defer g.h.mu.Unlock()
+	defer g.h.unlock()
 	now := time.Now()
 	r.requests = slices.DeleteFunc(r.requests, func(other *pushRequest) bool { return other == r })
 	r.recentLatency = max(now.Sub(r.began), r.recentLatency*7/8)
@@ -87,6 +83,15 @@ func (r *pushRequest) run() {
 	}
 }
 
+// sendInSlot is send once the lease allows it. It releases the slot.
+func (r *pushRequest) sendInSlot() (settle func(*bufferedLine, time.Time)) {
+	defer r.slot.Release()
+	if r.awaitGrant() && r.awaitOrder() {
+		return r.send()
+	}
+	return nil
+}
+
 // awaitOrder makes a FIFO request wait until the journal has its lease, and with it the settlement of its key's previous message.
 // Otherwise a successor could repeat that message after this one.
 func (r *pushRequest) awaitOrder() bool {
@@ -106,13 +111,18 @@ func (r *pushRequest) awaitOrder() bool {
 // send returns the function that settles the message under h.mu, or nil if it has sent no request.
 func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	h, m := r.g.h, r.grant.Messages[0]
-	h.mu.Lock()
-	t, breaker, hasWork := r.current, r.breaker, r.hasWork() // read after the lease, so that no message meets a replaced target
-	attempt := push.Attempt{Message: push.Message{Kind: r.grant.Kind, Gen: r.grant.Gen, Seq: m.Seq}, Failures: m.Failures, Began: r.began}
-	attempt.Retry, _ = r.g.line(r.grant.Kind).RetryState(m.Seq)
-	failures := breaker.Failures(attempt.Message, m.Failures)
-	r.url = t.URL
-	h.mu.Unlock()
+	var t *pushTarget
+	var breaker *push.Breaker
+	var hasWork bool
+	var attempt push.Attempt
+	var failures int
+	h.locked(func() {
+		t, breaker, hasWork = r.current, r.breaker, r.hasWork() // read after the lease, so that no message meets a replaced target
+		attempt = push.Attempt{Message: push.Message{Kind: r.grant.Kind, Gen: r.grant.Gen, Seq: m.Seq}, Failures: m.Failures, Began: r.began}
+		attempt.Retry, _ = r.g.line(r.grant.Kind).RetryState(m.Seq)
+		failures = breaker.Failures(attempt.Message, m.Failures)
+		r.url = t.URL
+	})
 	if !hasWork {
 		return nil
 	}
@@ -145,8 +155,8 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	size := int64(len(req.Body))
 	r.slot.Resize(size)
 	h.s.Memory.Add(tenancy.MemoryGroups, requestCost+size)
+	defer h.s.Memory.Add(tenancy.MemoryGroups, -requestCost-size)
 	result := h.s.n.Pushing.Pusher.Push(r.ctx, req)
-	h.s.Memory.Add(tenancy.MemoryGroups, -requestCost-size)
 	h.s.n.pushed.Add(1)
 	attempt.Status, attempt.Class, attempt.RetryAfter = result.Status, endpoint.Classify(result), result.RetryAfter
 	return func(v *bufferedLine, now time.Time) {
@@ -218,12 +228,13 @@ func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind dms.Kind,
 // the dead letter. The caller does not hold h.mu.
 func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m streams.Message) (stored bool, err error) {
 	var t *pushTarget
-	g.h.mu.Lock()
-	p := g.pusher()
-	if p != nil {
-		t = p.current
-	}
-	g.h.mu.Unlock()
+	var p *pusher
+	g.h.locked(func() {
+		p = g.pusher()
+		if p != nil {
+			t = p.current
+		}
+	})
 	if t == nil {
 		return false, nil
 	}
@@ -234,7 +245,7 @@ func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m
 		}
 	}
 	g.h.mu.Lock()
-	defer g.h.mu.Unlock()
+	defer g.h.unlock()
 	p.deadLetterQueue = to
 	return to != "", nil
 }

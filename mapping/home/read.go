@@ -9,9 +9,8 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // Reading messages ahead of the polls that need them.
@@ -33,7 +32,7 @@ const (
 func (g *servedGroup) startReading(v *bufferedLine) {
 	if !v.reading {
 		v.reading = true
-		g.h.s.Spawn(func() { g.readLoop(v) })
+		g.h.spawn(func() { g.readLoop(v) })
 	}
 }
 
@@ -41,17 +40,20 @@ func (g *servedGroup) startReading(v *bufferedLine) {
 func (g *servedGroup) readLoop(v *bufferedLine) {
 	h := g.h
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	defer func() {
-		v.reading = false
-		for _, f := range v.whenIdle {
-			f()
-		}
-		v.whenIdle = nil
-		if g.hasOverduePoll() {
-			g.serve()
-		}
-	}()
+	defer h.unlock()
+	g.readWhileNeeded(v)
+	v.reading = false
+	for _, f := range v.whenIdle {
+		f()
+	}
+	v.whenIdle = nil
+	if g.hasOverduePoll() {
+		g.serve()
+	}
+}
+
+func (g *servedGroup) readWhileNeeded(v *bufferedLine) {
+	h := g.h
 	for reads, sequential := 1, false; h.endedBy == nil; reads++ {
 		if from := v.ReadFrom(); from > v.upTo {
 			if v.fitRoom(); v.ReadFrom() < from {
@@ -88,12 +90,13 @@ func (g *servedGroup) readLoop(v *bufferedLine) {
 
 // withoutLock releases h.mu, which the caller holds, runs read, and locks it again. The group may have been reset or deleted
 // meanwhile, so callers must recheck the state that they rely on.
-func (h *Home) withoutLock(read func(context.Context) error) error {
-	h.mu.Unlock()
-	defer h.mu.Lock()
-	ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
-	defer cancel()
-	return read(ctx)
+func (h *Home) withoutLock(read func(context.Context) error) (err error) {
+	h.unlocked(func() {
+		ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
+		defer cancel()
+		err = read(ctx)
+	})
+	return err
 }
 
 // readNext reads the next messages of the stream into the line. The caller holds h.mu, which is released during the read.
@@ -295,7 +298,7 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 	}
 	left := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return has[seq] })
 	single := make([]streams.Message, len(left))
-	var reads errgroup.Group
+	var reads panics.Group
 	for i, seq := range left {
 		reads.Go(func() (err error) {
 			if single[i], err = s.readOne(ctx, stream, seq); streams.Absent(err) {

@@ -164,7 +164,7 @@ func (h *Home) expireCopies(ctx context.Context) error {
 		return err
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy == nil {
 		h.removeThrough(last, line.Expired)
 	}

@@ -51,7 +51,9 @@ func (n *Node) dispatch(in peer.Incoming) {
 	case h == nil || m == nil:
 		in.Reject(peer.ErrNotApplied)
 	default:
-		m.serveRemote(h, in)
+		if !h.try(func() { m.serveRemote(h, in) }) {
+			in.Reject(errPanicked)
+		}
 	}
 }
 

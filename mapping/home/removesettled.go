@@ -65,11 +65,11 @@ func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *layout.R
 // startRemoving starts the rounds unless they are running.
 func (h *Home) startRemoving() {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	s := &h.space
-	if s.written = true; !s.running && (h.Q.Trims.Load() || s.pending() || len(h.settledRedriven()) > 0) {
+	if s.written = true; !s.running && !h.failed && (h.Q.Trims.Load() || s.pending() || len(h.settledRedriven()) > 0) {
 		s.running, s.written = true, false
-		h.s.Spawn(h.runRounds)
+		h.spawn(h.runRounds)
 	}
 }
 
@@ -93,17 +93,17 @@ func (h *Home) runRounds() {
 			h.sweepIfDeleted()
 			return
 		}
-		h.mu.Lock()
-		more = pinned || failed != nil || h.space.written || h.space.pending()
-		h.space.running, h.space.written = more, false
-		h.mu.Unlock()
+		h.locked(func() {
+			more = pinned || failed != nil || h.space.written || h.space.pending()
+			h.space.running, h.space.written = more, false
+		})
 	}
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.
 func (h *Home) settledByAll() line.Runs {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	return h.settledByAllLocked()
 }
 
@@ -141,7 +141,7 @@ func (h *Home) removeSettled(ctx context.Context, settled line.Runs, c copied) e
 		return err
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil || !h.allBegun(r) {
 		return nil
 	}

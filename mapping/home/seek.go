@@ -26,7 +26,7 @@ func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
 		respond(struct{}{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	g := h.group(m.Group)
 	v := g.line(m.Kind)
 	switch {

@@ -204,11 +204,7 @@ func (g *servedGroup) setTimer(now time.Time) {
 		g.timer.Stop()
 	case next == 0:
 	case g.timer == nil:
-		g.timer = time.AfterFunc(next, func() {
-			g.h.mu.Lock()
-			defer g.h.mu.Unlock()
-			g.recheck()
-		})
+		g.timer = g.h.afterFunc(next, g.recheck)
 	default:
 		g.timer.Reset(next)
 	}

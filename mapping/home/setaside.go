@@ -7,8 +7,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/mapping/line"
-
-	"golang.org/x/sync/errgroup"
+	"dms/tenancy/panics"
 )
 
 // JetStream can purge only a prefix of a stream cheaply, so one unsettled message pins all later ones. The coordinator copies
@@ -75,9 +74,7 @@ func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
 		state.nextCopy = time.Now().Add(copyRetry)
 		return true, err
 	}
-	h.mu.Lock()
-	h.space.unlisted, h.space.sweepDue = true, true
-	h.mu.Unlock()
+	h.locked(func() { h.space.unlisted, h.space.sweepDue = true, true })
 	failed := h.copyMessages(ctx, settled.Gaps(e.Removed+1, end), &c)
 	if err := h.removeSettled(ctx, settled, c); err != nil {
 		return true, err
@@ -91,9 +88,8 @@ func (h *Home) choosePrefix(ctx context.Context, e Extent, settled line.Runs, la
 	if err != nil {
 		return 0, err
 	}
-	h.mu.Lock()
-	begun := h.allBegun(r)
-	h.mu.Unlock()
+	var begun bool
+	h.locked(func() { begun = h.allBegun(r) })
 	if !begun {
 		return 0, nil
 	}
@@ -137,7 +133,7 @@ func (h *Home) copyMessages(ctx context.Context, wanted line.Runs, into *copied)
 			}
 		}
 		stored := make([]bool, len(got))
-		var stores errgroup.Group
+		var stores panics.Group
 		for i, m := range got {
 			if slices.Contains(seqs, m.Seq) { // a read also returns neighbours
 				stores.Go(func() error {

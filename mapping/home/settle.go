@@ -121,7 +121,7 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 		respond(settleResults{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	g := h.group(w.Group)
 	v := g.line(w.Kind)
 	g.applySettings(v)
@@ -280,7 +280,7 @@ func (h *Home) respondAfterDeadLetters(v *bufferedLine, w SettleRequest, respond
 			respond(err)
 			return
 		}
-		h.s.Spawn(func() {
+		h.spawn(func() {
 			timer := time.NewTimer(deadLetterWait)
 			defer timer.Stop()
 			for range left {

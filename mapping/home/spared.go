@@ -32,9 +32,8 @@ func (h *Home) withoutSpared(settled line.Runs) line.Runs {
 
 // expireSpared removes spared messages that have expired. No group would notice, and they would pin all later ones.
 func (h *Home) expireSpared(ctx context.Context) error {
-	h.mu.Lock()
-	spared, removed := h.spared(), h.space.extent.Removed
-	h.mu.Unlock()
+	var spared, removed uint64
+	h.locked(func() { spared, removed = h.spared(), h.space.extent.Removed })
 	if spared <= removed || !h.Q.Trims.Load() {
 		return nil
 	}
@@ -47,7 +46,7 @@ func (h *Home) expireSpared(ctx context.Context) error {
 		return err
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy == nil {
 		h.removeThrough(min(first-1, spared), line.Expired)
 	}

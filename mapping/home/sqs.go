@@ -38,7 +38,7 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 		respond(settleResults{}, err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	g := h.group(w.Group)
 	v := g.line(w.Kind)
 	now := time.Now()

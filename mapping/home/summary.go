@@ -28,7 +28,7 @@ func (h *Home) Summaries(first uint64) []GroupSummary { return h.SummariesOf(Ret
 func (h *Home) SummariesOf(at Retained) (all []GroupSummary) {
 	first := at.First
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.stopIfFenced()
 	if !h.space.countsExpired && h.needsExpiryCount(h.space.extent.firstSeq(first)) {
 		h.space.countsExpired = true

@@ -54,7 +54,7 @@ func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 			respond(RouteReport{}, err)
 			return
 		}
-		defer h.mu.Unlock()
+		defer h.unlock()
 		report := h.routeReport(req.Last)
 		h.mustWrite = h.mustWrite || !h.isExclusive(time.Now()) // a replaced coordinator must not confirm
 		h.whenJournaled(func(err error) { respond(report, err) })
@@ -63,7 +63,7 @@ func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 		finish()
 		return
 	}
-	h.s.Spawn(func() {
+	h.spawn(func() {
 		ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
 		defer cancel()
 		r, err := h.s.LatestRecord(ctx, h.Q)
@@ -81,7 +81,7 @@ func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 
 func (h *Home) revisions() map[dms.GroupID]uint32 {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	all := make(map[dms.GroupID]uint32)
 	for id, g := range h.groups {
 		if revision := g.revision(); revision > 0 {
@@ -94,7 +94,7 @@ func (h *Home) revisions() map[dms.GroupID]uint32 {
 // ApplyRoutes applies the filters and targets of a record, except those that are known to be outdated.
 func (h *Home) ApplyRoutes(r *layout.Record) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	h.openOrigins(originsOf(r.Groups))
 	topic := h.Q.Settings(r).SQS
 	for _, stored := range r.Groups {

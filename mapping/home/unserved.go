@@ -63,7 +63,7 @@ func (u *Unserved) Statistics(r *layout.Record, at Retained) []GroupSummary {
 	u.OpenTallies(r)
 	all := u.SummariesOf(at)
 	u.mu.Lock()
-	defer u.mu.Unlock()
+	defer u.unlock()
 	var bytes int64
 	for _, g := range u.groups {
 		for _, v := range g.lines {

@@ -32,7 +32,7 @@ func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 		done(err)
 		return
 	}
-	defer h.mu.Unlock()
+	defer h.unlock()
 	g := h.group(r.Group)
 	v := g.line(r.Kind)
 	v.begin(origin{Start: r.Start, Since: r.Since})
@@ -41,10 +41,10 @@ func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 		return
 	}
 	failures, reason := v.FailuresOf(r.Seq), cmp.Or(r.Reason, v.ReasonOf(r.Seq), reasonWithdrawn)
-	h.s.Spawn(func() {
+	h.spawn(func() {
 		outcome, err := g.deadLetterOne(h.s.Base, v, r.Gen, r.Seq, failures, reason)
 		h.mu.Lock()
-		defer h.mu.Unlock()
+		defer h.unlock()
 		switch {
 		case h.endedBy != nil:
 			done(peer.ErrElsewhere)

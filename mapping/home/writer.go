@@ -11,6 +11,10 @@ import (
 // whenJournaled calls f once the journal has all changes made so far, or with an error if the coordinator ends first. f must
 // not block or take h.mu, because end calls it under that lock. The caller holds h.mu.
 func (h *Home) whenJournaled(f func(error)) {
+	if h.failed {
+		f(errFailed)
+		return
+	}
 	h.onJournaled = append(h.onJournaled, f)
 	h.wakeWriter()
 }
@@ -21,9 +25,7 @@ func (h *Home) wakeWriter() { signal(h.writeSignal) }
 func (h *Home) noteChange(v *bufferedLine) {
 	h.changed[v.name] = v.Line
 	if h.lazyTimer == nil {
-		h.lazyTimer = time.AfterFunc(lazyWriteDelay, func() {
-			h.mu.Lock()
-			defer h.mu.Unlock()
+		h.lazyTimer = h.afterFunc(lazyWriteDelay, func() {
 			h.lazyTimer = nil
 			h.wakeWriter()
 		})
@@ -34,6 +36,13 @@ func (h *Home) noteChange(v *bufferedLine) {
 // during a write are batched into the next.
 func (h *Home) runWriter(ctx context.Context) {
 	defer close(h.writerDone)
+	h.try(func() { h.writeUntilEnd(ctx) })
+	for len(h.inWrite) > 0 { // only after a panic
+		h.try(func() { callEach(&h.inWrite, errFailed) })
+	}
+}
+
+func (h *Home) writeUntilEnd(ctx context.Context) {
 	for {
 		select {
 		case <-h.writeSignal:
@@ -41,7 +50,7 @@ func (h *Home) runWriter(ctx context.Context) {
 			h.endGracefully(context.Cause(ctx))
 			return
 		}
-		lines, waiting, pageHeader, due := h.takeChanges(false)
+		lines, pageHeader, due := h.takeChanges(false)
 		begun := time.Now()
 		var err error
 		writes := due || pageHeader.Pending && !h.pendingJournaled
@@ -55,14 +64,12 @@ func (h *Home) runWriter(ctx context.Context) {
 			h.end(err)
 		} else if writes {
 			h.pendingJournaled = pageHeader.Pending
-			h.mu.Lock()
-			h.lastWrite, h.leasesInWrite = begun, 0
-			h.ackJournaled()
-			h.mu.Unlock()
+			h.locked(func() {
+				h.lastWrite, h.leasesInWrite = begun, 0
+				h.ackJournaled()
+			})
 		}
-		for _, f := range waiting {
-			f(err)
-		}
+		callEach(&h.inWrite, err)
 		if err != nil {
 			return
 		}
@@ -70,11 +77,15 @@ func (h *Home) runWriter(ctx context.Context) {
 	}
 }
 
-// takeChanges returns the operations to write, the callbacks that wait for them, the other fields of the pages, and whether
-// a write is due. For the coordinator's last write it returns a snapshot, if the journal has grown since the previous one.
-func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []func(error), pageHeader journal.Page, due bool) {
+// takeChanges returns the operations to write, the other fields of the pages, and whether a write is due. It moves the callbacks
+// that wait for them to h.inWrite. For the coordinator's last write it returns a snapshot, if the journal has grown
+// since the previous one.
+func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, pageHeader journal.Page, due bool) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
+	if h.failed {
+		return nil, pageHeader, false
+	}
 	lines = make(map[string][]line.Op, len(h.changed))
 	for name, l := range h.changed {
 		if ops := l.Unsaved(); len(ops) > 0 {
@@ -83,7 +94,7 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	}
 	clear(h.changed)
 	h.leasesInWrite, h.leasesUnwritten = h.leasesInWrite+h.leasesUnwritten, 0
-	waiting, h.onJournaled = h.onJournaled, nil
+	h.inWrite, h.onJournaled = h.onJournaled, nil
 	due, h.mustWrite = h.mustWrite, false
 	snapshot := (due || len(lines) > 0) && h.journal.SnapshotDue() || last && h.journal.HasGrown()
 	for _, g := range h.groups {
@@ -100,7 +111,7 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, waiting []fun
 	if due = due || len(lines) > 0; due {
 		pageHeader.LastKey = h.lastKey.toStore(snapshot)
 	}
-	return lines, waiting, pageHeader, due
+	return lines, pageHeader, due
 }
 
 // hasPendingWorkLocked reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
@@ -122,8 +133,9 @@ func (h *Home) hasPendingWorkLocked() bool {
 }
 
 func (h *Home) hasPendingWork() bool {
+	defer h.contain()
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	return h.hasPendingWorkLocked()
 }
 

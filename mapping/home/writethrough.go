@@ -12,7 +12,7 @@ func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 	all := n.AllHomes()
 	stored := make(chan error, len(all))
 	for _, h := range all {
-		h.flush(func(err error) { stored <- err })
+		h.try(func() { h.flush(func(err error) { stored <- err }) })
 	}
 	for range all {
 		select {
@@ -26,7 +26,7 @@ func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 // flush is whenJournaled for a caller that does not hold h.mu.
 func (h *Home) flush(f func(error)) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
+	defer h.unlock()
 	if h.endedBy != nil {
 		f(h.endedBy)
 		return

@@ -11,6 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -69,6 +70,7 @@ func (all *claims) bytes() (sum int64) {
 // receiveClaims updates this node's copy of the project's storage quota reservations from m, the broadcast that is sent
 // whenever they change.
 func (q *quota) receiveClaims(m *nats.Msg) {
+	defer panics.Recover(q.s.Log, "quota", nil)
 	all := parseClaims(m.Data)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -125,7 +127,7 @@ func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (se
 		return nil, err
 	}
 	ended := make(chan struct{})
-	q.s.Spawn(func() { q.keepClaim(id, size, ended) })
+	q.s.Spawn(panics.Retrying(q.s.Base, q.s.Log, "quota", func() { q.keepClaim(id, size, ended) }))
 	return sync.OnceFunc(func() { close(ended) }), nil
 }
 

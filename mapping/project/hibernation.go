@@ -89,17 +89,22 @@ func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err err
 	if u.isRegistered(s) {
 		return done, nil
 	}
+	registered := false
+	defer func() {
+		if !registered {
+			s.Host.uses.end(u)
+		}
+	}()
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
 	select {
 	case u.registering <- struct{}{}:
+		defer func() { <-u.registering }()
 		err = s.register(ctx, id, u)
-		<-u.registering
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
-	if err != nil {
-		done()
+	if registered = err == nil; !registered {
 		return nil, ToError(err)
 	}
 	return done, nil

@@ -6,6 +6,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
 
@@ -69,7 +70,7 @@ func (q *quota) CountJournal(bytes int) {
 	if !j.measuring && (j.written >= journalRefreshBytes || time.Since(j.measured) > journalRefreshAge) {
 		j.measuring = true
 		counted := j.written
-		j.s.Spawn(func() { j.measure(counted) })
+		j.s.Spawn(panics.Retrying(j.s.Base, j.s.Log, "quota", func() { j.measure(counted) }))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/stored"
 	"dms/tenancy/streams"
 
@@ -186,12 +187,15 @@ func unavailableUnlessDeleted(err error) error {
 	return dms.Wrap(dms.Unavailable, err)
 }
 
-// Spawn runs f in a goroutine that Finish waits for. After Finish it does nothing.
+// Spawn runs f in a goroutine that Finish waits for. After Finish it does nothing. A panic ends only f.
 func (s *Project) Spawn(f func()) {
 	s.closing.Lock()
 	defer s.closing.Unlock()
 	if !s.closing.begun {
-		s.work.Go(f)
+		s.work.Go(func() {
+			defer panics.Recover(s.Log, "background task", nil)
+			f()
+		})
 	}
 }
 
@@ -201,5 +205,6 @@ func (s *Project) Finish() {
 	s.closing.begun = true
 	s.closing.Unlock()
 	s.work.Wait()
+	defer panics.Recover(s.Log, "memory scan", nil)
 	s.TrimCaches()
 }

@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
 
@@ -64,11 +65,12 @@ func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err err
 // fits is called with q.mu held. The caller must call settle when the write has ended.
 func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (settle func(), err error) {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	known := !q.refreshed.IsZero() && time.Since(q.refreshed) < maxUsageAge && fits()
 	if known {
 		if time.Since(q.refreshed) > usageRefreshAge && !q.refreshing {
 			q.refreshing = true
-			q.s.Spawn(func() {
+			q.s.Spawn(panics.Retrying(q.s.Base, q.s.Log, "quota", func() {
 				err := q.refresh(q.s.Base)
 				q.mu.Lock()
 				q.refreshing = false
@@ -76,16 +78,11 @@ func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (sett
 				if err != nil && q.s.Base.Err() == nil {
 					q.s.Log.LogAttrs(q.s.Base, slog.LevelWarn, "cannot read the project's usage", slog.Any("err", err))
 				}
-			})
+			}))
 		}
-	} else {
-		q.mu.Unlock()
-		if err := q.refresh(ctx); err != nil {
-			return nil, ToError(err)
-		}
-		q.mu.Lock()
+	} else if err := q.refreshUnlocked(ctx); err != nil {
+		return nil, ToError(err)
 	}
-	defer q.mu.Unlock()
 	if !fits() {
 		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted (%s)", q.limit, raiseQuota)
 	}
@@ -93,14 +90,21 @@ func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (sett
 	q.inFlight += size
 	return func() {
 		q.mu.Lock()
+		defer q.mu.Unlock()
 		q.inFlight -= size
 		q.recent.add(time.Now(), size)
-		q.mu.Unlock()
 	}, nil
 }
 
 func (q *quota) expected(size int64) int64 {
 	return q.used + (q.since+size)*int64(q.s.Host.NodeCount())
+}
+
+// refreshUnlocked releases q.mu, which the caller holds, for a refresh.
+func (q *quota) refreshUnlocked(ctx context.Context) error {
+	q.mu.Unlock()
+	defer q.mu.Lock()
+	return q.refresh(ctx)
 }
 
 // refresh reloads the project's storage usage and quota. The usage that JetStream reports may not include recent and
@@ -180,10 +184,8 @@ func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err erro
 	}
 	if q.refreshed.IsZero() || time.Since(q.refreshed) > maxAge && !q.refreshing {
 		q.refreshing = true
-		q.mu.Unlock()
-		err = q.refresh(ctx)
-		q.mu.Lock()
-		q.refreshing = false
+		defer func() { q.refreshing = false }()
+		err = q.refreshUnlocked(ctx)
 	}
 	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit, err
 }

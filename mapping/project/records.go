@@ -9,12 +9,12 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"golang.org/x/sync/errgroup"
 )
 
 // records accesses the project's control bucket, a key-value store of metadata. Reads go to the leader of the bucket's
@@ -201,7 +201,7 @@ const maxConcurrentReads = 64
 // be decoded is nil in the result.
 func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Record, error) {
 	all := make([]*layout.Record, len(ids))
-	readers, ctx := errgroup.WithContext(ctx)
+	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxConcurrentReads)
 	for i, id := range ids {
 		readers.Go(func() (err error) {

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/monitor/webhook"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 )
 
 // result is the result of an attempt to deliver a notification.
@@ -40,8 +42,15 @@ func (r *watcher) send(ctx context.Context) {
 			if ctx.Err() != nil || r.sending[key] != "" || held[a.project] >= min(projectSends, mostSends-len(r.sending)) {
 				continue
 			}
+			var m webhook.Message
+			err := r.confine("alarm notification", a.project, func() (err error) {
+				m, err = r.message(a, n)
+				return err
+			})
+			if errors.Is(err, panics.ErrPanicked) {
+				continue // the notice stays due
+			}
 			held[a.project]++
-			m, err := r.message(a, n)
 			if err != nil {
 				r.sending[key] = a.project
 				r.results <- result{a, n, err} // has room for every sending
@@ -49,7 +58,7 @@ func (r *watcher) send(ctx context.Context) {
 			}
 			r.sending[key] = a.project
 			// The watcher waits for the result.
-			go func() { r.results <- result{a, n, r.deliver(ctx, m)} }()
+			go func() { r.results <- result{a, n, r.deliver(ctx, a.project, m)} }()
 		}
 	}
 }
@@ -62,7 +71,8 @@ const (
 )
 
 // deliver makes one attempt. It continues when ctx ends, so that its result can be stored.
-func (r *watcher) deliver(ctx context.Context, m webhook.Message) error {
+func (r *watcher) deliver(ctx context.Context, project tenancy.ProjectID, m webhook.Message) (err error) {
+	defer panics.Recover(r.w.log.With("project", string(project)), "alarm notification", &err)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deliverFor)
 	defer cancel()
 	return r.w.o.Sender.Send(ctx, m)
@@ -86,7 +96,9 @@ func (r *watcher) message(a *watchedAlarm, n alarm.Notice) (webhook.Message, err
 
 // finish stores the result of an attempt. The notice is not sent again before that has succeeded.
 func (r *watcher) finish(res result) {
-	if r.record(res) {
+	done := true // after a panic the notice is sent again, and holds no slot meanwhile
+	_ = r.confine("alarm notification", res.a.project, func() error { done = r.record(res); return nil })
+	if done {
 		delete(r.sending, res.n.ID+" "+res.n.Webhook)
 	} else {
 		r.unrecorded = append(r.unrecorded, res)

@@ -12,6 +12,7 @@ import (
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/monitor/webhook"
+	"dms/tenancy/panics"
 	"dms/tenancy/seal"
 	"dms/tenancy/stored"
 )
@@ -179,7 +180,8 @@ func (w *Watch) run() {
 func (w *Watch) begin() (end func(cause error)) {
 	ctx, cancel := context.WithCancelCause(w.base)
 	var running sync.WaitGroup
-	running.Go(func() { newWatcher(w).run(ctx) })
+	// A panic outside the work for one project discards the watcher, as a change of the monitoring leader does.
+	running.Go(panics.Retrying(ctx, w.log, "monitoring", func() { newWatcher(w).run(ctx) }))
 	return func(cause error) {
 		cancel(cause)
 		running.Wait()

@@ -12,6 +12,7 @@ import (
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/stored"
 )
 
@@ -26,6 +27,8 @@ type watcher struct {
 	alarms       map[string]*watchedAlarm // by project and id
 	nextRevision uint64                   // first revision of rules that was not read yet
 	deleted      map[string]bool          // keys of the rules that await removal
+
+	failed panics.Backoff // see confine
 
 	results chan result
 	sending map[string]tenancy.ProjectID // notifications that are being sent, by id and webhook
@@ -128,20 +131,11 @@ func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
 	live := make(map[tenancy.ProjectID]bool)
 	for _, p := range c.Projects {
 		live[p.ID] = true
-		t, err := r.tracker(ctx, p.ID)
-		if err != nil {
-			failed = errors.Join(failed, err)
-			continue
+		err := r.confine("sampling", p.ID, func() error { return r.sampleProject(ctx, p, latest) })
+		if errors.Is(err, panics.ErrPanicked) {
+			delete(r.trackers, p.ID) // the next one resumes from the stored sample
 		}
-		passed := r.unsampled[p.ID]
-		delete(r.unsampled, p.ID)
-		if p.Err != nil {
-			failed = errors.Join(failed, fmt.Errorf("project %s: %w", p.ID, p.Err), r.recorder.Record(ctx, t.Gap(c.At, passed)))
-			continue
-		}
-		f := t.Advance(c.At, p.Queues, passed)
-		latest.Frames = append(latest.Frames, f)
-		failed = errors.Join(failed, r.recorder.Record(ctx, f))
+		failed = errors.Join(failed, err)
 	}
 	failed = errors.Join(failed, r.evaluateAll(ctx, latest.Frames))
 	maps.DeleteFunc(r.trackers, func(id tenancy.ProjectID, _ *sample.Tracker) bool { return !live[id] })
@@ -153,6 +147,27 @@ func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
 		failed = errors.Join(failed, r.w.o.Alertmanager.post(ctx, r.alarms, c.At))
 	}
 	return failed
+}
+
+// confine keeps a panic from affecting other projects, and pauses that kind of work for the project.
+func (r *watcher) confine(work string, id tenancy.ProjectID, f func() error) error {
+	return r.failed.Do(r.w.log, work, work+string(id), f, "project", string(id))
+}
+
+// sampleProject stores one project's sample, and adds it to latest.
+func (r *watcher) sampleProject(ctx context.Context, p Project, latest *Latest) error {
+	t, err := r.tracker(ctx, p.ID)
+	if err != nil {
+		return err
+	}
+	passed := r.unsampled[p.ID]
+	delete(r.unsampled, p.ID)
+	if p.Err != nil {
+		return errors.Join(fmt.Errorf("project %s: %w", p.ID, p.Err), r.recorder.Record(ctx, t.Gap(latest.At, passed)))
+	}
+	f := t.Advance(latest.At, p.Queues, passed)
+	latest.Frames = append(latest.Frames, f)
+	return r.recorder.Record(ctx, f)
 }
 
 // tracker returns the project's tracker. A new one continues with the totals of the last stored
@@ -267,7 +282,7 @@ func (r *watcher) evaluateAll(ctx context.Context, frames []sample.Frame) (faile
 		return fmt.Errorf("read alarms: %w", err)
 	}
 	for _, f := range frames {
-		failed = errors.Join(failed, r.evaluate(ctx, f))
+		failed = errors.Join(failed, r.confine("alarm evaluation", f.Project, func() error { return r.evaluate(ctx, f) }))
 	}
 	return failed
 }

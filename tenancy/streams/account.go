@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/panics"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"golang.org/x/sync/errgroup"
 )
 
 // The subjects of JetStream's API. The name of a stream follows, except after accountInfo.
@@ -110,7 +110,7 @@ func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.Strea
 	ctx, cancel := context.WithTimeout(ctx, HoldFor)
 	defer cancel()
 	infos := make([]*jetstream.StreamInfo, len(names))
-	var all errgroup.Group
+	var all panics.Group
 	all.SetLimit(infosAtOnce)
 	for i, name := range names {
 		all.Go(func() error {

@@ -89,7 +89,7 @@ func (h *Hibernator) evictOne(ctx context.Context, percent int, onlyLed bool) bo
 func (h *Hibernator) evict(q dms.QueueRef) bool {
 	ctx, cancel := context.WithTimeout(h.Tasks.Context, streams.HoldFor)
 	defer cancel()
-	hibernated, err := h.Broker.Sleep(ctx, q, evictUnused)
+	hibernated, err := h.hibernate(ctx, q, evictUnused)
 	if err != nil && h.Tasks.Context.Err() == nil {
 		h.Nodes.Log.Warn("failed to hibernate a queue near the limit of active queues", "queue", string(q.Queue), "err", err)
 	}

@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"dms/deploy/internal/task"
@@ -11,6 +12,7 @@ import (
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/registry"
 )
 
@@ -21,10 +23,12 @@ type SeriesCleaner struct {
 	History   *history.History
 	Projects  *registry.Registry
 	Broker    *mapping.Broker
+	Log       *slog.Logger
 }
 
 // Start runs the cleaner until the node stops. interval is the time between samples.
 func (c SeriesCleaner) Start(tasks *task.Group, interval time.Duration) (wait func()) {
+	var failed panics.Backoff
 	var listAfter time.Time
 	latest := func(ctx context.Context, id tenancy.ProjectID) (sample.Frame, bool) {
 		empty := sample.Frame{Project: id, At: time.Now()}
@@ -45,6 +49,9 @@ func (c SeriesCleaner) Start(tasks *task.Group, interval time.Duration) (wait fu
 	return tasks.Every(2*interval, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, max(2*interval, 5*time.Second))
 		defer cancel()
-		c.Telemetry.DropDeletedSeries(interval, func(id tenancy.ProjectID) (sample.Frame, bool) { return latest(ctx, id) })
+		c.Telemetry.DropDeletedSeries(interval, func(id tenancy.ProjectID) (f sample.Frame, ok bool) {
+			_ = failed.Do(c.Log, "series scan", string(id), func() error { f, ok = latest(ctx, id); return nil }, "project", string(id))
+			return f, ok
+		})
 	})
 }

@@ -3,6 +3,7 @@ package planted
 import (
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 )
@@ -44,5 +45,11 @@ func Counted() bool {
 	}
 	defer f.Close()
 	_, err = f.WriteString(".")
+	return err == nil
+}
+
+// Exists reports whether the program's directory has a file with that name.
+func Exists(file string) bool {
+	_, err := os.Stat(filepath.Join(filepath.Dir(os.Args[0]), file))
 	return err == nil
 }

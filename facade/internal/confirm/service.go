@@ -11,6 +11,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 	"dms/tenancy/seal"
 
 	"github.com/google/uuid"
@@ -162,6 +163,7 @@ func (s *Service) deliver(c *confirmation, slots chan struct{}, host string) {
 
 // attempt sends nothing if the subscription has been confirmed or deleted.
 func (s *Service) attempt(c *confirmation) (retry bool, err error) {
+	defer panics.Recover(s.o.Log.With("project", string(c.group.Project)), "subscription confirmation", &err)
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	groups, err := s.o.Routes(ctx, c.group.QueueRef)

@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-
-	"golang.org/x/sync/errgroup"
+	"dms/tenancy/panics"
 )
 
 // Options control Apply.
@@ -98,7 +97,7 @@ func (p *plan) run(ctx context.Context, budget time.Duration) (written []dms.Que
 	var mu sync.Mutex
 	var deadline time.Time
 	for when := range phases {
-		running, failed := errgroup.WithContext(ctx)
+		running, failed := panics.WithContext(ctx)
 		running.SetLimit(concurrency)
 		for _, it := range p.items {
 			switch {

@@ -13,8 +13,7 @@ import (
 	"dms/mapping/dms"
 	"dms/monitor/alarm"
 	"dms/tenancy"
-
-	"golang.org/x/sync/errgroup"
+	"dms/tenancy/panics"
 )
 
 // concurrency is how many queues are read or changed at a time.
@@ -105,7 +104,7 @@ func (p Project) read(ctx context.Context, detailed func(name string) bool) (s s
 		return s, err
 	}
 	found := make([]*queueState, len(queues))
-	reads, ctx := errgroup.WithContext(ctx)
+	reads, ctx := panics.WithContext(ctx)
 	reads.SetLimit(concurrency)
 	for i, stored := range queues {
 		reads.Go(func() (err error) {

@@ -2,15 +2,14 @@ package gate
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/netip"
-	"runtime/debug"
 	"time"
 
 	"dms/facade/limit"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 
 	"github.com/google/uuid"
 )
@@ -69,7 +68,7 @@ func (g *Gate) recoverPanic(w *recorder, r *http.Request) {
 	if v == http.ErrAbortHandler {
 		panic(v)
 	}
-	err := dms.Wrap(dms.Internal, fmt.Errorf("panic: %v\n%s", v, debug.Stack()))
+	err := dms.Wrap(dms.Internal, panics.Capture(v))
 	if w.status != 0 {
 		InfoOf(r.Context()).cause = err.Err // the status has already been sent
 		return

@@ -2,13 +2,13 @@ package rest
 
 import (
 	"net/http"
-	"sync"
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/panics"
 )
 
 const (
@@ -50,16 +50,15 @@ func (a *queueAPI) deleteQueues(c *gate.Call) error {
 		return dms.Errorf(dms.BadManageBody, "queues must have 1 to %d elements", maxDeletes)
 	}
 	response := deletedQueues{Queues: make([]deletedQueue, len(ids))}
-	slots := make(chan struct{}, concurrentDeletes)
-	var wg sync.WaitGroup
+	var deletes panics.Group
+	deletes.SetLimit(concurrentDeletes)
 	for i, id := range ids {
-		slots <- struct{}{}
-		wg.Go(func() { // ends with this call
-			defer func() { <-slots }()
+		deletes.Go(func() error {
 			response.Queues[i] = a.deleteOne(c, id)
+			return nil
 		})
 	}
-	wg.Wait()
+	_ = deletes.Wait() // each queue has its own result
 	object := &c.Info.Object
 	for _, q := range response.Queues {
 		if q.Deleted {

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/monitor/sample"
 	"dms/tenancy"
+	"dms/tenancy/panics"
 )
 
 // The names of events.
@@ -106,8 +107,14 @@ func mustJSON(v any) []byte {
 func (a *monitoringAPI) projectReader(subject string) func(context.Context) live.Seen {
 	turn := 0 // calls until alarms and jobs are read again
 	var latest latestSample
+	var failed panics.Backoff
 	return func(ctx context.Context) live.Seen {
-		l := a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0, &latest)
+		var l *projectState
+		read := func() error { l = a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0, &latest); return nil }
+		if err := failed.Do(a.log, "live events", "", read, "project", subject); err != nil {
+			l, latest = &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}}, latestSample{}
+			l.noteTopics(err, topicQueues, topicGroups, topicAlarms, topicJobs)
+		}
 		if turn--; turn < 0 {
 			stored := len(l.seen.Topics[topicAlarms]) + len(l.seen.Topics[topicJobs])
 			turn = max(2, stored/storedPerSecond) - 1

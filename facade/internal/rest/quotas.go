@@ -8,8 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
 	"dms/tenancy"
-
-	"golang.org/x/sync/errgroup"
+	"dms/tenancy/panics"
 )
 
 type quotaList struct {
@@ -98,7 +97,7 @@ func (a *projectAPI) addUsage(c *gate.Call, projects []projectItem) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), usageTimeout)
 	defer cancel()
-	var readers errgroup.Group
+	var readers panics.Group
 	readers.SetLimit(usageReaders)
 	for i := range projects {
 		readers.Go(func() error {

@@ -33,8 +33,10 @@ func (s *Slots) SignBatch(ctx context.Context, by Selector, b *Batch, topic map[
 		if err := s.filter.Acquire(ctx, 1); err != nil {
 			return err
 		}
-		b.signed[i], err = sign(Published(m, b.Kind))
-		s.filter.Release(1)
+		func() {
+			defer s.filter.Release(1)
+			b.signed[i], err = sign(Published(m, b.Kind))
+		}()
 		if err != nil || time.Since(begun) >= maxFilterTime {
 			b.shorten(i + 1)
 			break

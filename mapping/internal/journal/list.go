@@ -8,9 +8,8 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/panics"
 	"dms/tenancy/streams"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // listConcurrency is how many last pages are read at once. Concurrent reads share system calls and wakeups.
@@ -33,7 +32,7 @@ func Queues(ctx context.Context, p *project.Project) (ids []dms.QueueID, end uin
 // WithPendingWork returns the queues whose last page has Pending set. With an error, it returns those found so far.
 func WithPendingWork(ctx context.Context, p *project.Project, ids []dms.QueueID) ([]dms.QueueID, error) {
 	pending := make([]dms.QueueID, len(ids))
-	readers, ctx := errgroup.WithContext(ctx)
+	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(listConcurrency)
 	for i, id := range ids {
 		readers.Go(func() error {

@@ -28,6 +28,7 @@ type Server struct {
 // exchange is a request with an ID, and its response.
 type exchange struct {
 	id       string
+	queue    dms.QueueID
 	arrived  time.Time
 	reply    string    // the reply subject of the latest attempt
 	response *nats.Msg // nil until the handler has responded
@@ -89,7 +90,7 @@ func (s *Server) isRetry(in Incoming) bool {
 	s.expireLocked()
 	e := s.byID[in.id]
 	if e == nil {
-		e = &exchange{id: in.id, arrived: time.Now(), reply: in.reply, account: s.account(in.Queue.Project)}
+		e = &exchange{id: in.id, queue: in.Queue.Queue, arrived: time.Now(), reply: in.reply, account: s.account(in.Queue.Project)}
 		e.account.Add(tenancy.MemoryCaches, exchangeCost)
 		s.byID[in.id], s.order = e, append(s.order, e)
 		return false
@@ -112,6 +113,20 @@ func (s *Server) respond(in Incoming, response *nats.Msg, cache bool) {
 	s.send(e)
 	if !cache {
 		delete(s.byID, e.id)
+	}
+}
+
+// RejectPending rejects a queue's requests that have an ID and no response yet. Their retries would otherwise wait for a handler
+// that has failed.
+func (s *Server) RejectPending(queue dms.QueueRef, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, e := range s.byID {
+		if e.queue == queue.Queue && e.response == nil {
+			e.response = rejectionOf(err)
+			s.send(e)
+			delete(s.byID, id)
+		}
 	}
 }
 

@@ -39,9 +39,17 @@ type Puller struct {
 }
 
 // Subscribe returns a puller that calls receive with each result, from one goroutine. The caller closes it.
-func (c Consumer) Subscribe(receive func(*Puller, Result)) (p *Puller, err error) {
+// If that goroutine panics, it calls panicked with the result of recover.
+func (c Consumer) Subscribe(receive func(*Puller, Result), panicked func(any)) (p *Puller, err error) {
 	p = &Puller{consumer: c, receive: receive}
-	p.sub, err = c.Conn.Subscribe(c.Conn.NewInbox(), p.handle)
+	p.sub, err = c.Conn.Subscribe(c.Conn.NewInbox(), func(m *nats.Msg) {
+		defer func() {
+			if v := recover(); v != nil {
+				panicked(v)
+			}
+		}()
+		p.handle(m)
+	})
 	return p, err
 }
 

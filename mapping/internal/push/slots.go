@@ -4,6 +4,8 @@ import (
 	"container/list"
 	"context"
 	"sync"
+
+	"dms/tenancy/panics"
 )
 
 // Load is a number of requests and the bytes of their bodies.
@@ -66,6 +68,7 @@ type Slot struct {
 
 // Acquire waits for a slot for a body of about that many bytes. It returns nil if the context ends first.
 func (s *Slots) Acquire(ctx context.Context, project, group *Share, bytes int64, probe bool) *Slot {
+	defer panics.Fatal()
 	slot := &Slot{slots: s, project: project, group: group, bytes: bytes, probe: probe, granted: make(chan struct{})}
 	s.mu.Lock()
 	if slot.eligible() { // no waiting slot is, so this one overtakes none
@@ -103,6 +106,7 @@ func (s *Slots) InFlight() int64 {
 
 // Resize replaces the estimate of the body's size.
 func (slot *Slot) Resize(bytes int64) {
+	defer panics.Fatal()
 	slot.slots.mu.Lock()
 	defer slot.slots.mu.Unlock()
 	shrinks := bytes < slot.bytes
@@ -115,6 +119,7 @@ func (slot *Slot) Resize(bytes int64) {
 
 // Release must be called once.
 func (slot *Slot) Release() {
+	defer panics.Fatal()
 	slot.slots.mu.Lock()
 	defer slot.slots.mu.Unlock()
 	slot.count(-1)

@@ -200,6 +200,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} resumed a stalled stream by skipping sequences"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsgapskipped"
+      - alert: DMSPanicRecovered
+        # The second part covers a panic before the first scrape.
+        expr: increase(dms_node_panics_total[15m]) > 0 or (dms_node_panics_total > 0 unless dms_node_panics_total offset 15m)
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.instance }} recovered from a panic"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmspanicrecovered"
       - alert: DMSRecordUnreadable
         expr: max by (cluster, job, record) (dms_node_record_unreadable) > 0
         labels: {severity: critical}

@@ -350,6 +350,26 @@ tests:
         eval_time: 62m
         exp_alerts: []
 
+  - name: a panic before the first scrape, and a later one
+    interval: 1m
+    input_series:
+      - {series: 'dms_node_panics_total{job="dms",instance="a"}', values: '1x60'}
+      - {series: 'dms_node_panics_total{job="dms",instance="b"}', values: '0x25 1x35'}
+    alert_rule_test:
+      - alertname: DMSPanicRecovered
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dms, instance: a}
+            exp_annotations: {summary: Node a recovered from a panic, runbook_url: /runbook#dmspanicrecovered}
+      - alertname: DMSPanicRecovered
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dms, instance: b}
+            exp_annotations: {summary: Node b recovered from a panic, runbook_url: /runbook#dmspanicrecovered}
+      - alertname: DMSPanicRecovered
+        eval_time: 50m
+        exp_alerts: []
+
   - name: a record that two nodes cannot read
     interval: 1m
     input_series:

@@ -1,0 +1,74 @@
+package cluster_test
+
+import (
+	"fmt"
+	"testing"
+
+	"dms/e2e/overlay"
+)
+
+// A panicSite is a place where a test build panics, while a file with the site's name and the project's ID exists.
+type panicSite struct {
+	name, file string
+	before     string // the source text that follows the panic
+	project    string // an expression for the project that the work is for
+	damage     string // a half-applied change, which would lose messages if it were journaled
+}
+
+// skipAll settles all messages of the line v, and asks for a write.
+const skipAll = "v.Purged(1 << 30); v.g.h.noteChange(v); v.g.h.wakeWriter()"
+
+// coordinatorSites panic again on each node that takes over.
+var coordinatorSites = []panicSite{
+	{"delivery", "mapping/home/serving.go", "		out := g.grantBatch(v, p.request.id(), deadline)\n", "g.ref.Project", skipAll},
+	{"acknowledgement", "mapping/home/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).line(dms.Live); " + skipAll},
+	{"read", "mapping/home/read.go", "	v.cache(got)\n	if v.refillFrom != 0 {", "g.ref.Project", skipAll},
+	{"timer", "mapping/home/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", skipAll},
+	{"writer", "mapping/home/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.ID", ""},
+	{"takeover", "mapping/home/home.go", "		pages, err = h.journal.TakeOver(", "h.s.ID", ""},
+	{"consumer-callback", "mapping/home/feed.go", "	evaluated, rejected, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
+	{"push", "mapping/home/pushrequest.go", "	result := h.s.n.Pushing.Pusher.Push(", "h.s.ID", ""},
+	{"forwarding", "mapping/home/forwarder.go", "	return f.target.Deliver(", "f.g.ref.Project", ""},
+	{"delay", "mapping/internal/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
+	{"dead-letter", "mapping/home/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n", "g.ref.Project", ""},
+	{"summary", "mapping/home/summary.go", "	h.stopIfFenced()\n", "h.s.ID", ""},
+}
+
+var backgroundSites = []panicSite{
+	{"sampling", "mapping/stats.go", "	f.ageReads = maxAgeReads\n", "f.s.ID", ""},
+	{"history", "monitor/watch/watcher.go", "	f := t.Advance(", "p.ID", ""},
+	{"alarm", "monitor/watch/watcher.go", "		next, changes := a.state.Evaluate(", "a.project", ""},
+	{"webhook", "monitor/watch/notify.go", "	return r.w.o.Sender.Send(", "project", ""},
+	{"job", "mapping/redrive.go", "		moved, err := r.step(ctx)\n", "r.s.ID", ""},
+	{"delivery-scan", "mapping/targets.go", "	caughtUp = true\n", "ref.Project", ""},
+	{"orphan-scan", "mapping/home/orphans.go", "	ids, end, err := journal.Queues(", "s.ID", ""},
+	{"memory-scan", "mapping/home/memory.go", "	s.TrimCaches()\n", "s.ID", ""},
+	{"hibernation", "mapping/hibernate.go", "	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
+	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, layout.WakeQueue):", "s.ID", ""},
+	{"response", "deploy/internal/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
+}
+
+// endFirst causes a takeover.
+var endFirst = panicSite{"end-first", "mapping/home/poll.go", "	g := h.group(request.Group)\n", "h.s.ID", ""}
+
+func panicFlags(t *testing.T) []string {
+	t.Helper()
+	var changes []overlay.Change
+	for _, sites := range [][]panicSite{coordinatorSites, backgroundSites, {endFirst}} {
+		for _, s := range sites {
+			line := fmt.Sprintf("if planted.Exists(%q + string(%s)) { %s; panic(%q) }", s.name, s.project, s.damage, "planted in "+s.name+".")
+			changes = append(changes, overlay.Before(s.file, s.before, line))
+		}
+	}
+	flags, err := overlay.Flags(t.Context(), t.TempDir(), changes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return flags
+}
+
+func TestChangedBuildsDifferFromTheProduct(t *testing.T) {
+	if len(panicFlags(t)) == 0 {
+		t.Error("no panic is planted")
+	}
+}
