@@ -31,9 +31,9 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// busyProject causes every kind of work. Each message goes to a consumer, a target queue and an HTTP target. Some messages
+// activeProject causes every kind of work. Each message goes to a consumer, a target queue and an HTTP target. Some messages
 // are delayed, and some are dead-lettered and redriven.
-type busyProject struct {
+type activeProject struct {
 	via                           [cluster.Size]*client.Client
 	queue, group, copies, copying string
 
@@ -49,9 +49,9 @@ type arrival struct {
 	message int
 }
 
-func newBusyProject(ctx context.Context, t *testing.T, c *cluster.Cluster, i int) *busyProject {
+func newActiveProject(ctx context.Context, t *testing.T, c *cluster.Cluster, i int) *activeProject {
 	t.Helper()
-	p := &busyProject{failed: make(map[int]bool)}
+	p := &activeProject{failed: make(map[int]bool)}
 	for node := range p.via {
 		var err error
 		p.via[node], err = client.New(client.Options{Endpoint: "http://" + c.Nodes[node].Address, Project: c.Projects[i].ID, Token: client.Fixed(c.Projects[i].Token)})
@@ -87,7 +87,7 @@ func newBusyProject(ctx context.Context, t *testing.T, c *cluster.Cluster, i int
 }
 
 // addIdleQueue creates an empty queue with a stream, which is due to hibernate.
-func (p *busyProject) addIdleQueue(ctx context.Context, t *testing.T) {
+func (p *activeProject) addIdleQueue(ctx context.Context, t *testing.T) {
 	t.Helper()
 	queue, err := p.via[0].CreateQueue(ctx, client.NewQueue{Name: "idle"})
 	check(t, err)
@@ -98,7 +98,7 @@ func (p *busyProject) addIdleQueue(ctx context.Context, t *testing.T) {
 }
 
 // step makes one round of requests through the next node.
-func (p *busyProject) step(ctx context.Context, send bool) (err error) {
+func (p *activeProject) step(ctx context.Context, send bool) (err error) {
 	p.steps++
 	api := p.via[p.steps%cluster.Size]
 	if send {
@@ -110,7 +110,7 @@ func (p *busyProject) step(ctx context.Context, send bool) (err error) {
 		p.redrive(ctx, api), api.Call(ctx, "GET", "/health", nil, nil))
 }
 
-func (p *busyProject) consume(ctx context.Context, api *client.Client, at, queue, group string) error {
+func (p *activeProject) consume(ctx context.Context, api *client.Client, at, queue, group string) error {
 	got, err := api.Consume(ctx, queue, group, client.Consume{Max: 10, Wait: time.Second, AckWait: 15 * time.Second})
 	if len(got) == 0 {
 		return err
@@ -131,7 +131,7 @@ func (p *busyProject) consume(ctx context.Context, api *client.Client, at, queue
 	return err
 }
 
-func (p *busyProject) redrive(ctx context.Context, api *client.Client) error {
+func (p *activeProject) redrive(ctx context.Context, api *client.Client) error {
 	if p.steps%4 != 0 {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (p *busyProject) redrive(ctx context.Context, api *client.Client) error {
 }
 
 // stepUntil repeats step until pending returns "".
-func (p *busyProject) stepUntil(ctx context.Context, t *testing.T, send bool, pending func(stepErr error) string) {
+func (p *activeProject) stepUntil(ctx context.Context, t *testing.T, send bool, pending func(stepErr error) string) {
 	t.Helper()
 	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(stepPause) {
 		err := p.step(ctx, send)
@@ -160,7 +160,7 @@ func (p *busyProject) stepUntil(ctx context.Context, t *testing.T, send bool, pe
 const stepPause = 300 * time.Millisecond
 
 // drain waits until all requests succeed, every accepted message has arrived everywhere, and the alarm was sent.
-func (p *busyProject) drain(ctx context.Context, t *testing.T) {
+func (p *activeProject) drain(ctx context.Context, t *testing.T) {
 	t.Helper()
 	p.stepUntil(ctx, t, false, func(err error) string {
 		for _, n := range p.accepted {
@@ -211,7 +211,7 @@ func TestPanicFailsOnlyItsOwnWork(t *testing.T) {
 		}()
 	}
 
-	other := newBusyProject(ctx, t, c, 0)
+	other := newActiveProject(ctx, t, c, 0)
 	var running sync.WaitGroup
 	var finished atomic.Int64
 	slots := make(chan struct{}, 5)
@@ -247,7 +247,7 @@ func TestPanicFailsOnlyItsOwnWork(t *testing.T) {
 
 // survivePanics enables a site for a project until that many nodes have panicked. Then the project must recover.
 func survivePanics(ctx context.Context, t *testing.T, c *cluster.Cluster, project int, dir string, site panicSite, nodes int) {
-	p, enabled := newBusyProject(ctx, t, c, project), []string{site.name}
+	p, enabled := newActiveProject(ctx, t, c, project), []string{site.name}
 	switch site.name {
 	case "takeover":
 		enabled = append(enabled, endFirst.name)
