@@ -27,6 +27,9 @@ const metricsIntroduction = `# Metrics
 Each node serves Prometheus metrics at /metrics on its admin address, including the standard Go and process metrics.
 Only the monitoring leader exports queue, group and project metrics, so scrape every node.
 A value that is unknown is omitted, not reported as 0.
+
+Queue metrics have the labels project, queue_id and queue. Group metrics also have group_id and group.
+Alarms and the metrics API name a metric by its ID.
 `
 
 // scrapeEverything records a value for every instrument and label.
@@ -64,7 +67,8 @@ func scrapeEverything(t *testing.T) string {
 	return scrape(t, tel)
 }
 
-func metricRow(scraped, name, kind, help string) string {
+// metricRow gives the ID of a sampled metric of queues or groups, and the labels of any other.
+func metricRow(scraped, name, kind, help string, sampled bool) string {
 	var labels []string
 	for _, series := range regexp.MustCompile(`(?m)^`+name+`(_count)?\{.*`).FindAllString(scraped, -1) {
 		for _, label := range regexp.MustCompile(`(\w+)="`).FindAllStringSubmatch(series, -1) {
@@ -72,12 +76,20 @@ func metricRow(scraped, name, kind, help string) string {
 		}
 	}
 	slices.Sort(labels)
+	labels = slices.Compact(labels)
+	if !sampled {
+		return testkit.MarkdownRow("`"+name+"`", kind, strings.Join(labels, ", "), help)
+	}
+	if !slices.Contains(labels, "`queue_id`") {
+		help += " Labels: only " + strings.Join(labels, ", ") + "."
+	}
+	id := ""
 	for _, m := range sample.All() {
 		if m.Prometheus == name {
-			help += " API and alarm ID: `" + m.ID + "`."
+			id = "`" + m.ID + "`"
 		}
 	}
-	return testkit.MarkdownRow("`"+name+"`", kind, strings.Join(slices.Compact(labels), ", "), help)
+	return testkit.MarkdownRow("`"+name+"`", kind, id, help)
 }
 
 func TestMetricReference(t *testing.T) {
@@ -86,9 +98,13 @@ func TestMetricReference(t *testing.T) {
 		{"Queues", "dms_queue_"}, {"Consumer groups", "dms_group_"}, {"Projects", "dms_project_"}, {"Nodes", "dms_node_"},
 		{"Requests", "(?:http|messaging)_"}, {"Alarms and sampling", "dms_(?:alarm|monitor|series)_"},
 	} {
-		page += "\n## " + section.title + "\n\n| Metric | Type | Labels | Description |\n|---|---|---|---|\n"
+		sampled, column := section.prefix == "dms_queue_" || section.prefix == "dms_group_", "Labels"
+		if sampled {
+			column = "ID"
+		}
+		page += "\n## " + section.title + "\n\n| Metric | Type | " + column + " | Description |\n|---|---|---|---|\n"
 		for _, m := range regexp.MustCompile(`# HELP (`+section.prefix+`\w+) (.*)\n# TYPE \w+ (\w+)`).FindAllStringSubmatch(scraped, -1) {
-			page += metricRow(scraped, m[1], m[3], m[2])
+			page += metricRow(scraped, m[1], m[3], m[2], sampled)
 		}
 	}
 	// An instrument without a value is not scraped, so compare with the declarations.

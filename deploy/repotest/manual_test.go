@@ -66,7 +66,9 @@ func linksAndAnchors(page string) (links, anchors []string) {
 	return links, anchors
 }
 
-// linkProblems reports broken relative links, and pages of the manual that the README does not link to.
+const manualIndex = "deploy/docs/README.md"
+
+// linkProblems reports broken relative links, and pages of the manual that its index does not link to.
 func linkProblems(t *testing.T, files fs.FS) (problems []string) {
 	t.Helper()
 	links, headings, indexed := make(map[string][]string), make(map[string]bool), make(map[string]bool)
@@ -87,7 +89,7 @@ func linkProblems(t *testing.T, files fs.FS) (problems []string) {
 			if file != "" {
 				target = path.Join(path.Dir(name), file)
 			}
-			if name == "README.md" {
+			if name == manualIndex || name == "README.md" && target == manualIndex {
 				indexed[target] = true
 			}
 			if _, err := fs.Stat(files, target); err != nil || anchor != "" && !headings[target+"#"+anchor] {
@@ -97,7 +99,7 @@ func linkProblems(t *testing.T, files fs.FS) (problems []string) {
 	}
 	for name := range links {
 		if strings.HasPrefix(name, "deploy/docs/") && !indexed[name] {
-			problems = append(problems, name+": not linked from README.md")
+			problems = append(problems, name+": not linked from the index")
 		}
 	}
 	return problems
@@ -113,14 +115,15 @@ func TestDocLinksResolve(t *testing.T) {
 func TestDocLinkCheckFindsMistakes(t *testing.T) {
 	t.Parallel()
 	got := linkProblems(t, fstest.MapFS{
-		"README.md":        {Data: []byte("# Top\n[ok](#top) [ok](deploy/docs/a.md#from-010) `[code](x)` ![bad](b.png) [bad](deploy/docs/a.md#comment)\n")},
+		"README.md":        {Data: []byte("# Top\n[ok](#top) [ok](deploy/docs/README.md) [ok](deploy/docs/b.md) `[code](x)` ![bad](b.png) [bad](deploy/docs/a.md#comment)\n")},
+		manualIndex:        {Data: []byte("[ok](a.md#from-010)\n")},
 		"deploy/docs/a.md": {Data: []byte("## From `0.1.0`\n[ok](../../README.md)\n```sh\n# comment\n```\n")},
 		"deploy/docs/b.md": {Data: []byte("# Orphan\n")},
 	})
 	want := []string{
 		"README.md: broken link b.png",
 		"README.md: broken link deploy/docs/a.md#comment",
-		"deploy/docs/b.md: not linked from README.md",
+		"deploy/docs/b.md: not linked from the index",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("problems (-want +got):\n%s", diff)

@@ -12,19 +12,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// mapRow is a line of the map of the code: packages, and what they import of this module.
-type mapRow struct{ packages, imports []string }
-
 func TestPackageMapMatchesTheCode(t *testing.T) {
 	page, err := os.ReadFile("../docs/development/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := readMap(string(page))
-	if len(rows) == 0 {
+	listed := readMap(string(page))
+	if len(listed) == 0 {
 		t.Fatalf("architecture.md has no table that begins %q", mapHead)
 	}
-	for _, problem := range checkMap(rows, moduleGraph(t)) {
+	for _, problem := range checkMap(listed, moduleGraph(t)) {
 		t.Error(problem)
 	}
 }
@@ -41,16 +38,14 @@ func TestMapCheckNoticesMistakes(t *testing.T) {
 		name, table string
 		want        []string
 	}{
-		{"a true map", "| `a` | x | `b/...` |\n| `b`, `b/c` | x | |\n", nil},
-		{"a package is missing", "| `a` | x | `b`, `b/c` |\n| `b` | x | |\n", []string{"b/c is in no row"}},
-		{"a package is gone", "| `a` | x | `b/...` |\n| `b`, `b/c`, `d` | x | |\n", []string{"d is no package"}},
-		{"an import is missing", "| `a` | x | `b` |\n| `b`, `b/c` | x | |\n", []string{"a imports b/c, and its row does not say so"}},
-		{"an import is gone", "| `a` | x | `b/...` |\n| `b`, `b/c` | x | `a` |\n", []string{"the row of b: nothing there imports a"}},
-		{"two rows", "| `a`, `b` | x | `b/...` |\n| `b`, `b/c` | x | |\n", []string{"b is in 2 rows"}},
+		{"a true map", "| `a` | x |\n| `b`, `b/c` | x |\n", nil},
+		{"a package is missing", "| `a` | x |\n| `b` | x |\n", []string{"b/c is in 0 rows"}},
+		{"a package is gone", "| `a` | x |\n| `b`, `b/c`, `d` | x |\n", []string{"d is no package"}},
+		{"two rows", "| `a`, `b` | x |\n| `b`, `b/c` | x |\n", []string{"b is in 2 rows"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got := checkMap(readMap("text\n"+mapHead+"\n|---|---|---|\n"+tt.table+"\n| `no` | row | |\n"), graph)
+			got := checkMap(readMap("text\n"+mapHead+"\n|---|---|\n"+tt.table+"\n| `no` | row |\n"), graph)
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Errorf("problems (-want +got):\n%s", diff)
 			}
@@ -58,65 +53,34 @@ func TestMapCheckNoticesMistakes(t *testing.T) {
 	}
 }
 
-const mapHead = "| Package | Responsibility | Imports |"
+const mapHead = "| Package | Responsibility |"
 
 var quoted = regexp.MustCompile("`([^`]+)`")
 
-// readMap returns the rows of the table below its head.
-func readMap(page string) (rows []mapRow) {
+// readMap returns how many rows of the package map name each package.
+func readMap(page string) map[string]int {
 	_, table, _ := strings.Cut(page, mapHead+"\n")
 	table, _, _ = strings.Cut(table, "\n\n")
-	names := func(cell string) (all []string) {
-		for _, m := range quoted.FindAllStringSubmatch(cell, -1) {
-			all = append(all, "dms/"+m[1])
-		}
-		return all
-	}
+	listed := make(map[string]int)
 	for line := range strings.Lines(table) {
-		if cells := strings.Split(line, "|"); len(cells) == 5 && len(names(cells[1])) > 0 {
-			rows = append(rows, mapRow{names(cells[1]), names(cells[3])})
+		packages, _, _ := strings.Cut(strings.TrimPrefix(line, "|"), "|")
+		for _, m := range quoted.FindAllStringSubmatch(packages, -1) {
+			listed[m[1]]++
 		}
 	}
-	return rows
+	return listed
 }
 
-// checkMap returns one sentence for everything in which the map and the code differ.
-func checkMap(rows []mapRow, graph map[string][]string) []string {
-	var problems []string
-	complain := func(format string, args ...any) {
-		problems = append(problems, strings.ReplaceAll(fmt.Sprintf(format, args...), "dms/", ""))
-	}
-	mapped := make(map[string]int)
-	for _, r := range rows {
-		var imported []string // by the packages of the row
-		for _, p := range r.packages {
-			if _, ok := graph[p]; !ok {
-				complain("%s is no package", p)
-			}
-			mapped[p]++
-			for _, i := range graph[p] {
-				if !below(i, "dms") {
-					continue
-				}
-				imported = append(imported, i)
-				if !matchesAny(i, r.imports) {
-					complain("%s imports %s, and its row does not say so", p, i)
-				}
-			}
-		}
-		for _, pattern := range r.imports {
-			if !slices.ContainsFunc(imported, func(i string) bool { return matches(i, pattern) }) {
-				complain("the row of %s: nothing there imports %s", r.packages[0], pattern)
-			}
+// checkMap returns one sentence for each difference between the map and the module's packages.
+func checkMap(listed map[string]int, graph map[string][]string) (problems []string) {
+	for name := range listed {
+		if _, ok := graph["dms/"+name]; !ok {
+			problems = append(problems, name+" is no package")
 		}
 	}
 	for p := range graph {
-		switch n := mapped[p]; {
-		case !below(p, "dms"):
-		case n == 0:
-			complain("%s is in no row", p)
-		case n > 1:
-			complain("%s is in %d rows", p, n)
+		if name, ours := strings.CutPrefix(p, "dms/"); ours && listed[name] != 1 {
+			problems = append(problems, fmt.Sprintf("%s is in %d rows", name, listed[name]))
 		}
 	}
 	slices.Sort(problems)
