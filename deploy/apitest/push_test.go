@@ -28,13 +28,18 @@ type pushTest struct {
 	project  tenancy.ProjectID
 	endpoint string
 	log      *deploytest.Log
+	received *deploytest.Log // a line for each request to /recorded
 }
 
 func TestHTTPTargets(t *testing.T) {
+	received := new(deploytest.Log)
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		signature := webhook.Sign([]byte(targetSecret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body)
 		authorized := r.Header.Get("Authorization") == map[string]string{"/guarded": targetAuthorization}[r.URL.Path]
+		if r.URL.Path == "/recorded" {
+			fmt.Fprintln(received, string(body), r.Header.Get("Webhook-Id"))
+		}
 		if r.URL.Path == "/failing" || !authorized || r.Header.Get("Webhook-Signature") != signature {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
@@ -46,10 +51,11 @@ func TestHTTPTargets(t *testing.T) {
 		"validation": pushTest.testValidation, "permissions and secrecy": pushTest.testSecrecy, "failing": pushTest.testFailing,
 		"definitions": pushTest.testDefinitions, "restore": pushTest.testRestore, "authorization": pushTest.testAuthorization,
 		"defined authorization": pushTest.testDefinedAuthorization, "restored authorization": pushTest.testRestoredAuthorization,
+		"restored IDs": pushTest.testRestoredIDs,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, endpoint: endpoint.URL, log: log}.inNewProject())
+			test(pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, endpoint: endpoint.URL, log: log, received: received}.inNewProject())
 		})
 	}
 }

@@ -105,6 +105,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	if err := r.ask(ctx, http.MethodPut, "/"+string(r.id), req, &plan); err != nil {
 		return err
 	}
+	r.upgraded = plan.KeepsIDs
 	r.explain(plan)
 	group, within := errgroup.WithContext(ctx)
 	group.SetLimit(restoredAtOnce)
@@ -153,6 +154,7 @@ func (r *restoring) request(later []*Verified) RestoreRequest {
 			PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, TargetAuthorization: p.TargetAuthorization,
 		},
 		Bytes: r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
+		Targets: r.hasTargets(),
 	}
 	for _, s := range r.streams {
 		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && !layout.IsTopicStream(s.Config) {
@@ -180,6 +182,9 @@ func (r *restoring) explain(plan RestorePlan) {
 	}
 	if plan.KeepsTrail {
 		r.tell("keeping its current audit trail")
+	}
+	if r.hasTargets() && !plan.KeepsIDs {
+		r.tell("warning: %s", newIDsWarning)
 	}
 }
 

@@ -26,6 +26,8 @@ type RestoreRequest struct {
 	Queues  int                         `json:"queues"`             // that have a stream
 	NoTrail bool                        `json:"no_trail,omitempty"` // no audit trail will be sent
 	Later   map[tenancy.ProjectID]int64 `json:"later,omitempty"`    // Bytes of the projects that are restored next
+	// Targets means that a group has a target, so that the IDs of its messages must survive.
+	Targets bool `json:"targets,omitempty"`
 }
 
 // RestorePlan is the node's response to a RestoreRequest.
@@ -34,6 +36,8 @@ type RestorePlan struct {
 	KeepsLimits   bool   `json:"keeps_limits,omitempty"`
 	KeepsSettings bool   `json:"keeps_settings,omitempty"`
 	KeepsTrail    bool   `json:"keeps_trail,omitempty"`
+	// KeepsIDs responds to Targets: all nodes read layout.HeaderFirstStored.
+	KeepsIDs bool `json:"keeps_ids,omitempty"`
 }
 
 type finished struct {

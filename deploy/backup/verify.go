@@ -34,6 +34,8 @@ type savedQueue struct {
 	name   string
 	stream *Stream // without parts if the queue was hibernating
 	record layout.Record
+	// draining means that an SQS move task is taking messages from the queue.
+	draining bool
 }
 
 // Verify reads all data of a project in a backup, checks the checksums, and decodes every message. If queue is not empty, it reads
@@ -78,18 +80,20 @@ func (v *Verified) stream(name string) *Stream {
 
 // findQueues collects the queues from their streams and records.
 func (v *Verified) findQueues(ctx context.Context) error {
-	records := make(map[dms.QueueID]layout.Record)
+	records, draining := make(map[dms.QueueID]layout.Record), make(map[dms.QueueID]bool)
 	err := v.each(ctx, v.stream(layout.CtlStream), func(int64) {}, func(m streams.Message) error {
 		var r layout.Record
 		if id, ok := layout.QueueOfRecord(m.Subject); ok && json.Unmarshal(m.Payload, &r) == nil {
 			records[id] = r
+		} else if id, ok := drainedQueue(m); ok {
+			draining[id] = true
 		}
 		return nil
 	})
 	add := func(s *Stream) {
 		if id, ok := layout.ParseStreamName(s.Config.Name); ok {
 			q, _ := layout.ParseQueueConfig(dms.QueueRef{}, s.Config) // an unreadable queue has no name
-			v.queues[id] = &savedQueue{id: id, name: q.Name, stream: s, record: records[id]}
+			v.queues[id] = &savedQueue{id: id, name: q.Name, stream: s, record: records[id], draining: draining[id]}
 		}
 	}
 	for _, r := range records {
@@ -158,6 +162,7 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 		expect(m.Seq)
 		s.Messages++
 		v.batchIDs = v.batchIDs || layout.HasBatchID(m)
+		v.recordTime(&m) // its headers need space
 		s.Bytes += uint64(storedOverhead + len(m.Subject) + len(m.StoredHeader()) + len(m.Payload))
 		if isQueue && len(delayed.Parts) > 0 && m.Stored.After(delayed.Begun.Add(-clocksApart)) && len(v.moved)+len(moved) < maxMoved {
 			moved[m.Header.Get(jetstream.MsgIDHeader)] = true

@@ -234,7 +234,7 @@ func (w *world) step(random *rand.Rand, owed bool) {
 func (w *world) backUpAndRestore(between func(stream string), afterwards func()) {
 	client, _ := serve(w.t, w, nil)
 	client.Tell = func(line string) {
-		if strings.Contains(line, "warning") {
+		if strings.Contains(line, "warning: queue") {
 			w.t.Error(line)
 		}
 	}

@@ -46,6 +46,20 @@ func (r *Restored) Outdates(receipt Receipt) bool {
 	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != dms.Live || receipt.Seq > r.Last)
 }
 
+// HeaderFirstStored holds the time at which a message was stored before a restore moved its timestamp, in Unix nanoseconds.
+const HeaderFirstStored = "Dms-First-Stored"
+
+// FirstStored returns the time at which m got its sequence number. Unlike m.Stored, it stays the same in every restore, so IDs can
+// derive from it.
+func FirstStored(m streams.Message) time.Time {
+	if text := m.Header.Get(HeaderFirstStored); text != "" {
+		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return time.Unix(0, at)
+		}
+	}
+	return m.Stored
+}
+
 // QueueOfRecord returns the ID of the queue whose metadata record is stored under subject. It returns false for any other
 // subject.
 func QueueOfRecord(subject string) (dms.QueueID, bool) {

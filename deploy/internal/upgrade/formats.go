@@ -49,6 +49,10 @@ var (
 		number: 7, topic: "authorization", features: "Authorization values of HTTP targets",
 		mark: func(p *tenancy.Project) bool { return set(&p.PubSub, &p.Delivery, &p.TargetAuthorization) },
 	})
+
+	// Earlier releases ignore layout.HeaderFirstStored, and give a restored message another Webhook-Id. The format is that of
+	// Authorization, whose probe it shares.
+	Identity = Format{number: Authorization.number, topic: Authorization.topic}
 )
 
 // formats lists all formats. It is constant after initialization.

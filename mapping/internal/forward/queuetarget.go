@@ -181,8 +181,8 @@ func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*pro
 	return p.Store(ctx, to, out, nil)
 }
 
-// CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator. It includes the time
-// because a restore reuses sequences, and the destination because all queues share the deduplication window of the delay stream.
+// CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator, and after a restore. It includes
+// the time because a restore reuses sequences, and the destination because all queues share the deduplication window of the delay stream.
 func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m streams.Message, to dms.QueueID) dms.MessageID {
-	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, m.Stored.UnixNano(), to))
+	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, layout.FirstStored(m).UnixNano(), to))
 }

@@ -1,0 +1,72 @@
+package apitest
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"dms/deploy/backup"
+	"dms/deploy/deploytest"
+	"dms/tenancy"
+)
+
+func (p pushTest) backupClient() *backup.Client {
+	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysFolder: p.cluster.Config(0).KeysFolder})
+	p.check(err)
+	return client
+}
+
+func (p pushTest) backUp() (backup.Store, *backup.Project) {
+	folder := backup.Folder(p.TempDir())
+	index, err := p.backupClient().Take(p.Context(), folder, "test", []tenancy.ProjectID{p.project})
+	p.check(err)
+	return folder, index.Project(p.project)
+}
+
+// testRestoredIDs delivers the same backlog before a restore, after it, and after a restore of the restored project.
+func (p pushTest) testRestoredIDs() {
+	queue, hook := p.hook("/recorded")
+	var copies deploytest.Created
+	p.rest.Must(201, "POST", "/queues", `{"name":"copies"}`, &copies)
+	groups := []string{hook, queue + "/groups/" + p.addGroup(queue, `"name":"copy","target":{"queue_id":"`+copies.ID+`"}`)}
+	pause := func(paused bool) {
+		for _, group := range groups {
+			p.rest.Must(200, "PATCH", group, fmt.Sprintf(`{"delivery":{"paused":%t}}`, paused), nil)
+		}
+	}
+	pause(true)
+	p.rest.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"saved"}]}`, nil)
+
+	var firstCopy string
+	owners := make(map[string]string) // of each Webhook-Id
+	for round := range 3 {
+		folder, project := p.backUp()
+		p.rest.Must(201, "POST", queue+"/messages", fmt.Sprintf(`{"messages":[{"body":"lost-%d"}]}`, round), nil) // always sequence 2
+		pause(false)
+		deploytest.WaitWithin(p.T, time.Minute, "both messages have arrived", func() (string, bool) {
+			lines := p.received.String()
+			return lines, strings.Count(lines, "saved") > round && strings.Contains(lines, fmt.Sprint("lost-", round))
+		})
+		var peeked struct{ Messages []deploytest.Created }
+		p.awaitText("/queues/"+copies.ID+"/messages", "saved")
+		p.rest.Must(200, "GET", "/queues/"+copies.ID+"/messages", "", &peeked)
+		if round == 0 {
+			firstCopy = peeked.Messages[0].ID
+		}
+		p.equal("the ID of the copy", peeked.Messages[0].ID, firstCopy)
+		if round < 2 {
+			p.rest.Must(204, "DELETE", queue, "", nil)
+			p.rest.Must(204, "DELETE", "/queues/"+copies.ID, "", nil)
+			p.check(p.backupClient().Restore(p.Context(), folder, project, p.project))
+			p.awaitText(queue+"/groups", `"paused":true`)
+		}
+	}
+	for line := range strings.Lines(p.received.String()) {
+		body, id, _ := strings.Cut(line, " ")
+		if owner, seen := owners[id]; seen && owner != body {
+			p.Errorf("%s has the Webhook-Id of %s", body, owner)
+		}
+		owners[id] = body
+	}
+	p.equal("Webhook-Ids of four messages in\n"+p.received.String(), len(owners), 4)
+}

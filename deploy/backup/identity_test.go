@@ -1,0 +1,88 @@
+package backup
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+)
+
+func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
+	const retention, age = 72 * time.Hour, 5 * time.Hour
+	ref := dms.GroupRef{QueueRef: dms.QueueRef{Queue: dms.NewQueueID()}, Group: dms.NewGroupID()}
+	queue := &Stream{Config: layout.QueueConfig(ref.Queue, dms.NewQueue{Name: "orders"}, time.Now()), Last: 9}
+	saved := &savedQueue{id: ref.Queue, stream: queue, draining: true}
+	saved.record.Groups = []layout.Group{{ID: ref.Group, Target: &layout.Target{}, Redriven: true}}
+	v := &Verified{project: &Project{Ended: time.Now().Add(-age)}, queues: map[dms.QueueID]*savedQueue{ref.Queue: saved}}
+
+	id := func(m streams.Message) dms.MessageID { return home.CopyID(ref.Group, 0, dms.Live, m, "") }
+	releasedID := func(m streams.Message) dms.MessageID { // as 0.5.0 derives it
+		return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, dms.Live, m.Seq, m.Stored.UnixNano()))
+	}
+	restore := func(s *Stream, m streams.Message, upgraded bool) streams.Message {
+		r := newRewriter(v)
+		r.upgraded = upgraded
+		if s.Config.Name != layout.AsideStream {
+			r.rewrite(s, &m)
+			return m
+		}
+		aside := layout.CopyOf(ref.Queue, m)
+		m = streams.Message{Subject: aside.Subject, Header: aside.Header}
+		r.rewrite(s, &m)
+		m, err := layout.OriginalOf(m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+
+	for _, place := range []struct {
+		stream  *Stream
+		subject string
+	}{
+		{queue, layout.MessageSubject(ref.Queue, nil)},
+		{&Stream{Config: layout.AsideConfig()}, layout.MessageSubject(ref.Queue, nil)},
+		{&Stream{Config: layout.DeadConfig()}, layout.RedrivenSubject(ref, 3)},
+	} {
+		for _, c := range []struct {
+			used     time.Duration // of the retention, at the backup
+			upgraded []bool        // the cluster of each restore
+			keepsID  bool
+		}{
+			{time.Hour, []bool{true}, true},
+			{71 * time.Hour, []bool{true, true, true}, true},
+			{time.Hour, []bool{false}, true},
+			{time.Hour, []bool{true, false, true, false}, true},
+			{35 * time.Hour, []bool{false}, false},
+			{71 * time.Hour, []bool{true, false}, false},
+		} {
+			name := fmt.Sprintf("%s, %v", place.stream.Config.Name, c)
+			m := streams.Message{Seq: 7, Subject: place.subject, Stored: v.project.Ended.Add(-c.used), Header: nats.Header{}}
+			want, sent := releasedID(m), m.Stored
+			if id(m) != want {
+				t.Errorf("%s: the ID differs from that of 0.5.0 before any restore", name)
+			}
+			for _, upgraded := range c.upgraded {
+				if m = restore(place.stream, m, upgraded); !upgraded && id(m) != releasedID(m) {
+					t.Errorf("%s: the nodes of a mixed cluster derive different IDs", name)
+				}
+			}
+			if (id(m) == want) != c.keepsID {
+				t.Errorf("%s: the ID is %s, and was %s", name, id(m), want)
+			}
+			if used := time.Since(m.Stored); used > max(c.used, retention/2)+time.Hour {
+				t.Errorf("%s: the message has used %s of its retention", name, used)
+			}
+			if place.stream.Config.Name != layout.DeadStream && !layout.OriginOf(m).Equal(sent) {
+				t.Errorf("%s: the move task would give the message another ID", name)
+			}
+		}
+	}
+}
