@@ -162,6 +162,7 @@ test('12: curl that was copied does in a shell what the button does', slow, asyn
   const groups = async () => (await w.api(`/queues/${queue}/groups?include_deadletter=true`)).groups;
 
   await go('/queues/create');
+  await page.getByRole('radio', { name: 'REST' }).check();
   await page.getByLabel('Name', { exact: true }).first().fill("it-s");
   await page.getByLabel(/^Description/).first().fill("l'été $HOME `id` \\");
   await page.getByRole('tab', { name: 'curl' }).click();

@@ -45,7 +45,7 @@ test('01: from the first visit to the first message consumed, in 60 s and 8 clic
   await page.getByText('Your first message was delivered').waitFor();
   const { seconds, clicks } = task();
   assert.match(await page.locator('.code pre').last().textContent(), /"hello": "world"/);
-  const { queues } = await w.api('/queues');
+  const { queues } = await w.api('/queues?include_sqs=true');
   assert.equal((await w.api(`/queues/${queues[0].id}/groups`)).groups[0].consumed_messages, 1);
   console.log(`  ${seconds.toFixed(1)} s and ${clicks} clicks`);
   assert.ok(clicks >= 4 && clicks <= 8, `${clicks} clicks`);
@@ -155,7 +155,7 @@ test('07: a queue is created, filled, read, redriven and deleted with the keyboa
   const type = (text) => page.keyboard.type(text);
   const here = () => page.evaluate(() => {
     const at = document.activeElement;
-    return { role: at?.getAttribute('role') ?? at?.tagName.toLowerCase(), name: (at?.getAttribute('aria-label') || at?.labels?.[0]?.textContent || at?.textContent || '').trim() };
+    return { role: at?.getAttribute('role') ?? at?.tagName.toLowerCase(), name: (at?.getAttribute('aria-label') || at?.labels?.[0]?.textContent || document.getElementById(at?.getAttribute('aria-labelledby'))?.textContent || at?.textContent || '').trim() };
   });
   const tabTo = async (role, name, key = 'Tab') => {
     const seen = [];
@@ -182,8 +182,9 @@ test('07: a queue is created, filled, read, redriven and deleted with the keyboa
   await press('c');
   await page.getByRole('heading', { name: 'Create queue', level: 1 }).waitFor();
   await fill(/^Name/, 'by-keys');
+  await tabTo('input', /Enable dead-lettering/);
+  await press('Space');
   await fill(/Maximum receives/, '1');
-  await fill(/^First consumer group/, 'readers');
   await press('Enter');
   await page.getByRole('heading', { name: 'by-keys', level: 1 }).waitFor();
   await page.locator('textarea').first().waitFor();

@@ -35,11 +35,13 @@ test('the first route is small', slow, async () => {
   await close();
 });
 
-test('a queue is created with its group, and the form is code all the while', slow, async () => {
+test('a REST queue is created with its group, and the form is code all the while', slow, async () => {
   const { page, go, close } = await w.open();
   await go('/queues/create');
   await page.getByLabel('Name', { exact: true }).first().fill('by-hand');
-  for (const [tab, want] of [['JSON', '"name": "by-hand"'], ['curl', '"by-hand"'], ['Go', 'by-hand'], ['Python', 'by-hand'], ['Terraform', 'resource "opentelekomcloud_dms_queue_v1" "by-hand"']]) {
+  await page.locator('.code pre', { hasText: 'sqs.create_queue(QueueName="by-hand")' }).waitFor();
+  await page.getByRole('radio', { name: 'REST' }).check();
+  for (const [tab, want] of [['curl', '"by-hand"'], ['Go', 'by-hand'], ['Python', 'by-hand']]) {
     await page.getByRole('tab', { name: tab, exact: true }).click();
     await page.locator('.code pre', { hasText: want }).waitFor();
   }
@@ -87,7 +89,7 @@ test('queues are deleted together, with what became of each', slow, async () => 
   await close();
 });
 
-test('two messages are compared, and a template outlives the page', slow, async () => {
+test('two messages are compared', slow, async () => {
   const { queue } = await w.queueWithGroup('compared');
   for (const total of [1, 2]) await w.api(`/queues/${queue}/messages`, { messages: [{ body: { id: 7, total } }] });
   const { page, complaints, go, close } = await w.open();
@@ -98,19 +100,6 @@ test('two messages are compared, and a template outlives the page', slow, async 
   await page.getByRole('button', { name: 'Close' }).last().focus();
   await page.keyboard.press('y');
   await until('the body is copied', async () => (await page.evaluate(() => navigator.clipboard.readText())) === '{"id":7,"total":2}' || 'not yet');
-
-  await go(`/queues/${queue}?tab=test`);
-  const body = page.locator('textarea').first();
-  await body.fill('{"kept": true}');
-  await page.getByRole('button', { name: 'Templates' }).click();
-  await page.getByRole('menuitem', { name: 'Save as…' }).click();
-  await page.getByRole('dialog').getByLabel('Name').fill('mine');
-  await page.getByRole('dialog').getByRole('button', { name: 'Save', exact: true }).click();
-  await page.reload();
-  assert.notEqual(await body.inputValue(), '{"kept": true}');
-  await page.getByRole('button', { name: 'Templates' }).click();
-  await page.getByRole('menuitem', { name: 'mine' }).first().click();
-  await until('the template', async () => (await body.inputValue()) === '{"kept": true}' || body.inputValue());
   assert.deepEqual(complaints, []);
   await close();
 });

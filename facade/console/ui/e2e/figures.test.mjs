@@ -47,7 +47,7 @@ async function measured(page, queue, group) {
     const metrics = new URL(route.request().url()).searchParams.get('metric').split(',');
     const at = Array.from({ length: Math.floor((body.to - body.from) / 1000 / body.step) }, (_, i) => body.from + i * body.step * 1000);
     const middle = (t) => Math.abs(t - (body.from + body.to) / 2) < (body.to - body.from) / 24;
-    body.series = metrics.filter((m) => m !== 'produced_messages' && m !== 'stored_bytes').map((metric) => ({ metric, unit: 'count', queue_id: queue, group_id: group, points: at.map((timestamp) => ({ timestamp, value: metric === 'time_to_drain' ? 2_592_000 : metric === 'oldest_message_age' ? 3100 : middle(timestamp) ? 900 : 20 })) }));
+    body.series = metrics.filter((m) => m !== 'produced_messages' && m !== 'stored_bytes').map((metric) => ({ metric, unit: 'count', queue_id: queue, group_id: group, points: at.map((timestamp) => ({ timestamp, value: metric === 'oldest_message_age' ? 3100 : middle(timestamp) ? 900 : 20 })) }));
     await route.fulfill({ response: answer, json: body });
   });
 }
@@ -84,8 +84,6 @@ test('a peak is enlarged by dragging over it, and there is a way back', slow, as
   await go(`/queues/${queue}?range=6h`);
   const chart = page.locator('.chart .u-over').first();
   await chart.scrollIntoViewIfNeeded();
-  // The legend says of a backlog that grows what the tiles say.
-  await page.getByText('Time to drain not draining').or(page.locator('.chart-empty', { hasText: 'not draining' })).first().waitFor();
   const box = await chart.boundingBox();
   await page.mouse.move(box.x + box.width * 0.4, box.y + 50);
   await page.mouse.down();
@@ -93,7 +91,8 @@ test('a peak is enlarged by dragging over it, and there is a way back', slow, as
   await page.mouse.up();
   await page.waitForURL(/from=.*to=/);
   const minutes = async (want) => {
-    const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Export as CSV: Backlog' }).click()]);
+    await page.getByRole('button', { name: 'Actions for Backlog' }).click();
+    const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('menuitem', { name: 'Export as CSV' }).click()]);
     const at = (await readFile(await file.path(), 'utf8')).trim().split('\n').slice(1).map((line) => Date.parse(line.split(',')[0]) / 60_000);
     const shown = at.length * (at[1] - at[0]);
     return Math.abs(shown - want) < 5 || shown;
@@ -115,7 +114,8 @@ test('an alarm begins at a chart, and says how often it would have fired', slow,
   const { page, complaints, go, close } = await w.open({ width: 1440 });
   await measured(page, queue, group);
   await go(`/queues/${queue}`);
-  await page.getByRole('button', { name: 'Add alarm: Backlog' }).click();
+  await page.getByRole('button', { name: 'Actions for Backlog' }).click();
+  await page.getByRole('menuitem', { name: 'Add alarm' }).click();
   const dialog = page.getByRole('dialog');
   const line = dialog.getByRole('slider', { name: 'Threshold' });
   await dialog.getByText('it would not have fired').waitFor(); // it is proposed above what was measured
@@ -192,6 +192,6 @@ test('a wrong name is refused in words, once, with a better one', slow, async ()
   await go('/queues/create');
   await page.getByLabel('Name', { exact: true }).first().fill('my invoices!');
   await page.getByText('Names cannot contain spaces, "!". Try my-invoices').waitFor();
-  assert.equal(await page.getByText('1 to 64 letters').count(), 0);
+  assert.equal(await page.getByText('1 to 80 letters').count(), 0);
   await close();
 });

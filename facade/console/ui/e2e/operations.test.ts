@@ -93,8 +93,8 @@ test('a topic with two filtered subscriptions delivers to one, and the message I
   await row(/^sqs Ready/);
 
   await go(`/queues/${await idOf('topic:events')}`);
-  await row(/^europe .*"eu".* 0 1 0 0 0 /);
-  await row(/^america .*"us".* 0 0 1 0 0 /);
+  await row(/^europe .*"eu".* 0 1 0 /);
+  await row(/^america .*"us".* 0 0 1 /);
   expect(await page.locator('main').textContent()).not.toContain('sns-');
   expect(await page.locator('#side [aria-current]').textContent()).toBe('Topics');
   await act('america', 'Edit filter and target…');
@@ -129,15 +129,14 @@ test('a URL is subscribed, and gets the matching messages with a signature', asy
   await w.api('/definitions', { topics: [{ name: 'hooks' }] });
   const topic = await idOf('topic:hooks');
   await go(`/queues/${topic}`);
-  await click('Subscribe');
-  await click('URL');
+  await click('Add webhook');
   await role('textbox', 'Name').fill('partner');
   await role('textbox', 'URL').fill(`http://127.0.0.1:${(server.address() as AddressInfo).port}/in`);
   await role('textbox', /^Filter/).fill('attributes.region == "eu"');
-  await confirm('Subscribe');
+  await confirm('Create');
   await send(topic, 1, { region: 'eu' });
   await send(topic, 2, { region: 'us' });
-  await row(/^partner .*127.0.0.1.* 0 1 2 0 0 /);
+  await row(/^partner .*127.0.0.1:\d+\/in .* 0 1 2 /);
   expect(received).toEqual([expect.stringMatching(/^v1,/)]);
   await act('partner', 'Edit filter and target…');
   await role('textbox', 'Timeout (s)').fill('7');
@@ -149,7 +148,7 @@ test('a group is paused and throttled beside its backlog', async () => {
   const { queue, group } = await w.queueWithGroup('payments');
   const receive = async () => (await w.api<unknown[]>(`/queues/${queue}/groups/${group}/messages?max_msgs=10&time_wait=1&ack_wait=600`)).length;
   await send(queue, 10);
-  await go(`/queues/${queue}`);
+  await go(`/queues/${queue}?tab=groups`);
   await act('readers', 'Pause');
   await row(/^readers Paused 10 /);
   expect(await receive()).toBe(0);
@@ -218,7 +217,7 @@ test('the audit trail shows changes by name, marks dry runs, and folds counts', 
   await go('/audit');
   await choose(/^Queue or topic/, 'audited');
   await until('three changes', async () => (await page.locator('tbody th').count()) === 3);
-  for (const name of [/Dry run purgeQueue audited/, /Consumer groups created .*audited \/ readers/, /Queue created .*audited/]) await row(name);
+  for (const name of [/Dry run purgeQueue audited/, /Consumer groups created audited \/ readers/, /Queue created audited/]) await row(name);
 
   // The service writes counts once a minute.
   const counts = Array.from({ length: 40 }, (_, i) => ({ action: `operation${i}`, calls: 5 }));
@@ -261,6 +260,7 @@ test('the snippets of Connect send and receive with only an access key', async (
   };
   const environment = (await snippet('Environment')).replace('YOUR_ACCESS_KEY_ID', key.id).replace('YOUR_SECRET_ACCESS_KEY', key.secret);
   const run = (code: string) => shell(`PATH=${dirname(binary)}:$PATH\n${environment}\n${code}`, {});
+  expect(await role('tab', 'boto3').count()).toBe(0); // it would receive through another group, and leave this one stuck
   expect(await run(`python3 - <<'END'\n${await snippet('Python')}END`)).toBe('hello\n');
   expect(await run(await snippet('dms'))).toContain('hello');
   expect(await run(await snippet('curl'))).toContain('"handler"');

@@ -55,10 +55,9 @@ async function exported(format) {
   return readFile(await file.path(), 'utf8');
 }
 
-test('the first steps work for SQS', async () => {
+test('the first steps use an SQS queue and an AWS SDK', async () => {
   await go('/');
-  await button('SQS').click();
-  await shows('aws sqs create-queue');
+  await shows('sqs.create_queue');
   for (const step of ['Create and continue', 'Send message', 'Receive message']) await button(step).click();
   await shows('Your first message was delivered');
   assert.ok((await w.api('/queues')).queues[0].sqs_attributes);
@@ -102,14 +101,14 @@ describe('with mixed traffic', () => {
     await role('row', /email-jobs-dlq.*SQS DLQ/).waitFor();
     await role('link', 'long-job').click();
     await tile('In flight', '1');
-    await tile('Ready', '0');
+    await tile('Backlog', '1');
   });
 
   test('an alarm previews the present, and firing adds a bell but no row', async () => {
     await go(`/queues/${traffic.dead.queue}`);
     await shows('No consumer is receiving');
-    await button('Add alarm: Backlog').waitFor();
-  await shows(/\/s in, [\d.]+\/s out, (no|1) consumer/);
+    await button('Actions for Backlog').waitFor();
+    await shows(/\/s in, [\d.]+\/s out, (no|1) consumer/);
     await accessible();
     await role('link', 'Alarms').click();
     await button('Create alarm').first().click();
@@ -256,7 +255,6 @@ test('an SQS queue is created, connected to and sent to', async () => {
   await role('heading', 'Create queue').waitFor();
   await page.keyboard.type('payments');
   assert.equal(await role('textbox', 'Name').inputValue(), 'payments');
-  await role('radio', 'SQS').check();
   await role('radio', 'FIFO').check();
   await page.getByLabel('Visibility timeout (s)').fill('45');
   await accessible();
@@ -267,7 +265,9 @@ test('an SQS queue is created, connected to and sent to', async () => {
   await page.getByLabel('Group key').fill('a');
   await button('Send').click();
   await shows('1 message stored');
+  assert.equal(await role('tab', 'Consumer groups').count(), 0);
   await button('Connect').click();
+  await shows('sqs.delete_message');
   const copy = (what) => button(`Copy ${what}`).click().then(() => page.evaluate(() => navigator.clipboard.readText()));
   const QueueUrl = await copy('URL');
   const { Attributes } = await sqs(w.env, 'GetQueueAttributes', { QueueUrl, AttributeNames: ['All'] });
@@ -317,7 +317,7 @@ test('a filter and a target are created and edited', async () => {
   await role('menuitem', 'Pause').waitFor();
   assert.equal(await role('menuitem', 'Test consumer').count(), 0);
   await go(groupPage(await findQueue(w, 'orders')));
-  await shows(/Delivered2.*Filtered out1.*Dead-lettered0.*Discarded0/);
+  await shows(/Delivered2Filtered out1$/);
   await accessible();
   await button('Edit').click();
   await role('textbox', /^Filter/).fill('body.n > 5');

@@ -24,8 +24,6 @@ export const health = {
   'reason.discarding': ['{n, plural, one {# message was} other {# messages were}} discarded in the last 15 minutes, because the subscribed queue was missing', '{n, plural, one {# message abandonné} other {# messages abandonnés}} ces 15 dernières minutes, car la file abonnée était introuvable'],
   'flow.rates': ['{in}/s in, {out}/s out', '{in}/s en entrée, {out}/s en sortie'],
   'flow.consumers': ['{n, plural, =0 {no consumer} one {# consumer} other {# consumers}}', '{n, plural, =0 {aucun consommateur} one {# consommateur} other {# consommateurs}}'],
-  'flow.title': ['Backlog by consumer group', 'Arriéré par groupe de consommateurs'],
-  'flow.all': ['Show all {n}', 'Afficher les {n}'],
   'reason.target_failing': ['Delivery to the target is failing', 'La livraison à la cible échoue'],
   'reason.target_paused': ['Delivery to the target is paused', 'La livraison à la cible est en pause'],
   'remedy.dead': ['View dead letters', 'Voir les lettres mortes'],

@@ -21,6 +21,7 @@ export const topics = {
   'subscriptions.deletetext': ['Its undelivered messages and dead letters will be deleted. Delivered messages are not affected.', 'Ses messages non livrés et ses lettres mortes seront supprimés. Les messages livrés ne sont pas affectés.'],
   'subscriptions.deleted': ['Subscription {name} was deleted.', 'L’abonnement {name} a été supprimé.'],
   'subscribe.title': ['Subscribe', 'Abonner'],
+  'subscribe.webhook': ['Add webhook', 'Ajouter un webhook'],
   'subscribe.done': ['{name} was subscribed.', 'L’abonnement {name} a été créé.'],
   'subscribe.choose': ['Choose a queue', 'Choisissez une file'],
   'subscribe.noqueues': ['No suitable queue. Create one first.', 'Aucune file adaptée. Créez-en une d’abord.'],

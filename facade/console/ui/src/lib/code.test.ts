@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { curl, go, goString, httpie, python, queryString, shellQuote, terraform } from './code';
+import { curl, go, goString, httpie, python, queryString, shellQuote } from './code';
 
 const hostile = ["it's", '$(touch x)', '`id`', '"', '\\', '\n', 'é\u202e', "'; rm -rf / #", '', '-e'];
 
@@ -34,27 +34,6 @@ test('strings of Go hold what Go can hold', () => {
 test('parameters without a value are left out', () => {
   expect(queryString({ a: 1, b: undefined, c: 'x y', d: '' })).toBe('?a=1&c=x%20y');
   expect(queryString({})).toBe('');
-});
-
-test('Terraform has the queue and its groups', () => {
-  expect(terraform({ name: 'orders', queue_mode: 'FIFO', description: '${x}', redrive_policy: 'enable', max_consume_count: 5, groups: ['billing'] })).toBe(`resource "opentelekomcloud_dms_queue_v1" "orders" {
-  name              = "orders"
-  queue_mode        = "FIFO"
-  description       = "$\${x}"
-  redrive_policy    = "enable"
-  max_consume_count = 5
-}
-
-resource "opentelekomcloud_dms_group_v1" "orders_billing" {
-  name     = "billing"
-  queue_id = opentelekomcloud_dms_queue_v1.orders.id
-}
-`);
-});
-
-test('Terraform takes texts as they are', () => {
-  const described = (description: string) => /description = (.*)/.exec(terraform({ name: 'q', queue_mode: 'FIFO', description, groups: [] }))?.[1];
-  expect(described('%{ if } $${x} \\b \b\f\n')).toBe('"%%{ if } $$${x} \\\\b \\u0008\\u000c\\n"');
 });
 
 test('a shell gives HTTPie the very request', () => {

@@ -97,34 +97,3 @@ with urllib.request.urlopen(request) as response:
     print(response.read().decode())
 `;
 }
-
-export interface QueuePlan {
-  name: string;
-  queue_mode: string;
-  description?: string;
-  redrive_policy?: string;
-  max_consume_count?: number;
-  groups: string[];
-}
-
-// HCL gives ${ and %{ a meaning inside strings, and does not know \b and \f.
-const hcl = (text: string) =>
-  JSON.stringify(text)
-    .replace(/\\(.)/g, (escape, c) => (c === 'b' ? '\\u0008' : c === 'f' ? '\\u000c' : escape))
-    .replace(/([$%])\{/g, '$1$1{');
-
-/** terraform writes a queue and its groups in the resources of the providers of the time. */
-export function terraform(q: QueuePlan): string {
-  const label = q.name.replace(/[^A-Za-z0-9_-]/g, '_').replace(/^(?=[0-9-])/, '_') || 'queue';
-  const pairs: [string, string][] = [['name', hcl(q.name)], ['queue_mode', hcl(q.queue_mode)]];
-  if (q.description) pairs.push(['description', hcl(q.description)]);
-  if (q.redrive_policy === 'enable') pairs.push(['redrive_policy', '"enable"'], ['max_consume_count', String(q.max_consume_count ?? 3)]);
-  const block = (head: string, of: [string, string][]) => {
-    const wide = Math.max(...of.map(([k]) => k.length));
-    return `${head} {\n${of.map(([k, v]) => `  ${k.padEnd(wide)} = ${v}`).join('\n')}\n}\n`;
-  };
-  return [
-    block(`resource "opentelekomcloud_dms_queue_v1" ${hcl(label)}`, pairs),
-    ...q.groups.map((g) => block(`resource "opentelekomcloud_dms_group_v1" ${hcl(label + '_' + g)}`, [['name', hcl(g)], ['queue_id', `opentelekomcloud_dms_queue_v1.${label}.id`]])),
-  ].join('\n');
-}

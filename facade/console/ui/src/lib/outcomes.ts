@@ -1,8 +1,13 @@
-import type { Group } from '../api/types';
+import type { Group, GroupHistory } from '../api/types';
 
 export const countedOutcomes = ['acknowledged', 'filtered', 'dead_lettered', 'discarded', 'expired', 'skipped', 'unknown'] as const;
 
 export type CountedOutcome = (typeof countedOutcomes)[number];
+
+export type Outcome = Exclude<NonNullable<GroupHistory['outcome']>, 'pending'>;
+
+/** outcomeWord merges the API's synonyms, so that people see one list of outcomes. */
+export const outcomeWord = (outcome: Outcome) => (outcome === 'acknowledged' ? 'delivered' : outcome === 'settled' ? 'unknown' : outcome);
 
 /** countOf returns a group's count of one outcome, or null if it is unknown. As in the charts, a redriven message counts again. */
 export function countOf({ outcomes }: Pick<Group, 'outcomes'>, outcome: CountedOutcome): { n: number | null; lowerBound: boolean } {

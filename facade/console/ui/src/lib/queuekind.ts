@@ -12,6 +12,9 @@ export const displayName = (queue: Queue) => (isTopic(queue) ? queue.name.slice(
 
 export const isSQS = (queue: Queue) => queue.sqs_attributes !== undefined && !isTopic(queue);
 
+/** hasOnlySQSGroup reports whether a queue is plain SQS, whose users need not know about consumer groups. */
+export const hasOnlySQSGroup = (queue: Queue, groups: { name: string }[]) => isSQS(queue) && queue.group_count === 1 && groups.every((g) => g.name === sqsGroup);
+
 /** SQS and SNS bodies are text, stored as JSON strings. */
 export const hasTextBodies = (queue: Queue) => isSQS(queue) || isTopic(queue);
 

@@ -6,6 +6,7 @@ test('only subscriptions are named after their endpoint', () => {
   expect(groupLabel({ name: 'sns-1', target: { ...target, subscription: {} } })).toBe('europe');
   expect(groupLabel({ name: 'sns-1', target: { queue_name: '', host: 'https://example.com', paused: false, subscription: {} } })).toBe('https://example.com');
   expect(groupLabel({ name: 'sns-1', target: { queue_name: '', paused: false, subscription: {} } })).toBe('sns-1');
+  expect(groupLabel({ name: 'sns-1', target: { queue_name: '', host: 'https://example.com', url: 'https://u:p@example.com/a/b?token=1', paused: false, subscription: {} } })).toBe('https://example.com/a/b');
   expect(groupLabel({ name: 'large', target })).toBe('large');
 });
 

@@ -4,8 +4,8 @@ import type { Request } from './code';
 /** hasGeneratedName reports whether a group has the name that the service gives to an SNS subscription. */
 export const hasGeneratedName = (group: { name: string }) => /^sns-[0-9a-f]{28}$/.test(group.name);
 
-/** endpointOf returns the queue name or the host that a target delivers to. */
-export const endpointOf = (target: Target) => target.host ?? target.queue_name;
+/** endpointOf returns the queue name or the URL that a target delivers to. A query can hold a token, and only managers get the path. */
+export const endpointOf = ({ host, url, queue_name: queue }: Target) => (host ? host + (/^[^/]*\/\/[^/?#]*([^?#]*)/.exec(url ?? '')?.[1] ?? '') : queue);
 
 /** groupLabel names an SNS subscription after its endpoint, and any other group by its own name. */
 export const groupLabel = ({ name, target }: Pick<Group, 'name' | 'target'>) => (target?.subscription && endpointOf(target)) || name;

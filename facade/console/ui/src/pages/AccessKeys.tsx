@@ -105,7 +105,7 @@ function Keys() {
   );
 }
 
-const roles: Role[] = ['viewer', 'producer', 'consumer', 'manager'];
+const roles = ['viewer', 'producer', 'consumer', 'manager'] as const;
 const permissions = ['observe', 'produce', 'consume', 'inspect', 'manage'] as const;
 
 function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k: AccessKeyWithSecret) => void }) {
@@ -134,7 +134,6 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
   const option = (value: string, label: string) => ({ value, label });
   const queueOptions = (queues.data?.queues ?? []).map((q) => option(q.id, q.name));
   const permissionOptions = permissions.map((p) => option(p, t(`perm.${p}`)));
-  const roleOptions = roles.map((r) => option(r, r));
   const pick = (options: { value: string; label: string }[], values: readonly string[]) => options.filter((o) => values.includes(o.value));
   const taken = (e: { detail: { selectedOptions: readonly { value?: string }[] } }) => e.detail.selectedOptions.map((o) => o.value ?? '');
   const run = async () => {
@@ -148,7 +147,10 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
         <RadioGroup value={scope} onChange={(e) => setScope(e.detail.value)} items={[{ value: 'project', label: t('keys2.everywhere') }, { value: 'queues', label: t('keys2.single') }]} />
       </FormField>
       {scope === 'project' ? (
-        <FormField label={t('keys2.roles')}><Multiselect selectedOptions={pick(roleOptions, chosenRoles)} options={roleOptions} onChange={(e) => setRoles(taken(e))} /></FormField>
+        <fieldset className="roles">
+          <legend>{t('keys2.roles')}</legend>
+          {roles.map((r) => <Checkbox key={r} checked={chosenRoles.includes(r)} description={t(`role.${r}`)} onChange={(e) => setRoles(roles.filter((x) => (x === r ? e.detail.checked : chosenRoles.includes(x))))}>{r}</Checkbox>)}
+        </fieldset>
       ) : (
         <>
           <FormField label={t('keys2.queues')}><Multiselect filteringType="auto" selectedOptions={pick(queueOptions, chosenQueues)} options={queueOptions} onChange={(e) => setQueues(taken(e))} /></FormField>

@@ -23,7 +23,7 @@ export function Attention({ concerns }: { concerns: Concern[] }) {
             <th scope="col">{t('queues.state')}</th>
             <th scope="col">{t('overview.where')}</th>
             <th scope="col">{t('overview.problem')}</th>
-            <th scope="col" className="figure">{t('chart.backlog')}</th>
+            <th scope="col" className="figure">{t('queues.backlog')}</th>
             <th scope="col" className="figure">{t('queues.oldest')}</th>
             <th scope="col">{t('overview.since')}</th>
             <th scope="col"><span className="quiet">{t('alarms.actions')}</span></th>
@@ -45,9 +45,9 @@ function ConcernRow({ queue, group, alarms }: Concern) {
   return (
     <tr>
       <td>{troubled ? <HealthMark health={troubled.health} alarms={alarms} /> : <span className="health"><Bell alarms={alarms} /> {t('health.alarm')}</span>}</td>
-      <th scope="row"><strong>{displayName(queue)}</strong>{group && ` / ${name(group)}`}</th>
+      <th scope="row">{displayName(queue)}{group && ` / ${name(group)}`}</th>
       <td className="concern-reason">{troubled ? <><Reason queue={queue} group={troubled} /> <div><Flow group={troubled} /></div></> : alarms.join(', ')}</td>
-      <td className="figure" data-label={t('chart.backlog')}>{f.count(group?.available_messages)}</td>
+      <td className="figure" data-label={t('queues.backlog')}>{f.count(group?.available_messages)}</td>
       <td className="figure" data-label={t('queues.oldest')}>{f.duration(group?.oldest)}</td>
       <td data-label={t('overview.since')}>{troubled?.since ? <Ago at={troubled.since} /> : '–'}</td>
       <td><To path={path} label={`${t(label)}: ${displayName(queue)} ${group ? name(group) : ''}`}>{t(label)}</To></td>

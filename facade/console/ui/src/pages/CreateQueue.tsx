@@ -16,8 +16,8 @@ import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { sentence } from '../app/words';
 import { useT } from '../i18n';
-import { awsCLI } from '../lib/awscode';
-import { curl, go as goCode, python, terraform, type Request } from '../lib/code';
+import { awsCLI, createBoto3 } from '../lib/awscode';
+import { curl, go as goCode, python, type Request } from '../lib/code';
 import { changes, defaults, type QueueForm } from '../lib/queueform';
 import { SnippetTabs } from '../parts/codetabs';
 import { formErrors, QueueFields } from '../parts/queuefields';
@@ -40,10 +40,10 @@ function CreateForm() {
   const { project } = useWho();
   const queues = useQuery(listQueues(project.id));
   const [mode, setMode] = useState<'NORMAL' | 'FIFO'>('NORMAL');
-  const [sqs, setSQS] = useState(false);
+  const [sqs, setSQS] = useState(true);
   const [typedName, setName] = useState('');
   const [edits, setEdits] = useState<Partial<QueueForm>>({});
-  const [groupName, setGroup] = useState('default');
+  const [groupName, setGroup] = useState('');
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
 
@@ -88,15 +88,11 @@ function CreateForm() {
       setBusy(false);
     }
   };
-  const plan = { name, queue_mode: mode, description: form.description, redrive_policy: rest.redrive_policy ?? 'disable', max_consume_count: Number(form.maxReceives), groups: group ? [group] : [] };
   const previews = [
-    { label: 'JSON', text: JSON.stringify(wanted, null, 2) },
+    ...(sqs
+      ? [{ label: 'boto3', text: createBoto3(location.origin, name, attributes) }, { label: 'AWS CLI', text: awsCLI(location.origin, 'sqs create-queue', { 'queue-name': name, attributes: JSON.stringify(attributes) }) }]
+      : [{ label: 'Python', text: python(request) }, { label: 'Go', text: goCode(request) }]),
     { label: 'curl', text: curl(request) },
-    sqs
-      ? { id: 'tool', label: 'AWS CLI', text: awsCLI(location.origin, 'sqs create-queue', { 'queue-name': name, attributes: JSON.stringify(attributes) }) }
-      : { label: 'Terraform', text: terraform(plan) },
-    { label: 'Go', text: goCode(request) },
-    { label: 'Python', text: python(request) },
   ];
   return (
     <SpaceBetween size="l">
@@ -122,7 +118,7 @@ function CreateForm() {
                       <RadioGroup
                         value={sqs ? 'sqs' : 'rest'}
                         onChange={(e) => (setSQS(e.detail.value === 'sqs'), setEdits({ description: form.description }))}
-                        items={[{ value: 'rest', label: 'REST', description: t('create.rest') }, { value: 'sqs', label: 'SQS', description: t('create.sqs') }]}
+                        items={[{ value: 'sqs', label: 'SQS', description: t('create.sqs') }, { value: 'rest', label: 'REST', description: t('create.rest') }]}
                       />
                     </FormField>
                     <FormField label={t('create.type')}>
@@ -145,8 +141,8 @@ function CreateForm() {
             </SpaceBetween>
           </Form>
         </form>
-        <Container header={<Header variant="h2">{t('create.preview')}</Header>}>
-          <SnippetTabs snippets={previews} />
+        <Container header={<Header variant="h2">{t('code.title')}</Header>}>
+          <SnippetTabs key={request.path} snippets={previews} />
         </Container>
       </div>
     </SpaceBetween>

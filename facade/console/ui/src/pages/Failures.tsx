@@ -11,7 +11,7 @@ import { Failure } from '../parts/states';
 import { Table } from '../parts/table';
 import { Ago, Num, To, Visible } from '../parts/text';
 
-/** Failures shows a consumer group's blocked message groups or, if there are none, its last failure. */
+/** Failures shows a consumer group's blocked message groups or, if there are none, the last failure that a consumer reported. */
 export function Failures({ queue, group }: { queue: Queue; group: Group }) {
   const t = useT();
   const f = useFormat();
@@ -26,7 +26,7 @@ export function Failures({ queue, group }: { queue: Queue; group: Group }) {
   if (!found.data) return null;
   const { keys, total, last_failure: last } = found.data;
   if (keys.length === 0) {
-    return last && <div className="problem"><span className="muted">{t('viewer.reason')}</span><span className="cell"><Visible text={last.reason || t('dead.noreason')} /></span><Ago at={last.at} /></div>;
+    return last && !group.target && <div className="problem"><span className="muted">{t('viewer.reason')}</span><span className="cell"><Visible text={last.reason || t('dead.noreason')} /></span><Ago at={last.at} /></div>;
   }
   const backlog = `/queues/${queue.id}?tab=messages&source=backlog&group=${group.id}`;
   return (

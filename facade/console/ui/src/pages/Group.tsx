@@ -82,7 +82,8 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
       <Tiles
         inline
         items={[
-          { label: t('queues.waiting'), value: f.short(status?.ready_messages) },
+          { label: t('queues.backlog'), value: f.short(status?.available_messages) },
+          { label: t('groups.ready'), value: f.short(status?.ready_messages) },
           { label: t('groups.inflight'), value: f.short(status?.in_flight_messages) },
           { label: t('queues.delayed'), value: f.short(status?.delayed_messages) },
           { label: t('groups.oldest'), value: f.duration(status?.oldest) },
@@ -99,7 +100,7 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
       </div>
       {(group.target || group.filter) && <Routing queue={queue} group={group} />}
       {!group.target && <Consumers queue={queue.id} group={group.id} />}
-      <div><Charts queue={queue} health={health} group={group.id} forwards={Boolean(group.target)} /></div>
+      <div><Charts queue={queue} health={health} group={group.id} /></div>
       {can('inspect') && <InFlight queue={queue.id} group={group.id} />}
     </SpaceBetween>
   );

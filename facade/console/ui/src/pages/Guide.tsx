@@ -1,13 +1,12 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json } from '../api/http';
-import { ackRequest, consume, consumeRequest, outgoing, settle, store } from '../api/messages';
+import { ackRequest, consume, outgoing, settle, store } from '../api/messages';
 import { useProject } from '../app/session';
 import { useT } from '../i18n';
-import { awsCLI } from '../lib/awscode';
-import { curl, type Request } from '../lib/code';
+import { createBoto3, receiveLoop } from '../lib/awscode';
 import { suggest } from '../lib/names';
-import { Alert, Button, Container, Header, SegmentedControl, SpaceBetween, StatusIndicator } from '../plain';
+import { Alert, Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
 import { Code, Environment } from '../parts/code';
 import { Failure } from '../parts/states';
 import { To } from '../parts/text';
@@ -21,7 +20,6 @@ export default function Guide({ onBegin, onClose }: { onBegin: () => void; onClo
   const project = useProject();
   const client = useQueryClient();
   const [name] = useState(() => suggest('first'));
-  const [sqs, setSQS] = useState(false);
   const [queue, setQueue] = useState('');
   const [group, setGroup] = useState('');
   const [done, setDone] = useState(0);
@@ -30,32 +28,21 @@ export default function Guide({ onBegin, onClose }: { onBegin: () => void; onClo
   const [nothing, setNothing] = useState(false);
   const [body, setBody] = useState('');
 
-  const requests: Request[] = [
-    { method: 'POST', path: sqs ? '/sqs-queues' : '/queues', body: JSON.stringify({ name }) },
-    outgoing(queue || 'QUEUE_ID', [{ body: sqs ? JSON.stringify(greeting) : greeting, tags: [] }]),
-    consumeRequest(queue || 'QUEUE_ID', { group: group || 'GROUP_ID', dead: false, most: 1, wait: 3, ackWait: 30 }),
-  ];
-  const commands = [
-    awsCLI(location.origin, 'sqs create-queue', { 'queue-name': name }),
-    awsCLI(location.origin, 'sqs send-message', { 'queue-url': name, 'message-body': greeting }),
-    awsCLI(location.origin, 'sqs receive-message', { 'queue-url': name }),
-  ];
+  const snippets = [createBoto3(location.origin, name), `sqs.send_message(QueueUrl=url, MessageBody='${greeting}')`, receiveLoop];
   const acts = [
     async () => {
       let id = queue;
       if (!id) {
         onBegin();
-        id = (await json<{ id: string }>(project, requests[0]!)).id;
+        id = (await json<{ id: string }>(project, { method: 'POST', path: '/sqs-queues', body: JSON.stringify({ name }) })).id;
         setQueue(id);
       }
-      // An SQS queue is created with its group.
-      const path = `/queues/${id}/groups`;
-      const made = await json<{ groups: { id: string }[] }>(project, sqs ? { method: 'GET', path } : { method: 'POST', path, body: '{"groups": [{"name": "readers"}]}' });
+      const made = await json<{ groups: { id: string }[] }>(project, { method: 'GET', path: `/queues/${id}/groups` });
       setGroup(made.groups[0]!.id);
       return true;
     },
     async () => {
-      await store(project, requests[1]!, crypto.randomUUID());
+      await store(project, outgoing(queue, [{ body: JSON.stringify(greeting), tags: [] }]), crypto.randomUUID());
       return true;
     },
     async () => {
@@ -65,7 +52,7 @@ export default function Guide({ onBegin, onClose }: { onBegin: () => void; onClo
         return false;
       }
       await settle(project, ackRequest(queue, group, false, [taken.handler], 'success'));
-      setBody(sqs ? (JSON.parse(taken.body) as string) : taken.body);
+      setBody(JSON.parse(taken.body) as string);
       return true;
     },
   ];
@@ -83,7 +70,6 @@ export default function Guide({ onBegin, onClose }: { onBegin: () => void; onClo
   };
   return (
     <Container header={<Header variant="h2" description={t('guide.lead')} actions={<Button variant="icon" iconName="close" ariaLabel={t('action.close')} onClick={onClose} />}>{t('guide.title')}</Header>}>
-      {!queue && !busy && <div className="range"><SegmentedControl label={t('create.api')} selectedId={sqs ? 'SQS' : 'REST'} options={['REST', 'SQS'].map((id) => ({ id, text: id }))} onChange={(e) => setSQS(e.detail.selectedId === 'SQS')} /></div>}
       <ol className="guide">
         {steps.map((s, i) => (
           <li key={s} aria-current={i === done ? 'step' : undefined}>
@@ -93,7 +79,7 @@ export default function Guide({ onBegin, onClose }: { onBegin: () => void; onClo
                 <Button variant={i === done ? 'primary' : 'normal'} disabled={i !== done} loading={busy && i === done} onClick={() => void run(i)}>{t(`guide.${s}button`)}</Button>
               )}
             </div>
-            {i === done && <Code text={sqs ? commands[i]! : curl(requests[i]!)} what={sqs ? 'AWS CLI' : 'curl'} />}
+            {i === done && <Code text={snippets[i]!} what="boto3" />}
             {i === done && <details className="fold"><summary>{t('code.setup')}</summary><Environment /></details>}
             {i === done && error !== null && <Failure error={error} />}
             {i === done && nothing && <Alert type="info">{t('guide.nothing')}</Alert>}

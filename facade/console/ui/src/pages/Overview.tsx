@@ -74,7 +74,7 @@ export default function Overview() {
       )}
       <Tiles
         items={[
-          { label: t('queues.waiting'), value: f.short(sum(({ groups: [worst] }) => (worst?.dead_letter_queue ? 0 : worst?.ready_messages))) },
+          { label: t('queues.backlog'), value: f.short(sum(({ groups: [worst] }) => (worst?.dead_letter_queue ? 0 : worst?.available_messages))) },
           { label: t('queues.inflight'), value: f.short(sum((r) => r.groups[0]?.in_flight_messages)) },
           { label: t('queues.delayed'), value: f.short(sum((r) => r.delayed)) },
           { label: t('queues.dead'), value: f.short(all.some((r) => r.dead === null) ? null : sum((r) => r.dead)) },

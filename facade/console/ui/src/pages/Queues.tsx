@@ -20,7 +20,7 @@ import { useNarrow, usePreferences } from '../app/preferences';
 import { useWho } from '../app/session';
 import { sentence, useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
-import { curl } from '../lib/code';
+import { createBoto3 } from '../lib/awscode';
 import { download } from '../lib/export';
 import { messageId } from '../lib/names';
 import { isTopic, kinds } from '../lib/queuekind';
@@ -28,7 +28,6 @@ import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Code, Environment } from '../parts/code';
 import { HealthMark } from '../parts/health';
-import { SavedMenu } from '../parts/saved';
 import { Hour } from '../parts/spark';
 import { Empty, Failure } from '../parts/states';
 import { Num, Time, To } from '../parts/text';
@@ -105,7 +104,7 @@ export default function Queues() {
   useEffect(() => {
     if (address !== written.current && pending.current.delete(address)) return;
     pending.current.clear();
-    if (address !== written.current) setText(address); // by Back, or a saved filter
+    if (address !== written.current) setText(address); // by Back
     written.current = address;
   }, [address]);
   useEffect(() => {
@@ -153,7 +152,7 @@ export default function Queues() {
     ),
     state: (r) => <HealthMark health={r.health} alarms={[...new Set(r.alarms.map((a) => a.name))]} />,
     messages: (r) => <Num of={r.queue.produced_messages}>{f.count(r.queue.produced_messages)}</Num>,
-    waiting: (r) => <span className="with-hour"><Num of={r.groups[0]?.ready_messages}>{f.count(r.groups[0]?.ready_messages)}</Num><Hour queue={r.queue.id} /></span>,
+    backlog: (r) => <span className="with-hour"><Num of={r.groups[0]?.available_messages}>{f.count(r.groups[0]?.available_messages)}</Num><Hour queue={r.queue.id} /></span>,
     inflight: (r) => <Num of={r.groups[0]?.in_flight_messages}>{f.count(r.groups[0]?.in_flight_messages)}</Num>,
     oldest: (r) => <Num of={r.groups[0]?.oldest}>{f.duration(r.groups[0]?.oldest)}</Num>,
     sent: (r) => <Num of={r.sent}>{f.short(r.sent)}</Num>,
@@ -184,7 +183,7 @@ export default function Queues() {
   ) : (
     <Empty title={t('queues.none')} text={t('queues.nonetext')}>
       <div className="left">
-        <Code what="curl" text={curl({ method: 'POST', path: '/queues', body: '{"name": "orders"}' })} />
+        <Code what="boto3" text={createBoto3(location.origin, 'orders')} />
         <details className="fold"><summary>{t('code.setup')}</summary><Environment /></details>
       </div>
       {can('manage') && <Button variant="primary" onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>}
@@ -221,7 +220,6 @@ export default function Queues() {
         onText={setText}
       />
       {narrow && <SortBy by={by} onChange={set} />}
-      <SavedMenu kind="queues" label={t('saved.filters')} value={params.size > 0 ? params.toString() : undefined} onUse={(s) => setParams(s, { replace: true })} />
       <div className="causes" role="group" aria-label={t('queues.quick')}>
         {quick.map(({ word, n }) => (
           <button key={word} type="button" aria-pressed={text === word} onClick={() => setText(text === word ? '' : word)}>{word} {f.count(n)}</button>
@@ -280,7 +278,7 @@ export default function Queues() {
             header: (r) => <To path={`/queues/${r.queue.id}`}>{r.queue.name}</To>,
             sections: [
               { id: 'state', content: (r) => <>{cells.state(r)} <span className="kind">{cells.type(r)}</span></> },
-              ...(['waiting', 'delayed', 'oldest', 'dead'] as const).map((c) => ({ id: c, header: t(`queues.${c}`), content: cells[c], width: 50 })),
+              ...(['backlog', 'delayed', 'oldest', 'dead'] as const).map((c) => ({ id: c, header: t(`queues.${c}`), content: cells[c], width: 50 })),
             ],
           }}
         />

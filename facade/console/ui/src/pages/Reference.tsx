@@ -16,15 +16,6 @@ import { Code } from '../parts/code';
 import { Failure, Skeleton } from '../parts/states';
 import { Call } from './Call';
 
-const sdk = `client := dms.NewDmsClient(dms.DmsClientBuilder().
-	WithEndpoint(os.Getenv("DMS_ENDPOINT")).
-	WithCredential(basic.NewCredentialsBuilder().
-		WithAk(os.Getenv("DMS_ACCESS_KEY")).
-		WithSk(os.Getenv("DMS_SECRET_KEY")).
-		WithProjectId(os.Getenv("DMS_PROJECT_ID")).
-		Build()).
-	Build())`;
-
 export default function Reference() {
   const t = useT();
   const start = `${environment(location.origin, useProject())}\n${curl({ method: 'GET', path: '/queues' })}`;
@@ -46,10 +37,7 @@ export default function Reference() {
   return (
     <SpaceBetween size="l">
       <PageHeader title={t('nav.api')} description={t('api.lead')} actions={<Link href="/openapi.yaml" target="_blank" external externalIconAriaLabel="↗">{t('api.document')}</Link>} />
-      <div className="two">
-        <Container fitHeight footer={<>{t('api.tutorial')} <code>deploy/docs/tutorial</code></>} header={<Header variant="h2" description={t('api.starttext')}>{t('api.start')}</Header>}><Code text={start} what="curl" /></Container>
-        <Container fitHeight header={<Header variant="h2" description="github.com/huaweicloud/huaweicloud-sdk-go-v3@v0.1.30">{t('api.sdk')}</Header>}><Code text={sdk} what="Go" /></Container>
-      </div>
+      <Container footer={<>{t('api.tutorial')} <code>deploy/docs/tutorial</code></>} header={<Header variant="h2" description={t('api.starttext')}>{t('api.start')}</Header>}><Code text={start} what="curl" /></Container>
       <Container header={<Header variant="h2" counter={list.length > 0 ? `(${shown.length})` : ''}>{t('api.operations')}</Header>}>
         {document.error && <Failure error={document.error} retry={() => void document.refetch()} />}
         {document.isPending && <Skeleton lines={8} />}

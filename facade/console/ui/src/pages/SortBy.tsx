@@ -2,7 +2,7 @@ import { useT } from '../i18n';
 import type { Column } from './queues';
 
 // Where most is, or what is oldest or newest, comes first; only names go from A to Z.
-const orders: Column[] = ['name', 'waiting', 'oldest', 'dead', 'created'];
+const orders: Column[] = ['name', 'backlog', 'oldest', 'dead', 'created'];
 
 interface Props {
   by: Column | null;

@@ -16,7 +16,7 @@ export default function Top({ rows }: { rows: Row[] }) {
   const f = useFormat();
   const live = useLive();
   const project = useProject();
-  const { span, picker, zoom } = useRange();
+  const { span, picker, zoom } = useRange(rows.reduce((first, r) => Math.min(first, r.queue.created), Infinity));
   const found = useQuery({ ...showRange(project, { metrics: ['available_messages'], ...span }), refetchInterval: renewal(span, live) });
   const top = JSON.stringify([...rows].sort((a, b) => (b.groups[0]?.available_messages ?? -1) - (a.groups[0]?.available_messages ?? -1)).slice(0, 5).map((r) => [r.queue.id, r.queue.name]));
   const lines = useMemo(() => {

@@ -8,7 +8,7 @@ const unknown = summarize(undefined, false, 0);
 
 test('what is not known sorts below zero', () => {
   const list = rows([queue('b'), queue('a'), queue('c')], summarize({ queues: [], groups: [{ queue_id: 'id-c', state: 'healthy', ready_messages: 0 }] } as unknown as HealthReport, true, 0));
-  expect(sorted(list, 'waiting', true).map((r) => r.queue.name)).toEqual(['c', 'b', 'a']);
+  expect(sorted(list, 'backlog', true).map((r) => r.queue.name)).toEqual(['c', 'b', 'a']);
   expect(sorted(list, 'name', false).map((r) => r.queue.name)).toEqual(['a', 'b', 'c']);
 });
 

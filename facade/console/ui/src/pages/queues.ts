@@ -29,9 +29,9 @@ export function rows(queues: Queue[], healthOf: (queue: Queue) => QueueHealth, l
   return [...all.values()];
 }
 
-export const columns = ['name', 'state', 'messages', 'waiting', 'inflight', 'delayed', 'oldest', 'sent', 'settled', 'dead', 'type', 'groups', 'stored', 'created', 'description', 'id'] as const;
+export const columns = ['name', 'state', 'messages', 'backlog', 'inflight', 'delayed', 'oldest', 'sent', 'settled', 'dead', 'type', 'groups', 'stored', 'created', 'description', 'id'] as const;
 export type Column = (typeof columns)[number];
-export const usual: Column[] = ['name', 'state', 'waiting', 'delayed', 'oldest', 'sent', 'settled', 'dead'];
+export const usual: Column[] = ['name', 'state', 'backlog', 'delayed', 'oldest', 'sent', 'settled', 'dead'];
 
 /** A firing alarm ranks a queue just below those with a problem of their own. */
 const rank = (r: Row) => (r.alarms.length > 0 && !needsAttention(r.health) ? severity.unknown - 0.5 : severity[r.health === 'idle' ? 'healthy' : r.health]);
@@ -43,7 +43,7 @@ export function value(r: Row, c: Column): string | number {
     case 'name': return r.queue.name.toLowerCase();
     case 'state': return rank(r);
     case 'messages': return r.queue.produced_messages;
-    case 'waiting': return n(r.groups[0]?.ready_messages);
+    case 'backlog': return n(r.groups[0]?.available_messages);
     case 'inflight': return n(r.groups[0]?.in_flight_messages);
     case 'delayed': return n(r.delayed);
     case 'oldest': return n(r.groups[0]?.oldest);
@@ -70,7 +70,7 @@ export function sorted(list: Row[], by: Column, down: boolean): Row[] {
 
 /** troubleFirst is the usual order: what is wrong, then where most waits, then busy queues, then by name. */
 export function troubleFirst(list: Row[]): Row[] {
-  return [...list].sort((a, b) => rank(a) - rank(b) || (b.groups[0]?.ready_messages ?? 0) - (a.groups[0]?.ready_messages ?? 0) || Number(Boolean(b.sent)) - Number(Boolean(a.sent)) || (a.queue.name.toLowerCase() < b.queue.name.toLowerCase() ? -1 : 1));
+  return [...list].sort((a, b) => rank(a) - rank(b) || (b.groups[0]?.available_messages ?? 0) - (a.groups[0]?.available_messages ?? 0) || Number(Boolean(b.sent)) - Number(Boolean(a.sent)) || (a.queue.name.toLowerCase() < b.queue.name.toLowerCase() ? -1 : 1));
 }
 
 const mostTags = 6;

@@ -41,7 +41,7 @@ export function Action({ record: r }: { record: AuditRecord }) {
     const key = actionKey(r.action);
     // "Messages purged" would be false for a dry run, and perhaps for a failed call.
     if (r.dry_run) return <><span className="kind">{t('audit.dryrun')}</span> <span className="cell">{r.action}</span></>;
-    return known(key) && (r.status ?? 0) < 400 ? <>{t(key)} <div className="cell muted">{r.action}</div></> : <span className="cell">{r.action}</span>;
+    return known(key) && (r.status ?? 0) < 400 ? <span title={r.action}>{t(key)}</span> : <span className="cell">{r.action}</span>;
   }
   const counts = r.counts ?? [];
   return (

@@ -5,13 +5,11 @@ import { useFormat } from '../app/words';
 import { useLocale, useT } from '../i18n';
 import { csv, download } from '../lib/export';
 import { tick } from '../lib/format';
-import { Button, Container, Header, SpaceBetween } from '../plain';
+import { Container, Header, Icon, Menu } from '../plain';
 
 export interface Line {
   name: string;
   values: (number | null)[];
-  /** What is said where it differs from what is drawn. */
-  said?: (number | null)[];
   /** What is known of the present, which is newer than the last of the values. */
   now?: number | null | undefined;
   color?: 1 | 2 | 3 | 4;
@@ -35,8 +33,6 @@ interface Props {
   height?: number;
   /** What the ticks of the axis may be apart: whole numbers, powers of two for bytes, times that people use, or anything. */
   unit?: 'whole' | 'bytes' | 'seconds';
-  /** Said where nothing is to be drawn. */
-  note?: string | undefined;
   /** Shows the part between two times, in milliseconds since 1970. */
   onZoom?: (from: number, to: number) => void;
   /** Begins an alarm on what is drawn. */
@@ -60,7 +56,7 @@ const alone: uPlot.Series.Points.Filter = (u, series) => {
 const dashes = (l: Line) => (l.dash ? [6, 4] : undefined);
 
 /** TimeChart shows what something was over time, as lines or as a table, for eyes, keys and ears. */
-export function TimeChart({ title, times, lines, rules = [], write, loading, height = 220, unit, note, onZoom, onAlarm }: Props) {
+export function TimeChart({ title, times, lines, rules = [], write, loading, height = 220, unit, onZoom, onAlarm }: Props) {
   const t = useT();
   const { clock, moment } = useFormat();
   const locale = useLocale();
@@ -149,11 +145,10 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, hei
     move(step);
   };
 
-  const said = (l: Line) => l.said ?? l.values;
-  const newest = (l: Line) => l.now ?? said(l).findLast((v) => v !== null) ?? null;
+  const newest = (l: Line) => l.now ?? l.values.findLast((v) => v !== null) ?? null;
   const summary = t('chart.summary', {
     title,
-    series: lines.map((l) => t('chart.now', { name: l.name, now: write(newest(l)), max: write(said(l).reduce<number | null>((m, v) => (v === null ? m : Math.max(m ?? v, v)), null)) })).join('; '),
+    series: lines.map((l) => t('chart.now', { name: l.name, now: write(newest(l)), max: write(l.values.reduce<number | null>((m, v) => (v === null ? m : Math.max(m ?? v, v)), null)) })).join('; '),
   });
   const name = title.toLowerCase().replace(/\W+/g, '-');
   const save = () => download(name + '.csv', 'text/csv', csv([t('chart.time'), ...lines.map((l) => l.name)], times.map((x, i) => [new Date(x).toISOString(), ...lines.map((l) => l.values[i] ?? '')])));
@@ -185,34 +180,22 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, hei
     whole.toBlob((blob) => blob && download(name + '.png', 'image/png', blob));
   };
 
+  const items = [
+    ...(onAlarm ? [{ id: 'alarm', text: t('chart.onthis'), run: onAlarm }] : []),
+    { id: 'table', text: t(table ? 'chart.chart' : 'chart.table'), run: () => setTable(!table) },
+    { id: 'csv', text: t('chart.export'), run: save },
+    ...(table ? [] : [{ id: 'image', text: t('chart.image'), run: picture }]),
+  ];
+  const menu = <Menu label={t('alarms.actionsof', { name: title })} button={<Icon name="ellipsis" />} buttonClass="button button-icon" groups={[{ items }]} />;
   return (
-    <Container
-      fitHeight
-      header={
-        <Header
-          variant="h2"
-          actions={
-            known && (
-              <SpaceBetween direction="horizontal" size="xxs">
-                {onAlarm && <Button variant="icon" iconName="notification" ariaLabel={`${t('chart.onthis')}: ${title}`} onClick={onAlarm} />}
-                {!table && <Button variant="icon" iconName="file" ariaLabel={`${t('chart.image')}: ${title}`} onClick={picture} />}
-                <Button variant="icon" iconName="download" ariaLabel={`${t('chart.export')}: ${title}`} onClick={save} />
-                <Button variant="icon" iconName={table ? 'view-full' : 'list-view'} ariaLabel={`${t(table ? 'chart.chart' : 'chart.table')}: ${title}`} onClick={() => setTable(!table)} />
-              </SpaceBetween>
-            )
-          }
-        >
-          {title}
-        </Header>
-      }
-    >
-      {!known && <div className="chart-empty" role="status">{loading ? t('state.loading') + '…' : (note ?? t('chart.empty'))}</div>}
+    <Container fitHeight header={<Header variant="h2" actions={known && menu}>{title}</Header>}>
+      {!known && <div className="chart-empty" role="status">{loading ? t('state.loading') + '…' : t('chart.empty')}</div>}
       {known && (
         <ul className="legend">
           {lines.map((l, i) => (
             <li key={i}>
               <svg width="18" height="6" aria-hidden="true"><line x1="0" y1="3" x2="18" y2="3" stroke={`var(--s${l.color ?? i + 1})`} strokeWidth="3" strokeDasharray={l.dash ? '5 3' : undefined} /></svg>
-              {l.name} <b>{write(at === null ? newest(l) : said(l)[at])}</b>
+              {l.name} <b>{write(at === null ? newest(l) : l.values[at])}</b>
             </li>
           ))}
           {rules.map((r) => (
@@ -227,7 +210,7 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, hei
       {known && !table && (
         <>
           <div ref={place} className="chart" role="img" aria-label={summary} tabIndex={0} onKeyDown={keys} onBlur={() => setAt(null)} />
-          <span className="quiet" role="status">{at !== null && document.activeElement === place.current && times[at] !== undefined ? `${moment(times[at])}: ${lines.map((l) => `${l.name} ${write(said(l)[at])}`).join(', ')}` : ''}</span>
+          <span className="quiet" role="status">{at !== null && document.activeElement === place.current && times[at] !== undefined ? `${moment(times[at])}: ${lines.map((l) => `${l.name} ${write(l.values[at])}`).join(', ')}` : ''}</span>
         </>
       )}
       {known && table && (
@@ -237,8 +220,8 @@ export function TimeChart({ title, times, lines, rules = [], write, loading, hei
               <tr><th scope="col">{t('chart.time')}</th>{lines.map((l) => <th scope="col" key={l.name}>{l.name}</th>)}</tr>
             </thead>
             <tbody>
-              {times.map((x, i) => ({ x, i })).reverse().filter(({ i }) => lines.some((l) => said(l)[i] !== null)).map(({ x, i }) => (
-                <tr key={x}><th scope="row">{moment(x)}</th>{lines.map((l) => <td key={l.name}>{write(said(l)[i])}</td>)}</tr>
+              {times.map((x, i) => ({ x, i })).reverse().filter(({ i }) => lines.some((l) => l.values[i] !== null)).map(({ x, i }) => (
+                <tr key={x}><th scope="row">{moment(x)}</th>{lines.map((l) => <td key={l.name}>{write(l.values[i])}</td>)}</tr>
               ))}
             </tbody>
           </table>

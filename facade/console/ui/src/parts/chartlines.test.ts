@@ -22,5 +22,5 @@ test('a queue without groups shows what is sent', () => {
 
 test('filtered messages are not drawn as delivered', () => {
   const m = metrics(['outcome_acknowledged', 'a', [0, 0]], ['outcome_filtered', 'a', [0, 5]]);
-  expect(drawn(outcomeLines(t, m, true))).toEqual({ 'Filtered out': [null, 0.5] });
+  expect(drawn(outcomeLines(t, m))).toEqual({ 'Filtered out': [null, 0.5] });
 });

@@ -37,7 +37,7 @@ export function flowLines(t: T, m: Metrics | undefined, queue: Metrics | undefin
 }
 
 const outcomes: (Style & { metric: string; label: Key })[] = [
-  { metric: 'outcome_acknowledged', label: 'outcome.acknowledged', color: 3 },
+  { metric: 'outcome_acknowledged', label: 'outcome.delivered', color: 3 },
   { metric: 'outcome_filtered', label: 'outcome.filtered', color: 2 },
   { metric: 'outcome_dead_lettered', label: 'outcome.dead_lettered', color: 4 },
   { metric: 'outcome_discarded', label: 'outcome.discarded', color: 1 },
@@ -49,8 +49,8 @@ const outcomes: (Style & { metric: string; label: Key })[] = [
 export const outcomeMetrics = outcomes.map((o) => o.metric);
 
 /** outcomeLines returns the rates of one group's outcomes and failed attempts, except those that are zero throughout. */
-export function outcomeLines(t: T, m: Metrics | undefined, forwards: boolean): Line[] {
+export function outcomeLines(t: T, m: Metrics | undefined): Line[] {
   return outcomes
-    .map(({ metric, label, ...style }) => ({ name: t(forwards && label === 'outcome.acknowledged' ? 'outcome.delivered' : label), values: total(m, metric, false, growth), ...style }))
+    .map(({ metric, label, ...style }) => ({ name: t(label), values: total(m, metric, false, growth), ...style }))
     .filter((line) => line.values.some(Boolean));
 }

@@ -1,6 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
-import { neverDrained } from '../api/figures';
 import type { GroupHealth, QueueHealth } from '../api/health';
 import { listAlarms, showRange } from '../api/queries';
 import { times, total, type Values } from '../api/series';
@@ -17,9 +16,6 @@ import { Failure } from './states';
 
 const AlarmForm = lazy(async () => ({ default: (await import('./alarmform')).AlarmForm }));
 
-/** Longer times to drain are not drawn. Most are averages with "not draining", and would flatten the rest of the chart. */
-const longestDrain = 86_400;
-
 function alarmRules(alarms: Alarm[] | undefined, metric: string, queue: string, name: (a: Alarm) => string, group?: string): Rule[] {
   return (alarms ?? [])
     .filter((a) => a.enabled && a.metric === metric && (a.queue_id === null || a.queue_id === queue) && (a.group_id === null || !group || a.group_id === group))
@@ -30,23 +26,21 @@ interface Props {
   queue: Queue;
   health: QueueHealth;
   group?: string;
-  /** The only group in the charts has a target. */
-  forwards: boolean;
 }
 
 /** Charts are those of a queue, or of one of its groups. */
-export function Charts({ queue, health, group, forwards }: Props) {
+export function Charts({ queue, health, group }: Props) {
   const t = useT();
   const f = useFormat();
   const { can, project } = useWho();
   const live = useLive();
-  const { span, picker, zoom } = useRange();
+  const { span, picker, zoom } = useRange(queue.created);
   const [alarm, setAlarm] = useState('');
   const where = { queue: queue.id, ...span, ...(group ? { group } : {}) };
   const again = { refetchInterval: renewal(span, live) };
   const shown = health.groups.filter((x) => !group || x.id === group);
   const single = group !== undefined || queue.group_count === 1;
-  const groups = useQuery({ ...showRange(project.id, { ...where, metrics: ['available_messages', 'in_flight_messages', 'oldest_message_age', 'time_to_drain', 'dead_avail_messages', 'in_per_minute', 'out_per_minute'] }), ...again });
+  const groups = useQuery({ ...showRange(project.id, { ...where, metrics: ['available_messages', 'in_flight_messages', 'oldest_message_age', 'dead_avail_messages', 'in_per_minute', 'out_per_minute'] }), ...again });
   const outcomes = useQuery({ ...showRange(project.id, { ...where, metrics: outcomeMetrics }), ...again, enabled: single });
   const own = useQuery({ ...showRange(project.id, { queue: queue.id, ...span, metrics: ['produced_messages', 'stored_bytes'] }), ...again });
   const alarms = useQuery(listAlarms(project.id));
@@ -59,7 +53,6 @@ export function Charts({ queue, health, group, forwards }: Props) {
       waiting: total(g, 'available_messages', true),
       flying: total(g, 'in_flight_messages', true),
       oldest: total(g, 'oldest_message_age', true),
-      drain: total(g, 'time_to_drain', true),
       dead: total(g, 'dead_avail_messages'),
       stored: total(q, 'stored_bytes'),
     }),
@@ -69,8 +62,6 @@ export function Charts({ queue, health, group, forwards }: Props) {
   const rules = (metric: string) => alarmRules(alarms.data?.alarms, metric, queue.id, name, group);
   const at = times(g).length > 0 ? times(g) : times(q);
   const fit = (v: Values) => (v.length === at.length ? v : at.map((_, i) => v[i] ?? null));
-  const drain = fit(lines.drain);
-  const growing = drain.some((v) => v !== null && v >= longestDrain);
   const retention = queue.reservation * 60;
   const common = { times: at, loading: groups.isPending, onZoom: zoom };
   const on = (metric: string) => (can('manage') ? { onAlarm: () => setAlarm(metric) } : {});
@@ -82,18 +73,17 @@ export function Charts({ queue, health, group, forwards }: Props) {
   const backlog: Line[] = single || charted.length === 0
     ? [{ name: t('chart.waiting'), values: lines.waiting, now: now((x) => x.available_messages), fill: true }, { name: t('chart.inflight'), values: lines.flying, now: now((x) => x.in_flight_messages), dash: true }]
     : backlogLines(g, charted);
-  const results = single ? outcomeLines(t, outcomes.data, forwards) : [];
+  const results = single ? outcomeLines(t, outcomes.data) : [];
   if (groups.error && !g) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   return (
     <>
       {picker}
       <div className="charts">
-        <TimeChart {...common} {...on('available_messages')} title={t('chart.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={fitted(backlog)} />
+        <TimeChart {...common} {...on('available_messages')} title={t('queues.backlog')} unit="whole" write={f.short} rules={rules('available_messages')} lines={fitted(backlog)} />
         <TimeChart {...common} title={t('chart.flow')} write={f.short} lines={fitted(flowLines(t, g, q, single ? undefined : charted))} />
         {results.length > 0 && <TimeChart {...common} title={t('chart.outcomes')} write={f.short} lines={fitted(results)} />}
         <TimeChart {...common} {...on('oldest_message_age')} title={t('chart.age')} unit="seconds" write={f.duration} rules={[...rules('oldest_message_age'), ...(lines.oldest.some((v) => v !== null && v > retention * 0.4) ? [{ name: t('chart.retention'), at: retention }] : [])]} lines={[{ name: t('chart.oldest'), values: fit(lines.oldest), now: now((x) => x.oldest ?? 0), fill: true }]} />
         {(lines.dead.some(Boolean) || current.some((x) => x.dead_letters > 0)) && <TimeChart {...common} {...on('dead_avail_messages')} title={t('chart.dead')} unit="whole" write={f.short} rules={rules('dead_avail_messages')} lines={[{ name: t('chart.dead'), values: fit(lines.dead), now: current.length > 0 ? current.reduce((n, x) => n + x.dead_letters, 0) : undefined, color: 4, fill: true }]} />}
-        {drain.some(Boolean) && <TimeChart {...common} {...on('time_to_drain')} title={t('chart.drain')} unit="seconds" note={growing ? t('groups.growing') : undefined} write={(v) => ((v ?? 0) >= neverDrained ? t('groups.growing') : (v ?? 0) >= longestDrain ? `> ${f.duration(longestDrain)}` : f.duration(v))} lines={[{ name: t('chart.drain'), values: drain.map((v) => (v !== null && v >= longestDrain ? null : v)), said: drain, color: 3 }]} />}
         {!group && <TimeChart {...common} {...on('stored_bytes')} title={t('chart.stored')} unit="bytes" write={f.bytes} lines={[{ name: t('chart.stored'), values: fit(lines.stored), color: 2, fill: true }]} />}
       </div>
       {alarm && (

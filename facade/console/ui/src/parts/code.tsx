@@ -29,8 +29,6 @@ export function Environment({ project, credential }: { project?: string; credent
 
 export interface CodeProps {
   request: Request;
-  /** HCL, where there is a resource for it. */
-  terraform?: string | undefined;
 }
 
 /** AsCode is a button that shows an action as code. */

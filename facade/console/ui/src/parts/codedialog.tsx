@@ -6,13 +6,13 @@ import type { CodeProps } from './code';
 import { CodeTabs } from './codetabs';
 
 /** CodeDialog shows a request as code. */
-export default function CodeDialog({ request, terraform, onClose }: CodeProps & { onClose: () => void }) {
+export default function CodeDialog({ request, onClose }: CodeProps & { onClose: () => void }) {
   const t = useT();
   return (
     <Modal visible header={t('code.title')} size="large" closeAriaLabel={t('action.close')} onDismiss={onClose}>
       <SpaceBetween size="s">
         <Box color="text-body-secondary">{t('code.lead')}</Box>
-        <CodeTabs request={request} terraform={terraform} />
+        <CodeTabs request={request} />
       </SpaceBetween>
     </Modal>
   );

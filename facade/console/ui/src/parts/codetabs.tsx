@@ -16,13 +16,12 @@ export function SnippetTabs({ snippets }: { snippets: Snippet[] }) {
 }
 
 /** CodeTabs shows a request in all the languages there are. */
-export function CodeTabs({ request, terraform }: CodeProps) {
+export function CodeTabs({ request }: CodeProps) {
   const snippets = [
     { label: 'curl', text: curl(request) },
     { label: 'HTTPie', text: httpie(request) },
     { label: 'Go', text: go(request) },
     { label: 'Python', text: python(request) },
-    ...(terraform === undefined ? [] : [{ label: 'Terraform', text: terraform }]),
   ];
   return <SnippetTabs snippets={snippets} />;
 }

@@ -1,6 +1,7 @@
 import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
 import type { GroupHistory, Queue } from '../api/types';
 import { useT } from '../i18n';
+import { outcomeWord, type Outcome } from '../lib/outcomes';
 import { isTopic } from '../lib/queuekind';
 import { useGroupNames } from './groupname';
 import { SettleActions } from './settle';
@@ -8,31 +9,27 @@ import { Table } from './table';
 import { Time, To, Visible } from './text';
 
 type State = NonNullable<GroupHistory['state']>;
-type Outcome = NonNullable<GroupHistory['outcome']>;
 
-const stateIcons: Record<State, StatusIndicatorProps.Type> = { waiting: 'pending', in_flight: 'in-progress', delivered: 'in-progress', acked: 'stopped', skipped: 'stopped', dead: 'error', not_selected: 'stopped' };
-
-const outcomeIcons: Record<Outcome, StatusIndicatorProps.Type> = {
-  pending: 'pending', acknowledged: 'success', delivered: 'success', dead_lettered: 'error', discarded: 'error', expired: 'error',
-  filtered: 'stopped', skipped: 'stopped', settled: 'info', unknown: 'info',
+const outcomeIcons: Record<ReturnType<typeof outcomeWord>, StatusIndicatorProps.Type> = {
+  delivered: 'success', filtered: 'stopped', dead_lettered: 'error', discarded: 'error', skipped: 'stopped', expired: 'error', unknown: 'info',
 };
 
-/** MessageState shows the state of an unsettled message. It cannot tell how a settled one ended. */
-export function MessageState({ state }: { state: State }) {
+/** The state "acked" does not tell how a message ended. */
+const outcomeOf: Partial<Record<State, Outcome>> = { not_selected: 'filtered', dead: 'dead_lettered', skipped: 'skipped', acked: 'unknown' };
+
+/** MessageState shows a message's outcome in a group or, while it is in the backlog, whether it is ready or in flight. */
+export function MessageState({ state, outcome }: Pick<GroupHistory, 'state' | 'outcome'>) {
   const t = useT();
-  return <StatusIndicator type={stateIcons[state]}>{t(`state.${state}`)}</StatusIndicator>;
+  const final = outcome === 'pending' ? undefined : (outcome ?? outcomeOf[state ?? 'acked']);
+  if (final) return <StatusIndicator type={outcomeIcons[outcomeWord(final)]}>{t(`outcome.${outcomeWord(final)}`)}</StatusIndicator>;
+  if (state === 'in_flight' || state === 'delivered') return <StatusIndicator type="in-progress">{t('state.in_flight')}</StatusIndicator>;
+  return <StatusIndicator type="pending">{t(state === 'waiting' ? 'state.waiting' : 'queues.backlog')}</StatusIndicator>;
 }
 
 const isUnsettled = (state?: State) => state === 'waiting' || state === 'in_flight' || state === 'delivered';
 
 /** isPending reports whether a message's history can still change by itself. */
 export const isPending = (groups: GroupHistory[] = []) => groups.some((g) => g.outcome === 'pending' || g.redriven?.outcome === 'pending');
-
-function OutcomeMark({ state, outcome }: Pick<GroupHistory, 'state' | 'outcome'>) {
-  const t = useT();
-  if (state && (!outcome || (outcome === 'pending' && isUnsettled(state)))) return <MessageState state={state} />;
-  return <StatusIndicator type={outcomeIcons[outcome ?? 'unknown']}>{t(`outcome.${outcome ?? 'unknown'}`)}</StatusIndicator>;
-}
 
 function Details({ queue, history: g }: { queue: Queue; history: GroupHistory }) {
   const t = useT();
@@ -49,7 +46,7 @@ function Details({ queue, history: g }: { queue: Queue; history: GroupHistory })
           <To path={`/messages/${copy.message_id}?queue=${copy.queue_id}`}>{t(!copy.confirmed ? 'trace.maybe' : copy === g.copy ? 'trace.copy' : 'trace.deadcopy', { queue: copy.queue_name })}</To>
         </div>
       ))}
-      {g.redriven && <div>{t('trace.redriven')} <OutcomeMark {...g.redriven} /></div>}
+      {g.redriven && <div>{t('trace.redriven')} <MessageState {...g.redriven} /></div>}
     </>
   );
 }
@@ -71,7 +68,7 @@ export function OutcomeTable({ queue, sequence, groups }: { queue: Queue; sequen
           id: 'outcome', header: t('trace.outcome'), wide: true,
           cell: (g) => (
             <div className="outcome">
-              <OutcomeMark state={g.state} outcome={g.outcome} />
+              <MessageState state={g.state} outcome={g.outcome} />
               <Details queue={queue} history={g} />
               {sequence !== undefined && isUnsettled(g.state) && <SettleActions queue={queue} group={{ id: g.id, name: name(g) }} sequence={sequence} inline />}
             </div>

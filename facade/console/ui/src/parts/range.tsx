@@ -21,12 +21,13 @@ interface Chosen {
   zoom: (from: number, to: number) => void;
 }
 
-/** useRange keeps the range in the address, so that a link shows the same. */
-export function useRange(): Chosen {
+/** useRange keeps the range in the address, so that a link shows the same. The default fits the age of what is charted. */
+export function useRange(created: number): Chosen {
   const t = useT();
   const locale = useLocale();
   const [params, setParams] = useSearchParams();
-  const id = ranges.some(([r]) => r === params.get('range')) ? params.get('range')! : '1h';
+  const [fitting] = useState(() => (Date.now() - created < 900_000 ? '15m' : '1h'));
+  const id = ranges.some(([r]) => r === params.get('range')) ? params.get('range')! : fitting;
   const seconds = ranges.find(([r]) => r === id)![1];
   const [from, to] = [params.get('from'), params.get('to')];
   const chosen = useMemo(() => readSpan(from, to), [from, to]);

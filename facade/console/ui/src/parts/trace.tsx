@@ -6,13 +6,15 @@ import { locate, locateRequest, type Location } from '../api/messages';
 import type { Queue } from '../api/types';
 import { useWho } from '../app/session';
 import { SubscriptionWording, useT } from '../i18n';
+import { attributesOf } from '../lib/content';
 import { displayName, isTopic } from '../lib/queuekind';
+import { oneLine } from '../lib/visible';
 import { useLive } from '../live/live';
 import { BodyLine } from './body';
 import { AsCode } from './code';
 import { isPending, OutcomeTable } from './outcomes';
 import { Failure, Skeleton } from './states';
-import { Time, To } from './text';
+import { Time, To, Visible } from './text';
 
 interface Props {
   queue: Queue;
@@ -40,6 +42,7 @@ function Located({ queue, id, found, cursor }: Props) {
   if (!answer.data) return answer.error ? <Failure error={answer.error} retry={() => void answer.refetch()} /> : <Skeleton />;
   const { status, sequence, due, groups, message } = answer.data;
   if (status === 'unknown') return <div className="muted linked">{t('trace.unknown', { queue: displayName(queue) })} <To path={`/messages/${id}`}>{t('find.everywhere')}</To></div>;
+  const attributes = attributesOf(message?.attributes);
   const description = (
     <span className="linked">
       {t(`trace.${status}`)}
@@ -53,6 +56,11 @@ function Located({ queue, id, found, cursor }: Props) {
       <SpaceBetween size="s">
         {answer.error && <Failure error={answer.error} retry={() => void answer.refetch()} />}
         {message && <BodyLine body={message.body} />}
+        {attributes.length > 0 && (
+          <dl className="attributes" aria-label={t('viewer.attributes')}>
+            {attributes.map((a) => <div key={a.name}><dt><Visible text={a.name} /></dt><dd><Visible text={oneLine(a.value, 200)} /></dd></div>)}
+          </dl>
+        )}
         <OutcomeTable queue={queue} sequence={status === 'stored' ? sequence : undefined} groups={groups} />
       </SpaceBetween>
     </Container>

@@ -6,12 +6,10 @@ const drawn = {
   close: 'm2.5 2.5 11 11M13.5 2.5l-11 11',
   copy: 'M5.5 5.5h9v9h-9zM3 10.5H1.5v-9h9V3',
   display: 'M1 5h6M12 5h3M1 11h2M8 11h7M12 5a2.5 2.5 0 1 1-5 0 2.5 2.5 0 0 1 5 0ZM8 11a2.5 2.5 0 1 1-5 0 2.5 2.5 0 0 1 5 0Z',
-  download: 'M8 1.5v9M4 7l4 4 4-4M2 14.5h12',
+  ellipsis: 'M8 2v2M8 7v2M8 12v2',
   error: 'M15 8A7 7 0 1 1 1 8a7 7 0 0 1 14 0ZM5.5 5.5l5 5M10.5 5.5l-5 5',
   external: 'M9 2h5v5M14 2 7.5 8.5M12 9.5V14H2V4h4.5',
-  file: 'M3 1.5h6.5L13 5v9.5H3zM9 2v3.5h3.5',
   info: 'M15 8A7 7 0 1 1 1 8a7 7 0 0 1 14 0ZM8 7v4.5M8 4v1.5',
-  'list-view': 'M6 3h9M6 8h9M6 13h9M1 3h2M1 8h2M1 13h2',
   menu: 'M1 3h14M1 8h14M1 13h14',
   notification: 'M8 1.5A4.5 4.5 0 0 0 3.5 6c0 4-2 5.5-2 5.5h13s-2-1.5-2-5.5A4.5 4.5 0 0 0 8 1.5ZM6.5 14.5h3',
   script: 'M5 4 1.5 8 5 12M11 4l3.5 4L11 12M9 3 7 13',
@@ -19,7 +17,6 @@ const drawn = {
   success: 'M15 8A7 7 0 1 1 1 8a7 7 0 0 1 14 0ZM5 8l2.2 2.2L11 6',
   unknown: 'M15 8A7 7 0 1 1 1 8a7 7 0 0 1 14 0ZM5 8h6',
   user: 'M11 4.5a3 3 0 1 1-6 0 3 3 0 0 1 6 0ZM2 15c0-3.5 2.5-5 6-5s6 1.5 6 5',
-  'view-full': 'M1.5 1.5v13h13M4.5 10l3-3.5 2.5 2 4-5',
   warning: 'M8 2 1.5 14h13zM8 6v3.5M8 11v1.2',
 } as const;
 

@@ -18,13 +18,14 @@ interface Props {
   label: string;
   button: ReactNode;
   className?: string;
+  buttonClass?: string;
   /** Stands above the groups. */
   note?: string;
   groups: MenuGroup[];
 }
 
 /** Menu opens below its button, and is used with the arrow keys as well. */
-export function Menu({ label, button, className = '', note, groups }: Props) {
+export function Menu({ label, button, className = '', buttonClass = 'bar-button', note, groups }: Props) {
   const id = useId();
   const [open, set] = useState(false);
   const root = useRef<HTMLDivElement>(null);
@@ -71,7 +72,7 @@ export function Menu({ label, button, className = '', note, groups }: Props) {
   };
   return (
     <div ref={root} className={`menu ${className}`} onKeyDown={key}>
-      <button ref={opener} type="button" className="bar-button" aria-label={label} title={label} aria-haspopup="menu" aria-expanded={open} aria-controls={open ? id : undefined} onClick={() => set(!open)}>{button}</button>
+      <button ref={opener} type="button" className={buttonClass} aria-label={label} title={label} aria-haspopup="menu" aria-expanded={open} aria-controls={open ? id : undefined} onClick={() => set(!open)}>{button}</button>
       {open && (
         <div className="menu-list">
           {note && <p>{note}</p>}

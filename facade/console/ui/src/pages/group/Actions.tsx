@@ -12,8 +12,8 @@ import { EditDelivery, usePause } from './Delivery';
 import { EditRouting } from './EditRouting';
 import { SkipBacklog } from './SkipBacklog';
 
-/** GroupActions is the menu of a group or subscription, on its page or inline in a table row. */
-export function GroupActions({ queue, group, inline }: GroupProps & { inline?: boolean }) {
+/** GroupActions is the menu of a group or subscription, on its page, inline in a table row, or for an SQS queue that has no other group. */
+export function GroupActions({ queue, group, inline, forQueue }: GroupProps & { inline?: boolean; forQueue?: boolean }) {
   const t = useT();
   const go = useNavigate();
   const { can } = useWho();
@@ -27,10 +27,14 @@ export function GroupActions({ queue, group, inline }: GroupProps & { inline?: b
     { id: 'reset', text: t('groups.reset') },
     { id: 'purge', text: `${t('groups.purge')}…` },
     { id: 'delete', text: `${t(isTopic(queue) && group.target ? 'subscriptions.delete' : 'groups.delete')}…` },
-  ];
-  const items = [...(group.target ? [] : [{ id: 'test', text: t('groups.test'), disabled: !can('consume') }]), ...changes.map((item) => ({ ...item, disabled: !can('manage') }))];
+  ].map((item) => ({ ...item, disabled: !can('manage') }));
+  const items = forQueue
+    ? [...changes.slice(0, 2), { id: 'open', text: t('remedy.consumers') }, { id: 'groups', text: t('groups.manage') }]
+    : [...(group.target ? [] : [{ id: 'test', text: t('groups.test'), disabled: !can('consume') }]), ...changes];
   const choose = (id: string) => {
     if (id === 'test') void go(`${path}?tab=test`, { state: { group: group.id } });
+    else if (id === 'open') void go(`${path}/groups/${group.id}`);
+    else if (id === 'groups') void go(`${path}?tab=groups`);
     else if (id === 'pause') void pause();
     else setOpen(id);
   };

@@ -5,10 +5,8 @@ import { useState } from 'react';
 import type { Queue } from '../../api/types';
 import { useFlash } from '../../app/flash';
 import { useT } from '../../i18n';
-import { terraform } from '../../lib/code';
 import { httpChange, httpForm, isComplete, newSecret } from '../../lib/httptarget';
 import { groupName } from '../../lib/names';
-import { isTopic } from '../../lib/queuekind';
 import { Dialog } from '../../parts/dialog';
 import { SegmentedControl } from '../../plain';
 import { useGroupRequest } from './change';
@@ -33,18 +31,17 @@ export function CreateGroups({ queue, onClose }: { queue: Queue; onClose: () => 
   const incomplete = (receiver === 'queue' && !targetQueue) || (receiver === 'url' && !isComplete(http, true));
   const groups = names.map((name) => ({ name, position: position && { to: position }, filter: filter.trim() || undefined, target }));
   const request = { method: 'POST', path: `/queues/${queue.id}/groups`, body: JSON.stringify({ groups }) } as const;
-  const hcl = filter || target || isTopic(queue) ? undefined : terraform({ name: queue.name, queue_mode: queue.queue_mode, groups: names });
   const run = async () => {
     await send(request);
     flash({ type: 'success', content: t('groups.created', { n: names.length }) });
   };
   return (
-    <Dialog title={t('groups.create')} act={t('action.create')} disabled={names.length === 0 || bad !== undefined || incomplete} code={{ request, terraform: hcl }} subject={request.body} run={run} onClose={onClose}>
+    <Dialog title={t('groups.create')} act={t('action.create')} disabled={names.length === 0 || bad !== undefined || incomplete} code={{ request }} subject={request.body} run={run} onClose={onClose}>
       <FormField label={t('groups.names')} constraintText={t('groups.nameshint')} errorText={bad ? t('groups.badname', { name: bad }) : ''} stretch>
         <Textarea value={text} rows={2} spellcheck={false} onChange={(e) => setText(e.detail.value)} placeholder={'billing\nshipping'} />
       </FormField>
       <ExpressionField queue={queue} value={filter} onChange={setFilter} />
-      <FormField label={t('target.to')}>
+      <FormField label={t('target.to')} constraintText={receiver === 'consumers' && t('groups.consumerhint')} stretch>
         <SegmentedControl label={t('target.to')} selectedId={receiver} options={receivers.map((id) => ({ id, text: t(`target.to.${id}`) }))} onChange={(e) => setReceiver(e.detail.selectedId)} />
       </FormField>
       {receiver === 'queue' && <TargetQueueField source={queue} value={targetQueue} onChange={setTargetQueue} />}

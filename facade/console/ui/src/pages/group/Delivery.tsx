@@ -7,7 +7,7 @@ import Input from '@cloudscape-design/components/input';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
-import type { DeliveryPolicy, Group } from '../../api/types';
+import type { DeliveryPolicy } from '../../api/types';
 import { useFlash } from '../../app/flash';
 import { useWho } from '../../app/session';
 import { sentence, useFormat } from '../../app/words';
@@ -41,14 +41,6 @@ function useLimits({ rate, max_in_flight: inFlight, retry }: Partial<DeliveryPol
     inFlight: inFlight && f.count(inFlight),
     retry: retry && t('delivery.between', { from: f.duration(retry.min_seconds), to: f.duration(retry.max_seconds) }),
   };
-}
-
-/** PolicySummary lists a group's limits in a table cell. */
-export function PolicySummary({ group }: { group: Group }) {
-  const t = useT();
-  const { rate, inFlight, retry } = useLimits(group.delivery);
-  const parts = [isPaused(group) && t('health.paused'), rate && `≤ ${rate}`, inFlight && t('delivery.inflightshort', { n: inFlight }), retry && t('delivery.retryshort', { range: retry })].filter(Boolean);
-  return parts.length > 0 ? parts.join(' · ') : <span className="muted">{t('delivery.nolimit')}</span>;
 }
 
 export function Delivery(props: GroupProps) {

@@ -1,4 +1,3 @@
-import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import { useQuery } from '@tanstack/react-query';
 import { peek } from '../../api/messages';
@@ -17,24 +16,20 @@ export function InFlight({ queue, group }: { queue: string; group: string }) {
   const live = useLive();
   const { project } = useWho();
   const found = useQuery({ queryKey: ['groups', project.id, queue, group, 'flight'], queryFn: ({ signal }) => peek(project.id, queue, { source: 'in_flight', group_id: group, limit: 50 }, { signal }), refetchInterval: live.every(5000) });
+  if (found.error) return <Failure error={found.error} retry={() => void found.refetch()} />;
+  if (!found.data?.messages.length) return null;
   return (
-    <Container header={<Header variant="h2">{t('group.inflight')}</Header>}>
-      {found.error ? <Failure error={found.error} retry={() => void found.refetch()} /> : (
-        <Table
-          variant="embedded"
-          items={found.data?.messages ?? []}
-          trackBy={(m) => String(m.sequence)}
-          loading={found.isPending}
-          ariaLabels={{ tableLabel: t('group.inflight') }}
-          columnDefinitions={[
-            { id: 'sequence', header: t('peek.sequence'), cell: (m) => <Num>{f.count(m.sequence)}</Num>, isRowHeader: true, width: 100 },
-            { id: 'until', header: t('group.held'), cell: (m) => <Time at={m.leased_until} />, width: 200 },
-            { id: 'sent', header: t('viewer.sent'), cell: (m) => <Time at={m.sent} />, width: 200 },
-            { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 260, wide: true },
-          ]}
-          empty={t('group.noflight')}
-        />
-      )}
-    </Container>
+    <Table
+      header={<Header variant="h2">{t('group.inflight')}</Header>}
+      items={found.data.messages}
+      trackBy={(m) => String(m.sequence)}
+      ariaLabels={{ tableLabel: t('group.inflight') }}
+      columnDefinitions={[
+        { id: 'sequence', header: t('peek.sequence'), cell: (m) => <Num>{f.count(m.sequence)}</Num>, isRowHeader: true, width: 100 },
+        { id: 'until', header: t('group.held'), cell: (m) => <Time at={m.leased_until} />, width: 200 },
+        { id: 'sent', header: t('viewer.sent'), cell: (m) => <Time at={m.sent} />, width: 200 },
+        { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 260, wide: true },
+      ]}
+    />
   );
 }

@@ -4,7 +4,7 @@ import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import type { Group } from '../../api/types';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { countedOutcomes, countOf, type CountedOutcome } from '../../lib/outcomes';
+import { countedOutcomes, countOf, outcomeWord, type CountedOutcome } from '../../lib/outcomes';
 import { Num } from '../../parts/text';
 
 /** OutcomeCount marks lost messages, and counts that are only a lower bound. */
@@ -16,13 +16,13 @@ export function OutcomeCount({ group, outcome }: { group: Group; outcome: Counte
 
 export function Outcomes({ group }: { group: Group }) {
   const t = useT();
-  const shown = countedOutcomes.filter((o) => (o === 'unknown' ? countOf(group, o).n : o !== 'discarded' || group.target));
+  const shown = countedOutcomes.filter((o) => o === 'acknowledged' || countOf(group, o).n);
   return (
     <Container fitHeight header={<Header description={t('outcomes.lead')}>{t('outcomes.title')}</Header>}>
       <KeyValuePairs
         columns={3}
         minColumnWidth={130}
-        items={shown.map((o) => ({ label: t(`outcome.${o === 'acknowledged' && group.target ? 'delivered' : o}`), value: <OutcomeCount group={group} outcome={o} /> }))}
+        items={shown.map((o) => ({ label: t(`outcome.${outcomeWord(o)}`), value: <OutcomeCount group={group} outcome={o} /> }))}
       />
       {Boolean(countOf(group, 'discarded').n) && <p className="muted">{t('outcomes.discarded')}</p>}
     </Container>

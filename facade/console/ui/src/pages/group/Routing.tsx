@@ -13,7 +13,7 @@ import { useProject, useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
 import { countOf } from '../../lib/outcomes';
-import { filterOf } from '../../lib/subscription';
+import { endpointOf, filterOf } from '../../lib/subscription';
 import { Ago, To, Visible } from '../../parts/text';
 import type { GroupProps } from './change';
 import { EditRouting } from './EditRouting';
@@ -27,7 +27,7 @@ function QueueLink({ id, name }: { id?: string; name: string }) {
 }
 
 export function TargetLink({ target }: { target: Target }) {
-  return target.host ? <span className="cell"><Visible text={target.host} /></span> : <QueueLink id={target.queue_id} name={target.queue_name} />;
+  return target.host ? <span className="cell"><Visible text={endpointOf(target)} /></span> : <QueueLink id={target.queue_id} name={target.queue_name} />;
 }
 
 export function FilterText({ group }: { group: Group }) {

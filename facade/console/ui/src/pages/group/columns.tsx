@@ -6,14 +6,13 @@ import type { Group, Queue } from '../../api/types';
 import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
-import type { CountedOutcome } from '../../lib/outcomes';
+import { outcomeWord, type CountedOutcome } from '../../lib/outcomes';
 import { filterOf, isPaused } from '../../lib/subscription';
 import { useLive } from '../../live/live';
 import { HealthMark } from '../../parts/health';
 import type { Column } from '../../parts/table';
 import { Num, To } from '../../parts/text';
 import { GroupActions } from './Actions';
-import { PolicySummary } from './Delivery';
 import { OutcomeCount } from './Outcomes';
 import { FilterText, obstacle, TargetLink } from './Routing';
 
@@ -35,34 +34,28 @@ export function useGroupColumns(queue: Queue, health: QueueHealth) {
       return <Num of={n}>{write(n)}</Num>;
     },
   });
-  const outcome = (name: CountedOutcome, label: Key): Column<Group> => ({ id: name, header: t(label), cell: (g) => <OutcomeCount group={g} outcome={name} /> });
+  const outcome = (name: CountedOutcome): Column<Group> => ({ id: name, header: t(`outcome.${outcomeWord(name)}`), cell: (g) => <OutcomeCount group={g} outcome={name} /> });
   const state = (g: Group) => {
     const reported = status(g)?.health ?? 'unknown';
     const warning = reported === 'discarding' ? 'outcomes.noqueue' : obstacle(g.target);
     return <><HealthMark health={reported} />{isPaused(g) && reported !== 'paused' && <div className="muted">{t('health.paused')}</div>}{warning && <div className="muted">{t(warning)}</div>}</>;
   };
-  return {
+  const columns = {
     name: {
       id: 'name', header: t('groups.name'), isRowHeader: true, minWidth: 140,
       cell: (g) => <div className="breakable"><To path={`/queues/${queue.id}/groups/${g.id}`}>{g.name}</To>{g.target && !g.target.subscription && <div className="linked">→ <TargetLink target={g.target} /></div>}</div>,
     },
     state: { id: 'state', header: t('queues.state'), cell: state },
     filter: { id: 'filter', header: t('target.filter'), wide: true, minWidth: 150, cell: (g) => <FilterText group={g} /> },
-    policy: { id: 'policy', header: t('delivery.title'), wide: true, cell: (g) => <PolicySummary group={g} /> },
-    backlog: figure('chart.backlog', (s) => s.available_messages),
-    ready: figure('queues.waiting', (s) => s.ready_messages),
+    backlog: figure('queues.backlog', (s) => s.available_messages),
     inFlight: figure('groups.inflight', (s) => s.in_flight_messages),
-    delayed: figure('queues.delayed', (s) => s.delayed_messages),
     oldest: figure('groups.oldest', (s) => s.oldest, f.duration),
     dead: figure('groups.dead', (s) => s.dead_letters),
     in: figure('queues.sent', (s) => s.in_per_second, f.short),
     out: figure('queues.settled', (s) => s.out_per_second, f.short),
-    delivered: outcome('acknowledged', 'outcome.delivered'),
-    filtered: outcome('filtered', 'outcome.filtered'),
-    discarded: outcome('discarded', 'outcome.discarded'),
-    deadLettered: outcome('dead_lettered', 'outcome.dead_lettered'),
     actions: { id: 'actions', header: <span className="quiet">{t('alarms.actions')}</span>, width: 48, cell: (g) => <GroupActions queue={queue} group={g} inline /> },
   } satisfies Record<string, Column<Group>>;
+  return { ...columns, outcome };
 }
 
 export const anyFilter = (groups: Group[]) => groups.some((g) => filterOf(g));

@@ -54,7 +54,7 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
     return () => clearInterval(timer);
   }, [moving, lapse]);
 
-  const options = (groups.data?.groups ?? []).filter((g) => !g.target).map((g) => ({ value: g.id, label: g.name, description: `${t('chart.backlog')}: ${f.count(g.available_messages)}` }));
+  const options = (groups.data?.groups ?? []).filter((g) => !g.target).map((g) => ({ value: g.id, label: g.name, description: `${t('queues.backlog')}: ${f.count(g.available_messages)}` }));
   const group = options.some((o) => o.value === chosen) ? chosen : (options[0]?.value ?? '');
   const count = Number(number);
   const wait = Number(ackWait);

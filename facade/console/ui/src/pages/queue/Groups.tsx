@@ -29,7 +29,7 @@ export default function Groups({ queue, health }: HealthTabProps) {
             {t('queue.groups')}
           </Header>
         }
-        columnDefinitions={[c.name, c.state, ...(anyFilter(list) ? [c.filter] : []), c.ready, c.inFlight, c.delayed, c.oldest, c.dead, c.actions]}
+        columnDefinitions={[c.name, c.state, ...(anyFilter(list) ? [c.filter] : []), c.backlog, c.inFlight, c.oldest, c.dead, c.in, c.out, c.actions]}
         empty={<Empty title={t('groups.none')} text={t('groups.nonetext')} />}
       />
       {creating && <CreateGroups queue={queue} onClose={() => setCreating(false)} />}

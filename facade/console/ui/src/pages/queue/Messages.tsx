@@ -20,7 +20,6 @@ import { useLive } from '../../live/live';
 import { BodyLine } from '../../parts/body';
 import { AsCode } from '../../parts/code';
 import { MessageState } from '../../parts/outcomes';
-import { SavedMenu } from '../../parts/saved';
 import { SettleActions } from '../../parts/settle';
 import { Empty, Failure, Needs } from '../../parts/states';
 import { Num, Time } from '../../parts/text';
@@ -188,18 +187,6 @@ function Browse({ queue, health }: HealthTabProps) {
                   <AsCode request={lookRequest(queue.id, look)} />
                   <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void found.refetch()} />
                   <ExportMenu name={`${queue.name}-messages`} loaded={list} selected={picked} />
-                  {!shown && (
-                    <SavedMenu
-                      kind="messages"
-                      label={t('saved.filters')}
-                      value={search.draft.text.trim() ? { ...search.draft, source, order } : undefined}
-                      onUse={(s) => {
-                        search.apply({ by: s.by, text: s.text });
-                        setOrder(s.order);
-                        view('source', s.source);
-                      }}
-                    />
-                  )}
                 </SpaceBetween>
               }
             >

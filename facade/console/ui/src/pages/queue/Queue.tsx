@@ -11,7 +11,7 @@ import type { Queue } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { useProject, useWho } from '../../app/session';
 import { SubscriptionWording, useT, type Key } from '../../i18n';
-import { isTopic } from '../../lib/queuekind';
+import { hasOnlySQSGroup, isTopic } from '../../lib/queuekind';
 import { useHealth } from '../../live/health';
 import { Failure, failureTitle, Skeleton } from '../../parts/states';
 import { Alert } from '../../plain';
@@ -67,13 +67,13 @@ export default function QueuePage() {
 function Details({ queue }: TabProps) {
   const t = useT();
   const { can } = useWho();
-  const tests = can('produce') || can('consume');
   const { sequence } = useParams();
   const [params, setParams] = useSearchParams();
   const tabs = isTopic(queue) ? topicTabs : queueTabs;
   const [first] = tabs[0]!;
   const tab = params.get('tab') ?? (sequence || params.has('at') ? 'messages' : first);
   const health = useHealth(queue.id).of(queue);
+  const hidden: Record<string, boolean> = { test: !can('produce') && !can('consume'), groups: hasOnlySQSGroup(queue, health.groups) };
   const open = (to: string) =>
     setParams((p) => {
       for (const name of ['tab', 'at', 'source', 'group', 'key']) p.delete(name);
@@ -88,7 +88,7 @@ function Details({ queue }: TabProps) {
         ariaLabel={queue.name}
         keyboardActivationMode="manual" // a tab that is passed asks for nothing, and takes no focus when it comes late
         onChange={(e) => open(e.detail.activeTabId)}
-        tabs={tabs.filter(([tabId]) => tabId !== 'test' || tests || tab === 'test').map(([tabId, key, Content]) => ({
+        tabs={tabs.filter(([tabId]) => !hidden[tabId] || tab === tabId).map(([tabId, key, Content]) => ({
           id: tabId,
           label: t(key),
           content: tab === tabId && (

@@ -5,15 +5,23 @@ import { PageHeader } from '../../app/page';
 import { useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { displayName, isDeadLetterQueue, isTopic, kinds } from '../../lib/queuekind';
+import { displayName, hasOnlySQSGroup, isDeadLetterQueue, isTopic, kinds } from '../../lib/queuekind';
 import { DeadLetterQueueLink, Sources } from '../../parts/deadletterqueue';
 import { HealthMark, Problem } from '../../parts/health';
 import { Jobs } from '../../parts/jobs';
 import { Tiles } from '../../parts/tiles';
 import { Button, SpaceBetween } from '../../plain';
+import { GroupActions } from '../group/Actions';
+import { useGroups } from '../group/columns';
 import { Connect } from './Connect';
-import type { HealthTabProps } from './Queue';
+import type { HealthTabProps, TabProps } from './Queue';
 import { RedriveToSource } from './RedriveToSource';
+
+/** SQSActions offers the actions of the group sqs while the tab of consumer groups is hidden. */
+function SQSActions({ queue }: TabProps) {
+  const group = useGroups(queue).data?.groups[0];
+  return group && <GroupActions queue={queue} group={group} forQueue />;
+}
 
 /** QueueHeader shows a queue's type and the state and counts of its worst group. */
 export function QueueHeader({ queue, health }: HealthTabProps) {
@@ -24,6 +32,14 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
   const [worst] = health.groups;
   const dlq = isDeadLetterQueue(queue);
   const dead = queue.dead_letter_queue ? <>{health.dead ? `${f.short(health.dead)} + ` : ''}<DeadLetterQueueLink {...queue.dead_letter_queue} /></> : f.short(health.dead);
+  const counts = [
+    { label: t('queues.backlog'), value: f.short(worst?.available_messages) },
+    { label: t('queues.inflight'), value: f.short(worst?.in_flight_messages) },
+    { label: t('queues.delayed'), value: f.short(health.delayed) },
+    { label: t('queues.oldest'), value: f.duration(worst?.oldest) },
+    { label: t('queues.dead'), value: dead },
+    { label: t('queues.messages'), value: f.short(queue.produced_messages) },
+  ];
   return (
     <SpaceBetween size="xs">
       <PageHeader
@@ -33,23 +49,14 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
         description={dlq ? <>{queue.description && `${queue.description} · `}<Sources queue={queue} /></> : queue.description}
         actions={
           <SpaceBetween direction="horizontal" size="xs">
+            {hasOnlySQSGroup(queue, health.groups) && <SQSActions queue={queue} />}
             <Button onClick={() => setDialog('connect')}>{t('connect.title')}</Button>
             {dlq && <Button variant="primary" disabled={!can('manage')} onClick={() => setDialog('redrive')}>{t('sqs.redrive')}</Button>}
           </SpaceBetween>
         }
       />
       {worst && needsAttention(worst.health) && <Problem queue={queue} group={worst} linked />}
-      <Tiles
-        inline
-        items={[
-          { label: t('queues.waiting'), value: f.short(worst?.ready_messages) },
-          { label: t('queues.inflight'), value: f.short(worst?.in_flight_messages) },
-          { label: t('queues.delayed'), value: f.short(health.delayed) },
-          { label: t('queues.oldest'), value: f.duration(worst?.oldest) },
-          { label: t('queues.dead'), value: dead },
-          { label: t('queues.messages'), value: f.short(queue.produced_messages) },
-        ]}
-      />
+      {!isTopic(queue) && <Tiles inline items={counts} />}
       {dlq && <Jobs queue={queue.id} />}
       {dialog === 'connect' && <Connect queue={queue} onClose={() => setDialog(null)} />}
       {dialog === 'redrive' && <RedriveToSource queue={queue} onClose={() => setDialog(null)} />}

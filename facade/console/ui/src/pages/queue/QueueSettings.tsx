@@ -15,7 +15,7 @@ import { useFlash } from '../../app/flash';
 import { listOf } from '../../app/nav';
 import { useProject, useWho } from '../../app/session';
 import { useT } from '../../i18n';
-import { terraform, type Request } from '../../lib/code';
+import type { Request } from '../../lib/code';
 import { changes, formOf, type QueueForm } from '../../lib/queueform';
 import { isSQS, isTopic } from '../../lib/queuekind';
 import { AsCode } from '../../parts/code';
@@ -86,11 +86,10 @@ function General({ queue }: TabProps) {
     }
     setBusy(false);
   };
-  const hcl = sqs || isTopic(queue) ? undefined : terraform({ name: queue.name, queue_mode: queue.queue_mode, description: form.description, redrive_policy: form.deadLettering ? 'enable' : 'disable', max_consume_count: Number(form.maxReceives), groups: [] });
   return (
     <form onSubmit={(e) => (e.preventDefault(), void save())}>
       <Container
-        header={<Header variant="h2" description={<>{t('queues.created')} <Time at={queue.created} /></>} actions={<AsCode request={requests[0] ?? restRequest} terraform={hcl} />}>{t('settings.general')}</Header>}
+        header={<Header variant="h2" description={<>{t('queues.created')} <Time at={queue.created} /></>} actions={<AsCode request={requests[0] ?? restRequest} />}>{t('settings.general')}</Header>}
         footer={<Button variant="primary" loading={busy} disabled={!ready || !can('manage')}>{t('action.save')}</Button>}
       >
         <div className="fields">

@@ -19,7 +19,6 @@ import { members, pretty, problem, skipSpace } from '../../lib/rawjson';
 import { firstBad } from '../../lib/utf8';
 import { AsCode } from '../../parts/code';
 import { Copy } from '../../parts/copy';
-import { SavedMenu } from '../../parts/saved';
 import { Failure } from '../../parts/states';
 import { To } from '../../parts/text';
 import { AttributeFields, type Pair } from './AttributeFields';
@@ -104,14 +103,6 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
     }
     setBusy(false);
   };
-  const use = (s: { body: string; list: Pair[]; labels: string; delay: string; groupKey?: string }) => {
-    setGroupKey(s.groupKey ?? '');
-    setMore(true);
-    setBody(s.body);
-    setList(s.list);
-    setLabels(s.labels);
-    setDelay(s.delay);
-  };
   const take = async (chosen: File | undefined) => {
     if (!chosen) return;
     const bytes = new Uint8Array(await chosen.arrayBuffer());
@@ -133,7 +124,7 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
     </FormField>
   );
   return (
-    <Container header={<Header variant="h2" actions={<SpaceBetween direction="horizontal" size="xs" alignItems="center"><AsCode request={request} /><SavedMenu kind="templates" label={t('saved.templates')} value={ready ? { body, list, labels, delay, groupKey } : undefined} onUse={use} /></SpaceBetween>}>{t(topic ? 'topic.publish' : 'send.title')}</Header>}>
+    <Container header={<Header variant="h2" actions={<AsCode request={request} />}>{t(topic ? 'topic.publish' : 'send.title')}</Header>}>
       <form onSubmit={(e) => (e.preventDefault(), void send())}>
         <SpaceBetween size="m">
           <FormField

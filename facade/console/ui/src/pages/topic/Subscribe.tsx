@@ -17,7 +17,6 @@ import { subscriptionForm, subscriptionRequest, type SubscriptionForm } from '..
 import { Choice, type Option } from '../../parts/choice';
 import { Dialog } from '../../parts/dialog';
 import { wrongName } from '../../parts/wrong';
-import { SegmentedControl } from '../../plain';
 import { useGroupRequest, type GroupDialogProps } from '../group/change';
 import { ExpressionField, PolicyField, policyProblem } from '../group/FilterFields';
 import { HTTPFields } from '../group/TargetFields';
@@ -36,42 +35,42 @@ export function Subscribe({ topic, groups, onClose }: { topic: Queue; groups: Gr
   const send = useGroupRequest();
   const [subscribed] = useState(() => new Set(groups.filter((g) => g.target?.subscription).map((g) => g.name)));
   const queues = useSubscribable(topic).filter((o) => !subscribed.has(o.value));
-  const [kind, setKind] = useState('queue');
   const [form, setForm] = useState(() => subscriptionForm());
+  const request = subscriptionRequest(displayName(topic), subscriptionForm(), form);
+  const run = async () => {
+    await send(request);
+    flash({ type: 'success', content: t('subscribe.done', { name: form.queue }) });
+  };
+  return (
+    <Dialog title={`${t('subscribe.title')} – ${displayName(topic)}`} act={t('subscribe.title')} disabled={form.queue === '' || Boolean(policyProblem(form.policy))} code={{ request }} subject={request.body} run={run} onClose={onClose}>
+      <FormField label={t('target.queue')} stretch>
+        <Choice value={form.queue} options={queues} placeholder={t('subscribe.choose')} empty={t('subscribe.noqueues')} onChange={(queue) => setForm({ ...form, queue, deadLetterQueue: form.deadLetterQueue === queue ? '' : form.deadLetterQueue })} />
+      </FormField>
+      <SubscriptionFields topic={topic} form={form} onChange={setForm} />
+    </Dialog>
+  );
+}
+
+export function AddWebhook({ topic, onClose }: { topic: Queue; onClose: () => void }) {
+  const t = useT();
+  const flash = useFlash();
+  const send = useGroupRequest();
   const [name, setName] = useState('');
   const [filter, setFilter] = useState('');
   const [http, setHTTP] = useState(() => ({ ...httpForm(), secret: newSecret() }));
-  const toQueue = kind === 'queue';
   const badName = wrongName(t, name, longestGroupName);
-  const request: Request = toQueue
-    ? subscriptionRequest(displayName(topic), subscriptionForm(), form)
-    : { method: 'POST', path: `/queues/${topic.id}/groups`, body: JSON.stringify({ groups: [{ name, filter: filter.trim() || undefined, target: httpChange(httpForm(), http) }] }) };
-  const ready = toQueue ? form.queue !== '' && !policyProblem(form.policy) : !badName && isComplete(http, true);
+  const request: Request = { method: 'POST', path: `/queues/${topic.id}/groups`, body: JSON.stringify({ groups: [{ name, filter: filter.trim() || undefined, target: httpChange(httpForm(), http) }] }) };
   const run = async () => {
     await send(request);
-    flash({ type: 'success', content: t('subscribe.done', { name: toQueue ? form.queue : name }) });
+    flash({ type: 'success', content: t('subscribe.done', { name }) });
   };
   return (
-    <Dialog title={`${t('subscribe.title')} – ${displayName(topic)}`} act={t('subscribe.title')} disabled={!ready} code={{ request }} subject={request.body} run={run} onClose={onClose}>
-      <FormField label={t('target.to')}>
-        <SegmentedControl label={t('target.to')} selectedId={kind} options={[{ id: 'queue', text: t('target.to.queue') }, { id: 'url', text: t('target.to.url') }]} onChange={(e) => setKind(e.detail.selectedId)} />
+    <Dialog title={`${t('subscribe.webhook')} – ${displayName(topic)}`} act={t('action.create')} disabled={Boolean(badName) || !isComplete(http, true)} code={{ request }} subject={request.body} run={run} onClose={onClose}>
+      <FormField label={t('create.name')} errorText={name && badName} stretch>
+        <Input value={name} spellcheck={false} autoComplete={false} onChange={(e) => setName(e.detail.value)} />
       </FormField>
-      {toQueue ? (
-        <SpaceBetween size="m">
-          <FormField label={t('target.queue')} stretch>
-            <Choice value={form.queue} options={queues} placeholder={t('subscribe.choose')} empty={t('subscribe.noqueues')} onChange={(queue) => setForm({ ...form, queue, deadLetterQueue: form.deadLetterQueue === queue ? '' : form.deadLetterQueue })} />
-          </FormField>
-          <SubscriptionFields topic={topic} form={form} onChange={setForm} />
-        </SpaceBetween>
-      ) : (
-        <SpaceBetween size="m">
-          <FormField label={t('create.name')} errorText={name && badName} stretch>
-            <Input value={name} spellcheck={false} autoComplete={false} onChange={(e) => setName(e.detail.value)} />
-          </FormField>
-          <HTTPFields form={http} creating onChange={setHTTP} />
-          <ExpressionField queue={topic} value={filter} onChange={setFilter} />
-        </SpaceBetween>
-      )}
+      <HTTPFields form={http} creating onChange={setHTTP} />
+      <ExpressionField queue={topic} value={filter} onChange={setFilter} />
     </Dialog>
   );
 }
