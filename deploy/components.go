@@ -78,6 +78,7 @@ func (n *Node) components() (first, others []component) {
 		{"first messages", service(n.stats.ServeFirstMessages)},
 		{"rest", service(n.hibernator.Serve)},
 		{"data format", service(n.formats.Serve)},
+		{"freezes", service(n.serveFreezes)},
 		{"quota usage", service(n.usage.Serve)},
 		{"consumers", service(n.stats.ServeConsumers)},
 		{"settled messages", service(n.stats.ServeSettled)},

@@ -165,6 +165,7 @@ func reaches() map[string]reach {
 		"showJob":            {},
 		"cancelJob":          {},
 
+		"showProjectState":     {own: true},
 		"showHealth":           {own: true},
 		"listBlockedKeys":      {},
 		"listDeadLetterCauses": {},

@@ -39,7 +39,7 @@ func assemble(o Options) (a *API, err error) {
 		Messages: o.Messages, Workbench: o.Workbench, Triage: o.Triage, FilterTests: o.FilterTests, Locator: o.Locator,
 		Metrics: o.Metrics, Alarms: o.Alarms, Figures: o.Figures, Samples: o.Samples, SampleEvery: o.SampleEvery, Heartbeat: o.Heartbeat,
 		Tenants: o.Tenants, Cluster: o.Cluster, AccessKeys: o.AccessKeys, TemporaryKeys: o.WebIdentity, Audit: o.Audit, Trail: o.Trail,
-		ProjectLimits: o.ProjectLimits, StoredBytes: o.StoredBytes,
+		ProjectLimits: o.ProjectLimits, ProjectStates: o.ProjectStates, StoredBytes: o.StoredBytes,
 		Definitions: definitionsTemplate(o, a.confirmations), Encrypted: o.Encrypted, Draining: draining, Log: o.Log, Now: o.Now,
 	})
 	if err != nil {

@@ -37,7 +37,15 @@ func newConfirmations(o Options) (*confirm.Service, error) {
 	if h == nil || o.Targets == nil {
 		return nil, nil
 	}
+	held := func(id tenancy.ProjectID) bool {
+		if o.Tenants == nil {
+			return false
+		}
+		p, _ := o.Tenants.Project(id) // a project that cannot be read has no subscriptions either
+		return p.Held
+	}
 	return confirm.New(confirm.Options{
+		Held:  held,
 		Queue: o.Queues.Queue, Routes: o.Targets.Routes, Update: o.Targets.UpdateGroup, Pusher: h.Pusher, TokenKeys: h.TokenKeys,
 		Messages: sns.Service{Keys: h.Keys, PublicURL: o.PublicURL, Accounts: o.Accounts}, Log: o.Log, Now: o.Now,
 	})

@@ -1847,6 +1847,93 @@ paths:
           $ref: '#/components/responses/Problem'
         "503":
           $ref: '#/components/responses/Problem'
+  /admin/v1/projects/{project_id}/freeze:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    post:
+      operationId: freezeProject
+      tags: [operators]
+      summary: Freeze a project
+      description: |
+        The project's clients get 503, and nothing in it runs except expiry. Success means that all nodes have
+        finished the project's running work. If a node does not respond, the request fails, but the project
+        stays frozen on the others.
+      responses:
+        "200":
+          description: The project.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Project'}
+        "400": {$ref: '#/components/responses/Problem'}
+        "401": {$ref: '#/components/responses/Problem'}
+        "403": {$ref: '#/components/responses/Problem'}
+        "404": {$ref: '#/components/responses/Problem'}
+        "415": {$ref: '#/components/responses/Problem'}
+        "429": {$ref: '#/components/responses/Problem'}
+        "500": {$ref: '#/components/responses/Problem'}
+        "503": {$ref: '#/components/responses/Problem'}
+  /admin/v1/projects/{project_id}/unfreeze:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    post:
+      operationId: unfreezeProject
+      tags: [operators]
+      summary: Unfreeze a project
+      description: |
+        A project whose `move` is `moved` or `incoming` needs `force`, because another cluster may serve it.
+      parameters:
+        - {name: force, in: query, description: Unfreeze even if another cluster may serve the project., schema: {type: boolean, default: false}}
+      responses:
+        "200":
+          description: The project.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Project'}
+        "400": {$ref: '#/components/responses/Problem'}
+        "401": {$ref: '#/components/responses/Problem'}
+        "403": {$ref: '#/components/responses/Problem'}
+        "404": {$ref: '#/components/responses/Problem'}
+        "409": {$ref: '#/components/responses/Problem'}
+        "415": {$ref: '#/components/responses/Problem'}
+        "429": {$ref: '#/components/responses/Problem'}
+        "500": {$ref: '#/components/responses/Problem'}
+        "503": {$ref: '#/components/responses/Problem'}
+  /admin/v1/projects/{project_id}/activate:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    post:
+      operationId: activateProject
+      tags: [operators]
+      summary: End the hold of a project
+      description: |
+        The project starts to call its HTTP targets, SNS subscriptions over HTTP and alarm webhooks.
+      responses:
+        "200":
+          description: The project.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Project'}
+        "400": {$ref: '#/components/responses/Problem'}
+        "401": {$ref: '#/components/responses/Problem'}
+        "403": {$ref: '#/components/responses/Problem'}
+        "404": {$ref: '#/components/responses/Problem'}
+        "409": {$ref: '#/components/responses/Problem'}
+        "415": {$ref: '#/components/responses/Problem'}
+        "429": {$ref: '#/components/responses/Problem'}
+        "500": {$ref: '#/components/responses/Problem'}
+        "503": {$ref: '#/components/responses/Problem'}
   /admin/v1/cluster:
     servers:
       - url: /
@@ -2390,6 +2477,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/ProjectHeld'
         "415":
           $ref: '#/components/responses/BadEncoding'
         "429":
@@ -2903,6 +2992,33 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/state:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    get:
+      operationId: showProjectState
+      tags: [queues]
+      summary: Show whether the project is frozen or held
+      description: |
+        This is the only operation of a project that works while it is frozen.
+      responses:
+        "200":
+          description: The state of the project.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ProjectState'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/health:
     servers:
       - url: /
@@ -4178,6 +4294,15 @@ components:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
+    ProjectHeld:
+      description: The project is held, and calls no webhook.
+      headers:
+        X-Request-Id:
+          $ref: '#/components/headers/RequestID'
+      content:
+        application/json:
+          schema:
+            $ref: '#/components/schemas/Error'
     Unauthorized:
       description: The credential is missing, invalid or for another project.
       headers:
@@ -4289,6 +4414,12 @@ components:
           allOf:
             - $ref: '#/components/schemas/ProjectLimits'
             - required: [queues, groups_per_queue, stored_bytes]
+        frozen: {type: boolean, description: Present while the project is frozen.}
+        held: {type: boolean, description: Present while the project is held.}
+        move:
+          type: string
+          enum: [outgoing, moved, incoming]
+          description: Present while a move keeps the project frozen, as its source, as its handed-over source, or as its copy.
         usage:
           type: object
           description: Present with include_usage, unless the project's storage is unavailable.
@@ -4300,6 +4431,13 @@ components:
             stored_bytes: {type: integer, minimum: 0}
         access_key:
           $ref: '#/components/schemas/AccessKeyWithSecret'
+    ProjectState:
+      type: object
+      additionalProperties: false
+      required: [frozen, held]
+      properties:
+        frozen: {type: boolean, description: All other operations of the project get 503 with the code DMS.10250006.}
+        held: {type: boolean, description: 'The project calls no HTTP target, SNS subscription over HTTP or alarm webhook.'}
     ProjectList:
       type: object
       additionalProperties: false

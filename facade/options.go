@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"dms/facade/internal/ports"
 	"dms/facade/limit"
 	"dms/tenancy"
 )
@@ -29,6 +30,8 @@ type Options struct {
 
 	// Tenants serves the admin API; nil disables it.
 	Tenants Tenants
+	// ProjectStates lets operators freeze, unfreeze and activate projects; nil disables that.
+	ProjectStates ports.ProjectStates
 	// Cluster serves cluster status and membership; nil disables these routes.
 	Cluster Cluster
 	// ProjectLimits are the limits of a new project if the operator gives none.

@@ -54,7 +54,7 @@ type TakeMessages func(stream string, anew bool, all []streams.Message) error
 // have gives the last sequence that the caller already holds of each queue stream. The backup contains every message
 // accepted before the call, unless the message has been consumed, purged or expired.
 func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take TakeMessages) ([]BackedUp, error) {
-	s, release, err := b.session(ctx, id)
+	s, release, err := b.readingSession(ctx, id)
 	if err != nil {
 		return nil, err
 	}

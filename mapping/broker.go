@@ -112,6 +112,8 @@ type Options struct {
 	// CompileEndpoint, if set, compiles the settings of an SNS subscription to an HTTP endpoint. If it is nil, such
 	// subscriptions are rejected.
 	CompileEndpoint dms.EndpointCompiler
+	// Suspended, if set, reports whether a project is frozen or held; see tenancy.Project. It must not block.
+	Suspended func(tenancy.ProjectID) (frozen, held bool)
 }
 
 // Broker implements the queue operations of all projects on one node.
@@ -197,6 +199,9 @@ func New(o Options) (*Broker, error) {
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
 	b.allowTargets, b.CompileSubscription, b.drainFor = o.AllowTargets, o.CompileSubscription, defaultDrain
 	b.Forwarded, b.MemoryPressure, b.Pushing = b.reportForwarded, o.MemoryPressure, pushing
+	if o.Suspended != nil {
+		b.Suspended = o.Suspended
+	}
 	if !o.Later {
 		b.ServeGroups()
 	}
@@ -241,12 +246,26 @@ func (b *Broker) Close(ctx context.Context) error {
 }
 
 // session returns this node's connection and cached state for a project, opening it at first use. The caller calls the
-// returned function when it is done.
+// returned function when it is done. It fails for a frozen project.
 func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, func(), error) {
+	return b.useSession(ctx, id, 1)
+}
+
+// readingSession is session for a caller that changes nothing. It also works in a frozen project.
+func (b *Broker) readingSession(ctx context.Context, id tenancy.ProjectID) (*session, func(), error) {
+	return b.useSession(ctx, id, 0)
+}
+
+// useSession adds one user to a project's session. writers is 1 if that user may change the project, and otherwise 0.
+func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers int) (*session, func(), error) {
 	b.mu.Lock()
 	if b.closed {
 		b.mu.Unlock()
 		return nil, nil, home.ErrStopping
+	}
+	if frozen, _ := b.Suspended(id); frozen && writers > 0 { // under b.mu, so that CloseProject misses no writer
+		b.mu.Unlock()
+		return nil, nil, home.ErrFrozen
 	}
 	s, ok := b.sessions[id]
 	if ok && s.broken() {
@@ -264,10 +283,12 @@ func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, f
 		b.sessions[id] = s
 	}
 	s.users++
+	s.writers += writers
 	b.mu.Unlock()
 	release := func() {
 		b.mu.Lock()
 		s.users--
+		s.writers -= writers
 		s.lastUse = time.Now()
 		b.mu.Unlock()
 	}

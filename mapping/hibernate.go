@@ -68,7 +68,7 @@ var errQueueInUse = errors.New("the queue is used")
 // Sleep hibernates a queue, which deletes the queue's stream until the next use. Sleep acts only if the queue is empty
 // and has been unused on all nodes for the given duration. It reports whether the queue is hibernating.
 func (b *Broker) Sleep(ctx context.Context, ref dms.QueueRef, unused time.Duration) (bool, error) {
-	if b.checkIdle == nil {
+	if frozen, _ := b.Suspended(ref.Project); frozen || b.checkIdle == nil {
 		return false, nil
 	}
 	s, release, err := b.session(ctx, ref.Project)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -125,9 +126,9 @@ func (s *session) noteMissingSecrets(t *dms.GroupTarget, status *dms.TargetStatu
 }
 
 // ResealTargets re-encrypts the secrets of a project's HTTP targets with the newest key. It skips secrets that no key can
-// decrypt, and does not resume hibernating queues.
+// decrypt, and does not resume hibernating queues. It fails for a frozen project that still needs an older key.
 func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error {
-	s, release, err := b.session(ctx, id)
+	s, release, err := b.readingSession(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -140,6 +141,9 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 	for _, listed := range queues {
 		if listed.Record == nil || !slices.ContainsFunc(listed.Record.Groups, outdated) {
 			continue
+		}
+		if frozen, _ := b.Suspended(id); frozen {
+			return fmt.Errorf("project %s needs an older sealing key until it is unfrozen or deleted: %w", id, tenancy.ErrFrozen)
 		}
 		q, failed := s.Queue(ctx, listed.Ref.Queue)
 		if failed == nil {

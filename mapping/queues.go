@@ -129,7 +129,7 @@ const nameListingTimeout = 2 * time.Second
 
 // Queues lists all queues of a project, newest first.
 func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue, error) {
-	s, release, err := b.session(ctx, id)
+	s, release, err := b.readingSession(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/filter"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy"
 	"dms/tenancy/streams"
 
 	"github.com/google/uuid"
@@ -255,24 +256,31 @@ func (r *redrive) run(ctx context.Context) error {
 	defer r.task.release()
 	backoff := streams.NewBackoff(200*time.Millisecond, jobStep/2)
 	for !r.Ended() {
-		began, wait := time.Now(), time.Duration(0)
-		moved, err := r.step(ctx)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
+		var began time.Time
+		var wait time.Duration
+		var moved int
+		err := r.s.Transfer(ctx, func() (err error) {
+			began = time.Now()
+			moved, err = r.step(ctx)
+			switch {
+			case ctx.Err() != nil:
+				return context.Cause(ctx)
+			case errors.Is(err, tenancy.ErrFrozen): // the step is repeated after the freeze
+			case err != nil:
+				if r.failed(err); r.State != dms.JobFailed {
+					wait = backoff.Next()
+				}
+			default:
+				if backoff.Reset(); r.Failed == 0 {
+					r.Problem = r.task.waiting // the step succeeded, so replace any earlier error message
+				}
+				if r.complete() && r.State == dms.JobRunning {
+					r.State = dms.JobDone
+				}
+			}
+			return r.save(ctx)
+		})
 		if err != nil {
-			if r.failed(err); r.State != dms.JobFailed {
-				wait = backoff.Next()
-			}
-		} else {
-			if backoff.Reset(); r.Failed == 0 {
-				r.Problem = r.task.waiting // the step succeeded, so replace any earlier error message
-			}
-			if r.complete() && r.State == dms.JobRunning {
-				r.State = dms.JobDone
-			}
-		}
-		if err := r.save(ctx); err != nil {
 			return err
 		}
 		if r.Request.Rate > 0 {

@@ -28,6 +28,7 @@ type session struct {
 	b *Broker
 
 	users   int       // guarded by Broker.mu
+	writers int       // the users that may change the project; guarded by Broker.mu
 	lastUse time.Time // guarded by Broker.mu
 
 	once   sync.Once

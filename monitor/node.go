@@ -43,6 +43,7 @@ type Node struct {
 	TokensRecalled, TokensVerified int64
 	OlderKeys                      map[string]bool // by the id of a replaced sealing key: whether it is still needed
 	KeyConflicts                   int64           // nodes whose keys conflict with this node's
+	Frozen, Held                   []string        // IDs of the projects in these states
 }
 
 // Scrubbed are totals of the search for damaged replicas, since the start of the node.
@@ -93,6 +94,8 @@ func (t *Telemetry) Node(read func() Node) error {
 	tokens := i.total("dms.node.tokens", "", "Identity provider tokens checked, by whether they were cached or verified.")
 	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 it can be removed.")
 	keyConflicts := i.gauge("dms.node.key.conflicts", "", "Nodes whose sealing or store keys conflict with this node's.")
+	frozen := i.gauge("dms.project.frozen", "", "1 for each frozen project, on every node. A single 0 if there are none.")
+	held := i.gauge("dms.project.held", "", "1 for each held project, on every node. A single 0 if there are none.")
 	findings := i.total("dms.node.scrub.findings", "", "Replicas on this node that differed from their peers, by outcome.")
 	unreadable := i.gauge("dms.node.record.unreadable", "", "1 for each unreadable metadata record, whose resource is unavailable. A single 0 if there are none.")
 	passes := i.total("dms.node.scrub.passes", "", "Scrub comparisons of this node's replicas with their peers, by kind.")
@@ -161,6 +164,8 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(tokens, n.TokensRecalled, with("from", "memory"))
 		o.ObserveInt64(tokens, n.TokensVerified, with("from", "signature"))
 		o.ObserveInt64(keyConflicts, n.KeyConflicts)
+		observeProjects(o, frozen, n.Frozen)
+		observeProjects(o, held, n.Held)
 		for id, needed := range n.OlderKeys {
 			o.ObserveInt64(older, flag(needed), with("key", id))
 		}
@@ -172,6 +177,15 @@ func (t *Telemetry) Node(read func() Node) error {
 		}
 		return nil
 	})
+}
+
+func observeProjects(o metric.Observer, gauge metric.Int64Observable, ids []string) {
+	if len(ids) == 0 {
+		o.ObserveInt64(gauge, 0)
+	}
+	for _, id := range ids {
+		o.ObserveInt64(gauge, 1, metric.WithAttributes(attribute.String("project", id)))
+	}
 }
 
 // Probes measure the storage of a node with very small requests. So a slow disk or cluster can be

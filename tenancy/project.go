@@ -43,7 +43,22 @@ type Project struct {
 	Delivery bool
 	// TargetAuthorization is set permanently before the project stores data of format 7: the Authorization value of an HTTP target.
 	TargetAuthorization bool
+	// Frozen rejects all callers, and stops all work of the project except expiry.
+	Frozen bool
+	// Held keeps the project from calling HTTP targets, SNS subscriptions over HTTP and alarm webhooks.
+	Held bool
+	// Move is empty unless a move between clusters keeps the project frozen.
+	Move MoveState
 }
+
+// MoveState is the role of a frozen project in a move between clusters.
+type MoveState string
+
+const (
+	MoveOutgoing MoveState = "outgoing" // the source; the move can still be abandoned
+	MoveDone     MoveState = "moved"    // the source, after it has been handed over to its copy
+	MoveIncoming MoveState = "incoming" // the copy, until the move activates it
+)
 
 // Limits are what a project may use. They are checked before anything is stored.
 type Limits struct {
@@ -98,6 +113,7 @@ var (
 	ErrNoProject       = errors.New("no such project")
 	ErrExists          = errors.New("the project exists")
 	ErrNoRoom          = errors.New("not enough disk space for the project's quota")
+	ErrFrozen          = errors.New("the project is frozen")
 	ErrUnauthenticated = errors.New("not authenticated")
 	ErrExpired         = errors.New("credential expired")
 	// ErrUnavailable means that nobody can decide at the moment, for example because a provider's

@@ -91,7 +91,7 @@ A name that another project has is rejected, unless --id is set.`
 		return s.showResponse(http.MethodDelete, path, nil)
 	}, "dms project delete shop")
 	destructive(remove)
-	return family("project", "Manage projects (operator role)", list, show, create, update, remove)
+	return family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate())
 }
 
 var errProjectName = errors.New("the name is taken")

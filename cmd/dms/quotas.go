@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"dms/tenancy"
+
 	"github.com/spf13/cobra"
 )
 
@@ -59,8 +61,10 @@ func (s *session) storageQuota(ctx context.Context) (quota, error) {
 
 // projectDetails are a project's limits and usage, as an operator sees them.
 type projectDetails struct {
-	ID, Name string
-	Limits   struct {
+	ID, Name     string
+	Frozen, Held bool
+	Move         tenancy.MoveState
+	Limits       struct {
 		projectAmounts
 		Groups        int `json:"groups_per_queue"`
 		Subscriptions int `json:"subscriptions_per_topic"`
@@ -87,6 +91,7 @@ func (p projectDetails) describe() (v view) {
 	storage, queues, topics := p.usage()
 	v.add("Name", p.Name)
 	v.add("ID", p.ID)
+	v.add("State", p.state())
 	v.add("Storage", storage)
 	v.add("Queues", queues)
 	v.add("Topics", topics)
@@ -102,10 +107,10 @@ func projectTable(all []record) ([][]string, error) {
 	if err := decodeRecords(all, &projects); err != nil {
 		return nil, err
 	}
-	table := [][]string{{"ID", "NAME", "STORAGE", "QUEUES", "TOPICS"}}
+	table := [][]string{{"ID", "NAME", "STORAGE", "QUEUES", "TOPICS", "STATE"}}
 	for _, p := range projects {
 		storage, queues, topics := p.usage()
-		table = append(table, []string{p.ID, p.Name, storage, queues, topics})
+		table = append(table, []string{p.ID, p.Name, storage, queues, topics, p.state()})
 	}
 	return table, nil
 }

@@ -20,6 +20,7 @@ type restoreOptions struct {
 	to                      reached
 	from, as, queue, rename string
 	projects                []string
+	hold                    bool
 	list, verify            bool
 }
 
@@ -59,6 +60,7 @@ See "dms backup --help" for S3 settings.`,
 	cmd.Flags().StringVar(&o.as, "as", "", "restore one project under this ID, without its access keys, alarms and audit trail")
 	cmd.Flags().StringVar(&o.queue, "queue", "", "restore only the queue with this name, into a live project")
 	cmd.Flags().StringVar(&o.rename, "rename", "", "new name for the queue selected with --queue")
+	cmd.Flags().BoolVar(&o.hold, "hold", false, `call no HTTP target, SNS subscription or alarm webhook until "dms project activate"`)
 	cmd.Flags().BoolVar(&o.list, "list", false, "list the projects and queues in the backup; restore nothing")
 	cmd.Flags().BoolVar(&o.verify, "verify", false, "verify the checksums of the backup; restore nothing")
 	return cmd
@@ -67,6 +69,9 @@ See "dms backup --help" for S3 settings.`,
 func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if o.queue == "" && (o.rename != "" || cmd.Flags().Changed("queue")) {
 		return usage("specify the name of a queue with --queue")
+	}
+	if o.hold && o.queue != "" {
+		return usage("--hold applies to whole projects; the targets of a queue restored with --queue are always paused")
 	}
 	store, err := backup.OpenStoreTrusting(o.from, o.to.CertFile)
 	if err != nil {
@@ -98,6 +103,7 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	client.Hold = o.hold
 	verified, err := o.verifyAll(cmd, store, projects)
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was changed; use --project or --queue to restore the intact parts", err)

@@ -19,6 +19,8 @@ type Client struct {
 	Credential *Credential
 	// Tell receives progress lines and notices for the operator.
 	Tell func(string)
+	// Hold makes RestoreProject leave the project held: it calls no endpoint until an operator activates it.
+	Hold bool
 
 	legacy bool // use protocol 1
 }

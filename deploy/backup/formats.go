@@ -20,6 +20,14 @@ type authorizationService interface {
 	AllowAuthorization(ctx context.Context) error
 }
 
+// freezeService is a Service that can freeze and hold projects.
+type freezeService interface {
+	AllowFreezes(ctx context.Context) error
+}
+
+// freezesPath is the formatPath of freezes and holds.
+const freezesPath = "/formats/freezes"
+
 // formatPath is below Path. A version without the format reads it as the upload of a stream, and rejects the project ID "formats".
 func formatPath(format int) string { return "/formats/" + strconv.Itoa(format) }
 
@@ -47,6 +55,14 @@ func (c *Client) requireFormat(ctx context.Context, delivery, authorization bool
 	}
 	if err := c.ask(ctx, http.MethodPut, formatPath(format), struct{}{}, &struct{}{}); err != nil {
 		return fmt.Errorf("the backup has %s, which require that all nodes are upgraded and running: %w", features, err)
+	}
+	return nil
+}
+
+// requireFreezes must succeed before a project is held or moved. An earlier version would ignore that.
+func (c *Client) requireFreezes(ctx context.Context) error {
+	if err := c.ask(ctx, http.MethodPut, freezesPath, struct{}{}, &struct{}{}); err != nil {
+		return fmt.Errorf("holding or moving a project requires that all nodes at %s are upgraded and running: %w", c.URL, err)
 	}
 	return nil
 }

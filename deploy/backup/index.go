@@ -31,8 +31,8 @@ const formatPartial = 4
 // would misread them.
 const formatDelivery = 5
 
-// formatAuthorization is the format of backups that may contain Authorization values of HTTP targets. Earlier versions would send
-// requests without them.
+// formatAuthorization is the format of backups that may contain Authorization values of HTTP targets, or frozen or held projects.
+// Earlier versions would ignore them.
 const formatAuthorization = 6
 
 // newestFormat is the highest format that this version reads and writes.
@@ -74,6 +74,10 @@ type Project struct {
 	Settings []Setting `json:"settings,omitempty"`
 	// TargetAuthorization is that of tenancy.Project.
 	TargetAuthorization bool `json:"target_authorization,omitempty"`
+	// Frozen is the state of the project during the backup. A restore does not freeze the project.
+	Frozen bool `json:"frozen,omitempty"`
+	// Held makes a restore hold the project. It is set if the project was held, or if another cluster may serve it after a move.
+	Held bool `json:"held,omitempty"`
 
 	revocations []Setting // of the index
 }
@@ -170,7 +174,7 @@ func (x *Index) encode() []byte {
 		if p.Delivery {
 			x.Format = max(x.Format, formatDelivery)
 		}
-		if p.TargetAuthorization {
+		if p.TargetAuthorization || p.Frozen || p.Held {
 			x.Format = max(x.Format, formatAuthorization)
 		}
 	}

@@ -96,13 +96,27 @@ func (r *restoring) tell(format string, args ...any) {
 	r.Tell(fmt.Sprintf("project %s: ", r.id) + fmt.Sprintf(format, args...))
 }
 
+// start closes the project on the node, and deletes its streams.
+func (r *restoring) start(ctx context.Context, req RestoreRequest) (plan RestorePlan, err error) {
+	if req.Held {
+		err = r.requireFreezes(ctx)
+	}
+	if err == nil {
+		err = r.requireFormat(ctx, req.Delivery, req.TargetAuthorization)
+	}
+	if err == nil {
+		err = r.ask(ctx, http.MethodPut, "/"+string(r.id), req, &plan)
+	}
+	if err == nil && req.Held && !plan.Held {
+		err = errors.New("the node has ignored the hold; upgrade all nodes")
+	}
+	return plan, err
+}
+
 func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	req := r.request(later)
-	if err := r.requireFormat(ctx, req.Delivery, req.TargetAuthorization); err != nil {
-		return err
-	}
-	var plan RestorePlan
-	if err := r.ask(ctx, http.MethodPut, "/"+string(r.id), req, &plan); err != nil {
+	plan, err := r.start(ctx, req)
+	if err != nil {
 		return err
 	}
 	r.upgraded = plan.KeepsIDs
@@ -119,7 +133,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		settings = slices.Concat(settings, r.project.Settings)
 	}
 	var end finished
-	err := group.Wait()
+	err = group.Wait()
 	if err == nil {
 		r.tell("waiting for replication")
 		err = r.ask(ctx, http.MethodPost, "/"+string(r.id)+"/", settings, &end)
@@ -128,6 +142,9 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		return fmt.Errorf("%w; the project is unavailable until a restore completes", err)
 	}
 	r.tell("restored %s, %s", counted(len(r.queues), "queue", "queues"), megabytes(r.Bytes()))
+	if plan.Held {
+		r.tell(`held: it calls no HTTP target, SNS subscription or alarm webhook until "dms project activate %s"`, r.id)
+	}
 	if n := r.httpTargets(); n > 0 && r.isCopy {
 		r.tell(`paused %s; resume each with "dms group update --paused=false", and give a target its secret with --secret-file, `+
 			"and any Authorization value with --authorization-file",
@@ -151,7 +168,7 @@ func (r *restoring) request(later []*Verified) RestoreRequest {
 	req := RestoreRequest{
 		Project: Project{
 			ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, Ended: p.Ended,
-			PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, TargetAuthorization: p.TargetAuthorization,
+			PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, TargetAuthorization: p.TargetAuthorization, Held: p.Held || r.Hold,
 		},
 		Bytes: r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
 		Targets: r.hasTargets(),

@@ -95,6 +95,7 @@ func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http
 	mux.Handle("POST "+Path+"/{project}", h.route(ActionBackup, h.take))
 	mux.Handle("PUT "+Path+formatPath(formatDelivery), h.route(ActionStartRestore, allowFormat(h.service, DeliveryService.AllowDelivery)))
 	mux.Handle("PUT "+Path+formatPath(formatAuthorization), h.route(ActionStartRestore, allowFormat(h.service, authorizationService.AllowAuthorization)))
+	mux.Handle("PUT "+Path+freezesPath, h.route(ActionStartRestore, allowFormat(h.service, freezeService.AllowFreezes)))
 	mux.Handle("PUT "+Path+"/{project}", h.route(ActionStartRestore, h.begin))
 	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.restore))
 	mux.Handle("POST "+Path+"/{project}/{$}", h.route(ActionRestore, h.finish))
@@ -181,6 +182,8 @@ func (h *server) projectFor(ctx context.Context, id tenancy.ProjectID, format in
 		case p.ID != id:
 		case p.TargetAuthorization && format < formatAuthorization:
 			return p, dms.Errorf(dms.BadParameters, "the project uses HTTP targets with an Authorization value; back it up with a newer version of dms")
+		case (p.Frozen || p.Held) && format < formatAuthorization:
+			return p, dms.Errorf(dms.BadParameters, "the project is frozen or held; back it up with a newer version of dms")
 		case p.Delivery && format < formatDelivery:
 			return p, dms.Errorf(dms.BadParameters, "the project uses delivery policies, HTTP targets or compact bulk messages; back it up with a newer version of dms")
 		case p.PubSub && format < formatPubSub:

@@ -36,6 +36,7 @@ type RestorePlan struct {
 	KeepsLimits   bool   `json:"keeps_limits,omitempty"`
 	KeepsSettings bool   `json:"keeps_settings,omitempty"`
 	KeepsTrail    bool   `json:"keeps_trail,omitempty"`
+	Held          bool   `json:"held,omitempty"`
 	// KeepsIDs responds to Targets: all nodes read layout.HeaderFirstStored.
 	KeepsIDs bool `json:"keeps_ids,omitempty"`
 }

@@ -79,6 +79,9 @@ const (
 	// Projects, which only operators see.
 	ProjectNotFound Code = "project_not_found"
 	ProjectExists   Code = "project_exists"
+	// Frozen and held projects.
+	ProjectFrozen Code = "project_frozen"
+	ProjectState  Code = "project_state" // the operation is not allowed while the project is held, frozen or being moved
 	// Access keys.
 	AccessKeyNotFound Code = "access_key_not_found"
 	AccessKeyFixed    Code = "access_key_fixed"

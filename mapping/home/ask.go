@@ -10,6 +10,7 @@ import (
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
+	"dms/tenancy"
 	"dms/tenancy/streams"
 )
 
@@ -54,6 +55,8 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, 
 		switch {
 		case err == nil:
 			return result, nil
+		case errors.Is(err, tenancy.ErrFrozen), s.Base.Err() != nil && s.frozen():
+			return result, ErrFrozen
 		case s.Base.Err() != nil:
 			return result, ErrStopping
 		case errors.Is(err, ErrMoved), errors.Is(err, errPanicked):

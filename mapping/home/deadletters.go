@@ -46,10 +46,20 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 	defer h.unlock()
 	defer func() { v.deadLettering = false }()
 	backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause)
-	for maxCount := deadLetterConcurrency; ; {
+	endTransfer := func() {}
+	defer func() { endTransfer() }()
+	for maxCount := deadLetterConcurrency; ; endTransfer() {
 		exhausted := v.FirstDying(maxCount)
 		if h.endedBy != nil || len(exhausted) == 0 {
 			return
+		}
+		var allowed bool
+		if endTransfer, allowed = h.s.beginTransfer(); !allowed {
+			endTransfer()
+			if h.unlocked(func() { allowed = h.s.awaitThaw(h.base) }); !allowed {
+				return
+			}
+			continue
 		}
 		gen, size := v.Gen(), int64(max(v.meanSize, minDeadLetterCost))
 		written := make(chan error, 1)

@@ -25,7 +25,7 @@ func (h *Home) newMover() *delay.Mover {
 	s := h.s
 	return delay.NewMover(delay.Config{
 		Queue: h.Q, Storage: s.Project, Memory: s.Memory, Log: s.Log, Warn: s.LimitedLog,
-		Spawn: h.spawn, ReadBySeq: s.readMessages, OnStored: s.TellStored,
+		Spawn: h.spawn, ReadBySeq: s.readMessages, OnStored: s.TellStored, Transfer: s.Transfer,
 	})
 }
 

@@ -171,7 +171,11 @@ func (f *forwarder) attempt(retry bool) (leased bool, err error) {
 		return false, err
 	}
 	defer release()
-	b, err := f.forwardNext()
+	var b *forward.Batch
+	err = f.g.h.s.Transfer(f.ctx, func() (err error) {
+		b, err = f.forwardNext()
+		return err
+	})
 	f.pace(b)
 	return b != nil, err
 }

@@ -2,7 +2,6 @@ package home
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -25,10 +24,11 @@ type Homes struct {
 	*project.Project
 	n *Node
 
-	reached  deliveryConfirmer
-	migrated atomic.Bool    // no group of version 0.1.0 remains
-	restarts panics.Backoff // by queue ID; see checkRestart
-	orphaned atomic.Bool    // a coordinator has failed since the last scan for orphans
+	reached   deliveryConfirmer
+	migrated  atomic.Bool    // no group of version 0.1.0 remains
+	restarts  panics.Backoff // by queue ID; see checkRestart
+	orphaned  atomic.Bool    // a coordinator has failed since the last scan for orphans
+	transfers atomic.Int64   // those that are running; see Transfer
 
 	slots         *forward.Slots
 	creating      *pull.Throttle      // a share of Node.creating
@@ -131,9 +131,4 @@ func (s *Homes) WakeGroup(queue, group string, kind dms.Kind) {
 func (h *Home) StreamName() string { return h.s.PresentStream(h.Q.Ref.Queue) }
 
 // Busy reports whether a coordinator has work even without requests, such as in-flight or delayed messages.
-func (s *Homes) Busy() bool {
-	s.mu.Lock()
-	homes := slices.Collect(maps.Values(s.all))
-	s.mu.Unlock()
-	return slices.ContainsFunc(homes, (*Home).hasPendingWork)
-}
+func (s *Homes) Busy() bool { return slices.ContainsFunc(s.coordinators(), (*Home).hasPendingWork) }

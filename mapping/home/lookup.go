@@ -55,6 +55,9 @@ func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, er
 		l.node.Store(node)
 		return nil, node, nil
 	}
+	if s.frozen() {
+		return nil, "", ErrFrozen
+	}
 	if s.Base.Err() != nil {
 		return nil, "", ErrStopping
 	}

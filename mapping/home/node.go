@@ -49,6 +49,8 @@ type Node struct {
 	MemoryPressure func() bool
 	// Pushing, if set at the same time, enables HTTP targets.
 	Pushing push.Config
+	// Suspended may be replaced at the same time. It reports whether a project is frozen or held, and must not block.
+	Suspended func(tenancy.ProjectID) (frozen, held bool)
 
 	forwarding *semaphore.Weighted // see forward.Slots
 	routed     forward.Totals
@@ -69,6 +71,7 @@ func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]peerLoad)}
 	n.creating, n.forwarding = pull.NewThrottle(), forward.NewNodeSlots()
 	n.pushSlots = push.NewSlots(push.NodeLimits)
+	n.Suspended = func(tenancy.ProjectID) (frozen, held bool) { return false, false }
 	rand.Read(n.Key[:])
 	return n, n.listen(toNodes)
 }

@@ -38,7 +38,7 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 		}
 	}
 	idleAt, overdue := uint64(0), delay.OverdueScanner{Storage: s.Project, Warn: s.LimitedLog, Notify: s.notifyMover}
-	for {
+	for s.awaitThaw(ctx) {
 		var err error
 		if idleAt, err = s.resumeOrphans(ctx, idleAt); err != nil && ctx.Err() == nil {
 			s.LimitedLog.Warn(ctx, "failed to scan for queues without a coordinator", project.ErrAttr(err))

@@ -151,11 +151,11 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	return true, wake
 }
 
-// admits reports whether a handover, the concurrency, the breaker, the project's memory and the delivery policy allow another request.
-// wake is when time alone may allow more, or zero. The caller holds h.mu.
+// admits reports whether a handover, a freeze or hold, the concurrency, the breaker, the project's memory and the delivery policy allow
+// another request. wake is when time alone may allow more, or zero. The caller holds h.mu.
 func (p *pusher) admits(endpoint dms.Endpoint) (ok bool, wake time.Time) {
 	now, running := time.Now(), p.concurrent()
-	if p.isDraining() {
+	if p.isDraining() || !p.g.h.s.mayPush() {
 		return false, now.Add(shortDrain)
 	}
 	if ok, wake = p.breaker.Admit(now, running); !ok || running >= p.current.Concurrency {

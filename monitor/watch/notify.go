@@ -36,6 +36,9 @@ func (r *watcher) send(ctx context.Context) {
 		held[project]++
 	}
 	for _, a := range r.alarms {
+		if frozen, onHold := r.w.o.Suspended(a.project); frozen || onHold {
+			continue
+		}
 		for _, n := range a.state.Due(now) {
 			key := n.ID + " " + n.Webhook
 			// A project holds fewer slots than are free, so slow webhooks leave some to other projects.

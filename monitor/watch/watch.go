@@ -12,6 +12,7 @@ import (
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/monitor/webhook"
+	"dms/tenancy"
 	"dms/tenancy/panics"
 	"dms/tenancy/seal"
 	"dms/tenancy/stored"
@@ -32,6 +33,8 @@ type Options struct {
 	MostAlarms   int           // rules of one project
 	// Groups, if set, gives a new alarm the names of its queue and group without waiting for a sample.
 	Groups Groups
+	// Suspended, if set, reports whether a project is frozen or held. Its notifications then wait. It must not block.
+	Suspended func(tenancy.ProjectID) (frozen, held bool)
 	// Begin is closed when this node may watch. Nil means at once.
 	Begin <-chan struct{}
 	// Unreadable lists alarms that cannot be read.
@@ -102,6 +105,9 @@ func New(o Options) (*Watch, error) {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Suspended == nil {
+		o.Suspended = func(tenancy.ProjectID) (frozen, held bool) { return false, false }
 	}
 	boxes, err := seal.New(o.Keys)
 	if err != nil {

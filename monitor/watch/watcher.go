@@ -144,7 +144,12 @@ func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
 	latest.Took = time.Since(begin)
 	r.w.latest.Store(latest)
 	if r.w.o.Alertmanager != nil {
-		failed = errors.Join(failed, r.w.o.Alertmanager.post(ctx, r.alarms, c.At))
+		evaluated := maps.Clone(r.alarms)
+		maps.DeleteFunc(evaluated, func(_ string, a *watchedAlarm) bool {
+			frozen, _ := r.w.o.Suspended(a.project)
+			return frozen // its alarms could never resolve
+		})
+		failed = errors.Join(failed, r.w.o.Alertmanager.post(ctx, evaluated, c.At))
 	}
 	return failed
 }

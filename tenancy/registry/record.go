@@ -24,8 +24,14 @@ type record struct {
 	TargetAuthorization bool      `json:"target_authorization,omitempty"` // of tenancy.Project
 	Restoring           bool      `json:"restoring,omitempty"`            // from a backup; nobody is admitted until that has ended
 	RestoreID           string    `json:"restore_id,omitempty"`           // random, of the latest restore
-	Kept                Kept      `json:"kept,omitzero"`                  // while Restoring
+	Kept                Kept      `json:"kept,omitzero"`                  // while Restoring, and in the copy of a move
 	Created             time.Time `json:"created"`
+
+	// These are the fields of Status. They require data format 7, because earlier versions would ignore them.
+	Freeze  string            `json:"freeze,omitempty"`
+	Held    bool              `json:"held,omitempty"`
+	Move    tenancy.MoveState `json:"move,omitempty"`
+	MovedTo string            `json:"moved_to,omitempty"`
 
 	stored.Members `json:"-"`
 }
@@ -106,6 +112,7 @@ func (e entry) project(id tenancy.ProjectID) tenancy.Project {
 	return tenancy.Project{
 		ID: id, Name: e.rec.Name, Limits: e.rec.Applied.known(), BoundOnly: e.rec.BoundOnly,
 		PubSub: e.rec.Applied.PubSub, Delivery: e.rec.Delivery, TargetAuthorization: e.rec.TargetAuthorization,
+		Frozen: e.rec.Freeze != "", Held: e.rec.Held, Move: e.rec.Move,
 	}
 }
 
@@ -114,6 +121,7 @@ func (e entry) wanted(id tenancy.ProjectID) tenancy.Project {
 	return tenancy.Project{
 		ID: id, Name: e.rec.Name, Limits: e.rec.Limits.known(), BoundOnly: e.rec.BoundOnly,
 		PubSub: e.rec.Limits.PubSub, Delivery: e.rec.Delivery, TargetAuthorization: e.rec.TargetAuthorization,
+		Frozen: e.rec.Freeze != "", Held: e.rec.Held, Move: e.rec.Move,
 	}
 }
 

@@ -32,10 +32,11 @@ func (k Kept) MarshalJSON() ([]byte, error)  { return stored.Write(plainKept(k),
 // RestoreTarget is the state of a project before a restore.
 type RestoreTarget struct {
 	Current      *tenancy.Project // nil if the project has no storage
-	Interrupted  *Kept            // set if an earlier restore has not finished
+	Interrupted  *Kept            // set if an earlier restore or move has not finished
 	Restored     bool             // the project has been the target of a restore
 	Room         int64            // for the footprints of this project and of further ones
 	MaxFootprint int64            // of a single project; 0 means no limit
+	Status       Status
 }
 
 // Restore supplies the steps of StartRestore.
@@ -44,6 +45,8 @@ type Restore struct {
 	Plan func(context.Context, RestoreTarget) (tenancy.Project, Kept, error)
 	// Confirm, if set, runs for a project that was in use, once no node admits callers. If it fails, the project is reopened unchanged.
 	Confirm func(context.Context) error
+	// Incoming, if set, makes the project the frozen copy of a move, with this RestoreID and Created.
+	Incoming *Status
 }
 
 // StartRestore closes a project to callers until EndRestore, and creates it if necessary. It deletes nothing. It may be called again.
@@ -79,11 +82,17 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 		rec.Limits.PubSub, rec.Delivery = p.PubSub, rec.Delivery || p.Delivery
 		rec.TargetAuthorization = rec.TargetAuthorization || p.TargetAuthorization
 		rec.Restoring, rec.RestoreID, rec.Kept = true, rand.Text(), kept
+		rec.Freeze, rec.Move, rec.MovedTo = "", "", ""
+		rec.Held = rec.Held || p.Held // a client that does not know holds must not end one
+		if in := steps.Incoming; in != nil {
+			rec.Freeze, rec.Move, rec.Held = in.RestoreID, tenancy.MoveIncoming, p.Held
+			rec.RestoreID, rec.Created = in.RestoreID, in.Created
+		}
 		closed, err := r.write(ctx, id, e.revision, rec)
 		if err != nil {
 			return err
 		}
-		if e.usable() {
+		if e.usable() && e.rec.Freeze == "" {
 			if err := confirmClosed(ctx, steps); err != nil {
 				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), admitWithin)
 				defer cancel()
@@ -96,10 +105,10 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 }
 
 func (e entry) restoreTarget(id tenancy.ProjectID, unreserved int64) RestoreTarget {
-	t := RestoreTarget{Room: max(unreserved, 0) + e.footprint()}
+	t := RestoreTarget{Room: max(unreserved, 0) + e.footprint(), Status: e.status()}
 	if e.rec != nil && (e.usable() || e.rec.Restoring) {
 		t.Current, t.Restored = new(e.wanted(id)), e.rec.RestoreID != ""
-		if e.rec.Restoring {
+		if e.rec.Restoring || e.rec.Move == tenancy.MoveIncoming {
 			t.Interrupted = new(e.rec.Kept)
 		}
 	}
@@ -142,7 +151,10 @@ func (r *Registry) EndRestore(ctx context.Context, id tenancy.ProjectID) error {
 		}
 		rec := *e.rec
 		applied := rec.Limits
-		rec.Restoring, rec.Kept, rec.Applied, rec.Layout = false, Kept{}, &applied, tenancy.Layout
+		rec.Restoring, rec.Applied, rec.Layout = false, &applied, tenancy.Layout
+		if rec.Move != tenancy.MoveIncoming {
+			rec.Kept = Kept{}
+		}
 		_, err := r.write(ctx, id, e.revision, rec)
 		return err
 	})

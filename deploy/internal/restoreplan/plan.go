@@ -22,7 +22,7 @@ func (p Planner) Plan(t registry.RestoreTarget) (_ tenancy.Project, _ registry.K
 	req, kept := p.Request, p.kept(t)
 	project := tenancy.Project{
 		ID: req.ID, Name: req.Name, Limits: tenancy.Limits(req.Limits), BoundOnly: req.BoundOnly,
-		PubSub: req.PubSub, Delivery: req.Delivery, TargetAuthorization: req.TargetAuthorization,
+		PubSub: req.PubSub, Delivery: req.Delivery, TargetAuthorization: req.TargetAuthorization, Held: req.Held,
 	}
 	if t.Current != nil {
 		project.Name = cmp.Or(t.Current.Name, req.Name)

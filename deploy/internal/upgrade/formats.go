@@ -50,6 +50,9 @@ var (
 		mark: func(p *tenancy.Project) bool { return set(&p.PubSub, &p.Delivery, &p.TargetAuthorization) },
 	})
 
+	// Earlier releases would serve a frozen project, and call the endpoints of a held one.
+	Freeze = define(Format{number: 7, topic: "freezable", features: "freezes, holds and moves of projects"})
+
 	// Earlier releases ignore layout.HeaderFirstStored, and give a restored message another Webhook-Id. The format is that of
 	// Authorization, whose probe it shares.
 	Identity = Format{number: Authorization.number, topic: Authorization.topic}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"dms/mapping/dms"
+	"dms/tenancy"
 )
 
 var rowsByCode = func() map[dms.Code]Row {
@@ -17,6 +18,9 @@ var rowsByCode = func() map[dms.Code]Row {
 
 // Lookup returns the row of an error and the message for the client. No other function turns errors into HTTP statuses.
 func Lookup(err error) (Row, string) {
+	if errors.Is(err, tenancy.ErrFrozen) {
+		err = &dms.Error{Code: dms.ProjectFrozen}
+	}
 	row := rowsByCode[dms.Internal]
 	e, ok := errors.AsType[*dms.Error](err)
 	if !ok {

@@ -108,6 +108,8 @@ func Rows() []Row {
 		{dms.AccessKeyNotFound, 404, 10240601, service, "the access key does not exist"},
 		{dms.AccessKeyFixed, 403, 10240602, service, "the access key is defined in the configuration file and can only be changed there"},
 		{dms.TooManyAccessKeys, 400, 10240603, service, "a project can have at most 100 access keys"},
+		{dms.ProjectState, 409, 10240604, service, "the operation is not allowed while the project is held, frozen or being moved"},
+		{dms.ProjectFrozen, 503, 10250006, service, "the project is frozen by an operator, for example for a move; retry later"},
 
 		{dms.NoSuchRoute, 404, 10240406, service, "no API route matches this URL"},
 		{dms.MethodNotAllowed, 405, 10240406, service, "method not allowed for this URL"},

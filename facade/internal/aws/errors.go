@@ -71,7 +71,7 @@ func sqsKind(code dms.Code, err error) sqs.Kind {
 		return sqs.OverLimit
 	case dms.TooManyRequests:
 		return sqs.RequestThrottled
-	case dms.Unavailable:
+	case dms.Unavailable, dms.ProjectFrozen:
 		return sqs.ServiceUnavailable
 	case dms.Internal:
 		return sqs.InternalError

@@ -37,6 +37,7 @@ type Options struct {
 	Queue     func(context.Context, dms.QueueRef) (dms.Queue, error)
 	Routes    func(context.Context, dms.QueueRef) ([]dms.Group, error)
 	Update    func(context.Context, dms.GroupRef, func(*dms.Routing) error) (dms.Group, error)
+	Held      func(tenancy.ProjectID) bool // may be nil
 	Pusher    dms.Pusher
 	Messages  sns.Service
 	TokenKeys []seal.Key
@@ -173,6 +174,11 @@ func (s *Service) attempt(c *confirmation) (retry bool, err error) {
 	i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref == c.group && sns.SubscriptionOf(g.Routing).Pending() })
 	if i < 0 {
 		return false, nil
+	}
+	if s.o.Held != nil && s.o.Held(c.group.Project) {
+		const reason = "the project is held"
+		s.record(c.group, &sns.ConfirmationFailure{At: s.o.Now(), Reason: reason})
+		return true, errors.New(reason)
 	}
 	topic, err := s.o.Queue(ctx, c.group.QueueRef)
 	if err != nil {

@@ -25,6 +25,8 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	case w.Header().Get("Retry-After") != "": // a limit has set a better value
 	case row.Code == dms.QuotaExceeded && info.sends: // waiting does not help with the other quotas
 		w.Header().Set("Retry-After", retryWhenFull)
+	case row.Code == dms.ProjectFrozen:
+		w.Header().Set("Retry-After", retryWhenFrozen)
 	case row.Code == dms.TooManyRequests: // whichever status the protocol has for it
 		w.Header().Set("Retry-After", defaultRetryAfter)
 	}

@@ -21,6 +21,8 @@ func (g *Gate) CurrentCaller(c *Call) (tenancy.Identity, error) {
 	switch p, err := g.o.Tenants.Project(c.Project.ID); { // Admit would recreate a deleted project
 	case errors.Is(err, tenancy.ErrNoProject) && c.Route.Class == Streams: // a poll ends with its queue
 		return caller, dms.Wrap(dms.ProjectMismatch, err)
+	case p.Frozen:
+		return caller, errFrozen
 	case err == nil:
 		return caller, checkBound(p, caller, c.Signed)
 	}

@@ -56,6 +56,7 @@ func (g *Gate) finish(r *http.Request, info *Info, rec *recorder, took time.Dura
 func (g *Gate) logRequest(r *http.Request, info *Info, status int, took time.Duration, sent int64) {
 	level := slog.LevelInfo
 	switch {
+	case errors.Is(info.cause, tenancy.ErrFrozen): // intended by the operator
 	case status == http.StatusServiceUnavailable:
 		level = slog.LevelWarn
 	case status >= http.StatusInternalServerError:

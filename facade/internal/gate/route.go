@@ -22,6 +22,8 @@ type Route struct {
 	AnyMember bool
 	// QueueScoped admits queue-scoped callers although the URL names no queue. The handler must show only their queues.
 	QueueScoped bool
+	// WhileFrozen admits callers although their project is frozen.
+	WhileFrozen bool
 	// SignedBody means that the body selects the operation, so a signature must always cover it.
 	SignedBody bool
 

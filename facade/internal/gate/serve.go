@@ -88,6 +88,9 @@ func (g *Gate) Execute(c *Call) error {
 	if err := g.ReadBody(c); err != nil {
 		return err
 	}
+	if err := g.checkFrozen(c); err != nil {
+		return err
+	}
 	release, err := g.admitMemory(c)
 	if err != nil {
 		return err

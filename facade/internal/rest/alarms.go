@@ -97,6 +97,9 @@ func (a *monitoringAPI) muteAlarm(c *gate.Call) error {
 }
 
 func (a *monitoringAPI) testAlarm(c *gate.Call) error {
+	if c.Project.Held {
+		return dms.Errorf(dms.ProjectState, "the project is held, and calls no webhook until an operator activates it")
+	}
 	results, err := a.alarms.TestAlarm(c.Context(), c.Project.ID, c.Alarm)
 	if err != nil {
 		return err

@@ -137,6 +137,9 @@ func (a *monitoringAPI) recheckStream(c *gate.Call, request *http.Request) (why 
 		return why, false
 	}
 	row, message := apierror.Lookup(err)
+	if row.Code == dms.ProjectFrozen {
+		return closeEvent{"draining", message}, true
+	}
 	switch row.Status {
 	case http.StatusUnauthorized:
 		return closeEvent{"signed_out", message}, true

@@ -28,6 +28,9 @@ type projectItem struct {
 	ID        tenancy.ProjectID `json:"id"`
 	Name      string            `json:"name"`
 	Limits    projectLimits     `json:"limits"`
+	Frozen    bool              `json:"frozen,omitempty"`
+	Held      bool              `json:"held,omitempty"`
+	Move      tenancy.MoveState `json:"move,omitempty"`
 	Usage     *projectUsage     `json:"usage,omitempty"`
 	AccessKey *accessKeyItem    `json:"access_key,omitempty"` // only when the project is created
 }
@@ -47,7 +50,7 @@ type projectList struct {
 
 func newProjectItem(p tenancy.Project) projectItem {
 	l := p.Limits
-	return projectItem{ID: p.ID, Name: p.Name, Limits: projectLimits{
+	return projectItem{ID: p.ID, Name: p.Name, Frozen: p.Frozen, Held: p.Held, Move: p.Move, Limits: projectLimits{
 		Queues: l.Queues, GroupsPerQueue: l.GroupsPerQueue, StoredBytes: l.StoredBytes,
 		Topics: l.TopicLimit(), SubscriptionsPerTopic: l.SubscriptionLimit(),
 	}}

@@ -160,6 +160,7 @@ func (a *Adapter) managementRoutes() []gate.Route {
 		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(dms.Live, a.messages.extend)},
 		{Method: post, Pattern: group + "/deadletters/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(dms.Dead, a.messages.extend)},
 
+		{Method: get, Pattern: project + "/state", Needs: tenancy.Observe, QueueScoped: true, WhileFrozen: true, MaxBody: gate.NoBody, Handler: a.projects.showState},
 		{Method: get, Pattern: project + "/health", Needs: tenancy.Observe, QueueScoped: true, MaxBody: gate.NoBody, Disabled: noFigures, Handler: a.monitoring.showHealth},
 		{Method: get, Pattern: queue + "/dead-letter-causes", Needs: tenancy.Inspect, MaxBody: gate.NoBody, Disabled: noTriage, Handler: a.messages.listCauses},
 		{Method: get, Pattern: group + "/blocked-keys", Needs: tenancy.Inspect, MaxBody: gate.NoBody, Disabled: noTriage, Handler: a.messages.listBlockedKeys},
@@ -185,13 +186,16 @@ func (a *Adapter) eventRoutes() []gate.Route {
 
 // AdminRoutes returns the routes that act on the whole service.
 func (a *Adapter) AdminRoutes() []gate.Route {
-	noCluster := a.projects.cluster == nil
+	noCluster, noStates := a.projects.cluster == nil, a.projects.states == nil
 	return []gate.Route{
 		{Method: get, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.listProjects},
 		{Method: post, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: gate.ManageBody, Stores: true, Handler: a.projects.createProject},
 		{Method: get, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.showProject},
 		{Method: patch, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: gate.ManageBody, Handler: a.projects.changeProject},
 		{Method: del, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.deleteProject},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/freeze", Needs: tenancy.Operate, MaxBody: gate.NoBody, Timeout: freezeTimeout, Disabled: noStates, Handler: a.projects.freezeProject},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/unfreeze", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noStates, Handler: a.projects.unfreezeProject},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/activate", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noStates, Handler: a.projects.activateProject},
 		{Method: get, Pattern: "/admin/v1/cluster", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noCluster, Handler: a.projects.showCluster},
 		{Method: del, Pattern: "/admin/v1/cluster/members/{member}", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noCluster, Handler: a.projects.removeMember},
 		{Method: post, Pattern: "/admin/v1/cluster/members/{member}/retire", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noCluster, Handler: a.projects.retireMember},

@@ -29,6 +29,15 @@ type Config struct {
 	ReadBySeq func(ctx context.Context, stream, filter string, seqs []uint64) ([]streams.Message, error)
 	// OnStored is called after each attempt to store messages in the queue.
 	OnStored func(dms.QueueID, []*project.Outgoing)
+	// Transfer, if set, runs the move of each batch. It may postpone it.
+	Transfer func(context.Context, func() error) error
+}
+
+func (c *Config) transfer(ctx context.Context, move func() error) error {
+	if c.Transfer == nil {
+		return move()
+	}
+	return c.Transfer(ctx, move)
 }
 
 // Notice reports a change to a queue's delayed messages. The zero value means that some are about to be stored.

@@ -58,7 +58,7 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 		for n < len(t.waiting) && n < batchSize && !t.waiting[n].Due.After(now) {
 			n++
 		}
-		if err := t.store(ctx, t.waiting[:n]); err != nil {
+		if err := t.config.transfer(ctx, func() error { return t.store(ctx, t.waiting[:n]) }); err != nil {
 			t.waiting = slices.DeleteFunc(t.waiting, func(d *layout.DueMessage) bool { return d.Moved })
 			return next, err
 		}

@@ -1,0 +1,148 @@
+package freeze
+
+import (
+	"context"
+	"crypto/rand"
+
+	"dms/deploy/internal/upgrade"
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/registry"
+)
+
+// Freeze freezes a project for an operator, and waits until all nodes have stopped its work. A move that fails does not end this freeze.
+func (s *Service) Freeze(ctx context.Context, id tenancy.ProjectID) error {
+	_, err := s.freeze(ctx, id, func(p *registry.Status) error {
+		if p.Freeze == "" {
+			p.Freeze = rand.Text()
+		}
+		if p.Move == tenancy.MoveOutgoing {
+			p.Move = ""
+		}
+		return nil
+	})
+	return err
+}
+
+// Unfreeze reopens a project. Unless force is set, it fails if another cluster may serve the project.
+func (s *Service) Unfreeze(ctx context.Context, id tenancy.ProjectID, force bool) error {
+	_, err := s.change(ctx, id, func(p *registry.Status) error {
+		switch {
+		case force:
+		case p.Move == tenancy.MoveDone:
+			return conflict(`the project has moved to another cluster; if that copy is gone for good, use "dms project unfreeze --force"`)
+		case p.Move == tenancy.MoveIncoming:
+			return errIncoming
+		}
+		unfreeze(p)
+		return nil
+	})
+	return err
+}
+
+// Activate ends the hold of a project.
+func (s *Service) Activate(ctx context.Context, id tenancy.ProjectID) error {
+	_, err := s.change(ctx, id, func(p *registry.Status) error {
+		switch {
+		case p.Move == tenancy.MoveIncoming:
+			return errIncoming
+		case p.Freeze != "" && !p.Held:
+			return conflict(`the project is frozen, not held; use "dms project unfreeze"`)
+		}
+		p.Held = false
+		return nil
+	})
+	return err
+}
+
+// FreezeSource freezes the source of a move, or adopts its freeze, and waits until all nodes have stopped its work.
+func (s *Service) FreezeSource(ctx context.Context, id tenancy.ProjectID) (registry.Status, error) {
+	return s.freeze(ctx, id, func(p *registry.Status) error {
+		switch {
+		case p.Move == tenancy.MoveDone:
+			return errMoved
+		case p.Move == tenancy.MoveIncoming:
+			return errIncoming
+		case p.Freeze == "":
+			p.Freeze, p.Move = rand.Text(), tenancy.MoveOutgoing
+		}
+		return nil
+	})
+}
+
+// HandOver commits a move: from now on only the named copy may be activated. It fails if the freeze has ended, because the copy may
+// then lack messages.
+func (s *Service) HandOver(ctx context.Context, id tenancy.ProjectID, freeze, copyID string) (registry.Status, error) {
+	return s.change(ctx, id, func(p *registry.Status) error {
+		switch {
+		case freeze == "" || p.Freeze != freeze:
+			return conflict("the project was unfrozen during the move, so its copy is out of date")
+		case copyID == "" || p.Move == tenancy.MoveIncoming || p.Move == tenancy.MoveDone && p.MovedTo != copyID:
+			return errMoved
+		}
+		p.Move, p.MovedTo = tenancy.MoveDone, copyID
+		return nil
+	})
+}
+
+// Abandon ends a freeze that a move has begun. Of Abandon and HandOver, only one succeeds for a freeze.
+func (s *Service) Abandon(ctx context.Context, id tenancy.ProjectID, freeze string) (registry.Status, error) {
+	return s.change(ctx, id, func(p *registry.Status) error {
+		if p.Freeze == freeze && p.Move == tenancy.MoveOutgoing {
+			unfreeze(p)
+		}
+		return nil
+	})
+}
+
+// ActivateCopy opens the copy of a move. A repeated call changes nothing, even if the project has been frozen again.
+func (s *Service) ActivateCopy(ctx context.Context, id tenancy.ProjectID, copyID string) (registry.Status, error) {
+	return s.change(ctx, id, func(p *registry.Status) error {
+		if copyID == "" || p.RestoreID != copyID {
+			return conflict("the project is not the copy to which the source was handed over")
+		}
+		if p.Move == tenancy.MoveIncoming {
+			unfreeze(p)
+		}
+		return nil
+	})
+}
+
+var (
+	errMoved    = conflict("the project has already moved to another cluster")
+	errIncoming = conflict(`the project is the copy of an unfinished move, and may be out of date; repeat "dms project move", ` +
+		`or use "dms project unfreeze --force" if the source is gone for good`)
+)
+
+func conflict(message string) error { return &dms.Error{Code: dms.ProjectState, Message: message} }
+
+func unfreeze(p *registry.Status) { p.Freeze, p.Move, p.MovedTo = "", "", "" }
+
+func (s *Service) freeze(ctx context.Context, id tenancy.ProjectID, f func(*registry.Status) error) (registry.Status, error) {
+	if p, err := s.Projects.ReadStatus(ctx, id); err != nil {
+		return p, err
+	} else if !p.Exists { // a mistyped ID must not raise the data format
+		return p, dms.Wrap(dms.ProjectNotFound, tenancy.ErrNoProject)
+	}
+	if err := s.Formats.Allow(ctx, upgrade.Freeze); err != nil {
+		return registry.Status{}, err
+	}
+	p, err := s.Projects.ChangeStatus(ctx, id, f)
+	if err != nil {
+		return p, err
+	}
+	return p, s.awaitStopped(ctx, id, p.Freeze)
+}
+
+// change stores a status, and has the other nodes read it at once. A node that does not respond reads it within seconds.
+func (s *Service) change(ctx context.Context, id tenancy.ProjectID, f func(*registry.Status) error) (registry.Status, error) {
+	p, err := s.Projects.ChangeStatus(ctx, id, f)
+	if err != nil {
+		return p, err
+	}
+	_, _ = progressTopic.Ask(ctx, s.Nodes, id)
+	if p.Freeze == "" {
+		s.Tasks.Go(func(ctx context.Context) { s.resume(ctx, id) })
+	}
+	return p, nil
+}

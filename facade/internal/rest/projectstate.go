@@ -1,0 +1,50 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"dms/facade/internal/gate"
+	"dms/tenancy"
+)
+
+// freezeTimeout outlasts the slowest request to an HTTP target.
+const freezeTimeout = 3 * time.Minute
+
+type suspensions struct {
+	Frozen bool `json:"frozen"`
+	Held   bool `json:"held"`
+}
+
+func (a *projectAPI) showState(c *gate.Call) error {
+	return c.JSON(http.StatusOK, suspensions{Frozen: c.Project.Frozen, Held: c.Project.Held})
+}
+
+func (a *projectAPI) freezeProject(c *gate.Call) error { return a.changeState(c, a.states.Freeze) }
+
+func (a *projectAPI) activateProject(c *gate.Call) error { return a.changeState(c, a.states.Activate) }
+
+func (a *projectAPI) unfreezeProject(c *gate.Call) error {
+	force := c.Query.Flag("force", false)
+	if c.Query.Err != nil {
+		return c.Query.Err
+	}
+	return a.changeState(c, func(ctx context.Context, id tenancy.ProjectID) error { return a.states.Unfreeze(ctx, id, force) })
+}
+
+// changeState applies a change to the project of the URL, and responds with the project.
+func (a *projectAPI) changeState(c *gate.Call, change func(context.Context, tenancy.ProjectID) error) error {
+	id, err := projectOfURL(c)
+	if err != nil {
+		return err
+	}
+	if err := change(c.Context(), id); err != nil {
+		return projectError(err)
+	}
+	p, err := a.tenants.Project(id)
+	if err != nil {
+		return projectError(err)
+	}
+	return c.JSON(http.StatusOK, newProjectItem(p))
+}

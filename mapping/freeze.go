@@ -1,0 +1,66 @@
+package mapping
+
+import (
+	"context"
+	"time"
+
+	"dms/mapping/home"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// Once Options.Suspended reports a project as frozen, it gets no new writer, coordinator, push or transfer. Its running work is then
+// ended in two steps, and all nodes should finish the first before any begins the second: a transfer can need another node's coordinator.
+
+// writersGrace is how long CloseProject lets running requests finish.
+const writersGrace = 5 * time.Second
+
+// DrainProject waits for the running pushes and transfers of a frozen project on this node, and journals their results.
+func (b *Broker) DrainProject(ctx context.Context, id tenancy.ProjectID) error {
+	if s := b.existingSession(id); s != nil && s.opened() {
+		return s.Drain(ctx)
+	}
+	return nil
+}
+
+// CloseProject ends a frozen project's coordinators and long polls on this node, and closes its connection. Afterwards this node
+// confirms no change of the project.
+func (b *Broker) CloseProject(ctx context.Context, id tenancy.ProjectID) {
+	s := b.existingSession(id)
+	if s == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, writersGrace)
+	defer cancel()
+	for s.StopCoordinators(); b.hasWriters(s) && streams.Sleep(ctx, streams.FirstPause); {
+		s.StopCoordinators() // one may have been opening
+	}
+	b.mu.Lock()
+	if b.sessions[id] == s {
+		delete(b.sessions, id)
+	}
+	b.mu.Unlock()
+	s.Stop(home.ErrFrozen)
+	s.close()
+}
+
+// ResumeProject opens a project on this node, which resumes its jobs and the queues with pending work.
+func (b *Broker) ResumeProject(ctx context.Context, id tenancy.ProjectID) error {
+	_, release, err := b.session(ctx, id)
+	if err == nil {
+		release()
+	}
+	return err
+}
+
+func (b *Broker) existingSession(id tenancy.ProjectID) *session {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.sessions[id]
+}
+
+func (b *Broker) hasWriters(s *session) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return s.writers > 0
+}
