@@ -51,6 +51,14 @@ func (m *Member) runFailover(ctx context.Context) {
 	quorums := quorumWatch{groups: nodes.leaders}
 	reelect := reelection{groups: nodes.leaders}
 	routes := routeList{server: m.server}
+	start := newColdStart(s.self, detector.size, nodes.followers)
+	start.elections.paced = p.owns
+	announcements, err := start.connect(m)
+	if err != nil {
+		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot announce the start to peers; elections may take 4-9 s", slog.Any("err", err))
+		start = nil
+	}
+	defer announcements.Close() // accepts nil
 	t := time.NewTimer(routesEvery)
 	defer t.Stop()
 	for {
@@ -64,6 +72,10 @@ func (m *Member) runFailover(ctx context.Context) {
 		p.poll(ctx, now, connected, time.Duration(m.delay.Load()))
 		m.paced.Store(int64(len(p.paced)))
 		m.electing.Store(p.recovering(now))
+		if start != nil && !start.poll(ctx, now, connected, nodes.hasMetaLeader()) {
+			announcements.Close()
+			start = nil
+		}
 		died, majority := detector.poll(now, connected)
 		for _, name := range died {
 			m.log.LogAttrs(ctx, slog.LevelInfo, "peer is down or unreachable", slog.String("gone", name))
@@ -95,6 +107,7 @@ type failover struct {
 	log          *slog.Logger
 	groups       func() (map[string]voter, error) // lists the Raft groups that this server does not lead
 	paced        func(group string) bool          // optional; reports whether the Raft group has rate-limited elections
+	cold         bool                             // true for the elections of a cold start, when no group has a leader
 	failedAt     time.Time                        // when a peer last failed, or this server last reconnected to a majority
 	hadMajority  bool                             // whether this server has ever been connected to a majority
 	lostMajority bool                             // whether this server had a majority and is now without one
@@ -212,7 +225,7 @@ func (s *failover) search(ctx context.Context, now time.Time) {
 	}
 	for group, node := range groups {
 		if s.leaderless[group] == nil {
-			s.leaderless[group] = &leaderlessGroup{group: group, node: node, late: !now.Equal(s.failedAt)}
+			s.leaderless[group] = &leaderlessGroup{group: group, node: node, late: !now.Equal(s.failedAt), cold: s.cold}
 		}
 	}
 }
@@ -222,6 +235,7 @@ type leaderlessGroup struct {
 	group string
 	node  voter
 	late  bool // true if the first search after the peer failure missed this Raft group
+	cold  bool // true after a cold start, until an election begins; the term and vote are then those of the previous run
 	raftView
 	seen         bool      // true once the group's Raft state has been read at least once
 	failedLeader string    // Raft ID of the group's failed leader; empty if unknown
@@ -241,6 +255,10 @@ func (v *leaderlessGroup) update(now time.Time, detector *failureDetector) bool 
 		return true // the Raft node's state is locked; retry at the next poll
 	}
 	moved := !v.seen || view.term != v.term || view.leader != v.leader
+	v.cold = v.cold && !(moved && v.seen)
+	if view.last == 0 && v.group == metaGroup {
+		v.cold = false // a new cluster begins its own election, and needs a campaign only if a vote is lost
+	}
 	v.raftView, v.seen = view, true
 	if moved {
 		v.changedAt = now
@@ -250,7 +268,7 @@ func (v *leaderlessGroup) update(now time.Time, detector *failureDetector) bool 
 		return false
 	case v.role == server.Leader:
 		return v.unconfirmed
-	case v.leader == "" && v.failedLeader == "" && v.late:
+	case v.leader == "" && v.failedLeader == "" && v.late, v.cold && v.last == 0:
 		return false // the group is new, or has just started on this server
 	case v.leader != "":
 		serverID, dead := detector.dead(v.leader)
@@ -292,7 +310,7 @@ func (v *leaderlessGroup) isTurn(self string, now time.Time) bool {
 	}
 	since := now.Sub(v.changedAt)
 	turn := int(since / turnFor)
-	if turn == 0 && v.leader == "" || since%turnFor >= turnFor-turnPause {
+	if turn == 0 && v.leader == "" && !v.cold || since%turnFor >= turnFor-turnPause {
 		return false
 	}
 	return v.candidates[turn%len(v.candidates)] == self
@@ -303,6 +321,9 @@ func (v *leaderlessGroup) isTurn(self string, now time.Time) bool {
 func (v raftView) denied() bool {
 	return v.role == server.Follower && v.leader == "" && v.vote == "" && v.term > 0
 }
+
+// denied is raftView.denied, but ignores a vote that was not cast before a cold start.
+func (v *leaderlessGroup) denied() bool { return !v.cold && v.raftView.denied() }
 
 // compare orders Raft groups by election priority: groups in which this node denied a vote, JetStream's metadata group,
 // active groups, idle groups. Within a class, the most recently written group comes first.

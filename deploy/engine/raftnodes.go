@@ -42,6 +42,11 @@ func (n raftNodes) open(leading bool) (map[string]voter, error) {
 	return some, nil
 }
 
+func (n raftNodes) hasMetaLeader() bool {
+	meta := n.Of(metaGroup)
+	return meta != nil && !meta.Leaderless()
+}
+
 // leaderless lists the Raft groups without a leader, except JetStream's metadata group. If followers is set, it includes the
 // groups that a peer leads.
 func (n raftNodes) leaderless(followers bool) (groups []string) {

@@ -1,0 +1,103 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	// startingSubject carries the server ID of a server that has started and knows of no leader.
+	startingSubject = "dms.starting"
+	// announceStartFor is how long a server keeps announcing its start after it has detected a cold start or seen a leader. Peers
+	// need that time to hear it. It is shorter than a turn, so a peer that starts later disturbs no election.
+	announceStartFor = turnFor / 2
+	// coldStartFor is how long a server campaigns after a cold start. By then, nats-server's own election timers fire.
+	coldStartFor = 4 * time.Second
+)
+
+// coldStart elects leaders at once when all servers have just started. Each Raft group would otherwise wait 4 to 9 s for a
+// leader that cannot exist. A server that restarts beside running peers must not campaign, because that would depose their
+// leaders. So starting servers announce themselves, and a single silent peer rules out a cold start.
+type coldStart struct {
+	size      int // number of configured servers
+	elections failover
+	announce  func()
+	starting  sync.Map // server IDs of the peers that have announced their start
+
+	majoritySince time.Time // since when a majority is connected and starting; zero if it is not
+	decidedAt     time.Time // when this server detected a cold start, or saw a leader
+	detected      bool
+}
+
+// newColdStart returns a coldStart that campaigns in the groups that followers lists. It considers each group only once, so it
+// does not interfere with later leadership transfers.
+func newColdStart(self string, size int, followers func() (map[string]voter, error)) *coldStart {
+	listed := make(map[string]bool)
+	return &coldStart{size: size, elections: failover{
+		self: self, log: slog.New(slog.DiscardHandler), cold: true,
+		groups: func() (map[string]voter, error) {
+			groups, err := followers()
+			for group := range groups {
+				if listed[group] {
+					delete(groups, group)
+				}
+				listed[group] = true
+			}
+			return groups, err
+		},
+	}}
+}
+
+// connect exchanges announcements with the peers until the caller closes the returned connection.
+func (c *coldStart) connect(m *Member) (*nats.Conn, error) {
+	conn, err := m.SystemConn(nats.NoEcho())
+	if err != nil {
+		return nil, err
+	}
+	c.announce = func() { _ = conn.Publish(startingSubject, []byte(m.server.ID())) } // the next poll repeats it
+	if _, err := conn.Subscribe(startingSubject, func(msg *nats.Msg) { c.starting.Store(string(msg.Data), nil) }); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// poll announces the start and runs the elections. led is true if the cluster has a metadata leader. poll returns false when
+// no work remains.
+func (c *coldStart) poll(ctx context.Context, now time.Time, peers []route, led bool) bool {
+	deciding := c.decidedAt.IsZero() || now.Sub(c.decidedAt) < announceStartFor
+	if deciding {
+		c.announce()
+		c.detected = c.detected || c.allStarting(now, peers)
+		if c.decidedAt.IsZero() && (c.detected || led) {
+			c.decidedAt = now
+		}
+	}
+	if !c.detected {
+		return deciding
+	}
+	c.elections.poll(ctx, now, &failureDetector{}, true, true) // streams start one by one, so every poll searches for new groups
+	return now.Sub(c.decidedAt) < coldStartFor
+}
+
+// allStarting reports whether a majority is connected, and all its servers are starting. It waits one turn for absent servers,
+// which are the first candidates of some groups.
+func (c *coldStart) allStarting(now time.Time, peers []route) bool {
+	silent := slices.ContainsFunc(peers, func(r route) bool {
+		_, announced := c.starting.Load(r.serverID)
+		return !announced
+	})
+	if silent || 2*(1+len(peers)) <= c.size {
+		c.majoritySince = time.Time{}
+		return false
+	}
+	if c.majoritySince.IsZero() {
+		c.majoritySince = now
+	}
+	return 1+len(peers) >= c.size || now.Sub(c.majoritySince) >= turnFor
+}
