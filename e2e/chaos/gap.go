@@ -15,6 +15,16 @@ const deathGap = time.Second
 // late reports whether the strike is a death with a longer one.
 func (s strike) late() bool { return optimized && s.Fault.death && s.Gap > deathGap }
 
+// felt returns the operations that strike i affected. Those that began before the previous strike was over belong to that one.
+func felt(strikes []strike, i int, operations []workload.Operation) (own []workload.Operation) {
+	for _, o := range operations {
+		if o.End >= strikes[i].From && o.Start <= strikes[i].Whole && (i == 0 || o.Start > strikes[i-1].Whole) {
+			own = append(own, o)
+		}
+	}
+	return own
+}
+
 // gap is the longest time within a strike in which clients waited for a queue and none of
 // them succeeded, be it to send or to acknowledge. One request that has bad luck while
 // others of its kind succeed is a long wait, but no gap. It also returns the operation that has ended it.
@@ -23,14 +33,12 @@ func gap(s *strike, operations []workload.Operation) (longest time.Duration, las
 		queue string
 		op    history.Op
 	}
-	felt := make(map[service][]workload.Operation)
+	byService := make(map[service][]workload.Operation)
 	for _, o := range operations {
-		if o.End >= s.From && o.Start <= s.Whole {
-			of := service{o.Queue, o.Op}
-			felt[of] = append(felt[of], o)
-		}
+		of := service{o.Queue, o.Op}
+		byService[of] = append(byService[of], o)
 	}
-	for _, all := range felt {
+	for _, all := range byService {
 		slices.SortFunc(all, func(a, b workload.Operation) int { return cmp.Compare(a.End, b.End) })
 		since := make([]time.Duration, len(all)) // when the first began of those that end no sooner
 		for i := len(all) - 1; i >= 0; i-- {

@@ -29,11 +29,14 @@ func TestAGapIsWhenNobodyIsServedWhoWaits(t *testing.T) {
 			ok("q", history.Send, 11*s, 17*s), {Op: history.Send, Queue: "q", Start: 12 * s, End: 13 * s, Status: 503},
 		}, 6 * s},
 		{"it began before the fault", []workload.Operation{ok("q", history.Send, 5*s, 11*s)}, s},
+		{"it began during the previous fault", []workload.Operation{ok("q", history.Send, 2*s, 15*s)}, 0},
 		{"it was over before the fault", []workload.Operation{ok("q", history.Send, 5*s, 9*s)}, 0},
 		{"nobody is served any more", []workload.Operation{{Op: history.Send, Queue: "q", Start: 12 * s, End: 72 * s}}, 60 * s},
 	} {
-		if got, _ := gap(&strike{From: 10 * s, Whole: 20 * s}, row.all); got != row.want {
-			t.Errorf("%s: a gap of %v, want %v", row.name, got, row.want)
+		strikes := []strike{{From: s, Whole: 3 * s}, {From: 10 * s, Whole: 20 * s}}
+		weigh(strikes, row.all)
+		if got := strikes[1]; got.Gap != row.want || got.Gap > got.Worst {
+			t.Errorf("%s: a gap of %v and a longest wait of %v, want a gap of %v", row.name, got.Gap, got.Worst, row.want)
 		}
 	}
 }

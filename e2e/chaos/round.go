@@ -231,15 +231,9 @@ func failed(o workload.Operation) bool { return !o.Known && o.Op == history.Send
 // weigh finds what clients felt of each strike.
 func weigh(strikes []strike, operations []workload.Operation) {
 	for i := range strikes {
-		s := &strikes[i]
-		s.Gap, s.AfterGap = gap(s, operations)
-		for _, o := range operations {
-			if o.End < s.From || o.Start > s.Whole {
-				continue
-			}
-			if i > 0 && o.Start <= strikes[i-1].Whole {
-				continue // what it waits for is the strike before
-			}
+		s, own := &strikes[i], felt(strikes, i, operations)
+		s.Gap, s.AfterGap = gap(s, own)
+		for _, o := range own {
 			if o.Took() > s.Worst {
 				s.Worst, s.Longest = o.Took(), o
 			}
