@@ -141,6 +141,23 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue,
 	if err := s.countVisible(ctx, all); err != nil {
 		return nil, err
 	}
+	return currentSettings(all), nil
+}
+
+// SelectQueues returns the first queues by name that wanted accepts, at most limit of them, without message counts. Unlike
+// Queues, it costs in proportion to its result.
+func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit int, wanted func(id dms.QueueID, name string) bool) ([]dms.Queue, error) {
+	s, release, err := b.session(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	selected, err := s.Select(ctx, limit, wanted)
+	return currentSettings(selected), err
+}
+
+// currentSettings applies each queue's record to the settings that the queue was created with.
+func currentSettings(all []project.Listed) []dms.Queue {
 	queues := make([]dms.Queue, len(all))
 	for i, q := range all {
 		queues[i] = q.Queue
@@ -149,7 +166,7 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue,
 			q.Record.Attributes.Apply(&queues[i])
 		}
 	}
-	return queues, nil
+	return queues
 }
 
 // Queue returns one queue with its current counters.

@@ -28,18 +28,15 @@ type Listed struct {
 // List returns all queues, newest first. It queries each stream's leader, because JetStream's own listing takes seconds
 // while any stream has no leader, for example during its creation.
 func (s *Project) List(ctx context.Context) ([]Listed, error) {
-	names, err := s.Names(ctx, layout.QueuePrefixSubject)
+	all, err := s.readCatalog(ctx)
 	if err != nil {
 		return nil, ToError(err)
 	}
-	infos, err := s.Infos(ctx, names)
-	if err != nil {
-		return nil, ToError(err)
-	}
-	slept, err := s.Slept(ctx) // read after the stream names, to include queues that hibernate meanwhile
-	if err != nil {
-		return nil, ToError(err)
-	}
+	return s.describeSome(ctx, all, slices.Collect(maps.Keys(all)))
+}
+
+// describe returns the queues that have one of the named streams or have ever hibernated, newest first.
+func (s *Project) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, slept []dms.QueueID) ([]Listed, error) {
 	present := make(map[dms.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // the value is nil for a queue without a stream
 	numbers := make(map[dms.QueueID]uint32)
 	for _, id := range slept {

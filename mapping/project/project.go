@@ -131,8 +131,9 @@ type Project struct {
 	queues   map[dms.QueueID]*Queue
 	caches   cacheCharge
 
-	unclaimed  atomic.Pointer[[]dms.QueueID] // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
-	readsNames atomic.Bool                   // true while a background read of queue names is running
+	unclaimed   atomic.Pointer[[]dms.QueueID]          // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
+	listedNames atomic.Pointer[map[dms.QueueID]string] // the queues' names as of the last Select; never modified
+	readsNames  atomic.Bool                            // true while a background read of queue names is running
 
 	streamNumbers      sync.Map    // maps a queue ID to the numeric suffix (uint32) of its current stream's name, if it has one
 	hasStreamNumbers   atomic.Bool // true once streamNumbers has an entry; until then lookups in it are skipped

@@ -111,7 +111,12 @@ func (a *Adapter) setSubscriptionAttributes(c *gate.Call, in snsRequest) (any, e
 }
 
 func (a *Adapter) listSubscriptions(c *gate.Call, in snsRequest) (any, error) {
-	topics, err := a.visibleTopics(c)
+	start, err := in.PageStart()
+	if err != nil {
+		return nil, err
+	}
+	firstTopic, _, _ := strings.Cut(start, " ")
+	topics, err := a.visibleTopics(c, firstTopic, unlimited) // any of them may have no subscriptions
 	if err != nil {
 		return nil, err
 	}

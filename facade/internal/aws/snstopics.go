@@ -112,14 +112,14 @@ func (a *Adapter) deleteTopic(c *gate.Call, _ snsRequest) (any, error) {
 	return a.deleteQueue(c, sqs.OfQueue{})
 }
 
-// visibleTopics returns the topics that the caller may see, by name.
-func (a *Adapter) visibleTopics(c *gate.Call) (map[string]dms.QueueRef, error) {
-	queues, err := a.o.Queues.Queues(c.Context(), c.Project.ID)
+// visibleTopics returns the topics that the caller may see, by name: at most limit of them, from the name first onwards.
+func (a *Adapter) visibleTopics(c *gate.Call, first string, limit int) (map[string]dms.QueueRef, error) {
+	queues, err := a.selectQueues(c, limit, func(id dms.QueueID, name string) bool {
+		return isTopicName(name) && name >= dms.TopicPrefix+first && c.MayObserve(id)
+	})
 	topics := make(map[string]dms.QueueRef)
 	for _, q := range queues {
-		if q.IsTopic() && c.MayObserve(q.Ref.Queue) {
-			topics[strings.TrimPrefix(q.Name, dms.TopicPrefix)] = q.Ref
-		}
+		topics[strings.TrimPrefix(q.Name, dms.TopicPrefix)] = q.Ref
 	}
 	return topics, err
 }
@@ -129,16 +129,14 @@ func (a *Adapter) listTopics(c *gate.Call, in snsRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	topics, err := a.visibleTopics(c)
+	topics, err := a.visibleTopics(c, start, sns.PageSize+1)
 	var list sns.TopicList
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		if len(list.Topics.Members) == sns.PageSize {
 			list.NextToken = sns.NextToken(name)
 			break
 		}
-		if name >= start {
-			list.Topics.Add(sns.TopicResult{TopicArn: a.TopicARN(c, name).String()})
-		}
+		list.Topics.Add(sns.TopicResult{TopicArn: a.TopicARN(c, name).String()})
 	}
 	return list, err
 }

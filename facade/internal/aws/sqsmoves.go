@@ -55,7 +55,7 @@ func (a *Adapter) StartMove(c *gate.Call, to dms.QueueRef, name string, rate int
 			return dms.Job{}, err
 		}
 	}
-	queues, err := a.o.Queues.Queues(c.Context(), c.Project.ID)
+	queues, err := a.selectQueues(c, unlimited, func(_ dms.QueueID, name string) bool { return !isTopicName(name) })
 	if err != nil {
 		return dms.Job{}, err
 	}

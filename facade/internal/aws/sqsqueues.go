@@ -2,7 +2,6 @@ package aws
 
 import (
 	"encoding/base64"
-	"slices"
 	"strings"
 
 	"dms/facade/internal/apierror"
@@ -94,7 +93,7 @@ func (a *Adapter) getQueueURL(c *gate.Call, in sqs.QueueInput) (any, error) {
 const maxListed = 1000
 
 func (a *Adapter) listQueues(c *gate.Call, in sqs.ListInput) (any, error) {
-	urls, next, err := a.queuePage(c, in, func(q dms.Queue) bool { return strings.HasPrefix(q.Name, in.QueueNamePrefix) })
+	urls, next, err := a.queuePage(c, in, in.QueueNamePrefix, nil)
 	return sqs.QueueList{QueueUrls: urls, NextToken: next}, err
 }
 
@@ -103,15 +102,16 @@ func (a *Adapter) listDeadLetterSources(c *gate.Call, in sqs.ListInput) (any, er
 	if err != nil {
 		return nil, err
 	}
-	urls, next, err := a.queuePage(c, in, func(q dms.Queue) bool { return q.DeadLettersGoTo(target) })
+	urls, next, err := a.queuePage(c, in, "", &target)
 	if urls == nil {
 		urls = []string{}
 	}
 	return sqs.SourceList{QueueUrls: urls, NextToken: next}, err
 }
 
-// queuePage returns one page of the URLs of matching queues that the caller may see, sorted by name, and the token of the next page.
-func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, wanted func(dms.Queue) bool) (urls []string, next string, err error) {
+// queuePage returns one page of the URLs of the queues that have the prefix and that the caller may see, sorted by name, and the
+// token of the next page. If dead is set, it lists only the queues whose dead letters go there.
+func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, prefix string, dead *dms.Queue) (urls []string, next string, err error) {
 	maximum, err := in.MaxResults.Within("MaxResults", 1, maxListed, maxListed)
 	if err != nil {
 		return nil, "", err
@@ -120,17 +120,22 @@ func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, wanted func(dms.Queu
 	if err != nil {
 		return nil, "", sqs.Errorf(sqs.InvalidParameterValue, "Invalid or expired next token.")
 	}
-	queues, err := a.o.Queues.Queues(c.Context(), c.Project.ID)
+	limit := maximum + 1
+	if dead != nil { // only a queue's current record names its dead-letter queue
+		limit = unlimited
+	}
+	queues, err := a.selectQueues(c, limit, func(id dms.QueueID, name string) bool {
+		return !isTopicName(name) && strings.HasPrefix(name, prefix) && name > string(after) && c.MayObserve(id)
+	})
 	if err != nil {
 		return nil, "", err
 	}
 	var names []string
 	for _, q := range queues {
-		if !q.IsTopic() && q.Name > string(after) && wanted(q) && c.MayObserve(q.Ref.Queue) {
+		if dead == nil || q.DeadLettersGoTo(*dead) {
 			names = append(names, q.Name)
 		}
 	}
-	slices.Sort(names)
 	if len(names) > maximum {
 		names = names[:maximum]
 		if in.MaxResults != nil {
