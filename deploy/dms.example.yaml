@@ -130,8 +130,7 @@ tenants:
 # Queue hibernation.
 queues:
   # Hibernate a queue that has been empty and unused for this long, 1s to 8760h. A hibernated
-  # queue, like a new one, costs only its metadata record. 0s disables hibernation. After a queue
-  # has hibernated, versions before 0.3.0 can no longer run.
+  # queue, like a new one, costs only its metadata record. 0s disables hibernation.
   sleep_after: 24h
   # Stream replicas per node, 20 to 50000: one for each active queue, and a few for each project.
   # Use the same value on all nodes. 0 means one per 4 MiB of memory.budget, from 2000 to 10000.

@@ -24,10 +24,10 @@ func TestTutorialAndExamples(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
 	dev := ownService(t, data)
-	for _, page := range []string{"README.md", "go.md", "javascript.md", "rest.md"} {
-		t.Run("tutorial/"+page, func(t *testing.T) {
+	for _, language := range []string{"python", "go", "javascript", "rest"} {
+		t.Run("tutorial/"+language, func(t *testing.T) {
 			t.Parallel()
-			followTutorial(newCheckout(t, data), dev.Env.Endpoint, page)
+			followTutorial(newCheckout(t, data), dev.Env.Endpoint, language)
 		})
 	}
 	for _, name := range []string{"off-peak", "decoupling", "consistency", "logs", "communication"} {

@@ -61,6 +61,16 @@ celery.Celery(config_source="celeryconfig").send_task("task", queue="manual-cele
 assert `+manualClient(t, "boto3")+`.receive_message(QueueUrl="manual-celery", WaitTimeSeconds=20)["Messages"]`)
 }
 
+func TestManualFirstQueue(t *testing.T) {
+	t.Parallel()
+	s := newSandbox(t).withEndpoint()
+	s.run(s.home, binary, "queue", "create", "manual-jobs", "--sqs")
+	program := strings.ReplaceAll(manualBlock(t, "sqs.md", "get_queue_by_name"), "jobs", "manual-jobs")
+	if out := s.run(s.home, "/usr/bin/python3", "-c", program); !strings.Contains(out, "hello") {
+		t.Errorf("the message was not received:\n%s", out)
+	}
+}
+
 func TestManualGoExamples(t *testing.T) {
 	t.Parallel()
 	s := newSandbox(t)
@@ -79,7 +89,7 @@ func must(_ any, err error) { if err != nil { panic(err) } }
 func main() {
 	cfg := aws.Config{Region: "local-1", Credentials: credentials.NewStaticCredentialsProvider(os.Getenv("DMS_ACCESS_KEY"), os.Getenv("DMS_SECRET_KEY"), "")}
 	must(`+manualClient(t, "Go")+`.ListQueues(context.Background(), nil))
-	`+manualBlock(t, "rest-api.md", "NewDmsClient")+`
+	`+manualBlock(t, "migrate.md", "NewDmsClient")+`
 	must(client.ListQueues(&model.ListQueuesRequest{}))
 }`)
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", s.home+"/example", source).CombinedOutput(); err != nil {

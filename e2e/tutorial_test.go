@@ -27,14 +27,22 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// followTutorial runs the tutorial with the programs of one page. Only the queue names differ, so that all pages can run at once.
-func followTutorial(c checkout, endpoint, page string) {
-	t, queue := c.t, "thumbnails-"+strings.TrimSuffix(page, ".md")
+// followTutorial runs the tutorial with the programs of one language. Only the queue names differ, so that all can run at once.
+func followTutorial(c checkout, endpoint, language string) {
+	t, queue := c.t, "thumbnails-"+language
 	block := func(page, mark string) string {
 		return strings.ReplaceAll(markedBlock(t, "docs/tutorial/"+page, mark), "thumbnails", queue)
 	}
 	c.shell("find deploy/examples/tutorial -type f -exec sed -i s/thumbnails/" + queue + "/ {} +")
-	installTutorialSDK(c, page)
+	commands := make(map[string]string)
+	for _, step := range []string{"producer", "worker", "fixed worker"} {
+		commands[step] = block("README.md", "run: "+step)
+	}
+	if language != "python" {
+		producer, worker, _ := strings.Cut(strings.TrimSpace(block("languages.md", "run: "+language)), "\n")
+		commands = map[string]string{"producer": producer, "worker": worker, "fixed worker": worker + " gif"}
+	}
+	installTutorialSDK(c, language)
 	setup := block("README.md", "run: setup")
 	c.shell(setup)
 	credentials, _, _ := strings.Cut(setup, "\n")
@@ -42,7 +50,7 @@ func followTutorial(c checkout, endpoint, page string) {
 	proxy := newLossyProxy(t, endpoint)
 	viaProxy := credentials + "\nDMS_ENDPOINT=" + proxy.url + " AWS_ENDPOINT_URL=" + proxy.url + "\nexec "
 
-	producer := block(page, "run: producer")
+	producer := commands["producer"]
 	arguments := strings.Fields(producer)
 	images := arguments[len(arguments)-3:]
 	c.shell(viaProxy + producer)
@@ -58,7 +66,7 @@ func followTutorial(c checkout, endpoint, page string) {
 	work := func(step, text string, count int, stop os.Signal) {
 		t.Helper()
 		want := strings.NewReplacer("cat.png", images[0], "dog.gif", images[1], "owl.png", images[2]).Replace(block("README.md", "output: "+step))
-		worker, output := c.command(viaProxy + block(page, "run: "+step))
+		worker, output := c.command(viaProxy + commands[step])
 		if err := worker.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -91,17 +99,17 @@ func followTutorial(c checkout, endpoint, page string) {
 	}
 }
 
-// installTutorialSDK provides the page's SDK from the dependencies of the other client tests.
-func installTutorialSDK(c checkout, page string) {
-	switch page {
-	case "go.md":
+// installTutorialSDK provides the language's SDK from the dependencies of the other client tests.
+func installTutorialSDK(c checkout, language string) {
+	switch language {
+	case "go":
 		// The build runs outside the sandbox, because it needs the Go caches.
-		build := exec.CommandContext(c.t.Context(), "sh", "-euc", markedBlock(c.t, "docs/tutorial/go.md", "run: build"))
+		build := exec.CommandContext(c.t.Context(), "sh", "-euc", markedBlock(c.t, "docs/tutorial/languages.md", "run: build"))
 		build.Dir = c.home
 		if out, err := build.CombinedOutput(); err != nil {
 			c.t.Fatalf("build the tutorial: %v\n%s", err, out)
 		}
-	case "javascript.md":
+	case "javascript":
 		installJavaScript(c.t)
 		c.env = append(c.env, "NODE_NO_WARNINGS=1") // the SDK warns about Node 20
 		c.run("javascript", "sh", "-euc", `ln -s "$PWD/node_modules" "$0"`, filepath.Join(c.home, "deploy/examples/tutorial/javascript"))

@@ -105,7 +105,7 @@ func messageRows() []row {
 		}),
 		{
 			name:   "failure reasons in a full project",
-			limits: []string{section + "Failure `reason`", section + "Failure reasons that survive a change of the queue's coordinator"},
+			limits: []string{section + "Failure `reason`", section + "Failure reasons that survive a failover"},
 			quota:  object{"stored_bytes": 16 << 20}, noise: failInAFullProject,
 		},
 		limitRow("peek page", section+"Peek page", func(n *tenant) {
@@ -203,7 +203,7 @@ func queueRows() []row {
 		limitRow("delivery policy", section+"[Delivery policy](../guide/delivery.md)", exceedPolicyLimits),
 		limitRow("in-flight messages", section+"Messages per group that are in flight, failed or blocked by their key", holdUntilTheLimit),
 		// Two million messages do not fit into the test's time. The budget for group state, which the row exceeds, ends the search earlier.
-		limitRow("look-ahead", section+"[Look-ahead](../guide/ordering.md#look-ahead-limit) for other keys", func(n *tenant) {
+		limitRow("look-ahead", section+"[Look-ahead](delivery.md#look-ahead) for other keys", func(n *tenant) {
 			queue := n.createQueue(object{"name": "blocked", "queue_mode": "FIFO"})
 			group := n.createGroup(queue, object{"name": "g"})
 			n.fill(queue, 130_000, func(i int) object { return object{"body": i, "group_key": fmt.Sprint(i % 2)} })

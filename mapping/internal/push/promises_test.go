@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 )
 
-// These tests check the table under "Failures" in deploy/docs/guide/http-targets.md.
+// These tests check the table under "When the endpoint is down" in deploy/docs/reference/delivery.md.
 
 var seed = flag.Uint64("push.seed", 1, "seed of the simulated latencies, jitter and bad messages")
 

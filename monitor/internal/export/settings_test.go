@@ -153,15 +153,23 @@ func TestEveryVariableIsAcceptedOrReported(t *testing.T) {
 	}
 }
 
-func TestTheManualNamesEverySupportedVariable(t *testing.T) {
+// The manual lists only deviations from the specification, so each variable that it names must be one of those.
+func TestTheManualNamesOnlySpecifiedVariables(t *testing.T) {
 	page, err := os.ReadFile("../../../deploy/docs/operations/opentelemetry.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	perSignal := regexp.MustCompile(`^\*(METRICS|TRACES)_(ENDPOINT|PROTOCOL|INSECURE|HEADERS|COMPRESSION|TIMEOUT)$`)
+	specified := make(map[string]bool)
 	for _, v := range specification() {
-		if name := variables(v.name)[0]; v.valid != "" && !perSignal.MatchString(v.name) && !strings.Contains(string(page), "`"+name+"`") {
-			t.Errorf("the manual does not name %s", name)
+		specified[variables(v.name)[0]] = true
+	}
+	named := regexp.MustCompile(`\bOTEL_\w*[A-Z]\b`).FindAllString(string(page), -1)
+	if len(named) == 0 {
+		t.Error("the manual names no variable")
+	}
+	for _, name := range named {
+		if !specified[name] {
+			t.Errorf("the manual names %s, which the specification lacks", name)
 		}
 	}
 }

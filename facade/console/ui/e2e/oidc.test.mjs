@@ -33,7 +33,8 @@ const refreshes = { 'dms-console': 0, 'dms-cli': 0 };
 let issuer, endpoint, node, browser;
 
 function startProvider() {
-  const code = `${snippet('oidc-provider').replaceAll('https://dms.example.com', endpoint)}; return options;`;
+  const example = readFileSync(join(import.meta.dirname, '../../../../deploy/examples/identity/oidc-provider.js'), 'utf8');
+  const code = `${example.replace('export const', 'const').replaceAll('https://dms.example.com', endpoint)}; return options;`;
   const options = compileFunction(code, ['claimsOf', 'process'])((id) => accounts[id], { env: { CHECKOUT_SECRET: secret } });
   // Only the signing key and the lifetimes are the test's own.
   const provider = new Provider(issuer, {
