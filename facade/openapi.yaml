@@ -4488,6 +4488,16 @@ components:
           description: Nodes that did not respond.
           items: {type: string}
         advice: {type: string, description: 'Advice on increasing capacity, for example when zones are unbalanced. Absent if there is none.'}
+        backups:
+          type: object
+          description: The last backup of each project. Absent if the node cannot tell.
+          additionalProperties: false
+          required: [projects, projects_without, oldest_age_seconds]
+          properties:
+            projects: {type: integer, minimum: 0, description: Projects that have a backup.}
+            projects_without: {type: integer, minimum: 0, description: Projects that have none.}
+            oldest_project: {type: string, description: The project with the oldest last backup.}
+            oldest_age_seconds: {type: integer, minimum: 0}
     ClusterNode:
       type: object
       additionalProperties: false

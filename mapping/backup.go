@@ -44,6 +44,7 @@ type BackedUp struct {
 	Bytes       uint64    // approximate, because the stream changes during the backup
 	Begun       time.Time // when the backup began to read the stream; for a queue, in the backup's final attempt
 	Created     time.Time // when the stream was created or restored
+	Exact       ExactCopy // set by BackupChanges, for the streams that all queues share
 }
 
 // TakeMessages receives a stream's messages for a backup, in order. If anew is set, it must first discard all messages
@@ -53,23 +54,37 @@ type TakeMessages func(stream string, anew bool, all []streams.Message) error
 // Backup passes all of a project's data to the take callback, and returns a description of each stream. The map named
 // have gives the last sequence that the caller already holds of each queue stream. The backup contains every message
 // accepted before the call, unless the message has been consumed, purged or expired.
-func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take TakeMessages) ([]BackedUp, error) {
+func (b *Broker) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take TakeMessages) (all []BackedUp, err error) {
+	err = b.withBackupRun(ctx, id, take, func(c *backupRun) error {
+		maps.Copy(c.last, have)
+		for _, name := range sharedStreams {
+			if err := c.restart(name); err != nil {
+				return err
+			}
+		}
+		if err := c.catchUp(ctx); err != nil { // this first pass copies most of the data
+			return err
+		}
+		all, err = c.rounds(ctx)
+		return err
+	})
+	return all, err
+}
+
+func (b *Broker) withBackupRun(ctx context.Context, id tenancy.ProjectID, take TakeMessages, f func(*backupRun) error) error {
 	s, release, err := b.readingSession(ctx, id)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer release()
 	wait, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
 	if err := s.AwaitMigrated(wait); err != nil {
-		return nil, err
+		return err
 	}
-	c := &backupRun{session: s, take: take, last: have, copied: make(map[string]*BackedUp), gone: make(map[string]bool)}
-	if c.last == nil {
-		c.last = make(map[string]uint64)
-	}
-	all, err := c.run(ctx)
-	return all, project.ToError(err)
+	return project.ToError(f(&backupRun{
+		session: s, take: take, last: make(map[string]uint64), copied: make(map[string]*BackedUp), gone: make(map[string]bool),
+	}))
 }
 
 // backupRun is the state of one running backup of a project.
@@ -92,15 +107,7 @@ type backupRun struct {
 // describe.
 var errQueuesChanged = errors.New("messages moved to new or changed queues")
 
-func (c *backupRun) run(ctx context.Context) ([]BackedUp, error) {
-	for _, name := range sharedStreams {
-		if err := c.restart(name); err != nil {
-			return nil, err
-		}
-	}
-	if err := c.catchUp(ctx); err != nil { // this first pass copies most of the data
-		return nil, err
-	}
+func (c *backupRun) rounds(ctx context.Context) ([]BackedUp, error) {
 	for range maxBackupRounds {
 		if all, err := c.round(ctx); !errors.Is(err, errQueuesChanged) {
 			return all, err

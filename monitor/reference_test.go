@@ -1,6 +1,7 @@
 package monitor_test
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"os"
@@ -54,6 +55,11 @@ func scrapeEverything(t *testing.T) string {
 	}
 	if err := tel.ProjectMemory(func() monitor.ProjectMemory {
 		return monitor.ProjectMemory{Charges: []tenancy.MemoryCharge{{Project: "p"}}, Throttled: []tenancy.ProjectID{"p"}}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if err := tel.BackupAges(func(context.Context) map[tenancy.ProjectID]time.Duration {
+		return map[tenancy.ProjectID]time.Duration{"p": time.Second}
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -56,6 +56,7 @@ func newBackup() *cobra.Command {
 	var from reached
 	var to string
 	var projects []string
+	var follow time.Duration
 	cmd := &cobra.Command{
 		Use:   "backup --to LOCATION",
 		Short: "Back up a running service to a directory or an S3 bucket",
@@ -67,20 +68,32 @@ Run the same command again to resume an interrupted backup; all projects are bro
 date. If a project fails, the others are stored and can be restored, and the command fails
 with that project's name; run it again to add the project.
 
+With --follow, the command keeps running and adds the changes of all projects at that
+interval. "dms restore" can read the location at any time. The location belongs to one
+cluster: the command fails, and changes nothing, if the cluster is another or was recreated,
+or if the location holds an ordinary backup.
+
 Backups are not encrypted. They do not contain the cluster's keys directory: keep a separate
 copy of it.
 
 For S3, set AWS_REGION and, for other providers, AWS_ENDPOINT_URL. Credentials come from
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the shared credentials file, or a pod or task
 role. To use an EC2 instance role, set AWS_EC2_METADATA_SERVICE_ENDPOINT. The required
-permissions are s3:GetObject and s3:PutObject.`,
+permissions are s3:GetObject and s3:PutObject, and for --follow also s3:ListBucket and
+s3:DeleteObject.`,
 		Example: `  # Back up all projects, on a node
   dms backup --config /etc/dms/dms.yaml --to /backups/monday
 
   # Back up to S3, from another machine
-  dms backup --url https://dms.example.com --keys ./keys --to s3://backups/dms/monday`,
+  dms backup --url https://dms.example.com --keys ./keys --to s3://backups/dms/monday
+
+  # Keep a backup current, so that a lost site costs seconds of messages
+  dms backup --url https://dms.example.com --keys ./keys --to /backups/current --follow 5s`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("follow") && follow < time.Second {
+				return usage("--follow must be at least 1s")
+			}
 			store, err := backup.OpenStoreTrusting(to, from.CertFile)
 			if err != nil {
 				return usage("--to: " + err.Error())
@@ -92,6 +105,9 @@ permissions are s3:GetObject and s3:PutObject.`,
 			only, err := projectsOfService(cmd.Context(), client, projects)
 			if err != nil {
 				return err
+			}
+			if follow > 0 {
+				return client.Follow(cmd.Context(), store, deploy.Build().Version, only, follow)
 			}
 			began := time.Now()
 			index, err := client.Take(cmd.Context(), store, deploy.Build().Version, only)
@@ -109,6 +125,7 @@ permissions are s3:GetObject and s3:PutObject.`,
 	from.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "location of the backup: a directory or s3://bucket/prefix")
 	cmd.Flags().StringSliceVar(&projects, "project", nil, "name or ID of a project to back up; repeatable (default: all projects)")
+	cmd.Flags().DurationVar(&follow, "follow", 0, "keep running, and update the backup at this interval, such as 5s")
 	return cmd
 }
 

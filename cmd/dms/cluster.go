@@ -35,6 +35,9 @@ func newCluster() *cobra.Command {
 		if slices.ContainsFunc(state.Nodes, func(n cluster.Node) bool { return len(n.KeysDiffer) > 0 }) {
 			table = append(table, []string{"warning: the nodes have different keys, and may reject each other's tokens and receipt handles; see DMSKeysDiffer in the runbook"})
 		}
+		if state.Backups != nil {
+			table = append(table, []string{backupsLine(*state.Backups)})
+		}
 		if state.Advice != "" {
 			table = append(table, []string{state.Advice})
 		}
@@ -43,9 +46,23 @@ func newCluster() *cobra.Command {
 		}
 		return errors.New("the cluster cannot accept writes")
 	}, "dms cluster")
-	cmd.Long = `Show each node's state and how many node failures the cluster can tolerate. Exits
-with 1 if the cluster cannot accept writes. Requires the operator role.`
+	cmd.Long = `Show each node's state, how many node failures the cluster can tolerate, and the age of
+the last backup. Exits with 1 if the cluster cannot accept writes. Requires the operator role.`
 	return cmd
+}
+
+func backupsLine(b cluster.Backups) string {
+	if b.Projects == 0 {
+		return "last backup: none"
+	}
+	line := "last backup: " + durationText(time.Duration(b.OldestAge)*time.Second) + " ago"
+	if b.Projects+b.Without > 1 {
+		line += " (oldest: project " + b.OldestProject + ")"
+	}
+	if b.Without > 0 {
+		line += "; none for " + counted(b.Without, "project")
+	}
+	return line
 }
 
 // remarks are what else there is to say of a node.

@@ -18,3 +18,15 @@ func TestTheLineOfANodeTellsItsZoneAndHowFarItHasLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterShowsTheOldestBackup(t *testing.T) {
+	for want, backups := range map[string]cluster.Backups{
+		"last backup: none":   {Without: 2},
+		"last backup: 7s ago": {Projects: 1, OldestProject: "p", OldestAge: 7},
+		"last backup: 1h1s ago (oldest: project p); none for 1 project": {Projects: 2, Without: 1, OldestProject: "p", OldestAge: 3601},
+	} {
+		if got := backupsLine(backups); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -121,7 +121,7 @@ func (o *restoreOptions) target(p *backup.Project) tenancy.ProjectID {
 func (o *restoreOptions) verifyAll(cmd *cobra.Command, store backup.Store, projects []*backup.Project) ([]*backup.Verified, error) {
 	verified, failed := make([]*backup.Verified, len(projects)), make([]error, len(projects))
 	for i, p := range projects {
-		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.Ended.Format(time.RFC3339))
+		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.AsOf().Format(time.RFC3339))
 		verified[i], failed[i] = backup.Verify(cmd.Context(), store, p, o.queue, func(line string) { cmd.PrintErrln(line) })
 	}
 	return verified, errors.Join(failed...)

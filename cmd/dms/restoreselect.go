@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -54,7 +55,10 @@ func namedProjects(index *backup.Index, names []string) ([]*backup.Project, erro
 		}
 		wanted = append(wanted, id)
 	}
-	return slices.DeleteFunc(slices.Clone(index.Projects), func(p *backup.Project) bool { return len(wanted) > 0 && !slices.Contains(wanted, p.ID) }), nil
+	if len(wanted) == 0 {
+		return index.Projects, nil
+	}
+	return slices.DeleteFunc(slices.Concat(index.Projects, index.Deleted), func(p *backup.Project) bool { return !slices.Contains(wanted, p.ID) }), nil
 }
 
 // projectInBackup finds a project, also a missing one, by its ID or else its name.
@@ -65,6 +69,12 @@ func projectInBackup(index *backup.Index, name string) (tenancy.ProjectID, error
 	}
 	for _, p := range index.Projects {
 		all[p.ID] = p.Name
+	}
+	inUse := slices.Contains(slices.Collect(maps.Values(all)), name)
+	for _, p := range index.Deleted {
+		if !inUse { // a new project can have the name of a deleted one
+			all[p.ID] = p.Name
+		}
 	}
 	return all.find(name, "the backup", "use --list")
 }
@@ -104,12 +114,15 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backup.Store, inde
 			messages += s.Messages
 			bytes += s.Bytes
 		}
-		fmt.Fprintf(&text, "%s  %8.1f MB  %17s  %s  %s\n", p.ID, float64(bytes)/1e6, counted(messages, "record"), p.Ended.Format(time.RFC3339), plain(p.Name))
+		fmt.Fprintf(&text, "%s  %8.1f MB  %17s  %s  %s\n", p.ID, float64(bytes)/1e6, counted(messages, "record"), p.AsOf().Format(time.RFC3339), plain(p.Name))
 		queues, err := backup.Queues(cmd.Context(), store, p)
 		failed = append(failed, err)
 		for _, name := range queues {
 			fmt.Fprintf(&text, "  queue %s\n", plain(name))
 		}
+	}
+	for _, p := range index.Deleted {
+		fmt.Fprintf(&text, "deleted, and restored only with --project: %s  %s\n", p.ID, plain(p.Name))
 	}
 	if incomplete := index.CheckComplete(); incomplete != nil {
 		fmt.Fprintln(&text, incomplete)

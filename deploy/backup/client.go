@@ -28,6 +28,9 @@ type Client struct {
 // errRefused says that another try would have the same answer.
 var errRefused = errors.New("rejected")
 
+// unauthorized marks a credential that a node has rejected.
+type unauthorized struct{ error }
+
 // errOldNode means that the node knows only protocol 1. It can be backed up, but its restores would replace keys and audit records.
 var errOldNode = errors.New("the node runs an earlier version of dms; upgrade all nodes before restoring")
 
@@ -56,6 +59,9 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 		why.Message = "the response is not from a DMS node"
 	}
 	err = fmt.Errorf("%s: %s", answer.Status, why.Message)
+	if answer.StatusCode == http.StatusUnauthorized {
+		err = unauthorized{err}
+	}
 	if answer.StatusCode < http.StatusInternalServerError {
 		err = fmt.Errorf("%w: %w", errRefused, err)
 	}

@@ -1,6 +1,11 @@
 package backup
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"dms/tenancy"
+)
 
 // ReportAlways reports progress after every part, until the returned function is called.
 func ReportAlways() (usual func()) {
@@ -21,3 +26,31 @@ func Small() (usual func()) {
 	maxPart, maxFile, takePause = 64<<10, 16<<10, time.Millisecond
 	return func() { maxPart, maxFile, takePause = part, file, pause }
 }
+
+// Follower makes the passes of Follow one by one.
+type Follower struct{ *follower }
+
+// NewFollower returns a follower whose passes wait for projects for the interval.
+func NewFollower(c *Client, to Store, interval time.Duration, only ...tenancy.ProjectID) Follower {
+	f, _ := c.newFollower(to, "test", only, interval)
+	return Follower{f}
+}
+
+func (f Follower) Pass(ctx context.Context) error { return f.pass(ctx) }
+
+// Sweep cleans up as if the time had passed since the last sweep.
+func (f Follower) Sweep(ctx context.Context, passed time.Duration) error {
+	for name, since := range f.sweeper.unused {
+		f.sweeper.unused[name] = since.Add(-passed)
+	}
+	return f.sweep(ctx)
+}
+
+// Age makes the copy of a project, and its failures, older.
+func (f Follower) Age(id tenancy.ProjectID, by time.Duration) {
+	state := f.projects[id]
+	state.good.Ended, state.failingSince = state.good.Ended.Add(-by), state.failingSince.Add(-by)
+}
+
+// List returns the size of each file of a store.
+func List(ctx context.Context, s Store) (map[string]int64, error) { return s.(listingStore).list(ctx) }

@@ -2,12 +2,14 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"dms/mapping"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/streams"
@@ -35,6 +37,9 @@ const formatDelivery = 5
 // Earlier versions would ignore them.
 const formatAuthorization = 6
 
+// formatFollowed is the format of a follower's location. Earlier versions would restore its projects empty, or write to it.
+const formatFollowed = 6
+
 // newestFormat is the highest format that this version reads and writes.
 const newestFormat = formatAuthorization
 
@@ -46,12 +51,16 @@ const (
 
 // Index says what a backup has, and where. It is stored last, so each of its Projects is complete.
 type Index struct {
-	Format   int        `json:"format"`
+	Format int `json:"format"`
+	// Follower is set in a location that Follow keeps current. It precedes all fields of variable size; see checkOwner.
+	Follower *owner     `json:"follower,omitempty"`
 	Version  string     `json:"version"` // of the program
 	Begun    time.Time  `json:"begun"`
 	Ended    time.Time  `json:"ended,omitzero"`
 	Files    int        `json:"files"` // with parts of streams
 	Projects []*Project `json:"projects"`
+	// Deleted lists recently deleted projects whose last copies a follower still keeps.
+	Deleted []*Project `json:"deleted,omitempty"`
 	// Missing lists the projects that could not be backed up.
 	Missing []MissingProject `json:"missing,omitempty"`
 	// Revocations are the revoked tokens of the whole service.
@@ -68,6 +77,7 @@ type Project struct {
 	BoundOnly bool              `json:"bound_only,omitempty"`
 	PubSub    bool              `json:"pub_sub,omitempty"`
 	Delivery  bool              `json:"delivery,omitempty"`
+	Begun     time.Time         `json:"begun,omitzero"` // by the clock of the node; earlier versions set none
 	Ended     time.Time         `json:"ended,omitzero"` // by the clock of the node; zero while the backup goes on
 	Streams   []*Stream         `json:"streams"`
 	// Settings are records of the service about the project: access keys and alarms, with secrets that are sealed.
@@ -78,8 +88,11 @@ type Project struct {
 	Frozen bool `json:"frozen,omitempty"`
 	// Held makes a restore hold the project. It is set if the project was held, or if another cluster may serve it after a move.
 	Held bool `json:"held,omitempty"`
+	// Manifest replaces Streams and Settings in the stored index of a follower.
+	Manifest *Part `json:"manifest,omitempty"`
 
 	revocations []Setting // of the index
+	fingerprint string    // of the project's streams when the copy began; see mapping.BackupBase
 }
 
 // Limits are those of tenancy.
@@ -108,6 +121,7 @@ type Stream struct {
 	Bytes    uint64                 `json:"bytes"`
 	Begun    time.Time              `json:"begun,omitzero"` // when it was read last, by the clock of the node
 	Created  time.Time              `json:"created,omitzero"`
+	Exact    mapping.ExactCopy      `json:"exact,omitzero"`
 	Parts    []Part                 `json:"parts,omitempty"`
 }
 
@@ -123,6 +137,8 @@ type Part struct {
 	Size int64  `json:"size"`
 	Sum  string `json:"sum"`  // SHA-256
 	Last uint64 `json:"last"` // sequence of the last message
+	// Stored is the time of the last message in Unix nanoseconds. Earlier versions set none.
+	Stored int64 `json:"stored,omitempty"`
 }
 
 func fileName(n int) string { return fmt.Sprintf("messages-%06d", n) }
@@ -149,12 +165,15 @@ func (p *Project) stream(name string) *Stream {
 	return s
 }
 
+// AsOf returns the time before which the copy has every accepted message that was not settled.
+func (p *Project) AsOf() time.Time { return cmp.Or(p.Begun, p.Ended) }
+
 // AsOf returns the time of the oldest project in the backup.
 func (x *Index) AsOf() time.Time {
 	oldest := x.Ended
 	for _, p := range x.Projects {
-		if !p.Ended.IsZero() && p.Ended.Before(oldest) {
-			oldest = p.Ended
+		if at := p.AsOf(); !at.IsZero() && at.Before(oldest) {
+			oldest = at
 		}
 	}
 	return oldest
@@ -181,6 +200,9 @@ func (x *Index) encode() []byte {
 	if len(x.Missing) > 0 {
 		x.Format = max(x.Format, formatPartial)
 	}
+	if x.Follower != nil {
+		x.Format = formatFollowed
+	}
 	x.Sum = sum(streams.JSON(x))
 	return streams.JSON(x)
 }
@@ -197,13 +219,13 @@ func parseIndex(data []byte) (*Index, error) {
 	if x.Sum != "" && (json.Compact(&compact, data) != nil || sum(bytes.Replace(compact.Bytes(), []byte(x.Sum), nil, 1)) != x.Sum) {
 		return nil, errors.New("the backup index is corrupt: checksum mismatch")
 	}
-	for _, p := range x.Projects {
+	for _, p := range slices.Concat(x.Projects, x.Deleted) {
 		if p == nil {
 			return nil, errors.New("the backup index is corrupt: empty project")
 		}
 		p.revocations = x.Revocations
 		for _, s := range p.Streams {
-			if s == nil || s.First > s.Last+1 {
+			if isInvalid(s) {
 				return nil, errors.New("the backup index is corrupt: invalid stream")
 			}
 		}

@@ -28,6 +28,10 @@ func TestBackupOfMovingMessages(t *testing.T) {
 	for seed := range *seeds {
 		cases[fmt.Sprint("seed ", seed)] = func(w *world) { randomHistory(w, seed) }
 		cases[fmt.Sprint("targets, seed ", seed)] = func(w *world) { forwardingHistory(w, seed) }
+		cases[fmt.Sprint("followed, seed ", seed)] = func(w *world) {
+			w.passes = 3
+			[]func(*world, uint64){randomHistory, forwardingHistory}[seed%2](w, seed)
+		}
 	}
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -2,9 +2,11 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 
 	"dms/tenancy/streams"
@@ -25,6 +27,7 @@ type partWriter struct {
 	entries *archive.Writer
 	size    int
 	last    uint64
+	stored  int64 // time of the last message
 }
 
 func newPartWriter() *partWriter {
@@ -37,7 +40,7 @@ func newPartWriter() *partWriter {
 func (w *partWriter) add(m streams.Message) error {
 	header := m.StoredHeader()
 	w.size += len(m.Subject) + len(header) + len(m.Payload) + 32
-	w.last = m.Seq
+	w.last, w.stored = m.Seq, m.Stored.UnixNano()
 	return writeMessage(w.entries, m, header)
 }
 
@@ -53,6 +56,21 @@ func sum(part []byte) string {
 	s := sha256.Sum256(part)
 	return hex.EncodeToString(s[:])
 }
+
+// errChecksum marks a part that was read but is not intact.
+var errChecksum = errors.New("checksum mismatch")
+
+// loadPart reads a part from its file, and checks it.
+func loadPart(ctx context.Context, from Store, p Part) ([]byte, error) {
+	data, err := from.Read(ctx, fileName(p.File), p.At, p.Size)
+	if err == nil && sum(data) != p.Sum {
+		return nil, fmt.Errorf("%s in %s is corrupt or truncated: %w at offset %d", fileName(p.File), from, errChecksum, p.At)
+	}
+	return data, err
+}
+
+// isLost reports whether loadPart has failed for good.
+func isLost(err error) bool { return errors.Is(err, ErrAbsent) || errors.Is(err, errChecksum) }
 
 // readPart calls f with each message of a part.
 func readPart(part []byte, f func(streams.Message) error) error {

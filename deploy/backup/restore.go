@@ -32,7 +32,11 @@ func Open(ctx context.Context, from Store) (*Index, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseIndex(data)
+	index, err := parseIndex(data)
+	if err != nil {
+		return nil, err
+	}
+	return index, index.readManifests(ctx, from)
 }
 
 // Restore verifies a project of a backup and restores it under the ID. See RestoreProject.

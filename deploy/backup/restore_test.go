@@ -36,6 +36,10 @@ func TestRestore(t *testing.T) {
 		"changes through another node":     changedElsewhere,
 		"counts of outcomes":               restoredOutcomes,
 		"large queue":                      largeQueue,
+		"updated backup":                   updatedBackup,
+		"followed project":                 followedProject,
+		"followed across a restore":        followedAcrossRestore,
+		"age of the last backup":           backupAge,
 		"queue upload is interrupted":      interruptedQueue,
 	} {
 		t.Run(name, func(t *testing.T) {

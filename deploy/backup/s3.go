@@ -115,6 +115,21 @@ func (b *bucket) Remove(ctx context.Context, name string) error {
 	return b.explain(name, b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{}))
 }
 
+func (b *bucket) list(ctx context.Context) (map[string]int64, error) {
+	prefix := path.Join(b.prefix)
+	if prefix != "" {
+		prefix += "/"
+	}
+	sizes := make(map[string]int64)
+	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix}) {
+		if object.Err != nil {
+			return nil, b.explain("", object.Err)
+		}
+		sizes[strings.TrimPrefix(object.Key, prefix)] = object.Size
+	}
+	return sizes, ctx.Err() // a cancelled listing ends without an error
+}
+
 // explain names the object, and marks the error that says that it is not there.
 func (b *bucket) explain(name string, err error) error {
 	if err == nil {

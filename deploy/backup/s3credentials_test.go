@@ -133,7 +133,7 @@ func TestMissingCredentialsAreNotReportedAsMissingPermissions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = (&taking{to: store}).readIfPresent(t.Context(), indexName)
+		_, err = readIfPresent(t.Context(), store, indexName)
 		if text := fmt.Sprint(err); !strings.Contains(text, c.want) || strings.Contains(text, "s3:GetObject") {
 			t.Errorf("got %q, want %q", text, c.want)
 		}

@@ -65,8 +65,12 @@ type frame struct {
 	Size   int64    `json:"size,omitempty"`
 	Sum    string   `json:"sum,omitempty"`
 	Last   uint64   `json:"last,omitempty"`
+	Stored int64    `json:"stored,omitempty"`
 	End    *Project `json:"end,omitempty"`   // comes last
 	Error  string   `json:"error,omitempty"` // or this
+	// Fingerprint and Unchanged accompany End in a response with changes; see mapping.BackupChanges.
+	Fingerprint string `json:"fingerprint,omitempty"`
+	Unchanged   bool   `json:"unchanged,omitempty"`
 }
 
 type server struct {
@@ -77,6 +81,7 @@ type server struct {
 	log        *slog.Logger
 	failures   *limit.Failures
 	spent      spentSet
+	followers  followerSet
 }
 
 // NewHandler is NewGuardedHandler without an audit trail and limits.
@@ -93,6 +98,12 @@ func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http
 	mux.Handle("GET "+Path, h.route(ActionBackup, h.projects))
 	mux.Handle("GET "+Path+"/revocations", h.route(ActionBackup, h.revocations))
 	mux.Handle("POST "+Path+"/{project}", h.route(ActionBackup, h.take))
+	if s, ok := s.(changesService); ok {
+		c := changesServer{h, s}
+		mux.Handle("POST "+Path+passPath, h.route(ActionBackup, c.beginPass))
+		mux.Handle("POST "+Path+"/{project}"+changesPath, h.route(ActionBackup, c.changes))
+		mux.Handle("POST "+Path+storedPath, h.route(ActionBackup, c.stored))
+	}
 	mux.Handle("PUT "+Path+formatPath(formatDelivery), h.route(ActionStartRestore, allowFormat(h.service, DeliveryService.AllowDelivery)))
 	mux.Handle("PUT "+Path+formatPath(formatAuthorization), h.route(ActionStartRestore, allowFormat(h.service, authorizationService.AllowAuthorization)))
 	mux.Handle("PUT "+Path+freezesPath, h.route(ActionStartRestore, allowFormat(h.service, freezeService.AllowFreezes)))
@@ -121,14 +132,21 @@ const maxRequest = 64 << 20
 
 // readRequest decodes the JSON body of a request and returns the project that the URL names.
 func readRequest(r *http.Request, into any) (tenancy.ProjectID, error) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxRequest))
-	if err != nil {
+	if err := readBody(r, into); err != nil {
 		return "", err
 	}
-	if err := json.Unmarshal(body, into); err != nil {
-		return "", dms.Errorf(dms.BadManageBody, "%v", err)
-	}
 	return projectOf(r)
+}
+
+func readBody(r *http.Request, into any) error {
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxRequest))
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(body, into); err != nil {
+		return dms.Errorf(dms.BadManageBody, "%v", err)
+	}
+	return nil
 }
 
 func (h *server) revocations(w http.ResponseWriter, r *http.Request) (err error) {
@@ -208,16 +226,30 @@ func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 	if _, err := h.projectFor(r.Context(), id, asked.Format); err != nil {
 		return err
 	}
+	h.recordBackup(r, id)
+	return h.sendProject(w, r, id, asked.Format, func(take mapping.TakeMessages) (all mapping.BackupChanges, err error) {
+		all.Streams, err = h.service.Backup(r.Context(), id, asked.Have, take)
+		return all, err
+	})
+}
+
+// recordBackup must be called before any data leaves the node.
+func (h *server) recordBackup(r *http.Request, id tenancy.ProjectID) {
 	h.log.LogAttrs(r.Context(), slog.LevelInfo, "backup started", slog.String("project", string(id)), slog.String("client", r.RemoteAddr))
-	h.record(r, ActionBackup, audit.Object{Project: id}, nil) // before any data leaves the node
+	h.record(r, ActionBackup, audit.Object{Project: id}, nil)
+}
+
+// sendProject responds with the messages that read takes, followed by the project's description.
+func (h *server) sendProject(w http.ResponseWriter, r *http.Request, id tenancy.ProjectID, format int, read func(mapping.TakeMessages) (mapping.BackupChanges, error)) error {
+	begun := time.Now().UTC()
 	out := &frames{w: w, control: http.NewResponseController(w), part: newPartWriter()}
-	all, err := h.service.Backup(r.Context(), id, asked.Have, out.take)
+	all, err := read(out.take)
 	if err == nil {
 		err = out.flush()
 	}
 	var project Project
 	if err == nil {
-		project, err = h.projectFor(r.Context(), id, asked.Format) // it may have got its first target meanwhile
+		project, err = h.projectFor(r.Context(), id, format) // it may have got its first target meanwhile
 	}
 	if err == nil {
 		project.Settings, err = h.service.Settings(r.Context(), id)
@@ -230,11 +262,13 @@ func (h *server) take(w http.ResponseWriter, r *http.Request) error {
 		_ = out.send(frame{Error: err.Error()}, nil) // the client may be gone
 		return nil
 	}
-	project.Ended = time.Now().UTC()
-	for _, s := range all {
-		project.Streams = append(project.Streams, &Stream{Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes, Begun: s.Begun, Created: s.Created})
+	project.Begun, project.Ended = begun, time.Now().UTC()
+	for _, s := range all.Streams {
+		project.Streams = append(project.Streams, &Stream{
+			Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes, Begun: s.Begun, Created: s.Created, Exact: s.Exact,
+		})
 	}
-	_ = out.send(frame{End: &project}, nil) // a client that does not get it asks again
+	_ = out.send(frame{End: &project, Fingerprint: all.Fingerprint, Unchanged: all.Unchanged}, nil) // a client that does not get it asks again
 	return nil
 }
 
@@ -296,7 +330,7 @@ func (f *frames) flush() error {
 	if err != nil {
 		return err
 	}
-	line := frame{Stream: f.stream, Size: int64(len(part)), Sum: sum(part), Last: f.part.last}
+	line := frame{Stream: f.stream, Size: int64(len(part)), Sum: sum(part), Last: f.part.last, Stored: f.part.stored}
 	f.part = newPartWriter()
 	return f.send(line, part)
 }

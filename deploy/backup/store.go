@@ -22,6 +22,13 @@ type Store interface {
 	String() string
 }
 
+// listingStore is a Store that a follower can use.
+type listingStore interface {
+	Store
+	// list returns the size of each file.
+	list(ctx context.Context) (map[string]int64, error)
+}
+
 // ErrAbsent says that a store has no such file.
 var ErrAbsent = errors.New("file not found")
 
@@ -56,6 +63,22 @@ func (f Folder) Remove(_ context.Context, name string) error {
 		return nil
 	}
 	return err
+}
+
+func (f Folder) list(context.Context) (map[string]int64, error) {
+	entries, err := os.ReadDir(string(f))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	sizes := make(map[string]int64)
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil {
+			sizes[e.Name()] = info.Size()
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+	}
+	return sizes, nil
 }
 
 func (f Folder) String() string { return string(f) }

@@ -45,6 +45,12 @@ func TestStoresKeepFiles(t *testing.T) {
 					t.Errorf("%d bytes from %d are %q, %v; want %q", part.size, part.at, got, err, part.want)
 				}
 			}
+			if err := s.Write(t.Context(), "../today2", nil); err != nil { // beside the location, and with its prefix
+				t.Fatal(err)
+			}
+			if sizes, err := backup.List(t.Context(), s); err != nil || len(sizes) != 1 || sizes["file"] != 10 {
+				t.Errorf("the files are %v, %v", sizes, err)
+			}
 			if err := s.Remove(t.Context(), "file"); err != nil {
 				t.Error(err)
 			}

@@ -69,24 +69,36 @@ func (c *Client) Take(ctx context.Context, to Store, version string, only []tena
 	} else if err != nil {
 		return nil, err
 	}
-	if err := t.writeFile(ctx); err != nil {
+	if err := t.finish(ctx); err != nil {
 		return nil, err
 	}
-	t.index.Ended = time.Now().UTC()
-	if err := to.Write(ctx, indexName, t.index.encode()); err != nil {
-		return nil, err
-	}
-	if err := to.Remove(ctx, unfinishedName); err != nil {
-		c.Tell(fmt.Sprintf("warning: the backup is stored, but its checkpoint could not be deleted: %v", err))
+	// A node of an earlier version rejects the report.
+	if err := c.reportStored(ctx, "", selected); err != nil && !errors.Is(err, errRefused) {
+		c.Tell(fmt.Sprintf("warning: the backup is stored, but the service has not recorded its time: %v", err))
 	}
 	return t.index, t.index.CheckComplete()
 }
 
+// finish stores the last file and the index.
+func (t *taking) finish(ctx context.Context) error {
+	if err := t.writeFile(ctx); err != nil {
+		return err
+	}
+	t.index.Ended = time.Now().UTC()
+	if err := t.to.Write(ctx, indexName, t.index.encode()); err != nil {
+		return err
+	}
+	if err := t.to.Remove(ctx, unfinishedName); err != nil {
+		t.Tell(fmt.Sprintf("warning: the backup is stored, but its checkpoint could not be deleted: %v", err))
+	}
+	return nil
+}
+
 // resume loads the index of an unfinished or incomplete backup, if there is one. It fails if the store holds a complete backup.
 func (t *taking) resume(ctx context.Context) error {
-	data, err := t.readIfPresent(ctx, indexName)
+	data, err := readIfPresent(ctx, t.to, indexName)
 	if err == nil {
-		if t.index, err = parseIndex(data); err != nil || len(t.index.Missing) == 0 {
+		if t.index, err = parseIndex(data); err != nil || len(t.index.Missing) == 0 || t.index.Follower != nil {
 			return fmt.Errorf("%s already contains a backup; choose another location", t.to)
 		}
 		t.completing = true
@@ -94,7 +106,7 @@ func (t *taking) resume(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, ErrAbsent) {
-		data, err = t.readIfPresent(ctx, unfinishedName)
+		data, err = readIfPresent(ctx, t.to, unfinishedName)
 	}
 	if errors.Is(err, ErrAbsent) {
 		return nil
@@ -105,6 +117,9 @@ func (t *taking) resume(ctx context.Context) error {
 	if t.index, err = parseIndex(data); err != nil {
 		return err
 	}
+	if t.index.Follower != nil {
+		return errFollowed(t.to)
+	}
 	t.Tell("resuming the backup started at " + t.index.Begun.Format(time.RFC3339))
 	return nil
 }
@@ -114,18 +129,18 @@ const probeName = "access-check"
 
 // readIfPresent reads a whole file. Without s3:ListBucket, S3 denies access to a missing object. A denial therefore counts as
 // ErrAbsent, but only if a file written here can be read: otherwise a finished backup could be overwritten.
-func (t *taking) readIfPresent(ctx context.Context, name string) ([]byte, error) {
-	data, err := t.to.Read(ctx, name, 0, maxIndex)
+func readIfPresent(ctx context.Context, from Store, name string) ([]byte, error) {
+	data, err := from.Read(ctx, name, 0, maxIndex)
 	if !errors.Is(err, errDenied) {
 		return data, err
 	}
-	if err = t.to.Write(ctx, probeName, []byte("dms\n")); err == nil {
-		_, err = t.to.Read(ctx, probeName, 0, maxIndex)
+	if err = from.Write(ctx, probeName, []byte("dms\n")); err == nil {
+		_, err = from.Read(ctx, probeName, 0, maxIndex)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%v; a backup requires s3:GetObject and s3:PutObject", err)
 	}
-	_ = t.to.Remove(ctx, probeName) // s3:DeleteObject is optional
+	_ = from.Remove(ctx, probeName) // s3:DeleteObject is optional
 	return nil, ErrAbsent
 }
 
@@ -254,36 +269,52 @@ func (t *taking) fetch(ctx context.Context, c *Client, p *Project) error {
 		return err
 	}
 	defer answer.Body.Close() //nolint:errcheck // it was read, or is of no use
-	body := bufio.NewReaderSize(answer.Body, 1<<16)
+	end, err := readFrames(ctx, answer.Body, p, t.add)
+	if err != nil {
+		return err
+	}
+	return t.end(p, end.End)
+}
+
+// addPart stores a part and appends it to its stream.
+type addPart func(ctx context.Context, s *Stream, p Part, data []byte) error
+
+// readFrames applies a node's response to the streams of p, and returns its last frame.
+func readFrames(ctx context.Context, response io.Reader, p *Project, add addPart) (frame, error) {
+	body := bufio.NewReaderSize(response, 1<<16)
 	for {
+		var f frame
 		line, err := body.ReadBytes('\n')
 		if err != nil {
-			return noEnd(err)
+			return f, noEnd(err)
 		}
-		var f frame
 		if err := json.Unmarshal(line, &f); err != nil {
-			return err
+			return f, err
 		}
 		switch {
 		case f.Error != "":
-			return fmt.Errorf("%w: %s", errNodeFailed, f.Error)
+			return f, fmt.Errorf("%w: %s", errNodeFailed, f.Error)
 		case f.End != nil:
-			return t.end(p, f.End)
+			return f, nil
+		}
+		p.fingerprint = "" // the streams no longer match it
+		switch {
 		case f.Anew:
-			p.stream(f.Stream).Parts = nil
+			s := p.stream(f.Stream)
+			*s = Stream{Config: s.Config}
 			continue
 		case f.Size < 1 || f.Size > maxFrame:
-			return fmt.Errorf("invalid part size %d", f.Size)
+			return f, fmt.Errorf("invalid part size %d", f.Size)
 		}
 		part := make([]byte, f.Size)
 		if _, err := io.ReadFull(body, part); err != nil {
-			return noEnd(err)
+			return f, noEnd(err)
 		}
 		if sum(part) != f.Sum {
-			return errors.New("checksum mismatch in data received from the node")
+			return f, errors.New("checksum mismatch in data received from the node")
 		}
-		if err := t.add(ctx, p.stream(f.Stream), Part{Size: f.Size, Sum: f.Sum, Last: f.Last}, part); err != nil {
-			return fmt.Errorf("%w: %w", errStore, err)
+		if err := add(ctx, p.stream(f.Stream), Part{Size: f.Size, Sum: f.Sum, Last: f.Last, Stored: f.Stored}, part); err != nil {
+			return f, fmt.Errorf("%w: %w", errStore, err)
 		}
 	}
 }

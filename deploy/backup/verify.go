@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -190,12 +191,12 @@ func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		part, err := v.from.Read(ctx, fileName(p.File), p.At, p.Size)
+		part, err := loadPart(ctx, v.from, p)
+		if errors.Is(err, ErrAbsent) && v.project.Manifest != nil {
+			return fmt.Errorf("%w; a running follower may have replaced it: run the command again, or stop the follower first", err)
+		}
 		if err != nil {
 			return err
-		}
-		if sum(part) != p.Sum {
-			return fmt.Errorf("%s in %s is corrupt or truncated: checksum mismatch at offset %d", fileName(p.File), v.from, p.At)
 		}
 		err = readPart(part, func(m streams.Message) error {
 			if m.Seq < next || m.Seq > s.Last || v.only != nil && ownerOf(m.Subject) != v.only.id {

@@ -28,6 +28,7 @@ import (
 // world is a project on real storage whose messages move while a backup reads it.
 type world struct {
 	*accounts.Accounts
+	instance
 	t       *testing.T
 	project tenancy.Project
 	broker  *mapping.Broker
@@ -39,6 +40,7 @@ type world struct {
 	sent       int
 	others     []dms.GroupRef // of further queues that collect reads
 	hibernates bool           // new queues have no stream
+	passes     int            // of a follower, in place of an ordinary backup
 }
 
 func (w *world) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
@@ -52,7 +54,15 @@ func (w *world) Settings(context.Context, tenancy.ProjectID) ([]backup.Setting, 
 }
 
 func (w *world) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take mapping.TakeMessages) ([]mapping.BackedUp, error) {
-	return w.broker.Backup(ctx, id, have, func(stream string, restart bool, all []streams.Message) error {
+	return w.broker.Backup(ctx, id, have, w.pausing(ctx, take))
+}
+
+func (w *world) BackupChanges(ctx context.Context, id tenancy.ProjectID, base mapping.BackupBase, take mapping.TakeMessages) (mapping.BackupChanges, error) {
+	return w.broker.BackupChanges(ctx, id, base, w.pausing(ctx, take))
+}
+
+func (w *world) pausing(ctx context.Context, take mapping.TakeMessages) mapping.TakeMessages {
+	return func(stream string, restart bool, all []streams.Message) error {
 		for i := 0; i < 2 && !restart; i++ {
 			select {
 			case w.reads <- stream:
@@ -60,7 +70,7 @@ func (w *world) Backup(ctx context.Context, id tenancy.ProjectID, have map[strin
 			}
 		}
 		return take(stream, restart, all)
-	})
+	}
 }
 
 // BeginRestore removes all streams, and the broker with its caches.
@@ -230,6 +240,22 @@ func (w *world) step(random *rand.Rand, owed bool) {
 	}
 }
 
+// interleave calls between after each read that run makes.
+func (w *world) interleave(between func(stream string), run func() error) {
+	done := make(chan error, 1)
+	go func() { done <- run() }()
+	for {
+		select {
+		case stream := <-w.reads:
+			between(stream)
+			<-w.reads
+		case err := <-done:
+			must(w.t, err)
+			return
+		}
+	}
+}
+
 // backUpAndRestore calls between after each read of the backup, and afterwards before the restore.
 func (w *world) backUpAndRestore(between func(stream string), afterwards func()) {
 	client, _ := serve(w.t, w, nil)
@@ -238,20 +264,23 @@ func (w *world) backUpAndRestore(between func(stream string), afterwards func())
 			w.t.Error(line)
 		}
 	}
-	folder, done := backup.Folder(w.t.TempDir()), make(chan error, 1)
-	go func() {
-		_, err := client.Take(w.t.Context(), folder, "test", nil)
-		done <- err
-	}()
-	for running := true; running; {
-		select {
-		case stream := <-w.reads:
-			between(stream)
-			<-w.reads
-		case err := <-done:
-			must(w.t, err)
-			running = false
+	folder := backup.Folder(w.t.TempDir())
+	if w.passes == 0 {
+		w.interleave(between, func() error {
+			_, err := client.Take(w.t.Context(), folder, "test", nil)
+			return err
+		})
+	}
+	follower, random := backup.NewFollower(client, folder, time.Hour), rand.New(rand.NewPCG(uint64(w.sent), 2))
+	for pass := 1; pass <= w.passes; pass++ {
+		during := between
+		if pass < w.passes {
+			during = func(string) {}
 		}
+		for range min(pass-1, 1) * 6 {
+			w.step(random, true)
+		}
+		w.interleave(during, func() error { return follower.Pass(w.t.Context()) })
 	}
 	afterwards()
 	index, err := backup.Open(w.t.Context(), folder)

@@ -93,6 +93,16 @@ type State struct {
 	Nodes   []Node   `json:"nodes"`
 	Silent  []string `json:"silent_members"`   // members that no node reports
 	Advice  string   `json:"advice,omitempty"` // for people: how the cluster would carry more
+	// Backups is nil if the node cannot tell.
+	Backups *Backups `json:"backups,omitempty"`
+}
+
+// Backups sums up the last backup of each project.
+type Backups struct {
+	Projects      int    `json:"projects"`         // that have a backup
+	Without       int    `json:"projects_without"` // that have none
+	OldestProject string `json:"oldest_project,omitempty"`
+	OldestAge     int64  `json:"oldest_age_seconds"`
 }
 
 // Sum returns the state of a cluster. names are its current members. full means that

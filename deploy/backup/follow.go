@@ -1,0 +1,287 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+const (
+	// followedAtOnce is how many projects a follower copies at the same time.
+	followedAtOnce = 4
+	// firstPassLimit is how long the first index of a location waits for slow projects.
+	firstPassLimit = time.Minute
+	// keepDeleted is how long the last copy of a deleted project stays.
+	keepDeleted = time.Hour
+	// startOverAfter is how often a project that keeps failing is copied from the beginning.
+	startOverAfter = time.Hour
+)
+
+// follower keeps a location current. Only the goroutine of Follow changes its fields; see projectPass for the others.
+type follower struct {
+	*Client
+	to       listingStore
+	files    *partFiles
+	version  string
+	only     []tenancy.ProjectID
+	interval time.Duration
+
+	owner    *owner    // nil until the location is claimed
+	begun    time.Time // when a follower first claimed the location
+	finished bool      // the location has an indexName
+	projects map[tenancy.ProjectID]*followed
+	sweeper  sweeper
+	problems map[string]string // the last reported error of each subject
+
+	running int // projects that are being copied
+	slots   chan struct{}
+	results chan *projectPass
+	workers sync.WaitGroup
+}
+
+// followed is the state of one project.
+type followed struct {
+	good *Project // the last complete copy; passes work on clones
+	// next is the copy that the next pass continues in place of good, after a failed pass.
+	next         *Project
+	err          error // of the last pass
+	failingSince time.Time
+	// runningFrom is the lowest file that the running pass can have added to, or 0 if none runs.
+	runningFrom int
+}
+
+// Follow updates the backup of all projects, or of some, once in every interval. It retries after failures of the service or the
+// store, and returns nil when ctx ends. It fails without changing the location if that belongs to another cluster or holds a backup
+// that no follower made.
+func (c *Client) Follow(ctx context.Context, to Store, version string, only []tenancy.ProjectID, interval time.Duration) error {
+	f, err := c.newFollower(to, version, only, interval)
+	if err != nil {
+		return err
+	}
+	existing, err := f.readOwnIndex(ctx)
+	if err != nil {
+		return err
+	}
+	working, cancel := context.WithCancel(ctx)
+	defer f.workers.Wait()
+	defer cancel()
+	for {
+		next := time.Now().Add(interval)
+		err := f.pass(working)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, errStopped), err != nil && existing == nil && f.owner == nil: // the latter is likely a wrong option
+			return err
+		}
+		f.report("pass", err)
+		if !streams.Sleep(ctx, time.Until(next)) {
+			return nil
+		}
+	}
+}
+
+func (c *Client) newFollower(to Store, version string, only []tenancy.ProjectID, interval time.Duration) (*follower, error) {
+	listing, ok := to.(listingStore)
+	if !ok {
+		return nil, fmt.Errorf("%w: %s cannot list its files", errStopped, to)
+	}
+	listing = limitedStore{listing}
+	return &follower{
+		Client: c, to: listing, files: &partFiles{to: listing}, version: version, only: only, interval: interval,
+		projects: make(map[tenancy.ProjectID]*followed), problems: make(map[string]string),
+		slots: make(chan struct{}, followedAtOnce), results: make(chan *projectPass),
+	}, nil
+}
+
+// report tells the operator when a subject begins to fail, fails differently, or recovers.
+func (f *follower) report(subject string, err error) {
+	switch last := f.problems[subject]; {
+	case err != nil && err.Error() != last:
+		f.problems[subject] = err.Error()
+		f.Tell(fmt.Sprintf("%s failed, and will be retried: %v", subject, err))
+	case err == nil && last != "":
+		delete(f.problems, subject)
+		f.Tell(subject + " succeeded again")
+	}
+}
+
+// pass copies the changes of each project, and stores the index. A project that takes longer than the interval does not delay the
+// others: it continues in the background, and enters a later index.
+func (f *follower) pass(ctx context.Context) error {
+	start, err := f.begin(ctx)
+	if err != nil {
+		return err
+	}
+	limit := f.interval
+	if !f.finished {
+		limit = max(limit, firstPassLimit)
+	}
+	deadline, firstFile := time.After(limit), f.files.firstUnstored()
+	for _, p := range start.Projects {
+		if len(f.only) == 0 || slices.Contains(f.only, p.ID) {
+			f.startProject(ctx, p.ID, firstFile)
+		}
+	}
+	for waiting := true; waiting && f.running > 0; {
+		select {
+		case result := <-f.results:
+			f.accept(result)
+		case <-deadline:
+			waiting = false
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return f.commit(ctx, start)
+}
+
+// begin lists the projects, and checks that the cluster and this process own the location.
+func (f *follower) begin(ctx context.Context) (start passStart, err error) {
+	request, cancel := context.WithTimeout(ctx, silenceLimit)
+	defer cancel()
+	err = f.ask(request, http.MethodPost, passPath, struct{}{}, &start)
+	if _, rejected := errors.AsType[unauthorized](err); rejected { // a restart also loads rotated keys
+		return start, fmt.Errorf("%w: %w", errStopped, err)
+	}
+	switch {
+	case errors.Is(err, errRefused):
+		return start, fmt.Errorf("%w (following requires nodes of version 0.6.0 or later)", err)
+	case err != nil:
+		return start, err
+	case start.Instance == "":
+		return start, errors.New("the response is not from a DMS node")
+	case f.owner == nil:
+		if err := f.claim(ctx, start.Instance); err != nil {
+			return start, err
+		}
+		f.Tell(fmt.Sprintf("following %s in %s, every %s", f.URL, f.to, f.interval))
+		f.report("cleanup", f.sweep(ctx)) // also if no pass ever completes
+		return start, nil
+	case f.owner.Instance != start.Instance:
+		return start, f.errOtherCluster()
+	}
+	return start, f.checkOwner(ctx)
+}
+
+func (f *follower) startProject(ctx context.Context, id tenancy.ProjectID, firstFile int) {
+	state := cmp.Or(f.projects[id], &followed{})
+	if f.projects[id] = state; state.runningFrom != 0 {
+		return
+	}
+	if state.err != nil && time.Since(state.failingSince) > startOverAfter {
+		state.next, state.failingSince = &Project{ID: id}, time.Now()
+	}
+	state.runningFrom = firstFile
+	f.running++
+	pass := &projectPass{
+		client: f.Client, files: f.files, owner: f.owner, lost: f.sweeper.lost, sparse: f.sweeper.sparse, compactFor: f.interval / 4,
+		project: cmp.Or(state.next, state.good, &Project{ID: id}).clone(),
+	}
+	f.workers.Go(func() {
+		f.slots <- struct{}{}
+		pass.err = pass.run(ctx)
+		<-f.slots
+		select {
+		case f.results <- pass:
+		case <-ctx.Done():
+		}
+	})
+}
+
+// oldestRunning returns the lowest runningFrom, or 0 if no project is being copied.
+func (f *follower) oldestRunning() (file int) {
+	for _, state := range f.projects {
+		if state.runningFrom != 0 && (file == 0 || state.runningFrom < file) {
+			file = state.runningFrom
+		}
+	}
+	return file
+}
+
+func (f *follower) accept(pass *projectPass) {
+	p := pass.project
+	state := f.projects[p.ID]
+	f.running--
+	f.report(fmt.Sprintf("backup of project %s", p.ID), pass.err)
+	if pass.corrupt != 0 {
+		f.markLost(pass.corrupt)
+	}
+	switch {
+	case pass.err == nil && state.good == nil:
+		f.Tell(fmt.Sprintf("%s: copied", describe(p.ID, p.Name)))
+		fallthrough
+	case pass.err == nil:
+		*state = followed{good: p}
+	default:
+		*state = followed{good: state.good, next: p, err: pass.err, failingSince: cmp.Or(state.failingSince, time.Now())}
+	}
+}
+
+// commit stores an index with the last complete copy of each project, and then reports it to the cluster.
+func (f *follower) commit(ctx context.Context, start passStart) error {
+	index := f.index(start)
+	if !f.finished && len(index.Projects) == 0 && len(index.Missing) > 0 {
+		f.sweepIfDue(ctx)
+		return nil
+	}
+	if err := f.files.flush(ctx); err != nil {
+		f.makeRoom(ctx)
+		return err
+	}
+	if err := f.checkOwner(ctx); err != nil {
+		return err
+	}
+	if err := f.to.Write(ctx, indexName, index.encode()); err != nil {
+		f.makeRoom(ctx)
+		return err
+	}
+	if !f.finished {
+		f.finished = true
+		_ = f.to.Remove(ctx, unfinishedName) // indexName takes precedence
+	}
+	f.report("report of the backup's time", f.reportStored(ctx, f.owner.Instance, index.Projects))
+	f.sweepIfDue(ctx)
+	return nil
+}
+
+// index lists the projects, and forgets those that were deleted long ago.
+func (f *follower) index(start passStart) *Index {
+	x := &Index{Follower: f.owner, Version: f.version, Begun: f.begun, Ended: time.Now().UTC(), Revocations: start.Revocations}
+	names, known := make(map[tenancy.ProjectID]string), make(map[tenancy.ProjectID]bool)
+	for _, p := range start.Projects {
+		names[p.ID], known[p.ID] = p.Name, true
+		// The copy may be older than a move, after which a restore must not activate it.
+		if state := f.projects[p.ID]; p.Held && state != nil && state.good != nil {
+			state.good.Held = true
+		}
+	}
+	for _, id := range start.Known {
+		known[id] = true
+	}
+	for _, id := range slices.Sorted(maps.Keys(f.projects)) {
+		switch state := f.projects[id]; {
+		case known[id] && state.good != nil:
+			x.Projects = append(x.Projects, state.good.withoutManifest())
+		case known[id]:
+			x.Missing = append(x.Missing, MissingProject{ID: id, Name: names[id], Error: cmp.Or(state.err, errFirstCopy).Error()})
+		case state.good != nil && time.Since(state.good.Ended) < keepDeleted:
+			x.Deleted = append(x.Deleted, state.good.withoutManifest())
+		case state.runningFrom == 0:
+			delete(f.projects, id)
+			delete(f.problems, fmt.Sprintf("backup of project %s", id))
+		}
+	}
+	return x
+}
+
+var errFirstCopy = errors.New("its first copy is in progress")

@@ -1,0 +1,143 @@
+package backup_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/deploy/backup"
+	"dms/deploy/engine/enginetest"
+	"dms/monitor/cluster"
+)
+
+// These are cases of TestRestore.
+
+// replaceFrom deletes the project, and restores it from a location.
+func (s *shop) replaceFrom(from backup.Store) {
+	s.T.Helper()
+	index, err := backup.Open(s.T.Context(), from)
+	must(s.T, err)
+	s.deleteQueues()
+	must(s.T, s.client.Restore(s.T.Context(), from, index.Project(s.id), s.id))
+}
+
+func updatedBackup(t *testing.T, s *shop) {
+	queue, group := s.create().makeQueue("large")
+	s.send(queue, "consumed", randomText(100_000))
+	s.expect(group, "messages", "success", "consumed")
+	folder, first := s.backUp()
+	s.fill()
+	counted := &hookedStore{Folder: folder}
+	index, err := s.client.Update(t.Context(), counted, "test")
+	must(t, err)
+	if p := index.Project(s.id); !p.AsOf().After(first.Ended) || counted.written.Load() > 60_000 {
+		t.Errorf("the update is as of %s, and wrote %d bytes", p.AsOf(), counted.written.Load())
+	}
+	s.replaceFrom(folder)
+	s.check()
+	s.expect(group, "messages", "success", randomText(100_000))
+}
+
+func followedProject(t *testing.T, s *shop) {
+	ctx, counted := t.Context(), &hookedStore{Folder: backup.Folder(t.TempDir())}
+	follower := backup.NewFollower(s.client, counted, time.Hour, s.id)
+	pass := func() (written int64) {
+		counted.written.Store(0)
+		must(t, follower.Pass(ctx))
+		return counted.written.Load()
+	}
+	pass() // before the project exists
+	queue, _ := s.create().makeQueue("large")
+	s.send(queue, randomText(100_000))
+	s.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"kept","delay_time":3600000}]}`, nil)
+	purged, _ := s.makeQueue("purged")
+	s.Must(201, "POST", purged+"/messages", `{"messages":[{"body":"gone","delay_time":3600000}]}`, nil)
+	pass()
+	s.fill()
+	s.Must(200, "POST", purged+"/purge", `{"source":"delayed"}`, nil)
+	if written := pass(); written > 60_000 {
+		t.Errorf("a pass with few changes wrote %d bytes", written)
+	}
+	enginetest.Wait(t, func() string {
+		if written := pass(); written > 2000 {
+			return fmt.Sprintf("a pass without changes wrote %d bytes", written)
+		}
+		return ""
+	})
+	if n := strings.Count(get(s.Caller, "/audit"), backup.ActionBackup); n != 1 {
+		t.Errorf("the audit trail has %d records of the follower, want 1", n)
+	}
+	s.replaceFrom(counted.Folder)
+	s.check()
+	contains(t, get(s.Caller, queue+"/messages?source=delayed"), "kept")
+	if delayed := get(s.Caller, purged+"/messages?source=delayed"); strings.Contains(delayed, "gone") {
+		t.Errorf("a purged message has returned: %s", delayed)
+	}
+}
+
+func (s *shop) makeQueue(name string) (queue, group string) {
+	s.Must(201, "POST", "/queues", fmt.Sprintf(`{"name":%q}`, name), nil)
+	s.Must(201, "POST", s.queues()[name]+"/groups", `{"groups":[{"name":"g"}]}`, nil)
+	return s.find(name)
+}
+
+// followedAcrossRestore has a restore give the sequences of copied messages to other messages.
+func followedAcrossRestore(t *testing.T, s *shop) {
+	queue, group := s.create().MakeQueue()
+	s.send(queue, "first")
+	nightly, _ := s.backUp()
+	s.send(queue, "undone")
+	folder := backup.Folder(t.TempDir())
+	follower := backup.NewFollower(s.client, folder, time.Hour, s.id)
+	must(t, follower.Pass(t.Context()))
+	s.replaceFrom(nightly)
+	s.send(queue, "second", "third")
+	s.admin.Must(200, "POST", "/projects/"+string(s.id)+"/freeze", "", nil) // a frozen project is copied too
+	must(t, follower.Pass(t.Context()))
+	s.admin.Must(200, "POST", "/projects/"+string(s.id)+"/unfreeze", "", nil)
+	s.replaceFrom(folder)
+	s.expect(group, "messages", "success", "first", "second", "third")
+}
+
+func backupAge(t *testing.T, s *shop) {
+	age := func() (seconds float64, exported bool) {
+		response, err := http.Get(s.cluster.Node(t, 2).AdminURL() + "/metrics")
+		must(t, err)
+		defer response.Body.Close()
+		text, err := io.ReadAll(response.Body)
+		must(t, err)
+		m := regexp.MustCompile(`dms_project_backup_age_seconds\{.*` + string(s.id) + `.*\} (.*)`).FindSubmatch(text)
+		if m != nil {
+			_, err = fmt.Sscan(string(m[1]), &seconds)
+			must(t, err)
+		}
+		return seconds, m != nil
+	}
+	s.create().MakeQueue()
+	if _, exported := age(); exported {
+		t.Error("a project without a backup has an age")
+	}
+	for name, backUp := range map[string]func(){
+		"backup": func() { s.backUp() },
+		"pass": func() {
+			must(t, backup.NewFollower(s.client, backup.Folder(t.TempDir()), time.Hour, s.id).Pass(t.Context()))
+		},
+	} {
+		began := time.Now()
+		backUp()
+		enginetest.Wait(t, func() string {
+			if seconds, exported := age(); !exported || seconds > time.Since(began).Seconds()+0.001 {
+				return fmt.Sprintf("after a %s that began %s ago, the age is %f", name, time.Since(began), seconds)
+			}
+			return ""
+		})
+	}
+	var state cluster.State
+	if s.admin.Must(200, "GET", "/cluster", "", &state); state.Backups == nil || state.Backups.Projects == 0 || state.Backups.OldestProject == "" {
+		t.Errorf("the cluster reports the backups %+v", state.Backups)
+	}
+}

@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"dms/tenancy/streams"
+
+	"github.com/klauspost/compress/s2"
+	"golang.org/x/sync/errgroup"
+)
+
+// manifest is the large part of a project's entry in the index. A follower stores it like a part, and only when it has changed.
+type manifest struct {
+	Streams     []*Stream `json:"streams"`
+	Settings    []Setting `json:"settings,omitempty"`
+	Fingerprint string    `json:"fingerprint,omitempty"`
+}
+
+func (p *Project) encodeManifest() []byte {
+	return s2.Encode(nil, streams.JSON(manifest{Streams: p.Streams, Settings: p.Settings, Fingerprint: p.fingerprint}))
+}
+
+// withoutManifest returns the project as a follower's index lists it.
+func (p *Project) withoutManifest() *Project {
+	entry := *p
+	entry.Streams, entry.Settings = nil, nil
+	return &entry
+}
+
+// manifestsAtOnce limits the concurrent reads of manifests.
+const manifestsAtOnce = 16
+
+// readManifests completes the projects of a follower's index. A project whose manifest is lost becomes a missing project.
+func (x *Index) readManifests(ctx context.Context, from Store) error {
+	all := slices.Concat(x.Projects, x.Deleted)
+	failed := make([]error, len(all))
+	var group errgroup.Group
+	group.SetLimit(manifestsAtOnce)
+	for i, p := range all {
+		group.Go(func() error {
+			if failed[i] = p.readManifest(ctx, from); isLost(failed[i]) {
+				return nil
+			}
+			return failed[i]
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	for i, p := range all {
+		if failed[i] == nil {
+			continue
+		}
+		if slices.Contains(x.Projects, p) {
+			x.Missing = append(x.Missing, MissingProject{ID: p.ID, Name: p.Name, Error: failed[i].Error()})
+		}
+		same := func(other *Project) bool { return other == p }
+		x.Projects, x.Deleted = slices.DeleteFunc(x.Projects, same), slices.DeleteFunc(x.Deleted, same)
+	}
+	return nil
+}
+
+func (p *Project) readManifest(ctx context.Context, from Store) error {
+	if p.Manifest == nil {
+		return nil
+	}
+	data, err := loadPart(ctx, from, *p.Manifest)
+	if err != nil {
+		return err
+	}
+	var m manifest
+	if data, err = s2.Decode(nil, data); err == nil {
+		err = json.Unmarshal(data, &m)
+	}
+	if err != nil || slices.ContainsFunc(m.Streams, isInvalid) {
+		return fmt.Errorf("the backup index is corrupt: invalid manifest of project %s", p.ID)
+	}
+	p.Streams, p.Settings, p.fingerprint = m.Streams, m.Settings, m.Fingerprint
+	return nil
+}
+
+func isInvalid(s *Stream) bool { return s == nil || s.First > s.Last+1 }

@@ -1,0 +1,141 @@
+package backup
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"dms/mapping"
+	"dms/mapping/dms"
+	"dms/tenancy"
+)
+
+// These paths are below Path. Earlier versions reject them, so they never serve a follower.
+const (
+	passPath    = "/passes"
+	changesPath = "/changes" // below a project
+	storedPath  = "/stored"
+)
+
+// changesService is a Service that continues earlier backups, and records their times.
+type changesService interface {
+	// BackupChanges is that of mapping.Broker.
+	BackupChanges(ctx context.Context, id tenancy.ProjectID, base mapping.BackupBase, take mapping.TakeMessages) (mapping.BackupChanges, error)
+	// Instance returns an ID that differs between clusters, also if they share their keys or one has replaced the other.
+	Instance(ctx context.Context) (string, error)
+	// KnownProjects also lists the projects that cannot be backed up at present, such as those being restored.
+	KnownProjects() []tenancy.ProjectID
+	// NoteBackups records the times as of which projects have been stored.
+	NoteBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error
+}
+
+// passStart is the response that begins a follower's pass.
+type passStart struct {
+	Instance    string              `json:"instance"`
+	Projects    []Project           `json:"projects"`
+	Known       []tenancy.ProjectID `json:"known"`
+	Revocations []Setting           `json:"revocations,omitempty"`
+}
+
+type changesRequest struct {
+	Base     mapping.BackupBase `json:"base"`
+	Format   int                `json:"format"`
+	Follower *owner             `json:"follower,omitempty"`
+}
+
+type storedRequest struct {
+	Instance string                          `json:"instance,omitempty"` // empty means any
+	AsOf     map[tenancy.ProjectID]time.Time `json:"as_of"`
+}
+
+type changesServer struct {
+	*server
+	changesService
+}
+
+func (h changesServer) beginPass(w http.ResponseWriter, r *http.Request) (err error) {
+	var start passStart
+	if start.Instance, err = h.Instance(r.Context()); err != nil {
+		return err
+	}
+	if start.Projects, err = h.currentProjects(r.Context()); err != nil {
+		return err
+	}
+	start.Known = h.KnownProjects()
+	if h.full != nil {
+		if start.Revocations, err = h.full.Revocations(r.Context()); err != nil {
+			return err
+		}
+	}
+	return answerJSON(w, start)
+}
+
+// checkInstance is repeated for each request, because an address can lead to another cluster at any time.
+func (h changesServer) checkInstance(ctx context.Context, want string) error {
+	instance, err := h.Instance(ctx)
+	if err == nil && instance != want {
+		return dms.Errorf(dms.BadParameters, "the backup belongs to another cluster")
+	}
+	return err
+}
+
+func (h changesServer) changes(w http.ResponseWriter, r *http.Request) error {
+	var req changesRequest
+	id, err := readRequest(r, &req)
+	if err == nil && req.Follower != nil {
+		err = h.checkInstance(r.Context(), req.Follower.Instance)
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := h.projectFor(r.Context(), id, req.Format); err != nil {
+		return err
+	}
+	if req.Follower == nil || h.followers.add(req.Follower.Run, id) {
+		h.recordBackup(r, id)
+	}
+	return h.sendProject(w, r, id, req.Format, func(take mapping.TakeMessages) (mapping.BackupChanges, error) {
+		return h.BackupChanges(r.Context(), id, req.Base, take)
+	})
+}
+
+func (h changesServer) stored(w http.ResponseWriter, r *http.Request) error {
+	var req storedRequest
+	err := readBody(r, &req)
+	if err == nil && req.Instance != "" {
+		err = h.checkInstance(r.Context(), req.Instance)
+	}
+	if err == nil {
+		err = h.NoteBackups(r.Context(), req.AsOf)
+	}
+	if err != nil {
+		return err
+	}
+	return answerJSON(w, struct{}{})
+}
+
+// auditFollowerEvery is how often a node records that a follower still reads a project. A record for each pass would flood the trail.
+const auditFollowerEvery = 24 * time.Hour
+
+// followerSet holds the followers that this node has recorded in the audit trails within auditFollowerEvery.
+type followerSet struct {
+	mu       sync.Mutex
+	recorded map[[2]string]time.Time
+}
+
+func (s *followerSet) add(run string, project tenancy.ProjectID) (isNew bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := [2]string{sum([]byte(run)), string(project)}
+	if time.Since(s.recorded[key]) < auditFollowerEvery {
+		return false
+	}
+	if s.recorded == nil {
+		s.recorded = make(map[[2]string]time.Time)
+	}
+	maps.DeleteFunc(s.recorded, func(_ [2]string, at time.Time) bool { return time.Since(at) >= auditFollowerEvery })
+	s.recorded[key] = time.Now()
+	return true
+}

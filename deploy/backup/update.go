@@ -1,0 +1,133 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"dms/mapping"
+	"dms/mapping/layout"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+)
+
+// Update brings all projects of a finished backup up to date. It copies the new messages of each queue, and all other streams whole.
+// If it fails or is interrupted, the previous backup stays intact.
+func (c *Client) Update(ctx context.Context, to Store, version string) (*Index, error) {
+	index, err := Open(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	if index.Follower != nil {
+		return nil, errFollowed(to)
+	}
+	index.Version = version
+	t := &taking{Client: c, to: to, index: index}
+	for _, p := range index.Projects {
+		t.progress = newProgress(c.Tell, fmt.Sprintf("project %s: copied", p.ID), nil)
+		if err := t.update(ctx, p); err != nil {
+			return nil, fmt.Errorf("%s: %w", describe(p.ID, p.Name), err)
+		}
+	}
+	if err := c.ask(ctx, http.MethodGet, "/revocations", nil, &index.Revocations); err != nil {
+		return nil, err
+	}
+	return index, t.finish(ctx)
+}
+
+func (t *taking) update(ctx context.Context, p *Project) error {
+	for attempt := 1; ; attempt++ {
+		p.fingerprint = ""
+		p.Streams = slices.DeleteFunc(p.Streams, func(s *Stream) bool {
+			_, isQueue := layout.ParseStreamName(s.Config.Name)
+			return !isQueue
+		})
+		err := t.fetchChanges(ctx, p, nil, t.add)
+		if err == nil || errors.Is(err, errRefused) || errors.Is(err, errStore) || ctx.Err() != nil || attempt == takeAttempts {
+			return err
+		}
+		t.Tell(fmt.Sprintf("project %s: %v; retrying", p.ID, err))
+		if !streams.Sleep(ctx, takePause) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// silenceLimit is how long a node may send nothing. It exceeds the node's own limits.
+const silenceLimit = 2 * time.Minute
+
+var errSilent = errors.New("the node has stopped responding")
+
+// fetchChanges brings the copy p up to date with one request. After a failure p cannot be restored, but the next call continues it.
+func (c *Client) fetchChanges(ctx context.Context, p *Project, follower *owner, add addPart) error {
+	request, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(silenceLimit, func() { cancel(errSilent) })
+	defer silence.Stop()
+	body := streams.JSON(changesRequest{Base: p.base(), Format: newestFormat, Follower: follower})
+	response, err := c.do(request, http.MethodPost, "/"+string(p.ID)+changesPath, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close() //nolint:errcheck // it was read, or is of no use
+	last, err := readFrames(ctx, watchedReader{response.Body, silence}, p, add)
+	if err != nil {
+		return err
+	}
+	end := last.End
+	parts := make(map[string][]Part)
+	for _, s := range p.Streams {
+		parts[s.Config.Name] = s.Parts
+	}
+	for _, s := range end.Streams {
+		s.Parts = slices.DeleteFunc(parts[s.Config.Name], func(part Part) bool { return part.Last < s.First })
+	}
+	if last.Unchanged {
+		end.Streams = p.Streams
+	}
+	end.Manifest, end.fingerprint = p.Manifest, last.Fingerprint
+	*p = *end
+	return nil
+}
+
+// watchedReader runs a timer only while it waits for data.
+type watchedReader struct {
+	r       io.Reader
+	silence *time.Timer
+}
+
+func (w watchedReader) Read(b []byte) (int, error) {
+	w.silence.Reset(silenceLimit)
+	defer w.silence.Stop()
+	return w.r.Read(b)
+}
+
+// base describes the copy to the node.
+func (p *Project) base() mapping.BackupBase {
+	base := mapping.BackupBase{Streams: make(map[string]mapping.CopiedStream), Fingerprint: p.fingerprint}
+	for _, s := range p.Streams {
+		if len(s.Parts) > 0 {
+			last := s.Parts[len(s.Parts)-1]
+			base.Streams[s.Config.Name] = mapping.CopiedStream{Last: last.Last, Stored: last.Stored, Created: s.Created, Exact: s.Exact}
+		}
+	}
+	return base
+}
+
+// reportStored tells the service the times of the complete copies among projects. An empty instance means any cluster.
+func (c *Client) reportStored(ctx context.Context, instance string, projects []*Project) error {
+	req := storedRequest{Instance: instance, AsOf: make(map[tenancy.ProjectID]time.Time)}
+	for _, p := range projects {
+		if !p.Ended.IsZero() {
+			req.AsOf[p.ID] = p.AsOf()
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*streams.HoldFor)
+	defer cancel()
+	return c.ask(ctx, http.MethodPost, storedPath, req, &struct{}{})
+}
