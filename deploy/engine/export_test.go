@@ -154,3 +154,9 @@ func (m *Member) ClusterTerm() uint64 {
 	nodes, _ := raftNodesOf(m.server)
 	return nodes.Of(metaGroup).Term()
 }
+
+// LogCatchupRetry logs the lines with which the server gives up a replica's catch-up, and replays its snapshot.
+func (m *Member) LogCatchupRetry(account, stream string) {
+	m.server.Errorf("Error applying stream entries to '%s > %s': %v", account, stream, noLeaderLine)
+	m.server.Warnf("RAFT [%s - %s] Draining and replaying snapshot", m.server.Node(), m.GroupOf(account, stream))
+}

@@ -139,7 +139,7 @@ func (m *Member) run(so *server.Options) error {
 	if err != nil {
 		return fmt.Errorf("create embedded server: %w", err)
 	}
-	m.server, m.logLimiter.log = s, m.log
+	m.server, m.replayed.server, m.logLimiter.log = s, s, m.log
 	diverged := make(chan string, maxDiverged)
 	logger := serverLogger{
 		started: time.Now(),

@@ -66,7 +66,7 @@ func (b serverLogger) Warnf(format string, v ...any) {
 	b.write(slog.LevelWarn, format, v)
 	text := fmt.Sprintf(format, v...)
 	if b.replayed != nil {
-		b.replayed.observe(text)
+		b.replayed.observeWarning(text)
 	}
 	if m := divergedLine.FindStringSubmatch(text); m != nil {
 		select {
@@ -87,6 +87,9 @@ func (b serverLogger) Errorf(format string, v ...any) {
 	text := fmt.Sprintf(format, v...)
 	if strings.Contains(format, cannotWrite) && slices.ContainsFunc(v, isSystemFault) {
 		b.fatal(wrapf(ErrStorageLost, "%s", text))
+	}
+	if b.replayed != nil {
+		b.replayed.observeError(text)
 	}
 	if b.stall != nil && strings.Contains(text, noLeaderLine) {
 		b.stall()

@@ -60,6 +60,8 @@ func TestWorkaroundsMatchUpstreamSource(t *testing.T) {
 		},
 		"stuckrecovery.go": {
 			{"raft.go", "n.warn(\"Draining and replaying snapshot\")\n\tn.pauseApplyLocked()\n\tn.apply.drain()"},
+			{"raft.go", "// Only set commit, applied moves up once the snapshot is applied."},
+			{"jetstream_cluster.go", `s.Errorf("Error applying stream entries to '%s > %s': %v", accName, sa.Config.Name, err)`},
 			{"jetstream_cluster.go", "if mset == nil || isRecovering || isRestore {"},
 			{"jetstream_cluster.go", "if isClientReq && isLeader && !isRecovering {"},
 		},
