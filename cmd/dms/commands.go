@@ -152,7 +152,8 @@ only. After each run, copy the key directory to every node and restart the nodes
 a time. The files keep their owner and mode.
 
 The sealing key protects receipt handles, tokens and stored secrets. Rotating it takes
-two runs: the first adds the new key, and the second activates it.
+two runs, at least a minute apart: the first adds the new key, and the second activates it.
+Earlier backups still need the old key; "dms restore --list" shows which keys they need.
 
 A new store key applies only to data directories created afterwards.`,
 		Example: example("dms keys rotate --dir keys sealing"),
@@ -191,7 +192,8 @@ func explainSealing(w io.Writer, dir string, id byte) error {
 	if newest != id {
 		_, err = fmt.Fprintf(w, `key %d was created but is not active yet.
 1. Copy the directory to every node, and restart the nodes one at a time.
-2. When all nodes are ready, run this command again, on one node only.
+2. When all nodes are ready, and at least a minute from now, run this command again,
+   on one node only.
 `, id)
 		return err
 	}
@@ -200,7 +202,10 @@ func explainSealing(w io.Writer, dir string, id byte) error {
 2. Keep the older keys (%s) in sealing.keys until dms_node_sealing_key_needed is 0.
    By then stored secrets are resealed and older tokens and sessions have expired,
    which takes 25 or 49 hours, or console.session_life plus an hour if that is longer.
-3. Remove the older keys from every copy of the directory.
+3. Take a new backup, and add the new key to your off-site copy of the directory.
+4. Remove the older keys from the nodes. Earlier backups still need them to restore access
+   keys, alarms and HTTP targets, so keep them in the off-site copy until those are deleted.
+   "dms restore --from LOCATION --list" shows which keys a backup needs.
 `, id, strings.Trim(fmt.Sprint(older), "[]"))
 	return err
 }

@@ -28,11 +28,10 @@ var (
 	// ErrNotRotated means that there is no such key, or that it cannot be rotated.
 	ErrNotRotated = errors.New(`only the "sealing" and "store" keys can be rotated`)
 	// ErrTooSoon means that the nodes cannot have the new sealing key yet.
-	ErrTooSoon = errors.New("the nodes must have the new key before it is used: copy the directory to every node, restart them, then run this command again")
+	ErrTooSoon = errors.New("a new sealing key can be activated only a minute after it was added, and after every node has restarted with it")
 )
 
-// knownAfter is how old a sealing key must be before it is used. No cluster restarts in less time.
-// So a second call by mistake is refused.
+// knownAfter is how old a sealing key must be before it is used, so that an accidental second call is rejected.
 const knownAfter = time.Minute
 
 // Rotate does the next step of a rotation, and returns the id of the new key. A new key of the
@@ -54,8 +53,8 @@ func Rotate(dir string, what Rotated) (id byte, err error) {
 		if err != nil {
 			return 0, fmt.Errorf("inspect key material: %w", err)
 		}
-		if time.Since(info.ModTime()) < knownAfter {
-			return 0, fmt.Errorf("%s: %w", path, ErrTooSoon)
+		if wait := knownAfter - time.Since(info.ModTime()); wait > 0 {
+			return 0, fmt.Errorf("%s: %w; run this command again in %s", path, ErrTooSoon, wait.Truncate(time.Second)+time.Second)
 		}
 		last := len(s.sealing) - 1
 		return s.sealing[last].ID, replace(path, slices.Insert(s.sealing[:last:last], 0, s.sealing[last]))
