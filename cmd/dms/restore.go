@@ -30,7 +30,10 @@ func newRestore() *cobra.Command {
 		Use:   "restore --from LOCATION",
 		Short: "Restore projects or one queue from a backup, or verify a backup",
 		Long: `Restore projects from a backup into a running service. Checksums are verified before
-anything changes.
+anything changes. The command then names the access keys, alarms and HTTP targets that
+will not work in this cluster, and the hosts that the projects will call. If there are any,
+it asks for confirmation on a terminal. --verify with --config or --url prints the same
+report, and restores nothing.
 
 A project is restored only if it does not exist or has no queues, and it is unavailable
 until the restore completes. Run the command again after an interruption. An existing
@@ -49,6 +52,9 @@ See "dms backup --help" for S3 settings.`,
   # Restore all projects
   dms restore --config /etc/dms/dms.yaml --from s3://backups/dms/monday
 
+  # Rehearse a restore in a scratch cluster, without calling any endpoint
+  dms restore --url https://scratch.example.com --keys ./keys --from /backups/monday --hold
+
   # Restore a deleted queue
   dms restore --config /etc/dms/dms.yaml --from /backups/monday --project shop --queue orders`,
 		Args: noArgs,
@@ -61,8 +67,9 @@ See "dms backup --help" for S3 settings.`,
 	cmd.Flags().StringVar(&o.queue, "queue", "", "restore only the queue with this name, into a live project")
 	cmd.Flags().StringVar(&o.rename, "rename", "", "new name for the queue selected with --queue")
 	cmd.Flags().BoolVar(&o.hold, "hold", false, `call no HTTP target, SNS subscription or alarm webhook until "dms project activate"`)
-	cmd.Flags().BoolVar(&o.list, "list", false, "list the projects and queues in the backup; restore nothing")
+	cmd.Flags().BoolVar(&o.list, "list", false, "list the projects, queues and required sealing keys of the backup; restore nothing")
 	cmd.Flags().BoolVar(&o.verify, "verify", false, "verify the checksums of the backup; restore nothing")
+	destructive(cmd)
 	return cmd
 }
 
@@ -94,7 +101,9 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 		defer cmd.PrintErrf("warning: %v\n", incomplete) // last, so that progress lines do not hide it
 	}
 	if o.verify {
-		if _, err = o.verifyAll(cmd, store, projects); err == nil {
+		verified, err := o.verifyAll(cmd, store, projects)
+		if err == nil {
+			o.previewVerified(cmd, projects, verified)
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Verified %s: all checksums of the selected data match\n", store)
 		}
 		return err
@@ -108,10 +117,19 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was changed; use --project or --queue to restore the intact parts", err)
 	}
-	if o.queue != "" {
-		return o.restoreQueue(cmd, client, verified[0], o.target(projects[0]))
+	rejected, question := o.previewAll(cmd, client, projects, verified)
+	if question != "" {
+		if err := confirmOnTerminal(cmd, question); err != nil {
+			return err
+		}
 	}
-	return o.restoreProjects(cmd, client, projects, verified)
+	switch {
+	case o.queue == "":
+		return o.restoreProjects(cmd, client, projects, verified, rejected)
+	case rejected[0] != nil:
+		return rejected[0]
+	}
+	return o.restoreQueue(cmd, client, verified[0], o.target(projects[0]))
 }
 
 func (o *restoreOptions) target(p *backup.Project) tenancy.ProjectID {
@@ -128,10 +146,12 @@ func (o *restoreOptions) verifyAll(cmd *cobra.Command, store backup.Store, proje
 }
 
 // restoreProjects continues with the next project if one cannot be restored.
-func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Client, projects []*backup.Project, verified []*backup.Verified) error {
+func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Client, projects []*backup.Project, verified []*backup.Verified, rejected []error) error {
 	var failed []error
 	for i, p := range projects {
-		if err := client.RestoreProject(cmd.Context(), verified[i], o.target(p), verified[i+1:]); err != nil {
+		if rejected[i] != nil {
+			failed = append(failed, rejected[i])
+		} else if err := client.RestoreProject(cmd.Context(), verified[i], o.target(p), verified[i+1:]); err != nil {
 			failed = append(failed, err)
 		}
 	}

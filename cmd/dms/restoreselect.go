@@ -120,6 +120,10 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backup.Store, inde
 		for _, name := range queues {
 			fmt.Fprintf(&text, "  queue %s\n", plain(name))
 		}
+		needed, _ := backup.SealingKeys(cmd.Context(), store, p) // Queues has reported the error
+		for _, id := range needed {
+			fmt.Fprintf(&text, "  needs sealing key %d\n", id)
+		}
 	}
 	for _, p := range index.Deleted {
 		fmt.Fprintf(&text, "deleted, and restored only with --project: %s  %s\n", p.ID, plain(p.Name))

@@ -72,13 +72,18 @@ func destructive(commands ...*cobra.Command) {
 
 // confirm asks before a destructive action. Without a terminal, and for dry runs, it does not ask.
 func (s *session) confirm(format string, args ...any) error {
-	yes, _ := s.cmd.Flags().GetBool("yes")
-	dryRun, _ := s.cmd.Flags().GetBool("dry-run") // false if the command has no such flag
-	if yes || dryRun || !isTerminal(s.cmd.InOrStdin()) || !isTerminal(s.cmd.ErrOrStderr()) {
+	return confirmOnTerminal(s.cmd, fmt.Sprintf("Signed in to project %s at %s.\n", s.profile.Project, s.profile.Endpoint)+fmt.Sprintf(format, args...))
+}
+
+// confirmOnTerminal is confirm for a command without a session.
+func confirmOnTerminal(cmd *cobra.Command, question string) error {
+	yes, _ := cmd.Flags().GetBool("yes")
+	dryRun, _ := cmd.Flags().GetBool("dry-run") // false if the command has no such flag
+	if yes || dryRun || !isTerminal(cmd.InOrStdin()) || !isTerminal(cmd.ErrOrStderr()) {
 		return nil
 	}
-	s.cmd.PrintErrf("Signed in to project %s at %s.\n%s? [y/N] ", s.profile.Project, s.profile.Endpoint, fmt.Sprintf(format, args...))
-	reply, err := interruptible(s.cmd.Context(), func() (string, error) { return bufio.NewReader(s.cmd.InOrStdin()).ReadString('\n') })
+	cmd.PrintErrf("%s? [y/N] ", question)
+	reply, err := interruptible(cmd.Context(), func() (string, error) { return bufio.NewReader(cmd.InOrStdin()).ReadString('\n') })
 	if reply = strings.ToLower(strings.TrimSpace(reply)); err != nil || reply != "y" && reply != "yes" {
 		return errors.New("cancelled; nothing was changed")
 	}

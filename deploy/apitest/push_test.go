@@ -51,7 +51,7 @@ func TestHTTPTargets(t *testing.T) {
 		"validation": pushTest.testValidation, "permissions and secrecy": pushTest.testSecrecy, "failing": pushTest.testFailing,
 		"definitions": pushTest.testDefinitions, "restore": pushTest.testRestore, "authorization": pushTest.testAuthorization,
 		"defined authorization": pushTest.testDefinedAuthorization, "restored authorization": pushTest.testRestoredAuthorization,
-		"restored IDs": pushTest.testRestoredIDs,
+		"restored IDs": pushTest.testRestoredIDs, "restore preview": pushTest.testPreview,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

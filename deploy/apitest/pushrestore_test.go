@@ -1,6 +1,7 @@
 package apitest
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"time"
@@ -69,4 +70,36 @@ func (p pushTest) testRestoredIDs() {
 		owners[id] = body
 	}
 	p.equal("Webhook-Ids of four messages in\n"+p.received.String(), len(owners), 4)
+}
+
+// testPreview previews a backup whose access key needs a removed sealing key, in a cluster that does not allow its target.
+func (p pushTest) testPreview() {
+	queue, _ := p.hook("/")
+	p.addGroup(queue, `"name":"idle","target":{`+p.target("/")+`},"delivery":{"paused":true}`)
+	folder, project := p.backUp()
+	p.rest.Must(204, "DELETE", queue, "", nil)
+	preview := func(c *deploytest.Cluster) backup.Preview {
+		client, err := backup.Reach(backup.Address{URL: c.URL(p.T, 0), KeysFolder: c.Config(0).KeysFolder})
+		p.check(err)
+		verified, err := backup.Verify(p.Context(), folder, project, "", client.Tell)
+		p.check(err)
+		got, err := client.Preview(p.Context(), verified, p.project, nil)
+		p.check(err)
+		return got
+	}
+	got := preview(p.cluster)
+	p.equal("problems and calls", fmt.Sprint(got.Rejection, got.Problems, got.Calls), `[] [`+p.endpoint+` for HTTP target "hook" of queue "orders"]`)
+
+	key := &project.Settings[0]
+	key.Value, project.BoundOnly = bytes.Replace(key.Value, []byte(`"secret":"A`), []byte(`"secret":"B`), 1), true // key 1 becomes key 5
+	other := deploytest.Start(p.T)
+	problems := fmt.Sprint(preview(other).Problems)
+	for _, want := range []string{
+		fmt.Sprintf("access key %q will not be restored: its secret needs sealing key 5", key.Key), "append the line of key 5",
+		`"hook" of queue "orders" will not work: the URL`, "targets.allow", "api.client_ca_file",
+	} {
+		p.equal(problems+" has "+want, strings.Contains(problems, want), true)
+	}
+	admin := &deploytest.Caller{T: p.T, Base: other.URL(p.T, 0) + "/admin/v1", Token: other.Token(p.T, other.AccessKey(0).Project, tenancy.Operator), Client: p.rest.Client}
+	admin.Must(404, "GET", "/projects/"+string(p.project), "", nil)
 }

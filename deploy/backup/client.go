@@ -51,6 +51,9 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 	if answer.StatusCode == http.StatusUnauthorized && answer.Header.Get(protocolHeader) == "" && !c.legacy {
 		return nil, fmt.Errorf("%w: %w", errRefused, errOldNode)
 	}
+	if answer.StatusCode == http.StatusMethodNotAllowed { // an earlier version takes an unknown operation for the name of a stream
+		return nil, fmt.Errorf("%w: %s: %w", errRefused, answer.Status, errors.ErrUnsupported)
+	}
 	var why struct {
 		Message string `json:"detail"`
 	}

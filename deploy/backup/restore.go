@@ -124,7 +124,11 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		return err
 	}
 	r.upgraded = plan.KeepsIDs
-	r.explain(plan)
+	for _, line := range r.differences(plan) {
+		if !slices.Contains(r.announced, line) {
+			r.tell("%s", line)
+		}
+	}
 	group, within := errgroup.WithContext(ctx)
 	group.SetLimit(restoredAtOnce)
 	for _, s := range r.streams {
@@ -158,7 +162,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		r.tell("restored %s; delete or rotate again any key that you changed after the backup", countedSettings(n))
 	}
 	if end.Left > 0 {
-		r.tell("skipped %s with secrets that are sealed with the keys of another cluster", countedSettings(end.Left))
+		r.tell("skipped %s that this cluster cannot decrypt or read", countedSettings(end.Left))
 	}
 	return nil
 }
@@ -175,7 +179,7 @@ func (r *restoring) request(later []*Verified) RestoreRequest {
 			PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, TargetAuthorization: p.TargetAuthorization, Held: p.Held || r.Hold,
 		},
 		Bytes: r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
-		Targets: r.hasTargets(),
+		Targets: r.hasTargets(), Copy: r.isCopy,
 	}
 	for _, s := range r.streams {
 		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && !layout.IsTopicStream(s.Config) {
@@ -188,25 +192,30 @@ func (r *restoring) request(later []*Verified) RestoreRequest {
 	return req
 }
 
-// explain tells the operator where the project will differ from the backup.
-func (r *restoring) explain(plan RestorePlan) {
+// differences lists where the project will differ from the backup.
+func (r *restoring) differences(plan RestorePlan) (lines []string) {
+	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	if plan.Name != "" && plan.Name != r.project.Name {
+		add("its name is %q", plan.Name)
+	}
 	switch old, now := r.project.Limits.StoredBytes, plan.Limits.StoredBytes; {
 	case plan.KeepsLimits:
-		r.tell("keeping its current limits")
+		add("keeping its current limits")
 	case now < old:
-		r.tell("quota lowered from %s to %s to fit the disks", megabytes(old), megabytes(now))
+		add("quota lowered from %s to %s to fit the disks", megabytes(old), megabytes(now))
 	case now > old:
-		r.tell("quota raised from %s to %s to fit the data", megabytes(old), megabytes(now))
+		add("quota raised from %s to %s to fit the data", megabytes(old), megabytes(now))
 	}
 	if plan.KeepsSettings {
-		r.tell("keeping its current access keys and alarms; those in the backup are not restored")
+		add("keeping its current access keys and alarms; those in the backup are not restored")
 	}
 	if plan.KeepsTrail {
-		r.tell("keeping its current audit trail")
+		add("keeping its current audit trail")
 	}
 	if r.hasTargets() && !plan.KeepsIDs {
-		r.tell("warning: %s", newIDsWarning)
+		add("warning: %s", newIDsWarning)
 	}
+	return lines
 }
 
 func (r *restoring) restoreStream(ctx context.Context, s *Stream) error {

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"encoding/json"
-	"strings"
 	"time"
 
 	"dms/mapping/dms"
@@ -43,7 +42,7 @@ func (r *rewriter) rewrite(s *Stream, m *streams.Message) bool {
 	case layout.CtlStream:
 		r.rewriteRecord(m)
 	case layout.DelayStream:
-		return !r.moved[m.Subject[strings.LastIndexByte(m.Subject, '.')+1:]]
+		return !r.delayed.hasMoved(*m)
 	case layout.AsideStream:
 		return r.rewriteCopy(m)
 	default:
@@ -61,6 +60,9 @@ func (r *rewriter) rewrite(s *Stream, m *streams.Message) bool {
 func (r *rewriter) couldMatchNew(s *Stream, m streams.Message) bool {
 	if group, seq, isLetter := layout.LetterSource(m); isLetter {
 		return seq > r.last[group]
+	}
+	if r.delayed.awaitsSameID(m) {
+		return true
 	}
 	expired := r.now.Sub(m.Stored) - s.Config.Duplicates // for this long; adding the age would revive the ID
 	return expired > 0 && expired < r.age+clocksApart && layout.HasClientID(m)

@@ -111,6 +111,7 @@ func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http
 	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.restore))
 	mux.Handle("POST "+Path+"/{project}/{$}", h.route(ActionRestore, h.finish))
 	mux.Handle("POST "+Path+"/{project}/queues", h.route(ActionRestoreQueue, h.restoreQueue))
+	mux.Handle("POST "+Path+"/{project}/preview", h.route(ActionStartRestore, h.preview))
 	return mux
 }
 

@@ -28,10 +28,13 @@ type RestoreRequest struct {
 	Later   map[tenancy.ProjectID]int64 `json:"later,omitempty"`    // Bytes of the projects that are restored next
 	// Targets means that a group has a target, so that the IDs of its messages must survive.
 	Targets bool `json:"targets,omitempty"`
+	// Copy means that the project has another ID in the backup.
+	Copy bool `json:"copy,omitempty"`
 }
 
 // RestorePlan is the node's response to a RestoreRequest.
 type RestorePlan struct {
+	Name          string `json:"name,omitempty"`
 	Limits        Limits `json:"limits"`
 	KeepsLimits   bool   `json:"keeps_limits,omitempty"`
 	KeepsSettings bool   `json:"keeps_settings,omitempty"`

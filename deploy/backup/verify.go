@@ -13,8 +13,6 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/streams"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // Verified is a project of a backup, or one of its queues, whose data has passed verification.
@@ -24,7 +22,9 @@ type Verified struct {
 	streams []*Stream // to restore, with exact bounds and sizes
 	only    *savedQueue
 	queues  map[dms.QueueID]*savedQueue
-	moved   map[string]bool // IDs of queued messages that the backup may also hold as delayed
+	delayed delayedIndex
+	// announced holds the notices of Preview, which the restore does not repeat.
+	announced []string
 	// batchIDs is set if the ID of a message derives from its bulk request, which earlier versions cannot read.
 	batchIDs bool
 }
@@ -42,13 +42,16 @@ type savedQueue struct {
 // Verify reads all data of a project in a backup, checks the checksums, and decodes every message. If queue is not empty, it reads
 // only what the queue with that name needs. It reports progress to tell.
 func Verify(ctx context.Context, from Store, p *Project, queue string, tell func(string)) (*Verified, error) {
-	v := &Verified{from: from, project: p, queues: make(map[dms.QueueID]*savedQueue), moved: make(map[string]bool)}
+	v := &Verified{from: from, project: p, queues: make(map[dms.QueueID]*savedQueue)}
 	for _, s := range p.Streams {
 		v.streams = append(v.streams, new(*s))
 	}
 	err := v.findQueues(ctx)
 	if err == nil && queue != "" {
 		err = v.selectQueue(queue)
+	}
+	if err == nil {
+		err = v.indexDelayed(ctx)
 	}
 	progress := newProgress(tell, fmt.Sprintf("project %s: verified", p.ID), v.streams)
 	for _, s := range v.streams {
@@ -110,11 +113,20 @@ func (v *Verified) findQueues(ctx context.Context) error {
 
 // Queues returns the sorted names of a project's queues in a backup, without reading their messages.
 func Queues(ctx context.Context, from Store, p *Project) ([]string, error) {
+	v, err := readQueues(ctx, from, p)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Sorted(maps.Keys(v.queuesByName())), nil
+}
+
+// readQueues reads only the records of a project.
+func readQueues(ctx context.Context, from Store, p *Project) (*Verified, error) {
 	v := &Verified{from: from, project: p, streams: p.Streams, queues: make(map[dms.QueueID]*savedQueue)}
 	if err := v.findQueues(ctx); err != nil {
 		return nil, fmt.Errorf("project %s: %w", p.ID, err)
 	}
-	return slices.Sorted(maps.Keys(v.queuesByName())), nil
+	return v, nil
 }
 
 func (v *Verified) queuesByName() map[string]*savedQueue {
@@ -149,14 +161,14 @@ const (
 // gaps where a purge overtook the copy, and consumers would stop at them.
 func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) error {
 	id, isQueue := layout.ParseStreamName(s.Config.Name)
-	delayed, moved := v.stream(layout.DelayStream), make(map[string]bool)
+	var moved []*delayedEntry
 	s.First, s.Messages, s.Bytes = max(s.First, 1), 0, 0
 	var skipped uint64
 	expect := func(seq uint64) {
 		if isQueue && seq != s.First+s.Messages {
 			skipped += seq - s.First
 			s.First, s.Messages, s.Bytes = seq, 0, 0
-			clear(moved)
+			moved = nil
 		}
 	}
 	err := v.each(ctx, s, progress.add, func(m streams.Message) error {
@@ -165,8 +177,8 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 		v.batchIDs = v.batchIDs || layout.HasBatchID(m)
 		v.recordTime(&m) // its headers need space
 		s.Bytes += uint64(storedOverhead + len(m.Subject) + len(m.StoredHeader()) + len(m.Payload))
-		if isQueue && len(delayed.Parts) > 0 && m.Stored.After(delayed.Begun.Add(-clocksApart)) && len(v.moved)+len(moved) < maxMoved {
-			moved[m.Header.Get(jetstream.MsgIDHeader)] = true
+		if isQueue {
+			moved = append(moved, v.delayed.sourcesOf(m)...)
 		}
 		return nil
 	})
@@ -177,12 +189,11 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 		progress.tell(fmt.Sprintf("warning: queue %q: skipping %s removed from it while the backup ran", v.queues[id].name,
 			counted(skipped, "message that was", "messages that were")))
 	}
-	maps.Copy(v.moved, moved)
+	for _, e := range moved {
+		e.moved = true
+	}
 	return err
 }
-
-// maxMoved limits the IDs kept for a project, at about 100 bytes each. Beyond it a delayed message may be restored twice.
-const maxMoved = 1 << 20
 
 // each calls f with the messages of a stream that belong to the selection, and read with the size of each part.
 func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func(streams.Message) error) error {

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"dms/tenancy"
 )
@@ -22,17 +23,40 @@ func (r *Rules) RuleRecords(ctx context.Context, project tenancy.ProjectID) ([][
 	return values, nil
 }
 
+// CheckRecord returns the reason why RestoreRule would skip a record, or why this cluster would not call one of its webhooks.
+func (r *Rules) CheckRecord(project tenancy.ProjectID, value []byte) error {
+	rule, err := r.openRecord(project, value)
+	if err != nil {
+		return err
+	}
+	for i, w := range rule.Webhooks {
+		if err := r.sender.Check(w.URL); err != nil {
+			return fmt.Errorf("the URL of webhook %d is not allowed in this cluster: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+// openRecord decodes an alarm, and fails unless all its secrets can be decrypted.
+func (r *Rules) openRecord(project tenancy.ProjectID, value []byte) (storedRule, error) {
+	rule, err := decodeRule(Record{Value: value})
+	if err == nil && rule.Deleted {
+		err = errors.New("the alarm was deleted")
+	}
+	for _, w := range rule.Webhooks {
+		if err == nil {
+			_, err = r.sealer.open(project, rule.ID, w.Secret)
+		}
+	}
+	return rule, err
+}
+
 // RestoreRule stores the record of an alarm. It returns false if nobody could use it here: it cannot be read, or secrets of its
 // webhooks are sealed with another cluster's keys.
 func (r *Rules) RestoreRule(ctx context.Context, project tenancy.ProjectID, value []byte) (bool, error) {
-	rule, err := decodeRule(Record{Value: value})
-	if err != nil || rule.Deleted {
+	rule, err := r.openRecord(project, value)
+	if err != nil {
 		return false, nil
-	}
-	for _, w := range rule.Webhooks {
-		if _, err := r.sealer.open(project, rule.ID, w.Secret); err != nil {
-			return false, nil
-		}
 	}
 	for {
 		now, err := r.records.Get(ctx, ruleKey(project, rule.ID))

@@ -34,6 +34,15 @@ func (s *Store) Records(ctx context.Context, project tenancy.ProjectID) (map[str
 	return all, nil
 }
 
+// CheckRecord returns the reason why Restore would skip a record from Records.
+func (s *Store) CheckRecord(project tenancy.ProjectID, id string, data []byte) error {
+	e := entryOf(s.boxes, id, records.Item{Data: data})
+	if e.unusable == nil && (e.rec == nil || e.rec.Project != project) {
+		return errors.New("the key does not belong to the project")
+	}
+	return e.unusable
+}
+
 // Restore stores the record of an access key, unless the key exists. It returns false if nobody could use the key here: its secret is sealed with
 // another cluster's keys, or it is no key of the project.
 func (s *Store) Restore(ctx context.Context, project tenancy.ProjectID, id string, data []byte) (bool, error) {
@@ -42,7 +51,7 @@ func (s *Store) Restore(ctx context.Context, project tenancy.ProjectID, id strin
 		if err != nil {
 			return false, explain(fmt.Errorf("restore access key %s: %w", id, err))
 		}
-		if e := entryOf(s.boxes, id, records.Item{Data: data}); e.unusable != nil || e.rec.Project != project {
+		if s.CheckRecord(project, id, data) != nil {
 			return false, nil
 		}
 		if now.Data != nil {

@@ -2,6 +2,8 @@ package restoreplan
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 
 	"dms/deploy/backup"
 	"dms/mapping/dms"
@@ -21,11 +23,11 @@ type Planner struct {
 func (p Planner) Plan(t registry.RestoreTarget) (_ tenancy.Project, _ registry.Kept, err error) {
 	req, kept := p.Request, p.kept(t)
 	project := tenancy.Project{
-		ID: req.ID, Name: req.Name, Limits: tenancy.Limits(req.Limits), BoundOnly: req.BoundOnly,
+		ID: req.ID, Name: p.name(), Limits: tenancy.Limits(req.Limits), BoundOnly: req.BoundOnly,
 		PubSub: req.PubSub, Delivery: req.Delivery, TargetAuthorization: req.TargetAuthorization, Held: req.Held,
 	}
 	if t.Current != nil {
-		project.Name = cmp.Or(t.Current.Name, req.Name)
+		project.Name = cmp.Or(t.Current.Name, project.Name)
 		project.BoundOnly = t.Current.BoundOnly || req.BoundOnly && !kept.Settings
 	}
 	if kept.Limits {
@@ -39,6 +41,16 @@ func (p Planner) Plan(t registry.RestoreTarget) (_ tenancy.Project, _ registry.K
 		project.Limits.StoredBytes = max(largest, req.Bytes, minQuota)
 	}
 	return project, kept, err
+}
+
+// name returns the name in the backup. A copy adds the end of its ID if that name is taken, because commands select projects by name.
+func (p Planner) name() string {
+	req := p.Request
+	taken := slices.ContainsFunc(p.Projects, func(other tenancy.Project) bool { return other.Name == req.Name && other.ID != req.ID })
+	if req.Copy && req.Name != "" && taken {
+		return fmt.Sprintf("%.55s-%s", req.Name, req.ID[len(req.ID)-8:]) // a name has at most 64 characters
+	}
+	return req.Name
 }
 
 func (p Planner) kept(t registry.RestoreTarget) registry.Kept {

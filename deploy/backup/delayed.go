@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"dms/mapping/layout"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// maxDelayed limits the delayed messages that a restore indexes, at about 150 bytes each. As many again are indexed if they were
+// already due. Beyond that, a delayed message may be restored twice.
+const maxDelayed = 1 << 19
+
+// delayedIndex finds the delayed messages that a backup also holds in their queue, because they moved while it was read. An ID alone
+// does not prove that: an Idempotency-Key that is used again after its window gives another message the same ID.
+type delayedIndex struct {
+	read time.Time // when the backup read layout.DelayStream
+	byID map[string][]*delayedEntry
+}
+
+type delayedEntry struct {
+	stored, due int64 // Unix nanoseconds
+	moved       bool
+}
+
+// delayedID returns the message ID of an entry in layout.DelayStream.
+func delayedID(m streams.Message) string { return m.Subject[strings.LastIndexByte(m.Subject, '.')+1:] }
+
+func (v *Verified) indexDelayed(ctx context.Context) error {
+	s := v.stream(layout.DelayStream)
+	v.delayed = delayedIndex{read: s.Begun, byID: make(map[string][]*delayedEntry)}
+	return v.each(ctx, s, func(int64) {}, func(m streams.Message) error {
+		millis, _ := strconv.ParseInt(m.Header.Get(layout.HeaderDue), 10, 64) // without a time, the message is due
+		due, limit := time.UnixMilli(millis), maxDelayed
+		if due.Before(v.project.Ended.Add(clocksApart)) {
+			limit *= 2
+		}
+		if all := v.delayed.byID; len(all) < limit {
+			id := strings.Clone(delayedID(m))
+			all[id] = append(all[id], &delayedEntry{stored: m.Stored.UnixNano(), due: due.UnixNano()})
+		}
+		return nil
+	})
+}
+
+// sourcesOf returns the entries from which a message of a queue came.
+func (x delayedIndex) sourcesOf(m streams.Message) (sources []*delayedEntry) {
+	for _, e := range x.byID[m.Header.Get(jetstream.MsgIDHeader)] {
+		accepted := layout.LineageOf(m).Accepted
+		matches := accepted.UnixNano() == e.stored
+		if accepted.IsZero() { // moved by an earlier version
+			earliest := m.Stored.Add(clocksApart)
+			matches = earliest.After(x.read) && earliest.UnixNano() > e.due
+		}
+		if matches {
+			sources = append(sources, e)
+		}
+	}
+	return sources
+}
+
+// hasMoved reports whether an entry of layout.DelayStream is already in its queue.
+func (x delayedIndex) hasMoved(m streams.Message) bool {
+	for _, e := range x.byID[delayedID(m)] {
+		if e.moved && e.stored == m.Stored.UnixNano() {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsSameID reports whether another message with the deduplication ID of a queued message is still delayed.
+func (x delayedIndex) awaitsSameID(m streams.Message) bool {
+	for _, e := range x.byID[m.Header.Get(jetstream.MsgIDHeader)] {
+		if !e.moved {
+			return true
+		}
+	}
+	return false
+}
