@@ -261,6 +261,9 @@ targets:
   # Destinations allowed in addition to public HTTPS addresses on port 443: a network, an address
   # or address:port. The prefix http:// allows plain HTTP. Every project can send requests there.
   # allow: ["10.20.0.0/16", "http://10.1.2.3:8080"]
+  # Show a queue's managers the start of failed responses from the destinations of "allow". Every
+  # project can then read from them. Responses from public HTTPS addresses are always shown.
+  show_responses: false
 
 # Metric history and alarms.
 monitoring:

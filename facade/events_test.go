@@ -177,7 +177,8 @@ func TestEventsSendSnapshotThenChanges(t *testing.T) {
 	want := []string{
 		`groups {"full":true,"changed":[{"id":"g-` + queueID + `","queue_id":"` + queueID + `","name":"billing","available_messages":3,"in_flight_messages":0,"dead_letters":0,"waiting_consumers":0,"oldest_message_at":"2027-01-15T08:00:00Z",` +
 			`"ready_messages":3,"delayed_messages":0,"blocked_keys":0,"consumed_total":null,"dead_letter_queue":false,"state":"unknown","reason":"no_recent_sample","since":null,` +
-			`"health":"unknown","recently_discarded":null,"recently_expired":null,"in_per_second":null,"out_per_second":null}],"removed":[]}`,
+			`"health":"unknown","recently_discarded":null,"recently_expired":null,"in_per_second":null,"out_per_second":null,` +
+			`"health_reason":"no_recent_sample","health_since":null,"needs_attention":false}],"removed":[]}`,
 		`jobs {"full":true,"changed":[],"removed":[]}`,
 		`queues {"full":true,"changed":[{"id":"` + queueID + `","name":"orders","queue_mode":"NORMAL","messages":3,"bytes":30,"produced_messages":3,"scheduled_messages":0}],"removed":[]}`,
 		`status {"full":true,"changed":[{"id":"groups","state":"current"},{"id":"jobs","state":"current"},{"id":"queues","state":"current"}],"removed":[]}`,

@@ -4826,7 +4826,7 @@ components:
                   concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
                   timeout: {$ref: '#/components/schemas/TargetTimeout'}
                   max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
-                  paused: {type: boolean, default: false}
+                  paused: {$ref: '#/components/schemas/TargetPaused'}
     TargetURL:
       type: string
       maxLength: 2048
@@ -4846,7 +4846,42 @@ components:
       type: integer
       minimum: 1
       maximum: 64
-      description: Requests at a time. The default is `delivery.max_in_flight` up to 64 if that is set, and otherwise 4.
+      deprecated: true
+      description: |
+        Requests at a time. Use `delivery.max_in_flight` instead; if both are set, the lower one applies. The default is
+        `delivery.max_in_flight` up to 64 if that is set, and otherwise 4.
+    TargetPaused:
+      type: boolean
+      deprecated: true
+      description: Use `delivery.paused` instead. Either one pauses the group, so set both to false to resume it.
+    EffectiveNumber:
+      type: object
+      additionalProperties: false
+      required: [value, source]
+      properties:
+        value: {type: number}
+        source: {$ref: '#/components/schemas/SettingSource'}
+    SettingSource:
+      type: string
+      description: The group's `delivery` policy, a field of its `target`, the SNS `DeliveryPolicy` of the `subscription` or its `topic`, or the `default`.
+      enum: [delivery, target, subscription, topic, default]
+    EffectiveSettings:
+      type: object
+      description: The values that apply to an HTTP target, and where each comes from. Only in group listings. A rate of 0 is no limit.
+      additionalProperties: false
+      required: [rate, max_in_flight, retry, max_attempts]
+      properties:
+        rate: {$ref: '#/components/schemas/EffectiveNumber'}
+        max_in_flight: {$ref: '#/components/schemas/EffectiveNumber'}
+        retry:
+          type: object
+          additionalProperties: false
+          required: [min_seconds, max_seconds, source]
+          properties:
+            min_seconds: {type: integer}
+            max_seconds: {type: integer}
+            source: {$ref: '#/components/schemas/SettingSource'}
+        max_attempts: {$ref: '#/components/schemas/EffectiveNumber'}
     TargetTimeout:
       type: integer
       minimum: 1
@@ -4931,7 +4966,7 @@ components:
             concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
             timeout: {$ref: '#/components/schemas/TargetTimeout'}
             max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
-            paused: {type: boolean}
+            paused: {$ref: '#/components/schemas/TargetPaused'}
     FilterTest:
       type: object
       description: Set one of `filter`, `filter_policy` and `group_id`, and one of `message` and `sequence`.
@@ -4996,7 +5031,8 @@ components:
         concurrency: {$ref: '#/components/schemas/TargetConcurrency'}
         timeout: {$ref: '#/components/schemas/TargetTimeout'}
         max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
-        paused: {type: boolean}
+        effective: {$ref: '#/components/schemas/EffectiveSettings'}
+        paused: {$ref: '#/components/schemas/TargetPaused'}
         subscription: {type: object, additionalProperties: {type: string}, description: 'The attributes of an SNS subscription. Without `manage` on the topic, a URL in `Endpoint` is reduced to `host`.'}
         dead_letter_queue_name: {type: string, description: From the redrive policy of a subscription.}
         status:
@@ -5014,6 +5050,13 @@ components:
             last_error: {type: string}
             last_error_at: {type: string, format: date-time}
             last_status: {type: integer, description: The HTTP status of the latest request. Absent if it got no response.}
+            last_response:
+              type: string
+              maxLength: 512
+              description: |
+                The start of the response that caused `last_error`, as one line of text, with `[hidden]` for the target's
+                secrets. Only for callers with `manage`, and `inspect` or `consume`, on the queue.
+            last_response_withheld: {type: boolean, description: 'Only `targets.allow` opens the address, and the operator has not set `targets.show_responses`.'}
             probing: {type: boolean, description: 'The endpoint keeps failing, so it gets one retry at a time.'}
             needs_secret: {type: boolean, description: Nothing is delivered until `target.secret` is set.}
             needs_authorization: {type: boolean, description: Nothing is delivered until `target.authorization` is set again or removed.}
@@ -6523,12 +6566,12 @@ components:
       additionalProperties: false
       required: [id, queue_id, name, available_messages, in_flight_messages, dead_letters, waiting_consumers, oldest_message_at,
         ready_messages, delayed_messages, blocked_keys, consumed_total, dead_letter_queue, state, reason, since,
-        health, recently_discarded, recently_expired, in_per_second, out_per_second]
+        health, recently_discarded, recently_expired, in_per_second, out_per_second, health_reason, health_since, needs_attention]
       properties:
         id: {$ref: '#/components/schemas/GroupID'}
         queue_id: {$ref: '#/components/schemas/QueueID'}
         name: {type: string}
-        available_messages: {type: integer, description: 'Messages the group has not settled, in flight or not.'}
+        available_messages: {type: integer, description: 'The backlog: messages the group has not settled, in flight or not.'}
         in_flight_messages: {type: integer, description: Messages delivered and not yet acknowledged.}
         dead_letters: {type: integer, description: Unacknowledged dead letters.}
         waiting_consumers: {type: integer, description: Consumers that wait for messages of a NORMAL queue.}
@@ -6542,9 +6585,20 @@ components:
         reason: {$ref: '#/components/schemas/GroupReason'}
         since: {type: [string, 'null'], format: date-time, description: When the problem began. Null if healthy or unknown.}
         health:
-          description: '`discarding` or `expiring` if the group has lost messages in the last 15 minutes, and otherwise its state.'
+          description: |
+            The service's verdict on the group, worst first. Show this field rather than `state`, which describes only the
+            backlog. Later versions may add values; `needs_attention` covers them.
           type: string
-          enum: [discarding, expiring, stuck, blocked, falling_behind, dead_letters, unknown, healthy]
+          enum: [discarding, expiring, unconfirmed, held, paused, failing, stuck, blocked, expires_soon, falling_behind, dead_letters, unknown, healthy]
+        health_reason:
+          description: |
+            The cause of `health`. A group that has lost messages in the last 15 minutes has the reason of its other problem,
+            or `none`. A healthy group has `none`, `throttled`, or `paused` while it has no backlog.
+          type: string
+          enum: [not_confirmed, project_held, paused, needs_secret, target_failing, no_consumer, not_acknowledging, failing_message, near_retention,
+            backlog_growing, has_dead_letters, dead_letter_queue, no_recent_sample, throttled, none]
+        health_since: {type: [string, 'null'], format: date-time, description: 'When the problem in `health_reason` began, if that is known.'}
+        needs_attention: {type: boolean, description: True unless `health` is `healthy` or `unknown`. Alarms can watch the metric of this name.}
         delivery_state: {$ref: '#/components/schemas/DeliveryState'}
         recently_discarded: {type: [integer, 'null'], description: 'Messages discarded in the last 15 minutes, as of the latest sample.'}
         recently_expired: {type: [integer, 'null'], description: 'Messages that expired in the backlog in the last 15 minutes, as of the latest sample.'}

@@ -256,6 +256,7 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 			one.DeadMade, one.DeadWaiting = have.total, have.waiting
 			one.Available, one.Outstanding = one.Available+have.redriven, one.Outstanding+int64(at.Redriven.Out)
 		}
+		f.addTarget(g, at.Activity, &one)
 		if err := f.addActivity(ctx, q, log, at.Activity, &one); err != nil {
 			return out, err
 		}

@@ -25,9 +25,6 @@ func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.G
 	if at.Totals != nil {
 		out.Outcomes = at.Totals.Figures()
 	}
-	if g.Target != nil {
-		out.HasTarget, out.HTTPTarget, out.TargetPaused = true, g.Target.HTTP != nil, g.Target.Paused
-	}
 	switch {
 	case len(g.Labels) > 0:
 		have := f.counted[g.ID]
@@ -43,6 +40,22 @@ func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.G
 	}
 	out.Oldest, err = f.oldest(ctx, q, g, out, stream)
 	return out, err
+}
+
+// addTarget adds the condition of a group's target to its statistics. The counts in out must already include redriven messages.
+func (f *statsCollector) addTarget(g layout.Group, a home.Activity, out *dms.GroupFigures) {
+	t := g.Routing().Target
+	if t == nil {
+		return
+	}
+	_, held := f.s.b.Suspended(f.s.ID)
+	out.HasTarget, out.HTTPTarget, out.TargetPaused = true, t.IsHTTP(), t.Paused
+	out.Unconfirmed, out.Held, out.FailingSince = t.SNS["PendingUntil"] != "", held && t.IsHTTP(), timeOrZero(a.FailingSince)
+	if out.Available > 0 {
+		var status dms.TargetStatus
+		f.s.noteMissingSecrets(t, &status)
+		out.NeedsSecret = status.NeedsSecret || status.NeedsAuthorization
+	}
 }
 
 // countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged

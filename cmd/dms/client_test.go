@@ -79,7 +79,7 @@ disk: {limit: 2GiB, reserve: 1MiB, keep_free: 64MiB}
 stop: {drain: 0s}
 tenants: {limits: {queues: 100}}
 monitoring: {sample_every: 500ms, webhook_allow: ["http://127.0.0.1"]}
-targets: {allow: ["http://127.0.0.1"]}
+targets: {allow: ["http://127.0.0.1"], show_responses: true}
 access_keys: [{id: FIRST, secret_file: secret, project: %s, project_name: first, roles: [manager, operator]}]
 `, address, porttest.Address(t), testProject))
 	secret, err := os.ReadFile(dir + "/secret")
@@ -152,7 +152,7 @@ func testQueueManagement(t *testing.T, q string) {
 	succeeds(t, "1 skipped (dry run)", "group seek --dry-run", q, "g", "2")
 	succeeds(t, "", "group delete", q, "g")
 	// Column widths depend on the queues of the other subtests.
-	if table := succeeds(t, "", "status"); !strings.Contains(strings.Join(strings.Fields(table), " "), q+" (none) 2 ") {
+	if table := succeeds(t, "", "status"); !strings.Contains(strings.Join(strings.Fields(table), " "), q+" (none) - - - 2 ") {
 		t.Errorf("the status lacks the 2 messages without a group:\n%s", table)
 	}
 	succeeds(t, "3 messages would be purged", "queue purge --dry-run", q)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -22,7 +23,7 @@ type deliveryFlags struct {
 
 func (f *deliveryFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().Float64Var(&f.rate, "rate", 0, "deliver at most this `number` of messages a second; 0 for no limit")
-	cmd.Flags().IntVar(&f.maxInFlight, "max-in-flight", 0, "keep at most this `number` of messages in flight; 0 for no limit")
+	cmd.Flags().IntVar(&f.maxInFlight, "max-in-flight", 0, "keep at most this `number` of messages in flight; 0 for no limit, or 4 for a URL")
 	cmd.Flags().DurationVar(&f.retryMin, "retry-min", 0, "delay a message by this `duration` after its first failure, and double it after each further one (initially 1s)")
 	cmd.Flags().DurationVar(&f.retryMax, "retry-max", 0, "stop doubling the retry delay at this `duration` (initially 10m)")
 	cmd.Flags().BoolVar(&f.noRetry, "no-retry", false, "remove the retry delay")
@@ -66,7 +67,10 @@ and messages still expire at the end of their retention.`
 }
 
 func newGroupResume() *cobra.Command {
-	return call("resume QUEUE GROUP", "Resume delivery to a paused group", setPaused(false), "dms group resume orders billing")
+	cmd := call("resume QUEUE GROUP", "Resume delivery to a paused group", setPaused(false), "dms group resume orders billing")
+	cmd.Long = `Resume delivery to a paused group, also one that a restore has paused. Only an operator
+can end the freeze or hold of a project.`
+	return cmd
 }
 
 func setPaused(paused bool) func(*session, []string) error {
@@ -75,14 +79,24 @@ func setPaused(paused bool) func(*session, []string) error {
 		if err != nil {
 			return err
 		}
-		if err := s.UpdateGroup(s.cmd.Context(), q, g.ID, client.Routing{Delivery: client.DeliveryChange{Paused: &paused}}); err != nil {
+		change := client.Routing{Delivery: client.DeliveryChange{Paused: &paused}}
+		if !paused && g.Target != nil && g.Target.Paused {
+			change.Target.Paused = &paused
+		}
+		if err := s.UpdateGroup(s.cmd.Context(), q, g.ID, change); err != nil {
 			return err
 		}
-		if !paused && g.Target != nil && g.Target.Paused {
-			s.cmd.PrintErrln(`warning: the group's target is also paused; resume it with "dms group update --paused=false"`)
+		if !paused && g.Target != nil && g.Target.Host != "" && s.isHeld() {
+			s.cmd.PrintErrln(`warning: the project is held, so the target sends nothing until an operator runs "dms project activate"`)
 		}
 		return nil
 	}
+}
+
+// isHeld reports false if the server does not say, as those before 0.6.0.
+func (s *session) isHeld() bool {
+	var state struct{ Held bool }
+	return s.Call(s.cmd.Context(), http.MethodGet, "/state", nil, &state) == nil && state.Held
 }
 
 // isPaused reports whether the group's delivery policy or its target is paused.
@@ -90,27 +104,57 @@ func isPaused(g client.Group) bool {
 	return g.DeliveryState == "paused" || g.Target != nil && g.Target.Paused
 }
 
-// deliveryCell summarizes a group's policy, and whether the policy is holding messages back.
+// deliveryCell says whether a group is paused or throttled, and lists the limits that are set.
 func deliveryCell(g client.Group) string {
 	var parts []string
-	if g.Target != nil && g.Target.Paused {
-		parts = append(parts, "target paused")
-	}
-	if g.DeliveryState != "" {
+	if isPaused(g) {
+		parts = append(parts, "paused")
+	} else if g.DeliveryState != "" {
 		parts = append(parts, g.DeliveryState)
 	}
-	p := g.Delivery
-	if p == nil {
-		return cmp.Or(strings.Join(parts, ", "), "-")
+	for _, l := range limitsOf(g) {
+		switch l.source {
+		case "default":
+		case "delivery":
+			parts = append(parts, l.text)
+		default:
+			parts = append(parts, l.String())
+		}
 	}
-	if p.Rate > 0 {
-		parts = append(parts, strconv.FormatFloat(p.Rate, 'f', -1, 64)+"/s")
+	return cmp.Or(strings.Join(parts, ", "), "-")
+}
+
+// deliveryLimit is a limit that applies to a group, and its source in the words of the API.
+type deliveryLimit struct{ text, source string }
+
+var sourceNames = map[string]string{
+	"delivery": "delivery policy", "target": "target setting", "subscription": "subscription's SNS DeliveryPolicy", "topic": "topic's SNS DeliveryPolicy",
+}
+
+func (l deliveryLimit) String() string {
+	return l.text + " (" + cmp.Or(sourceNames[l.source], l.source) + ")"
+}
+
+// limitsOf returns the effective settings of an HTTP target, and the delivery policy of any other group.
+func limitsOf(g client.Group) (all []deliveryLimit) {
+	var e client.EffectiveSettings
+	if g.Target != nil && g.Target.Effective != nil {
+		e = *g.Target.Effective
+	} else if p := g.Delivery; p != nil {
+		e.Rate.Value, e.MaxInFlight.Value, e.Retry.RetryDelays = p.Rate, float64(p.MaxInFlight), p.Retry
+		e.Rate.Source, e.MaxInFlight.Source, e.Retry.Source = "delivery", "delivery", "delivery"
 	}
-	if p.MaxInFlight > 0 {
-		parts = append(parts, fmt.Sprintf("max %d in flight", p.MaxInFlight))
+	if e.Rate.Value > 0 {
+		all = append(all, deliveryLimit{strconv.FormatFloat(e.Rate.Value, 'f', -1, 64) + "/s", e.Rate.Source})
 	}
-	if p.Retry.MinSeconds > 0 {
-		parts = append(parts, fmt.Sprintf("retry %d-%ds", p.Retry.MinSeconds, p.Retry.MaxSeconds))
+	if e.MaxInFlight.Value > 0 {
+		all = append(all, deliveryLimit{fmt.Sprintf("max %.0f in flight", e.MaxInFlight.Value), e.MaxInFlight.Source})
 	}
-	return strings.Join(parts, ", ")
+	if e.Retry.MinSeconds > 0 {
+		all = append(all, deliveryLimit{fmt.Sprintf("retry %d-%ds", e.Retry.MinSeconds, e.Retry.MaxSeconds), e.Retry.Source})
+	}
+	if e.MaxAttempts.Value > 0 {
+		all = append(all, deliveryLimit{counted(int(e.MaxAttempts.Value), "attempt"), e.MaxAttempts.Source})
+	}
+	return all
 }

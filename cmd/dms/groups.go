@@ -26,12 +26,12 @@ func newGroup() *cobra.Command {
 			groupHealth
 		}
 		health, all := s.health(q.ID), []listed{}
-		table := [][]string{slices.Concat([]string{"NAME", "WAITING", "CONSUMED", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
+		table := [][]string{slices.Concat([]string{"NAME"}, healthHeader, backlogHeader, []string{"CONSUMED", "DELIVERY"})}
 		for _, g := range groups {
 			h := health(g.ID)
 			all = append(all, listed{g, h})
-			counts := []string{groupLabel(g, groups), number(g.Available), number(h.consumed(g)), number(h.deadLetters(g))}
-			table = append(table, slices.Concat(counts, h.cells(), []string{deliveryCell(g)}))
+			counts := append(h.backlogCells(g.Available, h.deadLetters(g)), number(h.consumed(g)))
+			table = append(table, slices.Concat([]string{groupLabel(g, groups)}, h.healthCells(), counts, []string{deliveryCell(g)}))
 		}
 		return s.show(all, table)
 	}, "dms group list orders")

@@ -27,16 +27,26 @@ type groupHealth struct {
 	Expired   *int64   `json:"recently_expired"`
 	In        *float64 `json:"in_per_second"`
 	Out       *float64 `json:"out_per_second"`
+
+	HealthReason   string     `json:"health_reason,omitempty"`
+	HealthSince    *time.Time `json:"health_since"`
+	NeedsAttention bool       `json:"needs_attention"`
 }
 
-var healthHeader = []string{"AVAILABLE", "IN FLIGHT", "DELAYED", "STATE", "REASON", "SINCE", "IN/S", "OUT/S"}
+var (
+	healthHeader  = []string{"HEALTH", "REASON", "SINCE"}
+	backlogHeader = []string{"BACKLOG", "READY", "IN FLIGHT", "DELAYED", "DEAD LETTERS", "IN/S", "OUT/S"}
+)
 
-func (h groupHealth) cells() (cells []string) {
-	for _, n := range []*int64{h.Ready, h.InFlight, h.Delayed} {
-		if cells = append(cells, "-"); n != nil {
-			cells[len(cells)-1] = number(*n)
-		}
+// fromEarlierServer fills in the fields that a server before 0.6.0 lacks.
+func (h *groupHealth) fromEarlierServer() {
+	if h.HealthReason == "" {
+		h.HealthReason, h.HealthSince, h.NeedsAttention = h.Reason, h.Since, h.state() != "healthy" && h.state() != "unknown"
 	}
+}
+
+// healthCells returns the cells under healthHeader.
+func (h groupHealth) healthCells() []string {
 	var reasons []string
 	if h.Discarded != nil && *h.Discarded > 0 {
 		reasons = append(reasons, number(*h.Discarded)+" discarded")
@@ -44,19 +54,36 @@ func (h groupHealth) cells() (cells []string) {
 	if h.Expired != nil && *h.Expired > 0 {
 		reasons = append(reasons, number(*h.Expired)+" expired")
 	}
-	since := "-"
-	if h.Since != nil {
-		reasons, since = append(reasons, h.Reason), moment(*h.Since)
+	if h.HealthReason != "" && h.HealthReason != "none" {
+		reasons = append(reasons, h.HealthReason)
 	}
-	return append(cells, h.state(), cmp.Or(strings.Join(reasons, ", "), "-"), since, rateCell(h.In), rateCell(h.Out))
+	since := "-"
+	if h.HealthSince != nil {
+		since = moment(*h.HealthSince)
+	}
+	return []string{h.state(), cmp.Or(strings.Join(reasons, ", "), "-"), since}
+}
+
+// backlogCells returns the cells under backlogHeader.
+func (h groupHealth) backlogCells(backlog, deadLetters int64) []string {
+	cells := []string{number(backlog)}
+	for _, n := range []*int64{h.Ready, h.InFlight, h.Delayed} {
+		if cells = append(cells, "-"); n != nil {
+			cells[len(cells)-1] = number(*n)
+		}
+	}
+	return append(cells, number(deadLetters), rateCell(h.In), rateCell(h.Out))
 }
 
 func (h groupHealth) state() string { return cmp.Or(h.Health, h.State) }
 
-// worstFirst orders the states of groups.
-var worstFirst = []string{"discarding", "expiring", "stuck", "blocked", "falling_behind", "dead_letters", "unknown", "-", "healthy"}
+// worstFirst orders the health of groups.
+var worstFirst = []string{
+	"discarding", "expiring", "unconfirmed", "held", "paused", "failing", "stuck", "blocked", "expires_soon", "falling_behind", "dead_letters",
+	"unknown", "-", "healthy",
+}
 
-// rank is lower for a worse state. A state that only a later server knows comes first.
+// rank is lower for worse health. A value that only a later server knows comes first.
 func (h groupHealth) rank() int { return slices.Index(worstFirst, h.state()) }
 
 func rateCell(perSecond *float64) string {
@@ -65,9 +92,6 @@ func rateCell(perSecond *float64) string {
 	}
 	return strconv.FormatFloat(*perSecond, 'f', -1, 64)
 }
-
-// loses reports whether the group has recently discarded messages or let them expire.
-func (h groupHealth) loses() bool { return h.Health == "discarding" || h.Health == "expiring" }
 
 // health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, because earlier servers
 // lack the route.
@@ -83,6 +107,7 @@ func (s *session) health(queue string) func(group string) groupHealth {
 	}
 	byID := make(map[string]groupHealth, len(report.Groups))
 	for _, g := range report.Groups {
+		g.fromEarlierServer()
 		byID[g.ID] = g.groupHealth
 	}
 	return func(group string) groupHealth {

@@ -14,7 +14,7 @@ func testHTTPTargets(t *testing.T, q string) {
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		if r.Header.Get("Webhook-Signature") != webhook.Sign([]byte(secret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body) {
-			w.WriteHeader(http.StatusUnauthorized)
+			http.Error(w, "the signature \x1b[31mis wrong", http.StatusUnauthorized)
 		} else if r.Header.Get("Authorization") != "Bearer token" {
 			w.WriteHeader(http.StatusForbidden)
 		}
@@ -29,6 +29,11 @@ func testHTTPTargets(t *testing.T, q string) {
 	expect(t, "a wrong secret of some length", 0, "", create+" --secret-file - --max-attempts 1 --concurrency 2 --target-timeout 1m")
 	succeeds(t, "1 sent", "message send", q, "first")
 	eventually(t, "the endpoint returned HTTP 401", "group targets "+q)
+	succeeds(t, "hook: max 2 in flight (target setting), retry 1-600s (default), 1 attempt (target setting)\n  last response: the signature [31mis wrong\n", "group targets "+q)
+	eventuallyMatches(t, `(?s)hook +failing +target_failing .*HTTP 401\n  last response: the signature`, "status")
+	succeeds(t, "concurrency of 2 is lower", update+" --max-in-flight 8")
+	succeeds(t, "", update+" --concurrency 64")
+	succeeds(t, "max 8 in flight (delivery policy)", "group targets "+q)
 	eventually(t, "first", "message list --dead "+q) // it is stored after the status shows the failure
 	succeeds(t, "", update+" --secret-file", writeTemp(t, secret+"\n"), "--authorization-file", writeTemp(t, "\ufeffBearer token \r\n"))
 	succeeds(t, "1 sent", "message send", q, "second")

@@ -70,7 +70,7 @@ func testConsume(t *testing.T, q string) {
 	if code := runWith(ctx, nil, &found{text: "last\n", then: interrupt}, t.Output(), "message consume --ack --follow --raw", q, "g"); code != exitOK {
 		t.Errorf("--follow exited with %d", code)
 	}
-	eventually(t, "g     0        25", "group list "+q)
+	eventuallyMatches(t, `\ng +\S+ +\S+ +- +0 .* 25 +-\n`, "group", "list", q)
 	succeeds(t, "[]\n", "message consume --wait 1s -o json", q, "g")
 	eventually(t, "FIRST", "group consumers "+q+" g")
 }

@@ -31,8 +31,8 @@ alarms:
 	succeeds(t, "", "queue delete lost-b")
 	succeeds(t, "3 sent", "message send topic:lost a b c")
 
-	eventuallyMatches(t, `topic:lost +lost-a +0 .* discarding +3 discarded +- +[0-9.]+ +[0-9.]+ +-\n`, "status")
-	eventuallyMatches(t, `lost-dlq +readers +3 +3 .* dead_letters +dead_letter_queue`, "status")
+	eventuallyMatches(t, `topic:lost +lost-a +discarding +3 discarded +- +0 .* [0-9.]+ +[0-9.]+ +-\n`, "status")
+	eventuallyMatches(t, `lost-dlq +readers +dead_letters +dead_letter_queue .* 3 +3 +0 +0 +3 `, "status")
 	eventuallyMatches(t, `(?s)"state": ?"healthy"[^}]*"health": ?"discarding"`, "status", "-o", "json")
 	eventuallyMatches(t, `lost-a +3 +0 +0 +0 +0 +3 +0 +0 +0 +0\n`, "group", "outcomes", "topic:lost")
 	eventuallyMatches(t, `lost-b +3 +0 +0 +3 +0 +0 +0 +0 +0 +0\n`, "group", "outcomes", "topic:lost")

@@ -56,6 +56,17 @@ func (p printer) show(result any, table [][]string) error {
 	return err
 }
 
+// showWithNotes is show, with lines below the table for text that is too long for a cell.
+func (p printer) showWithNotes(result any, table [][]string, notes []string) error {
+	if len(notes) > 0 {
+		table = append(table, nil)
+	}
+	for _, note := range notes {
+		table = append(table, []string{note})
+	}
+	return p.show(result, table)
+}
+
 // showNext writes one item of an endless stream as its own row or document.
 func (p printer) showNext(item any, row []string) error {
 	if p.format == "yaml" {

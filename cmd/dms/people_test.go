@@ -62,8 +62,8 @@ func TestPeopleUseAServiceFromTheCommandLine(t *testing.T) {
 		t.Errorf("a message commands the terminal: %q", got)
 	}
 	want("one", "message", "list", "orders", "--text", "one")
-	want("billing  3", "group", "list", "orders")
-	want("orders  billing  3", "status")
+	want("  3        3  ", "group", "list", "orders")
+	want("orders  billing  ", "status")
 	want("one", "message", "consume", "orders", "billing", "--ack")
 	want("billing  0", "group", "list", "orders")
 	want("0 of 0 would be moved", "message", "redrive", "orders", "billing", "--dry-run")

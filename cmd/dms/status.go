@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"slices"
 
+	"dms/facade/client"
+
 	"github.com/spf13/cobra"
 )
 
 // storageWarning is the percentage of the storage quota from which "dms status" warns.
 const storageWarning = 80
 
-// statusLine is a group that has a backlog or dead letters, or that loses messages; or a queue with messages and no group.
+// statusLine is a group that needs attention or has a backlog; or a queue with messages and no group.
 type statusLine struct {
 	Queue   string `json:"queue"`
 	Group   string `json:"group"`
@@ -20,6 +22,7 @@ type statusLine struct {
 	DeliveryState string `json:"delivery_state,omitempty"`
 
 	label, delivery string
+	target          *client.GroupTarget
 }
 
 func (l statusLine) health() groupHealth { return *cmp.Or(l.groupHealth, &groupHealth{State: "-"}) }
@@ -30,15 +33,21 @@ func compareStatus(a, b statusLine) int {
 }
 
 func newStatus() *cobra.Command {
-	return call("status", "Show backlogs, dead letters and lost messages, worst first", func(s *session, _ []string) error {
+	return call("status", "Show the groups that need attention or have a backlog, worst first", func(s *session, _ []string) error {
 		all, err := s.statusLines()
 		if err != nil {
 			return err
 		}
 		slices.SortFunc(all, compareStatus)
-		table := [][]string{slices.Concat([]string{"QUEUE", "GROUP", "WAITING", "DEAD LETTERS"}, healthHeader, []string{"DELIVERY"})}
+		table := [][]string{slices.Concat([]string{"QUEUE", "GROUP"}, healthHeader, backlogHeader, []string{"DELIVERY"})}
+		var notes []string
 		for _, l := range all {
-			table = append(table, slices.Concat([]string{l.Queue, l.label, number(l.Waiting), number(l.Dead)}, l.health().cells(), []string{l.delivery}))
+			h := l.health()
+			table = append(table, slices.Concat([]string{l.Queue, l.label}, h.healthCells(), h.backlogCells(l.Waiting, l.Dead), []string{l.delivery}))
+			if h.NeedsAttention && l.target != nil && (l.target.Status.Failing || h.state() == "failing") && lastFailure(l.target) != "" {
+				notes = append(notes, l.Queue+" "+l.label+": "+lastFailure(l.target))
+				notes = append(notes, responseNote(l.target)...)
+			}
 		}
 		if len(all) == 0 {
 			table = [][]string{{"no backlog and no dead letters"}}
@@ -47,7 +56,7 @@ func newStatus() *cobra.Command {
 		if q, err := s.storageQuota(s.cmd.Context()); err == nil && q.percent() >= storageWarning {
 			s.cmd.PrintErrf("warning: the project stores %s; sends fail when the quota is used up\n", q.storage())
 		}
-		return s.show(all, table)
+		return s.showWithNotes(all, table, notes)
 	}, "dms status")
 }
 
@@ -66,8 +75,8 @@ func (s *session) statusLines() ([]statusLine, error) {
 			all = append(all, statusLine{Queue: q.Name, Waiting: q.Messages, label: "(none)", delivery: "-"})
 		}
 		for _, g := range groups {
-			if h := health(g.ID); h.loses() || g.Available > 0 || g.DeadAvailable > 0 || h.Delayed != nil && *h.Delayed > 0 {
-				all = append(all, statusLine{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState, groupLabel(g, groups), deliveryCell(g)})
+			if h := health(g.ID); h.NeedsAttention || g.Available > 0 || g.DeadAvailable > 0 || h.Delayed != nil && *h.Delayed > 0 {
+				all = append(all, statusLine{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState, groupLabel(g, groups), deliveryCell(g), g.Target})
 			}
 		}
 	}

@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"strconv"
+	"strings"
 
 	"dms/facade/client"
+	"dms/mapping/dms"
 
 	"github.com/spf13/cobra"
 )
@@ -23,6 +25,8 @@ func (f *routingFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.paused, "paused", false, "pause delivery to the target; --paused=false resumes it")
 	f.http.addTo(cmd)
 	f.delivery.addTo(cmd)
+	// "dms group pause" and --max-in-flight replace these flags. Cobra's deprecation notice would change the output of scripts.
+	cmd.Flag("paused").Hidden, cmd.Flag("concurrency").Hidden = true, true
 }
 
 func (f *routingFlags) routing(s *session) (r client.Routing, err error) {
@@ -62,22 +66,40 @@ func newGroupUpdate() *cobra.Command {
 			r.Target.Authorization = new("")
 		}
 		if r == (client.Routing{}) {
-			return usage("nothing to update: set --filter, --target, --target-url, --paused, or a delivery flag such as --rate")
+			return usage("nothing to update: set --filter, --target, --target-url, or a delivery flag such as --rate")
 		}
 		q, g, err := s.group(args[0], args[1])
 		if err != nil {
 			return err
 		}
 		if s.changed("paused") && !flags.paused && g.DeliveryState == "paused" {
-			s.cmd.PrintErrln(`warning: the group's delivery policy is paused; resume it with "dms group resume"`)
+			s.cmd.PrintErrln(`warning: the group is still paused; resume it with "dms group resume"`)
 		}
 		keepRetryBound(r.Delivery, g)
-		return s.UpdateGroup(s.cmd.Context(), q, g.ID, r)
-	}, `dms group update orders eu --filter 'attributes.region == "eu"'`, "dms group update orders eu --paused=false",
+		if err := s.UpdateGroup(s.cmd.Context(), q, g.ID, r); err != nil {
+			return err
+		}
+		if r.Delivery.MaxInFlight != nil && r.Target.Concurrency == 0 && g.Target != nil && g.Target.Host != "" {
+			s.warnOfConcurrency(args[0], g.ID, *r.Delivery.MaxInFlight)
+		}
+		return nil
+	}, `dms group update orders eu --filter 'attributes.region == "eu"'`,
 		"dms group update orders billing --rate 50 --max-in-flight 20 --retry-min 1s --retry-max 10m")
 	flags.addTo(cmd)
 	cmd.Flags().BoolVar(&removeAuthorization, "remove-authorization", false, "stop sending an Authorization header to the target")
 	return cmd
+}
+
+// warnOfConcurrency warns if the deprecated concurrency of an HTTP target overrides its new limit of messages in flight.
+func (s *session) warnOfConcurrency(queue, group string, maxInFlight int) {
+	_, g, err := s.group(queue, group)
+	if err != nil || g.Target == nil || g.Target.Effective == nil {
+		return
+	}
+	if e := g.Target.Effective.MaxInFlight; e.Source == "target" && maxInFlight > 0 {
+		s.cmd.PrintErrf("warning: the target's deprecated concurrency of %.0f is lower and still applies; lift it with --concurrency %d\n",
+			e.Value, dms.MaxTargetConcurrency)
+	}
 }
 
 func newGroupTargets() *cobra.Command {
@@ -97,8 +119,35 @@ func newGroupTargets() *cobra.Command {
 				routed, table = append(routed, g), append(table, append(routingRow(g), filterErrorsCell(g)))
 			}
 		}
-		return s.show(routed, table)
+		return s.showWithNotes(routed, table, targetNotes(groups))
 	}, "dms group targets orders", "dms group targets topic:events")
+}
+
+// targetNotes describes the effective settings and the last response of each HTTP target.
+func targetNotes(groups []client.Group) (notes []string) {
+	for _, g := range groups {
+		if g.Target == nil || g.Target.Effective == nil {
+			continue
+		}
+		var limits []string
+		for _, l := range limitsOf(g) {
+			limits = append(limits, l.String())
+		}
+		notes = append(notes, groupLabel(g, groups)+": "+strings.Join(limits, ", "))
+		notes = append(notes, responseNote(g.Target)...)
+	}
+	return notes
+}
+
+// responseNote returns the indented line with a target's last response, if there is one.
+func responseNote(t *client.GroupTarget) []string {
+	switch {
+	case t.Status.LastResponse != "":
+		return []string{"  last response: " + t.Status.LastResponse}
+	case t.Status.ResponseWithheld:
+		return []string{"  last response: not shown for internal addresses; an operator can set targets.show_responses"}
+	}
+	return nil
 }
 
 func routingRow(g client.Group) []string {

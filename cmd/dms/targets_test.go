@@ -22,9 +22,10 @@ func TestGroupLabelsSelectTheirGroups(t *testing.T) {
 func testTargets(t *testing.T, q string) {
 	succeeds(t, "", "queue create routed")
 	succeeds(t, "", "group create routed eu --paused --target", q, "--filter", `body == "us"`)
-	succeeds(t, "target paused", "group list routed")
+	succeeds(t, "  paused\n", "group list routed")
 	succeeds(t, "3 sent", "message send routed us eu withdrawn")
-	eventually(t, "target_paused", "group list routed")
+	eventuallyMatches(t, `eu +paused +paused +- +3 +3 `, "group", "list", "routed")
+	eventually(t, `"reason": "target_paused"`, "group list routed -o json")
 	succeeds(t, "", "message dead-letter routed eu 3")
 	expect(t, "", exitUsage, "nothing to update", "group update routed eu")
 	fails(t, "invalid filter", "group update routed eu --filter", "body ==")
@@ -32,11 +33,14 @@ func testTargets(t *testing.T, q string) {
 	succeeds(t, `"eu"`, "message consume -o json --ack --wait 60s --max 1", q, "g")
 	eventually(t, `body == "eu"  `+q+"  false   1 ", "group targets routed")
 	eventually(t, "has_dead_letters", "group list routed")
-	eventually(t, "eu    0        3 ", "group list routed") // the coordinator's settlements count as consumed
+	eventuallyMatches(t, ` 3 +-\n`, "group", "list", "routed") // the coordinator's settlements count as consumed
 	succeeds(t, "eu    3         0        1             1              1         0          0        0        0  ", "group outcomes routed")
 	succeeds(t, "", "group pause routed eu")
 	succeeds(t, q+"  true ", "group targets routed")
 	succeeds(t, "dms group resume", "group update routed eu --paused=false")
+	succeeds(t, "", "group update routed eu --paused")
+	succeeds(t, "", "group resume routed eu")
+	succeeds(t, q+"  false ", "group targets routed")
 	succeeds(t, "", "queue delete routed")
 	testFilters(t)
 }

@@ -53,7 +53,7 @@ func testSQSTriage(t *testing.T, _ string) {
 	succeeds(t, "dms queue redrive", "message redrive dlq.fifo sqs")
 	succeeds(t, "1 of 1 moved", "queue redrive dlq.fifo")
 	succeeds(t, "poison", "message consume --ack --wait 60s --max 2 jobs.fifo sqs")
-	eventually(t, "sqs   0        3 ", "group list jobs.fifo") // one was dead-lettered, and two were acknowledged
+	eventuallyMatches(t, `\nsqs +\S+ +\S+ +- +0 .* 3 +-\n`, "group", "list", "jobs.fifo") // one was dead-lettered, and two were acknowledged
 
 	succeeds(t, "1 sent", "message send dlq.fifo sourceless --group-key a")
 	succeeds(t, "1 of 1 moved", "queue redrive dlq.fifo --to jobs.fifo")

@@ -41,7 +41,7 @@ func TestHTTPTargets(t *testing.T) {
 			fmt.Fprintln(received, string(body), r.Header.Get("Webhook-Id"))
 		}
 		if r.URL.Path == "/failing" || !authorized || r.Header.Get("Webhook-Signature") != signature {
-			w.WriteHeader(http.StatusInternalServerError)
+			http.Error(w, "an internal detail", http.StatusInternalServerError)
 		}
 	}))
 	t.Cleanup(endpoint.Close)
@@ -140,7 +140,10 @@ func (p pushTest) testFailing() {
 	queue, _ := p.hook("/failing")
 	fill(p.rest, queue, 10)
 	p.awaitText(queue+"/groups", `"last_status":500,"probing":true`)
-	p.awaitText("/health", `"target_failing"`)
+	p.awaitText("/health", `"health":"failing"`)
+	p.awaitText("/health", `"state":"stuck","reason":"target_failing"`)
+	listing := p.body(queue + "/groups")
+	p.equal(listing+" withholds the response", strings.Contains(listing, `"last_response_withheld":true`) && !strings.Contains(listing, "internal"), true)
 }
 
 func (p pushTest) apply(file string) string {
@@ -173,6 +176,7 @@ func (p pushTest) testDefinitions() {
 	queue := p.firstQueue()
 	fill(p.rest, queue, 10)
 	p.awaitText(queue+"/groups", `"needs_secret":true`)
+	p.awaitText("/health", `"health_reason":"needs_secret"`)
 	has(p.apply(full), "replace the secret")
 	p.awaitText(queue+"/groups", `"delivered":10`)
 }

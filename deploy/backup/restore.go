@@ -75,7 +75,7 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 		return restored, fmt.Errorf("queue %q: %w", head.Name, err)
 	}
 	if head.Record.HasTargets() {
-		r.tell(`the targets and subscriptions of %q are paused; resume each with "dms group update --paused=false"`, head.Name)
+		r.tell(`the targets and subscriptions of %q are paused; resume each with "dms group resume"`, head.Name)
 	}
 	return restored, nil
 }
@@ -154,7 +154,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		r.tell(`held: it calls no HTTP target, SNS subscription or alarm webhook until "dms project activate %s"`, r.id)
 	}
 	if n := r.httpTargets(); n > 0 && r.isCopy {
-		r.tell(`paused %s; resume each with "dms group update --paused=false", and give a target its secret with --secret-file, `+
+		r.tell(`paused %s; resume each with "dms group resume", and give a target its secret with --secret-file, `+
 			"and any Authorization value with --authorization-file",
 			counted(n, "HTTP target or subscription", "HTTP targets and subscriptions"))
 	}

@@ -11,6 +11,8 @@ import (
 type TargetOptions struct {
 	// Allow lists destinations in addition to public HTTPS addresses on port 443, in the syntax of MonitoringOptions.WebhookAllow.
 	Allow []string `yaml:"allow"`
+	// ShowResponses lets managers of a queue read the start of failed responses from the destinations of Allow.
+	ShowResponses bool `yaml:"show_responses"`
 }
 
 // Allowed parses Allow, and reports all invalid entries.

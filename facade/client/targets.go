@@ -45,6 +45,25 @@ type GroupTarget struct {
 	MaxAttempts int    `json:"max_attempts,omitempty"`
 
 	HasAuthorization bool `json:"has_authorization,omitempty"`
+
+	Effective *EffectiveSettings `json:"effective,omitempty"`
+}
+
+// EffectiveSettings are the values that apply to an HTTP target. A source is "delivery", "target", "subscription", "topic" or "default".
+type EffectiveSettings struct {
+	Rate        EffectiveNumber `json:"rate"`
+	MaxInFlight EffectiveNumber `json:"max_in_flight"`
+	Retry       struct {
+		RetryDelays
+		Source string `json:"source"`
+	} `json:"retry"`
+	MaxAttempts EffectiveNumber `json:"max_attempts"`
+}
+
+// EffectiveNumber is the value of a setting, and where it comes from.
+type EffectiveNumber struct {
+	Value  float64 `json:"value"`
+	Source string  `json:"source"`
 }
 
 // TargetStatus describes delivery since the queue's coordinator started.
@@ -62,6 +81,9 @@ type TargetStatus struct {
 	NeedsSecret  bool      `json:"needs_secret,omitempty"`
 
 	NeedsAuthorization bool `json:"needs_authorization,omitempty"`
+
+	LastResponse     string `json:"last_response,omitempty"` // only for callers who manage the queue and may read its messages
+	ResponseWithheld bool   `json:"last_response_withheld,omitempty"`
 }
 
 // CreateRoutedGroup is CreateGroup with a filter or a target. A group with a target begins after the newest message by default.

@@ -44,6 +44,10 @@ type GroupFigures struct {
 	HasTarget    bool // the coordinator delivers the messages; no consumer polls
 	HTTPTarget   bool
 	TargetPaused bool
+	Unconfirmed  bool      // an SNS subscription that its endpoint has not confirmed
+	Held         bool      // an HTTP target of a held project
+	NeedsSecret  bool      // an HTTP target with a backlog, whose secret or Authorization value cannot be opened
+	FailingSince time.Time // zero unless every attempt to deliver to the target fails
 
 	Paused    bool // by its delivery policy
 	Throttled Throttle

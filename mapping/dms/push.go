@@ -152,6 +152,8 @@ type PushRequest struct {
 	// With ID and Secret, the Pusher adds the three Standard Webhooks headers.
 	ID     string
 	Secret []byte
+	// KeepResponse requests PushResult.Response.
+	KeepResponse bool
 }
 
 // PushResult is the outcome of a PushRequest.
@@ -159,6 +161,16 @@ type PushResult struct {
 	Status     int // 0 without a response
 	RetryAfter time.Duration
 	Reason     string // a fixed text without the URL; empty for 2xx
+	// Response is set only on request, for a status other than 2xx with a body.
+	Response *PushResponse
+}
+
+// PushResponse is the start of a response's body. It is untrusted, and may echo the secrets of its request.
+type PushResponse struct {
+	Body      []byte
+	Cut       bool   // the body may have more bytes
+	Signature string // that the Pusher has added to the request
+	Withheld  bool   // there is no Body, because tenants may not read responses from the endpoint's address
 }
 
 // Pusher sends requests to the addresses that the operator allows.

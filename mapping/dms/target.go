@@ -77,6 +77,10 @@ type TargetStatus struct {
 	NeedsSecret bool `json:",omitempty"` // the stored secret cannot be opened
 
 	NeedsAuthorization bool `json:",omitempty"` // the stored Authorization value cannot be opened
+
+	// LastResponse is the start of the response behind LastError, without the target's secrets. It may quote messages.
+	LastResponse     string `json:",omitempty"`
+	ResponseWithheld bool   `json:",omitempty"` // see PushResponse.Withheld
 }
 
 // Published is a message of a topic as it was first stored, also after a redrive.

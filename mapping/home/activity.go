@@ -18,12 +18,17 @@ type Activity struct {
 	NoNewKeys bool `json:"u,omitempty"`
 	// Throttled applies only if messages are ready.
 	Throttled dms.Throttle `json:"h,omitempty"`
+	// FailingSince is 0 unless every attempt to deliver to the group's target fails. It is in Unix milliseconds.
+	FailingSince int64 `json:"fs,omitempty"`
 }
 
 // activity ignores live messages before sequence first. The caller holds h.mu.
 func (g *servedGroup) activity(first uint64) (a Activity) {
 	now := time.Now().UnixMilli()
 	a.Throttled = g.throttle()
+	if g.forwarder != nil {
+		a.FailingSince = g.forwarder.failingSince(time.UnixMilli(now))
+	}
 	if v := g.lines[dms.Redriven]; v != nil {
 		v.AddActivity(&a.Activity, now, 0)
 		a.Known, _ = v.KnownFrom(0)

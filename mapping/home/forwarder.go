@@ -27,15 +27,16 @@ const (
 	maxReadWait = time.Second
 )
 
-// forwarder delivers a group's messages to its target. Home.mu guards running, status and load. Unless a method says
+// forwarder delivers a group's messages to its target. Home.mu guards running, status, failures and load. Unless a method says
 // otherwise, its caller does not hold that lock.
 type forwarder struct {
-	g       *servedGroup
-	ctx     context.Context // ends with the group or the coordinator
-	cancel  context.CancelFunc
-	running bool
-	status  dms.TargetStatus
-	load    forwardLoad
+	g        *servedGroup
+	ctx      context.Context // ends with the group or the coordinator
+	cancel   context.CancelFunc
+	running  bool
+	status   dms.TargetStatus
+	failures failureRun
+	load     forwardLoad
 
 	arrived, reconfigured chan struct{} // end a pause
 
@@ -337,9 +338,10 @@ func (f *forwarder) noteResult(err error) {
 	h.mu.Lock()
 	defer h.unlock()
 	if err == nil || f.ctx.Err() != nil {
-		f.status.FailingSince = time.Time{}
+		f.status.FailingSince, f.failures = time.Time{}, failureRun{}
 		return
 	}
+	f.failures.add(now)
 	h.s.n.routed.FailedAttempts.Add(1)
 	h.s.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), project.ErrAttr(err))
 	f.status.LastError, f.status.LastErrorAt = "the target queue is temporarily unavailable", now

@@ -53,7 +53,9 @@ func (g *servedGroup) chargeState() {
 		bytes += forwarderCost
 	}
 	if p := g.pusher(); p != nil && p.breaker != nil {
-		bytes += p.breaker.Footprint()
+		if bytes += p.breaker.Footprint(); p.response != nil {
+			bytes += p.response.bytes
+		}
 	}
 	if r := g.route.Load(); r != nil && r.Target != nil {
 		if r.Target.IsHTTP() {

@@ -94,12 +94,12 @@ func (h *Home) report(req reportRequest, respond func(RouteReport, error)) {
 		h.noteRemoval(req, func(err error) { respond(RouteReport{}, err) })
 		return
 	}
-	h.mu.Lock()
-	defer h.unlock()
 	if req.Groups == nil {
-		respond(h.routeReport(0), nil)
+		h.reportTargets(respond)
 		return
 	}
+	h.mu.Lock()
+	defer h.unlock()
 	h.stopIfFenced()
 	h.openOrigins(req.Groups)
 	reply := func() { respond(RouteReport{Outcomes: h.outcomes(req)}, nil) }

@@ -35,6 +35,7 @@ type pusher struct {
 	leasing       bool           // the dispatcher is about to add one
 	recentLatency time.Duration  // the longest duration of the latest requests
 	settled       int            // since the last afterBatch
+	response      *lastResponse
 	share         push.Share
 	// deadLetterQueue has the latest dead letter of a subscription. It is empty if the group has kept that.
 	deadLetterQueue dms.QueueID
@@ -64,7 +65,7 @@ func (p *pusher) configure(topic map[string]string) {
 	t.endpoint = sync.OnceValues(func() (dms.Endpoint, error) { return config.Endpoint(p.g.ref, r, topic) })
 	t.authorization, p.status.NeedsAuthorization = config.Secrets.OpenAuthorization(p.g.ref.Project, r.Target.HTTP)
 	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) || old.authorization != t.authorization {
-		p.breaker, p.status.Probing = new(push.Breaker), false
+		p.breaker, p.status.Probing, p.failures = new(push.Breaker), false, failureRun{}
 		if old != nil {
 			p.retryNow()
 		}
@@ -217,7 +218,9 @@ func (p *pusher) noteOwnFailure(err error) {
 	h.s.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), project.ErrAttr(err))
 	h.mu.Lock()
 	defer h.unlock()
-	p.noteFailure("the request cannot be prepared at the moment", time.Now())
+	now := time.Now()
+	p.failures.add(now)
+	p.noteFailure("the request cannot be prepared at the moment", now)
 }
 
 // noteFailure needs h.mu.

@@ -141,7 +141,7 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	case err != nil, time.Until(time.UnixMilli(r.grant.Deadline)) < t.Timeout: // the request must not outlast its lease
 		return nil
 	}
-	if req.URL, req.Timeout = t.URL, t.Timeout; t.secret != nil {
+	if req.URL, req.Timeout, req.KeepResponse = t.URL, t.Timeout, true; t.secret != nil {
 		req.ID, req.Secret = string(forward.CopyID(r.g.ref.Group, r.grant.Gen, r.grant.Kind, m.Found, "")), t.secret
 		req.Header["Dms-Attempt"] = strconv.Itoa(failures + 1)
 	}
@@ -168,6 +168,12 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 		action, delay := push.Rules{Endpoint: endpoint, Policy: r.current.routing.Delivery.Retry}.Decide(breaker, now, attempt, rand.Float64())
 		action.Apply(v.Line, r.batch, m.Seq, now.Add(delay), result.Reason)
 		r.record(action, result, now)
+		if action != push.Acknowledge {
+			r.response = newLastResponse(req, result, now)
+			if !breaker.IsBad(attempt.Message) {
+				r.failures.add(now)
+			}
+		}
 	}
 }
 
@@ -178,7 +184,7 @@ func (r *pushRequest) record(action push.Action, result dms.PushResult, now time
 	r.status.LastStatus, r.status.Probing = result.Status, r.breaker.Probing()
 	if action == push.Acknowledge {
 		r.settled++
-		report.Settled, r.status.LastSuccess, r.status.FailingSince = 1, now, time.Time{}
+		report.Settled, r.status.LastSuccess, r.status.FailingSince, r.failures = 1, now, time.Time{}, failureRun{}
 		n.routed.Add(forward.Delivered, 1, &r.status)
 	} else {
 		report.Failed = 1

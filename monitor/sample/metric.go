@@ -81,6 +81,7 @@ const (
 	OutPerMinute
 	Paused
 	Throttled
+	needsAttention
 	groupMetrics
 )
 
@@ -98,7 +99,7 @@ func Metrics(level Level) []Metric {
 		}
 	}
 	return []Metric{
-		{"available_messages", Group, Gauge, "count", "Unsettled messages of the group, including in-flight messages and excluding dead letters.", "dms_group_messages_available"},
+		{"available_messages", Group, Gauge, "count", "Backlog: unsettled messages of the group, including in-flight messages and excluding dead letters.", "dms_group_messages_available"},
 		{"in_flight_messages", Group, Gauge, "count", "Messages delivered and not yet acknowledged.", "dms_group_messages_in_flight"},
 		{"consumed_messages", Group, Total, "count", "Messages the group has settled, dead letters included.", "dms_group_consumed_messages_total"},
 		{"skipped_messages", Group, Total, "count", "Messages that expired before the group settled them.", "dms_group_skipped_messages_total"},
@@ -131,6 +132,7 @@ func Metrics(level Level) []Metric {
 		{"out_per_minute", Group, Gauge, "count", "Messages that left the group's backlog in the last minute, with any outcome.", "dms_group_out_per_minute"},
 		{"paused", Group, Gauge, "boolean", "1 while the group's delivery policy pauses it.", "dms_group_paused"},
 		{"throttled", Group, Gauge, "boolean", "1 while the group's rate or max_in_flight holds ready messages back.", "dms_group_throttled"},
+		{"needs_attention", Group, Gauge, "boolean", "1 while the group's health needs attention, for any reason.", "dms_group_needs_attention"},
 	}
 }
 

@@ -116,28 +116,3 @@ func setRates(v []int64, then, now point) {
 		v[InPerMinute], v[OutPerMinute] = perMinute(out+now.available-then.available), perMinute(out)
 	}
 }
-
-// HealthOf returns "discarding" or "expiring" for a group that has lost messages within LossWindow, and otherwise its state.
-func HealthOf(latest Row, now dms.GroupFigures) string {
-	sampled := true
-	for _, l := range []struct {
-		health        string
-		recent, total int
-		now           int64
-	}{
-		{"discarding", RecentlyDiscarded, OutcomeDiscarded, now.Outcomes.Discarded},
-		{"expiring", RecentlyExpired, OutcomeExpired, now.Outcomes.Expired},
-	} {
-		recent, _ := latest.Value(l.recent)
-		total, ok := latest.Value(l.total)
-		if recent > 0 || ok && l.now > total {
-			return l.health
-		}
-		sampled = sampled && (ok || l.now == 0)
-	}
-	state := StatusOf(latest, now).State
-	if state == conditions[healthy].State && !(sampled && now.Outcomes.Known) {
-		return "unknown"
-	}
-	return state
-}

@@ -9,7 +9,7 @@ import (
 
 func (w *world) wantHealth(r Row, want string) {
 	w.t.Helper()
-	if got := HealthOf(r, *w.group()); got != want {
+	if got := Assess(w.at, w.q, *w.group(), r).Value; got != want {
 		w.t.Errorf("the health is %s, want %s", got, want)
 	}
 }

@@ -178,7 +178,11 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 			v[GrowingUnattended] = 1
 		}
 	}
-	return Row{Key: key, QueueName: q.Name, GroupName: g.Name, Values: v}
+	row := Row{Key: key, QueueName: q.Name, GroupName: g.Name, Values: v}
+	if h := Assess(at, q, g, row); h.Value != "unknown" {
+		v[needsAttention] = flag(h.NeedsAttention())
+	}
+	return row
 }
 
 // mayHaveExpired reports whether unsettled messages can have expired since the last sample. A queue

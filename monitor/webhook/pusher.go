@@ -36,7 +36,10 @@ const (
 // PushOptions configure a Pusher.
 type PushOptions struct {
 	Allowed []Allowed
-	TLS     *tls.Config // nil uses the system's root certificates
+	// ShowResponses also keeps the responses of addresses that only Allowed opens.
+	ShowResponses bool
+
+	TLS *tls.Config // nil uses the system's root certificates
 	// Resolve and Dial replace the system's resolver and dialer. Dial is called only with allowed addresses.
 	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
 	Dial    func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
@@ -46,6 +49,8 @@ type PushOptions struct {
 type Pusher struct {
 	guard guard
 	pool  *pool
+
+	showInternal bool
 }
 
 // NewPusher returns a Pusher, which must be closed.
@@ -57,7 +62,7 @@ func NewPusher(o PushOptions) *Pusher {
 	if c.dial == nil {
 		c.dial = systemDial
 	}
-	return &Pusher{guard: c.guard, pool: newPool(c)}
+	return &Pusher{guard: c.guard, pool: newPool(c), showInternal: o.ShowResponses}
 }
 
 // Close closes the idle connections.
@@ -107,11 +112,12 @@ func (p *Pusher) CheckURL(raw string) error {
 	return nil
 }
 
-// Push makes one attempt. The status decides its result; the response body is discarded.
+// Push makes one attempt. The status decides its result.
 func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	req, err := newPost(ctx, r.URL, r.Body)
+	var peer netip.AddrPort
+	req, err := newPost(notePeer(ctx, &peer), r.URL, r.Body)
 	if err != nil {
 		return dms.PushResult{Reason: errNoAddress.Error()}
 	}
@@ -126,8 +132,12 @@ func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
 		return dms.PushResult{Reason: reasonOf(ctx, err)}
 	}
 	defer res.Body.Close()
+	var kept *dms.PushResponse
 	if res.Body != http.NoBody && res.StatusCode != http.StatusSwitchingProtocols { // reading an upgraded connection ignores the context
 		defer time.AfterFunc(drainTimeout, cancel).Stop()
+		if r.KeepResponse && res.StatusCode/100 != 2 {
+			kept = p.keepResponse(req, res, peer)
+		}
 		_, _ = io.CopyN(io.Discard, res.Body, maxAnswer)
 	}
 	if res.StatusCode/100 == 2 {
@@ -139,6 +149,7 @@ func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
 	}
 	return dms.PushResult{
 		Status: res.StatusCode, Reason: dms.StatusReason(res.StatusCode), RetryAfter: parseRetryAfter(res.Header.Get("Retry-After"), now),
+		Response: kept,
 	}
 }
 

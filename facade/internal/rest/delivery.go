@@ -30,7 +30,7 @@ func newPolicyItem(p dms.DeliveryPolicy) *policyItem {
 	}
 	item := &policyItem{Paused: p.Paused, Rate: p.Rate, MaxInFlight: p.MaxInFlight}
 	if p.Retry != (dms.Backoff{}) {
-		item.Retry = &retryItem{int(p.Retry.Min / time.Second), int(p.Retry.Max / time.Second)}
+		item.Retry = new(newRetryItem(p.Retry))
 	}
 	return item
 }

@@ -133,7 +133,7 @@ func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.Project
 	}
 	queues, figuresErr := a.figures.Figures(ctx, project)
 	if l.noteTopics(figuresErr, topicQueues, topicGroups) {
-		l.queues(queues, a.recentRows(ctx, project, latest))
+		l.queues(a.now(), queues, a.recentRows(ctx, project, latest))
 		l.seen.Partial = map[string]bool{topicQueues: l.unknown, topicGroups: len(l.incomplete) > 0}
 	}
 	errs := []error{figuresErr}
@@ -189,7 +189,7 @@ func (l *projectState) add(topic, id, owner string, v any) {
 	l.seen.Topics[topic] = append(l.seen.Topics[topic], live.Item{ID: id, Owner: owner, Data: mustJSON(v)})
 }
 
-func (l *projectState) queues(queues []dms.QueueFigures, rows map[dms.GroupID]sample.Row) {
+func (l *projectState) queues(now time.Time, queues []dms.QueueFigures, rows map[dms.GroupID]sample.Row) {
 	for _, q := range queues {
 		id := q.Ref.Queue
 		if q.Unknown || !q.Complete {
@@ -201,7 +201,7 @@ func (l *projectState) queues(queues []dms.QueueFigures, rows map[dms.GroupID]sa
 		}
 		l.add(topicQueues, string(id), string(id), newQueueEvent(q))
 		for _, g := range q.Groups {
-			l.add(topicGroups, string(g.ID), string(id), newGroupEvent(q, g, rows[g.ID]))
+			l.add(topicGroups, string(g.ID), string(id), newGroupEvent(now, q, g, rows[g.ID]))
 		}
 	}
 }

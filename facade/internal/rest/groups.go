@@ -129,6 +129,9 @@ func (a *queueAPI) listGroups(c *gate.Call) error {
 			ID: g.Ref.Group, Name: g.Name, routingItem: newRoutingItem(c, a.aws.MaskGroup(c, g)),
 			Produced: count(g.Produced), Consumed: count(g.Consumed), Available: count(g.Available), Outcomes: newOutcomesItem(g.Outcomes),
 		}
+		if g.Routing.Target.IsHTTP() {
+			item.Target.Effective = newEffectiveItem(queue, g.Routing)
+		}
 		if dead {
 			produced, available := count(g.DeadProduced), count(g.DeadAvailable)
 			item.DeadProduced, item.DeadAvailable = &produced, &available

@@ -47,13 +47,13 @@ func newQueueEvent(q dms.QueueFigures) queueEvent {
 	return queueEvent{q.Ref.Queue, q.Name, q.Mode, q.Messages, q.Bytes, q.Last, q.Scheduled}
 }
 
-func newGroupEvent(q dms.QueueFigures, g dms.GroupFigures, latest sample.Row) groupEvent {
+func newGroupEvent(now time.Time, q dms.QueueFigures, g dms.GroupFigures, latest sample.Row) groupEvent {
 	status := sample.StatusOf(latest, g)
 	e := groupEvent{
 		ID: g.ID, Queue: q.Ref.Queue, Name: g.Name, Available: g.Available, InFlight: g.Outstanding, Dead: g.DeadWaiting,
 		Waiting: g.Waiting, Oldest: timestampOrNil(g.Oldest), Ready: g.Ready(), Delayed: g.Delayed + q.Scheduled,
 		BlockedKeys: g.BlockedKeys, DeadQueue: g.DeadQueue, State: status.State, Reason: status.Reason, Since: timestampOrNil(status.Since),
-		DeliveryState: deliveryState(g.Paused, g.Throttled), groupFlow: newGroupFlow(g, latest),
+		DeliveryState: deliveryState(g.Paused, g.Throttled), groupFlow: newGroupFlow(sample.Assess(now, q, g, latest), latest),
 	}
 	if n, ok := latest.Value(sample.ConsumedMessages); ok {
 		e.Consumed = &n
@@ -93,7 +93,7 @@ func (a *monitoringAPI) showHealth(c *gate.Call) (err error) {
 			report.Queues = append(report.Queues, newQueueEvent(q))
 		}
 		for _, g := range q.Groups {
-			report.Groups = append(report.Groups, newGroupEvent(q, g, rows[g.ID]))
+			report.Groups = append(report.Groups, newGroupEvent(a.now(), q, g, rows[g.ID]))
 		}
 	}
 	return c.JSON(http.StatusOK, report)

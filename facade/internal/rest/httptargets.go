@@ -43,6 +43,11 @@ func newHTTPTargetItem(c *gate.Call, r dms.Routing) (item httpTargetItem) {
 	return item
 }
 
+// mayReadResponses reports whether the caller may read what an endpoint responds, which can quote both its URL and a message.
+func mayReadResponses(c *gate.Call) bool {
+	return c.May(tenancy.Manage, c.Queue.Queue) && c.CheckData(gate.ReadsContents, c.Queue.Queue, "") == nil
+}
+
 // httpTargetFields are the fields of a request that set an HTTP target. Absent ones are nil.
 type httpTargetFields struct {
 	url                               *string

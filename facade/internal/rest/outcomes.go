@@ -48,16 +48,20 @@ func newAccountItem(a dms.Account) accountItem {
 	}
 }
 
-// groupFlow shows whether a group loses messages, and why its backlog grows or shrinks.
+// groupFlow shows a group's health, whether it loses messages, and why its backlog grows or shrinks.
 type groupFlow struct {
 	Health    string   `json:"health"`
 	Discarded *int64   `json:"recently_discarded"`
 	Expired   *int64   `json:"recently_expired"`
 	In        *float64 `json:"in_per_second"`
 	Out       *float64 `json:"out_per_second"`
+
+	HealthReason   string     `json:"health_reason"`
+	HealthSince    *timestamp `json:"health_since"`
+	NeedsAttention bool       `json:"needs_attention"`
 }
 
-func newGroupFlow(g dms.GroupFigures, latest sample.Row) groupFlow {
+func newGroupFlow(h sample.Health, latest sample.Row) groupFlow {
 	value := func(column int) *int64 {
 		if n, ok := latest.Value(column); ok {
 			return &n
@@ -71,7 +75,8 @@ func newGroupFlow(g dms.GroupFigures, latest sample.Row) groupFlow {
 		return nil
 	}
 	return groupFlow{
-		Health: sample.HealthOf(latest, g), Discarded: value(sample.RecentlyDiscarded), Expired: value(sample.RecentlyExpired),
+		Health: h.Value, HealthReason: h.Reason, HealthSince: timestampOrNil(h.Since), NeedsAttention: h.NeedsAttention(),
+		Discarded: value(sample.RecentlyDiscarded), Expired: value(sample.RecentlyExpired),
 		In: perSecond(sample.InPerMinute), Out: perSecond(sample.OutPerMinute),
 	}
 }

@@ -188,14 +188,45 @@ func (t Topic) effectiveDeliveryPolicy() string {
 	return jsonText(p)
 }
 
-// effectivePolicy takes each part from the subscription, else from the topic, else from the defaults.
-func (s Subscription) effectivePolicy(t Topic) httpPolicy {
-	var own httpPolicy
-	topic := t.deliveryPolicy().HTTP
-	if !topic.NoOverrides {
+// policies returns the subscription's own policy, as far as its topic permits one, and the topic's defaults.
+func (s Subscription) policies(t Topic) (own, topic httpPolicy) {
+	p := t.deliveryPolicy()
+	if !p.HTTP.NoOverrides {
 		own, _ = parseHTTPPolicy(s[deliveryPolicy]) // it was validated when it was set
 	}
+	return own, p.defaults()
+}
+
+// effectivePolicy takes each part from the subscription, else from the topic, else from the defaults.
+func (s Subscription) effectivePolicy(t Topic) httpPolicy {
+	own, topic := s.policies(t)
 	return httpPolicy{
 		Retry: cmp.Or(own.Retry, topic.Retry), Throttle: cmp.Or(own.Throttle, topic.Throttle), Request: cmp.Or(own.Request, topic.Request),
 	}.complete()
+}
+
+// Limits are the parts of a DeliveryPolicy that a group's delivery policy also has. A source is "subscription", "topic" or "default".
+type Limits struct {
+	Rate                         float64
+	MinDelay, MaxDelay, Attempts int
+	RateSource, RetrySource      string
+}
+
+// EffectiveLimits returns the limits that apply to an HTTP subscription of a topic.
+func (s Subscription) EffectiveLimits(t Topic) Limits {
+	source := func(own, topic bool) string {
+		switch {
+		case own:
+			return "subscription"
+		case topic:
+			return "topic"
+		}
+		return "default"
+	}
+	own, topic := s.policies(t)
+	e := HTTPEndpoint{policy: s.effectivePolicy(t)}
+	return Limits{
+		Rate: e.Rate(), MinDelay: *e.policy.Retry.Min, MaxDelay: *e.policy.Retry.Max, Attempts: e.MaxAttempts(),
+		RateSource: source(own.Throttle != nil, topic.Throttle != nil), RetrySource: source(own.Retry != nil, topic.Retry != nil),
+	}
 }

@@ -87,6 +87,9 @@ func (b *Breaker) Failures(m Message, journaled int) int {
 	return journaled
 }
 
+// IsBad reports whether a message keeps failing although others succeed.
+func (b *Breaker) IsBad(m Message) bool { return b.history.failed[m].bad }
+
 // Footprint estimates the bytes that the breaker holds.
 func (b *Breaker) Footprint() int64 { return int64(len(b.history.failed)) * recordCost }
 
