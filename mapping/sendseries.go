@@ -17,7 +17,7 @@ const (
 	seriesOverhead = 152 // bytes per message for JetStream's framing, the subject and the batch headers
 	idOverhead     = 48
 	traceOverhead  = 72
-	partOverhead   = 4 * project.RecordOverhead // bytes of deduplication headers per part of a request
+	partOverhead   = 4 * project.RecordOverhead // generous allowance in bytes for the deduplication headers of each batch into which a large request is split
 )
 
 // seriesSize estimates how many bytes of storage the given parts of a multi-part send request need.

@@ -27,7 +27,7 @@ type session struct {
 	*home.Homes
 	b *Broker
 
-	users   int       // guarded by Broker.mu
+	users   int       // number of calls that are using the session; guarded by Broker.mu
 	writers int       // the users that may change the project; guarded by Broker.mu
 	lastUse time.Time // guarded by Broker.mu
 
