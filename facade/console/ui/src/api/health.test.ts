@@ -7,13 +7,13 @@ const hour = 3_600_000;
 function summary(groups: Partial<GroupStatus>[], { fresh = true, expected = groups.length } = {}) {
   const report = {
     queues: [{ id: 'q', scheduled_messages: 120 }],
-    groups: groups.map((g) => ({ queue_id: 'q', state: 'healthy', available_messages: 0, dead_letters: 0, oldest_message_at: null, ...g })),
+    groups: groups.map((g) => ({ queue_id: 'q', health: 'healthy', available_messages: 0, dead_letters: 0, oldest_message_at: null, ...g })),
   } as HealthReport;
-  return summarize(report, fresh, hour)({ id: 'q', reservation: 60, group_count: expected } as Queue);
+  return summarize(report, fresh, hour)({ id: 'q', group_count: expected } as Queue);
 }
 
 test('a queue shows its worst group and all dead letters', () => {
-  const queue = summary([{ id: 'a', state: 'dead_letters', available_messages: 900, dead_letters: 2 }, { id: 'b', state: 'stuck', dead_letters: 1 }]);
+  const queue = summary([{ id: 'a', health: 'dead_letters', available_messages: 900, dead_letters: 2 }, { id: 'b', health: 'stuck', dead_letters: 1 }]);
   expect(queue).toMatchObject({ health: 'stuck', dead: 3, groups: [{ id: 'b' }, { id: 'a' }] });
 });
 
@@ -21,26 +21,20 @@ test('only a fresh and complete report is healthy', () => {
   expect(summary([{}]).health).toBe('healthy');
   expect(summary([{}], { fresh: false }).health).toBe('unknown');
   expect(summary([{}], { expected: 2 })).toMatchObject({ health: 'unknown', dead: null });
-  expect(summary([{ state: 'stuck' }], { fresh: false }).health).toBe('stuck');
+  expect(summary([{ health: 'stuck' }], { fresh: false }).health).toBe('stuck');
 });
 
 test('a queue without groups still counts its delayed messages', () => {
   expect(summary([])).toMatchObject({ health: 'idle', delayed: 120 });
 });
 
-test('a backlog near the end of its retention is flagged', () => {
-  expect(summary([{ oldest_message_at: new Date(0.1 * hour).toISOString() }]).health).toBe('expires_soon');
-  expect(summary([{ oldest_message_at: new Date(0.5 * hour).toISOString() }]).health).toBe('healthy');
+test('the verdict is that of the service, whatever the other fields suggest', () => {
+  const old = { oldest_message_at: new Date(0).toISOString(), state: 'stuck', delivery_state: 'paused' } as const;
+  expect(summary([{ ...old, health: 'healthy', needs_attention: false }]).groups[0]).toMatchObject({ health: 'healthy', needs_attention: false });
+  expect(summary([{}, { health: 'unconfirmed', needs_attention: true }]).health).toBe('unconfirmed');
 });
 
-test('lost messages and delivery states replace a healthy state', () => {
-  const cases: [Partial<GroupStatus>, string][] = [
-    [{ health: 'discarding' }, 'discarding'],
-    [{ health: 'expiring', oldest_message_at: new Date(0).toISOString() }, 'expiring'],
-    [{ health: 'healthy', delivery_state: 'paused' }, 'paused'],
-    [{ health: 'healthy', delivery_state: 'throttled' }, 'throttled'],
-    [{ health: 'dead_letters', delivery_state: 'paused' }, 'dead_letters'],
-    [{ health: 'healthy', delivery_state: 'paused', oldest_message_at: new Date(0).toISOString() }, 'expires_soon'],
-  ];
-  for (const [group, health] of cases) expect(summary([{}, group]).health).toBe(health);
+test('the reports of older and newer nodes are understood', () => {
+  expect(summary([{ health: 'stuck', reason: 'no_consumer', since: 'then' }]).groups[0]).toMatchObject({ health_reason: 'no_consumer', health_since: 'then', needs_attention: true });
+  expect(summary([{ health: 'new' as never, needs_attention: true }]).groups[0]).toMatchObject({ health: 'unknown', needs_attention: true });
 });

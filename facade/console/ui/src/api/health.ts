@@ -1,17 +1,14 @@
 import type { ConsumerList, GroupStatus, HealthReport, Queue } from './types';
 
-/** The service's health values, plus a retention warning, the delivery states of a healthy group, and a queue without groups. */
-export type Health = GroupStatus['health'] | NonNullable<GroupStatus['delivery_state']> | 'expires_soon' | 'idle';
+/** The service's verdict on a group, or "idle" for a queue without groups. */
+export type Health = GroupStatus['health'] | 'idle';
 
-const worstToBest: Health[] = ['discarding', 'expiring', 'stuck', 'blocked', 'expires_soon', 'falling_behind', 'dead_letters', 'unknown', 'paused', 'throttled', 'idle', 'healthy'];
+const worstToBest: Health[] = ['discarding', 'expiring', 'unconfirmed', 'frozen', 'held', 'paused', 'failing', 'stuck', 'blocked', 'expires_soon', 'falling_behind', 'dead_letters', 'unknown', 'idle', 'healthy'];
 
 /** Lower is worse. */
 export const severity = Object.fromEntries(worstToBest.map((health, rank) => [health, rank])) as Record<Health, number>;
 
-export const needsAttention = (health: Health) => severity[health] < severity.unknown;
-
-export interface GroupHealth extends Omit<GroupStatus, 'health'> {
-  health: Health;
+export interface GroupHealth extends GroupStatus {
   /** Age of the oldest unsettled message, in seconds. */
   oldest: number | null;
 }
@@ -26,9 +23,6 @@ export interface QueueHealth {
   dead: number | null;
 }
 
-/** The share of the retention period after which a backlog is about to expire. */
-const expiryWarning = 0.8;
-
 export const worstFirst = (a: GroupHealth, b: GroupHealth) => severity[a.health] - severity[b.health] || b.available_messages - a.available_messages;
 
 /** summarize indexes a report by queue. If the report is not fresh, healthy groups become unknown. */
@@ -37,18 +31,20 @@ export function summarize(report: HealthReport | undefined, fresh: boolean, now:
   const byQueue = new Map<string, GroupStatus[]>();
   for (const g of report?.groups ?? []) byQueue.set(g.queue_id, [...(byQueue.get(g.queue_id) ?? []), g]);
 
-  const describe = (queue: Queue, g: GroupStatus): GroupHealth => {
-    const oldest = g.oldest_message_at === null ? null : Math.max(0, (now - new Date(g.oldest_message_at).getTime()) / 1000);
-    const reported = g.health ?? g.state; // nodes before 0.5.0 send only the state
-    if (severity[reported] > severity.expires_soon && !g.dead_letter_queue && (oldest ?? 0) > queue.reservation * 60 * expiryWarning) return { ...g, oldest, health: 'expires_soon' };
-    return { ...g, oldest, health: reported === 'healthy' ? (g.delivery_state ?? (fresh ? 'healthy' : 'unknown')) : reported };
-  };
+  const describe = (g: GroupStatus): GroupHealth => ({
+    ...g,
+    // During an upgrade, a 0.5.0 node sends none of these three fields, and a later node can send a health that has no word here.
+    health_reason: g.health_reason ?? g.reason,
+    health_since: g.health_reason ? g.health_since : g.since,
+    needs_attention: g.needs_attention ?? severity[g.health] < severity.unknown,
+    health: !(g.health in severity) || (g.health === 'healthy' && !fresh) ? 'unknown' : g.health,
+    oldest: g.oldest_message_at === null ? null : Math.max(0, (now - new Date(g.oldest_message_at).getTime()) / 1000),
+  });
   return (queue) => {
-    const groups = (byQueue.get(queue.id) ?? []).map((g) => describe(queue, g)).sort(worstFirst);
+    const groups = (byQueue.get(queue.id) ?? []).map(describe).sort(worstFirst);
     const missing = groups.length < queue.group_count;
-    const worst = groups[0]?.health ?? 'idle';
     return {
-      health: missing && !needsAttention(worst) ? 'unknown' : worst,
+      health: missing && !groups[0]?.needs_attention ? 'unknown' : (groups[0]?.health ?? 'idle'),
       groups,
       delayed: groups[0]?.delayed_messages ?? scheduled.get(queue.id) ?? null,
       scheduled: scheduled.get(queue.id) ?? null,
@@ -58,7 +54,7 @@ export function summarize(report: HealthReport | undefined, fresh: boolean, now:
 }
 
 /** ownDeadLetters excludes the depth of a dead-letter queue, which is also counted as its messages. */
-export const ownDeadLetters = (g: Omit<GroupStatus, 'health'>) => Math.max(0, g.dead_letters - (g.dead_letter_queue ? g.available_messages : 0));
+export const ownDeadLetters = (g: GroupStatus) => Math.max(0, g.dead_letters - (g.dead_letter_queue ? g.available_messages : 0));
 
 /** activeConsumers counts the consumers that wait, hold messages, or have polled during the last minute. */
 export const activeConsumers = ({ consumers }: ConsumerList, now: number) =>

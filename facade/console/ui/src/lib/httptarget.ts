@@ -1,7 +1,7 @@
 // The form of an HTTP target. An empty number keeps the service's default, and an empty secret or Authorization value the current one.
 import type { Target } from '../api/types';
 
-export const httpLimits = { concurrency: 64, timeout: 60, max_attempts: 1000 } as const;
+export const httpLimits = { timeout: 60, max_attempts: 1000 } as const;
 
 export type HTTPNumber = keyof typeof httpLimits;
 export type HTTPText = 'url' | 'secret' | 'authorization' | HTTPNumber;
@@ -16,7 +16,7 @@ export const httpNumbers = Object.keys(httpLimits) as HTTPNumber[];
 export function httpForm(target?: Target): HTTPForm {
   return {
     url: target?.url ?? '', secret: '', authorization: '', authorizedHost: target?.has_authorization ? target.host : undefined,
-    concurrency: String(target?.concurrency ?? ''), timeout: String(target?.timeout ?? ''), max_attempts: String(target?.max_attempts ?? ''),
+    timeout: String(target?.timeout ?? ''), max_attempts: String(target?.max_attempts ?? ''),
   };
 }
 

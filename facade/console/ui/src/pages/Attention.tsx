@@ -1,10 +1,9 @@
 import { useState } from 'react';
-import { needsAttention } from '../api/health';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { displayName } from '../lib/queuekind';
 import { useGroupNames } from '../parts/groupname';
-import { Bell, Flow, HealthMark, Reason, remedy } from '../parts/health';
+import { Bell, Flow, HealthMark, Reason, remedy, TargetError } from '../parts/health';
 import { Ago, To } from '../parts/text';
 import { Button } from '../plain';
 import type { Concern } from './overview';
@@ -40,16 +39,16 @@ function ConcernRow({ queue, group, alarms }: Concern) {
   const t = useT();
   const f = useFormat();
   const name = useGroupNames(queue.id, group ? [group] : []);
-  const troubled = group && needsAttention(group.health) ? group : undefined;
+  const troubled = group?.needs_attention ? group : undefined;
   const { path, label } = troubled ? remedy(troubled) : ({ path: `/queues/${queue.id}?tab=alarms`, label: 'remedy.alarms' } as const);
   return (
     <tr>
       <td>{troubled ? <HealthMark health={troubled.health} alarms={alarms} /> : <span className="health"><Bell alarms={alarms} /> {t('health.alarm')}</span>}</td>
       <th scope="row">{displayName(queue)}{group && ` / ${name(group)}`}</th>
-      <td className="concern-reason">{troubled ? <><Reason queue={queue} group={troubled} /> <div><Flow group={troubled} /></div></> : alarms.join(', ')}</td>
+      <td className="concern-reason">{troubled ? <><Reason queue={queue} group={troubled} /> {troubled.health_reason === 'target_failing' ? <TargetError group={troubled} /> : <div><Flow group={troubled} /></div>}</> : alarms.join(', ')}</td>
       <td className="figure" data-label={t('queues.backlog')}>{f.count(group?.available_messages)}</td>
       <td className="figure" data-label={t('queues.oldest')}>{f.duration(group?.oldest)}</td>
-      <td data-label={t('overview.since')}>{troubled?.since ? <Ago at={troubled.since} /> : '–'}</td>
+      <td data-label={t('overview.since')}>{troubled?.health_since ? <Ago at={troubled.health_since} /> : '–'}</td>
       <td><To path={path} label={`${t(label)}: ${displayName(queue)} ${group ? name(group) : ''}`}>{t(label)}</To></td>
     </tr>
   );

@@ -4,7 +4,6 @@ import { useQuery } from '@tanstack/react-query';
 import { useNavigate, useParams } from 'react-router';
 import { useFailure } from '../api/failure';
 import { neverDrained } from '../api/figures';
-import { needsAttention } from '../api/health';
 import { listGroups, showLatest, showQueue } from '../api/queries';
 import type { Group, Queue } from '../api/types';
 import { listOf, placeOf } from '../app/nav';
@@ -27,7 +26,7 @@ import { GroupActions } from './group/Actions';
 import { Delivery } from './group/Delivery';
 import { InFlight } from './group/InFlight';
 import { Outcomes } from './group/Outcomes';
-import { Routing } from './group/Routing';
+import { Routing, TargetFailure } from './group/Routing';
 
 export default function GroupPage() {
   const t = useT();
@@ -61,7 +60,6 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
   const latest = useQuery({ ...showLatest(project.id, queue.id), refetchInterval: live.every(10_000) });
   const health = useHealth(queue.id).of(queue);
   const status = health.groups.find((g) => g.id === group.id);
-  const state = status?.health ?? 'unknown';
   const drain = latest.data?.get(queue.id)?.drain.get(group.id);
   const path = `/queues/${queue.id}`;
   return (
@@ -69,7 +67,7 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
       <PageHeader
         title={group.name}
         above={above}
-        info={<><Copy text={group.id} label={t('queue.copyid')} />{!needsAttention(state) && <HealthMark health={state} />}</>}
+        info={<><Copy text={group.id} label={t('queue.copyid')} />{!status?.needs_attention && <HealthMark health={status?.health ?? 'unknown'} reason={status?.health_reason} />}</>}
         description={group.tags && t(group.tag_type === 'and' ? 'group.alllabels' : 'group.anylabel', { labels: group.tags.join(', ') })}
         actions={
           <SpaceBetween direction="horizontal" size="xs">
@@ -78,7 +76,8 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
           </SpaceBetween>
         }
       />
-      {status && needsAttention(state) && <Problem queue={queue} group={status} />}
+      {status?.needs_attention && <Problem queue={queue} group={status} />}
+      <TargetFailure group={group} />
       <Tiles
         inline
         items={[
@@ -94,11 +93,11 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
         ]}
       />
       {can('inspect') && <Failures queue={queue} group={group} />}
+      {(group.target || group.filter) && <Routing queue={queue} group={group} />}
       <div className="two even">
         <Delivery queue={queue} group={group} />
         <Outcomes group={group} />
       </div>
-      {(group.target || group.filter) && <Routing queue={queue} group={group} />}
       {!group.target && <Consumers queue={queue.id} group={group.id} />}
       <div><Charts queue={queue} health={health} group={group.id} /></div>
       {can('inspect') && <InFlight queue={queue.id} group={group.id} />}

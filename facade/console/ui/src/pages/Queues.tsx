@@ -11,7 +11,6 @@ import { useQuery } from '@tanstack/react-query';
 import { startTransition, useEffect, useMemo, useOptimistic, useRef, useState, type ReactNode } from 'react';
 import { useNavigate, useSearchParams } from 'react-router';
 import { readDefinitions } from '../api/definitions';
-import { needsAttention } from '../api/health';
 import { listAlarms, listQueues, showLatest, showQuota } from '../api/queries';
 import { listTags } from '../api/tags';
 import { useFlash } from '../app/flash';
@@ -40,7 +39,7 @@ const sizes = [20, 50, 100, 200];
 
 /** problems lists everything that is wrong with a queue, so that the worst does not hide the rest from a filter. */
 function problems(r: Row): Key[] {
-  const keys = new Set<Key>(r.groups.filter((g) => needsAttention(g.health)).map((g) => `health.${g.health}` as const));
+  const keys = new Set<Key>(r.groups.filter((g) => g.needs_attention).map((g) => `health.${g.health}` as const));
   if (r.dead) keys.add('health.dead_letters');
   if (r.alarms.length > 0) keys.add('health.alarm');
   return [...keys];
@@ -150,7 +149,7 @@ export default function Queues() {
         {r.tags.length > 0 && <span className="about-queue" title={r.tags.join('\n')}>{r.tags.join(' · ')}</span>}
       </>
     ),
-    state: (r) => <HealthMark health={r.health} alarms={[...new Set(r.alarms.map((a) => a.name))]} />,
+    state: (r) => <HealthMark health={r.health} reason={r.groups[0]?.health_reason} alarms={[...new Set(r.alarms.map((a) => a.name))]} />,
     messages: (r) => <Num of={r.queue.produced_messages}>{f.count(r.queue.produced_messages)}</Num>,
     backlog: (r) => <span className="with-hour"><Num of={r.groups[0]?.available_messages}>{f.count(r.groups[0]?.available_messages)}</Num><Hour queue={r.queue.id} /></span>,
     inflight: (r) => <Num of={r.groups[0]?.in_flight_messages}>{f.count(r.groups[0]?.in_flight_messages)}</Num>,

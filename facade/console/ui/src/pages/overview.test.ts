@@ -4,7 +4,7 @@ import { concerns } from './overview';
 import type { Row } from './queues';
 
 const row = (id: string, groups: Record<string, Health>, alarms: Row['alarms'] = []) =>
-  ({ queue: { id }, groups: Object.entries(groups).map(([group, health]) => ({ id: group, health, available_messages: 0 })), alarms }) as Row;
+  ({ queue: { id }, groups: Object.entries(groups).map(([group, health]) => ({ id: group, health, needs_attention: health === 'stuck' || health === 'dead_letters', available_messages: 0 })), alarms }) as Row;
 
 test('each group is listed once, worst first, with its alarms', () => {
   const list = concerns([

@@ -1,4 +1,4 @@
-import { needsAttention, worstFirst, type GroupHealth } from '../api/health';
+import { worstFirst, type GroupHealth } from '../api/health';
 import type { Queue } from '../api/types';
 import type { Row } from './queues';
 
@@ -16,7 +16,7 @@ export function concerns(rows: Row[]): Concern[] {
   for (const { queue, groups, alarms } of rows) {
     const listed = groups
       .map((group) => ({ queue, group, alarms: alarms.filter((a) => a.group === group.id).map((a) => a.name) }))
-      .filter((c) => needsAttention(c.group.health) || c.alarms.length > 0);
+      .filter((c) => c.group.needs_attention || c.alarms.length > 0);
     const others = [...new Set(alarms.filter((a) => !groups.some((g) => g.id === a.group)).map((a) => a.name))];
     if (listed[0]) listed[0].alarms.push(...others);
     else if (others.length > 0) ofQueues.push({ queue, alarms: others });

@@ -7,7 +7,7 @@ const queue = (name: string, more: Partial<Queue> = {}): Queue => ({ id: 'id-' +
 const unknown = summarize(undefined, false, 0);
 
 test('what is not known sorts below zero', () => {
-  const list = rows([queue('b'), queue('a'), queue('c')], summarize({ queues: [], groups: [{ queue_id: 'id-c', state: 'healthy', ready_messages: 0 }] } as unknown as HealthReport, true, 0));
+  const list = rows([queue('b'), queue('a'), queue('c')], summarize({ queues: [], groups: [{ queue_id: 'id-c', health: 'healthy', available_messages: 0 }] } as unknown as HealthReport, true, 0));
   expect(sorted(list, 'backlog', true).map((r) => r.queue.name)).toEqual(['c', 'b', 'a']);
   expect(sorted(list, 'name', false).map((r) => r.queue.name)).toEqual(['a', 'b', 'c']);
 });
@@ -32,9 +32,9 @@ test('a tag finds its queues, and the usual ones are offered first', () => {
 });
 
 test('a queue has the rates of its worst group, and idle queues follow busy ones by name', () => {
-  const group = (name: string, more: object) => ({ queue_id: 'id-' + name, state: 'healthy', ready_messages: 0, in_per_second: 0, out_per_second: 0, ...more });
+  const group = (name: string, more: object) => ({ queue_id: 'id-' + name, health: 'healthy', available_messages: 0, in_per_second: 0, out_per_second: 0, ...more });
   const groups = [
-    group('growing', { in_per_second: 1.6, out_per_second: 1.6 }), group('growing', { state: 'falling_behind', in_per_second: 1.6, out_per_second: 0.8 }),
+    group('growing', { in_per_second: 1.6, out_per_second: 1.6 }), group('growing', { health: 'falling_behind', in_per_second: 1.6, out_per_second: 0.8 }),
     group('b', {}), group('a', {}), group('z', { in_per_second: 2, out_per_second: 2 }),
   ];
   const list = troubleFirst(rows(['b', 'a', 'z', 'growing'].map((name, created) => queue(name, { created })), summarize({ queues: [], groups } as unknown as HealthReport, true, 0)));

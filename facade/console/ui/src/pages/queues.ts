@@ -1,5 +1,5 @@
 import type { Latest, Sampled } from '../api/figures';
-import { needsAttention, severity, type QueueHealth } from '../api/health';
+import { severity, type QueueHealth } from '../api/health';
 import type { Alarm, Queue } from '../api/types';
 
 export interface Row extends QueueHealth {
@@ -34,7 +34,7 @@ export type Column = (typeof columns)[number];
 export const usual: Column[] = ['name', 'state', 'backlog', 'delayed', 'oldest', 'sent', 'settled', 'dead'];
 
 /** A firing alarm ranks a queue just below those with a problem of their own. */
-const rank = (r: Row) => (r.alarms.length > 0 && !needsAttention(r.health) ? severity.unknown - 0.5 : severity[r.health === 'idle' ? 'healthy' : r.health]);
+const rank = (r: Row) => (r.alarms.length > 0 && !r.groups[0]?.needs_attention ? severity.unknown - 0.5 : severity[r.health === 'idle' ? 'healthy' : r.health]);
 
 /** value is what a column is sorted by. */
 export function value(r: Row, c: Column): string | number {

@@ -20,9 +20,11 @@ import { metricName } from './alarms';
 import { Dialog } from './dialog';
 import { Threshold } from './threshold';
 
-const metrics = ['available_messages', 'oldest_message_age', 'dead_avail_messages', 'in_flight_messages', 'time_to_drain', 'stuck_for', 'blocked_for', 'growing_for', 'growing_without_consumer', 'queued_messages', 'stored_bytes'];
+const metrics = ['available_messages', 'needs_attention', 'oldest_message_age', 'dead_avail_messages', 'in_flight_messages', 'time_to_drain', 'stuck_for', 'blocked_for', 'growing_for', 'growing_without_consumer', 'queued_messages', 'stored_bytes'];
 /** These are measured of a queue, and the others of each group. */
 const ofQueues = ['queued_messages', 'stored_bytes'];
+/** These are 1 or 0, so the only useful threshold is 0. */
+const yesOrNo = ['needs_attention', 'growing_without_consumer'];
 const day = 86_400;
 const comparisons = ['>', '>=', '<', '<='] as const;
 const severities = ['critical', 'major', 'minor', 'info'] as const;
@@ -64,7 +66,7 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const series = range.data?.series.filter((s) => s.metric === metric) ?? [];
   const recent = tail.data?.series.filter((s) => s.metric === metric) ?? [];
   const curve = [...worst(series, comparison), worst(recent, comparison).findLast((v) => v !== null) ?? null];
-  const usual = range.isPending ? '' : String(round(Math.max(metric.endsWith('bytes') ? 1 << 30 : 10, ...curve.map((v) => (v ?? 0) * 1.5))));
+  const usual = yesOrNo.includes(metric) ? '0' : range.isPending ? '' : String(round(Math.max(metric.endsWith('bytes') ? 1 << 30 : 10, ...curve.map((v) => (v ?? 0) * 1.5))));
   // A suggestion that changed in the focused field would drop the selection, and typing would append to it.
   const [pinned, pin] = useState<{ subject: string; value: string }>();
   const subject = JSON.stringify([scope, comparison]);

@@ -31,7 +31,7 @@ export function metricName(t: T, id: string): string {
 }
 
 const ready: [Key, NewAlarm][] = [
-  ['alarms.suggest4', { name: 'consumer-stuck', metric: 'stuck_for', comparison: '>', threshold: 600, for_seconds: 0, severity: 'major' }],
+  ['alarms.suggest4', { name: 'needs-attention', metric: 'needs_attention', comparison: '>', threshold: 0, for_seconds: 600, severity: 'major' }],
   ['alarms.suggest1', { name: 'backlog-age', metric: 'oldest_message_age', comparison: '>', threshold: 600, for_seconds: 60, severity: 'major' }],
   ['alarms.suggest2', { name: 'dead-letters', metric: 'dead_avail_messages', comparison: '>', threshold: 0, for_seconds: 0, severity: 'minor' }],
   ['alarms.suggest3', { name: 'no-consumer', metric: 'growing_without_consumer', comparison: '>=', threshold: 1, for_seconds: 600, severity: 'critical' }],

@@ -5,21 +5,26 @@ import { listConsumers, listGroups } from '../api/queries';
 import type { Queue } from '../api/types';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
-import { useT, type Key } from '../i18n';
+import { known, useT, type Key } from '../i18n';
 import { useLive } from '../live/live';
 import { Icon, StatusIndicator } from '../plain';
 import { GroupName } from './groupname';
-import { Ago, To } from './text';
+import { Ago, To, Visible } from './text';
 
 const icons = {
-  discarding: 'error', expiring: 'error', stuck: 'error', blocked: 'error', expires_soon: 'error', falling_behind: 'warning', dead_letters: 'warning',
-  unknown: 'unknown', paused: 'info', throttled: 'info', idle: 'unknown', healthy: 'success',
+  discarding: 'error', expiring: 'error', unconfirmed: 'error', failing: 'error', stuck: 'error', blocked: 'error', expires_soon: 'error',
+  frozen: 'warning', held: 'warning', paused: 'warning', falling_behind: 'warning', dead_letters: 'warning', unknown: 'unknown', idle: 'unknown', healthy: 'success',
 } as const;
 
-/** HealthMark shows the state of a queue or group, with a bell for firing alarms. */
-export function HealthMark({ health, alarms = [] }: { health: Health; alarms?: string[] }) {
+/** HealthMark shows the health of a queue or group, with a bell for firing alarms. A healthy group can be paused or throttled. */
+export function HealthMark({ health, reason, alarms = [] }: { health: Health; reason?: GroupHealth['health_reason']; alarms?: string[] }) {
   const t = useT();
-  return <span className="health"><StatusIndicator type={icons[health]}>{t(`health.${health}`)}</StatusIndicator> <Bell alarms={alarms} /></span>;
+  return (
+    <span className="health">
+      <span data-health={health}><StatusIndicator type={icons[health]}>{t(`health.${health}`)}</StatusIndicator></span>{' '}
+      {health === 'healthy' && (reason === 'paused' || reason === 'throttled') && <span className="kind">{t(`health.${reason}`)}</span>} <Bell alarms={alarms} />
+    </span>
+  );
 }
 
 export function Bell({ alarms }: { alarms: string[] }) {
@@ -27,14 +32,24 @@ export function Bell({ alarms }: { alarms: string[] }) {
   return alarms.length > 0 && <span className="bell" role="img" aria-label={label} title={label}><Icon name="notification" /></span>;
 }
 
-/** Reason explains the state of a group. */
+/** Reason explains the health of a group: the messages that it has lost, and then the cause. */
 export function Reason({ queue, group }: { queue: Queue; group: GroupHealth }) {
   const t = useT();
   const f = useFormat();
-  if (group.health === 'discarding') return t('reason.discarding', { n: group.recently_discarded ?? 0 });
-  if (group.health === 'expiring') return t('reason.expired', { n: group.recently_expired ?? 0 });
-  if (group.health === 'expires_soon') return t('reason.expiring', { retention: f.duration(queue.reservation * 60) });
-  return group.reason !== 'none' && t(`reason.${group.reason}`, { keys: group.blocked_keys, dead: group.dead_letters });
+  const key = `reason.${group.health_reason}`;
+  return [
+    group.health === 'discarding' && t('reason.discarding', { n: group.recently_discarded ?? 0 }),
+    group.health === 'expiring' && t('reason.expired', { n: group.recently_expired ?? 0 }),
+    known(key) && t(key, { keys: group.blocked_keys, dead: group.dead_letters, retention: f.duration(queue.reservation * 60) }),
+  ].filter(Boolean).join(' · ');
+}
+
+/** TargetError is the last error of a group's target, with the start of the endpoint's response. */
+export function TargetError({ group }: { group: GroupHealth }) {
+  const groups = useQuery({ ...listGroups(useProject(), group.queue_id), refetchInterval: useLive().every(10_000) }).data?.groups;
+  const status = groups?.find((g) => g.id === group.id)?.target?.status;
+  const text = [status?.last_error, status?.last_response].filter(Boolean).join(': ');
+  return text && <div className="cell muted clamped" title={text}><Visible text={text} /></div>;
 }
 
 /** Flow explains a backlog by the group's own input and output during the last minute. */
@@ -54,11 +69,13 @@ function useConsumerCount(group: GroupHealth): number | undefined {
   return data?.complete ? activeConsumers(data, Date.now()) : undefined;
 }
 
+const remedies: Partial<Record<Health, Key>> = { blocked: 'remedy.blocked', paused: 'remedy.delivery', discarding: 'remedy.target', unconfirmed: 'remedy.target', held: 'remedy.target', failing: 'remedy.target' };
+
 /** remedy returns the page on which a group's problem is handled. */
 export function remedy(group: GroupHealth): { path: string; label: Key } {
   const queue = `/queues/${group.queue_id}`;
   if (group.health === 'dead_letters') return { path: `${queue}?tab=${group.dead_letter_queue ? 'messages' : 'dead'}&group=${group.id}`, label: 'remedy.dead' };
-  return { path: `${queue}/groups/${group.id}`, label: group.health === 'blocked' ? 'remedy.blocked' : group.health === 'discarding' || group.reason.startsWith('target_') ? 'remedy.target' : 'remedy.consumers' };
+  return { path: `${queue}/groups/${group.id}`, label: remedies[group.health] ?? 'remedy.consumers' };
 }
 
 /** Problem is the line of the overview, repeated on the pages of the queue (linked) and the group. */
@@ -71,7 +88,7 @@ export function Problem({ queue, group, linked }: { queue: Queue; group: GroupHe
       <HealthMark health={group.health} />
       {linked && queue.group_count > 1 && <strong><GroupName queue={queue.id} group={group} /></strong>}
       <span><Reason queue={queue} group={group} /></span>
-      {group.since && <span className="muted">{t('overview.since')} <Ago at={group.since} /></span>}
+      {group.health_since && <span className="muted">{t('overview.since')} <Ago at={group.health_since} /></span>}
       <Flow group={group} consumers={consumers} />
       {linked && !group.dead_letter_queue && <To path={path}>{t(label)}</To>}
     </div>

@@ -7,15 +7,14 @@ import Input from '@cloudscape-design/components/input';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
-import type { DeliveryPolicy } from '../../api/types';
+import type { Group } from '../../api/types';
 import { useFlash } from '../../app/flash';
 import { useWho } from '../../app/session';
 import { sentence, useFormat } from '../../app/words';
-import { useT } from '../../i18n';
+import { useT, type Key } from '../../i18n';
 import { isValid, policyChange, policyForm, rangeOf, type PolicyForm } from '../../lib/delivery';
 import { isPaused } from '../../lib/subscription';
 import { Dialog } from '../../parts/dialog';
-import { HealthMark } from '../../parts/health';
 import { changeRequest, useGroupRequest, type GroupDialogProps, type GroupProps } from './change';
 
 /** usePause returns the action that pauses or resumes a group. Resuming also clears target.paused. */
@@ -33,14 +32,21 @@ export function usePause(props: GroupProps): () => Promise<void> {
     );
 }
 
-function useLimits({ rate, max_in_flight: inFlight, retry }: Partial<DeliveryPolicy> = {}) {
+/** useLimits returns the limits that apply. Several settings control those of an HTTP target, so each names its source. */
+function useLimits({ delivery, target }: Group) {
   const t = useT();
   const f = useFormat();
-  return {
-    rate: rate && t('delivery.persecond', { rate }),
-    inFlight: inFlight && f.count(inFlight),
-    retry: retry && t('delivery.between', { from: f.duration(retry.min_seconds), to: f.duration(retry.max_seconds) }),
-  };
+  const effective = target?.effective;
+  const rate = effective ? effective.rate.value : delivery?.rate;
+  const inFlight = effective ? effective.max_in_flight.value : delivery?.max_in_flight;
+  const retry = effective?.retry ?? delivery?.retry;
+  const limit = (label: Key, value: string, source?: NonNullable<typeof effective>['rate']['source']) => ({ label: t(label), value: <>{value}{source && <div className="muted">{t(`source.${source}`)}</div>}</> });
+  return [
+    limit('delivery.rate', rate ? t('delivery.persecond', { rate }) : t('delivery.nolimit'), effective?.rate.source),
+    limit('delivery.maxInFlight', inFlight ? f.count(inFlight) : t('delivery.nolimit'), effective?.max_in_flight.source),
+    limit('delivery.retry', retry ? t('delivery.between', { from: f.duration(retry.min_seconds), to: f.duration(retry.max_seconds) }) : t(target ? 'delivery.default' : 'state.none'), effective?.retry.source),
+    ...(effective ? [limit('http.max_attempts', f.count(effective.max_attempts.value), effective.max_attempts.source)] : []),
+  ];
 }
 
 export function Delivery(props: GroupProps) {
@@ -49,8 +55,7 @@ export function Delivery(props: GroupProps) {
   const [editing, setEditing] = useState(false);
   const pause = usePause(props);
   const { group } = props;
-  const { rate, inFlight, retry } = useLimits(group.delivery);
-  const state = isPaused(group) ? 'paused' : group.delivery_state;
+  const limits = useLimits(group);
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
       <Button disabled={!can('manage')} onClick={() => void pause()}>{t(isPaused(group) ? 'delivery.resume' : 'delivery.pause')}</Button>
@@ -58,17 +63,8 @@ export function Delivery(props: GroupProps) {
     </SpaceBetween>
   );
   return (
-    <Container fitHeight header={<Header actions={actions} description={state === 'paused' && t('delivery.retention')}>{t('delivery.title')}</Header>}>
-      <KeyValuePairs
-        columns={2}
-        minColumnWidth={130}
-        items={[
-          { label: t('queues.state'), value: state ? <HealthMark health={state} /> : t('delivery.active') },
-          { label: t('delivery.rate'), value: rate ?? t('delivery.nolimit') },
-          { label: t('delivery.maxInFlight'), value: inFlight ?? t('delivery.nolimit') },
-          { label: t('delivery.retry'), value: retry ?? t(group.target ? 'delivery.default' : 'state.none') },
-        ]}
-      />
+    <Container fitHeight header={<Header actions={actions} description={isPaused(group) && t('delivery.retention')}>{t('delivery.title')}</Header>}>
+      <KeyValuePairs columns={2} minColumnWidth={130} items={limits} />
       {editing && <EditDelivery {...props} onClose={() => setEditing(false)} />}
     </Container>
   );
@@ -80,7 +76,9 @@ export function EditDelivery(props: GroupDialogProps) {
   const [before] = useState(() => policyForm(props.group.delivery));
   const [form, setForm] = useState(before);
   const delivery = policyChange(before, form);
-  const request = changeRequest(props, { delivery });
+  const { target } = props.group;
+  // The deprecated concurrency of an HTTP target would otherwise cap the new value.
+  const request = changeRequest(props, { delivery, target: 'max_in_flight' in delivery && target?.effective && !target.subscription ? { concurrency: 0 } : undefined });
   const valid = (Object.keys(form) as (keyof PolicyForm)[]).every((name) => isValid(form, name));
   const field = (name: keyof PolicyForm, label: string, hint: string) => {
     const [from, to] = rangeOf(form, name);
@@ -92,7 +90,7 @@ export function EditDelivery(props: GroupDialogProps) {
   };
   return (
     <Dialog title={`${t('delivery.title')} – ${props.group.name}`} act={t('action.save')} disabled={!valid || Object.keys(delivery).length === 0} code={{ request }} run={() => send(request)} onClose={props.onClose}>
-      <span className="muted">{t('delivery.lead')}</span>
+      <span className="muted">{t(target?.host ? 'delivery.targetlead' : 'delivery.lead')}</span>
       {field('rate', t('redrive.rate'), t('delivery.ratehint'))}
       {field('maxInFlight', t('delivery.maxInFlight'), t('delivery.inflighthint'))}
       {field('retryMin', t('delivery.retryMin'), t('delivery.retryminhint'))}

@@ -35,11 +35,26 @@ export function FilterText({ group }: { group: Group }) {
   return filterOf(group) ? <span className="cell clamped" title={filterOf(group)}><Visible text={filterOf(group)} /></span> : <span className="muted">{t('state.none')}</span>;
 }
 
-/** obstacle returns the condition that holds back deliveries to a target. */
-export function obstacle(target?: Target): Key | undefined {
-  if (target?.subscription?.PendingConfirmation === 'true') return 'http.unconfirmed';
-  if (target?.status?.needs_secret) return 'http.nosecret';
-  return target?.status?.needs_authorization ? 'http.noauthorization' : target?.status?.probing ? 'http.probing' : undefined;
+/** isFailing reports whether the last request to a target failed. */
+const isFailing = (status: Target['status']) => Boolean(status?.last_error) && (status?.failing || Date.parse(status?.last_error_at ?? '') > (Date.parse(status?.last_success_at ?? '') || 0));
+
+/** TargetFailure shows why a target gets no messages, with the start of the endpoint's last response. */
+export function TargetFailure({ group }: { group: Group }) {
+  const t = useT();
+  const status = group.target?.status;
+  if (status?.needs_secret || status?.needs_authorization) return <Alert type="warning">{t(status.needs_secret ? 'http.nosecret' : 'http.noauthorization')}</Alert>;
+  if (!status || !isFailing(status)) return null;
+  const response = status.last_response ? <span className="cell"><Visible text={status.last_response} /></span> : status.last_response_withheld && t('http.withheld');
+  return (
+    <Alert type="error">
+      <dl className="failure">
+        <dt>{t('target.error')}</dt>
+        <dd><span className="cell"><Visible text={status.last_error ?? ''} /></span> {status.last_error_at && <Ago at={status.last_error_at} />}</dd>
+        {response && <><dt>{t('http.response')}</dt><dd>{response}</dd></>}
+      </dl>
+      {status.probing && t('http.probing')}
+    </Alert>
+  );
 }
 
 function useTargetFacts(group: Group): { label: string; value: ReactNode }[] {
@@ -48,17 +63,13 @@ function useTargetFacts(group: Group): { label: string; value: ReactNode }[] {
   const { target } = group;
   if (!target) return [];
   const { status, subscription } = target;
-  // The status restarts with the queue's coordinator, but the outcomes do not.
-  const noTime = (happened: unknown) => (happened ? t('target.notime') : '–');
   const facts: [Key, ReactNode][] = [
     target.host ? ['http.endpoint', <span key="url" className="cell"><Visible text={target.url ?? target.host} /></span>] : ['target.queue', <TargetLink key="queue" target={target} />],
-    ['target.success', status?.last_success_at ? <Ago at={status.last_success_at} /> : noTime(countOf(group, 'acknowledged').n)],
-    ['target.error', status?.last_error ? <><span className="cell"><Visible text={status.last_error} /></span> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></> : noTime(countOf(group, 'discarded').n)],
-    ['http.status', target.host && (status?.last_status ?? '–')],
+    // The status restarts with the queue's coordinator, but the outcomes do not.
+    ['target.success', status?.last_success_at ? <Ago at={status.last_success_at} /> : countOf(group, 'acknowledged').n ? t('target.notime') : '–'],
+    ['target.error', !isFailing(status) && status?.last_error && <><span className="cell"><Visible text={status.last_error} /></span> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></>],
     ['http.authorization', target.has_authorization && t('http.authorizationset')],
-    ['http.concurrency', target.concurrency],
     ['http.timeoutshort', target.timeout && f.duration(target.timeout)],
-    ['http.max_attempts', target.max_attempts],
     ['subscribe.scope', subscription?.FilterPolicy && t(subscription.FilterPolicyScope === 'MessageBody' ? 'viewer.body' : 'viewer.attributes')],
     ['target.format', subscription && t(subscription.RawMessageDelivery === 'true' ? 'viewer.raw' : 'target.envelope')],
     ['sqs.dlq', target.dead_letter_queue_name && <QueueLink name={target.dead_letter_queue_name} />],
@@ -72,12 +83,10 @@ export function Routing(props: GroupProps) {
   const [editing, setEditing] = useState(false);
   const { group } = props;
   const facts = useTargetFacts(group);
-  const warning = obstacle(group.target);
   const filter = filterOf(group) ? <span className="cell"><Visible text={filterOf(group)} /></span> : t('state.none');
   return (
     <Container header={<Header actions={<Button disabled={!can('manage')} onClick={() => setEditing(true)}>{t('projects.change')}</Button>}>{t('target.title')}</Header>}>
       <SpaceBetween size="s">
-        {warning && <Alert type="warning">{t(warning)}</Alert>}
         {group.last_filter_error && <Alert type="warning">{t('target.filterfailed')} <span className="cell"><Visible text={group.last_filter_error.reason} /></span> <Ago at={group.last_filter_error.at} /></Alert>}
         <KeyValuePairs columns={group.target ? 4 : 1} minColumnWidth={130} items={[{ label: t('target.filter'), value: filter }, ...facts]} />
       </SpaceBetween>

@@ -7,14 +7,14 @@ import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
 import { outcomeWord, type CountedOutcome } from '../../lib/outcomes';
-import { filterOf, isPaused } from '../../lib/subscription';
+import { filterOf } from '../../lib/subscription';
 import { useLive } from '../../live/live';
 import { HealthMark } from '../../parts/health';
 import type { Column } from '../../parts/table';
 import { Num, To } from '../../parts/text';
 import { GroupActions } from './Actions';
 import { OutcomeCount } from './Outcomes';
-import { FilterText, obstacle, TargetLink } from './Routing';
+import { FilterText, TargetLink } from './Routing';
 
 /** useGroups polls, because outcomes can change without a change of the backlog, and so without an event. */
 export function useGroups(queue: Queue) {
@@ -35,17 +35,12 @@ export function useGroupColumns(queue: Queue, health: QueueHealth) {
     },
   });
   const outcome = (name: CountedOutcome): Column<Group> => ({ id: name, header: t(`outcome.${outcomeWord(name)}`), cell: (g) => <OutcomeCount group={g} outcome={name} /> });
-  const state = (g: Group) => {
-    const reported = status(g)?.health ?? 'unknown';
-    const warning = reported === 'discarding' ? 'outcomes.noqueue' : obstacle(g.target);
-    return <><HealthMark health={reported} />{isPaused(g) && reported !== 'paused' && <div className="muted">{t('health.paused')}</div>}{warning && <div className="muted">{t(warning)}</div>}</>;
-  };
   const columns = {
     name: {
       id: 'name', header: t('groups.name'), isRowHeader: true, minWidth: 140,
       cell: (g) => <div className="breakable"><To path={`/queues/${queue.id}/groups/${g.id}`}>{g.name}</To>{g.target && !g.target.subscription && <div className="linked">→ <TargetLink target={g.target} /></div>}</div>,
     },
-    state: { id: 'state', header: t('queues.state'), cell: state },
+    state: { id: 'state', header: t('queues.state'), cell: (g) => <HealthMark health={status(g)?.health ?? 'unknown'} reason={status(g)?.health_reason} /> },
     filter: { id: 'filter', header: t('target.filter'), wide: true, minWidth: 150, cell: (g) => <FilterText group={g} /> },
     backlog: figure('queues.backlog', (s) => s.available_messages),
     inFlight: figure('groups.inflight', (s) => s.in_flight_messages),

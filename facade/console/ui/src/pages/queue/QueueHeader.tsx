@@ -1,5 +1,4 @@
 import { useState } from 'react';
-import { needsAttention } from '../../api/health';
 import { listOf } from '../../app/nav';
 import { PageHeader } from '../../app/page';
 import { useWho } from '../../app/session';
@@ -45,7 +44,7 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
       <PageHeader
         title={displayName(queue)}
         above={[{ text: t(listOf(queue).key), path: listOf(queue).path }]}
-        info={<>{kinds(queue).map((kind) => <span key={kind} className="kind">{t(kind)}</span>)}{!needsAttention(health.health) && !(isTopic(queue) && health.health === 'idle') && <HealthMark health={health.health} />}</>}
+        info={<>{kinds(queue).map((kind) => <span key={kind} className="kind">{t(kind)}</span>)}{!worst?.needs_attention && !(isTopic(queue) && health.health === 'idle') && <HealthMark health={health.health} reason={worst?.health_reason} />}</>}
         description={dlq ? <>{queue.description && `${queue.description} · `}<Sources queue={queue} /></> : queue.description}
         actions={
           <SpaceBetween direction="horizontal" size="xs">
@@ -55,7 +54,7 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
           </SpaceBetween>
         }
       />
-      {worst && needsAttention(worst.health) && <Problem queue={queue} group={worst} linked />}
+      {worst?.needs_attention && <Problem queue={queue} group={worst} linked />}
       {!isTopic(queue) && <Tiles inline items={counts} />}
       {dlq && <Jobs queue={queue.id} />}
       {dialog === 'connect' && <Connect queue={queue} onClose={() => setDialog(null)} />}
