@@ -99,6 +99,10 @@ export const listKeys = (project: string) =>
     queryFn: ({ signal }) => json<{ access_keys: AccessKey[]; total: number }>(project, { method: 'GET', path: '/access-keys' }, { signal }),
   });
 
+/** showProjectState is the only request of a project that succeeds while the project is frozen. */
+export const showProjectState = (project: string) =>
+  queryOptions({ queryKey: ['state', project], queryFn: ({ signal }) => json<{ frozen: boolean; held: boolean }>(project, { method: 'GET', path: '/state' }, { signal }) });
+
 export const showQuota = (project: string) =>
   queryOptions({
     queryKey: ['quota', project],

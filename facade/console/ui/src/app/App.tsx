@@ -11,13 +11,16 @@ import { PanelProvider } from './panel';
 import { PreferencesProvider, usePreferences } from './preferences';
 import { pages } from './pages';
 
+/** A freeze outlasts the retries, so its error is shown at once. */
+const projectFrozen = '10250006';
+
 const client = new QueryClient({
   defaultOptions: {
     queries: {
       staleTime: 500,
       refetchOnWindowFocus: false,
       networkMode: 'always',
-      retry: (failures, err) => failures < 2 && err instanceof ApiError && (err.status === 0 || err.status === 429 || err.status >= 500),
+      retry: (failures, err) => failures < 2 && err instanceof ApiError && !err.code.endsWith(projectFrozen) && (err.status === 0 || err.status === 429 || err.status >= 500),
       retryDelay: (failures, err) => (err instanceof ApiError && err.retryAfter ? err.retryAfter * 1000 : 400 * 2 ** failures),
     },
     mutations: { networkMode: 'always' },

@@ -11,6 +11,7 @@ import { fetchAhead } from './pages';
 import { Palette } from './Palette';
 import { PanelPlace } from './panel';
 import { useMedia } from './preferences';
+import { useProjectNotice } from './projectstate';
 import { useWho } from './session';
 import { SessionEnd, useSessionWarning } from './SessionEnd';
 import { useShortcuts } from './shortcuts';
@@ -73,8 +74,9 @@ function Layout() {
 
   const troubled = useClusterTrouble(() => void go('/admin/cluster'));
   const ending = useSessionWarning();
-  const lost = mode === 'stale' || (mode === 'reconnecting' && since !== null);
-  const lasting: Notice[] = [...(lost ? [{ id: 'link', type: 'warning', content: t('live.lost', { at: clock(since ?? Date.now()) }) } as const] : []), ...troubled, ...ending];
+  const restriction = useProjectNotice();
+  const lost = restriction?.id !== 'frozen' && (mode === 'stale' || (mode === 'reconnecting' && since !== null));
+  const lasting: Notice[] = [...(restriction ? [restriction] : []), ...(lost ? [{ id: 'link', type: 'warning', content: t('live.lost', { at: clock(since ?? Date.now()) }) } as const] : []), ...troubled, ...ending];
 
   return (
     <>

@@ -272,4 +272,9 @@ export const project = {
   'projects.deletecount': ['The project has {queues, plural, one {# queue} other {# queues}} and stores {bytes}.', 'Le projet a {queues, plural, one {# file} other {# files}} et stocke {bytes}.'],
   'projects.find': ['Find projects', 'Chercher des projets'],
   'projects.none': ['No projects', 'Aucun projet'],
+  'project.frozen': ['This project is frozen by an operator, for example for a move. Clients are told to retry, nothing is delivered, and messages still expire.', 'Ce projet est gelé par un exploitant, par exemple pour un déplacement. Les clients sont invités à réessayer, rien n’est livré et les messages expirent toujours.'],
+  'project.held': ['This project is held. Clients work, but HTTP targets, HTTP subscriptions and alarm webhooks send nothing until an operator runs dms project activate.', 'Ce projet est retenu. Les clients fonctionnent, mais les cibles HTTP, les abonnements HTTP et les webhooks d’alarme n’envoient rien avant qu’un exploitant lance dms project activate.'],
+  'move.outgoing': ['Being moved to another cluster', 'En cours de déplacement vers un autre cluster'],
+  'move.moved': ['Moved to another cluster; delete this copy', 'Déplacé vers un autre cluster ; supprimez cette copie'],
+  'move.incoming': ['Copy of an unfinished move', 'Copie d’un déplacement inachevé'],
 } as const;

@@ -10,6 +10,7 @@ import type { Project } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
+import { HealthMark } from '../../parts/health';
 import { Dialog } from '../../parts/dialog';
 import { KeySecret } from '../../parts/keysecret';
 import { Empty, Failure, Needs } from '../../parts/states';
@@ -53,7 +54,7 @@ function List() {
         pagination={pages > 1 && <Pagination currentPageIndex={page} pagesCount={pages} onChange={(e) => setPage(e.detail.currentPageIndex)} />}
         pageHeader={<PageHeader title={t('nav.projects')} description={t('projects.lead')} counter={projects.data ? `(${f.count(list.length)})` : ''} actions={<Button variant="primary" onClick={() => setOpen({ project: null, what: 'edit' })}>{t('projects.create')}</Button>} />}
         columnDefinitions={[
-          { id: 'name', header: t('projects.name'), isRowHeader: true, cell: (p) => <span className="breakable"><Visible text={p.name || '–'} /></span> },
+          { id: 'name', header: t('projects.name'), isRowHeader: true, cell: (p) => <><span className="breakable"><Visible text={p.name || '–'} /></span><Restrictions project={p} /></> },
           { id: 'id', header: t('projects.id'), cell: (p) => <span className="cell">{p.id}</span>, wide: true },
           { id: 'queues', header: t('projects.queues'), cell: (p) => <Used project={p} quota="queues" /> },
           { id: 'topics', header: t('nav.topics'), cell: (p) => <Used project={p} quota="topics" /> },
@@ -75,6 +76,11 @@ function List() {
       {created?.access_key && <KeySecret project={created.id} credential={created.access_key} onClose={() => setCreated(null)} />}
     </>
   );
+}
+
+function Restrictions({ project: { frozen, held, move } }: { project: Project }) {
+  const t = useT();
+  return (frozen || held) && <div>{frozen && <HealthMark health="frozen" />} {held && <HealthMark health="held" />} {move && <div className="muted">{t(`move.${move}`)}</div>}</div>;
 }
 
 /** Used shows a project's usage beside its quota. Only the rows of the current page read their usage. */
