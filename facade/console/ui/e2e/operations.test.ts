@@ -1,5 +1,5 @@
 // Topics, outcomes, delivery control and the project pages, against one service.
-import { createServer } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
@@ -47,6 +47,14 @@ async function choose(select: RegExp, option: string) {
   await role('option', option).click();
 }
 
+/** endpoint serves a webhook on loopback until the test ends, and returns its origin. */
+async function endpoint(listener: RequestListener) {
+  const server = createServer(listener);
+  await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
+  onTestFinished(() => void server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
 async function act(group: string, item: string) {
   await click(`Actions for ${group}`);
   await role('menuitem', item).click();
@@ -87,7 +95,8 @@ test('a topic with two filtered subscriptions delivers to one, and the message I
   await page.getByRole('combobox').fill(id);
   await role('option', /^Find message/).click();
   await row(/^europe Delivered/);
-  await row(/^america Filtered out$/);
+  await row(/^america Filtered out .*region/);
+  await shows('regioneu');
   await accessible();
   await role('link', 'Copy in europe').click();
   await row(/^sqs Ready/);
@@ -120,18 +129,16 @@ test('a subscription that discards its messages needs attention', async () => {
 
 test('a URL is subscribed, and gets the matching messages with a signature', async () => {
   const received: unknown[] = [];
-  const server = createServer((request, response) => {
+  const origin = await endpoint((request, response) => {
     received.push(request.headers['webhook-signature']);
     request.resume().on('end', () => response.end());
   });
-  await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
-  onTestFinished(() => void server.close().closeAllConnections());
   await w.api('/definitions', { topics: [{ name: 'hooks' }] });
   const topic = await idOf('topic:hooks');
   await go(`/queues/${topic}`);
   await click('Add webhook');
   await role('textbox', 'Name').fill('partner');
-  await role('textbox', 'URL').fill(`http://127.0.0.1:${(server.address() as AddressInfo).port}/in`);
+  await role('textbox', 'URL').fill(`${origin}/in`);
   await role('textbox', /^Filter/).fill('attributes.region == "eu"');
   await confirm('Create');
   await send(topic, 1, { region: 'eu' });
@@ -142,6 +149,42 @@ test('a URL is subscribed, and gets the matching messages with a signature', asy
   await role('textbox', 'Timeout (s)').fill('7');
   await confirm('Save changes');
   expect((await groupsOf(topic))[0]?.target).toMatchObject({ timeout: 7, max_attempts: 20 });
+});
+
+test('a failing webhook shows its response as text, and is repaired on its page', async () => {
+  const origin = await endpoint((request, response) => request.resume().on('end', () => (request.url === '/v2' ? response.end() : response.writeHead(410).end('<b>Retired</b>; use /v2'))));
+  const { id: queue } = await w.api<{ id: string }>('/queues', { name: 'invoices' });
+  const target = { url: `${origin}/v1`, secret: 'sixteen characters', concurrency: 2 };
+  await w.api(`/queues/${queue}/groups`, { groups: [{ name: 'accounting', target, delivery: { retry: { min_seconds: 1, max_seconds: 2 } } }] });
+  await send(queue, 3);
+  await go('/');
+  await row(/^Failing invoices \/ accounting .*410: <b>Retired<\/b>; use \/v2/);
+  await role('link', 'View target: invoices accounting').click();
+  await shows(/^Last error.*410.*Last response<b>Retired/);
+  await shows('2From the target’s settings');
+  await accessible();
+  await click('Edit limits');
+  await role('textbox', 'Maximum in flight').fill('8');
+  await confirm('Save changes');
+  await shows('8From this delivery policy');
+  await click('Edit');
+  await role('textbox', 'URL').fill(`${origin}/v2`);
+  await confirm('Save changes');
+  await shows('Delivered3');
+  await page.getByText('Last response').waitFor({ state: 'detached' });
+});
+
+test('a plain SQS queue is paused from its header, and has no tab of groups', async () => {
+  const { id: queue } = await w.api<{ id: string }>('/sqs-queues', { name: 'plain' });
+  await go(`/queues/${queue}`);
+  await click('Actions');
+  await role('menuitem', 'Pause').click();
+  await shows('Delivery to');
+  expect((await groupsOf(queue))[0]?.delivery?.paused).toBe(true);
+  expect(await role('tab', 'Consumer groups').count()).toBe(0);
+  await click('Actions');
+  await role('menuitem', 'Manage consumer groups').click();
+  await row(/^sqs Healthy Paused /);
 });
 
 test('a group is paused and throttled beside its backlog', async () => {
@@ -161,13 +204,15 @@ test('a group is paused and throttled beside its backlog', async () => {
   await role('textbox', 'Maximum in flight').fill('1');
   await page.getByLabel('First retry delay (s)').fill('5');
   await confirm('Save changes');
-  await shows(/Paused.*0\.5\/s.*5\ss to 10\smin/);
+  await shows(/Delivery is paused.*0\.5\/s.*5\ss to 10\smin/);
   await click('Resume');
   await role('button', 'Pause').waitFor();
   expect((await groupsOf(queue))[0]?.delivery).toEqual({ paused: false, rate: 0.5, max_in_flight: 1, retry: { min_seconds: 5, max_seconds: 600 } });
   await until('one delivery', async () => (await receive()) === 1);
   await until('the throttled state', async () => (await receive()) === 0 && page.getByText('Throttled').first().isVisible());
   await accessible();
+  await go('/audit');
+  await row(/payments \/ readers delivery.paused: false → true .*operator/);
 });
 
 test('the history tells filtered and skipped messages from acknowledged ones', async () => {
@@ -183,7 +228,7 @@ test('the history tells filtered and skipped messages from acknowledged ones', a
   await w.api(`/queues/${queue}/groups/${group}/messages/1/skip`, undefined, 'POST');
   await go(`/queues/${queue}/messages/1`);
   await role('tab', 'History').click();
-  await row(/^picky Filtered out$/);
+  await row(/^picky Filtered out .*region/);
   await row(/^readers Skipped$/);
 });
 
@@ -247,6 +292,24 @@ test('a tenant sees the storage quota, and an operator sees usage beside quotas 
   await role('textbox', 'Name').fill('shop');
   await shows(/^Another project has this name/, dialog());
   await confirm('Cancel');
+});
+
+test('a frozen project says so instead of a lost connection, and recovers by itself', async () => {
+  const operate = (action: string) => page.evaluate(async (path) => (await fetch(path, { method: 'POST' })).status, `/admin/v1/projects/${w.env.DMS_PROJECT_ID}/${action}`);
+  const notice = page.getByText('This project is frozen');
+  await go('/');
+  await settled(page);
+  onTestFinished(async () => void (await operate('unfreeze')));
+  expect(await operate('freeze')).toBe(200);
+  await notice.waitFor();
+  expect(await page.getByText('The connection to the service was lost').count()).toBe(0);
+  await go('/admin/projects');
+  await row(/^demo Frozen/);
+  await go('/queues');
+  await shows('Unavailable while the project is frozen');
+  expect(await operate('unfreeze')).toBe(200);
+  await notice.waitFor({ state: 'detached' });
+  await role('link', 'audited').waitFor();
 });
 
 test('the snippets of Connect send and receive with only an access key', async () => {

@@ -1,16 +1,18 @@
 // Takes pictures of pages, with the real service and something in it:
-//   node e2e/shots.mjs FOLDER          those that the README shows
+//   node e2e/shots.mjs FOLDER          those that the manual shows
 //   node e2e/shots.mjs FOLDER all      every page, light and dark, wide and narrow
 // With "all" more words choose pages by their names, and LOCALE the language.
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { sns } from './aws.mjs';
 import { mixedTraffic } from './traffic.mjs';
-import { settled, until, world } from './world.mjs';
+import { settled, world } from './world.mjs';
 
 const [folder = 'shots', all, ...only] = process.argv.slice(2);
 mkdirSync(folder, { recursive: true });
 const w = await world();
+const retired = createServer((request, response) => request.resume().on('end', () => response.writeHead(410).end('API v1 was retired; use /v2/invoices'))).listen(0, '127.0.0.1');
 let traffic;
 try {
   traffic = await mixedTraffic(w);
@@ -24,7 +26,7 @@ try {
         await settled(page);
         await act?.(page);
       }
-      for (const theme of ['light', 'dark']) {
+      for (const theme of all === 'all' ? ['light', 'dark'] : ['light']) {
         await page.emulateMedia({ colorScheme: theme });
         await page.waitForTimeout(700); // charts are drawn, and focus marks fade
         const png = await page.screenshot({ fullPage: all === 'all' });
@@ -36,6 +38,7 @@ try {
 } finally {
   await traffic?.stop();
   await w.stop();
+  retired.close();
 }
 
 /** webp makes a third of a picture's bytes; no page of ours may hold it, so an empty one does. */
@@ -52,34 +55,23 @@ async function webp(png) {
 }
 
 // Every page, in so far as it was asked for.
-function every({ orders, payments, group, blocked, dlq, topic, published }) {
+function every({ orders, payments, group, webhook, blocked, dlq, topic, published }) {
   const pages = {
     overview: '/', queues: '/queues', create: '/queues/create',
     ...Object.fromEntries(['monitoring', 'messages', 'test', 'groups', 'alarms', 'settings'].map((t) => [t, `/queues/${orders}?tab=${t}`])), dead: `/queues/${payments}?tab=dead`, message: `/queues/${orders}/messages/3`,
     group: `/queues/${orders}/groups/${group}`, deadletters: '/dead-letters', allalarms: '/alarms', keys: '/access-keys', usage: '/usage', audit: '/audit', api: '/api', preferences: '/settings',
-    blocked: `/queues/${blocked.queue}/groups/${blocked.group}`, dlq: `/queues/${dlq.queue}?tab=messages`,
+    webhook, blocked: `/queues/${blocked.queue}/groups/${blocked.group}`, dlq: `/queues/${dlq.queue}?tab=messages`,
     topics: '/topics', topic: `/queues/${topic}`, publish: `/queues/${topic}?tab=test`, follow: `/messages/${published}`,
     cluster: '/admin/cluster', node: '/admin/cluster/dev', projects: '/admin/projects', events: '/admin/events', missing: '/nothing',
   };
   return Object.entries(pages).filter(([name]) => only.length === 0 || only.includes(name)).map(([name, path]) => ({ name, path }));
 }
 
-function chosen({ orders, payments, group, topic, published }) {
-  const consume = async (page) => {
-    await page.getByRole('button', { name: 'Receive 5' }).click();
-    await until('two rows', async () => (await page.locator('.taken > li').count()) >= 2);
-  };
+function chosen({ webhook, published }) {
   return [
     { name: 'follow', path: `/messages/${published}`, act: (page) => page.getByText('Filtered out').first().waitFor() },
-    { name: 'topic', path: `/queues/${topic}` },
-    { name: 'group', path: `/queues/${orders}/groups/${group}?range=15m` },
-    { name: 'overview', path: '/?range=15m' },
-    { name: 'queues', path: '/queues' },
-    { name: 'monitoring', path: `/queues/${orders}?range=15m` },
-    { name: 'message', path: `/queues/${orders}/messages/3` },
-    { name: 'test', path: `/queues/${orders}?tab=test`, act: consume },
-    { name: 'dead', path: `/queues/${payments}?tab=dead` },
-    { name: 'cluster', path: '/admin/cluster' },
+    { name: 'group', path: webhook },
+    { name: 'overview', path: '/' },
   ];
 }
 
@@ -94,7 +86,9 @@ async function furnish() {
   const orders = await queue('orders', ['billing', 'shipping'], { ...dead, max_consume_count: 3, description: 'Orders of the web shop' });
   const payments = await queue('payments', ['ledger'], { ...dead, description: 'Captured payments' });
   const ledger = await queue('ledger-postings', ['bookkeeping'], { queue_mode: 'FIFO' });
-  await queue('audit-export', []);
+  const invoices = await queue('invoices', []);
+  const target = { url: `http://127.0.0.1:${retired.address().port}/v1/invoices`, secret: 'sixteen characters' };
+  const [hook] = (await w.api(`/queues/${invoices.id}/groups`, { groups: [{ name: 'accounting', target }] })).groups;
   const subscription = (queue, policy) => ({ queue, attributes: { FilterPolicy: JSON.stringify(policy) } });
   const subscriptions = [subscription('crm-europe', { region: ['eu'] }), subscription('crm-america', { region: ['us'] }), { queue: 'old-reports' }];
   await w.api('/definitions', { queues: ['crm-europe', 'crm-america'].map((name) => ({ name, sqs_attributes: {} })), topics: [{ name: 'customer-events', subscriptions }] });
@@ -118,6 +112,7 @@ async function furnish() {
   for (let n = 0; n < seconds; n++) {
     await send(orders.id, Array.from({ length: 2 + Math.round(4 + 3 * Math.sin(n / 7)) }, (_, i) => order(10 * n + i)));
     await publish(n);
+    await send(invoices.id, [{ body: { invoice: 2000 + n } }]);
     await send(ledger.id, [{ body: { posting: n, amount: '12.50' } }]);
     await take(orders.id, orders.groups[0], 'success', 2 + Math.round(2 + 2 * Math.sin(n / 5)));
     await take(orders.id, orders.groups[1], 'success', 7);
@@ -128,5 +123,5 @@ async function furnish() {
     }
     await new Promise((done) => setTimeout(done, 1000));
   }
-  return { orders: orders.id, payments: payments.id, group: orders.groups[0], topic: topic.id, published };
+  return { orders: orders.id, payments: payments.id, group: orders.groups[0], webhook: `/queues/${invoices.id}/groups/${hook.id}`, topic: topic.id, published };
 }
