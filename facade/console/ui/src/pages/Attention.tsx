@@ -22,8 +22,8 @@ export function Attention({ concerns }: { concerns: Concern[] }) {
             <th scope="col">{t('queues.state')}</th>
             <th scope="col">{t('overview.where')}</th>
             <th scope="col">{t('overview.problem')}</th>
-            <th scope="col" className="figure">{t('queues.backlog')}</th>
-            <th scope="col" className="figure">{t('queues.oldest')}</th>
+            <th scope="col">{t('queues.backlog')}</th>
+            <th scope="col">{t('queues.oldest')}</th>
             <th scope="col">{t('overview.since')}</th>
             <th scope="col"><span className="quiet">{t('alarms.actions')}</span></th>
           </tr>
@@ -46,8 +46,8 @@ function ConcernRow({ queue, group, alarms }: Concern) {
       <td>{troubled ? <HealthMark health={troubled.health} alarms={alarms} /> : <span className="health"><Bell alarms={alarms} /> {t('health.alarm')}</span>}</td>
       <th scope="row">{displayName(queue)}{group && ` / ${name(group)}`}</th>
       <td className="concern-reason">{troubled ? <><Reason queue={queue} group={troubled} /> {troubled.health_reason === 'target_failing' ? <TargetError group={troubled} /> : <div><Flow group={troubled} /></div>}</> : alarms.join(', ')}</td>
-      <td className="figure" data-label={t('queues.backlog')}>{f.count(group?.available_messages)}</td>
-      <td className="figure" data-label={t('queues.oldest')}>{f.duration(group?.oldest)}</td>
+      <td data-label={t('queues.backlog')}>{f.count(group?.available_messages)}</td>
+      <td data-label={t('queues.oldest')}>{f.duration(group?.oldest)}</td>
       <td data-label={t('overview.since')}>{troubled?.health_since ? <Ago at={troubled.health_since} /> : '–'}</td>
       <td><To path={path} label={`${t(label)}: ${displayName(queue)} ${group ? name(group) : ''}`}>{t(label)}</To></td>
     </tr>

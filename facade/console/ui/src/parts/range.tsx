@@ -8,6 +8,8 @@ import { Button, SegmentedControl } from '../plain';
 
 const ranges: [string, number][] = [['15m', 900], ['1h', 3600], ['6h', 21_600], ['24h', 86_400], ['3d', 259_200]];
 const own = 'own';
+/** The default range grows in steps of this many seconds, up to an hour. */
+const fitStep = 300;
 
 /** renewal says how often figures of a range are asked for again. What has passed stays as it is. */
 export function renewal(span: Span, live: ReturnType<typeof useLive>): number | false {
@@ -26,9 +28,8 @@ export function useRange(created: number): Chosen {
   const t = useT();
   const locale = useLocale();
   const [params, setParams] = useSearchParams();
-  const [fitting] = useState(() => (Date.now() - created < 900_000 ? '15m' : '1h'));
-  const id = ranges.some(([r]) => r === params.get('range')) ? params.get('range')! : fitting;
-  const seconds = ranges.find(([r]) => r === id)![1];
+  const fitting = Math.min(3600, Math.max(1, Math.ceil((Date.now() - created) / 1000 / fitStep)) * fitStep);
+  const [id, seconds] = ranges.find(([r]) => r === params.get('range')) ?? [fitting <= 900 ? '15m' : '1h', fitting];
   const [from, to] = [params.get('from'), params.get('to')];
   const chosen = useMemo(() => readSpan(from, to), [from, to]);
   const span = useMemo<Span>(() => chosen ?? { seconds }, [chosen, seconds]);
