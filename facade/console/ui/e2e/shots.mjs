@@ -18,13 +18,12 @@ try {
   traffic = await mixedTraffic(w);
   const made = { ...traffic, ...(await furnish()) };
   const { page, go } = await w.open({ user: 'operator', theme: 'system', locale: process.env.LOCALE ?? 'en' });
-  for (const { name, path, act } of all === 'all' ? every(made) : chosen(made)) {
+  for (const { name, path } of all === 'all' ? every(made) : chosen(made)) {
     for (const [i, width] of (all === 'all' ? [1440, 390] : [1440]).entries()) {
       await page.setViewportSize({ width, height: 900 });
       if (i === 0) {
         await go(path);
         await settled(page);
-        await act?.(page);
       }
       for (const theme of all === 'all' ? ['light', 'dark'] : ['light']) {
         await page.emulateMedia({ colorScheme: theme });
@@ -67,9 +66,8 @@ function every({ orders, payments, group, webhook, blocked, dlq, topic, publishe
   return Object.entries(pages).filter(([name]) => only.length === 0 || only.includes(name)).map(([name, path]) => ({ name, path }));
 }
 
-function chosen({ webhook, published }) {
+function chosen({ webhook }) {
   return [
-    { name: 'follow', path: `/messages/${published}`, act: (page) => page.getByText('Filtered out').first().waitFor() },
     { name: 'group', path: webhook },
     { name: 'overview', path: '/' },
   ];

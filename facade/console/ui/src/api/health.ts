@@ -3,7 +3,7 @@ import type { ConsumerList, GroupStatus, HealthReport, Queue } from './types';
 /** The service's verdict on a group, or "idle" for a queue without groups. */
 export type Health = GroupStatus['health'] | 'idle';
 
-const worstToBest: Health[] = ['discarding', 'expiring', 'unconfirmed', 'frozen', 'held', 'paused', 'failing', 'stuck', 'blocked', 'expires_soon', 'falling_behind', 'dead_letters', 'unknown', 'idle', 'healthy'];
+const worstToBest: Health[] = ['discarding', 'expiring', 'unconfirmed', 'held', 'paused', 'failing', 'stuck', 'blocked', 'expires_soon', 'falling_behind', 'dead_letters', 'unknown', 'idle', 'healthy'];
 
 /** Lower is worse. */
 export const severity = Object.fromEntries(worstToBest.map((health, rank) => [health, rank])) as Record<Health, number>;

@@ -31,7 +31,6 @@ export const health = {
   'reason.target_failing': ['Every request to the target fails', 'Toutes les requêtes vers la cible échouent'],
   'reason.paused': ['Delivery is paused, and the backlog is not empty', 'La livraison est en pause, et l’arriéré n’est pas vide'],
   'reason.not_confirmed': ['The endpoint has not confirmed the subscription, so it misses every message', 'Le destinataire n’a pas confirmé l’abonnement et manque donc tous les messages'],
-  'reason.project_frozen': ['The project is frozen, so nothing is delivered', 'Le projet est gelé, donc rien n’est livré'],
   'reason.project_held': ['The project is held, so its HTTP targets send nothing', 'Le projet est retenu, donc ses cibles HTTP n’envoient rien'],
   'remedy.dead': ['View dead letters', 'Voir les lettres mortes'],
   'remedy.blocked': ['Unblock', 'Débloquer'],

@@ -13,7 +13,7 @@ import { Ago, To, Visible } from './text';
 
 const icons = {
   discarding: 'error', expiring: 'error', unconfirmed: 'error', failing: 'error', stuck: 'error', blocked: 'error', expires_soon: 'error',
-  frozen: 'warning', held: 'warning', paused: 'warning', falling_behind: 'warning', dead_letters: 'warning', unknown: 'unknown', idle: 'unknown', healthy: 'success',
+  held: 'warning', paused: 'warning', falling_behind: 'warning', dead_letters: 'warning', unknown: 'unknown', idle: 'unknown', healthy: 'success',
 } as const;
 
 /** HealthMark shows the health of a queue or group, with a bell for firing alarms. A healthy group can be paused or throttled. */

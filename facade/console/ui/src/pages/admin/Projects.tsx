@@ -10,12 +10,12 @@ import type { Project } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { HealthMark } from '../../parts/health';
 import { Dialog } from '../../parts/dialog';
 import { KeySecret } from '../../parts/keysecret';
 import { Empty, Failure, Needs } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { Num, Visible } from '../../parts/text';
+import { StatusIndicator } from '../../plain';
 import { EditProject } from './EditProject';
 
 const pageSize = 20;
@@ -80,7 +80,7 @@ function List() {
 
 function Restrictions({ project: { frozen, held, move } }: { project: Project }) {
   const t = useT();
-  return (frozen || held) && <div>{frozen && <HealthMark health="frozen" />} {held && <HealthMark health="held" />} {move && <div className="muted">{t(`move.${move}`)}</div>}</div>;
+  return (frozen || held) && <div>{frozen && <StatusIndicator type="warning">{t('health.frozen')}</StatusIndicator>} {held && <StatusIndicator type="warning">{t('health.held')}</StatusIndicator>} {move && <div className="muted">{t(`move.${move}`)}</div>}</div>;
 }
 
 /** Used shows a project's usage beside its quota. Only the rows of the current page read their usage. */
