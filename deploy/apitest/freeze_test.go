@@ -218,6 +218,7 @@ func (f freezeTest) testHold() {
 	f.rest.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"waiting"}]}`, nil)
 	f.awaitText("/alarms/"+alarm.ID+"/history", "firing")
 	f.awaitText(f.pathOf("topic:events")+"/groups", "the project is held")
+	f.awaitText("/health", `"health":"held"`)
 	f.equal("requests of a held project", f.requests.String(), "")
 
 	f.admin.Must(200, "POST", "/activate", "", nil)

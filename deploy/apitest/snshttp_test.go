@@ -45,7 +45,7 @@ type snsRequest struct {
 
 func TestSNSOverHTTP(t *testing.T) {
 	log := new(deploytest.Log)
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), allowLoopbackTargets)
+	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, allowLoopbackTargets)
 	for name, test := range map[string]func(subscriberTest){
 		"confirmation": subscriberTest.testConfirmation, "tokens": subscriberTest.testTokens, "invalid subscriptions": subscriberTest.testInvalid,
 		"topic attributes": subscriberTest.testTopicChanges, "failures": subscriberTest.testFailures, "secrecy": subscriberTest.testURLSecrecy,
@@ -53,6 +53,8 @@ func TestSNSOverHTTP(t *testing.T) {
 		"link of a new project": subscriberTest.testLinkOfNewProject, "failed confirmation": subscriberTest.testFailedConfirmation,
 		"unsigned requests":     subscriberTest.testUnsignedRequests,
 		"signatures for queues": subscriberTest.testSignedQueue,
+		"last response":         subscriberTest.testLastResponse, "end of failures": subscriberTest.testFailingEnds,
+		"effective settings": subscriberTest.testEffectiveSettings,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -61,7 +63,9 @@ func TestSNSOverHTTP(t *testing.T) {
 	}
 }
 
-func allowLoopbackTargets(o *deploy.Config) { o.Targets.Allow = []string{"http://127.0.0.1"} }
+func allowLoopbackTargets(o *deploy.Config) {
+	o.Targets.Allow, o.Targets.ShowResponses = []string{"http://127.0.0.1"}, true
+}
 
 func newSubscriberTest(t *testing.T, c *deploytest.Cluster, log *deploytest.Log) subscriberTest {
 	s := subscriberTest{pushTest: pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, log: log}.inNewProject(), requests: make(chan snsRequest, 100), status: new(atomic.Int64)}
