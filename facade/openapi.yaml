@@ -2810,6 +2810,9 @@ paths:
       operationId: showMessage
       tags: [messages]
       summary: Show a message and its state in each group
+      description: Also shows a message that has been consumed but is still stored, or that remains only as a dead letter.
+      parameters:
+        - $ref: '#/components/parameters/Explain'
       responses:
         "200":
           description: The message.
@@ -2856,6 +2859,7 @@ paths:
         first and within bounds. It also finds a message by the ID that it had before it was copied or
         redriven. It needs the `inspect` or `consume` permission, and returns `message` only with `inspect`.
       parameters:
+        - $ref: '#/components/parameters/Explain'
         - name: cursor
           in: query
           description: The `next` value of the previous response.
@@ -4158,6 +4162,11 @@ components:
       in: path
       required: true
       schema: {type: string, pattern: '^[0-9a-f]{32}$'}
+    Explain:
+      name: explain
+      in: query
+      description: Add a `reason` to the groups that have filtered out or skipped the message.
+      schema: {type: boolean, default: false}
     Sequence:
       name: sequence
       in: path
@@ -4637,6 +4646,26 @@ components:
             alarm: {type: string}
             access_key: {type: string}
             token: {type: string, description: Token ID.}
+            names:
+              type: object
+              description: |
+                The names that the IDs above had at the time. An SNS subscription has the name of its queue or the
+                origin of its URL.
+              additionalProperties: {type: string}
+            changes:
+              type: array
+              description: The fields that the call changed. Values are truncated to 256 bytes. A URL has only its origin, and a secret no value.
+              items:
+                type: object
+                additionalProperties: false
+                required: [field]
+                properties:
+                  of: {type: string, description: 'The kind and name of the object, if the record has several.'}
+                  field: {type: string, description: 'The name of the field, or `created` or `deleted`.'}
+                  from: {type: string}
+                  to: {type: string}
+            more_changes: {type: integer, description: The number of changes that did not fit into the record.}
+            unchanged: {type: boolean, description: A definitions file or the creation of an SQS queue or a topic matched what existed.}
         status: {type: integer, description: 'HTTP response status. With 5xx, the change may or may not have been applied.'}
         code: {type: string}
         request_id: {type: string}
@@ -4969,7 +4998,7 @@ components:
             paused: {$ref: '#/components/schemas/TargetPaused'}
     FilterTest:
       type: object
-      description: Set one of `filter`, `filter_policy` and `group_id`, and one of `message` and `sequence`.
+      description: Set one of `filter`, `filter_policy` and `group_id`, and one of `message`, `sequence` and `message_id`.
       additionalProperties: false
       properties:
         filter: {type: [string, 'null'], maxLength: 1024, description: A CEL expression.}
@@ -4977,7 +5006,8 @@ components:
         filter_policy_scope: {type: [string, 'null'], description: '`MessageAttributes` (default) or `MessageBody`.'}
         group_id: {type: [string, 'null'], description: 'The group whose filter, subscription and tag filter are tested.'}
         message: {$ref: '#/components/schemas/MessageToSend'}
-        sequence: {type: [integer, 'null'], format: int64, minimum: 1, description: A message that is stored in the queue.}
+        sequence: {type: [integer, 'null'], format: int64, minimum: 1, description: 'A message that is stored in the queue, or as a dead letter.'}
+        message_id: {type: [string, 'null'], description: 'A message that one `locateMessage` call finds, also a delayed one.'}
     FilterTestResult:
       type: object
       additionalProperties: false
@@ -4986,6 +5016,7 @@ components:
         result: {type: string, enum: [match, no_match, error]}
         delivered: {type: boolean, description: A group with this filter receives the message. That includes `error`.}
         reason: {type: string, description: 'Why the message does not match, or why the filter failed.'}
+        unconfirmed: {type: boolean, description: The group is an SNS subscription that skips every message until it is confirmed.}
     FilterErrors:
       type: object
       description: Messages that were not selected because the filter failed on them. Absent if there were none.
@@ -6353,6 +6384,7 @@ components:
         name: {type: string}
         state: {$ref: '#/components/schemas/MessageState'}
         outcome: {$ref: '#/components/schemas/MessageOutcome'}
+        reason: {type: string, description: 'With `explain`: why the current filter rejects a `filtered` message, or why it was `skipped`. It can quote the message.'}
         leased_until: {type: string, format: date-time}
         failures: {type: integer, description: Number of recorded failed deliveries.}
         last_error: {type: string, description: The reason for the last failure of an unsettled message.}
@@ -6373,7 +6405,8 @@ components:
       description: |
         How the message left the group's backlog. `pending`: it has not. `delivered`: to the group's
         target. `filtered`: filtered out by the group's filter, filter policy or tags. `skipped`: also
-        purged, or before the group's start. `settled`: the outcome is not recorded.
+        purged, before the group's start, or missed by an unconfirmed subscription. `settled`: the outcome
+        is neither recorded nor proven by the group's counts, dead letters or filter.
       enum: [pending, acknowledged, delivered, dead_lettered, filtered, discarded, skipped, expired, settled, unknown]
     MessageReference:
       type: object

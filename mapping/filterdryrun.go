@@ -6,10 +6,8 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/filter"
-	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
 )
 
 // TestFilter evaluates a filter or subscription on one message, as a group of the queue would, and explains the result. It changes nothing.
@@ -26,7 +24,7 @@ func (b *Broker) TestFilter(ctx context.Context, ref dms.QueueRef, test dms.Filt
 				return err
 			}
 		}
-		m, err := s.messageToTest(ctx, q, test)
+		m, err := s.messageToTest(ctx, q, r, test)
 		if err != nil {
 			return err
 		}
@@ -42,15 +40,24 @@ func (b *Broker) TestFilter(ctx context.Context, ref dms.QueueRef, test dms.Filt
 
 // messageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
 // no ID and sequence 0.
-func (s *session) messageToTest(ctx context.Context, q *project.Queue, test dms.FilterTest) (filter.Message, error) {
-	if test.Sequence == 0 {
+func (s *session) messageToTest(ctx context.Context, q *project.Queue, r *layout.Record, test dms.FilterTest) (filter.Message, error) {
+	if test.Sequence == 0 && test.ID == "" {
 		return filter.Message{Sent: time.Now(), Labels: test.Message.Labels, Payload: test.Message.Payload}, nil
 	}
-	m, found, err := s.visibleMessage(ctx, q, test.Sequence)
-	if err == nil && !found || streams.NoStream(err) { // a hibernating queue is empty
-		err = errNoMessage(test.Sequence)
+	l := s.newLocator(q, r, dms.Locate{ID: test.ID}, firstCursor())
+	if test.ID == "" {
+		err := l.findSequence(ctx, test.Sequence)
+		return l.trace.filterable(), err
 	}
-	return home.Filterable(m), err
+	err := l.findID(ctx)
+	switch {
+	case err != nil, l.trace.message.Payload != nil:
+	case l.unfinished:
+		err = dms.Errorf(dms.MessageNotFound, "message %s is not among the newest %d: look it up by its ID, and test its sequence", test.ID, peekMessages)
+	default:
+		err = dms.Errorf(dms.MessageNotFound, "the queue does not store message %s: it has expired, was consumed or purged, or was sent to another queue", test.ID)
+	}
+	return l.trace.filterable(), err
 }
 
 // checkRouting validates a consumer group's new filter or SNS subscription. The limits on new filters apply only if the

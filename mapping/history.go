@@ -28,18 +28,15 @@ func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms
 }
 
 func (s *session) history(ctx context.Context, q *project.Queue, seq uint64) (dms.History, error) {
-	f, found, err := s.visibleMessage(ctx, q, seq)
-	if err == nil && !found {
-		return dms.History{}, errNoMessage(seq)
-	}
-	if err != nil {
-		return dms.History{}, err
-	}
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return dms.History{}, err
 	}
-	t := trace{id: layout.IDOf(f), presence: dms.PresenceStored, seq: seq, message: f}
+	l := s.newLocator(q, r, dms.Locate{}, firstCursor())
+	if err := l.findSequence(ctx, seq); err != nil {
+		return dms.History{}, err
+	}
+	t := l.trace
 	h := dms.History{Message: *t.describe()}
 	for _, g := range r.Groups {
 		one, err := s.historyOf(ctx, q, g, t)
@@ -60,7 +57,7 @@ func (s *session) historyOf(ctx context.Context, q *project.Queue, g layout.Grou
 		h.Outcome = dms.OutcomePending
 		return h.GroupHistory, nil
 	}
-	for _, step := range []func(context.Context) error{h.addProgress, h.addDeadLetter, h.addRedriven, h.addCopies} {
+	for _, step := range []func(context.Context) error{h.addProgress, h.addDeadLetter, h.addRedriven, h.deduce, h.addCopies} {
 		if err := step(ctx); err != nil {
 			return dms.GroupHistory{}, err
 		}
@@ -80,11 +77,15 @@ type groupHistory struct {
 	ref      dms.GroupRef
 	t        trace
 	progress home.Progress // the group's progress at this message; zero if the message's sequence is unknown
+	deduced  bool          // the outcome is proven, but not recorded
 }
 
 func (h *groupHistory) named(o dms.Outcome) dms.Outcome {
-	if o == dms.OutcomeAcknowledged && h.g.Target != nil {
+	switch {
+	case o == dms.OutcomeAcknowledged && h.g.Target != nil:
 		return dms.OutcomeDelivered
+	case o == dms.OutcomeFiltered && h.g.Routing().Target.Unconfirmed(): // as an earlier version has counted it
+		return dms.OutcomeSkipped
 	}
 	return o
 }
@@ -108,7 +109,7 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	switch recorded := p.Message.First.Outcome; {
 	case recorded != "" && (done || h.t.presence != dms.PresenceStored):
 		h.Outcome = recorded
-	case p.Gen == 0 && seq < h.g.Start, h.t.presence == dms.PresenceConsumed && !p.Begun: // the group started after this message
+	case p.Gen == 0 && seq < max(h.g.Start, h.g.Since), h.t.presence == dms.PresenceConsumed && !p.Begun: // the group started after this message
 		h.Outcome, h.State = dms.OutcomeSkipped, h.stateOr(dms.Skipped)
 	case h.State == dms.Unwanted && seq >= h.g.Start:
 		h.Outcome = dms.OutcomeFiltered
@@ -193,8 +194,8 @@ func (h *groupHistory) unrecorded() bool {
 	return h.Outcome == dms.OutcomeSettled || h.Outcome == dms.OutcomeUnknown
 }
 
-// addCopies records where this group forwarded or dead-lettered the message. If the outcome is unknown, addCopies lists
-// the possible destination queues as unconfirmed.
+// addCopies records where this group forwarded or dead-lettered the message. If that is not recorded, addCopies lists the
+// possible destination queues as unconfirmed.
 func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 	target, first, again := h.g.Routing().Target, h.progress.Message.First, h.progress.Message.Redriven
 	id := h.t.id
@@ -214,11 +215,16 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 			link(&h.DeadLetterCopy, dms.Destination{ID: r.Destination}, id, true)
 		}
 	}
+	maybe := func(o dms.Outcome) bool { return h.unrecorded() || h.deduced && h.Outcome == o }
 	switch {
-	case h.unrecorded() && target != nil:
-		link(&h.Copy, target.Queue, id, false)
-		link(&h.DeadLetterCopy, target.DeadLetter, id, false)
-	case h.unrecorded() && h.g.SQS:
+	case (h.unrecorded() || h.deduced) && target != nil:
+		if maybe(dms.OutcomeAcknowledged) {
+			link(&h.Copy, target.Queue, id, false)
+		}
+		if maybe(dms.OutcomeDeadLettered) {
+			link(&h.DeadLetterCopy, target.DeadLetter, id, false)
+		}
+	case maybe(dms.OutcomeDeadLettered) && h.g.SQS:
 		link(&h.DeadLetterCopy, dms.Destination{ID: h.q.DeadQueue()}, id, false)
 	case again.Destination != "":
 		follow(again, id)

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"dms/mapping/dms"
+	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy/streams"
@@ -76,6 +77,15 @@ func (t *trace) describe() *dms.Peeked {
 		}
 	}
 	return &m
+}
+
+// filterable returns the message as a group's filter sees it. A delayed message has no sequence yet.
+func (t *trace) filterable() filter.Message {
+	m := t.describe()
+	if m == nil || t.inQueue() {
+		return home.Filterable(t.message)
+	}
+	return filter.Message{Sequence: t.seq, ID: string(m.ID), Sent: m.Sent, Labels: m.Labels, Payload: m.Payload}
 }
 
 // sourceOfRedriven returns the sequence that a redriven message had in its queue, or 0 if that is unknown.

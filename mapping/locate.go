@@ -35,12 +35,11 @@ func (b *Broker) Locate(ctx context.Context, ref dms.QueueRef, req dms.Locate) (
 	if err != nil {
 		return dms.Location{}, project.ToError(err)
 	}
-	l := &locator{idSearch: idSearch{s: s, id: req.ID, cursor: cursor}, q: q, record: r, req: req}
-	found, err := l.locate(ctx)
+	found, err := s.newLocator(q, r, req, cursor).locate(ctx)
 	return found, project.ToError(err)
 }
 
-// locator carries out one Locate request.
+// locator finds one message. Lookups and filter tests share it, so that each can read whatever the other finds.
 type locator struct {
 	idSearch
 	q      *project.Queue
@@ -49,17 +48,62 @@ type locator struct {
 	trace  trace
 }
 
-func (l *locator) locate(ctx context.Context) (found dms.Location, err error) {
-	l.trace = trace{id: l.id, presence: dms.PresenceUnknown}
-	if err := l.findMessage(ctx); err != nil {
-		return found, err
+func (s *session) newLocator(q *project.Queue, r *layout.Record, req dms.Locate, cursor locateCursor) *locator {
+	return &locator{
+		idSearch: idSearch{s: s, id: req.ID, cursor: cursor}, q: q, record: r, req: req, trace: trace{id: req.ID, presence: dms.PresenceUnknown},
 	}
-	if err := l.findLetters(ctx); err != nil {
+}
+
+// findID collects the stored forms of the message with the requested ID.
+func (l *locator) findID(ctx context.Context) error {
+	if err := l.findMessage(ctx); err != nil {
+		return err
+	}
+	return l.findLetters(ctx)
+}
+
+// findSequence finds the message with a sequence in the queue, also if it is consumed. Otherwise it finds its dead letters and
+// redriven copies.
+func (l *locator) findSequence(ctx context.Context, seq uint64) error {
+	t := &l.trace
+	l.seq, t.seq = seq, seq
+	err := l.readSource(ctx)
+	if err == nil && !t.inQueue() {
+		err = l.findLetters(ctx)
+	}
+	if err == nil && t.message.Payload == nil && l.unfinished { // the scan has not reached the oldest dead letters
+		err = l.findFirstLetter(ctx)
+	}
+	if err == nil && t.message.Payload == nil {
+		return errNoMessage(seq)
+	}
+	t.id = layout.IDOf(t.message)
+	return err
+}
+
+// findFirstLetter reads a dead letter of the requested sequence by its NATS subject.
+func (l *locator) findFirstLetter(ctx context.Context) error {
+	for _, g := range l.record.Groups {
+		at := layout.GroupGeneration{GroupRef: dms.GroupRef{QueueRef: l.q.Ref, Group: g.ID}}
+		for _, at.Gen = range slices.Compact([]uint32{g.Freed, 0}) {
+			m, err := l.s.Find(ctx, layout.DeadStream, map[string]any{"last_by_subj": layout.DeadSubject(at, l.seq)})
+			if err == nil {
+				l.trace.addLetter(m)
+			} else if !streams.Absent(err) {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (l *locator) locate(ctx context.Context) (found dms.Location, err error) {
+	if err := l.findID(ctx); err != nil {
 		return found, err
 	}
 	for _, g := range l.record.Groups {
 		one, err := l.s.historyOf(ctx, l.q, g, l.trace)
-		if err == nil && g.SQS && (one.Outcome == dms.OutcomeSettled || one.Outcome == dms.OutcomeUnknown) {
+		if err == nil && g.SQS && one.DeadLetterCopy != nil && !one.DeadLetterCopy.Confirmed {
 			err = l.searchDeadQueue(ctx, &one)
 		}
 		if err != nil {
@@ -122,7 +166,7 @@ func (l *locator) findInQueue(ctx context.Context) error {
 	return err
 }
 
-// readSource reads the original message from the queue, at the sequence derived from its ID or its dead letter.
+// readSource reads the original message from the queue, at the sequence that was requested, or derived from its ID or dead letter.
 func (l *locator) readSource(ctx context.Context) error {
 	v, extent, err := l.s.readableView(ctx, l.q)
 	if err != nil || l.trace.seq < v.low || l.trace.seq > v.high {
@@ -132,7 +176,7 @@ func (l *locator) readSource(ctx context.Context) error {
 	got, err := (&walk{view: v}).read(ctx, l.trace.seq, 1)
 	switch {
 	case len(got) == 0:
-	case layout.HasID(got[0], l.id):
+	case l.id == "" || layout.HasID(got[0], l.id):
 		l.trace.setMessage(got[0], extent)
 	default: // a restored queue has reused the sequence for another message
 		l.trace.seq = 0
@@ -174,7 +218,7 @@ func (l *locator) findLetters(ctx context.Context) error {
 // is recorded.
 func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) error {
 	ref := one.DeadLetterCopy
-	if ref == nil || l.req.MayRead == nil || !l.req.MayRead(ref.Queue) {
+	if l.req.MayRead == nil || !l.req.MayRead(ref.Queue) {
 		return nil
 	}
 	q, err := l.s.Queue(ctx, ref.Queue)

@@ -29,7 +29,7 @@ func TestCopiedMessagesAreFoundByID(t *testing.T) {
 	}
 }
 
-func TestOutcomesAreSettledAfterARestart(t *testing.T) {
+func TestOutcomesSurviveARestart(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "acknowledged", "dead")
@@ -50,7 +50,7 @@ func TestOutcomesAreSettledAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.b = newBroker(t, f.p, 1, 1)
-	want(dms.OutcomeSettled, dms.OutcomeDeadLettered)
+	want(dms.OutcomeAcknowledged, dms.OutcomeDeadLettered)
 	for _, seek := range []struct {
 		to   dms.Position
 		want dms.Outcome

@@ -27,10 +27,11 @@ const (
 	locateParts
 )
 
-// idSearch scans streams for the messages with one ID.
+// idSearch scans streams for the messages with one ID or, without an ID, for the dead letters and redriven copies of one sequence.
 type idSearch struct {
 	s          *session
 	id         dms.MessageID
+	seq        uint64
 	cursor     locateCursor
 	scanned    int
 	unfinished bool // true if the search stopped with older messages left to scan
@@ -48,7 +49,7 @@ func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(strea
 		}
 		for _, m := range batch {
 			w.advance(m, true)
-			if w.done = layout.HasID(m, l.id) && !match(m); w.done {
+			if w.done = l.wants(m) && !match(m); w.done {
 				break
 			}
 		}
@@ -58,6 +59,16 @@ func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(strea
 		l.cursor[part], l.unfinished = v.high, true
 	}
 	return nil
+}
+
+func (l *idSearch) wants(m streams.Message) bool {
+	if l.id != "" {
+		return layout.HasID(m, l.id)
+	}
+	if _, seq, isLetter := layout.ParseDeadSubject(m.Subject); isLetter {
+		return seq == l.seq
+	}
+	return sourceOfRedriven(m) == l.seq
 }
 
 // newest returns the newest message in v with the searched ID.
@@ -125,6 +136,13 @@ type locateCursor [locateParts]uint64
 
 const atNewest = math.MaxUint64
 
+func firstCursor() (c locateCursor) {
+	for part := range c {
+		c[part] = atNewest
+	}
+	return c
+}
+
 func locateSum(queue dms.QueueID, id dms.MessageID) []byte {
 	sum := sha256.Sum256([]byte(string(queue) + string(id)))
 	return sum[:8]
@@ -140,10 +158,7 @@ func (c locateCursor) encode(queue dms.QueueID, id dms.MessageID) string {
 
 func parseLocateCursor(queue dms.QueueID, req dms.Locate) (c locateCursor, err error) {
 	if req.Cursor == "" {
-		for part := range c {
-			c[part] = atNewest
-		}
-		return c, nil
+		return firstCursor(), nil
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(req.Cursor)
 	b, ok := bytes.CutPrefix(b, locateSum(queue, req.ID))

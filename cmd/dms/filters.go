@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"net/url"
 	"strings"
 
 	"dms/facade/client"
+	"dms/mapping/dms"
 
 	"github.com/spf13/cobra"
 )
@@ -33,6 +35,7 @@ type matchFlags struct {
 	messageFlags
 	test  client.FilterTest
 	group string
+	id    string
 }
 
 func newMatch() *cobra.Command {
@@ -40,16 +43,18 @@ func newMatch() *cobra.Command {
 	cmd := call("match QUEUE [BODY]", "Test whether a filter matches a message", flags.run,
 		`dms message match orders '{"total": 200}' --filter 'body.total * 1.2 >= 100'`,
 		`dms message match topic:events hello --number count=3 --policy '{"count": [{"numeric": [">", 5]}]}'`,
-		`dms message match orders --sequence 42 --group eu`)
+		`dms message match orders --sequence 42 --group eu`,
+		`dms message match topic:events --id 019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f --group orders-eu`)
 	cmd.Long = `Test whether a CEL filter, an SNS filter policy or a group's own filter matches a
 message, and show why not. Nothing is sent or consumed. The message is BODY, or a
-stored message with --sequence, which needs the inspect or consume permission.`
+stored message with --id or --sequence, which needs the inspect or consume permission.`
 	f := cmd.Flags()
 	f.StringVar(&flags.test.Filter, "filter", "", "test this CEL `expression`")
 	f.StringVar(&flags.test.Policy, "policy", "", "test this SNS filter `policy`")
 	f.StringVar(&flags.test.PolicyScope, "policy-scope", "", "`scope` of the policy: MessageAttributes (default) or MessageBody")
 	f.StringVar(&flags.group, "group", "", "test the filter or subscription of this `group`")
 	f.Uint64Var(&flags.test.Sequence, "sequence", 0, "test the stored message with this sequence `number`")
+	f.StringVar(&flags.id, "id", "", "test the stored message with this `ID`")
 	flags.addTo(cmd)
 	return cmd
 }
@@ -58,12 +63,12 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 	switch given := f.test.Filter + f.test.Policy + f.group; {
 	case given == "" || given != cmp.Or(f.test.Filter, f.test.Policy, f.group):
 		return usage("set exactly one of --filter, --policy and --group")
-	case (len(args) > 1) == (f.test.Sequence != 0):
-		return usage("give either BODY or --sequence")
+	case (len(args) > 1) == (f.test.Sequence != 0 || f.id != ""), f.test.Sequence != 0 && f.id != "":
+		return usage("give either BODY or --sequence or --id")
 	case len(args) > 1:
 		f.test.Message, err = f.parse(args[1])
 	case len(f.attributes)+len(f.numbers)+len(f.message.Labels)+len(f.message.GroupKey) > 0:
-		return usage("--sequence cannot be combined with flags that describe a message")
+		return usage("--id or --sequence cannot be combined with flags that describe a message")
 	}
 	if err != nil {
 		return err
@@ -74,10 +79,26 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 		_, g, err = s.group(args[0], f.group)
 		f.test.Group = g.ID
 	}
+	if err == nil && f.id != "" {
+		err = f.findMessage(s, q.ID)
+	}
 	if err != nil {
 		return err
 	}
 	return s.showFilterTest(q.ID, f.test)
+}
+
+// findMessage resolves --id. Unlike a filter test, a lookup can search the whole queue.
+func (f *matchFlags) findMessage(s *session, queue string) error {
+	id, err := dms.ParseMessageID(strings.ToLower(f.id))
+	if err != nil {
+		return usage("--id must be the ID that a send returned")
+	}
+	found, _, err := s.locate(queue, string(id), url.Values{})
+	if f.test.Sequence = found.Sequence; found.Sequence == 0 {
+		f.test.MessageID = string(id)
+	}
+	return cmp.Or(err, found.missing(f.id))
 }
 
 func (s *session) showFilterTest(queue string, test client.FilterTest) error {
@@ -88,6 +109,8 @@ func (s *session) showFilterTest(queue string, test client.FilterTest) error {
 	line := strings.ReplaceAll(result.Result, "_", " ")
 	if result.Result == "error" {
 		line += " (a group would receive the message)"
+	} else if result.Unconfirmed {
+		line = outcomeWord(dms.OutcomeSkipped)
 	}
 	return s.show(result, [][]string{{strings.TrimSuffix(line+": "+result.Reason, ": ")}})
 }

@@ -64,7 +64,7 @@ func newGroup() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := s.confirm("Delete group %q of queue %q with its dead letters", g.Name, args[0]); err != nil {
+		if err := s.confirm("Delete group %q of queue %q with its dead letters", args[1], args[0]); err != nil {
 			return err
 		}
 		return s.DeleteGroup(s.cmd.Context(), q, g.ID)
@@ -108,7 +108,7 @@ func newSeek() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := s.confirm("Reset group %q of queue %q to position %s", g.Name, args[0], args[2]); err != nil {
+		if err := s.confirm("Reset group %q of queue %q to position %s", args[1], args[0], args[2]); err != nil {
 			return err
 		}
 		move, err := s.Move(s.cmd.Context(), q, g.ID, to, dryRun)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,6 +28,8 @@ func newShowMessage() *cobra.Command {
 		switch {
 		case err != nil:
 			return err
+		case !raw && s.format == "table" && isTerminal(s.out):
+			return s.explainMessage(q, string(id), sequence)
 		case notID == nil:
 			return s.showLocation(q.ID, string(id), raw)
 		case !raw:
@@ -42,33 +45,61 @@ func newShowMessage() *cobra.Command {
 
 MESSAGE is a sequence number, or the ID that a REST, SQS or SNS send returned. An ID
 also finds delayed, recently consumed, dead-lettered and redriven messages. To follow
-a copy or a dead letter into another queue, pass its queue_name and message_id.
+a copy or a dead letter into another queue, pass that queue and the ID shown.
+
+A terminal gets a table, with the reason why a filter rejects the message. A pipe gets
+all fields as YAML.
 
 The command fails if the message is not found.`
 	cmd.Flags().BoolVar(&raw, "raw", false, "print only the body, byte for byte")
 	return cmd
 }
 
-// showLocation searches until it finds the message or has searched everything. It prints the last response.
+// locate searches until it finds the message or has searched everything. It returns the last response.
+func (s *session) locate(queue, id string, query url.Values) (found explained, response json.RawMessage, err error) {
+	for {
+		path := strings.TrimSuffix("/queues/"+queue+"/messages/by-id/"+id+"?"+query.Encode(), "?")
+		if err := s.Call(s.cmd.Context(), http.MethodGet, path, nil, &response); err != nil {
+			return found, nil, err
+		}
+		found = explained{}
+		if err := json.Unmarshal(response, &found); err != nil || found.Next == "" {
+			return found, response, err
+		}
+		query.Set("cursor", found.Next)
+	}
+}
+
+// missing returns an error if the lookup has not found the message.
+func (found explained) missing(id string) error {
+	if found.Status != string(dms.PresenceUnknown) {
+		return nil
+	}
+	return fmt.Errorf("message %s was not found: it has expired, was consumed or purged, or was sent to another queue", id)
+}
+
+// explainMessage prints the table of the message with an ID or, if that is empty, with a sequence.
+func (s *session) explainMessage(q client.Queue, id string, sequence uint64) (err error) {
+	var found explained
+	if id != "" {
+		found, _, err = s.locate(q.ID, id, url.Values{"explain": {"true"}})
+	} else {
+		found.Sequence = sequence
+		err = s.Call(s.cmd.Context(), http.MethodGet, "/queues/"+q.ID+"/messages/"+number(sequence)+"?explain=true", nil, &found)
+	}
+	if err := cmp.Or(err, found.missing(id)); err != nil {
+		return err
+	}
+	return s.showMessageTable(q, found)
+}
+
+// showLocation prints the server's response, or only the body.
 func (s *session) showLocation(queue, id string, raw bool) error {
-	var response json.RawMessage
-	var found client.Location
-	for path, query := "/queues/"+queue+"/messages/by-id/"+id, ""; ; query = "?cursor=" + url.QueryEscape(found.Next) {
-		if err := s.Call(s.cmd.Context(), http.MethodGet, path+query, nil, &response); err != nil {
-			return err
-		}
-		found = client.Location{}
-		if err := json.Unmarshal(response, &found); err != nil {
-			return err
-		}
-		if found.Next == "" {
-			break
-		}
+	found, response, err := s.locate(queue, id, url.Values{})
+	if err != nil {
+		return err
 	}
-	var missing error
-	if found.Status == string(dms.PresenceUnknown) {
-		missing = fmt.Errorf("message %s was not found: it has expired, was consumed or purged, or was sent to another queue", id)
-	}
+	missing := found.missing(id)
 	switch {
 	case !raw:
 		return errors.Join(s.showDetails(response), missing)

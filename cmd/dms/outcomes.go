@@ -4,9 +4,36 @@ import (
 	"errors"
 
 	"dms/facade/client"
+	"dms/mapping/dms"
 
 	"github.com/spf13/cobra"
 )
+
+// outcomeWord returns the word that people read for an outcome of the API.
+func outcomeWord(o dms.Outcome) string {
+	switch o {
+	case dms.OutcomeAcknowledged:
+		return "delivered"
+	case dms.OutcomeFiltered:
+		return "filtered out"
+	case dms.OutcomeDeadLettered:
+		return "dead-lettered"
+	case dms.OutcomeSettled, "":
+		return "unknown"
+	}
+	return string(o)
+}
+
+// progressWord returns a message's outcome or, while it is in the backlog, whether it is ready or in flight.
+func progressWord(outcome, state string) string {
+	switch {
+	case dms.Outcome(outcome) != dms.OutcomePending:
+		return outcomeWord(dms.Outcome(outcome))
+	case dms.State(state) == dms.Leased, dms.State(state) == dms.Delivered:
+		return "in flight"
+	}
+	return "ready"
+}
 
 func newGroupOutcomes() *cobra.Command {
 	cmd := call("outcomes QUEUE", "Count each group's messages by outcome", func(s *session, args []string) error {
@@ -24,7 +51,7 @@ func newGroupOutcomes() *cobra.Command {
 			*client.Outcomes
 		}
 		all := []listed{}
-		table := [][]string{{"NAME", "MESSAGES", "BACKLOG", "ACKNOWLEDGED", "DEAD-LETTERED", "FILTERED", "DISCARDED", "SKIPPED", "EXPIRED", "UNKNOWN", "FILTER ERRORS"}}
+		table := [][]string{{"NAME", "MESSAGES", "BACKLOG", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "SKIPPED", "EXPIRED", "UNKNOWN", "FILTER ERRORS"}}
 		for _, g := range groups {
 			o := g.Outcomes
 			if o == nil {
@@ -38,14 +65,15 @@ func newGroupOutcomes() *cobra.Command {
 		return s.show(all, table)
 	}, "dms group outcomes orders", "dms group outcomes topic:events")
 	cmd.Long = `Count the messages since each group's start or last seek. Every message is in the
-backlog or has one outcome. For a group with a target, ACKNOWLEDGED means delivered.
+backlog or has one outcome. A message is DELIVERED once a consumer has acknowledged it,
+or the group's target has accepted it.
 If some outcomes were not recorded, "5+" means at least five and "?" means unknown.`
 	return cmd
 }
 
 func accountRow(name string, a client.Account) []string {
 	row := []string{name, number(a.Messages), number(a.Backlog)}
-	for _, n := range []*int64{a.Acknowledged, a.DeadLettered, a.Filtered, a.Discarded, a.Skipped, a.Expired} {
+	for _, n := range []*int64{a.Acknowledged, a.Filtered, a.DeadLettered, a.Discarded, a.Skipped, a.Expired} {
 		row = append(row, outcomeCell(a, n))
 	}
 	if !a.Complete && a.Unknown == 0 {

@@ -27,27 +27,49 @@ func endpointOf(g client.Group) string {
 
 func isSNS(g client.Group) bool { return g.Target != nil && len(g.Target.Subscription) > 0 }
 
-// groupLabel names a group for people. The name of an SNS subscription is generated, so its endpoint stands for it, unless
-// another of the queue's groups has the same host.
-func groupLabel(g client.Group, all []client.Group) string {
-	sameHost := func(other client.Group) bool {
-		return other.ID != g.ID && other.Target != nil && other.Target.Host != "" && other.Target.Host == g.Target.Host
-	}
-	if !isSNS(g) || slices.ContainsFunc(all, sameHost) {
-		return g.Name
-	}
-	return cmp.Or(g.Target.Host, g.Target.QueueName, g.Name)
+func isUnconfirmed(g client.Group) bool {
+	return isSNS(g) && g.Target.Subscription["PendingConfirmation"] == "true"
 }
 
-// findGroup selects a group by its name or ID, or else by its target.
+// groupLabel names a group for people. The name of an SNS subscription is generated, so its endpoint stands for it: the queue,
+// or the first of the URL's host, its path and a part of the generated name that tells it from the queue's other groups. The
+// query of a URL is never shown, because it often holds a token.
+func groupLabel(g client.Group, all []client.Group) string {
+	if !isSNS(g) {
+		return g.Name
+	}
+	host := func(g client.Group) string { return g.Target.Host }
+	path := func(g client.Group) string {
+		withoutQuery, _, _ := strings.Cut(endpointOf(g), "?")
+		return withoutQuery
+	}
+	if host(g) == "" && g.Target.QueueName != "" {
+		return g.Target.QueueName
+	}
+	for _, label := range []func(client.Group) string{host, path} {
+		shares := func(other client.Group) bool {
+			return other.ID != g.ID && other.Target != nil && label(other) == label(g)
+		}
+		if host(g) != "" && !slices.ContainsFunc(all, shares) {
+			return label(g)
+		}
+	}
+	return fmt.Sprintf("%s#%.8s", cmp.Or(host(g), "subscription"), strings.TrimPrefix(g.Name, "sns-"))
+}
+
+// findGroup selects a group by its name or ID, or else by its target or its label.
 func findGroup(groups []client.Group, name string) (g client.Group, found bool, err error) {
 	if i := slices.IndexFunc(groups, func(g client.Group) bool { return g.Name == name || g.ID == name }); i >= 0 {
 		return groups[i], true, nil
 	}
 	var names []string
 	for _, candidate := range groups {
-		if t := candidate.Target; t != nil && name != "" && (endpointOf(candidate) == name || t.Host == name) {
-			g, names = candidate, append(names, candidate.Name)
+		if t := candidate.Target; t != nil && name != "" && (endpointOf(candidate) == name || t.Host == name || groupLabel(candidate, groups) == name) {
+			label := groupLabel(candidate, groups)
+			if label == name { // which the other candidates share
+				label = candidate.Name
+			}
+			g, names = candidate, append(names, label)
 		}
 	}
 	if len(names) > 1 {
@@ -88,17 +110,17 @@ func newSubscriptions() *cobra.Command {
 			return err
 		}
 		health := s.health(t.ID)
-		table := [][]string{{"ENDPOINT", "STATE", "DELIVERED", "FILTERED", "DISCARDED", "DEAD-LETTERED", "WAITING", "RAW", "FILTER", "LAST ERROR", "GROUP"}}
+		table := [][]string{{"ENDPOINT", "STATE", "BACKLOG", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "SKIPPED", "RAW", "FILTER", "LAST ERROR"}}
 		for _, g := range groups {
 			table = append(table, subscriptionRow(g, health(g.ID)))
 		}
 		slices.SortStableFunc(table[1:], func(a, b []string) int { return cmp.Compare(a[0], b[0]) })
 		return s.show(all, table)
 	}), "dms topic subscriptions events")
-	cmd.Long = `List a topic's subscriptions, and count each one's messages by outcome. FILTERED
-messages did not match its filter. DISCARDED messages matched, but were lost, for
-example because the subscribed queue was deleted. A dead letter that is redriven to
-the subscription counts again, under its new outcome.`
+	cmd.Long = `List a topic's subscriptions, and count each one's messages by outcome. DISCARDED
+messages were lost, because the subscribed queue was missing. A subscription has
+SKIPPED the messages that were published before its endpoint confirmed it. A dead
+letter that is redriven to the subscription counts again, under its new outcome.`
 	return cmd
 }
 
@@ -115,8 +137,8 @@ func subscriptionRow(g client.Group, h groupHealth) []string {
 		state = "paused"
 	}
 	return []string{
-		endpointOf(g), state, outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.Discarded), outcomeCell(a, a.DeadLettered),
-		number(g.Available), yesNo(!isSNS(g) || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), cmp.Or(lastFailure(t), "-"), g.Name,
+		endpointOf(g), state, number(g.Available), outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered),
+		outcomeCell(a, a.Discarded), outcomeCell(a, a.Skipped), yesNo(!isSNS(g) || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), cmp.Or(lastFailure(t), "-"),
 	}
 }
 

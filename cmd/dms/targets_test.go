@@ -10,8 +10,10 @@ func TestGroupLabelsSelectTheirGroups(t *testing.T) {
 	subscription := func(name, host string) client.Group {
 		return client.Group{ID: name, Name: name, Target: &client.GroupTarget{Host: host, Subscription: map[string]string{"Protocol": "https"}}}
 	}
-	groups := []client.Group{subscription("sns-1", "https://a.test"), subscription("sns-2", "https://a.test"), subscription("sns-3", "https://b.test")}
-	for i, want := range []string{"sns-1", "sns-2", "https://b.test"} {
+	groups := []client.Group{subscription("sns-1", "https://a.test"), subscription("sns-2", "https://a.test"), subscription("sns-3", "https://b.test"),
+		subscription("sns-4", "https://c.test"), subscription("sns-5", "https://c.test")}
+	groups[3].Target.URL, groups[4].Target.URL = "https://c.test/x?token=secret", "https://c.test/y"
+	for i, want := range []string{"https://a.test#1", "https://a.test#2", "https://b.test", "https://c.test/x", "https://c.test/y"} {
 		label := groupLabel(groups[i], groups)
 		if found, _, err := findGroup(groups, label); label != want || err != nil || found.ID != groups[i].ID {
 			t.Errorf("the label %q selects %q, %v; want the label %q", label, found.ID, err, want)
@@ -34,7 +36,7 @@ func testTargets(t *testing.T, q string) {
 	eventually(t, `body == "eu"  `+q+"  false   1 ", "group targets routed")
 	eventually(t, "has_dead_letters", "group list routed")
 	eventuallyMatches(t, ` 3 +-\n`, "group", "list", "routed") // the coordinator's settlements count as consumed
-	succeeds(t, "eu    3         0        1             1              1         0          0        0        0  ", "group outcomes routed")
+	succeeds(t, "eu    3         0        1          1             1              0          0        0        0  ", "group outcomes routed")
 	succeeds(t, "", "group pause routed eu")
 	succeeds(t, q+"  true ", "group targets routed")
 	succeeds(t, "dms group resume", "group update routed eu --paused=false")

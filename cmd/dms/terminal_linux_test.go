@@ -67,3 +67,21 @@ func TestLoginDoesNotEchoTheSecret(t *testing.T) {
 		t.Errorf("screen %q, requests %q", screen, requests.String())
 	}
 }
+
+// testMessageTable looks up the message that testTopicCommands has published.
+func testMessageTable(t *testing.T, id string) {
+	for _, message := range []string{id, "1"} {
+		screen := strings.Join(strings.Fields(onTerminal(t, "message show topic:news "+message, "", "")), " ")
+		for _, want := range []string{"Attributes: region=eu", "Body: hello", "news-eu delivered in queue news-eu as ", "news-gone discarded", "news-us filtered out the "} {
+			if !strings.Contains(screen, want) || strings.Contains(screen, "sns-") {
+				t.Errorf("want %q and no generated name in %q", want, screen)
+			}
+		}
+	}
+	if screen := onTerminal(t, "message show topic:news 019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "", ""); strings.Count(screen, "\n") != 1 {
+		t.Errorf("want one line for an unknown ID, got %q", screen)
+	}
+	if piped := succeeds(t, "status: ", "message show topic:news", id); strings.Contains(piped, "reason:") {
+		t.Errorf("the output to a pipe has a new key:\n%s", piped)
+	}
+}

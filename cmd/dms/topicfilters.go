@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
+	"dms/mapping/dms"
 
 	"github.com/spf13/cobra"
 )
@@ -104,19 +105,21 @@ func (s *session) testSubscriptions(topic client.Queue, m *client.Message) error
 	all, table := []tested{}, [][]string{{"ENDPOINT", "RESULT", "REASON"}}
 	for _, g := range groups {
 		result := client.FilterResult{Result: "match", Delivered: true, Reason: "no filter"}
-		if filterOf(g) != "" {
+		if filterOf(g) != "" || isUnconfirmed(g) {
 			if result, err = s.TestFilter(s.cmd.Context(), topic.ID, client.FilterTest{Group: g.ID, Message: m}); err != nil {
 				return err
 			}
 		}
-		outcome, reason := "filtered out", result.Reason
+		outcome, reason := dms.OutcomeFiltered, result.Reason
 		if result.Delivered {
-			outcome = "delivered"
+			outcome = dms.OutcomeDelivered
+		} else if isUnconfirmed(g) {
+			outcome = dms.OutcomeSkipped
 		}
 		if result.Result == "error" {
 			reason = strings.TrimSuffix("the filter failed: "+reason, ": ")
 		}
-		all, table = append(all, tested{endpointOf(g), result}), append(table, []string{endpointOf(g), outcome, cmp.Or(reason, "-")})
+		all, table = append(all, tested{endpointOf(g), result}), append(table, []string{endpointOf(g), outcomeWord(outcome), cmp.Or(reason, "-")})
 	}
 	return s.show(all, table)
 }

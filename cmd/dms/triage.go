@@ -109,7 +109,7 @@ func (s *session) withdraw(args []string, verb, action string, body any) error {
 	if err != nil {
 		return err
 	}
-	if err := s.confirm("%s message %d for group %q of queue %q", verb, sequence, g.Name, args[0]); err != nil {
+	if err := s.confirm("%s message %d for group %q of queue %q", verb, sequence, args[1], args[0]); err != nil {
 		return err
 	}
 	return s.showResponse(http.MethodPost, "/queues/"+q+"/groups/"+g.ID+"/messages/"+number(sequence)+action, body)

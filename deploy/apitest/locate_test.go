@@ -22,10 +22,12 @@ import (
 func TestFindingMessagesByID(t *testing.T) {
 	c := deploytest.Start(t)
 	for name, test := range map[string]func(twoAPIs){
-		"REST":        twoAPIs.testLocateREST,
-		"SQS":         twoAPIs.testLocateSQS,
-		"SNS":         twoAPIs.testLocateSNS,
-		"permissions": twoAPIs.testLocatePermissions,
+		"REST":          twoAPIs.testLocateREST,
+		"SQS":           twoAPIs.testLocateSQS,
+		"SNS":           twoAPIs.testLocateSNS,
+		"permissions":   twoAPIs.testLocatePermissions,
+		"read and test": twoAPIs.testFoundMessagesCanBeReadAndTested,
+		"reasons":       twoAPIs.testFilterReasons,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -211,4 +213,73 @@ func (a twoAPIs) testLocatePermissions() {
 		}
 		a.equal(grant, got, want)
 	}
+}
+
+func (a twoAPIs) testFoundMessagesCanBeReadAndTested() {
+	var created struct{ ID string }
+	a.rest.Must(201, "POST", "/queues", `{"name":"forms","keep":"until_consumed","redrive_policy":"enable","max_consume_count":1}`, &created)
+	queue := "/queues/" + created.ID
+	groupID := a.addGroup(queue, `"name":"g"`)
+	group := queue + "/groups/" + groupID
+	check := func(id, location string) {
+		l := a.awaitLocation(queue, id, location)
+		selectors := []string{fmt.Sprintf(`"message_id":%q`, id)}
+		if l.Sequence > 0 {
+			var h client.History
+			a.rest.Must(200, "GET", fmt.Sprint(queue, "/messages/", l.Sequence), "", &h)
+			a.equal(location+", by its sequence", h.Message.ID+" "+h.Groups[0].Outcome, id+" "+l.Groups[0].Outcome)
+			selectors = append(selectors, fmt.Sprintf(`"sequence":%d`, l.Sequence))
+		}
+		for _, selector := range selectors {
+			var result client.FilterResult
+			a.rest.Must(200, "POST", queue+"/filter-test", fmt.Sprintf(`{"filter":"body == 'x' && id == '%s' && sequence == %d",%s}`, id, l.Sequence, selector), &result)
+			a.equal(location+", tested with "+selector, result.Result+result.Reason, "match")
+		}
+	}
+	check(a.sendForID(queue+"/messages", `{"body":"x","delay_time":600000}`), "delayed: pending")
+	id := a.sendForID(queue+"/messages", `{"body":"x"}`)
+	check(id, "stored: pending")
+	a.rest.Must(204, "POST", group+"/messages/1/skip", "", nil)
+	check(id, "consumed: skipped")
+
+	id = a.sendForID(queue+"/messages", `{"body":"x"}`)
+	a.rest.Must(204, "POST", group+"/messages/2/dead-letter", "{}", nil)
+	a.sendForID(queue+"/messages", `{"body":"purged"}`)
+	a.rest.Must(200, "POST", queue+"/purge", `{"source":"queue"}`, nil)
+	check(id, "gone: dead_lettered+letter")
+	a.rest.Must(202, "POST", queue+"/redrive", fmt.Sprintf(`{"group_id":%q,"target":"group"}`, groupID), nil)
+	check(id, "gone: dead_lettered/pending")
+
+	a.rest.Must(404, "GET", queue+"/messages/3", "", nil)
+	for selector, status := range map[string]int{`"sequence":3`: 404, `"message_id":"019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f"`: 404, `"message_id":"*"`: 400} {
+		a.rest.Must(status, "POST", queue+"/filter-test", `{"filter":"true",`+selector+`}`, nil)
+	}
+}
+
+// reason returns the first group's reason for its outcome.
+func (a twoAPIs) reason(message string) string {
+	a.Helper()
+	var found struct{ Groups []struct{ Reason string } }
+	a.rest.Must(200, "GET", message+"?explain=true", "", &found)
+	return found.Groups[0].Reason
+}
+
+func (a twoAPIs) testFilterReasons() {
+	a.create("reasons-eu")
+	topic := a.topic("reasons")
+	queue, arn := a.pathOf("topic:reasons"), a.subscribeRaw(topic, "reasons-eu", "FilterPolicy", `{"region":["eu"]}`, "FilterPolicyScope", "MessageBody")
+	id := a.sns("Publish", "TopicArn", topic, "Message", `{"region":"uk"}`).MessageID
+	a.awaitLocation(queue, id, "consumed: filtered")
+	byID, consumer := queue+"/messages/by-id/"+id, a
+	consumer.rest = a.granted("topic:reasons consume").withToken()
+	var tested client.FilterResult
+	consumer.rest.Must(200, "POST", queue+"/filter-test", fmt.Sprintf(`{"group_id":%q,"message_id":%q}`, groupOfARN(arn), id), &tested)
+	a.equal("the test's reason names the key", strings.Contains(tested.Reason, "region"), true)
+	a.equal("reason for a consumer", consumer.reason(byID), tested.Reason)
+	a.equal("reason by sequence", a.reason(queue+"/messages/1"), tested.Reason)
+	a.equal("reason without explain", strings.Contains(a.body(byID), `"reason"`), false)
+	consumer.rest.Must(403, "GET", queue+"/messages/1?explain=true", "", nil)
+
+	a.sns("SetSubscriptionAttributes", "SubscriptionArn", arn, "AttributeName", "FilterPolicy", "AttributeValue", `{"region":["uk"]}`)
+	a.equal("reason after a change", a.reason(byID), "the filter has changed; the current one matches the message")
 }

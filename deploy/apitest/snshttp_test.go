@@ -175,8 +175,9 @@ func (s subscriberTest) testConfirmation() {
 	topic := s.pathOf("topic:events")
 	s.awaitText(topic+"/groups", `"protocol":"http","pending_until":"`)
 
-	s.publish("skipped while pending")
-	s.awaitText(topic+"/groups", `"filtered":1`)
+	missed := s.sns("Publish", "TopicArn", s.arn, "Message", "skipped while pending").MessageID
+	s.awaitLocation(topic, missed, "consumed: skipped")
+	s.equal("reason", s.reason(topic+"/messages/by-id/"+missed), "the subscription is pending confirmation")
 	s.publish("just before the confirmation")
 	for node := range 2 {
 		link := strings.Replace(first.SubscribeURL, s.cluster.URL(s.T, 0), s.cluster.URL(s.T, 1+node), 1)
@@ -188,7 +189,8 @@ func (s subscriberTest) testConfirmation() {
 	s.publish(`{"default":"d","sqs":"q","http":"after"}`, "MessageStructure", "json")
 	got := s.next()
 	s.equal("notification", got.Message+" "+got.header.Get("X-Amz-Sns-Subscription-Arn"), "after "+arn)
-	s.awaitText(topic+"/groups", `"delivered":1,"filtered":2`)
+	s.awaitText(topic+"/groups?include_outcomes=true", `"acknowledged":1,"dead_lettered":0,"filtered":0,"discarded":0,"skipped":2`)
+	s.awaitLocation(topic, missed, "consumed: skipped")
 	s.equal("audited confirmations", strings.Count(s.body("/audit"), `"subscription-endpoint"`), 1)
 
 	for url, want := range map[string]int{got.SigningCertURL: 200, "/SimpleNotificationService-" + strings.Repeat("0", 32) + ".pem": 404} {

@@ -13,7 +13,8 @@ type FilterTest struct {
 	PolicyScope string   `json:"filter_policy_scope,omitempty"` // MessageAttributes (default) or MessageBody
 	Group       string   `json:"group_id,omitempty"`
 	Message     *Message `json:"message,omitempty"`
-	Sequence    uint64   `json:"sequence,omitempty"` // of a stored message
+	Sequence    uint64   `json:"sequence,omitempty"`   // of a stored message
+	MessageID   string   `json:"message_id,omitempty"` // of a stored or delayed message
 }
 
 // FilterResult is the result of a FilterTest.
@@ -21,6 +22,8 @@ type FilterResult struct {
 	Result    string `json:"result"`    // match, no_match or error
 	Delivered bool   `json:"delivered"` // a group with the filter gets the message
 	Reason    string `json:"reason,omitempty"`
+
+	Unconfirmed bool `json:"unconfirmed,omitempty"` // the group is a subscription that gets no message until it is confirmed
 }
 
 // TestFilter evaluates a filter on one message, and changes nothing.

@@ -102,7 +102,8 @@ type FilterFailure struct {
 type FilterTest struct {
 	Group    GroupID // whose filter or subscription is tested; "" for Routing
 	Routing  Routing
-	Sequence uint64 // of a stored message; 0 for Message
+	Sequence uint64    // of a stored message; 0 for ID or Message
+	ID       MessageID // of a stored message; "" for Sequence or Message
 	Message  Message
 }
 

@@ -8,7 +8,7 @@ const (
 	OutcomeDeadLettered Outcome = "dead_lettered" // to the group's dead letters or a dead-letter queue
 	OutcomeFiltered     Outcome = "filtered"      // by the group's filter, filter policy or tags
 	OutcomeDiscarded    Outcome = "discarded"     // by a subscription without a usable queue
-	OutcomeSkipped      Outcome = "skipped"       // or purged
+	OutcomeSkipped      Outcome = "skipped"       // or purged, or missed by an unconfirmed subscription
 	OutcomeExpired      Outcome = "expired"       // read or not
 	OutcomeUnknown      Outcome = "unknown"       // not recorded, for example by an earlier version
 )

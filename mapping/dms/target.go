@@ -53,6 +53,21 @@ type GroupTarget struct {
 // IsSubscription reports whether the target is an SNS subscription.
 func (t *GroupTarget) IsSubscription() bool { return t != nil && len(t.SNS) > 0 }
 
+// Unconfirmed reports whether the target is an SNS subscription that its endpoint has not confirmed.
+func (t *GroupTarget) Unconfirmed() bool { return t != nil && t.SNS["PendingUntil"] != "" }
+
+// Label names a group for people. The name of an SNS subscription is generated, so its queue or the origin of its URL stands for it.
+func (g Group) Label() string {
+	switch t := g.Routing.Target; {
+	case !t.IsSubscription():
+		return g.Name
+	case t.IsHTTP():
+		return t.HTTP.Origin()
+	default:
+		return t.Queue.Name
+	}
+}
+
 // Routing selects a group's messages, and says where and how they are delivered.
 type Routing struct {
 	Filter   string       // a CEL expression; "" selects all messages

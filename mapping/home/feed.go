@@ -257,7 +257,7 @@ func (f *feed) position() error {
 
 // receive passes deliveries to the line. It runs on the subscription's goroutine, without h.mu.
 func (f *feed) receive(p *pull.Puller, got pull.Result) {
-	evaluated, rejected, err := f.v.filterRead(got.Messages)
+	evaluated, verdicts, err := f.v.filterRead(got.Messages)
 	left := uint64(len(got.Messages) - evaluated) // the consumer is reset to deliver these again
 	got.Messages, got.Pending = got.Messages[:evaluated], got.Pending+left
 	if err != nil { // a direct read reports it
@@ -273,7 +273,7 @@ func (f *feed) receive(p *pull.Puller, got pull.Result) {
 		f.pulledAt, f.tooLarge = time.Time{}, got.TooLarge
 	}
 	if len(got.Messages) > 0 {
-		f.accept(got, rejected)
+		f.accept(got, verdicts)
 	}
 	if f.late = got.Failed; got.Failed {
 		f.exists, f.pullFailed = false, true
@@ -285,7 +285,7 @@ func (f *feed) receive(p *pull.Puller, got pull.Result) {
 }
 
 // accept reads the messages into the line, up to the first gap.
-func (f *feed) accept(got pull.Result, rejected map[uint64]bool) {
+func (f *feed) accept(got pull.Result, verdicts filtered) {
 	v, now := f.v, time.Now()
 	last := got.Messages[len(got.Messages)-1].Seq
 	f.next, f.acks.delivery = last+1, got.Delivery
@@ -304,7 +304,7 @@ func (f *feed) accept(got pull.Result, rejected map[uint64]bool) {
 	if len(fresh) == 0 {
 		return
 	}
-	v.g.admit(v, fresh, rejected, now)
+	v.g.admit(v, fresh, verdicts, now)
 	v.g.h.s.n.readByConsumer.Add(int64(len(fresh)))
 	v.g.h.noteChange(v)
 	// Only a direct read satisfies an announcement without a sequence.

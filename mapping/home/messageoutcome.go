@@ -15,6 +15,10 @@ type MessageOutcome struct {
 	Done     bool   `json:"done,omitempty"`
 	First    Result `json:"first,omitzero"`
 	Redriven Result `json:"redriven,omitzero"` // of its latest redrive to the group
+	// Tally is the evidence for a settled message without a First. A coordinator of an earlier version sends none.
+	Tally *line.Tally `json:"tally,omitempty"`
+	// Letters is the number of dead letters that the group has counted, or 0 while it is storing another.
+	Letters uint64 `json:"letters,omitempty"`
 }
 
 // maxRedrivenSources bounds outcomeContext.sources. The outcomes of further messages in flight are not recorded.
@@ -79,5 +83,14 @@ func (v *bufferedLine) messageOutcome(seq uint64) MessageOutcome {
 		return MessageOutcome{}
 	}
 	recent, group := &v.g.h.recent, v.g.ref.Group
-	return MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, dms.Live, seq), Redriven: recent.lookup(group, dms.Redriven, seq)}
+	o := MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, dms.Live, seq), Redriven: recent.lookup(group, dms.Redriven, seq)}
+	if live, _, redriven, ok := v.g.tallies(Retained{}); ok && o.Done && o.First.Outcome == "" {
+		o.Tally, o.Letters = &live, live.Total[line.DeadLettered]+redriven.Total[line.DeadLettered]
+		for _, l := range v.g.lines {
+			if len(l.FirstDying(1)) > 0 {
+				o.Letters = 0
+			}
+		}
+	}
+	return o
 }

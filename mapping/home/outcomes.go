@@ -2,18 +2,13 @@ package home
 
 import (
 	"dms/mapping/dms"
+	"dms/mapping/internal/proof"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 )
 
 // Counting the outcomes of a group's messages. The counts, called a tally, are part of the group's state; see
 // line/outcomes.go.
-
-// outcomeNames translates the outcomes of package line.
-var outcomeNames = [len(line.Counts{})]dms.Outcome{
-	line.Unknown: dms.OutcomeUnknown, line.Acknowledged: dms.OutcomeAcknowledged, line.DeadLettered: dms.OutcomeDeadLettered,
-	line.Filtered: dms.OutcomeFiltered, line.Discarded: dms.OutcomeDiscarded, line.Skipped: dms.OutcomeSkipped, line.Expired: dms.OutcomeExpired,
-}
 
 // origin is where a group's counts begin. The fields are those of layout.Group.
 type origin struct {
@@ -40,7 +35,16 @@ func (v *bufferedLine) openTally(at origin) {
 	default:
 		v.OpenTally(at.Since, at.Since > 0, false)
 	}
-	v.Observe(func(r line.Run, o line.Outcome) { v.noteOutcome(r, outcomeNames[o]) })
+	v.Observe(func(r line.Run, o line.Outcome) { v.noteOutcome(r, proof.Name(o)) })
+	v.noteFilter()
+}
+
+// noteFilter records in the tally which filter decides on the messages that the line reads from now on. The caller holds h.mu.
+func (v *bufferedLine) noteFilter() {
+	if r := v.g.route.Load(); r != nil && v.kind == dms.Live {
+		// The first revision can add a filter to a group that consumers poll, but a group has its target from the start.
+		v.NoteFilter(r.filterSum, r.revision == 1 && (r.Filter == "" || r.Target != nil))
+	}
 }
 
 // openOrigins starts counting for groups, including those that have never polled. The caller holds h.mu.

@@ -113,11 +113,11 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
 	var got []streams.Message
 	var evaluated int
-	var rejected map[uint64]bool
+	var verdicts filtered
 	revision := g.revision()
 	err := h.withoutLock(func(ctx context.Context) (err error) {
 		if got, err = h.readSequential(ctx, v, from, limit); err == nil {
-			evaluated, rejected, err = v.filterRead(got)
+			evaluated, verdicts, err = v.filterRead(got)
 		}
 		return err
 	})
@@ -135,7 +135,7 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	if v.kind == dms.Live && g.feed != nil {
 		g.feed.noteDirect(got)
 	}
-	g.admit(v, got, rejected, begun)
+	g.admit(v, got, verdicts, begun)
 	if len(got) == 0 && v.ReadFrom() == from {
 		return g.skipUnreadExpired(v)
 	}
@@ -157,14 +157,16 @@ func (v *bufferedLine) countDirect(messages int) {
 }
 
 // admit adds the next messages of the stream to the line and its cache.
-func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, rejected map[uint64]bool, begun time.Time) {
+func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, verdicts filtered, begun time.Time) {
 	if v.kind == dms.Live && g.h.Q.Mode == dms.FIFO {
 		g.h.lastKey.noteAll(got)
 	}
 	g.applySettings(v)
+	v.skipUnconfirmed(got, verdicts)
 	for _, f := range got {
-		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f) && !rejected[f.Seq], v.dueOf(f, begun))
+		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, begun))
 	}
+	v.noteReplacedFilter(verdicts)
 	v.cache(got)
 	if v.refillFrom != 0 { // the room is needed for earlier messages
 		for _, f := range got {

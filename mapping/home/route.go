@@ -6,18 +6,21 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/filter"
 	"dms/mapping/internal/forward"
+	"dms/mapping/internal/proof"
+	"dms/mapping/line"
 	"dms/tenancy/streams"
 )
 
 // route is one revision of a group's filter and target. It is compiled and evaluated without Home.mu.
 type route struct {
 	*forward.Route
-	revision uint32
-	topic    map[string]string // the Queue.SQS of the queue at this revision; only targets use it
-	g        *servedGroup
-	ctx      context.Context // ends with the revision, the group or the coordinator
-	cancel   context.CancelFunc
-	failures filterFailures
+	revision  uint32
+	filterSum uint64
+	topic     map[string]string // the Queue.SQS of the queue at this revision; only targets use it
+	g         *servedGroup
+	ctx       context.Context // ends with the revision, the group or the coordinator
+	cancel    context.CancelFunc
+	failures  filterFailures
 }
 
 // revision is 0 for a group that has never had a filter or a target.
@@ -33,10 +36,11 @@ func (g *servedGroup) setRoute(revision uint32, routing dms.Routing, topic map[s
 	if revision <= g.revision() {
 		return false
 	}
-	r := &route{revision: revision, topic: topic, g: g}
+	r := &route{revision: revision, filterSum: proof.FilterSum(routing), topic: topic, g: g}
 	r.ctx, r.cancel = context.WithCancel(g.h.base)
 	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.noteFailure})
 	g.route.Swap(r).stop()
+	g.line(dms.Live).noteFilter()
 	g.applyPolicy(routing.Delivery)
 	return true
 }
@@ -52,22 +56,53 @@ func (r *route) stop() {
 	}
 }
 
-// filterRead applies the filter of a group to the first n messages, and returns the sequences that do not match. The other messages
-// must be read again. A group with a target queue filters after the lease instead, so that a change covers its whole backlog.
+// filtered is the result of filterRead.
+type filtered struct {
+	route    *route // nil if the group had none
+	rejected map[uint64]bool
+}
+
+// filterRead applies the filter of a group to the first n messages. The other messages must be read again. A group with a target
+// queue filters after the lease instead, so that a change covers its whole backlog.
 // The caller does not hold h.mu.
-func (v *bufferedLine) filterRead(got []streams.Message) (n int, rejected map[uint64]bool, err error) {
+func (v *bufferedLine) filterRead(got []streams.Message) (n int, f filtered, err error) {
 	r := v.g.route.Load()
+	f.route = r
 	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != dms.Live {
-		return len(got), nil, nil
+		return len(got), f, nil
 	}
 	s, err := r.Selector()
 	if err == nil {
-		n, rejected, err = v.g.h.s.slots.FilterPrefix(r.ctx, s, got)
+		n, f.rejected, err = v.g.h.s.slots.FilterPrefix(r.ctx, s, got)
 	}
 	if err != nil && v.g.route.Load() != r { // the change has cancelled the evaluation
 		return v.filterRead(got)
 	}
-	return n, rejected, err
+	return n, f, err
+}
+
+// skipUnconfirmed counts the messages that an unconfirmed subscription has rejected as skipped, because no filter has seen them.
+// The caller holds h.mu.
+func (v *bufferedLine) skipUnconfirmed(got []streams.Message, f filtered) {
+	if f.route == nil || !f.route.Target.Unconfirmed() {
+		return
+	}
+	var missed line.Runs
+	for _, m := range got {
+		if f.rejected[m.Seq] {
+			missed.Add(m.Seq, m.Seq)
+		}
+	}
+	v.FinishAs(missed, line.Skipped)
+}
+
+// noteReplacedFilter keeps the tally from crediting the current filter with messages that its predecessor has decided on. The
+// caller holds h.mu, and has just added them to the line.
+func (v *bufferedLine) noteReplacedFilter(f filtered) {
+	if r := v.g.route.Load(); v.kind == dms.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
+		v.NoteFilter(0, false)
+		v.noteFilter()
+	}
 }
 
 // CheckRouting validates a new filter or subscription.

@@ -56,6 +56,15 @@ type Tally struct {
 	Spared uint64 `json:"spared,omitempty"`
 
 	FilterErrors uint64 `json:"filter_errors,omitempty"`
+
+	// Earlier versions drop the fields below when they store a tally, so a zero value proves nothing.
+
+	// Highest has the highest sequence number that was dead-lettered, discarded, skipped or counted as Unknown. It is 0 if
+	// that is not known.
+	Highest Counts `json:"highest,omitzero"`
+	// FilterSum identifies the filter that has decided on every finished message after sequence number FilterAfter.
+	FilterSum   uint64 `json:"filter,omitempty"`
+	FilterAfter uint64 `json:"filter_after,omitempty"`
 }
 
 // SinceSeek returns the number of messages per outcome since the consumer group's read position was last reset or, if it
@@ -100,6 +109,9 @@ func (l *Line) OpenTally(first uint64, sure, spare bool) {
 		t.Total[Unknown], t.Counted = settled-t.Counted, settled
 	}
 	t.Total[Unknown] += l.settled.Count(t.Counted + 1)
+	if t.Total[Unknown] > 0 {
+		t.Highest[Unknown] = max(l.LastKnown(), t.Counted)
+	}
 	t.Unsure = !sure && l.LastKnown() <= max(first, 1)-1
 	l.ledger.Tally, l.ledger.open, l.ledger.unsaved = t, true, true
 }
@@ -135,6 +147,18 @@ func (l *Line) CountFilterErrors(n int) {
 	if n > 0 {
 		l.ledger.FilterErrors += uint64(n)
 		l.ledger.unsaved = true
+	}
+}
+
+// NoteFilter records that the filter with the given checksum applies from now on. If first is true, the group has had no
+// other filter. The change is persisted with the next state change, which is the first that can depend on it.
+func (l *Line) NoteFilter(sum uint64, first bool) {
+	g := &l.ledger
+	if !g.open || g.FilterSum == sum {
+		return
+	}
+	if g.FilterSum, g.unsaved = sum, true; !first {
+		g.FilterAfter = l.LastKnown()
 	}
 }
 
@@ -209,7 +233,7 @@ func (l *Line) HasUncountedDelivery(last uint64) bool {
 func (l *Line) SkipTo(gen uint32, from uint64) {
 	before, later := l.ledger.Tally, l.Settled(len(l.settled)).Within(max(from, 1), l.LastKnown())
 	l.Begin(gen, from)
-	l.ledger.AtSeek, l.ledger.Spared = before.AtSeek, before.Spared
+	l.ledger.AtSeek, l.ledger.Spared, l.ledger.FilterAfter = before.AtSeek, before.Spared, before.FilterAfter
 	l.FinishAs(later, Absent)
 }
 
@@ -288,6 +312,10 @@ func (g *ledger) add(r Run, o Outcome) {
 			o = Unknown
 		}
 	}
+	rare := o != Acknowledged && o != Filtered && o != Expired // the others would enlarge most journal writes
+	if rare && !g.Shared && (g.Total[o] == 0 || g.Highest[o] > 0) {
+		g.Highest[o] = max(g.Highest[o], r[1])
+	}
 	g.Total[o] += r[1] - r[0] + 1
 	g.Unsure, g.unsaved = false, true
 	if g.observer != nil {
@@ -299,6 +327,7 @@ func (g *ledger) add(r Run, o Outcome) {
 // been reset to sequence number floor+1.
 func (g ledger) afterSeek(floor uint64) ledger {
 	g.AtSeek, g.Counted, g.Spared, g.Unsure, g.unsaved = g.Total, floor, 0, false, true
+	g.FilterAfter = 0 // the messages after floor are read again
 	return g
 }
 

@@ -1,6 +1,7 @@
 package definitions
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -29,6 +30,8 @@ type Result struct {
 	Remaining int `json:"remaining"`
 	// Queues are those that may have been written to, also after an error.
 	Queues []dms.QueueID `json:"-"`
+	// Writes is false if the project already matches the file.
+	Writes bool `json:"-"`
 }
 
 // StepError is a failure after validation. Other steps may have been applied.
@@ -51,7 +54,7 @@ func (p Project) prepare(ctx context.Context, file []byte, m *meter) (*plan, err
 	if err != nil {
 		return nil, err
 	}
-	return newPlan(ctx, p, f, m)
+	return newPlan(ctx, p, f, m, problems{oneLine: !bytes.Contains(bytes.TrimSpace(file), []byte("\n"))})
 }
 
 // Apply creates and updates the objects of a YAML or JSON file. It deletes nothing.
@@ -70,6 +73,7 @@ func (p Project) Apply(ctx context.Context, file []byte, o Options) (Result, err
 		return r, nil
 	}
 	_, before := planned.pending()
+	r.Writes = before > 0
 	r.Queues, err = planned.run(ctx, o.Budget)
 	if errors.Is(err, &dms.Error{Code: dms.QueueExists}) || errors.Is(err, &dms.Error{Code: dms.GroupExists}) {
 		// Another client has just created the object. Continue only if a new plan is shorter, so that callers cannot loop.

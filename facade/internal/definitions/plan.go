@@ -112,7 +112,7 @@ func (it *item) do(when phase, step func(context.Context) error) {
 }
 
 // newPlan validates a file against the project, including its limits.
-func newPlan(ctx context.Context, project Project, f File, m *meter) (_ *plan, err error) {
+func newPlan(ctx context.Context, project Project, f File, m *meter, none problems) (_ *plan, err error) {
 	named := make(map[string]bool)
 	for _, q := range f.Queues {
 		named[q.Name] = true
@@ -123,7 +123,7 @@ func newPlan(ctx context.Context, project Project, f File, m *meter) (_ *plan, e
 	for _, a := range f.Alarms {
 		named[a.Queue] = true
 	}
-	p := &plan{Project: project, warnings: append([]string{}, f.warnings...), filters: make(map[string]error)}
+	p := &plan{Project: project, problems: none, warnings: append([]string{}, f.warnings...), filters: make(map[string]error)}
 	if p.state, err = project.read(ctx, func(name string) bool { return named[name] }); err != nil {
 		return nil, err
 	}

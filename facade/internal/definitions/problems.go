@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 )
@@ -16,6 +17,8 @@ const maxProblems = 20
 type problems struct {
 	listed []string
 	more   int
+	// oneLine is set for a file of one line. A form or a command has usually built it, so the error mentions no file.
+	oneLine bool
 }
 
 // add records a problem. Line 0 means the whole file.
@@ -25,7 +28,7 @@ func (p *problems) add(line int, format string, args ...any) {
 		return
 	}
 	text := fmt.Sprintf("%.600s", fmt.Sprintf(format, args...))
-	if line > 0 {
+	if line > 0 && !p.oneLine {
 		text = fmt.Sprintf("line %d: %s", line, text)
 	}
 	p.listed = append(p.listed, text)
@@ -40,7 +43,10 @@ func (p *problems) err() error {
 	if p.more > 0 {
 		text += fmt.Sprintf("\nand %d more", p.more)
 	}
-	return dms.Errorf(dms.BadManageBody, "invalid definitions:\n%s", text)
+	if !p.oneLine {
+		text = "invalid definitions:\n" + text
+	}
+	return dms.Errorf(dms.BadManageBody, "%s", text)
 }
 
 // invalid returns the error of a file with one problem.
@@ -53,7 +59,7 @@ func invalid(text string) error {
 // reason returns the text of a validation error without its code.
 func reason(err error) string {
 	if e, ok := errors.AsType[*sqs.Error](err); ok {
-		return e.Message
+		return sns.WithoutPrefix(e.Message)
 	}
 	if e, ok := errors.AsType[*dms.Error](err); ok && e.Message != "" {
 		return e.Message

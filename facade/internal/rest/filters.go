@@ -3,6 +3,7 @@ package rest
 import (
 	"errors"
 	"net/http"
+	"strings"
 
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
@@ -16,6 +17,8 @@ type filterTestResult struct {
 	Result    string `json:"result"`
 	Delivered bool   `json:"delivered"`
 	Reason    string `json:"reason,omitempty"`
+
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
 func (a *messageAPI) testFilter(c *gate.Call) error {
@@ -23,7 +26,7 @@ func (a *messageAPI) testFilter(c *gate.Call) error {
 	if err != nil {
 		return decode.ManageError(err)
 	}
-	if test.Sequence != 0 {
+	if test.Message.Payload == nil {
 		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "a filter test on a stored message"); err != nil {
 			return err
 		}
@@ -33,7 +36,7 @@ func (a *messageAPI) testFilter(c *gate.Call) error {
 	if err != nil {
 		return err
 	}
-	out := filterTestResult{Result: "no_match", Delivered: v.Delivers(), Reason: v.Reason}
+	out := filterTestResult{Result: "no_match", Delivered: v.Delivers(), Reason: v.Reason, Unconfirmed: v.Reason == sns.ReasonUnconfirmed}
 	if v.Matches {
 		out.Result = "match"
 	} else if v.Failed {
@@ -52,14 +55,15 @@ func parseFilterTest(body []byte) (test dms.FilterTest, err error) {
 		{"filter", decode.Into(&test.Routing.Filter, decode.Text[string])}, {"group_id", decode.Into(&test.Group, optionalGroup)},
 		{"filter_policy", decode.Into(&policy, objectOrText)}, {"filter_policy_scope", decode.Into(&scope, decode.Text[string])},
 		{"message", message}, {"sequence", decode.Into(&test.Sequence, parseSequenceNumber)},
+		{"message_id", decode.Into(&test.ID, parseMessageID)},
 	})
 	switch {
 	case err != nil:
 		return test, err
 	case !exactlyOne(test.Routing.Filter != "", policy != "", test.Group != ""):
 		return test, dms.Errorf(dms.BadManageBody, "set exactly one of filter, filter_policy and group_id")
-	case !exactlyOne(test.Message.Payload != nil, test.Sequence != 0):
-		return test, dms.Errorf(dms.BadManageBody, "set exactly one of message and sequence")
+	case !exactlyOne(test.Message.Payload != nil, test.Sequence != 0, test.ID != ""):
+		return test, dms.Errorf(dms.BadManageBody, "set exactly one of message, sequence and message_id")
 	case policy == "" && scope != "":
 		return test, dms.Errorf(dms.BadManageBody, "filter_policy_scope requires filter_policy")
 	case policy == "":
@@ -67,10 +71,18 @@ func parseFilterTest(body []byte) (test dms.FilterTest, err error) {
 	}
 	attributes, err := sns.Subscription{}.With(map[string]string{sns.FilterPolicy: policy, sns.FilterPolicyScope: scope})
 	if invalid, ok := errors.AsType[*sqs.Error](err); ok {
-		return test, dms.Errorf(dms.BadManageBody, "%s", invalid.Message)
+		return test, dms.Errorf(dms.BadManageBody, "%s", sns.WithoutPrefix(invalid.Message))
 	}
 	test.Routing.Target = &dms.GroupTarget{SNS: attributes}
 	return test, err
+}
+
+func parseMessageID(r *strictjson.Reader, name string) (dms.MessageID, error) {
+	text, err := r.Text(name)
+	if err != nil {
+		return "", err
+	}
+	return dms.ParseMessageID(strings.ToLower(text))
 }
 
 // objectOrText reads a JSON object, or a string that contains one, as its text.

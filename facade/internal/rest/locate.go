@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"strings"
 
+	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
+	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
 )
@@ -24,6 +26,7 @@ type groupHistory struct {
 	Name           string          `json:"name"`
 	State          dms.State       `json:"state,omitempty"`
 	Outcome        dms.Outcome     `json:"outcome,omitempty"`
+	Reason         string          `json:"reason,omitempty"`
 	Until          *timestamp      `json:"leased_until,omitempty"`
 	Failures       int             `json:"failures"`
 	LastError      string          `json:"last_error,omitempty"`
@@ -65,6 +68,33 @@ func groupHistories(c *gate.Call, all []dms.GroupHistory) []groupHistory {
 	return items
 }
 
+// explain adds why groups have filtered out or skipped a message. A reason can quote the message, so the caller must be allowed to
+// test filters on it.
+func (a *messageAPI) explain(c *gate.Call, seq uint64, groups []groupHistory) error {
+	for i := range groups {
+		g := &groups[i]
+		if g.Outcome == dms.OutcomeSkipped && g.State == dms.Skipped {
+			g.Reason = "the group starts after this message"
+			continue
+		}
+		if a.filterTests == nil || g.Outcome != dms.OutcomeFiltered && g.Outcome != dms.OutcomeSkipped {
+			continue
+		}
+		v, err := a.filterTests.TestFilter(c.Context(), c.Queue, dms.FilterTest{Group: g.Group, Sequence: seq})
+		switch {
+		case apierror.Is(err, dms.MessageNotFound), apierror.Is(err, dms.GroupNotFound): // it was deleted just now
+		case err != nil:
+			return err
+		case g.Outcome == dms.OutcomeSkipped && v.Reason != sns.ReasonUnconfirmed:
+		case v.Delivers():
+			g.Reason = "the filter has changed; the current one matches the message"
+		default:
+			g.Reason = v.Reason
+		}
+	}
+	return nil
+}
+
 // locateMessage finds a message by its ID. Only a caller who may inspect the queue gets its contents, because a consumer could not
 // otherwise read a settled message.
 func (a *messageAPI) locateMessage(c *gate.Call) error {
@@ -76,6 +106,7 @@ func (a *messageAPI) locateMessage(c *gate.Call) error {
 	id, err := dms.ParseMessageID(strings.ToLower(c.Item))
 	c.Query.Reject(err)
 	req := dms.Locate{ID: id, Cursor: c.Query.Single("cursor")}
+	explain := c.Query.Flag("explain", false)
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
@@ -92,6 +123,11 @@ func (a *messageAPI) locateMessage(c *gate.Call) error {
 	item := locationItem{Status: found.Presence, Sequence: found.Sequence, Groups: groupHistories(c, found.Groups), Scanned: found.Scanned, Next: found.Next}
 	if found.Message != nil {
 		item.Due = timestampOrNil(found.Message.Due)
+	}
+	if explain && found.Message != nil && found.Sequence > 0 {
+		if err := a.explain(c, found.Sequence, item.Groups); err != nil {
+			return err
+		}
 	}
 	body, err := json.Marshal(item)
 	if err == nil && found.Message != nil && c.May(tenancy.Inspect, c.Queue.Queue) {

@@ -144,14 +144,21 @@ func appendPeeked(dst []byte, m dms.Peeked) ([]byte, error) {
 // showMessage shows one message, and its state and outcome in every group.
 func (a *messageAPI) showMessage(c *gate.Call) error {
 	seq, err := parseSequence("the sequence in the URL", c.Item)
-	if err != nil {
+	explain := c.Query.Flag("explain", false)
+	if err := cmp.Or(err, c.Query.Err); err != nil {
 		return err
 	}
 	h, err := a.workbench.Message(c.Context(), c.Queue, seq)
 	if err != nil {
 		return err
 	}
-	encoded, err := json.Marshal(groupHistories(c, h.Groups))
+	groups := groupHistories(c, h.Groups)
+	if explain {
+		if err := a.explain(c, seq, groups); err != nil {
+			return err
+		}
+	}
+	encoded, err := json.Marshal(groups)
 	if err != nil {
 		return dms.Wrap(dms.Internal, err)
 	}

@@ -3,6 +3,7 @@ package sns
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"maps"
 	"reflect"
 	"slices"
@@ -53,7 +54,11 @@ func (r rule) normalize(name, value string) (string, error) {
 		if strings.Count(value, "[")+strings.Count(value, "{") > maxContainers {
 			return "", Invalid(name, "must have at most %d JSON objects and arrays", maxContainers)
 		}
-		if json.Unmarshal([]byte(value), &fields) != nil || fields == nil {
+		err := json.Unmarshal([]byte(value), &fields)
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			return "", Invalid(name, "must be a JSON object: %s, at byte %d", syntax, syntax.Offset)
+		}
+		if err != nil || fields == nil {
 			return "", Invalid(name, "must be a JSON object")
 		}
 		if len(fields) == 0 { // how Terraform removes a policy

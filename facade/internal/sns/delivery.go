@@ -60,11 +60,14 @@ func (d *delivery) Matches(payload []byte) bool {
 	return v.Delivers()
 }
 
+// ReasonUnconfirmed is the reason why a pending subscription gets no message.
+const ReasonUnconfirmed = "the subscription is pending confirmation"
+
 // Evaluate implements dms.PolicyEvaluator.
 func (d *delivery) Evaluate(ctx context.Context, payload []byte, explain bool) (dms.Verdict, error) {
 	switch {
 	case d.pending: // so it neither retains messages in the topic, nor gets them later
-		return dms.Verdict{Reason: "the subscription is pending confirmation"}, nil
+		return dms.Verdict{Reason: ReasonUnconfirmed}, nil
 	case d.filter == nil:
 		return dms.Verdict{Matches: true}, nil
 	case d.bodyProtocol != "":

@@ -26,6 +26,15 @@ func Invalid(parameter, reason string, args ...any) error {
 	return sqs.Errorf(InvalidParameter, "Invalid parameter: %s Reason: "+reason, append([]any{parameter}, args...)...)
 }
 
+// WithoutPrefix turns the message of Invalid into "parameter: reason", for the APIs that need not sound like SNS. It returns any
+// other message unchanged.
+func WithoutPrefix(message string) string {
+	if rest, ok := strings.CutPrefix(message, "Invalid parameter: "); ok {
+		return strings.Replace(rest, " Reason: ", ": ", 1)
+	}
+	return message
+}
+
 // Translate returns the SNS form of an error from code that is shared with SQS.
 func Translate(e *sqs.Error) *sqs.Error {
 	out := *e

@@ -1,0 +1,128 @@
+package proof
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+
+	"dms/mapping/dms"
+	"dms/mapping/line"
+)
+
+// FilterSum identifies the settings that decide which messages a group gets. It is never 0, and exact as a JSON number.
+func FilterSum(r dms.Routing) uint64 {
+	var attributes map[string]string
+	if r.Target != nil {
+		attributes = r.Target.SNS
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t", r.Filter, attributes["FilterPolicy"], attributes["FilterPolicyScope"], r.Target.Unconfirmed()))
+	return binary.BigEndian.Uint64(sum[:])>>16 | 1
+}
+
+// A Case is the evidence about a message that is still readable, and that its group has settled.
+type Case struct {
+	Seq   uint64
+	Tally line.Tally
+	Moved bool // the group's position has been reset
+	// Origin is the sequence at which the group's counts begin, or 0 if that is unknown.
+	Origin uint64
+	// Settled is the number of sequences that the group has settled, including those before Origin.
+	Settled uint64
+	// Consumed means that the queue has removed the message, possibly before the group could read it.
+	Consumed bool
+
+	Routing       dms.Routing
+	NeverSet      bool                 // the group has never had a filter or a target
+	Selects       func() (bool, error) // whether Routing selects the message
+	HasAllLetters func() (bool, error) // whether the group still stores every dead letter that it has counted
+}
+
+// Outcome returns line.Unknown unless the evidence proves an outcome. It calls the functions only if their results matter.
+func (c Case) Outcome() (line.Outcome, error) {
+	switch {
+	case c.Consumed && !c.countsEverySequence():
+		return line.Unknown, nil
+	case c.inSkippedPrefix():
+		return line.Skipped, nil
+	}
+	possible := c.possible()
+	if len(possible) > 1 && possible[line.Filtered] && c.Seq > c.Tally.Counted {
+		if err := c.applyFilter(possible); err != nil {
+			return line.Unknown, err
+		}
+	}
+	if len(possible) == 2 && possible[line.DeadLettered] && !c.Moved {
+		complete, err := c.HasAllLetters()
+		if err != nil || !complete {
+			return line.Unknown, err
+		}
+		delete(possible, line.DeadLettered)
+	}
+	for o := range possible {
+		if len(possible) == 1 {
+			return o, nil
+		}
+	}
+	return line.Unknown, nil
+}
+
+// countsEverySequence reports whether the group has passed no message without counting it.
+func (c Case) countsEverySequence() bool {
+	var counted uint64
+	for _, n := range c.Tally.Total {
+		counted += n
+	}
+	return !c.Moved && c.Settled == counted+max(c.Origin, 1)-1
+}
+
+// inSkippedPrefix reports whether the group has skipped every message from its origin through this one, as a subscription does
+// until it is confirmed.
+func (c Case) inSkippedPrefix() bool {
+	last := c.Tally.Highest[line.Skipped]
+	return !c.Moved && 0 < c.Origin && c.Origin <= c.Seq && c.Seq <= last && c.Tally.Total[line.Skipped] == last-c.Origin+1
+}
+
+// possible returns the outcomes that the counts allow. A message that is still readable has not expired.
+func (c Case) possible() map[line.Outcome]bool {
+	all, counts := make(map[line.Outcome]bool), c.Tally.SinceSeek()
+	if c.Seq <= c.Tally.Counted { // it is older than the latest seek
+		if counts = c.Tally.Total; c.Origin == 0 || c.Seq < c.Origin {
+			all[line.Skipped] = true
+		}
+	}
+	for o, n := range counts {
+		if highest := c.Tally.Highest[o]; n > 0 && line.Outcome(o) != line.Expired && (highest == 0 || c.Seq <= highest) {
+			all[line.Outcome(o)] = true
+		}
+	}
+	return all
+}
+
+// applyFilter removes the outcomes that the group's filter excludes, if that filter has decided on the message.
+func (c Case) applyFilter(possible map[line.Outcome]bool) (err error) {
+	selects := true
+	if !c.NeverSet {
+		if c.Tally.FilterSum != FilterSum(c.Routing) || c.Seq <= c.Tally.FilterAfter {
+			return nil
+		}
+		if selects, err = c.Selects(); err != nil {
+			return err
+		}
+	}
+	if selects {
+		delete(possible, line.Filtered)
+		return nil
+	}
+	// A manager can still have skipped or dead-lettered it before the group read it.
+	delete(possible, line.Acknowledged)
+	delete(possible, line.Discarded)
+	return nil
+}
+
+// Name translates an outcome of package line.
+func Name(o line.Outcome) dms.Outcome { return names[o] }
+
+var names = [len(line.Counts{})]dms.Outcome{
+	line.Unknown: dms.OutcomeUnknown, line.Acknowledged: dms.OutcomeAcknowledged, line.DeadLettered: dms.OutcomeDeadLettered,
+	line.Filtered: dms.OutcomeFiltered, line.Discarded: dms.OutcomeDiscarded, line.Skipped: dms.OutcomeSkipped, line.Expired: dms.OutcomeExpired,
+}
