@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/keystone"
+	"dms/facade/internal/ports"
 	"dms/facade/internal/queueops"
 	"dms/facade/internal/rest"
 )
@@ -61,6 +62,7 @@ func gateOptions(o Options) gate.Options {
 		Capacity: gate.Capacity(o.Capacity), Limits: gate.Limits(o.Limits), Room: o.Room, AdmitSend: o.AdmitSend, Memory: o.Memory,
 		Log: o.Log, Requests: o.Requests, Now: o.Now,
 	}
+	options.Names, _ = o.Queues.(ports.Names)
 	if o.Observe != nil {
 		options.Observe = func(ctx context.Context, request gate.Observation) { o.Observe(ctx, Observation(request)) }
 	}

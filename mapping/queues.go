@@ -12,9 +12,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/settings"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/audit"
 	"dms/tenancy/streams"
 )
 
@@ -79,6 +81,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	if err != nil {
 		return dms.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
 	}
+	settings.Note(audit.NotesOf(ctx), made, settings.Snapshot{}, settings.Of(made, new(layout.Record)))
 	return made, nil
 }
 
@@ -210,6 +213,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	if err != nil {
 		return err
 	}
+	audit.NotesOf(ctx).Name(string(ref.Queue), found.Name)
 	s.drainTargets(ctx, dms.GroupRef{QueueRef: ref})
 	endHome := func() {
 		s.EndHome(ctx, &project.Queue{Queue: found})

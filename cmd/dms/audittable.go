@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"dms/facade/client"
 	"dms/mapping/dms"
 	"dms/tenancy/audit"
 )
@@ -19,6 +20,8 @@ type auditNames struct {
 	load   func(path, field string) []record
 	loaded map[string]bool
 	byID   map[string]string
+	// recorded has the names in the record that is being described, which take precedence.
+	recorded map[string]string
 }
 
 func (s *session) auditNames() *auditNames {
@@ -29,10 +32,20 @@ func (s *session) auditNames() *auditNames {
 }
 
 func (n *auditNames) name(path, field, id string) string {
+	if name := n.recorded[id]; name != "" {
+		return name
+	}
 	if n.byID[id] == "" && !n.loaded[path] {
 		n.loaded[path] = true
-		for _, r := range n.load(path, field) {
+		all := n.load(path, field)
+		for _, r := range all {
 			n.byID[cell(r, "id")] = cell(r, "name")
+		}
+		var groups []client.Group
+		if field == "groups" && decodeRecords(all, &groups) == nil {
+			for _, g := range groups {
+				n.byID[g.ID] = groupLabel(g, groups)
+			}
 		}
 	}
 	return cmp.Or(n.byID[id], id)
@@ -56,6 +69,9 @@ func queuesOf(o audit.Object) []string {
 // auditTable has one row for each record.
 func auditTable(records []audit.Record, n *auditNames) [][]string {
 	for _, r := range records {
+		for id, name := range r.Object.Names {
+			n.byID[id] = cmp.Or(n.byID[id], name)
+		}
 		if ids := queuesOf(r.Object); len(ids) == len(r.Object.QueueNames) {
 			for i, id := range ids {
 				n.byID[id] = r.Object.QueueNames[i]
@@ -84,6 +100,7 @@ func actorName(a audit.Actor) string { return cmp.Or(a.Subject, a.KeyID, a.Clien
 
 func (n *auditNames) describe(o audit.Object) string {
 	var parts []string
+	n.recorded = o.Names
 	add := func(label, value string) {
 		if value != "" {
 			parts = append(parts, label+value)
@@ -93,7 +110,9 @@ func (n *auditNames) describe(o audit.Object) string {
 		add("project ", n.name(projectsPath, "projects", string(o.Project)))
 	}
 	for _, id := range queuesOf(o) {
-		add("", n.queue(id))
+		if id == o.Queue || len(o.Changes) == 0 || o.MoreChanges > 0 { // otherwise the changes name it
+			add("", n.queue(id))
+		}
 	}
 	for _, id := range o.Groups {
 		if o.Queue != "" {
@@ -119,11 +138,47 @@ func (n *auditNames) describe(o audit.Object) string {
 	} else if o.Destination != "" {
 		add("to ", n.queue(o.Destination))
 	}
+	if len(o.Changes) > 0 {
+		return describeChanges(strings.Join(parts, ", "), o)
+	}
+	if o.Unchanged {
+		return strings.Join(append(parts, "no changes"), ", ")
+	}
 	for _, id := range o.Targets {
 		add("to ", n.queue(id))
 	}
 	add("to ", strings.Join(o.Endpoints, ", "))
 	return cmp.Or(strings.Join(append(parts, o.Attributes...), ", "), "-")
+}
+
+// describeChanges appends a record's changes to the description of its object.
+func describeChanges(text string, o audit.Object) string {
+	for i, c := range o.Changes {
+		switch {
+		case i > 0 && c.Of == o.Changes[i-1].Of:
+			text += ", "
+		case c.Of != "":
+			text = strings.TrimPrefix(text+"; "+c.Of+": ", "; ")
+		case i > 0:
+			text += "; "
+		default:
+			text += ": "
+		}
+		switch {
+		case c.From != "":
+			text += c.Field + " " + c.From + " -> " + cmp.Or(c.To, "(none)")
+		case c.To != "":
+			text += c.Field + "=" + c.To
+		case c.Field == "created", c.Field == "deleted":
+			text += c.Field
+		default:
+			text += c.Field + " changed"
+		}
+	}
+	if o.MoreChanges > 0 {
+		text += "; and " + counted(o.MoreChanges, "more change")
+	}
+	return text
 }
 
 // shownCounts is how many kinds of calls the row of a refusal or use record names.

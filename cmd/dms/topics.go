@@ -51,12 +51,16 @@ func newCreateTopic() *cobra.Command {
 		if fifo && !strings.HasSuffix(name, sqs.FIFO) {
 			return usage(fmt.Sprintf("the name of a FIFO topic must end in %q", sqs.FIFO))
 		}
+		exists := fmt.Errorf("topic %q already exists", name)
+		if t, err := s.topic(name); err == nil && t.Name == name { // the audit trail would show the attempt as a success
+			return exists
+		}
 		result, err := s.applyTopic(object{"name": name})
 		if err != nil {
 			return err
 		}
 		if len(result.Changes) != 1 || result.Changes[0].Action != "create" {
-			return fmt.Errorf("topic %q already exists", name)
+			return exists
 		}
 		t, err := s.topic(name)
 		if err != nil {

@@ -43,6 +43,7 @@ func testTopicCommands(t *testing.T, _ string) {
 		"topic subscribe news --queue absent":                       "not found",
 		"topic subscribe news --queue news-eu":                      "already subscribed",
 		"topic filter news news-eu {":                               "JSON object",
+		`topic filter news news-eu {"region":"eu"}`:                 `topic "news": subscription news-eu: FilterPolicy: "region" must be an array`,
 		"topic unsubscribe news absent":                             "no subscription",
 		"queue create news-eu --sqs":                                "exists",
 		"queue create x --sqs --visibility-timeout 1d":              "VisibilityTimeout",
@@ -75,10 +76,12 @@ func testTopicCommands(t *testing.T, _ string) {
 	const publish = "topic publish news hello -a region=eu --subject greeting --dedup-id once"
 	id := succeeds(t, "", publish)
 	succeeds(t, id, publish)
-	eventuallyMatches(t, `/in +healthy +1 +0 +0 .*\nnews-eu +healthy +1 +0 +0 .*\nnews-gone +discarding +0 +0 +1 .*\nnews-us +healthy +0 +1 +0 +0 +0 +yes `,
+	eventuallyMatches(t, `/in +healthy +0 +1 +0 +0 .*\nnews-eu +healthy +0 +1 +0 +0 .*\nnews-gone +discarding +0 +0 +0 +0 +1 .*\nnews-us +healthy +0 +0 +1 +0 +0 +0 +yes `,
 		"topic", "subscriptions", "news")
 	succeeds(t, "greeting", "message list news-eu -o json")
-	succeeds(t, "filtered", "message show topic:news", strings.TrimSpace(id))
+	succeeds(t, "outcome: filtered", "message show topic:news", strings.TrimSpace(id))
+	succeeds(t, "no match: ", "message match topic:news --group news-us --id", strings.TrimSpace(id))
+	testMessageTable(t, strings.TrimSpace(id))
 	shows(t, "topic subscriptions news -o json", `"available_messages"`, `"dead_letter_queue_name": "news-eu"`)
 	succeeds(t, "news-eu\nnews-gone\n", "__complete topic filter news", "")
 	succeeds(t, "", "group pause topic:news news-eu")
@@ -93,7 +96,12 @@ func testTopicCommands(t *testing.T, _ string) {
 	succeeds(t, "pending", "topic subscribe news --sns --url", hook.URL+"/sns")
 	succeeds(t, "", "topic filter news", hook.URL+"/sns", `{"region":["jp"]}`)
 	shows(t, "topic subscriptions news", "/sns pending", `["jp"]`)
+	shows(t, "topic test news hello -a region=jp", "/sns skipped the subscription is pending confirmation")
+	succeeds(t, "", "topic filter news --clear", hook.URL+"/sns")
+	shows(t, "topic test news hello", "/sns skipped the subscription is pending confirmation")
 	succeeds(t, "", "topic unsubscribe news", hook.URL+"/sns")
+	shows(t, "audit list --queue topic:news", `topic news, subscription news-eu: FilterPolicy`, "topic news, group news-eu: delivery.paused false -> true",
+		"deleteGroup ok topic news, group "+hook.URL)
 
 	succeeds(t, "", "topic create news.fifo --fifo")
 	shows(t, "topic show news.fifo", "Type: FIFO topic", "ARN: arn:aws:sns:")

@@ -37,6 +37,7 @@ type sqsTask struct {
 }
 
 type sqsResponse struct {
+	TaskHandle        string
 	Error             string `json:"__type"`
 	MessageID         string
 	Message, QueueURL string

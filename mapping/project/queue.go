@@ -264,7 +264,7 @@ func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*layout.Record, e
 // Change applies f to the queue's metadata record, stores and returns the result, and invalidates the cached record. f may
 // be called more than once, for example after a concurrent update.
 func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
-	r, err := s.Records.change(ctx, q.Ref.Queue, f)
+	r, err := s.changeAudited(ctx, q, f)
 	if Has(err, dms.GroupNotFound) {
 		// The cached record was stale: the group was deleted, possibly with its queue.
 		q.Forget()

@@ -14,6 +14,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/monitor/webhook"
 	"dms/tenancy"
+	"dms/tenancy/audit"
 	"dms/tenancy/stored"
 )
 
@@ -257,6 +258,7 @@ func (r *Rules) get(ctx context.Context, project tenancy.ProjectID, id alarm.ID)
 	if err == nil && stored.Deleted {
 		err = &dms.Error{Code: dms.AlarmNotFound}
 	}
+	audit.NotesOf(ctx).Name(string(id), stored.Name)
 	return stored.Rule, record, unavailable(err)
 }
 
@@ -283,8 +285,13 @@ func (r *Rules) write(ctx context.Context, project tenancy.ProjectID, rule alarm
 	if err != nil {
 		return err
 	}
+	before := next
 	next.Rule, next.Deleted = rule, false
 	_, err = r.records.Put(ctx, ruleKey(project, rule.ID), mustJSON(next), old.Revision)
+	if notes := audit.NotesOf(ctx); notes != nil && !errors.Is(err, ErrConflict) {
+		notes.Name(string(rule.ID), rule.Name)
+		notes.Compare(audit.Subject{Alarm: string(rule.ID)}, r.auditFields(project, before), r.auditFields(project, next))
+	}
 	return err
 }
 

@@ -37,7 +37,7 @@ func (a Actor) Is(name string) bool {
 	return name != "" && (a.Subject == name || a.KeyID == name || a.Client == name)
 }
 
-// Object is what was changed or used. It has ids only, no names and no contents.
+// Object is what was changed or used. It has no secrets and no message contents.
 type Object struct {
 	Project   tenancy.ProjectID `json:"project,omitempty"` // only where it is not the project of the trail
 	Queue     string            `json:"queue,omitempty"`
@@ -58,6 +58,11 @@ type Object struct {
 
 	Source   string `json:"source,omitempty"`   // of a purge
 	Messages *int64 `json:"messages,omitempty"` // removed by a purge; nil if unknown, and for a dry run
+
+	Names       map[string]string `json:"names,omitempty"` // of the IDs above, at the time of the record
+	Changes     []FieldChange     `json:"changes,omitempty"`
+	MoreChanges int               `json:"more_changes,omitempty"` // left out of Changes to limit the record's size
+	Unchanged   bool              `json:"unchanged,omitempty"`    // everything that the call was to create or set was already so
 }
 
 // Count is the number of calls of one kind. An empty field stands for several values.

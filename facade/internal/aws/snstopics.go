@@ -84,7 +84,7 @@ func (a *Adapter) matchTopic(c *gate.Call, name string, attributes map[string]st
 	if names := have.Differences(want); len(names) > 0 {
 		return sns.Invalid("Attributes", "Topic already exists with different attributes: %s", strings.Join(names, ", "))
 	}
-	if len(tags) == 0 {
+	if c.Info.Object.Unchanged = true; len(tags) == 0 {
 		return nil
 	}
 	stored, err := a.o.Tags.QueueTags(c.Context(), c.Queue)
@@ -92,6 +92,7 @@ func (a *Adapter) matchTopic(c *gate.Call, name string, attributes map[string]st
 		return err
 	}
 	if len(stored) == 0 && c.Route.Needs == tenancy.Manage && q.SQS[creationTags] == digestOf(tags) {
+		c.Info.Object.Unchanged = false
 		return a.putTags(c, c.Queue, tags)
 	}
 	for key, value := range tags {

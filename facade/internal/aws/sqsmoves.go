@@ -169,6 +169,6 @@ func (a *Adapter) cancelMoveTask(c *gate.Call, in sqs.TaskHandle) (any, error) {
 	if i < 0 {
 		return nil, missing
 	}
-	job, err := a.o.Workbench.CancelJob(c.Context(), c.Queue, tasks[i].ID)
+	job, err := a.ops.CancelJob(c, c.Queue, tasks[i].ID)
 	return sqs.MovedMessages{Moved: job.Moved}, err
 }

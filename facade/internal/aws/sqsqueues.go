@@ -74,6 +74,7 @@ func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID
 		return "", err
 	}
 	c.NoteObject(ref.Queue)
+	c.Info.Object.Unchanged = true
 	return ref.Queue, sqsqueue.Settings(q).Differs(in.Attributes)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"dms/facade/internal/apierror"
@@ -22,6 +23,7 @@ func (g *Gate) runAudited(c *Call) error {
 	if err := g.o.Audit.Ready(c.Context(), trail); err != nil {
 		return dms.Wrap(dms.Unavailable, fmt.Errorf("change rejected because the audit trail is unavailable: %w", err))
 	}
+	c.Request = c.Request.WithContext(audit.WithNotes(c.Context()))
 	buffered := &bufferedResponse{header: make(http.Header)}
 	w := c.Writer
 	c.Writer = buffered
@@ -52,13 +54,51 @@ func (g *Gate) runAudited(c *Call) error {
 
 // WriteAuditRecord writes the audit record of a change, even if the client has disconnected.
 func (g *Gate) WriteAuditRecord(c *Call, trail tenancy.ProjectID, status int, code string) error {
+	object := g.namedObject(c)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context()), auditTimeout)
 	defer cancel()
 	return g.o.Audit.Write(ctx, trail, audit.Record{
 		Time: g.o.Now().UTC(), Kind: audit.Change,
 		Actor: audit.ActorOf(c.Info.caller), Source: addressText(c.Info), Action: c.Route.Action,
-		Object: c.Info.Object, DryRun: c.Info.DryRun, Status: status, Code: code, RequestID: c.Info.RequestID,
+		Object: object, DryRun: c.Info.DryRun, Status: status, Code: code, RequestID: c.Info.RequestID,
 	})
+}
+
+// nameTimeout limits the lookup of the names for an audit record.
+const nameTimeout = 2 * time.Second
+
+// namedObject returns the call's object with its changes and names. It looks up the names that no change has noted, and leaves out
+// those that it cannot read.
+func (g *Gate) namedObject(c *Call) audit.Object {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context()), nameTimeout)
+	defer cancel()
+	notes, o := audit.NotesOf(ctx), c.Info.Object
+	known := notes.Complete(o).Names
+	unnamed := func(id string) bool { return id != "" && known[id] == "" }
+	ref := func(queue string) dms.QueueRef { return dms.QueueRef{Project: c.Project.ID, Queue: dms.QueueID(queue)} }
+	if unnamed(string(o.Project)) && g.o.Tenants != nil {
+		p, _ := g.o.Tenants.Project(o.Project)
+		notes.Name(string(o.Project), p.Name)
+	}
+	for _, id := range slices.Concat([]string{o.Queue, o.Destination}, o.Targets, o.Queues) {
+		if unnamed(id) && id != string(dms.ToSources) && g.o.Names != nil {
+			q, _, _ := g.o.Names.SQSQueue(ctx, ref(id))
+			notes.Name(id, q.Name)
+		}
+	}
+	if slices.ContainsFunc(o.Groups, unnamed) && o.Queue != "" && g.o.Names != nil {
+		groups, _ := g.o.Names.Routes(ctx, ref(o.Queue))
+		for _, group := range groups {
+			notes.Name(string(group.Ref.Group), group.Label())
+		}
+	}
+	return notes.Complete(o)
+}
+
+// NoteChange adds a field of the call's object to the audit record, unless its value is the same. The layers below note the settings
+// of queues, groups and alarms themselves.
+func (c *Call) NoteChange(field, from, to string) {
+	audit.NotesOf(c.Context()).Compare(audit.Subject{}, audit.Fields{field: {Shown: from}}, audit.Fields{field: {Shown: to}})
 }
 
 // AuditTrail returns the project whose audit trail gets the record of the call.

@@ -34,6 +34,19 @@ func (o *Ops) Purge(c *gate.Call, p dms.Purge) (int64, error) {
 	return n, err
 }
 
+// CancelJob cancels a job of a queue or a project, and adds the job with its queue and group to the audit record.
+func (o *Ops) CancelJob(c *gate.Call, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
+	job, err := o.Workbench.CancelJob(c.Context(), ref, id)
+	if err != nil {
+		return job, err
+	}
+	if c.NoteObject(job.Group.Queue); job.Group.Group != "" {
+		c.NoteObject(job.Group.Queue, job.Group.Group)
+	}
+	c.NoteChange("jobs."+string(id), "", string(job.State))
+	return job, nil
+}
+
 // Name returns the name of a queue in the call's project, or "" if it is unknown.
 func (o *Ops) Name(c *gate.Call, id dms.QueueID) string {
 	if o.SQS == nil {

@@ -3,6 +3,7 @@ package rest
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -109,6 +110,7 @@ func (a *projectAPI) createAccessKey(c *gate.Call) error {
 		return apierror.Unavailable(err)
 	}
 	c.Info.Object.AccessKey = k.ID
+	noteKey(c, nil, k)
 	return c.JSON(http.StatusCreated, newAccessKeyItem(k, secret))
 }
 
@@ -117,10 +119,12 @@ func (a *projectAPI) changeAccessKey(c *gate.Call) error {
 	if err != nil {
 		return decode.ManageError(err)
 	}
+	before := a.keyBefore(c)
 	k, err := a.accessKeys.Change(c.Context(), c.Project.ID, c.Item, c.Caller(), change)
 	if err != nil {
 		return apierror.Unavailable(err)
 	}
+	noteKey(c, before, k)
 	return c.JSON(http.StatusOK, newAccessKeyItem(k, ""))
 }
 
@@ -133,6 +137,7 @@ func (a *projectAPI) rotateAccessKey(c *gate.Call) error {
 	if err != nil {
 		return apierror.Unavailable(err)
 	}
+	c.NoteChange("overlap_seconds", "", strconv.Itoa(int(overlap/time.Second)))
 	return c.JSON(http.StatusOK, newAccessKeyItem(k, secret))
 }
 

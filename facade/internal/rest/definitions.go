@@ -65,6 +65,7 @@ func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
 	o.Reserve = func(bytes int64) (func(), error) { return a.gate.ReserveMemory(c, tenancy.MemoryParsing, bytes) }
 	result, err := a.apply(c.Context(), c.Project, a.gate.BaseURL(c.Request), c.Body, o)
 	object := &c.Info.Object
+	object.Unchanged = err == nil && !o.DryRun && !result.Writes
 	for _, id := range result.Queues[:min(len(result.Queues), maxAuditedQueues)] {
 		object.Queues = append(object.Queues, string(id))
 	}

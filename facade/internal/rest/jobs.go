@@ -67,7 +67,11 @@ func (a *messageAPI) listJobs(c *gate.Call) error {
 func (a *messageAPI) showJob(c *gate.Call) error { return a.withJob(c, a.workbench.Job) }
 
 // cancelJob stops a job. It does not undo the moves so far.
-func (a *messageAPI) cancelJob(c *gate.Call) error { return a.withJob(c, a.workbench.CancelJob) }
+func (a *messageAPI) cancelJob(c *gate.Call) error {
+	return a.withJob(c, func(_ context.Context, project dms.QueueRef, id dms.JobID) (dms.Job, error) {
+		return a.ops.CancelJob(c, project, id)
+	})
+}
 
 // withJob calls act with the job in the URL, and responds with the result.
 func (a *messageAPI) withJob(c *gate.Call, act func(context.Context, dms.QueueRef, dms.JobID) (dms.Job, error)) error {

@@ -122,6 +122,7 @@ func (a *projectAPI) createProject(c *gate.Call) error {
 	if err := a.tenants.Create(c.Context(), p); err != nil {
 		return projectError(err)
 	}
+	noteProject(c, nil, p)
 	item := newProjectItem(p)
 	if withKey {
 		key, err := a.createFirstKey(c, p)
@@ -155,13 +156,16 @@ func (a *projectAPI) changeProject(c *gate.Call) error {
 	if err != nil {
 		return err
 	}
+	var before audit.Fields
 	p, err := a.tenants.Change(c.Context(), id, func(p tenancy.Project) (tenancy.Project, error) {
+		before = projectFields(p)
 		err := parseProject(c, &p, nil)
 		return p, err
 	})
 	if err != nil {
 		return projectError(err)
 	}
+	noteProject(c, before, p)
 	return c.JSON(http.StatusOK, newProjectItem(p))
 }
 
@@ -170,6 +174,9 @@ func (a *projectAPI) deleteProject(c *gate.Call) error {
 	id, err := projectOfURL(c)
 	if err != nil {
 		return err
+	}
+	if p, err := a.tenants.Project(id); err == nil {
+		audit.NotesOf(c.Context()).Name(string(id), p.Name)
 	}
 	if err := a.tenants.Delete(c.Context(), id); err != nil {
 		return projectError(err)

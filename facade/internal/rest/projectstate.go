@@ -39,6 +39,7 @@ func (a *projectAPI) changeState(c *gate.Call, change func(context.Context, tena
 	if err != nil {
 		return err
 	}
+	before, _ := a.tenants.Project(id) // change reports a missing project
 	if err := change(c.Context(), id); err != nil {
 		return projectError(err)
 	}
@@ -46,5 +47,6 @@ func (a *projectAPI) changeState(c *gate.Call, change func(context.Context, tena
 	if err != nil {
 		return projectError(err)
 	}
+	noteProject(c, projectFields(before), p)
 	return c.JSON(http.StatusOK, newProjectItem(p))
 }

@@ -19,6 +19,12 @@ func (a *messageAPI) redriveDeadLetters(c *gate.Call) error {
 		return err
 	}
 	c.Info.DryRun, c.Info.Object.Destination = req.DryRun, string(req.Other)
+	if req.Target == dms.ToQueue {
+		c.Info.Object.Destination = string(c.Queue.Queue)
+	}
+	if group != "" {
+		c.NoteObject(c.Queue.Queue, group)
+	}
 	job, err := a.workbench.Redrive(c.Context(), dms.GroupRef{QueueRef: c.Queue, Group: group}, req)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"net/http"
+	"strconv"
 
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
@@ -36,6 +37,9 @@ func (a *queueAPI) seekGroup(c *gate.Call) error {
 	m, err := a.workbench.MoveGroup(c.Context(), c.Group, p, dryRun)
 	if err != nil {
 		return err
+	}
+	if !dryRun {
+		c.NoteChange("position", strconv.FormatUint(m.From, 10), strconv.FormatUint(m.To, 10))
 	}
 	return c.JSON(http.StatusOK, seekResult{
 		DryRun: dryRun, From: m.From, To: m.To, Skipped: m.Skipped, Repeated: m.Repeated, Exact: m.Exact,

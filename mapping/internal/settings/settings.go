@@ -1,0 +1,103 @@
+package settings
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/tenancy/audit"
+)
+
+// A Snapshot holds the settings of a queue and its groups at one time. The zero value is a queue that does not exist.
+type Snapshot struct {
+	queue  audit.Fields
+	groups map[dms.GroupID]audit.Fields
+	listed []dms.Group
+}
+
+// Of returns the snapshot of a queue with its current attributes, and the groups and tags of its record.
+func Of(q dms.Queue, r *layout.Record) Snapshot {
+	s := Snapshot{queue: queueFields(q), groups: make(map[dms.GroupID]audit.Fields)}
+	for _, t := range r.AllTags() {
+		s.queue["tags."+t.Key] = shown(t.Value)
+	}
+	for _, g := range r.Groups {
+		routing := g.Routing()
+		s.groups[g.ID] = groupFields(routing)
+		s.listed = append(s.listed, dms.Group{Ref: dms.GroupRef{Group: g.ID}, Name: g.Name, Routing: routing})
+	}
+	return s
+}
+
+// Equal reports whether two snapshots have the same settings.
+func (s Snapshot) Equal(other Snapshot) bool {
+	return maps.Equal(s.queue, other.queue) && maps.EqualFunc(s.groups, other.groups, maps.Equal)
+}
+
+// Note adds the differences between two snapshots of a queue to the notes.
+func Note(n *audit.Notes, q dms.Queue, before, after Snapshot) {
+	queue, seen := string(q.Ref.Queue), make(map[dms.GroupID]bool)
+	n.Name(queue, q.Name)
+	n.Compare(audit.Subject{Queue: queue}, before.queue, after.queue)
+	for _, g := range slices.Concat(after.listed, before.listed) {
+		if id := g.Ref.Group; !seen[id] {
+			seen[id] = true
+			n.Name(string(id), g.Label())
+			n.Compare(audit.Subject{Queue: queue, Group: string(id), Subscription: g.Routing.Target.IsSubscription()}, before.groups[id], after.groups[id])
+		}
+	}
+}
+
+func shown(v any) audit.Value { return audit.Value{Shown: fmt.Sprint(v)} }
+
+func seconds(d time.Duration) audit.Value { return shown(int64(d / time.Second)) }
+
+func queueFields(q dms.Queue) audit.Fields {
+	f := audit.Fields{
+		"queue_mode": shown(q.Mode), "description": shown(*cmp.Or(q.Description, new(string))), "max_consume_count": shown(q.MaxConsumeCount),
+		"retention_seconds": seconds(q.Retention), "keep": shown(cmp.Or(q.Keep, "retention")),
+	}
+	for name, value := range q.SQS {
+		if !strings.HasPrefix(name, "dms.") { // those are bookkeeping
+			f[strings.TrimPrefix(name, "sns.")] = shown(value)
+		}
+	}
+	return f
+}
+
+// subscriptionAttributes are those that clients change. Of the others, the endpoint can hold a secret.
+var subscriptionAttributes = []string{
+	"FilterPolicy", "FilterPolicyScope", "RawMessageDelivery", "RedrivePolicy", "DeliveryPolicy", "SignMessages", "PendingConfirmation",
+}
+
+func groupFields(r dms.Routing) audit.Fields {
+	d, t := r.Delivery, r.Target
+	f := audit.Fields{
+		"filter": shown(r.Filter), "delivery.paused": shown(d.Paused), "delivery.rate": shown(strconv.FormatFloat(d.Rate, 'f', -1, 64)),
+		"delivery.max_in_flight": shown(d.MaxInFlight), "delivery.retry.min_seconds": seconds(d.Retry.Min), "delivery.retry.max_seconds": seconds(d.Retry.Max),
+	}
+	if t == nil {
+		return f
+	}
+	f["target.paused"] = shown(t.Paused)
+	for _, name := range subscriptionAttributes {
+		f[name] = shown(t.SNS[name])
+	}
+	if !t.IsHTTP() {
+		f["target.queue"] = audit.Value{Shown: t.Queue.Name, Hidden: string(t.Queue.ID)}
+		return f
+	}
+	h := t.HTTP
+	f["target.url"], f["target.secret"] = audit.Value{Shown: h.Origin(), Hidden: h.URL}, audit.Value{Hidden: h.Sealed}
+	f["target.concurrency"], f["target.timeout"], f["target.max_attempts"] = shown(h.Concurrency), seconds(h.Timeout), shown(h.MaxAttempts)
+	if h.SealedAuthorization != "" {
+		f["target.authorization"] = audit.Value{Shown: "set", Hidden: h.SealedAuthorization}
+	}
+	return f
+}
