@@ -35,7 +35,7 @@ alarms:
 	eventuallyMatches(t, `lost-dlq +readers +dead_letters +dead_letter_queue .* 3 +3 +0 +0 +3 `, "status")
 	eventuallyMatches(t, `(?s)"state": ?"healthy"[^}]*"health": ?"discarding"`, "status", "-o", "json")
 	eventuallyMatches(t, `lost-a +3 +0 +0 +0 +0 +3 +0 +0 +0 +0\n`, "group", "outcomes", "topic:lost")
-	eventuallyMatches(t, `lost-b +3 +0 +0 +3 +0 +0 +0 +0 +0 +0\n`, "group", "outcomes", "topic:lost")
+	eventuallyMatches(t, `lost-b +3 +0 +0 +0 +3 +0 +0 +0 +0 +0\n`, "group", "outcomes", "topic:lost")
 	eventuallyMatches(t, `discards +firing`, "alarm", "list")
 	eventuallyMatches(t, `letters +firing`, "alarm", "list")
 
@@ -65,10 +65,10 @@ func TestTablesCountRedrivenAndDeletedMessages(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"target":{"queue_name":"q"},`+tt.group+`}`), &g); err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(routingRow(g)[4:9], " "); got != tt.target {
+		if got := strings.Join(routingRow(g, nil)[4:9], " "); got != tt.target {
 			t.Errorf("%s: the target shows %q, want %q", tt.name, got, tt.target)
 		}
-		if got, want := subscriptionRow(g, groupHealth{})[2], strings.Fields(tt.target)[0]; got != want {
+		if got, want := subscriptionRow(g, groupHealth{})[3], strings.Fields(tt.target)[0]; got != want {
 			t.Errorf("%s: the subscription has delivered %s, want %s", tt.name, got, want)
 		}
 		if got := (groupHealth{ConsumedTotal: &tt.sampled}).consumed(g); got != tt.consumed {

@@ -31,11 +31,11 @@ func isUnconfirmed(g client.Group) bool {
 	return isSNS(g) && g.Target.Subscription["PendingConfirmation"] == "true"
 }
 
-// groupLabel names a group for people. The name of an SNS subscription is generated, so its endpoint stands for it: the queue,
+// groupLabel names a group for people. The name of a subscription is generated, so its endpoint stands for it: the queue,
 // or the first of the URL's host, its path and a part of the generated name that tells it from the queue's other groups. The
 // query of a URL is never shown, because it often holds a token.
 func groupLabel(g client.Group, all []client.Group) string {
-	if !isSNS(g) {
+	if !isSNS(g) && !isNamedAfterURL(g) {
 		return g.Name
 	}
 	host := func(g client.Group) string { return g.Target.Host }
@@ -53,6 +53,9 @@ func groupLabel(g client.Group, all []client.Group) string {
 		if host(g) != "" && !slices.ContainsFunc(all, shares) {
 			return label(g)
 		}
+	}
+	if !isSNS(g) {
+		return g.Name
 	}
 	return fmt.Sprintf("%s#%.8s", cmp.Or(host(g), "subscription"), strings.TrimPrefix(g.Name, "sns-"))
 }
@@ -110,7 +113,7 @@ func newSubscriptions() *cobra.Command {
 			return err
 		}
 		health := s.health(t.ID)
-		table := [][]string{{"ENDPOINT", "STATE", "BACKLOG", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "SKIPPED", "RAW", "FILTER", "LAST ERROR"}}
+		table := [][]string{{"ENDPOINT", "HEALTH", "BACKLOG", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "SKIPPED", "RAW", "FILTER", "DELIVERY", "LAST ERROR"}}
 		for _, g := range groups {
 			table = append(table, subscriptionRow(g, health(g.ID)))
 		}
@@ -125,20 +128,10 @@ letter that is redriven to the subscription counts again, under its new outcome.
 }
 
 func subscriptionRow(g client.Group, h groupHealth) []string {
-	t, a, state := g.Target, accountOf(g), h.state()
-	switch {
-	case t.Subscription["PendingConfirmation"] == "true":
-		state = "pending"
-	case t.Status.NeedsSecret:
-		state = "needs_secret"
-	case t.Status.NeedsAuthorization:
-		state = "needs_authorization"
-	case isPaused(g):
-		state = "paused"
-	}
+	t, a := g.Target, accountOf(g)
 	return []string{
-		endpointOf(g), state, number(g.Available), outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered),
-		outcomeCell(a, a.Discarded), outcomeCell(a, a.Skipped), yesNo(!isSNS(g) || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), cmp.Or(lastFailure(t), "-"),
+		endpointOf(g), h.state(), number(g.Available), outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered),
+		outcomeCell(a, a.Discarded), outcomeCell(a, a.Skipped), yesNo(!isSNS(g) || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), deliveryCell(g), cmp.Or(lastFailure(t), "-"),
 	}
 }
 
@@ -281,12 +274,30 @@ func (o *subscribeFlags) subscribeURL(s *session, topic client.Queue) error {
 		return err
 	}
 	sum := sha256.Sum256([]byte(o.url))
-	name := fmt.Sprintf("%.23s-%x", notInGroupName.ReplaceAllString(u.Hostname(), "-"), sum[:4])
+	name := fmt.Sprintf("%s%x", namePrefix(u), sum[:4])
 	_, err = s.CreateRoutedGroup(s.cmd.Context(), topic.ID, name, nil, r)
 	return err
 }
 
-var notInGroupName = regexp.MustCompile(`[^A-Za-z0-9]+`)
+var notInGroupName, urlChecksum = regexp.MustCompile(`[^A-Za-z0-9]+`), regexp.MustCompile(`^[0-9a-f]{8}$`)
+
+// namePrefix starts the generated name of a URL's group. A checksum of the URL follows it.
+func namePrefix(u *url.URL) string {
+	return fmt.Sprintf("%.23s-", notInGroupName.ReplaceAllString(u.Hostname(), "-"))
+}
+
+// isNamedAfterURL reports whether a group has the name that subscribeURL generates for its host.
+func isNamedAfterURL(g client.Group) bool {
+	if g.Target == nil {
+		return false
+	}
+	u, err := url.Parse(g.Target.Host)
+	if err != nil {
+		return false
+	}
+	sum, ok := strings.CutPrefix(g.Name, namePrefix(u))
+	return ok && urlChecksum.MatchString(sum)
+}
 
 func newUnsubscribe() *cobra.Command {
 	cmd := call("unsubscribe TOPIC ENDPOINT", "Delete the subscription of a queue or a URL", onTopic(func(s *session, t client.Queue, args []string) error {

@@ -113,10 +113,10 @@ func newGroupTargets() *cobra.Command {
 			return err
 		}
 		routed := []client.Group{}
-		table := [][]string{{"NAME", "FILTER", "TARGET", "PAUSED", "DELIVERED", "FILTERED", "DEAD-LETTERED", "DISCARDED", "LAST SUCCESS", "LAST ERROR", "FILTER ERRORS"}}
+		table := [][]string{{"NAME", "FILTER", "TARGET", "PAUSED", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "LAST SUCCESS", "LAST ERROR", "FILTER ERRORS"}}
 		for _, g := range groups {
 			if g.Filter != "" || g.Target != nil {
-				routed, table = append(routed, g), append(table, append(routingRow(g), filterErrorsCell(g)))
+				routed, table = append(routed, g), append(table, append(routingRow(g, groups), filterErrorsCell(g)))
 			}
 		}
 		return s.showWithNotes(routed, table, targetNotes(groups))
@@ -150,7 +150,7 @@ func responseNote(t *client.GroupTarget) []string {
 	return nil
 }
 
-func routingRow(g client.Group) []string {
+func routingRow(g client.Group, all []client.Group) []string {
 	t, a, success := g.Target, accountOf(g), ""
 	if t == nil {
 		return []string{g.Name, g.Filter, "", "", "", outcomeCell(a, a.Filtered), "", "", "", ""}
@@ -161,7 +161,7 @@ func routingRow(g client.Group) []string {
 		success = "unknown"
 	}
 	return []string{
-		g.Name, filterOf(g), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(isPaused(g)),
+		groupLabel(g, all), filterOf(g), cmp.Or(t.Host, t.QueueName), strconv.FormatBool(isPaused(g)),
 		outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered), outcomeCell(a, a.Discarded), success, lastFailure(t),
 	}
 }

@@ -70,9 +70,9 @@ func TestLoginDoesNotEchoTheSecret(t *testing.T) {
 
 // testMessageTable looks up the message that testTopicCommands has published.
 func testMessageTable(t *testing.T, id string) {
-	for _, message := range []string{id, "1"} {
+	for _, message := range []string{id, "2"} {
 		screen := strings.Join(strings.Fields(onTerminal(t, "message show topic:news "+message, "", "")), " ")
-		for _, want := range []string{"Attributes: region=eu", "Body: hello", "news-eu delivered in queue news-eu as ", "news-gone discarded", "news-us filtered out the "} {
+		for _, want := range []string{"Attributes: region=eu", "Body: hello", "news-eu delivered in queue news-eu as ", "news-gone discarded", "http://127.0.0.1:", "news-us filtered out the "} {
 			if !strings.Contains(screen, want) || strings.Contains(screen, "sns-") {
 				t.Errorf("want %q and no generated name in %q", want, screen)
 			}

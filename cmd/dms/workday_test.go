@@ -85,7 +85,7 @@ func testTopicCommands(t *testing.T, _ string) {
 	shows(t, "topic subscriptions news -o json", `"available_messages"`, `"dead_letter_queue_name": "news-eu"`)
 	succeeds(t, "news-eu\nnews-gone\n", "__complete topic filter news", "")
 	succeeds(t, "", "group pause topic:news news-eu")
-	shows(t, "topic subscriptions news", "news-eu paused")
+	eventuallyMatches(t, `news-eu .* paused `, "topic", "subscriptions", "news")
 	succeeds(t, "", "topic filter news news-us --clear")
 	shows(t, "topic filter news news-us", "no filter")
 	succeeds(t, "", "topic unsubscribe news", hook.URL+"/in")
@@ -95,7 +95,7 @@ func testTopicCommands(t *testing.T, _ string) {
 
 	succeeds(t, "pending", "topic subscribe news --sns --url", hook.URL+"/sns")
 	succeeds(t, "", "topic filter news", hook.URL+"/sns", `{"region":["jp"]}`)
-	shows(t, "topic subscriptions news", "/sns pending", `["jp"]`)
+	eventuallyMatches(t, `/sns +unconfirmed .*\["jp"\]`, "topic", "subscriptions", "news")
 	shows(t, "topic test news hello -a region=jp", "/sns skipped the subscription is pending confirmation")
 	succeeds(t, "", "topic filter news --clear", hook.URL+"/sns")
 	shows(t, "topic test news hello", "/sns skipped the subscription is pending confirmation")
