@@ -58,13 +58,13 @@ export interface History {
 }
 
 export async function history(project: string, queue: string, sequence: number, o?: Options): Promise<History> {
-  const text = await send(project, { method: 'GET', path: `/queues/${queue}/messages/${sequence}` }, o);
+  const text = await send(project, { method: 'GET', path: `/queues/${queue}/messages/${sequence}`, query: { explain: 'true' } }, o);
   return { message: message(member(text, 'message') ?? '{}'), groups: JSON.parse(member(text, 'groups') ?? '[]') as MessageHistory['groups'] };
 }
 
 export type Location = Omit<MessageLocation, 'message'> & { message?: Message };
 
-export const locateRequest = (queue: string, id: string, cursor?: string): Request => ({ method: 'GET', path: `/queues/${encodeURIComponent(queue)}/messages/by-id/${id}`, query: { cursor } });
+export const locateRequest = (queue: string, id: string, cursor?: string): Request => ({ method: 'GET', path: `/queues/${encodeURIComponent(queue)}/messages/by-id/${id}`, query: { cursor, explain: 'true' } });
 
 /** locate finds a message in one queue by its ID. */
 export async function locate(project: string, queue: string, id: string, cursor: string | undefined, o?: Options): Promise<Location> {

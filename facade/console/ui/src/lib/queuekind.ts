@@ -8,7 +8,7 @@ const topicPrefix = 'topic:';
 
 export const isTopic = (queue: { name: string }) => queue.name.startsWith(topicPrefix);
 
-export const displayName = (queue: Queue) => (isTopic(queue) ? queue.name.slice(topicPrefix.length) : queue.name);
+export const displayName = (queue: { name: string }) => (isTopic(queue) ? queue.name.slice(topicPrefix.length) : queue.name);
 
 export const isSQS = (queue: Queue) => queue.sqs_attributes !== undefined && !isTopic(queue);
 

@@ -7,13 +7,13 @@ import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT } from '../i18n';
-import { actionKey, queuesOf } from '../lib/audit';
+import { actionKey, changesOf, queuesOf } from '../lib/audit';
 import { displayName } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
 import { AllClear, Empty, Failure, Skeleton } from '../parts/states';
-import { Ago, To } from '../parts/text';
+import { Ago, Line, To } from '../parts/text';
 import { Tiles } from '../parts/tiles';
 import { Attention } from './Attention';
 import { concerns } from './overview';
@@ -109,13 +109,19 @@ function Activity({ record, names }: { record: AuditRecord; names: Map<string, s
   const t = useT();
   const key = actionKey(record.action);
   const queues = queuesOf(record, names);
-  return <>{known(key) ? t(key) : <span className="cell">{record.action}</span>} <strong>{queues.slice(0, 3).join(', ')}{queues.length > 3 && '…'}</strong></>;
+  const changes = changesOf(record);
+  return (
+    <div>
+      {known(key) ? t(key) : <span className="cell">{record.action}</span>} <strong>{queues.slice(0, 3).join(', ')}{queues.length > 3 && '…'}</strong>
+      {changes.length > 0 && <div className="muted"><Line text={changes.join(' · ')} /></div>}
+    </div>
+  );
 }
 
 function Recent({ names }: { names: Map<string, string> }) {
   const t = useT();
   const { project } = useWho();
-  const found = useQuery({ queryKey: ['audit', project.id, 'recent', names.size], placeholderData: keepPreviousData, refetchInterval: useLive().every(15_000), queryFn: () => auditPage(project.id, false, { kind: 'change' }), select: (p) => p.records.filter((r) => r.kind === 'change' && !r.dry_run && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
+  const found = useQuery({ queryKey: ['audit', project.id, 'recent', names.size], placeholderData: keepPreviousData, refetchInterval: useLive().every(15_000), queryFn: () => auditPage(project.id, false, { kind: 'change' }), select: (p) => p.records.filter((r) => r.kind === 'change' && !r.dry_run && !r.object?.unchanged && (r.status ?? 0) < 400 && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
   return (
     <Container header={<Header variant="h2" actions={<To path="/audit">{t('nav.audit')}</To>}>{t('overview.recent')}</Header>}>
       {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}
@@ -125,7 +131,7 @@ function Recent({ names }: { names: Map<string, string> }) {
         <ul className="attention" aria-label={t('overview.recent')}>
           {found.data.map((r) => (
             <li key={r.sequence}>
-              <span className="grow"><Activity record={r} names={names} /><br /><small className="muted">{r.actor?.subject ?? r.actor?.key_id ?? '–'}</small></span>
+              <div className="grow"><Activity record={r} names={names} /><small className="muted">{r.actor?.subject ?? r.actor?.key_id ?? '–'}</small></div>
               <small className="muted"><Ago at={r.time} /></small>
             </li>
           ))}

@@ -10,6 +10,7 @@ import { PageHeader } from '../app/page';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
+import { changesOf } from '../lib/audit';
 import { csv, download } from '../lib/export';
 import { AuditFilterForm } from './auditfilter';
 import { Action, actorsOf, Resource, Some, sourcesOf, useNames } from './auditrecord';
@@ -21,7 +22,7 @@ import { Time } from './text';
 /** An export keeps the IDs and operation names of the records. */
 function toCSV(records: AuditRecord[]): string {
   const action = (r: AuditRecord) => (r.kind === 'change' ? (r.action ?? '') : (r.counts ?? []).map((c) => [c.calls, c.code, c.action].filter(Boolean).join(' ')).join('; '));
-  const object = (r: AuditRecord) => [...Object.entries(r.object ?? {}).map(([k, v]) => `${k} ${Array.isArray(v) ? v.join(', ') : v}`), ...new Set((r.counts ?? []).flatMap((c) => (c.queue ? [`queue ${c.queue}`] : [])))].join(' · ');
+  const object = (r: AuditRecord) => [...Object.entries(r.object ?? {}).map(([k, v]) => `${k} ${k === 'changes' ? changesOf(r).join('; ') : Array.isArray(v) ? v.join(', ') : k === 'names' ? JSON.stringify(v) : v}`), ...new Set((r.counts ?? []).flatMap((c) => (c.queue ? [`queue ${c.queue}`] : [])))].join(' · ');
   return csv(
     ['sequence', 'time', 'kind', 'actor', 'action', 'object', 'source', 'status', 'code', 'request_id', 'hash', 'dry_run'],
     records.map((r) => [r.sequence, r.time, r.kind, actorsOf(r).join(', '), action(r), object(r), sourcesOf(r).join(', '), r.status ?? '', r.code ?? '', r.request_id ?? '', r.hash, String(r.dry_run ?? false)]),

@@ -6,7 +6,7 @@ import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT } from '../i18n';
 import { who } from '../lib/actor';
-import { actionKey, distinct, queuesOf } from '../lib/audit';
+import { actionKey, changesOf, distinct, nameIn, queuesOf } from '../lib/audit';
 import { displayName } from '../lib/queuekind';
 import { useGroupNames } from './groupname';
 import { Visible } from './text';
@@ -56,7 +56,8 @@ export function Action({ record: r }: { record: AuditRecord }) {
 export function Resource({ record, names }: { record: AuditRecord; names: Map<string, string> }) {
   const t = useT();
   const o = record.object ?? {};
-  const name = (id: string) => names.get(id) ?? id;
+  const name = nameIn(record, names);
+  const changes = changesOf(record);
   const groups = (o.groups ?? []).map((id) => ({ id, name: name(id) }));
   const groupName = useGroupNames(o.queue ?? '', o.queue ? groups : []);
   const queues = queuesOf(record, names);
@@ -64,17 +65,22 @@ export function Resource({ record, names }: { record: AuditRecord; names: Map<st
   const destinations = distinct([o.destination, ...(o.targets ?? []), ...(o.endpoints ?? [])]).map((id) => (id === 'sources' ? t('job.sources') : name(id)));
   const details = distinct([
     queues.length > 0 && o.alarm ? name(o.alarm) : '',
-    destinations.length > 0 ? `→ ${destinations.join(', ')}` : '',
+    destinations.length > 0 && !o.changes ? `→ ${destinations.join(', ')}` : '',
     o.sequence === undefined ? '' : t('viewer.title', { n: o.sequence }),
     o.messages === undefined ? '' : t('audit.messages', { n: o.messages }),
     o.source && `source=${o.source}`,
-    ...(o.attributes ?? []),
+    o.unchanged ? t('audit.unchanged') : '',
+    ...(o.changes ? [] : (o.attributes ?? [])),
   ]);
+  const more = Math.max(0, changes.length - mostListed) + (o.more_changes ?? 0);
+  const line = (text: string, i: number) => <div key={i} className="cell muted breakable"><Visible text={text} /></div>;
   return (
     <>
-      <Some values={objects} />
+      {(objects.length > 0 || changes.length === 0) && <Some values={objects} />}
       {groups.length > 0 && <> / <Some values={groups.map(groupName)} /></>}
       {details.length > 0 && <div className="cell muted clamped" title={details.join('\n')}><Visible text={details.join(' · ')} /></div>}
+      {changes.slice(0, mostListed).map(line)}
+      {more > 0 && <details className="fold"><summary>{t('audit.more', { n: more })}</summary>{changes.slice(mostListed).map(line)}{o.more_changes ? '…' : ''}</details>}
     </>
   );
 }

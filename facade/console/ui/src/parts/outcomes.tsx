@@ -36,6 +36,7 @@ function Details({ queue, history: g }: { queue: Queue; history: GroupHistory })
   const reason = g.dead?.reason || g.last_error;
   return (
     <>
+      {g.reason && <div className="cell"><Visible text={g.reason} /></div>}
       {g.failures > 0 && <div>{t('trace.failures', { n: g.failures })}{reason && <> <span className="cell"><Visible text={reason} /></span></>}</div>}
       {g.leased_until && <div>{t('viewer.until')} <Time at={g.leased_until} /></div>}
       {g.outcome === 'discarded' && <div className="muted">{t('outcomes.noqueue')}</div>}
