@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"dms/deploy/config"
+	"dms/tenancy"
 
 	"github.com/spf13/cobra"
 )
@@ -88,10 +89,13 @@ A name that another project has is rejected, unless --id is set.`
 		if err := s.confirm("Delete project %q (%s) and all its data", cell(p, "name"), cell(p, "id")); err != nil {
 			return err
 		}
+		if cell(p, "move") == string(tenancy.MoveDone) {
+			s.cmd.PrintErrln("warning: tenants.auto_provision or a configured access key can recreate the project here, empty; route no client to this cluster")
+		}
 		return s.showResponse(http.MethodDelete, path, nil)
 	}, "dms project delete shop")
 	destructive(remove)
-	return family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate())
+	return family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate(), newMove())
 }
 
 var errProjectName = errors.New("the name is taken")

@@ -38,8 +38,7 @@ func newFreezeTest(t *testing.T, c *deploytest.Cluster) freezeTest {
 	t.Cleanup(endpoint.Close)
 	t.Cleanup(f.open)
 	f.pushTest = pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, endpoint: endpoint.URL}.inNewProject()
-	f.admin = deploytest.NewCaller(t, "", "", c.Token(t, f.project, tenancy.Operator)) // who belongs to the frozen project
-	f.admin.Base = c.URL(t, 1) + "/admin/v1/projects/" + string(f.project)
+	f.admin = adminOf(t, c, f.project, c.Token(t, f.project, tenancy.Operator)) // who belongs to the frozen project
 	return f
 }
 

@@ -23,6 +23,11 @@ type Client struct {
 	Hold bool
 
 	legacy bool // use protocol 1
+
+	// A Move sets these on its copies of the clients.
+	temporary bool          // the backup is not kept, so it does not count as the project's latest
+	incoming  *IncomingMove // see RestoreRequest.Move
+	copyID    string        // see copyHeader
 }
 
 // errRefused says that another try would have the same answer.
@@ -39,6 +44,9 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+Path+path, body)
 	if err != nil {
 		return nil, err
+	}
+	if c.copyID != "" {
+		r.Header.Set(copyHeader, c.copyID)
 	}
 	c.Credential.sign(r, c.legacy)
 	client := *c.HTTP // which the caller may have set

@@ -102,7 +102,7 @@ func (r *restoring) tell(format string, args ...any) {
 
 // start closes the project on the node, and deletes its streams.
 func (r *restoring) start(ctx context.Context, req RestoreRequest) (plan RestorePlan, err error) {
-	if req.Held {
+	if req.Held || req.Move != nil {
 		err = r.requireFreezes(ctx)
 	}
 	if err == nil {
@@ -146,8 +146,11 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		r.tell("waiting for replication")
 		err = r.ask(ctx, http.MethodPost, "/"+string(r.id)+"/", settings, &end)
 	}
+	if err != nil && r.incoming == nil {
+		err = fmt.Errorf("%w; the project is unavailable until a restore completes", err)
+	}
 	if err != nil {
-		return fmt.Errorf("%w; the project is unavailable until a restore completes", err)
+		return err
 	}
 	r.tell("restored %s, %s", counted(len(r.queues), "queue", "queues"), megabytes(r.Bytes()))
 	if plan.Held {
@@ -158,7 +161,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 			"and any Authorization value with --authorization-file",
 			counted(n, "HTTP target or subscription", "HTTP targets and subscriptions"))
 	}
-	if n := len(r.project.Settings) - end.Left; n > 0 && r.id == r.project.ID && !plan.KeepsSettings {
+	if n := len(r.project.Settings) - end.Left; n > 0 && r.id == r.project.ID && !plan.KeepsSettings && r.incoming == nil {
 		r.tell("restored %s; delete or rotate again any key that you changed after the backup", countedSettings(n))
 	}
 	if end.Left > 0 {
@@ -179,7 +182,7 @@ func (r *restoring) request(later []*Verified) RestoreRequest {
 			PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, TargetAuthorization: p.TargetAuthorization, Held: p.Held || r.Hold,
 		},
 		Bytes: r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
-		Targets: r.hasTargets(), Copy: r.isCopy,
+		Targets: r.hasTargets(), Copy: r.isCopy, Move: r.incoming,
 	}
 	for _, s := range r.streams {
 		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && !layout.IsTopicStream(s.Config) {

@@ -107,9 +107,10 @@ func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http
 	mux.Handle("PUT "+Path+formatPath(formatDelivery), h.route(ActionStartRestore, allowFormat(h.service, DeliveryService.AllowDelivery)))
 	mux.Handle("PUT "+Path+formatPath(formatAuthorization), h.route(ActionStartRestore, allowFormat(h.service, authorizationService.AllowAuthorization)))
 	mux.Handle("PUT "+Path+freezesPath, h.route(ActionStartRestore, allowFormat(h.service, freezeService.AllowFreezes)))
-	mux.Handle("PUT "+Path+"/{project}", h.route(ActionStartRestore, h.begin))
-	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.restore))
-	mux.Handle("POST "+Path+"/{project}/{$}", h.route(ActionRestore, h.finish))
+	mux.Handle("PUT "+Path+"/{project}", h.route(ActionStartRestore, h.fenced(true, h.begin)))
+	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.fenced(false, h.restore)))
+	mux.Handle("POST "+Path+"/{project}/{$}", h.route(ActionRestore, h.fenced(false, h.finish)))
+	mux.Handle("PUT "+Path+"/{project}"+movePath+"{step}", h.route(actionMove, h.move))
 	mux.Handle("POST "+Path+"/{project}/queues", h.route(ActionRestoreQueue, h.restoreQueue))
 	mux.Handle("POST "+Path+"/{project}/preview", h.route(ActionStartRestore, h.preview))
 	return mux

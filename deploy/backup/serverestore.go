@@ -30,6 +30,8 @@ type RestoreRequest struct {
 	Targets bool `json:"targets,omitempty"`
 	// Copy means that the project has another ID in the backup.
 	Copy bool `json:"copy,omitempty"`
+	// Move is set if the restore is part of a move.
+	Move *IncomingMove `json:"move,omitempty"`
 }
 
 // RestorePlan is the node's response to a RestoreRequest.

@@ -72,6 +72,9 @@ func (c *Client) Take(ctx context.Context, to Store, version string, only []tena
 	if err := t.finish(ctx); err != nil {
 		return nil, err
 	}
+	if c.temporary {
+		return t.index, t.index.CheckComplete()
+	}
 	// A node of an earlier version rejects the report.
 	if err := c.reportStored(ctx, "", selected); err != nil && !errors.Is(err, errRefused) {
 		c.Tell(fmt.Sprintf("warning: the backup is stored, but the service has not recorded its time: %v", err))

@@ -171,11 +171,9 @@ disk: {limit: 68719476736, keep_free: 67108864, reserve: 1048576}
 	stop := sync.OnceFunc(func() { close(end); work.Wait() })
 	defer stop()
 	waitUntil(ctx, t, "there are messages", func() bool { return count() > 100 })
-	tell("moving")
-	<-refused // and so nothing that was sent before is on its way
+	dms("project", "move", project, "--from-url", "http://127.79.1.1:8080", "--to-url", "http://127.79.2.1:8080", "--keys", "keys", "--via", ".")
+	<-refused // by the frozen source
 	before := count()
-	dms("backup", "--config", "east.yaml", "--to", "move", "--project", project)
-	dms("restore", "--config", "west.yaml", "--from", "move", "--project", project)
 	tell("west")
 	waitUntil(ctx, t, "the other cluster takes messages", func() bool { return count() > before+100 })
 	stop()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 )
 
 // Backup runs "dms backup" for all projects on the first node.
@@ -13,3 +14,6 @@ func (c *Cluster) Backup(ctx context.Context, to string) error {
 	}
 	return nil
 }
+
+// KeysFolder returns the directory with the cluster's keys.
+func (c *Cluster) KeysFolder() string { return filepath.Join(c.folder, "keys") }

@@ -39,7 +39,7 @@ var backgroundSites = []panicSite{
 	{"history", "monitor/watch/watcher.go", "	f := t.Advance(", "p.ID", ""},
 	{"alarm", "monitor/watch/watcher.go", "		next, changes := a.state.Evaluate(", "a.project", ""},
 	{"webhook", "monitor/watch/notify.go", "	return r.w.o.Sender.Send(", "project", ""},
-	{"job", "mapping/redrive.go", "		moved, err := r.step(ctx)\n", "r.s.ID", ""},
+	{"job", "mapping/redrive.go", "			moved, err = r.step(ctx)\n", "r.s.ID", ""},
 	{"delivery-scan", "mapping/targets.go", "	caughtUp = true\n", "ref.Project", ""},
 	{"orphan-scan", "mapping/home/orphans.go", "	ids, end, err := journal.Queues(", "s.ID", ""},
 	{"memory-scan", "mapping/home/memory.go", "	s.TrimCaches()\n", "s.ID", ""},

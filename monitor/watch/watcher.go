@@ -243,9 +243,12 @@ func (r *watcher) removeDeleted(ctx context.Context) {
 	ctx, cancel := context.WithDeadline(ctx, end.Add(5*time.Second))
 	defer cancel()
 	for key := range r.deleted {
+		project, id, _ := splitKey(key)
+		if frozen, _ := r.w.o.Suspended(project); frozen {
+			continue // a move deletes alarms and restores them, which must not race with their removal
+		}
 		record, err := r.w.o.Records.Get(ctx, key)
 		if rule, unreadable := decodeRule(record); err == nil && unreadable == nil && rule.Deleted { // a restore can bring it back
-			project, id, _ := splitKey(key)
 			err = r.removeAlarm(ctx, project, id)
 		}
 		if err != nil {

@@ -82,10 +82,9 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 		rec.Limits.PubSub, rec.Delivery = p.PubSub, rec.Delivery || p.Delivery
 		rec.TargetAuthorization = rec.TargetAuthorization || p.TargetAuthorization
 		rec.Restoring, rec.RestoreID, rec.Kept = true, rand.Text(), kept
-		rec.Freeze, rec.Move, rec.MovedTo = "", "", ""
-		rec.Held = rec.Held || p.Held // a client that does not know holds must not end one
+		rec.Freeze, rec.Held, rec.Move, rec.MovedTo = "", p.Held, "", ""
 		if in := steps.Incoming; in != nil {
-			rec.Freeze, rec.Move, rec.Held = in.RestoreID, tenancy.MoveIncoming, p.Held
+			rec.Freeze, rec.Move = in.RestoreID, tenancy.MoveIncoming
 			rec.RestoreID, rec.Created = in.RestoreID, in.Created
 		}
 		closed, err := r.write(ctx, id, e.revision, rec)

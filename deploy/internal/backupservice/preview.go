@@ -53,7 +53,7 @@ func (b Service) previewPlan(ctx context.Context, req backup.RestoreRequest) (pl
 	err = b.Projects.StartRestore(ctx, req.ID, registry.Restore{
 		Plan: func(ctx context.Context, target registry.RestoreTarget) (tenancy.Project, registry.Kept, error) {
 			p, kept, err := b.planRestore(ctx, planner, target)
-			if plan = publishedPlan(p, kept, target); err == nil {
+			if plan = publishedPlan(p, kept); err == nil {
 				err = errPreviewed
 			}
 			return p, kept, err

@@ -24,7 +24,8 @@ func (p Planner) Plan(t registry.RestoreTarget) (_ tenancy.Project, _ registry.K
 	req, kept := p.Request, p.kept(t)
 	project := tenancy.Project{
 		ID: req.ID, Name: p.name(), Limits: tenancy.Limits(req.Limits), BoundOnly: req.BoundOnly,
-		PubSub: req.PubSub, Delivery: req.Delivery, TargetAuthorization: req.TargetAuthorization, Held: req.Held,
+		PubSub: req.PubSub, Delivery: req.Delivery, TargetAuthorization: req.TargetAuthorization,
+		Held: req.Held || t.Status.Held && req.Move == nil, // a client that does not know holds must not end one
 	}
 	if t.Current != nil {
 		project.Name = cmp.Or(t.Current.Name, project.Name)
@@ -59,6 +60,8 @@ func (p Planner) kept(t registry.RestoreTarget) registry.Kept {
 		return registry.Kept{}
 	case t.Interrupted != nil:
 		return *t.Interrupted
+	case p.Request.Move != nil: // the project is unused, or is the source of an earlier move
+		return registry.Kept{Limits: t.Status.Move == "" && t.Current.Limits != p.Defaults}
 	case t.Restored || p.History.predates(p.Request.Ended):
 		return registry.Kept{Limits: true, Settings: true, Trail: true}
 	}

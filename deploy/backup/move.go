@@ -1,0 +1,241 @@
+package backup
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"dms/tenancy"
+	"dms/tenancy/registry"
+	"dms/tenancy/streams"
+)
+
+// A Move transfers a project between clusters. deploy/internal/freeze/DESIGN.md explains why at most one side is ever active.
+type Move struct {
+	From, To *Client
+	Project  tenancy.ProjectID
+	// Via is a local directory. The move keeps its backup in a subdirectory, which it deletes at the end.
+	Via     string
+	Version string // of the program
+	// IgnoreWarnings moves the project although some of its keys, alarms or targets will not work at the destination.
+	IgnoreWarnings bool
+	// Tell receives the steps of the move. The clients report their own progress.
+	Tell func(string)
+}
+
+const (
+	stepAttempts = 5
+	// abandonLimit is how long a failed or interrupted move tries to reopen its source.
+	abandonLimit = 30 * time.Second
+
+	// These estimate the pause of a move.
+	pauseBase        = 2 * time.Second
+	pausePerStream   = 100 * time.Millisecond
+	restoredBytesPer = 15_000_000 // second
+)
+
+// Run performs or completes the move. It returns for how long this call kept the project frozen.
+func (m Move) Run(ctx context.Context) (paused time.Duration, err error) {
+	stage, err := openStage(m.Via, m.Project)
+	if err != nil {
+		return 0, err
+	}
+	defer func() {
+		if failed := stage.close(); failed != nil {
+			m.Tell(fmt.Sprintf("warning: failed to delete the temporary backup: %v", failed))
+		}
+	}()
+	source, err := m.step(ctx, m.From, stepStatus, moveRequest{})
+	if err != nil {
+		return 0, err
+	}
+	if source.Move == tenancy.MoveDone {
+		m.Tell("the source has already been handed over")
+		return 0, m.activate(ctx, source.MovedTo)
+	}
+	copyID, frozenAt, err := m.handOver(ctx, stage.folder, source)
+	if err != nil {
+		return 0, fmt.Errorf("%w\n%s", err, m.abandon(ctx))
+	}
+	err = m.activate(ctx, copyID)
+	return time.Since(frozenAt), err
+}
+
+// handOver copies the project to the destination, and commits the move at the source.
+func (m Move) handOver(ctx context.Context, folder Folder, source registry.Status) (copyID string, frozenAt time.Time, err error) {
+	if err := m.check(ctx, source); err != nil {
+		return "", frozenAt, err
+	}
+	from, to := *m.From, *m.To
+	from.temporary = true
+	to.incoming = &IncomingMove{Copy: rand.Text(), Source: source.RestoreID, Created: source.Created}
+
+	m.Tell("[1/5] copying the project")
+	index, err := from.Take(ctx, folder, m.Version, []tenancy.ProjectID{m.Project})
+	v, err := m.verify(ctx, folder, index, err)
+	if err == nil {
+		err = m.reserve(ctx, &to, v)
+	}
+	if err != nil {
+		return "", frozenAt, err
+	}
+	to.copyID = to.incoming.Copy
+
+	m.Tell(fmt.Sprintf("[2/5] freezing the source; expect a pause of about %s for %s", expectedPause(v), megabytes(v.Bytes())))
+	frozenAt = time.Now()
+	frozen, err := m.stepOnce(ctx, m.From, stepFreeze, moveRequest{})
+	if err != nil {
+		return "", frozenAt, err
+	}
+	if frozen.RestoreID != source.RestoreID || !frozen.Created.Equal(source.Created) {
+		return "", frozenAt, errors.New("the project at the source was replaced during the move")
+	}
+
+	m.Tell("[3/5] copying the rest")
+	index, err = from.Update(ctx, folder, m.Version)
+	if v, err = m.verify(ctx, folder, index, err); err != nil {
+		return "", frozenAt, err
+	}
+
+	m.Tell("[4/5] restoring at the destination")
+	if err := to.RestoreProject(ctx, v, m.Project, nil); err != nil {
+		return "", frozenAt, err
+	}
+	restored, err := m.step(ctx, m.To, stepStatus, moveRequest{})
+	if err == nil && (restored.RestoreID != to.copyID || restored.Restoring) {
+		err = errors.New("another move or restore has replaced the copy at the destination")
+	}
+	if err == nil {
+		m.Tell("[5/5] activating the destination")
+		_, err = m.step(ctx, m.From, stepHandOver, moveRequest{Freeze: frozen.Freeze, Copy: to.copyID})
+	}
+	return to.copyID, frozenAt, err
+}
+
+// check rejects a move that cannot succeed, before anything is copied. The destination decides again when the restore begins.
+func (m Move) check(ctx context.Context, source registry.Status) error {
+	target, err := m.step(ctx, m.To, stepStatus, moveRequest{})
+	switch {
+	case err != nil:
+		return err
+	case !source.Exists || source.Restoring:
+		return fmt.Errorf("%s has no project %s that can be moved", m.From.URL, m.Project)
+	case source.Move == tenancy.MoveIncoming:
+		return fmt.Errorf("the project at %s is the copy of an unfinished move; complete that move first", m.From.URL)
+	case target.Exists && target.RestoreID == source.RestoreID && target.Created.Equal(source.Created):
+		return fmt.Errorf("%s and %s reach the same cluster", m.From.URL, m.To.URL)
+	}
+	return nil
+}
+
+// verify checks the backup that a pass has returned together with err.
+func (m Move) verify(ctx context.Context, folder Folder, index *Index, err error) (*Verified, error) {
+	if err != nil {
+		return nil, err
+	}
+	p := index.Project(m.Project)
+	if p == nil {
+		return nil, errors.New("the project was deleted at the source")
+	}
+	return Verify(ctx, folder, p, "", m.From.Tell)
+}
+
+// reserve begins the restore before the source is frozen. All checks of the destination thus precede the pause, and an empty project
+// there accepts no more clients.
+func (m Move) reserve(ctx context.Context, to *Client, v *Verified) error {
+	preview, err := to.Preview(ctx, v, m.Project, nil)
+	switch {
+	case err != nil:
+		return err
+	case preview.Rejection != "":
+		return fmt.Errorf("the destination rejects the project: %s", preview.Rejection)
+	case len(preview.Problems) > 0 && !m.IgnoreWarnings:
+		return fmt.Errorf("parts of the project would not work at the destination; fix that, or use --ignore-warnings:\n  %s", strings.Join(preview.Problems, "\n  "))
+	}
+	for _, line := range preview.Problems {
+		m.Tell("warning: " + line)
+	}
+	for _, line := range preview.Notices {
+		m.Tell("at the destination: " + line)
+	}
+	for _, line := range preview.Calls {
+		m.Tell("the destination will call " + line)
+	}
+	if err := m.From.requireFreezes(ctx); err != nil {
+		return err
+	}
+	r := to.newRestoring(v, m.Project)
+	_, err = r.start(ctx, r.request(nil))
+	return err
+}
+
+func expectedPause(v *Verified) time.Duration {
+	transfer := time.Duration(float64(v.Bytes()) / restoredBytesPer * float64(time.Second))
+	return (pauseBase + time.Duration(len(v.streams))*pausePerStream + transfer).Round(time.Second)
+}
+
+// activate opens the copy to which the source was handed over.
+func (m Move) activate(ctx context.Context, copyID string) error {
+	_, err := m.step(ctx, m.To, stepActivate, moveRequest{Copy: copyID})
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, errRefused):
+		return fmt.Errorf("%w\nthe source stays frozen, because it was handed over to a copy that is not at %s; "+
+			`if that copy is gone for good, use "dms project unfreeze --force"`, err, m.To.URL)
+	}
+	return fmt.Errorf("%w\nthe source stays frozen, and the destination may be active; run the command again to complete the move", err)
+}
+
+// abandon reopens the source of a failed move if that is safe, and describes the result. It continues after an interrupt.
+func (m Move) abandon(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonLimit)
+	defer cancel()
+	const again = "; run the command again"
+	source, err := m.step(ctx, m.From, stepStatus, moveRequest{})
+	if err == nil && source.Move == tenancy.MoveOutgoing {
+		target, failed := m.step(ctx, m.To, stepStatus, moveRequest{})
+		if failed != nil || target.Exists && target.Move != tenancy.MoveIncoming {
+			return "the source stays frozen, because the destination is not known to be inactive" + again + `, or use "dms project unfreeze"`
+		}
+		source, err = m.step(ctx, m.From, stepAbandon, moveRequest{Freeze: source.Freeze})
+	}
+	switch {
+	case err != nil:
+		return "the source may be frozen" + again
+	case source.Move == tenancy.MoveDone:
+		return "the source stays frozen, because it has been handed over" + again + " to complete the move"
+	case source.Freeze != "":
+		return "the project has not moved, and stays frozen at the source"
+	}
+	return "the project has not moved, and the source serves it"
+}
+
+// step retries a step after transient failures.
+func (m Move) step(ctx context.Context, c *Client, step string, req moveRequest) (registry.Status, error) {
+	for attempt := 1; ; attempt++ {
+		limited, cancel := context.WithTimeout(ctx, 2*streams.HoldFor)
+		status, err := m.stepOnce(limited, c, step, req)
+		cancel()
+		if err == nil || errors.Is(err, errRefused) || attempt == stepAttempts || !streams.Sleep(ctx, takePause/4) {
+			return status, err
+		}
+	}
+}
+
+func (m Move) stepOnce(ctx context.Context, c *Client, step string, req moveRequest) (status registry.Status, err error) {
+	ctx, cancel := context.WithTimeout(ctx, freezeLimit+stallLimit)
+	defer cancel()
+	err = c.ask(ctx, http.MethodPut, "/"+string(m.Project)+movePath+step, req, &status)
+	if err != nil && step == stepStatus && errors.Is(err, errRefused) {
+		err = fmt.Errorf("%w; a move requires the cluster's keys, and version 0.6.0 on all nodes", err)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s at %s: %w", step, c.URL, err)
+	}
+	return status, err
+}
