@@ -66,7 +66,7 @@ PREFIX ?= /usr/local
 BIN ?= bin/dms
 
 .PHONY: install
-install: build files ## Install the binary, man page and systemd unit (make install PREFIX=/usr DESTDIR=/tmp/root)
+install: build files ## Install the binary, man page and systemd units (make install PREFIX=/usr DESTDIR=/tmp/root)
 
 .PHONY: files
 files:
@@ -74,7 +74,9 @@ files:
 	@install -D -m 644 deploy/dms.example.yaml "$(DESTDIR)$(PREFIX)/share/doc/dms/dms.example.yaml"
 	@mkdir -p "$(DESTDIR)$(PREFIX)/share/man/man1" "$(DESTDIR)$(PREFIX)/lib/systemd/system"
 	@gzip -9nc deploy/package/dms.1 > "$(DESTDIR)$(PREFIX)/share/man/man1/dms.1.gz"
-	@sed 's|/usr/bin|$(PREFIX)/bin|' deploy/package/dms.service > "$(DESTDIR)$(PREFIX)/lib/systemd/system/dms.service"
+	@for unit in dms.service dms-follow.service; do \
+		sed 's|/usr/bin|$(PREFIX)/bin|' deploy/package/$$unit > "$(DESTDIR)$(PREFIX)/lib/systemd/system/$$unit"; \
+	done
 
 # VERSION is the first in the changelog.
 VERSION ?= $(shell sed -n 's/^## //p' deploy/docs/CHANGELOG.md | head -1)
@@ -130,7 +132,7 @@ sample-upgrade: tools
 		.ci/tier durability -upgrade.from=$(RELEASE)
 sample-durability: tools
 	@.ci/packages --check durability
-	@SEED=1 TESTS='TestAcknowledgedMessagesSurvive TestABackupUnderLoadBringsADestroyedClusterBack' .ci/tier durability
+	@SEED=1 TESTS='TestAcknowledgedMessagesSurvive TestABackupUnderLoadBringsADestroyedClusterBack TestAFollowedSiteIsLost' .ci/tier durability
 sample-soak: tools
 	@TESTS=TestStreamsAcceptWritesSoonAfterLeaderFailure .ci/tier soak
 sample-compat: tools
@@ -144,7 +146,7 @@ sample-browser: browser build
 	cd $(CONSOLE) && node e2e/run.mjs queues.test
 
 # The directories of the soak tier's parts. soak-other runs all remaining directories.
-DIRS.soak-outage := deploy/outage
+DIRS.soak-outage := deploy/outage|e2e/siteloss
 DIRS.soak-faults := e2e/(chaos|faults)
 DIRS.soak-noisy := e2e/noisy
 DIRS.soak-load := e2e/(cluster|overload|scale)
@@ -163,7 +165,7 @@ soak: tools ## Run all tests that CI omits or samples (needs root; make soak PAR
 soak-go:
 	@SEED=$(SEED) .ci/tier soak
 $(SOAK_BY_DIR):
-	@.ci/packages --check durability $(if $(filter soak-release,$@),soak)
+	@.ci/packages --check durability $(if $(filter soak-release,$@),soak) $(if $(filter soak-outage,$@),s3)
 	@SEED=$(SEED) ONLY='$(DIRS.$@)' .ci/tier soak
 soak-model-1 soak-model-2: soak-model-%:
 	@ONLY=mapping/modeltest SHARD=$*/2 .ci/tier soak

@@ -48,13 +48,14 @@ func checkKit(t *testing.T, exported string) {
 			known[name] = true
 		}
 	}
-	// A healthy node has no series of this metric. The reference is generated from a scrape that has one.
-	const onlyUnderPressure = "dms_project_memory_throttled"
 	reference, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	known[onlyUnderPressure] = strings.Contains(string(reference), "| `"+onlyUnderPressure+"` |")
+	// A new, healthy node has no series of these metrics. The reference is generated from a scrape that has them.
+	for _, name := range []string{"dms_project_memory_throttled", "dms_project_backup_age_seconds"} {
+		known[name] = strings.Contains(string(reference), "| `"+name+"` |")
+	}
 	n := 0
 	for where, expr := range expressions(t) {
 		for _, name := range metricsOf(expr) {

@@ -25,6 +25,7 @@ const (
 
 	nodePod    = "StatefulSet queues|spec|template|spec|"
 	backupPod  = "CronJob queues-backup|spec|jobTemplate|spec|template|"
+	followPod  = "Deployment queues-follow|spec|template|spec|"
 	nodeConfig = "ConfigMap queues|data|dms.yaml"
 )
 
@@ -92,6 +93,7 @@ func checkDefaultChart(t *testing.T, binary string) {
 		"Service queues-nodes|spec|clusterIP":            "None",
 		"PodDisruptionBudget queues|spec|maxUnavailable": "1",
 		"CronJob queues-backup":                          "<nil>",
+		"Deployment queues-follow":                       "<nil>",
 		nodeConfig:                                       "queues-2.queues-nodes.shop.svc:6222",
 
 		nodePod + "affinity|podAntiAffinity|requiredDuringSchedulingIgnoredDuringExecution|0|topologyKey": "kubernetes.io/hostname",
@@ -100,16 +102,18 @@ func checkDefaultChart(t *testing.T, binary string) {
 }
 
 func checkChartValues(t *testing.T, binary string) {
-	values := []string{"replicas=5,tlsSecret=api,storage.className=fast,requiredTopologyKey=,podMonitor.enabled=true,podMonitor.cluster=paris,backup.to=s3://b"}
+	values := []string{"replicas=5,tlsSecret=api,storage.className=fast,requiredTopologyKey=,podMonitor.enabled=true,podMonitor.cluster=paris,backup.to=s3://b,backup.follow.to=s3://c"}
 	want := map[string]string{
-		nodePod + "affinity":                 "<nil>",
-		nodeConfig:                           "queues-4.queues-nodes.shop.svc:6222",
-		"PodMonitor queues|spec|jobLabel":    "app.kubernetes.io/name",
-		"PodMonitor queues|spec":             "replacement:paris targetLabel:cluster",
-		backupPod + "metadata|labels":        "name:dms-backup",
-		backupPod + "spec|containers|0|args": "--url=https://queues.shop.svc --keys=/keys --to=s3://b/$(JOB_NAME) --ca=/tls/tls.crt]",
+		nodePod + "affinity":                          "<nil>",
+		nodeConfig:                                    "queues-4.queues-nodes.shop.svc:6222",
+		"PodMonitor queues|spec|jobLabel":             "app.kubernetes.io/name",
+		"PodMonitor queues|spec":                      "replacement:paris targetLabel:cluster",
+		backupPod + "metadata|labels":                 "name:dms-backup",
+		backupPod + "spec|containers|0|args":          "--url=https://queues.shop.svc --keys=/keys --to=s3://b/$(JOB_NAME) --ca=/tls/tls.crt]",
+		followPod + "containers|0|args":               "[backup --url=https://queues.shop.svc --keys=/keys --to=s3://c --follow=5s --ca=/tls/tls.crt]",
+		"Deployment queues-follow|spec|strategy|type": "Recreate",
 	}
-	for prefix, pod := range map[string]string{"": nodePod, "backup.": backupPod + "spec|"} {
+	for pod, prefix := range map[string]string{nodePod: "", backupPod + "spec|": "backup.", followPod: "backup."} {
 		for value, path := range map[string]string{
 			"env[0].name": "containers|0|env", "envFrom[0].secretRef.name": "containers|0|envFrom", "serviceAccountName": "serviceAccountName",
 			"volumes[0].name": "volumes", "volumeMounts[0].name": "containers|0|volumeMounts",

@@ -103,6 +103,12 @@ func TestAReleaseIsAllThatIsNeeded(t *testing.T) {
 	binary := filepath.Join(root, "usr/bin/dms")
 	t.Run("the quick start, twice", func(t *testing.T) { quickStart(t, source, binary) })
 	t.Run("the service of systemd", func(t *testing.T) { serve(t, root, binary) })
+	t.Run("the unit of the follower", func(t *testing.T) {
+		unit, err := os.ReadFile(filepath.Join(root, "usr/lib/systemd/system/dms-follow.service"))
+		if !bytes.Contains(unit, []byte("\nExecStart=/usr/bin/dms backup --follow")) {
+			t.Errorf("the unit is %s, %v", unit, err)
+		}
+	})
 	t.Run("the container image", func(t *testing.T) { runImage(t, filepath.Join(dist, "dms_0.1.0_amd64.image.tar")) })
 	t.Run("the chart", func(t *testing.T) { helm(t, "lint", "--strict", filepath.Join(dist, "dms_0.1.0_chart.tgz")) })
 	t.Run("the manual, from an empty machine to five nodes and a restored cluster", func(t *testing.T) { rehearse(t, source, deb) })

@@ -69,6 +69,11 @@ backup:
   # Empty means no backups.
   to: ""
   schedule: "0 2 * * *"
+  follow:
+    # A location that a Deployment keeps current, outside backup.to and without a lifecycle rule. Empty means none.
+    to: ""
+    every: 5s
+  # The settings below apply to both.
   # Defaults to the Service. Set it if the API's certificate does not cover RELEASE.NAMESPACE.svc.
   url: ""
   env: []

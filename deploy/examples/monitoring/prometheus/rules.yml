@@ -272,6 +272,27 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.instance }} has {{ $value | humanize1024 }}B left"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsdisknearlyfull"
+      # The second condition is for a follower that has stopped: the age was under two minutes for an hour of the last two days.
+      - alert: DMSBackupOld
+        expr: |
+          min by (cluster, job, project) (dms_project_backup_age_seconds) > 26 * 3600
+          or min by (cluster, job, project) (dms_project_backup_age_seconds) > 300
+            and min by (cluster, job, project) (quantile_over_time(0.02, dms_project_backup_age_seconds[2d])) < 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of project {{ $labels.project }} is {{ $value | humanizeDuration }} old"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsbackupold"
+      - alert: DMSBackupMissing
+        expr: |
+          max by (cluster, job, project) (dms_project_quota_bytes)
+            unless on (cluster, job, project) dms_project_backup_age_seconds
+            and on (cluster, job) dms_project_backup_age_seconds
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "Project {{ $labels.project }} has no backup, although others have"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsbackupmissing"
       - alert: DMSSeriesDropped
         expr: max by (cluster, job, level) (dms_series_dropped) > 0
         for: 10m

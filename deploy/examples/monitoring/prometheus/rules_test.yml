@@ -506,6 +506,34 @@ tests:
           - exp_labels: {severity: warning, job: dms, project: large}
             exp_annotations: {summary: The sends of project large are throttled because it holds the most memory, runbook_url: /runbook#dmsprojectmemorythrottled}
 
+  - name: a follower may lag by minutes, and a nightly backup by a day
+    interval: 1m
+    input_series:
+      - {series: 'dms_project_backup_age_seconds{job="dms",instance="a",project="followed"}', values: '5x1500 65+60x200'}
+      - {series: 'dms_project_backup_age_seconds{job="dms",instance="a",project="nightly"}', values: '0+60x1700'}
+      - {series: 'dms_project_quota_bytes{job="dms",instance="a",project="nightly"}', values: '1x1700'}
+      - {series: 'dms_project_quota_bytes{job="dms",instance="a",project="new"}', values: '1x1700'}
+      - {series: 'dms_project_quota_bytes{job="dms",instance="b",cluster="test",project="other"}', values: '1x1700'}
+    alert_rule_test:
+      - {alertname: DMSBackupOld, eval_time: 1500m}
+      - alertname: DMSBackupOld
+        eval_time: 1515m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: dms, project: followed}
+            exp_annotations: {summary: The last backup of project followed is 15m 5s old, runbook_url: /runbook#dmsbackupold}
+      - alertname: DMSBackupOld
+        eval_time: 1620m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: dms, project: followed}
+            exp_annotations: {summary: The last backup of project followed is 2h 0m 5s old, runbook_url: /runbook#dmsbackupold}
+          - exp_labels: {severity: warning, job: dms, project: nightly}
+            exp_annotations: {summary: The last backup of project nightly is 1d 3h 0m 0s old, runbook_url: /runbook#dmsbackupold}
+      - alertname: DMSBackupMissing
+        eval_time: 1620m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: dms, project: new}
+            exp_annotations: {summary: "Project new has no backup, although others have", runbook_url: /runbook#dmsbackupmissing}
+
   - name: a service that is well raises nothing
     interval: 1m
     input_series:
