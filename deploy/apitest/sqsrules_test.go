@@ -209,7 +209,7 @@ func (a twoAPIs) testAuditObjects() {
 		a.rest.Must(200, "GET", "/audit?action="+action, "", &trail)
 		return strings.Count(string(trail), part)
 	}
-	a.equal("CreateQueue records", count("CreateQueue", id), 2)
+	a.equal("CreateQueue records", count("CreateQueue", `"queue":"`+id), 2)
 	a.equal("SetQueueAttributes records", count("SetQueueAttributes", `"attributes":["DelaySeconds=7"]`), 1)
 	a.equal("StartMessageMoveTask records", count("StartMessageMoveTask", `"destination":"`+id), 1)
 }

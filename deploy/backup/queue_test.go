@@ -38,7 +38,7 @@ func singleQueues(t *testing.T, s *shop) {
 	_, group = s.find("copy")
 	s.expect(group, "messages", "success", "first", "second")
 	s.expect(group, "deadletters", "success", "dead")
-	contains(t, get(s.Caller, "/audit"), "restoreQueue")
+	contains(t, get(s.Caller, "/audit?action=restoreQueue"), `":"copy"}`)
 }
 
 // largeQueue needs several parts, and an upload that is still running when the node rejects it.

@@ -181,7 +181,11 @@ func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) error {
 		Name: head.Name, Config: head.Stream.Config, State: state, Record: head.Record, Bytes: head.Bytes, BatchIDs: head.BatchIDs,
 		Load: load, Related: in.rest,
 	})
-	if h.record(r, ActionRestoreQueue, audit.Object{Project: id, Queue: string(restored.ID)}, err); err != nil {
+	object := audit.Object{Project: id, Queue: string(restored.ID)}
+	if restored.ID != "" {
+		object.Names = map[string]string{object.Queue: audit.Clip(head.Name)}
+	}
+	if h.record(r, ActionRestoreQueue, object, err); err != nil {
 		return err
 	}
 	return answerJSON(w, restored)
