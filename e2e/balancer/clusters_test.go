@@ -91,7 +91,7 @@ disk: {limit: 68719476736, keep_free: 67108864, reserve: 1048576}
 	for _, absent := range []string{"e2", "e3", "w2", "w3"} {
 		replace = append(replace, "server "+absent, "# server "+absent)
 	}
-	address := strings.TrimPrefix(launch(t, "clusters.cfg", "global\n    stats socket "+socket+" level admin\n%s", replace,
+	address := strings.TrimPrefix(launch(t, "clusters.cfg", "%s", append(replace, "/run/haproxy/admin.sock", socket),
 		func(path string) []string { return []string{"/usr/sbin/haproxy", "-db", "-f", path} }), "http://")
 	tell := func(cluster string) {
 		t.Helper()

@@ -26,6 +26,8 @@ static_resources:
                     - name: dms
                       domains: ["*"]
                       routes:
+                        - match: {prefix: /admin/v1/backup}
+                          route: {cluster: nodes, timeout: 0s, idle_timeout: 3600s} # a restore waits for replication
                         - match: {prefix: /}
                           route:
                             cluster: nodes
