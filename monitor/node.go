@@ -92,7 +92,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	tooCostly := i.total("dms.node.filter.over_limit", "", "Messages that passed a group's filter because they exceeded its cost limit.")
 	reads := i.total("dms.group.read.messages", "", "Queue messages read for all groups that this node serves, by path: consumer (the group's durable consumer) or direct (redeliveries, rereads and fallback). Exported by every node.")
 	tokens := i.total("dms.node.tokens", "", "Identity provider tokens checked, by whether they were cached or verified.")
-	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 it can be removed.")
+	older := i.gauge("dms.node.sealing.key.needed", "", "1 while a rotated sealing key may still be needed; at 0 only earlier backups need it.")
 	keyConflicts := i.gauge("dms.node.key.conflicts", "", "Nodes whose sealing or store keys conflict with this node's.")
 	frozen := i.gauge("dms.project.frozen", "", "1 for each frozen project, on every node. A single 0 if there are none.")
 	held := i.gauge("dms.project.held", "", "1 for each held project, on every node. A single 0 if there are none.")
