@@ -5,10 +5,12 @@ package balancer
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,6 +59,14 @@ func launch(t *testing.T, file, frame string, replace []string, command func(pat
 		_ = cmd.Process.Signal(os.Interrupt)
 		_ = cmd.Wait()
 	})
+	if slices.Contains(replace, address) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		waitUntil(ctx, t, args[0]+" listens", func() bool {
+			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+			return err == nil && conn.Close() == nil
+		})
+	}
 	return "http://" + address
 }
 
