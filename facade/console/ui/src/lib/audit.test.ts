@@ -11,5 +11,5 @@ test('a deleted topic keeps its name, and an older record gets the current one',
 
 test('a change shows both values, and a secret neither', () => {
   const changes = [{ field: 'delivery.paused', from: 'false', to: 'true' }, { of: 'group hook', field: 'filter', to: 'false' }, { field: 'target.secret' }];
-  expect(changesOf(record({ changes }))).toEqual(['delivery.paused: false → true', 'group hook: filter: – → false', 'target.secret']);
+  expect(changesOf(record({ changes }))).toEqual(['delivery.paused: false → true', 'group hook: filter: false', 'target.secret']);
 });

@@ -17,5 +17,5 @@ export function queuesOf(record: AuditRecord, names: Map<string, string>): strin
 
 /** changesOf writes each changed field as one line. A secret has neither value. */
 export function changesOf({ object }: AuditRecord): string[] {
-  return (object?.changes ?? []).map(({ of, field, from, to }) => [of, field, (from || to) && `${from || '–'} → ${to || '–'}`].filter(Boolean).join(': '));
+  return (object?.changes ?? []).map(({ of, field, from, to }) => [of, field, from ? `${from} → ${to || '–'}` : to].filter(Boolean).join(': '));
 }

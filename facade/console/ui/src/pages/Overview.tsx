@@ -13,7 +13,7 @@ import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
 import { AllClear, Empty, Failure, Skeleton } from '../parts/states';
-import { Ago, Line, To } from '../parts/text';
+import { Ago, Line, To, Visible } from '../parts/text';
 import { Tiles } from '../parts/tiles';
 import { Attention } from './Attention';
 import { concerns } from './overview';
@@ -109,10 +109,11 @@ function Activity({ record, names }: { record: AuditRecord; names: Map<string, s
   const t = useT();
   const key = actionKey(record.action);
   const queues = queuesOf(record, names);
-  const changes = changesOf(record);
+  const objects = queues.length > 0 ? queues : Object.values(record.object?.names ?? {});
+  const changes = key.startsWith('did.create') ? [] : changesOf(record);
   return (
     <div>
-      {known(key) ? t(key) : <span className="cell">{record.action}</span>} <strong>{queues.slice(0, 3).join(', ')}{queues.length > 3 && '…'}</strong>
+      {known(key) ? t(key) : <span className="cell">{record.action}</span>} <strong><Visible text={objects.slice(0, 3).join(', ')} />{objects.length > 3 && '…'}</strong>
       {changes.length > 0 && <div className="muted"><Line text={changes.join(' · ')} /></div>}
     </div>
   );

@@ -17,6 +17,8 @@ import { isPaused } from '../../lib/subscription';
 import { Dialog } from '../../parts/dialog';
 import { changeRequest, useGroupRequest, type GroupDialogProps, type GroupProps } from './change';
 
+const maxConcurrency = 64;
+
 /** usePause returns the action that pauses or resumes a group. Resuming also clears target.paused. */
 export function usePause(props: GroupProps): () => Promise<void> {
   const t = useT();
@@ -76,9 +78,12 @@ export function EditDelivery(props: GroupDialogProps) {
   const [before] = useState(() => policyForm(props.group.delivery));
   const [form, setForm] = useState(before);
   const delivery = policyChange(before, form);
-  const { target } = props.group;
-  // The deprecated concurrency of an HTTP target would otherwise cap the new value.
-  const request = changeRequest(props, { delivery, target: 'max_in_flight' in delivery && target?.effective && !target.subscription ? { concurrency: 0 } : undefined });
+  const request = changeRequest(props, { delivery });
+  const run = async () => {
+    const limit = (await send<Pick<Group, 'target'>>(request)).target?.effective?.max_in_flight;
+    // A lower value in the deprecated concurrency of an HTTP target would override the new limit.
+    if (delivery.max_in_flight && limit?.source === 'target') await send(changeRequest(props, { target: { concurrency: Math.min(delivery.max_in_flight, maxConcurrency) } }));
+  };
   const valid = (Object.keys(form) as (keyof PolicyForm)[]).every((name) => isValid(form, name));
   const field = (name: keyof PolicyForm, label: string, hint: string) => {
     const [from, to] = rangeOf(form, name);
@@ -89,8 +94,8 @@ export function EditDelivery(props: GroupDialogProps) {
     );
   };
   return (
-    <Dialog title={`${t('delivery.title')} – ${props.group.name}`} act={t('action.save')} disabled={!valid || Object.keys(delivery).length === 0} code={{ request }} run={() => send(request)} onClose={props.onClose}>
-      <span className="muted">{t(target?.host ? 'delivery.targetlead' : 'delivery.lead')}</span>
+    <Dialog title={`${t('delivery.title')} – ${props.group.name}`} act={t('action.save')} disabled={!valid || Object.keys(delivery).length === 0} code={{ request }} run={run} onClose={props.onClose}>
+      <span className="muted">{t(props.group.target?.host ? 'delivery.targetlead' : 'delivery.lead')}</span>
       {field('rate', t('redrive.rate'), t('delivery.ratehint'))}
       {field('maxInFlight', t('delivery.maxInFlight'), t('delivery.inflighthint'))}
       {field('retryMin', t('delivery.retryMin'), t('delivery.retryminhint'))}

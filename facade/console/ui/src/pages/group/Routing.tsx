@@ -48,8 +48,8 @@ export function TargetFailure({ group }: { group: Group }) {
   return (
     <Alert type="error">
       <dl className="failure">
-        <dt>{t('target.error')}</dt>
-        <dd><span className="cell"><Visible text={status.last_error ?? ''} /></span> {status.last_error_at && <Ago at={status.last_error_at} />}</dd>
+        <dt>{t('target.error')} {status.last_error_at && <Ago at={status.last_error_at} />}</dt>
+        <dd><span className="cell"><Visible text={status.last_error ?? ''} /></span></dd>
         {response && <><dt>{t('http.response')}</dt><dd>{response}</dd></>}
       </dl>
       {status.probing && t('http.probing')}

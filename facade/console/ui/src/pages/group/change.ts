@@ -19,12 +19,13 @@ export function changeRequest({ queue, group }: GroupProps, change: components['
 }
 
 /** useGroupRequest sends a request that creates, changes or deletes groups, and reloads the pages that show them. */
-export function useGroupRequest(): (request: Request) => Promise<void> {
+export function useGroupRequest() {
   const project = useProject();
   const client = useQueryClient();
-  return async (request) => {
-    await json(project, request);
+  return async <T>(request: Request) => {
+    const response = await json<T>(project, request);
     for (const name of ['queue', 'queues', 'health']) void client.invalidateQueries({ queryKey: [name] });
     await client.invalidateQueries({ queryKey: ['groups'] });
+    return response;
   };
 }
