@@ -54,9 +54,10 @@ func startSeaweedFS(t *testing.T) {
 	probe, err := backup.OpenStore("s3://backups/probe")
 	must(t, err)
 	testkit.Wait(t, func() string {
-		// A bucket is a directory of the filer. Once it exists, the request fails harmlessly.
-		_, err := e2e.NewClient("http://"+host+":8888", "", nil).Do(t.Context(), http.MethodPost, "/buckets/backups/", "")
-		if err == nil {
+		// A bucket is a directory of the filer, which a request without a content type creates. A repeated request fails harmlessly.
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+host+":8888/buckets/backups/", nil)
+		must(t, err)
+		if _, err = e2e.NewClient("", "", nil).Send(request); err == nil {
 			err = probe.Write(t.Context(), "ready", []byte("yes"))
 		}
 		if err != nil {
