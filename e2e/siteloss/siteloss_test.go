@@ -80,7 +80,7 @@ func (o operator) shell(script string, c *cluster.Cluster) string {
 	o.t.Helper()
 	cmd := exec.CommandContext(o.t.Context(), "sh", "-euc", script)
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(o.binary)+":"+os.Getenv("PATH"), "HOME="+o.t.TempDir(),
-		"DMS_ENDPOINT=http://"+c.Nodes[0].Address, "DMS_TOKEN="+c.Projects[0].Token, "DMS_PROJECT="+c.Projects[0].ID)
+		"DMS_ENDPOINT=http://"+c.Nodes[0].Address, "DMS_TOKEN="+c.Projects[0].Token)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		o.t.Fatalf("%s: %v\n%s", script, err, out)
