@@ -50,7 +50,7 @@ func (f *statsCollector) addTarget(g layout.Group, a home.Activity, out *dms.Gro
 	}
 	_, held := f.s.b.Suspended(f.s.ID)
 	out.HasTarget, out.HTTPTarget, out.TargetPaused = true, t.IsHTTP(), t.Paused
-	out.Unconfirmed, out.Held, out.FailingSince = t.SNS["PendingUntil"] != "", held && t.IsHTTP(), timeOrZero(a.FailingSince)
+	out.Unconfirmed, out.Held, out.FailingSince = t.Unconfirmed(), held && t.IsHTTP(), timeOrZero(a.FailingSince)
 	if out.Available > 0 {
 		var status dms.TargetStatus
 		f.s.noteMissingSecrets(t, &status)

@@ -118,7 +118,7 @@ func newSubscriptions() *cobra.Command {
 			table = append(table, subscriptionRow(g, health(g.ID)))
 		}
 		slices.SortStableFunc(table[1:], func(a, b []string) int { return cmp.Compare(a[0], b[0]) })
-		return s.show(all, table)
+		return s.showWithNotes(all, table, targetNotes(groups))
 	}), "dms topic subscriptions events")
 	cmd.Long = `List a topic's subscriptions, and count each one's messages by outcome. DISCARDED
 messages were lost, because the subscribed queue was missing. A subscription has

@@ -201,7 +201,7 @@ func (f *forwarder) forwardNext() (*forward.Batch, error) {
 			_, err = h.journaledExtent(f.ctx, false)
 		}
 	}
-	f.noteResult(err)
+	f.noteResult(b, err)
 	return b, err
 }
 
@@ -333,15 +333,21 @@ func (f *forwarder) settle(b *forward.Batch) {
 }
 
 // noteResult records the outcome of an attempt. Tenants see only errors that were written for them.
-func (f *forwarder) noteResult(err error) {
+func (f *forwarder) noteResult(b *forward.Batch, err error) {
 	h, now := f.g.h, time.Now()
 	h.mu.Lock()
 	defer h.unlock()
+	switch {
+	case b == nil: // the target was not tried
+	case err != nil, b.TargetMissing && slices.Contains(b.Results, forward.Undeliverable):
+		f.failures.add(now)
+	default:
+		f.failures = failureRun{}
+	}
 	if err == nil || f.ctx.Err() != nil {
-		f.status.FailingSince, f.failures = time.Time{}, failureRun{}
+		f.status.FailingSince = time.Time{}
 		return
 	}
-	f.failures.add(now)
 	h.s.n.routed.FailedAttempts.Add(1)
 	h.s.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), project.ErrAttr(err))
 	f.status.LastError, f.status.LastErrorAt = "the target queue is temporarily unavailable", now
