@@ -65,7 +65,7 @@ func TestPeopleUseAServiceFromTheCommandLine(t *testing.T) {
 	want("  3        3  ", "group", "list", "orders")
 	want("orders  billing  ", "status")
 	want("one", "message", "consume", "orders", "billing", "--ack")
-	want("billing  0", "group", "list", "orders")
+	want("  0        0      0  ", "group", "list", "orders")
 	want("0 of 0 would be moved", "message", "redrive", "orders", "billing", "--dry-run")
 	var queues []struct{ Name, Description string }
 	if err := json.Unmarshal([]byte(want("", "queue", "list", "-o", "json")), &queues); err != nil || len(queues) != 1 || queues[0].Description != "\x1b[31mred" {
