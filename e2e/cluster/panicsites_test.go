@@ -26,7 +26,7 @@ var coordinatorSites = []panicSite{
 	{"timer", "mapping/home/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", skipAll},
 	{"writer", "mapping/home/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.ID", ""},
 	{"takeover", "mapping/home/home.go", "		pages, err = h.journal.TakeOver(", "h.s.ID", ""},
-	{"consumer-callback", "mapping/home/feed.go", "	evaluated, rejected, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
+	{"consumer-callback", "mapping/home/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
 	{"push", "mapping/home/pushrequest.go", "	result := h.s.n.Pushing.Pusher.Push(", "h.s.ID", ""},
 	{"forwarding", "mapping/home/forwarder.go", "	return f.target.Deliver(", "f.g.ref.Project", ""},
 	{"delay", "mapping/internal/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
