@@ -46,7 +46,7 @@ test('01: from the first visit to the first message consumed, in 60 s and 8 clic
   const { seconds, clicks } = task();
   assert.match(await page.locator('.code pre').last().textContent(), /"hello": "world"/);
   const { queues } = await w.api('/queues?include_sqs=true');
-  assert.equal((await w.api(`/queues/${queues[0].id}/groups`)).groups[0].consumed_messages, 1);
+  assert.equal((await w.api(`/queues/${queues[0].id}/groups?include_outcomes=true`)).groups[0].outcomes.acknowledged, 1);
   console.log(`  ${seconds.toFixed(1)} s and ${clicks} clicks`);
   assert.ok(clicks >= 4 && clicks <= 8, `${clicks} clicks`);
   speedBound(seconds <= 60, `${seconds} s`);

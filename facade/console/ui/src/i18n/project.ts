@@ -211,6 +211,7 @@ export const project = {
   'audit.messages': ['{n, plural, one {# message} other {# messages}}', '{n, plural, one {# message} other {# messages}}'],
   'audit.unchanged': ['no changes', 'aucune modification'],
   'audit.more': ['{n, plural, one {# more change} other {# more changes}}', '{n, plural, one {# autre modification} other {# autres modifications}}'],
+  'audit.fields': ['{n, plural, one {# field} other {# fields}}', '{n, plural, one {# champ} other {# champs}}'],
   'audit.older': ['No recent record matches the filter. Load more to search older ones.', 'Aucun enregistrement récent ne correspond au filtre. Chargez la suite pour chercher plus loin.'],
   'audit.when': ['Time', 'Heure'],
   'audit.who': ['Client', 'Client'],

@@ -4,6 +4,9 @@ import { displayName } from './queuekind';
 /** actionKey returns the catalogue key of an operation. SQS and SNS actions are capitalized, and share the wording of REST. */
 export const actionKey = (action = '') => `did.${action.charAt(0).toLowerCase()}${action.slice(1)}`;
 
+/** The record of a creation lists every initial value, which would crowd out the changes that people look for. */
+export const isCreation = ({ action }: AuditRecord) => actionKey(action).startsWith('did.create');
+
 export const distinct = (values: (string | undefined)[]) => [...new Set(values.filter((v): v is string => Boolean(v)))];
 
 /** nameIn prefers the name that an object had at the time of the record, which deleted objects keep. */

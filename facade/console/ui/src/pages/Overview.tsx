@@ -7,7 +7,7 @@ import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT } from '../i18n';
-import { actionKey, changesOf, queuesOf } from '../lib/audit';
+import { actionKey, changesOf, isCreation, queuesOf } from '../lib/audit';
 import { displayName } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
@@ -110,7 +110,7 @@ function Activity({ record, names }: { record: AuditRecord; names: Map<string, s
   const key = actionKey(record.action);
   const queues = queuesOf(record, names);
   const objects = queues.length > 0 ? queues : Object.values(record.object?.names ?? {});
-  const changes = key.startsWith('did.create') ? [] : changesOf(record);
+  const changes = isCreation(record) ? [] : changesOf(record);
   return (
     <div>
       {known(key) ? t(key) : <span className="cell">{record.action}</span>} <strong><Visible text={objects.slice(0, 3).join(', ')} />{objects.length > 3 && '…'}</strong>

@@ -6,7 +6,7 @@ import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT } from '../i18n';
 import { who } from '../lib/actor';
-import { actionKey, changesOf, distinct, nameIn, queuesOf } from '../lib/audit';
+import { actionKey, changesOf, distinct, isCreation, nameIn, queuesOf } from '../lib/audit';
 import { displayName } from '../lib/queuekind';
 import { useGroupNames } from './groupname';
 import { Visible } from './text';
@@ -72,15 +72,16 @@ export function Resource({ record, names }: { record: AuditRecord; names: Map<st
     o.unchanged ? t('audit.unchanged') : '',
     ...(o.changes ? [] : (o.attributes ?? [])),
   ]);
-  const more = Math.max(0, changes.length - mostListed) + (o.more_changes ?? 0);
+  const listed = isCreation(record) ? 0 : mostListed;
+  const more = Math.max(0, changes.length - listed) + (o.more_changes ?? 0);
   const line = (text: string, i: number) => <div key={i} className="cell muted breakable"><Visible text={text} /></div>;
   return (
     <>
       {(objects.length > 0 || changes.length === 0) && <Some values={objects} />}
       {groups.length > 0 && <> / <Some values={groups.map(groupName)} /></>}
       {details.length > 0 && <div className="cell muted clamped" title={details.join('\n')}><Visible text={details.join(' · ')} /></div>}
-      {changes.slice(0, mostListed).map(line)}
-      {more > 0 && <details className="fold"><summary>{t('audit.more', { n: more })}</summary>{changes.slice(mostListed).map(line)}{o.more_changes ? '…' : ''}</details>}
+      {changes.slice(0, listed).map(line)}
+      {more > 0 && <details className="fold"><summary>{t(listed > 0 ? 'audit.more' : 'audit.fields', { n: more })}</summary>{changes.slice(listed).map(line)}{o.more_changes ? '…' : ''}</details>}
     </>
   );
 }
