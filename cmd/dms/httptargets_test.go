@@ -29,7 +29,8 @@ func testHTTPTargets(t *testing.T, q string) {
 	expect(t, "a wrong secret of some length", 0, "", create+" --secret-file - --max-attempts 1 --concurrency 2 --target-timeout 1m")
 	succeeds(t, "1 sent", "message send", q, "first")
 	eventually(t, "the endpoint returned HTTP 401", "group targets "+q)
-	succeeds(t, "hook: max 2 in flight (target setting), retry 1-600s (default), 1 attempt (target setting)\n  last response: the signature [31mis wrong\n", "group targets "+q)
+	succeeds(t, "hook: max 2 in flight (target setting), retry 1-600s (default), 1 attempt (target setting), timeout 60s\n  url: "+endpoint.URL+
+		"\n  last response: the signature [31mis wrong\n", "group targets "+q)
 	eventuallyMatches(t, `(?s)hook +failing +target_failing .*HTTP 401\n  last response: the signature`, "status")
 	succeeds(t, "concurrency of 2 is lower", update+" --max-in-flight 8")
 	succeeds(t, "", update+" --concurrency 64")

@@ -48,7 +48,7 @@ also finds delayed, recently consumed, dead-lettered and redriven messages. To f
 a copy or a dead letter into another queue, pass that queue and the ID shown.
 
 A terminal gets a table, with the reason why a filter rejects the message. A pipe gets
-all fields as YAML.
+the API's fields as YAML, without that reason; "dms message match --id" prints it.
 
 The command fails if the message is not found.`
 	cmd.Flags().BoolVar(&raw, "raw", false, "print only the body, byte for byte")

@@ -115,6 +115,9 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backup.Store, inde
 			bytes += s.Bytes
 		}
 		fmt.Fprintf(&text, "%s  %8.1f MB  %17s  %s  %s\n", p.ID, float64(bytes)/1e6, counted(messages, "record"), p.AsOf().Format(time.RFC3339), plain(p.Name))
+		if p.Moved {
+			fmt.Fprintln(&text, "  left by a move: another cluster may have a newer copy")
+		}
 		queues, err := backup.Queues(cmd.Context(), store, p)
 		failed = append(failed, err)
 		for _, name := range queues {

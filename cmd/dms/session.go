@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"dms/facade/client"
+	"dms/mapping/dms"
 
 	"github.com/spf13/cobra"
 )
@@ -101,6 +103,9 @@ func (s *session) queue(name string) (client.Queue, error) {
 		if q.Name == name || q.ID == name {
 			return q, nil
 		}
+	}
+	if topic := dms.TopicPrefix + name; slices.ContainsFunc(queues, func(q client.Queue) bool { return q.Name == topic }) {
+		return client.Queue{}, fmt.Errorf("queue %q not found; for the topic, write %q", name, topic)
 	}
 	return client.Queue{}, fmt.Errorf("queue %q not found", name)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -123,7 +124,7 @@ func newGroupTargets() *cobra.Command {
 	}, "dms group targets orders", "dms group targets topic:events")
 }
 
-// targetNotes describes the effective settings and the last response of each HTTP target.
+// targetNotes describes the effective settings of each HTTP target and, after a failure, its URL and last response.
 func targetNotes(groups []client.Group) (notes []string) {
 	for _, g := range groups {
 		if g.Target == nil || g.Target.Effective == nil {
@@ -133,7 +134,13 @@ func targetNotes(groups []client.Group) (notes []string) {
 		for _, l := range limitsOf(g) {
 			limits = append(limits, l.String())
 		}
+		if g.Target.Timeout > 0 {
+			limits = append(limits, fmt.Sprintf("timeout %ds", g.Target.Timeout))
+		}
 		notes = append(notes, groupLabel(g, groups)+": "+strings.Join(limits, ", "))
+		if g.Target.URL != "" && g.Target.Status.LastError != "" {
+			notes = append(notes, "  url: "+g.Target.URL)
+		}
 		notes = append(notes, responseNote(g.Target)...)
 	}
 	return notes

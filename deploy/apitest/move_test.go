@@ -42,8 +42,13 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	move(east, west, false, "stays frozen at the source") // the freeze is the operator's
 	move(east, west, true, "")
 	west.equal("the message, with the access key of the source", west.receive("jobs").Body, "kept")
-	_, saved := east.backUp()
+	folder, saved := east.backUp()
 	east.equal("a backup of the moved source is held", saved.Held, true)
+	verified, err := backup.Verify(east.Context(), folder, saved, "", func(string) {})
+	east.check(err)
+	preview, err := east.backupClient().Preview(east.Context(), verified, east.project, nil)
+	east.check(err)
+	east.equal("its restore warns of the move", strings.Contains(strings.Join(preview.Problems, "\n"), "left by a move"), true)
 
 	west.admin.Must(200, "POST", "/freeze", "", nil)
 	move(east, west, true, "") // a repeated command changes nothing

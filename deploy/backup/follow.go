@@ -262,7 +262,7 @@ func (f *follower) index(start passStart) *Index {
 		names[p.ID], known[p.ID] = p.Name, true
 		// The copy may be older than a move, after which a restore must not activate it.
 		if state := f.projects[p.ID]; p.Held && state != nil && state.good != nil {
-			state.good.Held = true
+			state.good.Held, state.good.Moved = true, p.Moved
 		}
 	}
 	for _, id := range start.Known {

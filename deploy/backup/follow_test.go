@@ -107,7 +107,7 @@ func (s *site) BackedUpProjects() (all []backup.Project) {
 	defer s.mu.Unlock()
 	for id, p := range s.projects {
 		if !p.closed {
-			all = append(all, backup.Project{ID: id, Held: p.held})
+			all = append(all, backup.Project{ID: id, Held: p.held, Moved: p.held})
 		}
 	}
 	return all
@@ -295,7 +295,7 @@ func TestAKeptCopyOfAMovedProjectIsHeld(t *testing.T) {
 	must(t, f.Pass(t.Context()))
 	s.change(other, func(p *siteProject) { p.held, p.midway = true, func() error { return errFull } })
 	must(t, f.Pass(t.Context()))
-	if index := s.holds(lasts{project: 3, other: 3}); !index.Project(other).Held || index.Project(project).Held {
+	if index := s.holds(lasts{project: 3, other: 3}); !index.Project(other).Held || !index.Project(other).Moved || index.Project(project).Held {
 		t.Error("a restore would hold the wrong projects")
 	}
 }

@@ -88,6 +88,8 @@ type Project struct {
 	Frozen bool `json:"frozen,omitempty"`
 	// Held makes a restore hold the project. It is set if the project was held, or if another cluster may serve it after a move.
 	Held bool `json:"held,omitempty"`
+	// Moved means that the project was one side of a move, so that another cluster may have a newer copy. It implies Held.
+	Moved bool `json:"moved,omitempty"`
 	// Manifest replaces Streams and Settings in the stored index of a follower.
 	Manifest *Part `json:"manifest,omitempty"`
 

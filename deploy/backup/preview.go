@@ -79,6 +79,10 @@ func (c *Client) Preview(ctx context.Context, v *Verified, id tenancy.ProjectID,
 		}
 	}
 	p.Problems = slices.Concat(p.Problems, slices.Sorted(maps.Keys(remedies)), got.Problems)
+	if v.project.Moved && !r.isCopy && v.only == nil {
+		p.Problems = append(p.Problems, "this copy was left by a move, and another cluster may serve the project; "+
+			"if so, do not activate it, or both will call its endpoints")
+	}
 	p.Calls = describeCalls(callers)
 	return p, nil
 }

@@ -153,7 +153,9 @@ func (tr *traffic) run(c *cluster.Cluster, seed uint64) (stop func()) {
 	every(50*time.Millisecond, func(_ *rand.Rand, n int) { send("orders", "order", n, fmt.Sprintf(`,"group_key":"k%d"`, n%orderKeys)) })
 	every(50*time.Millisecond, func(_ *rand.Rand, n int) { send("jobs", "job", n, "") })
 	every(50*time.Millisecond, func(_ *rand.Rand, n int) { send("topic:events", "event", n, "") })
-	every(100*time.Millisecond, func(r *rand.Rand, n int) { send("jobs", "delayed", n, fmt.Sprintf(`,"delay_time":%d`, 1+r.IntN(12000))) })
+	every(100*time.Millisecond, func(r *rand.Rand, n int) {
+		send("jobs", "delayed", n, fmt.Sprintf(`,"delay_time":%d`, 1+r.IntN(12000)))
+	})
 	every(100*time.Millisecond, func(r *rand.Rand, _ int) {
 		tr.consume(ctx, c, tr.paths["jobs/"], "/messages", 10, func() bool { return r.IntN(3) == 0 }) // most become dead letters
 	})
