@@ -115,7 +115,7 @@ for (const theme of ['light', 'dark']) {
       for (const [route, button] of [['/alarms', 'Create alarm'], ['/access-keys', 'Create access key'], [`/queues/${furnished.queue}?tab=dead`, 'Redrive…'], [`/queues/${furnished.queue}?tab=groups`, 'Create consumer groups'], [`/queues/${furnished.queue}/groups/${furnished.group}`, 'Reset position…'], [`/queues/${furnished.queue}?tab=settings`, 'Purge…']]) {
         await go(route);
         await settled(page);
-        if (route.includes('/groups/')) await page.getByRole('button', { name: 'Actions' }).click();
+        if (route.includes('/groups/')) await page.getByRole('button', { name: 'Actions', exact: true }).click();
         await page.getByRole('button', { name: button }).or(page.getByRole('menuitem', { name: button })).first().click();
         await page.getByRole('dialog').waitFor();
         await check(`${route} ${button}`);
@@ -190,7 +190,7 @@ test('12: curl that was copied does in a shell what the button does', slow, asyn
   await until('no dead letters', async () => (await groups()).every((g) => g.available_deadletters === 0) || groups());
 
   await visit(page, `/queues/${queue}/groups/${group}`);
-  await page.getByRole('button', { name: 'Actions' }).click();
+  await page.getByRole('button', { name: 'Actions', exact: true }).click();
   await page.getByRole('menuitem', { name: 'Reset position…' }).click();
   await dialog.getByText('Latest', { exact: true }).click();
   const moved = await run(await copied(dialog));

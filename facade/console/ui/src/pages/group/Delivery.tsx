@@ -80,9 +80,10 @@ export function EditDelivery(props: GroupDialogProps) {
   const delivery = policyChange(before, form);
   const request = changeRequest(props, { delivery });
   const run = async () => {
-    const limit = (await send<Pick<Group, 'target'>>(request)).target?.effective?.max_in_flight;
+    const { target } = await send<Pick<Group, 'target'>>(request);
     // A lower value in the deprecated concurrency of an HTTP target would override the new limit.
-    if (delivery.max_in_flight && limit?.source === 'target') await send(changeRequest(props, { target: { concurrency: Math.min(delivery.max_in_flight, maxConcurrency) } }));
+    const concurrency = Math.min(delivery.max_in_flight ?? 0, maxConcurrency);
+    if (target?.concurrency && target.concurrency < concurrency) await send(changeRequest(props, { target: { concurrency } }));
   };
   const valid = (Object.keys(form) as (keyof PolicyForm)[]).every((name) => isValid(form, name));
   const field = (name: keyof PolicyForm, label: string, hint: string) => {
