@@ -197,7 +197,7 @@ func TestQueueScopedCallerIsLimitedOnEveryRoute(t *testing.T) {
 		switch {
 		case queue && (rt.needs == "produce" || rt.needs == "observe") && !rt.readsContents():
 			want = ""
-		case strings.HasSuffix(rt.pattern, "{project}/queues") && rt.method == "GET":
+		case strings.HasSuffix(rt.pattern, "{project}/queues") && rt.method == "GET", strings.HasSuffix(rt.pattern, "{project}/state"):
 			want = ""
 		case strings.HasSuffix(rt.pattern, "{project}/events"):
 			continue // see TestQueueScopedCallerGetsOnlyItsEvents

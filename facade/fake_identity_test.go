@@ -191,6 +191,26 @@ func (f fakeTenants) Change(_ context.Context, id tenancy.ProjectID, change func
 	return tenancy.Project{}, tenancy.ErrNoProject
 }
 
+func (f fakeTenants) Freeze(ctx context.Context, id tenancy.ProjectID) error {
+	return f.set(ctx, id, func(p *tenancy.Project) { p.Frozen = true })
+}
+
+func (f fakeTenants) Unfreeze(ctx context.Context, id tenancy.ProjectID, _ bool) error {
+	return f.set(ctx, id, func(p *tenancy.Project) { p.Frozen = false })
+}
+
+func (f fakeTenants) Activate(ctx context.Context, id tenancy.ProjectID) error {
+	return f.set(ctx, id, func(p *tenancy.Project) { p.Held = false })
+}
+
+func (f fakeTenants) set(ctx context.Context, id tenancy.ProjectID, change func(*tenancy.Project)) error {
+	_, err := f.Change(ctx, id, func(p tenancy.Project) (tenancy.Project, error) {
+		change(&p)
+		return p, nil
+	})
+	return err
+}
+
 func (f fakeTenants) Delete(_ context.Context, id tenancy.ProjectID) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

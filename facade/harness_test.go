@@ -53,7 +53,7 @@ type service struct {
 func options(f *fake) facade.Options {
 	return facade.Options{
 		Queues: f, Groups: f, Messages: f, Tags: f, Workbench: &f.workbench, Projects: f, Tokens: f, Signatures: f, Exchange: f,
-		Audit: f, Trail: f, Tenants: fakeTenants{f}, ProjectLimits: tenancy.DefaultLimits(),
+		Audit: f, Trail: f, Tenants: fakeTenants{f}, ProjectStates: fakeTenants{f}, ProjectLimits: tenancy.DefaultLimits(),
 		Sessions: f, AccessKeys: f, Cluster: fakeCluster{},
 		Targets: fakeTargets{fakeWorkbench: &f.workbench}, Triage: fakeTriage{&f.workbench}, Locator: fakeTriage{&f.workbench}, SQS: fakeSQS{w: &f.workbench},
 		FilterTests: fakeFilterTests{&f.workbench},

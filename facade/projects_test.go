@@ -167,7 +167,7 @@ func TestAdminRoutesRequireAnOperator(t *testing.T) {
 			}
 		}
 	}
-	if seen != 10 || len(f.All()) != 1 {
+	if seen != 13 || len(f.All()) != 1 {
 		t.Errorf("%d routes of operators; the projects are %v", seen, f.All())
 	}
 }

@@ -264,7 +264,7 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 		m.err, f.workbench.err = fail, fail
 		counts.set(fail)
 		for _, rt := range readRoutes(t) {
-			if rt.needsCluster() {
+			if rt.needsCluster() || strings.HasSuffix(rt.pattern, "{project}/state") { // the state needs no call that could fail
 				continue
 			}
 			// A batch delete reports errors per queue, and an event stream reports them as stale topics.

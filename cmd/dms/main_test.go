@@ -111,7 +111,7 @@ func TestTheSealingKeyIsRotatedInSteps(t *testing.T) {
 		}
 	}
 	rotate(exitOK, "key 2 was created but is not active yet")
-	rotate(exitFailure, "the nodes must have the new key before it is used")
+	rotate(exitFailure, "only a minute after it was added, and after every node has restarted with it")
 	then := time.Now().Add(-time.Hour) // the nodes were restarted meanwhile
 	if err := os.Chtimes(filepath.Join(dir, "sealing.keys"), then, then); err != nil {
 		t.Fatal(err)

@@ -49,12 +49,14 @@ var (
 		number: 7, topic: "authorization", features: "Authorization values of HTTP targets",
 		mark: func(p *tenancy.Project) bool { return set(&p.PubSub, &p.Delivery, &p.TargetAuthorization) },
 	})
+)
 
+// Further features of format 7.
+var (
 	// Earlier releases would serve a frozen project, and call the endpoints of a held one.
-	Freeze = define(Format{number: 7, topic: "freezable", features: "freezes, holds and moves of projects"})
+	Freeze = Format{number: Authorization.number, topic: Authorization.topic, features: "freezes, holds and moves of projects"}
 
-	// Earlier releases ignore layout.HeaderFirstStored, and give a restored message another Webhook-Id. The format is that of
-	// Authorization, whose probe it shares.
+	// Earlier releases ignore layout.HeaderFirstStored, and give a restored message another Webhook-Id.
 	Identity = Format{number: Authorization.number, topic: Authorization.topic}
 )
 
