@@ -147,7 +147,8 @@ test('a URL is subscribed, and gets the matching messages with a signature', asy
   expect(received).toEqual([expect.stringMatching(/^v1,/)]);
   await act('partner', 'Edit filter and target…');
   await role('textbox', 'Timeout (s)').fill('7');
-  await confirm('Save changes');
+  await role('textbox', 'Timeout (s)').press('Enter');
+  await dialog().waitFor({ state: 'detached' });
   expect((await groupsOf(topic))[0]?.target).toMatchObject({ timeout: 7, max_attempts: 20 });
 });
 

@@ -14,7 +14,7 @@ export const outcomes = {
   'trace.outcome': ['Outcome', 'Résultat'],
   'trace.stored': ['Stored', 'Conservé'],
   'trace.delayed': ['Delayed until', 'Différé jusqu’à'],
-  'trace.consumed': ['No longer in any backlog, and removed', 'Sorti de tous les arriérés et supprimé'],
+  'trace.consumed': ['In no backlog, and deleted within minutes', 'Sorti de tous les arriérés, supprimé sous quelques minutes'],
   'trace.gone': ['Removed from the queue', 'Supprimé de la file'],
   'trace.unknown': ['No recent message in {queue} has this ID.', 'Aucun message récent de {queue} ne porte cet ID.'],
   'trace.open': ['Open message', 'Ouvrir le message'],

@@ -73,6 +73,8 @@ export function Dialog({ title, act, children, word, code, disabled, size, subje
       }
     >
       <form ref={form} onSubmit={(e) => (e.preventDefault(), void go())}>
+        {/* Enter submits a form with several fields only if it has a submit button. */}
+        <button type="submit" hidden />
         <SpaceBetween size="m">
           {children}
           {word !== undefined && (
