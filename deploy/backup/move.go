@@ -35,7 +35,7 @@ const (
 	// These estimate the pause of a move.
 	pauseBase        = 2 * time.Second
 	pausePerStream   = 100 * time.Millisecond
-	restoredBytesPer = 15_000_000 // second
+	restoredBytesPer = 7_000_000 // second
 )
 
 // Run performs or completes the move. It returns for how long this call kept the project frozen.
