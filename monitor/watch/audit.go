@@ -32,7 +32,7 @@ func (r *Rules) auditFields(project tenancy.ProjectID, rule storedRule) audit.Fi
 		f["muted_until"] = text(rule.MutedUntil.Format(time.RFC3339))
 	}
 	for i, w := range rule.Webhooks {
-		secret, _ := r.sealer.open(project, rule.ID, w.Secret) // it is sealed anew at each change; one that cannot be opened differs from any other
+		secret, _ := r.sealer.open(project, rule.ID, w.Secret) // each change seals it again; one that cannot be opened differs from any other
 		name := fmt.Sprintf("webhooks.%d.", i+1)
 		f[name+"url"] = audit.Value{Shown: (&dms.HTTPTarget{URL: w.URL}).Origin(), Hidden: w.URL}
 		f[name+"secret"] = audit.Value{Hidden: string(secret)}
