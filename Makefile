@@ -262,8 +262,8 @@ chaos: tools ## Inject process, disk and network faults, and update e2e/LEDGER.m
 	exit $$failed
 
 .PHONY: bench
-bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="send 10")
-	go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
+bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="send 10"); FSYNC=40ms delays every fsync
+	go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
 
 QUEUES ?= 1000
 AWAKE ?= 100

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -24,5 +25,32 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 	}
 	if info, err := os.Stat(o.profile + ".send-10.1"); err != nil || info.Size() == 0 {
 		t.Errorf("the profile is missing or empty: %v", err)
+	}
+}
+
+func TestDiskRowsCountAndDelayFsyncs(t *testing.T) {
+	o := options{only: allDiskRows, rounds: 1, length: time.Second, quietWarmUp: time.Second, quietLength: quietInterval}
+	if err := errors.Join(o.setFsyncDelay("20ms"), interceptFsyncs()); err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range o.diskRows() {
+		r, err := o.measureDiskRow(t.Context(), row)
+		if err != nil {
+			t.Fatalf("%s: %v", row.name, err)
+		}
+		if r.p50 < o.fsyncDelay || r.raftFsyncs == 0 || r.fsyncs < r.raftFsyncs {
+			t.Errorf("%s: %+v; want a latency of at least one delay, and fsyncs of Raft logs", row.name, r)
+		}
+	}
+}
+
+func TestBadOptionsAreRejected(t *testing.T) {
+	for _, delay := range []string{"", "40", "-1ms", "1h"} {
+		if new(options).setFsyncDelay(delay) == nil {
+			t.Errorf("the fsync delay %q was accepted", delay)
+		}
+	}
+	if run(t.Context(), options{only: "sned 10"}) == nil {
+		t.Error("an unknown row was accepted")
 	}
 }

@@ -33,20 +33,24 @@ func dial(ctx context.Context, base string) (*line, error) {
 	return &line{conn: conn, in: bufio.NewReaderSize(conn, 32<<10), prefix: "/" + prefix}, nil
 }
 
-// lines opens n connections to the API. closeAll closes them.
+// lines opens n connections, spread over the API nodes. closeAll closes them.
 func (s *service) lines(ctx context.Context, n int) (all []*line, closeAll func(), err error) {
-	return dialAll(ctx, s.base, n)
+	var bases []string
+	for _, node := range s.nodes {
+		bases = append(bases, node.base)
+	}
+	return dialAll(ctx, n, bases...)
 }
 
-// dialAll opens n connections whose paths are relative to the URL base.
-func dialAll(ctx context.Context, base string, n int) (all []*line, closeAll func(), err error) {
+// dialAll opens n connections to the URLs in turn. The paths of their requests are relative to those.
+func dialAll(ctx context.Context, n int, bases ...string) (all []*line, closeAll func(), err error) {
 	closeAll = func() {
 		for _, l := range all {
 			l.conn.Close() //nolint:errcheck // nothing is on it any more
 		}
 	}
-	for range n {
-		l, err := dial(ctx, base)
+	for i := range n {
+		l, err := dial(ctx, bases[i%len(bases)])
 		if err != nil {
 			closeAll()
 			return nil, nil, err

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"time"
 
 	"dms/tenancy/streams"
@@ -17,22 +17,44 @@ func latencyPairs() (all []pair) {
 	for _, rate := range []int{100, 1000} {
 		all = append(all, pair{
 			name:   fmt.Sprint("latency ", rate),
-			first:  sending(rawHandler, 1, connections, openLoop(rate)),
-			second: sending(overREST("/messages", 1), 1, connections, openLoop(rate)),
+			first:  sending(rawHandler, 1, connections, openLoop(evenArrivals(rate))),
+			second: sending(overREST("/messages", 1), 1, connections, openLoop(evenArrivals(rate))),
 		})
 	}
 	return all
 }
 
-// openLoop schedules rate sends a second, regardless of the responses. Latency counts from the scheduled time,
+// A schedule returns the times of all sends within a measurement of this length, counted from its start.
+type schedule func(length time.Duration) []time.Duration
+
+func evenArrivals(rate int) schedule {
+	return arrivals(func() time.Duration { return time.Second / time.Duration(rate) })
+}
+
+// randomArrivals is a Poisson process, which is how independent clients send.
+func randomArrivals(rate int) schedule {
+	return arrivals(func() time.Duration { return time.Duration(rand.ExpFloat64() * float64(time.Second) / float64(rate)) })
+}
+
+func arrivals(gap func() time.Duration) schedule {
+	return func(length time.Duration) []time.Duration {
+		times := []time.Duration{0}
+		for at := gap(); at < length; at += gap() {
+			times = append(times, at)
+		}
+		return times
+	}
+}
+
+// openLoop sends on a schedule, regardless of the responses. Latency counts from the scheduled time,
 // so it includes the wait for a free connection.
-func openLoop(rate int) load {
+func openLoop(plan schedule) load {
 	return func(ctx context.Context, s *service, senders int, send sendFunc) (result, error) {
-		interval := time.Second / time.Duration(rate)
-		latencies := make([]time.Duration, max(s.options.length/interval, 1))
+		times := plan(s.options.length)
+		latencies := make([]time.Duration, len(times))
 		r, err := s.measure(func() (int64, error) {
 			start := time.Now()
-			scheduled := func(n int) time.Time { return start.Add(time.Duration(n) * interval) }
+			scheduled := func(n int) time.Time { return start.Add(times[n]) }
 			due := make(chan int, len(latencies))
 			all, ctx := errgroup.WithContext(ctx)
 			all.Go(func() error {
@@ -58,25 +80,23 @@ func openLoop(rate int) load {
 			}
 			return int64(len(latencies)), all.Wait()
 		})
-		slices.Sort(latencies)
-		r.p50, r.p99 = latencies[len(latencies)/2], latencies[len(latencies)*99/100]
-		return r, err
+		return r.withLatencies(latencies), err
 	}
 }
 
 // showLatency prints the table of latencyPairs. A rate below the scheduled one means that the side was overloaded.
 func (o options) showLatency(ctx context.Context, s *service) error {
-	const format = "%-18s %s %7s %7s %s %7s %7s\n"
-	ms := func(d time.Duration) string { return fmt.Sprintf("%.1f", 1000*d.Seconds()) }
+	const format = "%-18s %s %7s %7s %s %7s %7s %10s\n"
 	for i, p := range o.chosen(latencyPairs()) {
 		if i == 0 {
-			fmt.Printf(format, "", heading("raw"), "p50 ms", "p99 ms", heading("REST"), "p50 ms", "p99 ms")
+			fmt.Printf(format, "", o.heading("raw"), "p50 ms", "p99 ms", o.heading("REST"), "p50 ms", "p99 ms", "in series")
 		}
 		a, b, err := o.compare(ctx, p.name, side{p.first, s}, side{p.second, s})
 		if err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
-		fmt.Printf(format, p.name, a.columns(), ms(a.p50), ms(a.p99), b.columns(), ms(b.p50), ms(b.p99))
+		fmt.Printf(format, p.name, o.columns(a), milliseconds(a.p50), milliseconds(a.p99),
+			o.columns(b), milliseconds(b.p50), milliseconds(b.p99), o.inSeries(b))
 	}
 	return nil
 }

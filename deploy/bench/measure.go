@@ -20,13 +20,38 @@ type measurement func(context.Context, *service) (result, error)
 type result struct {
 	rate     float64       // messages a second
 	cpu      time.Duration // per message, for the whole process: three servers, the API and the clients
-	p50, p99 time.Duration // latency, under open-loop load only
+	p50, p99 time.Duration // latency; not measured under closed-loop load
+	// fsyncs and raftFsyncs are per message, for all three servers. They are 0 unless fsyncs are intercepted.
+	fsyncs, raftFsyncs float64
 }
 
-// heading names the columns of a result.
-func heading(side string) string { return fmt.Sprintf("%12s %7s", side+" msg/s", "CPU µs") }
+// withLatencies returns r with the percentiles of the latencies, which it sorts.
+func (r result) withLatencies(latencies []time.Duration) result {
+	if len(latencies) > 0 {
+		slices.Sort(latencies)
+		r.p50, r.p99 = latencies[len(latencies)/2], latencies[len(latencies)*99/100]
+	}
+	return r
+}
 
-func (r result) columns() string { return fmt.Sprintf("%12.0f %7d", r.rate, r.cpu.Microseconds()) }
+func milliseconds(d time.Duration) string { return fmt.Sprintf("%.1f", 1000*d.Seconds()) }
+
+// heading names the columns of a result.
+func (o options) heading(side string) string {
+	text := fmt.Sprintf("%12s %7s", side+" msg/s", "CPU µs")
+	if o.countFsyncs {
+		text += " fsyncs/msg"
+	}
+	return text
+}
+
+func (o options) columns(r result) string {
+	text := fmt.Sprintf("%12.0f %7d", r.rate, r.cpu.Microseconds())
+	if o.countFsyncs {
+		text += fmt.Sprintf(" %10.3f", r.fsyncs)
+	}
+	return text
+}
 
 // side is one of two things to compare.
 type side struct {
@@ -75,7 +100,8 @@ func timed(ctx context.Context, s *service, f func(context.Context) (int64, erro
 	})
 }
 
-// measure runs f, which returns the number of messages that it moved.
+// measure runs f, which returns the number of messages that it moved. Fsyncs are delayed only meanwhile, which keeps the
+// preparation of a row short.
 func (s *service) measure(f func() (int64, error)) (r result, err error) {
 	if s.profile != "" {
 		out, failure := os.Create(s.profile)
@@ -88,12 +114,20 @@ func (s *service) measure(f func() (int64, error)) (r result, err error) {
 		}
 		defer pprof.StopCPUProfile()
 	}
+	defer disk.slowDown(s.options.fsyncDelay)()
+	fsyncs, raftFsyncs := disk.all.Load(), disk.raft.Load()
 	before, errBefore := cpuTime()
 	start := time.Now()
 	n, err := f()
 	took := time.Since(start)
 	after, errAfter := cpuTime()
-	return result{rate: float64(n) / took.Seconds(), cpu: (after - before) / time.Duration(max(n, 1))}, errors.Join(err, errBefore, errAfter)
+	messages := max(n, 1)
+	return result{
+		rate:       float64(n) / took.Seconds(),
+		cpu:        (after - before) / time.Duration(messages),
+		fsyncs:     float64(disk.all.Load()-fsyncs) / float64(messages),
+		raftFsyncs: float64(disk.raft.Load()-raftFsyncs) / float64(messages),
+	}, errors.Join(err, errBefore, errAfter)
 }
 
 // cpuTime returns the user and system time that the process has used.
@@ -112,6 +146,9 @@ func medians(all []result) result {
 		cpu:  median(all, func(r result) time.Duration { return r.cpu }),
 		p50:  median(all, func(r result) time.Duration { return r.p50 }),
 		p99:  median(all, func(r result) time.Duration { return r.p99 }),
+
+		fsyncs:     median(all, func(r result) float64 { return r.fsyncs }),
+		raftFsyncs: median(all, func(r result) float64 { return r.raftFsyncs }),
 	}
 }
 

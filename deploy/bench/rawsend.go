@@ -107,7 +107,7 @@ func rawHandler(ctx context.Context, s *service, queues []testQueue, senders int
 		w.WriteHeader(http.StatusCreated)
 	})}
 	go server.Serve(l) //nolint:errcheck // it ends with Close
-	lines, closeLines, err := dialAll(ctx, "http://"+l.Addr().String(), senders)
+	lines, closeLines, err := dialAll(ctx, senders, "http://"+l.Addr().String())
 	if err != nil {
 		_ = server.Close()
 		return nil, nil, err

@@ -154,12 +154,12 @@ func (s *service) fillTopic(ctx context.Context, lines []*line, requests [][]byt
 		return err
 	}
 	for _, queue := range queueURLs {
-		ref, err := s.broker.QueueNamed(ctx, s.project.ID, path.Base(queue), false)
+		ref, err := s.nodes[0].broker.QueueNamed(ctx, s.project.ID, path.Base(queue), false)
 		if err != nil {
 			return err
 		}
 		for {
-			q, err := s.broker.Queue(ctx, ref)
+			q, err := s.nodes[0].broker.Queue(ctx, ref)
 			if err != nil {
 				return err
 			}

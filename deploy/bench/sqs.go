@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -65,7 +66,7 @@ func (s *service) sqs(l *line, action string, body []byte) ([]byte, error) {
 // sqsQueue makes a queue, and returns its URL.
 func (s *service) sqsQueue(l *line) (url string, remove func(), err error) {
 	var made struct{ QueueUrl string } //nolint:revive,staticcheck // as SQS has it
-	answer, err := s.sqs(l, "CreateQueue", fmt.Appendf(nil, `{"QueueName":"bench-%d"}`, time.Now().UnixNano()))
+	answer, err := s.sqs(l, "CreateQueue", fmt.Appendf(nil, `{"QueueName":"bench-%s"}`, rand.Text()))
 	if err == nil {
 		err = json.Unmarshal(answer, &made)
 	}
