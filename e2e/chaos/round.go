@@ -232,7 +232,7 @@ func failed(o workload.Operation) bool { return !o.Known && o.Op == history.Send
 func weigh(strikes []strike, operations []workload.Operation) {
 	for i := range strikes {
 		s, own := &strikes[i], felt(strikes, i, operations)
-		s.Gap, s.AfterGap = gap(s, own)
+		s.Gap, s.AfterGap = workload.Gap(s.From, own)
 		for _, o := range own {
 			if o.Took() > s.Worst {
 				s.Worst, s.Longest = o.Took(), o

@@ -56,6 +56,8 @@ type Options struct {
 	Settings map[string]any
 	// StartLimit is how long nodes may take to become ready; 0 is five minutes.
 	StartLimit time.Duration
+	// Launch, if set, replaces e2e.Launch at each start of a node.
+	Launch func(node int, cmd *exec.Cmd) (*e2e.Process, error)
 }
 
 // Cluster is processes on addresses of the loopback network.
@@ -212,9 +214,9 @@ func (n *Node) AdminURL() string { return "http://" + n.admin }
 // Run starts the nodes that are down, and returns how long it took until all were ready.
 func (c *Cluster) Run(ctx context.Context) (took time.Duration, err error) {
 	begin := time.Now()
-	for _, n := range c.Nodes {
+	for i, n := range c.Nodes {
 		if n.Process == nil {
-			if n.Process, err = e2e.Launch(exec.Command(c.build, "serve", "--config", n.config), os.Stderr); err != nil {
+			if n.Process, err = c.launch(i); err != nil {
 				return 0, err
 			}
 		}
@@ -237,6 +239,14 @@ func (c *Cluster) Run(ctx context.Context) (took time.Duration, err error) {
 		}
 	}
 	return time.Since(begin), nil
+}
+
+func (c *Cluster) launch(node int) (*e2e.Process, error) {
+	cmd := exec.Command(c.build, "serve", "--config", c.Nodes[node].config)
+	if c.options.Launch != nil {
+		return c.options.Launch(node, cmd)
+	}
+	return e2e.Launch(cmd, os.Stderr)
 }
 
 // Replace shuts a node down gracefully and restarts it with another program, which Run uses from then on.

@@ -130,9 +130,9 @@ func (c *caller) releaseSQS(q *sqsQueue, got []delivery) {
 	c.settleSQS(q, "ChangeMessageVisibilityBatch", got, true)
 }
 
-func (c *caller) settleSQS(q *sqsQueue, action string, got []delivery, release bool) {
+func (c *caller) settleSQS(q *sqsQueue, action string, got []delivery, release bool) (all bool) {
 	if len(got) == 0 {
-		return
+		return true
 	}
 	call := history.Call{Op: history.Ack, Queue: q.name, Group: sqsGroup}
 	var entries []object
@@ -143,7 +143,7 @@ func (c *caller) settleSQS(q *sqsQueue, action string, got []delivery, release b
 		}
 		entries, call.Items = append(entries, e), append(call.Items, history.Item{Handle: history.HandleID(d.handle), Negative: release})
 	}
-	c.sqsBatch(q, action, call, entries)
+	return c.sqsBatch(q, action, call, entries)
 }
 
 // emptySQS reports whether the queue counts no visible and no in-flight messages.

@@ -96,7 +96,8 @@ type World struct {
 	endpoint  *endpoint // nil without targets
 	paced     *group    // nil unless it was added
 	handovers []history.Window
-	stored    atomic.Int64 // messages whose send succeeded
+	steady    []func(context.Context) // one iteration of each client of the steady queues
+	stored    atomic.Int64            // messages whose send succeeded
 
 	mark time.Time // when the part of the run began that is under way
 	took map[string]time.Duration
