@@ -42,7 +42,7 @@ func changes(name string) []overlay.Change {
 	case stuck:
 		return sticks()
 	case restless:
-		return handsOver()
+		return overlay.Handovers()
 	}
 	return nil
 }

@@ -61,6 +61,7 @@ func faults() []fault {
 		{name: "N39", title: "queues fall asleep and wake", strike: doze},
 		{name: "N42", title: "kill -9 of all nodes, and one stays away", strike: startWithoutOne},
 		{name: "N43", title: "forced coordinator handovers, outside any fault window", weight: 2, acks: true, strike: forceHandovers},
+		{name: "N44", title: "one slow disk, then a crash", weight: 2, acks: true, longestGap: slowDiskGap, strike: slowDiskThenCrash},
 		{name: "5x", title: "five times the load of the peak", floods: true, strike: overload},
 	}
 	if size > 3 {

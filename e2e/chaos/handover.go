@@ -6,25 +6,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"dms/e2e/overlay"
 	"dms/e2e/overlay/planted"
 	"dms/e2e/workload"
 )
 
 const handoversFor = 20 * time.Second
-
-// handsOver makes each coordinator start a planned handover about once a second.
-func handsOver() []overlay.Change {
-	return []overlay.Change{overlay.Before("mapping/home/balance.go", "	for streams.Sleep(n.base, balanceEvery) {\n", `go func() {
-	for streams.Sleep(n.base, 100*time.Millisecond) {
-		for _, h := range n.AllHomes() {
-			if rand.IntN(10) == 0 && planted.Counted() {
-				h.handOverIf(func(*Home) bool { return true })
-			}
-		}
-	}
-}()`)}
-}
 
 // forceHandovers restarts the nodes into the restless build, waits until that fault window has closed, and then forces handovers.
 func forceHandovers(ctx context.Context, f *field) error {

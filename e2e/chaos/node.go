@@ -73,13 +73,17 @@ func (n *node) start() error { return n.startAs(n.build) }
 
 // startAs runs another build, with variables of its own.
 func (n *node) startAs(build string, variables ...string) error {
+	return n.startWith(e2e.Launch, build, variables...)
+}
+
+func (n *node) startWith(launch func(*exec.Cmd, io.Writer) (*e2e.Process, error), build string, variables ...string) error {
 	// nsenter becomes the service, so that signals reach that.
 	cmd := exec.Command("nsenter", "--net="+n.net.path(n.index), "--", program(build), "serve", "--config", n.config)
 	cmd.Env = variables
 	// Linux then shares the processors between the nodes, and not between all their threads, of which a node
 	// gets the less the more of them wait for one another. Source: sched(7), "The autogroup feature".
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	p, err := e2e.Launch(cmd, n.log)
+	p, err := launch(cmd, n.log)
 	if err != nil {
 		return err
 	}

@@ -19,10 +19,14 @@ const stopLimit = time.Minute
 // startCluster runs three nodes of a build until the test ends.
 func startCluster(t *testing.T, build string, settings map[string]any) *cluster.Cluster {
 	t.Helper()
-	c, err := cluster.Start(t.Context(), cluster.Options{
-		Binary: build, Network: fmt.Sprintf("127.%d.%d", 100+rand.IntN(150), rand.IntN(256)),
-		Projects: 3, Queues: 30, Stored: 1 << 30, Operator: true, SampleEvery: time.Second, Settings: settings,
-	})
+	return startClusterWith(t, cluster.Options{Binary: build, Settings: settings})
+}
+
+func startClusterWith(t *testing.T, o cluster.Options) *cluster.Cluster {
+	t.Helper()
+	o.Network = fmt.Sprintf("127.%d.%d", 100+rand.IntN(150), rand.IntN(256))
+	o.Projects, o.Queues, o.Stored, o.Operator, o.SampleEvery = 3, 30, 1<<30, true, time.Second
+	c, err := cluster.Start(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

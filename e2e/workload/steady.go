@@ -16,6 +16,7 @@ type Steady struct {
 	Producers, Consumers int           // of each queue
 	Every                time.Duration // mean time between the messages of one producer
 	Hold                 time.Duration // longest time between a delivery and its acknowledgement
+	Prompt               float64       // share of the deliveries that are not held
 	Keyed                bool          // sends have an Idempotency-Key
 	Delay                time.Duration // of each message
 	Dead                 bool          // each message fails, and is then consumed as a dead letter
@@ -80,7 +81,7 @@ func (w *World) AddSteadySQS(ctx context.Context, project int, keyID, secret str
 		for i := range s.Consumers {
 			c := w.caller(t, "c-%s-%d", q.name, i)
 			w.steady = append(w.steady, func(ctx context.Context) {
-				if got, ok := c.receiveSQS(q, steadyPoll); c.hold(ctx, got, ok, s.Hold) {
+				if got, ok := c.receiveSQS(q, steadyPoll); c.hold(ctx, got, ok, s) {
 					c.persist(history.Ack, q.name, time.Now().Add(steadyPoll.wait), func() int {
 						if c.settleSQS(q, "DeleteMessageBatch", got, false) {
 							return http.StatusOK
@@ -109,7 +110,7 @@ func (w *World) addSteadyConsumer(c *consumer, s Steady) {
 		call := context.WithoutCancel(ctx) // a call that has begun is ended by its own limit
 		got, ok := c.receive(call, c.group, c.store, steadyPoll)
 		switch {
-		case !c.hold(ctx, got, ok, s.Hold):
+		case !c.hold(ctx, got, ok, s):
 		case s.Dead && c.store == live:
 			c.fail(call, got, 0)
 		default:
@@ -119,11 +120,11 @@ func (w *World) addSteadyConsumer(c *consumer, s Steady) {
 }
 
 // hold pauses after a poll, and reports whether there is anything to acknowledge.
-func (c *caller) hold(ctx context.Context, got []delivery, ok bool, most time.Duration) bool {
+func (c *caller) hold(ctx context.Context, got []delivery, ok bool, s Steady) bool {
 	if !ok {
 		Pause(ctx, 50*time.Millisecond)
-	} else if len(got) > 0 {
-		Pause(ctx, time.Duration(c.rng.Int64N(int64(most)+1)))
+	} else if len(got) > 0 && !c.chance(s.Prompt) {
+		Pause(ctx, time.Duration(c.rng.Int64N(int64(s.Hold)+1)))
 	}
 	return len(got) > 0
 }

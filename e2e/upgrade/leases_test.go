@@ -1,0 +1,92 @@
+//go:build durability
+
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"dms/e2e"
+	"dms/e2e/cluster"
+	"dms/e2e/overlay"
+	"dms/e2e/overlay/planted"
+	"dms/e2e/slowdisk"
+	"dms/e2e/workload"
+)
+
+// A coordinator may deliver before it has journaled the lease. Slow disks widen the time in which a successor could miss such
+// a lease. The history has no fault window, so every second lease of a message is a violation.
+func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
+	const fsync, loadPerStep, finalHandovers = 40 * time.Millisecond, 5 * time.Second, 150
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := t.TempDir()
+	flags, err := overlay.Flags(t.Context(), dir, overlay.Handovers())
+	must(err)
+	restless, err := e2e.Build(t.Context(), dir, flags...)
+	must(err)
+
+	var disk slowdisk.Disk
+	handovers := filepath.Join(dir, "handovers")
+	c := startClusterWith(t, cluster.Options{Binary: released[lastRelease], Launch: func(_ int, cmd *exec.Cmd) (*e2e.Process, error) {
+		cmd.Env = []string{planted.Variable + "=" + handovers}
+		return disk.Launch(cmd, os.Stderr)
+	}})
+	w, err := workload.New(workload.Plan{Seed: 1, Patience: time.Minute, Drain: 3 * time.Minute}, filepath.Join(dir, "history.jsonl"))
+	must(err)
+	defer w.Close()
+	for i, n := range c.Nodes {
+		w.Place(i, "http://"+n.Address)
+	}
+	// Prompt acknowledgements lead a coordinator to deliver ahead of the journal. Held messages show a lost lease, because
+	// other consumers are waiting.
+	quiet := workload.Steady{Queues: 3, Producers: 1, Consumers: 4, Every: 700 * time.Millisecond, Hold: 3 * time.Second, Prompt: .6}
+	busy := workload.Steady{Queues: 1, Producers: 6, Consumers: 8, Every: 250 * time.Millisecond, Hold: time.Second, Prompt: .6}
+	for i, s := range []workload.Steady{quiet, busy} {
+		p := c.Projects[i]
+		w.Admit(p.ID, p.Token, fmt.Sprintf("tenant%d-marked", i+1))
+		_, err := w.AddSteady(t.Context(), i, s)
+		must(err)
+		_, err = w.AddSteadySQS(t.Context(), i, p.Key, c.Secret, false, s)
+		must(err)
+	}
+	disk.SetDelay(fsync)
+	stop := w.StartSteady(t.Context())
+	defer stop()
+
+	// Nodes of the release coordinate all queues while any of them runs, so the forced handovers begin in the last step.
+	must(os.WriteFile(handovers, nil, 0o600))
+	count := func() int {
+		done, err := os.ReadFile(handovers)
+		must(err)
+		return len(done)
+	}
+	for node := range c.Nodes {
+		workload.Pause(t.Context(), loadPerStep)
+		must(c.Replace(t.Context(), node, restless))
+		t.Logf("%.0fs: %d nodes upgraded, %d forced handovers", w.Now().Seconds(), node+1, count())
+	}
+	mixed := count()
+	must(await(t.Context(), 3*time.Minute, func() error {
+		if done := count() - mixed; done < finalHandovers {
+			return fmt.Errorf("%d of %d handovers", done, finalHandovers)
+		}
+		return nil
+	}))
+	must(os.Remove(handovers))
+	stop()
+	disk.SetDelay(0)
+	out, err := w.Finish(t.Context(), nil)
+	must(err)
+	if t.Logf("\n%v", out); !out.OK() || out.Stored == 0 {
+		t.Error("the history is empty or has violations")
+	}
+}
