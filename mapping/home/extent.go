@@ -92,7 +92,7 @@ func (h *Home) currentExtent() Extent {
 	return h.space.extent
 }
 
-// setExtent changes the extent, and starts a journal write for it. The caller holds h.mu.
+// setExtent changes the extent, and schedules a journal write for it. The caller holds h.mu.
 func (h *Home) setExtent(e Extent) {
 	s := &h.space
 	if e.equal(s.extent) {
@@ -101,7 +101,7 @@ func (h *Home) setExtent(e Extent) {
 	changed := !slices.Equal(e.Copies, s.extent.Copies)
 	s.extent, s.listUnsaved, s.sweepDue = e, s.listUnsaved || changed, s.sweepDue || changed || s.unlisted
 	h.mustWrite = true
-	h.wakeWriter()
+	h.wakeWriterSoon()
 }
 
 // extentToStore returns the extent for the next journal write. The caller holds h.mu.

@@ -17,8 +17,11 @@ import (
 // Deletion of the data outside a queue's journaled Extent.
 
 const (
-	// purgesPerWindow is how often a stream is purged during one deduplication window.
+	// purgesPerWindow is how often a stream can be purged during one deduplication window.
 	purgesPerWindow = 12
+	// A purge is a replicated write. Unless it frees 1/purgeShare of the quota or purgeBytes, there is only one in a window.
+	purgeShare = 1024
+	purgeBytes = 1 << 20
 	// sweepAtOnce is how many copies are deleted concurrently.
 	sweepAtOnce = 16
 )
@@ -32,7 +35,7 @@ func (h *Home) purgeRemoved(ctx context.Context) error {
 	if !due {
 		return nil
 	}
-	_, tight, err := h.s.Quota.Pressure(ctx)
+	quota, tight, err := h.s.Quota.Pressure(ctx)
 	if err != nil || !tight && time.Now().Before(h.space.remover.nextPurge) {
 		return err
 	}
@@ -49,21 +52,33 @@ func (h *Home) purgeRemoved(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	last, searchable := e.Removed, h.space.remover.removals.olderThan(info.Config.Duplicates, e.Removed, time.Now())
+	state := &h.space.remover
+	last, searchable := e.Removed, state.removals.olderThan(info.Config.Duplicates, e.Removed, time.Now())
 	if !tight {
 		last = min(last, old, searchable)
 	}
 	if last >= max(info.State.FirstSeq, 1) {
+		if !tight && !worthPurging(info, last, quota, time.Since(state.lastPurge)) {
+			state.nextPurge = time.Now().Add(interval)
+			return nil
+		}
 		if err := h.s.PurgeFront(ctx, info.Config.Name, last+1); err != nil {
 			return err
 		}
+		state.lastPurge = time.Now()
 		h.s.Host.CountPurgedEarly(last - min(last, old))
 	}
-	h.space.remover.nextPurge = time.Now().Add(interval)
+	state.nextPurge = time.Now().Add(interval)
 	h.mu.Lock()
 	defer h.unlock()
 	h.space.purged = max(h.space.purged, last)
 	return nil
+}
+
+// worthPurging reports whether a stream should be purged up to last, which it holds, although space is not tight.
+func worthPurging(info jetstream.StreamInfo, last uint64, quota int64, sinceLastPurge time.Duration) bool {
+	freed := (last + 1 - info.State.FirstSeq) * (info.State.Bytes / max(info.State.Msgs, 1))
+	return sinceLastPurge >= info.Config.Duplicates || freed >= uint64(min(quota/purgeShare, purgeBytes))
 }
 
 // removals records how Extent.Removed has grown during the last deduplication window.

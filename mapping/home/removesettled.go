@@ -3,6 +3,7 @@ package home
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -16,8 +17,14 @@ import (
 // If a queue keeps messages only until they are consumed, its coordinator removes those that all groups have settled. Each
 // round first shrinks the queue's Extent, and then deletes the data outside it (freespace.go).
 
-// removeEvery is the pause between two rounds.
-const removeEvery = time.Second
+const (
+	// removeEvery is the pause between two rounds.
+	removeEvery = time.Second
+	// A queue is quiet if no message became removable for quietFor. Its writer then waits up to recordWait for the queue's
+	// record; see removeBeforeWrite.
+	quietFor   = 250 * time.Millisecond
+	recordWait = 20 * time.Millisecond
+)
 
 // space is a coordinator's state for removing messages. Home.mu guards it, except for remover.
 type space struct {
@@ -30,6 +37,9 @@ type space struct {
 	countsExpired bool   // see Home.countExpired
 	written       bool   // the journal writer has run since the last round began
 	remover       remover
+
+	floor       uint64    // the lowest floor of the groups at the previous write
+	floorRaised time.Time // when a write last found it higher
 
 	purgedRedriven map[dms.GroupID]uint64 // the last purged sequence
 }
@@ -45,6 +55,7 @@ type remover struct {
 	measured    uint64    // the end of the prefix for which meanSize was read
 	meanSize    uint64    // of the stream's messages
 	nextPurge   time.Time // unless space is tight
+	lastPurge   time.Time
 	removals    removals
 	nextCopy    time.Time // after a failure
 	oldest      uint64    // the first copy,
@@ -98,6 +109,37 @@ func (h *Home) runRounds() {
 			h.space.running, h.space.written = more, false
 		})
 	}
+}
+
+// removeBeforeWrite lets the page with an acknowledgement also hold the extent that results from it. That saves a quiet queue
+// one write for each message. A busy queue leaves the removal to the rounds, and so does a quiet one if its record is slow to read.
+func (h *Home) removeBeforeWrite(ctx context.Context) {
+	if !h.Q.Trims.Load() || !h.floorRoseAfterPause(h.Q.CachedRecord()) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordWait)
+	defer cancel()
+	_ = h.removeSettled(ctx, h.settledByAll(), copied{}) // the next round retries, and logs its error
+}
+
+// floorRoseAfterPause reports whether all groups of a quiet queue have settled more messages since the previous call. cached is
+// the queue's record, or nil.
+func (h *Home) floorRoseAfterPause(cached *layout.Record) bool {
+	h.mu.Lock()
+	defer h.unlock()
+	floor := uint64(math.MaxUint64)
+	for _, v := range h.liveLines {
+		floor = min(floor, v.Floor())
+	}
+	if floor == math.MaxUint64 {
+		return false
+	}
+	s, now := &h.space, time.Now()
+	rose, quiet := floor > s.floor, now.Sub(s.floorRaised) >= quietFor
+	if s.floor = floor; rose {
+		s.floorRaised = now
+	}
+	return rose && quiet && (cached == nil || h.allBegun(cached))
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.

@@ -24,6 +24,11 @@ func (h *Home) wakeWriter() { signal(h.writeSignal) }
 // noteChange schedules a write of the line's operations within lazyWriteDelay. The caller holds h.mu.
 func (h *Home) noteChange(v *bufferedLine) {
 	h.changed[v.name] = v.Line
+	h.wakeWriterSoon()
+}
+
+// wakeWriterSoon wakes the writer within lazyWriteDelay, so that a change can join a write for a request. The caller holds h.mu.
+func (h *Home) wakeWriterSoon() {
 	if h.lazyTimer == nil {
 		h.lazyTimer = h.afterFunc(lazyWriteDelay, func() {
 			h.lazyTimer = nil
@@ -50,6 +55,7 @@ func (h *Home) writeUntilEnd(ctx context.Context) {
 			h.endGracefully(context.Cause(ctx))
 			return
 		}
+		h.removeBeforeWrite(ctx)
 		lines, pageHeader, due := h.takeChanges(false)
 		begun := time.Now()
 		var err error
