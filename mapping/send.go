@@ -87,6 +87,9 @@ func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p prep
 		}
 		defer s.TellDelayed(q, later)
 	}
+	if len(now) > 0 {
+		s.TellSending(q)
+	}
 	switch {
 	case p.bulk != nil:
 		err = s.StoreBulk(ctx, q, p.bulk)

@@ -25,6 +25,7 @@ type servedGroup struct {
 	sweeper     *time.Timer // nil while no sweep is scheduled
 	memory      groupMemory
 	gate        gate
+	ackSpeed    ackSpeed
 
 	route     atomic.Pointer[route] // nil without a filter, target or policy; also read without Home.mu
 	forwarder *forwarder            // nil without a target

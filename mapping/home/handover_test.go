@@ -2,7 +2,6 @@ package home
 
 import (
 	"fmt"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,11 +16,7 @@ func holdLease(t *testing.T, s testNode) (inFlight receivedBatch, release func()
 	s.send(t, "settled", "held", "free")
 	s.settle(t, s.consume(t, 1, 5*time.Second), 0)
 	h := s.HomeOf(s.q.Ref.Queue)
-	blocked, unblock := make(chan struct{}), make(chan struct{})
-	h.flush(func(error) { close(blocked); <-unblock })
-	<-blocked
-	release = sync.OnceFunc(func() { close(unblock) })
-	t.Cleanup(release)
+	release = h.blockWriter(t)
 	h.mu.Lock()
 	h.lastWrite = time.Now().Add(time.Hour) // keeps the window for asynchronous leases open
 	h.mu.Unlock()

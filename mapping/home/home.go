@@ -52,7 +52,10 @@ type Home struct {
 	opening     bool                  // the groups may lack their routes, and so their limits of attempts
 	lastUsed    time.Time             // when the last request arrived
 	lastWrite   time.Time             // when the latest successful write began; no other node was the coordinator then
-	lastCheck   time.Time             // see stopIfFenced
+	writeTook   time.Duration         // by that write
+	writing     bool                  // a write is in progress
+	early       earlyWrite
+	lastCheck   time.Time // see stopIfFenced
 	lastKey     lastKey
 	handover
 	space     space
@@ -143,7 +146,7 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	}
 	h.wakeWriter() // which resumes the removal of settled messages
 	if h.s.n.peers != nil {
-		h.s.n.peers.OnStored(h.base, h.Q.Ref.Queue, h.announce)
+		h.s.n.peers.OnStored(h.base, h.Q.Ref.Queue, h.announce, h.expectMessages)
 	}
 	h.ApplyRoutes(record)
 	h.spawn(func() { h.mover.Resume(h.base) })

@@ -19,6 +19,7 @@ type coordinatorLookup struct {
 	node        atomic.Value              // a string: the name of the coordinator's node; empty if unknown
 	takingOver  atomic.Bool               // this node is taking the queue over
 	yieldsUntil atomic.Pointer[time.Time] // see yieldFor
+	lastSend    atomic.Int64              // when this node last began a send, Unix milliseconds; see TellSending
 	startChecks startChecks
 }
 

@@ -90,17 +90,25 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		if len(seqs) == 0 {
 			continue
 		}
+		if g.awaitsEarlyWrite(v, now) {
+			return false
+		}
+		g.ackSpeed.prompt = false
 		deadline := now.Add(p.request.AckWait).UnixMilli()
 		v.Lease(p.request.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p.request.id(), deadline)
 		needsJournal := g.chargeLease(v, p, len(seqs), now)
 		if !needsJournal && v.kind == dms.Live && (g.h.Q.Mode == dms.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
 			g.noteUnsavedLeases(v, len(seqs))
+			g.h.early.attempts = 0
+			g.ackSpeed.responded.Store(now.UnixMilli())
 			p.respond(out, nil)
 		} else {
 			g.h.changed[v.name] = v.Line
 			g.h.whenJournaled(func(err error) {
-				out.Late = p.request.AckWait > 0 && time.Now().UnixMilli() >= deadline
+				journaled := time.Now().UnixMilli()
+				out.Late = p.request.AckWait > 0 && journaled >= deadline
+				g.ackSpeed.responded.Store(journaled)
 				p.respond(out, err)
 			})
 		}

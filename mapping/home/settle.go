@@ -159,6 +159,7 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 		out.Settled = v.settleInOrder(w, inFlight)
 	}
 	h.changed[v.name] = v.Line
+	g.noteSettled(v)
 	g.startDeadLettering(v)
 	h.respondAfterDeadLetters(v, w, func(err error) { respond(out, err) })
 	g.serve()

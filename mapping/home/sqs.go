@@ -51,6 +51,7 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 		out.Refused[i] = v.use(u, now)
 	}
 	h.changed[v.name] = v.Line
+	g.noteSettled(v)
 	g.startDeadLettering(v)
 	h.writeBeforeRejecting(out)
 	h.whenJournaled(func(err error) { respond(out, err) })

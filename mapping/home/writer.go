@@ -72,7 +72,9 @@ func (h *Home) writeUntilEnd(ctx context.Context) {
 			h.pendingJournaled = pageHeader.Pending
 			h.locked(func() {
 				h.lastWrite, h.leasesInWrite = begun, 0
+				h.writing, h.writeTook = false, time.Since(begun)
 				h.ackJournaled()
+				h.endEarlyWrite()
 			})
 		}
 		callEach(&h.inWrite, err)
@@ -115,6 +117,7 @@ func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, pageHeader jo
 	}
 	pageHeader = journal.Page{Pending: h.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, Extent: journal.Extent(h.extentToStore(snapshot))}
 	if due = due || len(lines) > 0; due {
+		h.writing = true
 		pageHeader.LastKey = h.lastKey.toStore(snapshot)
 	}
 	return lines, pageHeader, due

@@ -17,6 +17,8 @@ import (
 const (
 	storedPrefix = "node.sent."
 	loadSubject  = "node.homes"
+
+	sendingHeader = "Sending"
 )
 
 // AnnounceStored notifies a queue's coordinator that messages are stored up to last, which is 0 if unknown. The
@@ -25,11 +27,21 @@ func (c *Client) AnnounceStored(queue dms.QueueID, last uint64) {
 	_ = c.calls.Conn.Publish(storedPrefix+layout.QueueToken(queue), strconv.AppendUint(nil, last, 10))
 }
 
-// OnStored calls f for each AnnounceStored of the queue, until ctx ends.
-func (c *Client) OnStored(ctx context.Context, queue dms.QueueID, f func(last uint64)) {
+// AnnounceSending notifies a queue's coordinator that messages are about to be stored. Earlier versions ignore the header, and
+// read that sequence 1 is stored, which causes at most one needless read of a new queue.
+func (c *Client) AnnounceSending(queue dms.QueueID) {
+	_ = c.calls.Conn.PublishMsg(&nats.Msg{Subject: storedPrefix + layout.QueueToken(queue), Header: nats.Header{sendingHeader: {"1"}}, Data: []byte("1")})
+}
+
+// OnStored calls stored for each AnnounceStored of the queue, and sending for each AnnounceSending, until ctx ends.
+func (c *Client) OnStored(ctx context.Context, queue dms.QueueID, stored func(last uint64), sending func()) {
 	sub, err := c.calls.Conn.Subscribe(storedPrefix+layout.QueueToken(queue), func(m *nats.Msg) {
+		if m.Header.Get(sendingHeader) != "" {
+			sending()
+			return
+		}
 		last, _ := strconv.ParseUint(string(m.Data), 10, 64) // earlier versions send no sequence
-		f(last)
+		stored(last)
 	})
 	if err != nil {
 		return // the node is stopping
