@@ -27,7 +27,8 @@ type ackEntry struct {
 // the number of deliveries acknowledged. An invalid receipt handle fails the whole call without any effect. On return, a
 // quorum of nodes has the acknowledgements on disk.
 func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (settled int, err error) {
-	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountPrefix(acks, settled, err) })
+	var repeated int
+	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *dms.Settlement) { s.CountPrefix(acks, settled, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
@@ -42,7 +43,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 			// kind needs its own request.
 			run := rest[:sameKind(rest)]
 			rest = rest[len(run):]
-			did, err := s.settle(ctx, q, ref, run, stopped, false)
+			did, err := s.settle(ctx, q, ref, run, stopped, false, &repeated)
 			settled += did
 			if err == nil {
 				b.noteAcknowledged(ctx, run, did < len(run) && endsWholeBatch(q, run[0]))
@@ -65,7 +66,8 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 // AcknowledgeEach applies each positive or negative acknowledgement independently, in any order. refused holds the rejection
 // of each delivery, or nil if it succeeded. err is set if the request failed as a whole.
 func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (refused []error, err error) {
-	defer b.reportSettlement(ctx, ref, kind, time.Now(), func(s *dms.Settlement) { s.CountEach(acks, refused, err) })
+	var repeated int
+	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *dms.Settlement) { s.CountEach(acks, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
@@ -76,7 +78,7 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms
 			if len(run) == 0 {
 				continue
 			}
-			if _, err := s.settle(ctx, q, ref, run, false, true); err != nil {
+			if _, err := s.settle(ctx, q, ref, run, false, true, &repeated); err != nil {
 				for _, e := range validEntries(run, nil) {
 					e.err = project.ToError(err)
 				}
@@ -173,13 +175,14 @@ func sameKind(all []*ackEntry) int {
 // settle sends acknowledgements of one Kind to the node that coordinates the queue. It returns how many were applied
 // before the first failure. The stopped flag means that an earlier entry has failed: the coordinator then requeues all
 // these messages. The flag named each applies the entries independently: settle then stores the results in their err
-// fields and returns 0.
-func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef, run []*ackEntry, stopped, each bool) (int, error) {
+// fields and returns 0. It adds to repeated the number of messages that were already settled.
+func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
 	w := home.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
 	out, err := home.Ask(ctx, s.Homes, q, home.ToSettle, w)
 	if err != nil {
 		return 0, err
 	}
+	*repeated += out.Repeated
 	for i, e := range run {
 		e.err = out.Refused[i].Error()
 	}
@@ -205,11 +208,12 @@ func (b *Broker) ObserveSettlements(observe func(context.Context, dms.Settlement
 }
 
 // reportSettlement reports a finished acknowledgement request to the function set by ObserveSettlements, if any. count adds
-// the request's results to the report.
-func (b *Broker) reportSettlement(ctx context.Context, ref dms.GroupRef, kind dms.Kind, begin time.Time, count func(*dms.Settlement)) {
+// the request's results to the report. The repeated acknowledgements among them succeed, but settle nothing.
+func (b *Broker) reportSettlement(ctx context.Context, ref dms.GroupRef, kind dms.Kind, begin time.Time, repeated *int, count func(*dms.Settlement)) {
 	if observe := b.settlementObserver.Load(); observe != nil {
 		s := dms.Settlement{Group: ref, Kind: kind, Begin: begin}
 		count(&s)
+		s.Settled -= *repeated
 		(*observe)(ctx, s)
 	}
 }

@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -190,6 +191,36 @@ func TestDeadLettersAreAcknowledgedIndividually(t *testing.T) {
 		}
 		if ds := receive(t, f.b, f.group, live(4, 10*time.Second)); !cmp.Equal(bodies(ds), []string{"e"}) {
 			t.Errorf("then came %v", bodies(ds))
+		}
+	})
+}
+
+func TestRepeatedAcknowledgementIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	modes(t, func(t *testing.T, mode dms.Mode) {
+		f := newFixture(t, dms.NewQueue{Mode: mode})
+		settled := 0
+		f.b.ObserveSettlements(func(_ context.Context, s dms.Settlement) { settled += s.Settled })
+		for name, settle := range map[string]func([]dms.Delivery) ([]error, error){
+			"in order": func(got []dms.Delivery) ([]error, error) {
+				acknowledge(t, f.b, f.group, dms.Live, acks(got), 1)
+				return nil, nil
+			},
+			"each": func(got []dms.Delivery) ([]error, error) {
+				return f.b.AcknowledgeEach(t.Context(), f.group, dms.Live, acks(got))
+			},
+			"SQS": func(got []dms.Delivery) ([]error, error) {
+				return f.b.UseHandles(t.Context(), f.group, []dms.HandleUse{{Handle: got[0].Handle, Delete: true}})
+			},
+		} {
+			send(t, f.b, f.queue, name)
+			got, before := receiveExactly(t, f.b, f.group, 1), settled
+			for attempt := range 2 {
+				refused, err := settle(got)
+				if err = errors.Join(append(refused, err)...); err != nil || settled != before+1 {
+					t.Errorf("%s, attempt %d: %d messages reported as settled: %v", name, attempt+1, settled-before, err)
+				}
+			}
 		}
 	})
 }

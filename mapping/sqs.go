@@ -162,7 +162,8 @@ func (b *Broker) PutSQSTags(ctx context.Context, ref dms.QueueRef, tags []dms.Ta
 // if it succeeded. err is set if no entry is known to have succeeded. The codes are HandleOfOther for a receipt handle
 // that does not belong to the group, HandleInvalid for an expired one, and BadAckWait for a timeout that is too long.
 func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.HandleUse) (refused []error, err error) {
-	defer b.reportSettlement(ctx, ref, dms.Live, time.Now(), func(s *dms.Settlement) { s.CountUses(uses, refused, err) })
+	var repeated int
+	defer b.reportSettlement(ctx, ref, dms.Live, time.Now(), &repeated, func(s *dms.Settlement) { s.CountUses(uses, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		all := make([]*ackEntry, len(uses))
 		refused = make([]error, len(uses))
@@ -185,6 +186,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.Ha
 				w.All = append(w.All, home.Use{Batch: e.Batch[:], Seq: e.Seq, Gen: e.Gen, Delete: u.Delete, Hide: u.Hide})
 			}
 			out, err := home.Ask(ctx, s.Homes, q, home.ToUse, w)
+			repeated += out.Repeated
 			for i, e := range run {
 				if e.err = project.ToError(err); err == nil {
 					e.err = out.Refused[i].Error()

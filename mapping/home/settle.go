@@ -45,6 +45,9 @@ type Delivery struct {
 type settleResults struct {
 	Settled int         `json:"settled"`
 	Refused []rejection `json:"refused,omitempty"` // one for each delivery
+	// Repeated counts the accepted acknowledgements of messages that an earlier request of a client had settled. Earlier versions
+	// report none.
+	Repeated int `json:"repeated,omitempty"`
 }
 
 // rejection is why a delivery cannot be settled, extended or failed. Other nodes receive the numbers.
@@ -157,6 +160,11 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 		out.Settled = v.settleUpToFailure(w, inFlight)
 	default:
 		out.Settled = v.settleInOrder(w, inFlight)
+	}
+	for i, o := range w.All {
+		if !w.Again && o.Success && !inFlight[i] && out.Refused[i] == accepted && (w.Each || i < out.Settled) {
+			out.Repeated++
+		}
 	}
 	h.changed[v.name] = v.Line
 	g.noteSettled(v)

@@ -48,7 +48,10 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 		if w.Again && !u.Delete && u.Hide == 0 && v.Fate(batchNumber(u.Batch), u.Seq) == line.Failed {
 			continue // the first attempt has requeued the message
 		}
-		out.Refused[i] = v.use(u, now)
+		repeated := u.Delete && !w.Again && v.Done(u.Seq) && v.Fate(batchNumber(u.Batch), u.Seq) != line.Held
+		if out.Refused[i] = v.use(u, now); repeated && out.Refused[i] == accepted {
+			out.Repeated++
+		}
 	}
 	h.changed[v.name] = v.Line
 	g.noteSettled(v)
