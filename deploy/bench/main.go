@@ -13,7 +13,7 @@ import (
 func main() {
 	o := options{backlog: 40_000, wakes: 200, polls: 1000, groups: 100, parked: 30 * time.Second}
 	flag.Func("fsync", "count fsyncs, and delay each by this `duration` while measuring; 0 only counts", o.setFsyncDelay)
-	flag.DurationVar(&o.quietWarmUp, "quiet-warmup", 150*time.Second, `how long "quiet sqs" runs before its measurement; purges start after 2 minutes`)
+	flag.DurationVar(&o.quietWarmUp, "quiet-warmup", 3*time.Minute, `how long "quiet sqs" runs before its measurement; purges start after 2 minutes`)
 	flag.DurationVar(&o.quietLength, "quiet-t", 2*time.Minute, `how long "quiet sqs" is measured`)
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each pair is measured; the medians are compared")
 	flag.DurationVar(&o.length, "t", 4*time.Second, "how long one measurement takes")

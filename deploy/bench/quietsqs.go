@@ -36,7 +36,7 @@ func quietSQS(ctx context.Context, s *service) (result, error) {
 	}); err != nil {
 		return result{}, err
 	}
-	lines, closeLines, err := s.lines(ctx, 2*quietQueues) // only now: the API closes connections that stay unused
+	lines, closeLines, err := s.lines(ctx, 2*quietQueues)
 	if err != nil {
 		return result{}, err
 	}
@@ -70,7 +70,12 @@ func quietSQS(ctx context.Context, s *service) (result, error) {
 
 // sendRarely sends one message in each quietInterval, at a random time within the queue's slot. The body starts with that time.
 func (s *service) sendRarely(ctx context.Context, l *line, url string, phase time.Duration) error {
-	for slot := time.Now().Add(phase); ; slot = slot.Add(quietInterval) {
+	first := time.Now().Add(phase)
+	// The API closes a connection whose first request is late.
+	if _, err := s.sqs(l, "GetQueueAttributes", fmt.Appendf(nil, `{"QueueUrl":%q}`, url)); err != nil {
+		return err
+	}
+	for slot := first; ; slot = slot.Add(quietInterval) {
 		if !streams.Sleep(ctx, time.Until(slot)+rand.N(quietInterval/quietQueues)) {
 			return ctx.Err()
 		}
