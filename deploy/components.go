@@ -59,6 +59,7 @@ func (n *Node) components() (first, others []component) {
 		{"group migration", n.beginMigration},
 		{"SNS signing key", n.openSigningKeys},
 		{"broker", n.startBroker},
+		{"gathered writes", service(n.gatherWrites)},
 		{"clock", n.compareClocks}, // must run before any queue coordinator starts
 		{"identity providers", n.openCredentials},
 

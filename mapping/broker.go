@@ -300,6 +300,17 @@ func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers i
 	return s, release, nil
 }
 
+// GatherWrites makes this node release its writes to one of a project's streams only once per period, for two seconds.
+// A period of 0 ends that. It does nothing if the project is not in use on this node.
+func (b *Broker) GatherWrites(id tenancy.ProjectID, stream string, period time.Duration) {
+	b.mu.Lock()
+	s := b.sessions[id]
+	b.mu.Unlock()
+	if s != nil && s.opened() {
+		s.Calls.Gather(stream, period)
+	}
+}
+
 // discard removes a session that failed to open, so that the next call retries with a new one.
 func (b *Broker) discard(s *session) {
 	b.mu.Lock()

@@ -19,9 +19,10 @@ type Node struct {
 	LedConsumers int
 	// These are replicas, on other nodes, of what this node leads.
 	Current, Behind, Offline int
-	MetaLeader               bool   // this node leads the cluster, and so decides where streams are placed
-	MetaQuorum               bool   // this node sees a leader of the cluster
-	MetaSees                 string // the leader that this node sees
+	ReplicaLag               map[string]time.Duration // the largest lag among those replicas, by the node that holds them
+	MetaLeader               bool                     // this node leads the cluster, and so decides where streams are placed
+	MetaQuorum               bool                     // this node sees a leader of the cluster
+	MetaSees                 string                   // the leader that this node sees
 	StoreUsed, StoreLimit    int64
 	StoreCommitted           int64 // sum of all quotas and their reserves
 	DiskFree                 int64 // bytes on the disk of the data folder; negative is not known
@@ -69,6 +70,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	most := i.gauge("dms.node.raft.groups.limit", "", "Maximum Raft groups on this node.")
 	led := i.gauge("dms.node.raft.leaders", "", "Raft groups led by this node, by kind.")
 	replicas := i.gauge("dms.node.replicas", "", "Followers of the Raft groups led by this node, by state.")
+	lag := i.seconds("dms.node.replica.lag", "Largest lag of the followers of the Raft groups led by this node, by the follower's node. A failover can take that long.")
 	metaLeader := i.gauge("dms.node.meta.leader", "", "1 on the cluster metadata leader, which places queues.")
 	metaQuorum := i.gauge("dms.node.meta.quorum", "", "1 while the node sees a cluster leader.")
 	used := i.gauge("dms.node.store.used", "By", "Storage used by the node.")
@@ -123,6 +125,12 @@ func (t *Telemetry) Node(read func() Node) error {
 		o.ObserveInt64(replicas, int64(n.Current), with("state", "current"))
 		o.ObserveInt64(replicas, int64(n.Behind), with("state", "behind"))
 		o.ObserveInt64(replicas, int64(n.Offline), with("state", "offline"))
+		if len(n.ReplicaLag) == 0 {
+			o.ObserveFloat64(lag, 0)
+		}
+		for node, behind := range n.ReplicaLag {
+			o.ObserveFloat64(lag, behind.Seconds(), with("replica", node))
+		}
 		o.ObserveInt64(metaLeader, flag(n.MetaLeader))
 		o.ObserveInt64(metaQuorum, flag(n.MetaQuorum))
 		o.ObserveInt64(used, n.StoreUsed)

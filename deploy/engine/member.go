@@ -42,6 +42,8 @@ type Member struct {
 	logLimiter    logLimiter
 
 	replayed replayedGroups
+	lagging  atomic.Int64 // see Lagging
+	lags     sync.Map     // by Raft group, a map[string]measuredLag by follower; only for groups that a lagWatch is polling
 
 	// Load reports these four values. delay is the recent wait for a CPU, in nanoseconds. paced is the number of Raft
 	// groups with rate-limited elections. starved is true while the server lacks CPU. electing is true while many
@@ -172,6 +174,7 @@ func (m *Member) run(so *server.Options) error {
 	m.watcher.Go(func() { m.measureDelay(ctx) })
 	m.watcher.Go(func() { m.announceCapacity(ctx) })
 	m.watcher.Go(func() { m.awaitLearners(ctx) })
+	m.watcher.Go(func() { m.watchLag(ctx) })
 	if m.opts.DisableRaftOptimizations {
 		m.log.LogAttrs(ctx, slog.LevelInfo, "Raft optimizations are disabled; failover takes 4-9 s")
 		return nil

@@ -1,10 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -14,23 +16,44 @@ import (
 // it at startup and not per request.
 func (m *Member) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
 
-// ReadyToServe is like Ready, but ignores leaderless streams once patience has elapsed. Their other replicas may be
-// down for days, while the server can serve all other streams.
+// ReadyToServe is like Ready, but also waits until no leader reports that this server is behind. Once patience has elapsed,
+// it ignores leaderless streams, whose other replicas may be down for days, and lagging logs, because a slow disk may never
+// catch up. It always waits for replicas that are copying a stream's messages.
 func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error {
+	system, err := m.SystemConn()
+	if err != nil {
+		return err
+	}
+	defer system.Close()
+	defer m.lagging.Store(0)
 	due := time.Now().Add(patience)
 	return m.await(ctx, func() error {
-		err := m.healthy()
-		if err == nil || time.Now().Before(due) {
+		if err := m.joined(); err != nil {
+			return err
+		}
+		unhealthy := m.healthy()
+		behind, err := m.countBehind(ctx, system)
+		m.lagging.Store(int64(behind))
+		if err == nil && behind > 0 {
+			err = fmt.Errorf("replicas: %d lag behind their leaders", behind)
+		}
+		if err = cmp.Or(unhealthy, err); err == nil || time.Now().Before(due) {
 			return err
 		}
 		due = time.Now().Add(recheckInterval)
-		leaderless, err := m.healthyWhereLed()
+		leaderless, err := m.healthyWhereLed(true)
 		if err == nil && leaderless > 0 {
 			m.log.LogAttrs(ctx, slog.LevelWarn, "serving requests although some streams have no leader", slog.Int("streams", leaderless))
+		}
+		if err == nil && behind > 0 {
+			m.log.LogAttrs(ctx, slog.LevelWarn, "serving requests although some replicas lag; check the disk", slog.Int("replicas", behind))
 		}
 		return err
 	})
 }
+
+// Lagging returns the number of lagging replicas that ReadyToServe is waiting for.
+func (m *Member) Lagging() int { return int(m.lagging.Load()) }
 
 // Joined waits until the server has joined the cluster. Its replicas may still lag.
 func (m *Member) Joined(ctx context.Context) error { return m.await(ctx, m.joined) }
@@ -99,9 +122,13 @@ func (m *Member) healthy() error {
 	return nil
 }
 
-// healthyWhereLed checks the health of the local replicas whose streams have a leader. It returns the number of
-// leaderless streams.
-func (m *Member) healthyWhereLed() (int, error) {
+// laggingLog is the end of nats-server's health error for a replica whose only fault is that it lacks Raft log entries.
+// Source: nats-server v2.15.3, server/jetstream_cluster.go, isStreamHealthy and isConsumerHealthy.
+const laggingLog = "group node unhealthy"
+
+// healthyWhereLed checks the health of the local replicas whose streams have a leader. With mayLag, it accepts those that only
+// lack log entries. It returns the number of leaderless streams.
+func (m *Member) healthyWhereLed(mayLag bool) (int, error) {
 	if err := m.joined(); err != nil {
 		return 0, err
 	}
@@ -120,7 +147,7 @@ func (m *Member) healthyWhereLed() (int, error) {
 		}
 	}
 	for _, e := range h.Errors {
-		if !leaderless[[2]string{e.Account, e.Stream}] {
+		if !leaderless[[2]string{e.Account, e.Stream}] && (!mayLag || !strings.HasSuffix(e.Error, laggingLog)) {
 			return 0, fmt.Errorf("replicas: %s", e.Error)
 		}
 	}

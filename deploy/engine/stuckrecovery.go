@@ -85,7 +85,7 @@ func (m *Member) StuckInRecovery() ([]StuckReplica, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := m.healthyWhereLed(); err != nil {
+	if _, err := m.healthyWhereLed(false); err != nil {
 		return nil, err
 	}
 	var stuck []StuckReplica

@@ -253,7 +253,7 @@ func (s *Supervisor) Serving() error {
 // Ready waits until the server is ready. It keeps waiting across restarts.
 func (s *Supervisor) Ready(ctx context.Context) error { return s.await(ctx, (*Member).Ready) }
 
-// ReadyToServe is like Ready, but ignores leaderless streams once patience has elapsed.
+// ReadyToServe is like Ready, but ignores leaderless streams and lagging logs once patience has elapsed.
 func (s *Supervisor) ReadyToServe(ctx context.Context, patience time.Duration) error {
 	return s.await(ctx, func(m *Member, ctx context.Context) error { return m.ReadyToServe(ctx, patience) })
 }

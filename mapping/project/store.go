@@ -20,20 +20,21 @@ import (
 
 // Outgoing is a message to publish to a stream, with the result of publishing it.
 type Outgoing struct {
-	Message       *nats.Msg
-	ID            dms.MessageID
-	Delayed       bool
-	fingerprint   string        // hash of the send request's content; empty if the request has no Idempotency-Key
-	keyedID       dms.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
-	call          *streams.Call // receives JetStream's response to the message; nil until the first publish
-	isProbe       bool          // the message only tests whether the queue exists; the stream leader is expected to reject it
-	needsSequence bool          // the stored message's sequence number must be recorded in the Sequence field
-	Sequence      uint64        // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
-	storedBy      uint64        // sequence of the message, or of the last message in its atomic batch; 0 if unknown
-	batch         *sync.Once    // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
-	Stored        bool
-	Err           error // permanent error from publishing; the message is not retried
-	Last          error // retryable error from the latest attempt to publish the message
+	Message         *nats.Msg
+	ID              dms.MessageID
+	Delayed         bool
+	fingerprint     string        // hash of the send request's content; empty if the request has no Idempotency-Key
+	keyedID         dms.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
+	call            *streams.Call // receives JetStream's response to the message; nil until the first publish
+	isProbe         bool          // the message only tests whether the queue exists; the stream leader is expected to reject it
+	likelyDuplicate bool          // the atomic batch that contained the message was not confirmed
+	needsSequence   bool          // the stored message's sequence number must be recorded in the Sequence field
+	Sequence        uint64        // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
+	storedBy        uint64        // sequence of the message, or of the last message in its atomic batch; 0 if unknown
+	batch           *sync.Once    // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
+	Stored          bool
+	Err             error // permanent error from publishing; the message is not retried
+	Last            error // retryable error from the latest attempt to publish the message
 }
 
 // Store publishes two lists of messages. The first list (now) goes to the queue. The second (later) goes to the stream that
@@ -126,6 +127,7 @@ func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 		}
 		if o.call == nil {
 			o.call = s.Calls.Expect()
+			o.call.Immediate = o.isProbe || o.likelyDuplicate
 		}
 		o.Last = o.call.Put(o.Message)
 	}

@@ -51,8 +51,9 @@ func (s *Project) tryAtomic(ctx context.Context, out []*Outgoing) {
 	t := &atomicBatch{s: s, out: out}
 	defer t.release()
 	var last streams.Ack
-	if t.publish(ctx, &last) == nil {
-		for i, o := range out {
+	stored := t.publish(ctx, &last) == nil
+	for i, o := range out {
+		if o.likelyDuplicate = !stored; stored {
 			o.Stored, o.Sequence = true, last.Sequence-uint64(len(out)-1-i)
 		}
 	}

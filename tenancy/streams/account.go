@@ -57,7 +57,9 @@ func Open(conn *nats.Conn, streamOf, subjectOf func(string) string) (*Account, e
 	if _, err := conn.Subscribe(LedPrefix+">", calls.leaders.leaderElected); err != nil {
 		return nil, err
 	}
-	return &Account{Conn: conn, Calls: calls, subjectOf: subjectOf}, nil
+	a := &Account{Conn: conn, Calls: calls, subjectOf: subjectOf}
+	a.Paces.Sends.gathered, a.Paces.Writes.gathered = &calls.gathered, &calls.gathered
+	return a, nil
 }
 
 // askEach sends n requests at once, then calls f with each reply or error. It leaves out a request that

@@ -3,6 +3,7 @@ package streams
 import (
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"strconv"
@@ -21,10 +22,11 @@ type Client struct {
 	// Published, if set before the client is used, is called with each message that it sends. It must not block.
 	Published func(*nats.Msg)
 
-	prefix  string
-	sub     *nats.Subscription
-	next    atomic.Uint64
-	leaders leaderChanges
+	prefix   string
+	sub      *nats.Subscription
+	next     atomic.Uint64
+	leaders  leaderChanges
+	gathered gatherer
 
 	mu      sync.Mutex
 	waiting map[string]func(*nats.Msg) // by token, until forgotten
@@ -79,11 +81,15 @@ func (w *Client) expect(f func(*nats.Msg)) (reply string, forget func()) {
 // Call is a request that waits for its reply. It can be sent several times. The first reply counts,
 // also if it is a late one to an earlier attempt.
 type Call struct {
-	client    *Client
-	subject   string // of the replies
-	reply     chan *nats.Msg
-	Forget    func()
-	newLeader <-chan struct{} // closed when the stream gets another leader than it had at the last Put
+	client  *Client
+	subject string // of the replies
+	reply   chan *nats.Msg
+	Forget  func()
+	// Immediate exempts the call from Client.Gather. Set it if the stream will probably reject the message, because that
+	// makes no log entry.
+	Immediate bool
+	held      atomic.Pointer[heldWrite] // changed under gatherer.mu
+	newLeader <-chan struct{}           // closed when the stream gets another leader than it had at the last Put
 	puts      int64
 	answers   atomic.Int64 // replies so far; only the latest are kept
 }
@@ -91,7 +97,12 @@ type Call struct {
 // Expect prepares a call without sending anything. The caller must call Forget or Wait.
 func (w *Client) Expect() *Call {
 	c := &Call{client: w, reply: make(chan *nats.Msg, 2)} // a repeated request is answered twice
-	c.subject, c.Forget = w.expect(func(m *nats.Msg) {
+	var forget func()
+	c.Forget = func() {
+		w.gathered.withdraw(c)
+		forget()
+	}
+	c.subject, forget = w.expect(func(m *nats.Msg) {
 		defer c.answers.Add(1)
 		for {
 			select {
@@ -108,12 +119,26 @@ func (w *Client) Expect() *Call {
 	return c
 }
 
-// Put sends the request. It can be called again to repeat it.
+// Put sends the request. It can be called again to repeat it. A write can leave the node after Put has returned; see
+// Client.Gather.
 func (c *Call) Put(m *nats.Msg) error {
 	m.Reply = c.subject
+	return c.send(m.Subject, func(yield func(*nats.Msg) bool) { yield(m) })
+}
+
+// send makes one attempt with messages for one stream. Only the last message has a reply subject.
+func (c *Call) send(subject string, messages iter.Seq[*nats.Msg]) error {
 	c.puts++
-	c.newLeader = c.client.leaders.nextChange(m.Subject)
-	return c.client.publish(m)
+	c.newLeader = c.client.leaders.nextChange(subject)
+	if c.client.gathered.hold(c, messages, subject) {
+		return nil
+	}
+	for m := range messages {
+		if err := c.client.publish(m); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (w *Client) publish(m *nats.Msg) error {
@@ -139,29 +164,32 @@ func (c *Call) PutTogether(all []*nats.Msg) error {
 
 // PutBatch is PutTogether with a batch ID that no other attempt uses.
 func (c *Call) PutBatch(batch string, all []*nats.Msg) error {
-	id := []string{batch}
-	m := &nats.Msg{Header: make(nats.Header)} // publishing copies it
-	for i, one := range all {
-		m.Subject, m.Data = one.Subject, one.Data
-		clear(m.Header)
-		maps.Copy(m.Header, one.Header)
-		m.Header[HeaderBatchID] = id
-		m.Header[HeaderBatchSequence] = []string{strconv.Itoa(i + 1)}
-		put := c.client.publish
-		if i == len(all)-1 {
-			m.Header[batchCommit] = []string{"1"}
-			put = c.Put
-		}
-		if err := put(m); err != nil {
-			return err
-		}
+	if len(all) == 0 {
+		return nil
 	}
-	return nil
+	id := []string{batch}
+	return c.send(all[0].Subject, func(yield func(*nats.Msg) bool) {
+		m := &nats.Msg{Header: make(nats.Header)} // publishing copies it
+		for i, one := range all {
+			m.Subject, m.Data = one.Subject, one.Data
+			clear(m.Header)
+			maps.Copy(m.Header, one.Header)
+			m.Header[HeaderBatchID] = id
+			m.Header[HeaderBatchSequence] = []string{strconv.Itoa(i + 1)}
+			if i == len(all)-1 {
+				m.Header[batchCommit], m.Reply = []string{"1"}, c.subject
+			}
+			if !yield(m) {
+				return
+			}
+		}
+	})
 }
 
-// Start sends a request and returns at once. The caller must call Wait.
+// Start sends a request, even while writes are gathered, and returns at once. The caller must call Wait.
 func (w *Client) Start(m *nats.Msg) (*Call, error) {
 	c := w.Expect()
+	c.Immediate = true
 	if err := c.Put(m); err != nil {
 		c.Forget()
 		return nil, err

@@ -13,7 +13,8 @@ import (
 type ResponseTimes struct {
 	mu           sync.Mutex
 	mean, spread time.Duration
-	running      int // calls
+	running      int       // calls
+	gathered     *gatherer // of the client that makes the calls, or nil
 }
 
 // Hold is like the function Hold, but gives each attempt as much time as most requests took lately.
@@ -30,7 +31,8 @@ func (p *ResponseTimes) Hold(ctx context.Context, f func(context.Context) error)
 
 // Limit returns the time limit of an attempt. It is that of attemptLimit, or longer.
 func (p *ResponseTimes) Limit(number int, left time.Duration) time.Duration {
-	return max(attemptLimit(number, left), min(p.usualMost(), left-lastAttempt))
+	limit := attemptLimit(number, left)
+	return max(limit, min(max(p.usualMost(), limit+2*p.gathered.delay()), left-lastAttempt))
 }
 
 func (p *ResponseTimes) addRunning(n int) {

@@ -62,7 +62,7 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 	for _, account := range info.AccountDetails {
 		project, err := tenancy.ParseProjectID(account.Name)
 		for _, s := range account.Streams {
-			led := countReplicas(state, s.Cluster, m.Name(), config.Replicas)
+			led := countReplicas(state, s.Cluster, m, config.Replicas)
 			if state != nil && led {
 				state.LedStreams++
 			}
@@ -72,7 +72,7 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 			}
 			for _, c := range s.Consumer {
 				replicated := c.Cluster != nil && c.Cluster.RaftGroup != "" // only consumers from 0.1.0 are
-				if replicated && countReplicas(state, c.Cluster, m.Name(), 0) && state != nil {
+				if replicated && countReplicas(state, c.Cluster, m, 0) && state != nil {
 					state.LedConsumers++
 				}
 			}
@@ -88,13 +88,19 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 	return all, nil
 }
 
+// leader is the part of engine.Member that countReplicas uses.
+type leader interface {
+	Name() string
+	FollowerLag(group, peer string) (lag time.Duration, catchingUp bool)
+}
+
 // countReplicas reports whether the server leads a stream or consumer, and adds its Raft group and replicas to state. A replica
 // counts as behind if it is missing or has no leader.
-func countReplicas(state *monitor.Node, c *server.ClusterInfo, member string, least int) bool {
+func countReplicas(state *monitor.Node, c *server.ClusterInfo, member leader, least int) bool {
 	if c == nil {
 		return true // not replicated, so there is no other leader
 	}
-	led := c.Leader == member
+	led := c.Leader == member.Name()
 	if state == nil {
 		return led
 	}
@@ -106,14 +112,20 @@ func countReplicas(state *monitor.Node, c *server.ClusterInfo, member string, le
 		return false
 	}
 	for _, p := range c.Replicas {
-		switch {
-		case p.Offline:
+		if p.Offline {
 			state.Offline++
-		case p.Current || followsClosely(p):
+			continue
+		}
+		lag, current := followerLag(member, c.RaftGroup, p)
+		if current {
 			state.Current++
-		default:
+		} else {
 			state.Behind++
 		}
+		if state.ReplicaLag == nil {
+			state.ReplicaLag = make(map[string]time.Duration)
+		}
+		state.ReplicaLag[p.Name] = max(state.ReplicaLag[p.Name], lag)
 	}
 	missing := max(least-1-len(c.Replicas), 0)
 	if c.Desired != nil { // a replica is being added or removed
@@ -123,11 +135,24 @@ func countReplicas(state *monitor.Node, c *server.ClusterInfo, member string, le
 	return true
 }
 
-// followsClosely reports whether a replica lacks only the latest writes, which is normal under load. Confirmed writes are on two
-// replicas, so the cluster can still lose a node.
-func followsClosely(p *server.PeerInfo) bool {
-	const entries, maxSilence = 1000, 3 * time.Second
-	return p.Lag > 0 && p.Lag <= entries && p.Active > 0 && p.Active < maxSilence // Active is 0 before the first contact
+// A follower that lacks only the latest writes is current, because confirmed writes are on two replicas and it can take over
+// promptly.
+const (
+	maxLag     = time.Second
+	maxMissing = 1000 // log entries, or messages of a stream that is being copied
+	maxSilence = 3 * time.Second
+)
+
+// followerLag returns how far a follower is behind, and whether it still counts as current.
+func followerLag(member leader, group string, p *server.PeerInfo) (lag time.Duration, current bool) {
+	if p.Current || p.Lag == 0 {
+		return 0, p.Current
+	}
+	if p.Active == 0 || p.Active >= maxSilence { // Active is 0 before the first contact
+		return p.Active, false
+	}
+	lag, catchingUp := member.FollowerLag(group, p.Peer)
+	return lag, lag <= maxLag && !catchingUp && p.Lag <= maxMissing
 }
 
 func millis(t time.Time) int64 {

@@ -1,0 +1,185 @@
+package engine
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// A follower is lagging when it lacks at least minLagEntries log entries, and the oldest of them is gatherAbove old.
+	// Fewer entries are the writes in progress.
+	minLagEntries = 3
+	gatherAbove   = 200 * time.Millisecond
+	// maxGatherPeriod is the longest delay that gathering adds to a write. All periods are this one, halved several times,
+	// so that the release times of a longer period are among those of a shorter one.
+	maxGatherPeriod = 200 * time.Millisecond
+	minGatherPeriod = maxGatherPeriod / 128
+	// entriesPerPeriod is how many entries a follower should be able to store in a period. One release makes two or three.
+	entriesPerPeriod = 4
+	// minDecisionWindow is the shortest time over which the rates of leader and follower are compared.
+	minDecisionWindow = 200 * time.Millisecond
+	// relaxEvery is how often the period is halved while no follower needs it.
+	relaxEvery = time.Second
+	// A follower whose backlog has not shrunk by minGain of work within gatherPatience is ignored for ignoreFor, or until it has caught up.
+	gatherPatience = 10 * time.Second
+	minGain        = time.Second
+	ignoreFor      = 5 * time.Minute
+	// maxLogMarks limits the marks of one log. Beyond it, every second mark is dropped.
+	maxLogMarks = 1024
+)
+
+// followerPosition is what a leader knows about a follower that responds.
+type followerPosition struct {
+	stored     uint64 // index of its last log entry
+	catchingUp bool   // it fetches missed entries, and does not count towards a quorum
+}
+
+// logMark records that the leader's log had reached an index at a time.
+type logMark struct {
+	at    time.Time
+	index uint64
+}
+
+// followerLag is the state of one follower in a lagControl.
+type followerLag struct {
+	followerPosition
+	backlog uint64        // entries that it lacks
+	age     time.Duration // of the oldest of them
+
+	storedAtWindow uint64
+	waitedSince    time.Time // start of the current gatherPatience; zero unless writes are gathered for this follower
+	waitedBacklog  uint64    // backlog at that time
+	ignoredUntil   time.Time
+}
+
+func (f *followerLag) lagging() bool { return f.backlog >= minLagEntries && f.age >= gatherAbove }
+
+// behind reports whether the follower would delay a failover.
+func (f *followerLag) behind() bool { return f.lagging() || f.catchingUp && f.backlog > 0 }
+
+// lagControl measures the lag of one Raft group's followers, and chooses the period at which nodes release their writes. It
+// does no I/O.
+type lagControl struct {
+	followers map[string]*followerLag // by Raft ID
+	period    time.Duration           // 0 unless writes are gathered
+
+	marks     []logMark
+	window    logMark       // start of the current decision window
+	needed    time.Time     // when a follower last needed the period, or it was last halved
+	entryTime time.Duration // the follower's time per entry when the period was last raised
+}
+
+// observe takes the leader's last index and the positions of the followers that respond. It reports whether a decision
+// window has ended, and with it the period may have changed.
+func (c *lagControl) observe(now time.Time, index uint64, positions map[string]followerPosition) (decided bool) {
+	if len(c.marks) == 0 || c.marks[len(c.marks)-1].index < index {
+		c.marks = append(c.marks, logMark{now, index})
+	}
+	followers, slowest := make(map[string]*followerLag, len(positions)), index
+	for id, p := range positions {
+		f := c.followers[id]
+		if f == nil {
+			f = &followerLag{storedAtWindow: p.stored}
+		}
+		if p.catchingUp { // the leader's own figure stands still during a catch-up, and the follower is not always asked
+			p.stored = max(p.stored, f.stored)
+		}
+		f.followerPosition, f.backlog, f.age = p, index-min(index, p.stored), 0
+		if i := c.firstMarkAfter(p.stored); i < len(c.marks) {
+			f.age = now.Sub(c.marks[i].at)
+		}
+		followers[id], slowest = f, min(slowest, p.stored)
+	}
+	c.followers = followers
+	c.dropMarks(slowest)
+	if c.window.at.IsZero() {
+		c.window = logMark{now, index}
+	}
+	if now.Sub(c.window.at) < max(minDecisionWindow, 2*c.period) {
+		return false
+	}
+	c.decide(now, now.Sub(c.window.at), index-min(index, c.window.index))
+	c.window = logMark{now, index}
+	return true
+}
+
+func (c *lagControl) firstMarkAfter(index uint64) int {
+	if i := slices.IndexFunc(c.marks, func(m logMark) bool { return m.index > index }); i >= 0 {
+		return i
+	}
+	return len(c.marks)
+}
+
+// dropMarks forgets the marks up to an index that all followers have, and thins out the others if there are too many.
+func (c *lagControl) dropMarks(stored uint64) {
+	c.marks = c.marks[c.firstMarkAfter(stored):]
+	if len(c.marks) > maxLogMarks {
+		for i := range len(c.marks) / 2 {
+			c.marks[i] = c.marks[2*i]
+		}
+		c.marks = c.marks[:len(c.marks)/2]
+	}
+}
+
+// decide sets the period at the end of a window in which the leader appended some entries.
+func (c *lagControl) decide(now time.Time, window time.Duration, appended uint64) {
+	raised := c.period
+	for _, f := range c.followers {
+		done := f.stored - min(f.stored, f.storedAtWindow)
+		f.storedAtWindow = f.stored
+		// Gathering cannot help a follower that has stopped, or that needs more than the longest period for one entry.
+		if !c.waitsFor(f, now) || done < 2 || window/time.Duration(done) >= maxGatherPeriod {
+			continue
+		}
+		c.needed = now
+		// The last round of a catch-up succeeds only if no entry is appended during it.
+		gaining, lastRounds := done >= 2*appended, f.catchingUp && !f.lagging()
+		if appended > 0 && (!gaining || lastRounds) {
+			c.entryTime = window / time.Duration(done)
+			raised = max(raised, gatherPeriodFor(max(2*c.period, entriesPerPeriod*c.entryTime)))
+		}
+	}
+	if c.period = raised; c.period > 0 && now.Sub(c.needed) >= relaxEvery {
+		if c.period, c.needed = c.period/2, now; c.period < max(c.entryTime, minGatherPeriod) {
+			c.period = 0
+		}
+	}
+}
+
+// waitsFor reports whether writes may be delayed for a follower. It gives up on one that does not gain on the leader.
+func (c *lagControl) waitsFor(f *followerLag, now time.Time) bool {
+	gained := time.Duration(f.waitedBacklog-min(f.waitedBacklog, f.backlog)) * c.entryTime
+	switch {
+	case !f.behind():
+		f.waitedSince, f.ignoredUntil = time.Time{}, time.Time{}
+		return false
+	case now.Before(f.ignoredUntil):
+		return false
+	case f.waitedSince.IsZero() && c.period == 0:
+	case f.waitedSince.IsZero(), now.Sub(f.waitedSince) >= gatherPatience && gained >= minGain:
+		f.waitedSince, f.waitedBacklog = now, f.backlog
+	case now.Sub(f.waitedSince) >= gatherPatience:
+		f.waitedSince, f.ignoredUntil = time.Time{}, now.Add(ignoreFor)
+		return false
+	}
+	return true
+}
+
+// settled reports whether there is nothing to measure or control.
+func (c *lagControl) settled() bool {
+	for _, f := range c.followers {
+		if f.backlog >= minLagEntries || f.behind() {
+			return false
+		}
+	}
+	return c.period == 0
+}
+
+// gatherPeriodFor returns the shortest period that lasts at least d, or else the longest period.
+func gatherPeriodFor(d time.Duration) time.Duration {
+	period := minGatherPeriod
+	for period < min(d, maxGatherPeriod) {
+		period *= 2
+	}
+	return period
+}

@@ -1,0 +1,51 @@
+package engine
+
+import (
+	"strings"
+	"sync"
+	"time"
+)
+
+// streamGroupPrefix begins the name of every stream's Raft group. Source: nats-server v2.15.3, server/jetstream_cluster.go,
+// groupNameForStream.
+const streamGroupPrefix = "S-"
+
+type streamName struct{ account, stream string }
+
+// streamNames caches which stream each local Raft group replicates. nats-server tells that only in its list of all replicas,
+// which waits for every fsync in progress.
+type streamNames struct {
+	list func() ([]replica, error)
+
+	mu      sync.Mutex
+	byGroup map[string]streamName
+	loading bool
+	loaded  time.Time
+	took    time.Duration
+}
+
+// find returns the stream of a Raft group. If the group is new, find lists the replicas again, but spends at most a thirtieth
+// of the time on that, or half if the lookup is urgent.
+func (s *streamNames) find(group string, urgent bool) (streamName, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pause := max(30*s.took, time.Second)
+	if urgent {
+		pause = s.took
+	}
+	name, ok := s.byGroup[group]
+	if ok || !strings.HasPrefix(group, streamGroupPrefix) || s.loading || time.Since(s.loaded) < pause {
+		return name, ok
+	}
+	s.loading = true
+	s.mu.Unlock()
+	began := time.Now()
+	all, _ := s.list() // a server whose storage has failed has no replicas
+	s.mu.Lock()
+	s.byGroup, s.loading, s.loaded, s.took = make(map[string]streamName, len(all)), false, time.Now(), time.Since(began)
+	for _, r := range all {
+		s.byGroup[r.RaftGroup] = streamName{r.name, r.Name}
+	}
+	name, ok = s.byGroup[group]
+	return name, ok
+}
