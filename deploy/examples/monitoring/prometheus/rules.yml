@@ -132,6 +132,13 @@ groups:
         annotations:
           summary: "{{ $value }} replicas are lagging or offline"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsreplicasbehind"
+      - alert: DMSReplicaLag
+        expr: max by (cluster, job, replica) (dms_node_replica_lag_seconds) > 2
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.replica }} lags by {{ $value | humanizeDuration }}, which would delay a failover"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsreplicalag"
       - alert: DMSNobodyWatches
         expr: (max by (cluster, job) (dms_monitor_watching) or on (cluster, job) 0 * max by (cluster, job) (up{job="dms"})) == 0
         for: 2m

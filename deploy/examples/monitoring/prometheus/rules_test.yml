@@ -217,6 +217,20 @@ tests:
           - exp_labels: {severity: warning, job: dms}
             exp_annotations: {summary: 2 replicas are lagging or offline, runbook_url: /runbook#dmsreplicasbehind}
 
+  - name: a node that lags for minutes, unlike one that catches up after a restart
+    interval: 30s
+    input_series:
+      - {series: 'dms_node_replica_lag_seconds{job="dms",instance="a",replica="b"}', values: '0 20 10 0x10'}
+      - {series: 'dms_node_replica_lag_seconds{job="dms",instance="a",replica="c"}', values: '0 5x12'}
+      - {series: 'dms_node_replica_lag_seconds{job="dms",instance="b",replica="c"}', values: '0 30x12'}
+    alert_rule_test:
+      - {alertname: DMSReplicaLag, eval_time: 2m}
+      - alertname: DMSReplicaLag
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: dms, replica: c}
+            exp_annotations: {summary: 'Node c lags by 30s, which would delay a failover', runbook_url: /runbook#dmsreplicalag}
+
   - name: a node that stops pushing is down, unlike an upgraded node or a removed scrape target
     interval: 1m
     input_series:
