@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
+	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
@@ -26,6 +28,7 @@ type service struct {
 	nodes   []*apiNode
 	client  *http.Client
 	conn    *nats.Conn
+	system  *nats.Conn
 	js      jetstream.JetStream
 	profile string // file for the CPU profile of the next measurement; empty is none
 }
@@ -57,6 +60,9 @@ func startService(ctx context.Context, encrypted bool, nodes int) (*service, err
 			return nil, errors.Join(err, s.stop())
 		}
 	}
+	if err := s.gatherWrites(); err != nil {
+		return nil, errors.Join(err, s.stop())
+	}
 	s.client = &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: 2000, DisableCompression: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -68,8 +74,24 @@ func startService(ctx context.Context, encrypted bool, nodes int) (*service, err
 	return s, err
 }
 
+// gatherWrites makes the brokers slow down for a lagging follower, as those of real nodes do.
+func (s *service) gatherWrites() (err error) {
+	if s.system, err = s.cluster.Members()[0].SystemConn(); err != nil {
+		return err
+	}
+	_, err = engine.OnGather(s.system, func(account, stream string, period time.Duration) {
+		for _, n := range s.nodes {
+			n.broker.GatherWrites(tenancy.ProjectID(account), stream, period)
+		}
+	})
+	return err
+}
+
 func (s *service) stop() error {
 	var errs []error
+	if s.system != nil {
+		s.system.Close()
+	}
 	for _, n := range s.nodes {
 		errs = append(errs, n.stop())
 	}
