@@ -106,17 +106,22 @@ func (d *Disk) serve(listener *os.File) {
 			if _, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, unix.SECCOMP_IOCTL_NOTIF_RECV, uintptr(unsafe.Pointer(&n))); errno != 0 {
 				continue
 			}
-			time.AfterFunc(d.Delay(), func() {
-				_ = conn.Control(func(fd uintptr) {
-					r := response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-					for errno := unix.EINTR; errno == unix.EINTR; {
-						_, _, errno = unix.Syscall(unix.SYS_IOCTL, fd, unix.SECCOMP_IOCTL_NOTIF_SEND, uintptr(unsafe.Pointer(&r)))
-					}
-				})
-			})
+			if delay := d.Delay(); delay == 0 {
+				n.resume(fd)
+			} else {
+				time.AfterFunc(delay, func() { _ = conn.Control(n.resume) })
+			}
 		}
 		return false
 	})
+}
+
+// resume lets the suspended call continue.
+func (n notification) resume(listener uintptr) {
+	r := response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	for errno := unix.EINTR; errno == unix.EINTR; {
+		_, _, errno = unix.Syscall(unix.SYS_IOCTL, listener, unix.SECCOMP_IOCTL_NOTIF_SEND, uintptr(unsafe.Pointer(&r)))
+	}
 }
 
 // pending reports whether a notification is waiting. Receiving one blocks otherwise, even in non-blocking mode.

@@ -208,6 +208,9 @@ type backlog struct {
 }
 
 func (b backlog) String() string {
+	if b.entries == 0 {
+		return "none"
+	}
 	return fmt.Sprintf("%v (n%d lacks %d entries of %s)", b.work, b.node+1, b.entries, b.log)
 }
 

@@ -21,7 +21,7 @@ import (
 // A coordinator may deliver before it has journaled the lease. Slow disks widen the time in which a successor could miss such
 // a lease. The history has no fault window, so every second lease of a message is a violation.
 func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
-	const fsync, loadPerStep, finalHandovers = 40 * time.Millisecond, 5 * time.Second, 150
+	const fsync, loadPerStep, finalHandovers = 40 * time.Millisecond, 3 * time.Second, 200
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -62,26 +62,26 @@ func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
 	stop := w.StartSteady(t.Context())
 	defer stop()
 
-	// Nodes of the release coordinate all queues while any of them runs, so the forced handovers begin in the last step.
-	must(os.WriteFile(handovers, nil, 0o600))
-	count := func() int {
-		done, err := os.ReadFile(handovers)
-		must(err)
-		return len(done)
+	// force lets upgraded nodes hand their queues over for a step's time, and until they have done so often enough.
+	force := func(want int) (count int) {
+		must(os.WriteFile(handovers, nil, 0o600))
+		workload.Pause(t.Context(), loadPerStep)
+		must(await(t.Context(), 3*time.Minute, func() error {
+			done, err := os.ReadFile(handovers)
+			if count = len(done); err == nil && count < want {
+				err = fmt.Errorf("%d of %d handovers", count, want)
+			}
+			return err
+		}))
+		must(os.Remove(handovers))
+		return count
 	}
-	for node := range c.Nodes {
+	// A queue that reaches a node of the release stays there, so only the last step is sure to have forced handovers.
+	for node, want := range []int{0, 0, finalHandovers} {
 		workload.Pause(t.Context(), loadPerStep)
 		must(c.Replace(t.Context(), node, restless))
-		t.Logf("%.0fs: %d nodes upgraded, %d forced handovers", w.Now().Seconds(), node+1, count())
+		t.Logf("%d nodes upgraded, %d forced handovers", node+1, force(want))
 	}
-	mixed := count()
-	must(await(t.Context(), 3*time.Minute, func() error {
-		if done := count() - mixed; done < finalHandovers {
-			return fmt.Errorf("%d of %d handovers", done, finalHandovers)
-		}
-		return nil
-	}))
-	must(os.Remove(handovers))
 	stop()
 	disk.SetDelay(0)
 	out, err := w.Finish(t.Context(), nil)
