@@ -162,7 +162,7 @@ func (s *site) awaitService(after time.Duration) {
 
 func acknowledged(o workload.Operation) bool { return o.Op == history.Ack && o.Status == http.StatusOK }
 
-// awaitCanLose waits until all nodes are up and the cluster reports that it can lose so many.
+// awaitCanLose waits until the cluster reports that it can lose so many nodes.
 func (s *site) awaitCanLose(want int) {
 	s.t.Helper()
 	s.await(func() error {
@@ -171,11 +171,11 @@ func (s *site) awaitCanLose(want int) {
 			return err
 		}
 		var state struct {
-			Up      int
+			Verdict string
 			CanLose int `json:"can_lose"`
 		}
-		if json.Unmarshal(a.Body, &state) != nil || state.Up != cluster.Size || state.CanLose != want {
-			return fmt.Errorf("want all nodes up and can_lose %d: %v", want, a)
+		if json.Unmarshal(a.Body, &state) != nil || state.Verdict == "" || state.CanLose != want {
+			return fmt.Errorf("want can_lose %d: %v", want, a)
 		}
 		return nil
 	})

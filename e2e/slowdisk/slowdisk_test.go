@@ -115,7 +115,7 @@ func TestAHopelessFollowerIsReportedAndNotWaitedFor(t *testing.T) {
 	s.setDelays(fast, node, hopeless)
 	from = s.world.Now()
 	s.awaitReported(node)
-	// Gathering adds 100 ms to the median write while the follower is waited for.
+	// Waiting for the follower would add 100 ms to the median write.
 	s.await(func() error {
 		median, count := s.ackTime(s.world.Now() - window)
 		if s.world.Now() < from+2*window || count == 0 || median > usual+50*time.Millisecond {
