@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	fast, slow, hopeless = 20 * time.Millisecond, 40 * time.Millisecond, 500 * time.Millisecond
+	fast, slow, hopeless = 20 * time.Millisecond, 40 * time.Millisecond, 120 * time.Millisecond
 
 	lagLimit   = time.Second
 	pauseLimit = 2 * time.Second

@@ -217,7 +217,7 @@ func (a *Account) Purge(ctx context.Context, stream, filter string, before uint6
 		Before uint64 `json:"seq,omitempty"`
 	}{filter, before})
 	// Only the reply to the last attempt counts: one that is still on its way might remove what the caller stores next.
-	err := Hold(ctx, func(ctx context.Context) error {
+	err := holdWith(ctx, a.Calls.gathered.attemptLimit, func(ctx context.Context) error {
 		m, err := a.Calls.ask(ctx, subject, request)
 		if err != nil {
 			return err
@@ -239,7 +239,7 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 	gone := make([]bool, len(places))
 	var from, next uint64 // the leader has no message from the one up to the other
 	limit := func(number int, left time.Duration) time.Duration {
-		return max(attemptLimit(number, left), min(time.Duration(len(places))*removalTakes, AttemptFor, left))
+		return max(a.Calls.gathered.attemptLimit(number, left), min(time.Duration(len(places))*removalTakes, AttemptFor, left))
 	}
 	return holdWith(ctx, limit, func(ctx context.Context) error {
 		return a.askEach(ctx, len(places), func(i int) *nats.Msg {

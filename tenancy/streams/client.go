@@ -186,10 +186,10 @@ func (c *Call) PutBatch(batch string, all []*nats.Msg) error {
 	})
 }
 
-// Start sends a request, even while writes are gathered, and returns at once. The caller must call Wait.
+// Start sends a request and returns at once. The caller must call Wait. Only deletes and purges can be held back by Gather.
 func (w *Client) Start(m *nats.Msg) (*Call, error) {
 	c := w.Expect()
-	c.Immediate = true
+	c.Immediate = streamDeletedFrom(m.Subject) == ""
 	if err := c.Put(m); err != nil {
 		c.Forget()
 		return nil, err

@@ -2,8 +2,10 @@ package streams
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -80,6 +82,12 @@ func (g *gatherer) delay() time.Duration {
 	return time.Duration(g.longest.Load())
 }
 
+// attemptLimit is the function attemptLimit, extended by the time that writes are held back.
+func (g *gatherer) attemptLimit(number int, left time.Duration) time.Duration {
+	limit := attemptLimit(number, left)
+	return max(limit, min(limit+2*g.delay(), left-lastAttempt))
+}
+
 // hold keeps a copy of a call's messages for their stream's next release, in place of any that the call has there already.
 // If it returns false, the caller sends the messages.
 func (g *gatherer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) bool {
@@ -88,7 +96,7 @@ func (g *gatherer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) b
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s := g.streams[c.client.leaders.streamOf(subject)]
+	s := g.streams[cmp.Or(streamDeletedFrom(subject), c.client.leaders.streamOf(subject))]
 	if s == nil {
 		return false
 	}
@@ -122,6 +130,17 @@ func (g *gatherer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) b
 		s.calls = append(s.calls, c)
 	}
 	return true
+}
+
+// streamDeletedFrom returns the stream of a request that deletes or purges messages, and otherwise "". Such a request makes a log
+// entry, as a message does.
+func streamDeletedFrom(subject string) string {
+	for _, prefix := range [...]string{msgDeletePrefix, purgePrefix} {
+		if stream, ok := strings.CutPrefix(subject, prefix); ok {
+			return stream
+		}
+	}
+	return ""
 }
 
 // withdraw discards the write that a call has given up, so that it cannot follow the caller's later requests.

@@ -59,6 +59,11 @@ func TestGatheredWrites(t *testing.T) {
 			copy(m.Data, "xxx")
 		}, "end a.1"},
 		"a probe is not delayed": {func(w *Client) { put(w, "a.1"); _, _ = w.Start(message("a.2")) }, "a.2 end a.1"},
+		"deletes and purges are writes": {func(w *Client) {
+			for _, subject := range []string{msgDeletePrefix + "a", purgePrefix + "a", infoPrefix + "a", purgePrefix + "b"} {
+				_, _ = w.Start(message(subject))
+			}
+		}, infoPrefix + "a " + purgePrefix + "b end " + msgDeletePrefix + "a " + purgePrefix + "a"},
 		"the limit in bytes releases in order": {func(w *Client) {
 			for _, subject := range []string{"a.1", "a.2", "a.3"} {
 				_ = w.Expect().Put(&nats.Msg{Subject: subject, Data: []byte(subject + strings.Repeat(" ", maxGatheredBytes/3))})

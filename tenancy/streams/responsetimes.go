@@ -31,8 +31,7 @@ func (p *ResponseTimes) Hold(ctx context.Context, f func(context.Context) error)
 
 // Limit returns the time limit of an attempt. It is that of attemptLimit, or longer.
 func (p *ResponseTimes) Limit(number int, left time.Duration) time.Duration {
-	limit := attemptLimit(number, left)
-	return max(limit, min(max(p.usualMost(), limit+2*p.gathered.delay()), left-lastAttempt))
+	return max(p.gathered.attemptLimit(number, left), min(p.usualMost(), left-lastAttempt))
 }
 
 func (p *ResponseTimes) addRunning(n int) {
