@@ -23,7 +23,7 @@ var coordinatorSites = []panicSite{
 	{"delivery", "mapping/home/serving.go", "		out := g.grantBatch(v, p.request.id(), deadline)\n", "g.ref.Project", skipAll},
 	{"acknowledgement", "mapping/home/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).line(dms.Live); " + skipAll},
 	{"read", "mapping/home/read.go", "	v.cache(got)\n	if v.refillFrom != 0 {", "g.ref.Project", skipAll},
-	{"timer", "mapping/home/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", skipAll},
+	{"timer", "mapping/home/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", "for _, v := range h.liveLines { " + skipAll + " }"},
 	{"writer", "mapping/home/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.ID", ""},
 	{"takeover", "mapping/home/home.go", "		pages, err = h.journal.TakeOver(", "h.s.ID", ""},
 	{"consumer-callback", "mapping/home/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
