@@ -165,6 +165,13 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 				}}
 			} else {
 				resume()
+				// Until the node receives the broadcast of the changed record, it reports the queue as still hibernating.
+				enginetest.Wait(t, func() string {
+					if _, r, err := s.SleptQueue(ctx, resumed.Queue); err != nil || r.Stream.Asleep() {
+						return fmt.Sprintf("the cached record is %+v, %v; want a resumed queue", r, err)
+					}
+					return ""
+				})
 			}
 			all, err := s.stats.collect(ctx, mergeStreamStats(old))
 			if err != nil || len(all) != 3 {
