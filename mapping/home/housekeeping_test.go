@@ -105,6 +105,9 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+			// Send first: a publish that is retried after the short deduplication window would be stored twice.
+			body := strings.Repeat("x", c.size)
+			a.send(t, body, body)
 			info, err := a.StreamInfo(t.Context(), a.q.Ref.Queue, nil)
 			if err == nil {
 				info.Config.Duplicates = window
@@ -113,8 +116,6 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			body := strings.Repeat("x", c.size)
-			a.send(t, body, body)
 			a.takeOver(t)
 			h := a.HomeOf(a.q.Ref.Queue)
 			state := &h.space.remover
