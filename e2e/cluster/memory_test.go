@@ -31,6 +31,11 @@ func startSmallNodes(t *testing.T, network string) smallNodes {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		if t.Failed() {
+			for i, n := range c.Nodes {
+				t.Logf("the log of node %d ends with:\n%s", i+1, n.Process.Log())
+			}
+		}
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
