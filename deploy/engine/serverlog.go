@@ -149,6 +149,9 @@ var (
 	leaderChange  = regexp.MustCompile(`new stream leader for |^Self is new JetStream cluster metadata leader`)
 	routineAtOpen = regexp.MustCompile(`^Waiting for routing to be established|^JetStream has not established contact with a meta leader|TTL state is outdated`)
 	peerNotUpYet  = regexp.MustCompile(`^Error trying to connect to route \(attempt 1\): dial tcp (127\.0\.0\.1)?\S*: connect: connection refused$`)
+	// Two servers that dial each other close the duplicate route, possibly while the other end is writing to it.
+	// Source: nats-server v2.15.3, server/route.go, handleDuplicateRoute; server/client.go, flushOutbound.
+	routeClosedByPeer = regexp.MustCompile(`^(127\.0\.0\.1)?\S* - rid:\d+ - Error flushing: .*: (?:broken pipe|connection reset by peer)`)
 )
 
 // startupLevel returns the log level for a line that nats-server logs during startup, lowering the level of routine lines.
@@ -157,11 +160,15 @@ func startupLevel(level slog.Level, text string) slog.Level {
 	if level == slog.LevelInfo && !leaderChange.MatchString(text) || level == slog.LevelWarn && routineAtOpen.MatchString(text) {
 		return slog.LevelDebug
 	}
-	switch m := peerNotUpYet.FindStringSubmatch(text); {
+	m := peerNotUpYet.FindStringSubmatch(text)
+	if m == nil {
+		m = routeClosedByPeer.FindStringSubmatch(text)
+	}
+	switch {
 	case m == nil:
 		return level
 	case m[1] != "": // the peer is on this machine
 		return slog.LevelDebug
 	}
-	return slog.LevelInfo // keep the line visible, because the peer's address may be misconfigured
+	return slog.LevelInfo // keep the line visible, because the peer may be down or its address misconfigured
 }

@@ -95,6 +95,9 @@ func TestFatalLinesBecomeFailures(t *testing.T) {
 
 func TestRoutineLinesOfAStartHaveALowerLevel(t *testing.T) {
 	const route = "Error trying to connect to route (attempt 1): dial tcp "
+	flush := func(host, reason string) string {
+		return host + ":42522 - rid:12 - Error flushing: write tcp " + host + ":6222->" + host + ":42522: write: " + reason
+	}
 	for _, tt := range []struct {
 		text        string
 		level, want slog.Level
@@ -107,6 +110,11 @@ func TestRoutineLinesOfAStartHaveALowerLevel(t *testing.T) {
 		{route + "127.0.0.1:6222: connect: connection refused", slog.LevelError, slog.LevelDebug},
 		{route + "192.0.2.1:6222: connect: connection refused", slog.LevelError, slog.LevelInfo},
 		{route + "192.0.2.1:6222: i/o timeout", slog.LevelError, slog.LevelError},
+		{flush("127.0.0.1", "broken pipe"), slog.LevelError, slog.LevelDebug},
+		{flush("127.0.0.1", "connection reset by peer"), slog.LevelError, slog.LevelDebug},
+		{flush("192.0.2.1", "broken pipe"), slog.LevelError, slog.LevelInfo},
+		{flush("[2001:db8::1]", "connection reset by peer"), slog.LevelError, slog.LevelInfo},
+		{flush("192.0.2.1", "no route to host"), slog.LevelError, slog.LevelError},
 	} {
 		for started, want := range map[time.Time]slog.Level{time.Now(): tt.want, time.Now().Add(-startupPeriod): tt.level} {
 			var out bytes.Buffer
