@@ -22,8 +22,8 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 	old := c.WaitStreamLeader(t, p.ID, "q_1")
 	others := []int{(old + 1) % 3, (old + 2) % 3}
 	nc := c.ConnVia(t, old, p.ID)
-	entries := func() (last, applied uint64) {
-		all, err := c.Trio().Member(old).Raftz(account)
+	entries := func(member int) (last, applied uint64) {
+		all, err := c.Trio().Member(member).Raftz(account)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,6 +32,16 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 		}
 		return 0, 0
 	}
+	// A replica that restarts with an empty log has no vote while another replica is down, so each follower needs an entry.
+	// Source: nats-server v2.15.3, server/raft.go, runAsCandidate.
+	for _, i := range others {
+		Wait(t, func() string {
+			if last, _ := entries(i); last == 0 {
+				return fmt.Sprintf("member %d has an empty log", i)
+			}
+			return ""
+		})
+	}
 	for _, i := range others {
 		c.Kill(i)
 	}
@@ -39,12 +49,12 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 		if err := nc.Publish("q.1.alone", nil); err != nil {
 			t.Fatal(err)
 		}
-		if last, applied := entries(); last-applied < alone {
+		if last, applied := entries(old); last-applied < alone {
 			return fmt.Sprintf("the leader has written %d entries alone", last-applied)
 		}
 		return ""
 	})
-	diverged, _ := entries()
+	diverged, _ := entries(old)
 	c.Kill(old)
 	for _, i := range others {
 		if err := c.Trio().Restart(i); err != nil {
@@ -69,7 +79,7 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 	}
 	begin := time.Now()
 	Wait(t, func() string {
-		if last, applied := entries(); applied <= diverged {
+		if last, applied := entries(old); applied <= diverged {
 			return fmt.Sprintf("the former leader has %d entries and applied %d; it had %d", last, applied, diverged)
 		}
 		return ""
