@@ -355,7 +355,11 @@ func TestWithoutAQuorumNothingIsReady(t *testing.T) {
 	if err := tr.Write(ctx, project, change(2)); !errors.Is(err, tenancy.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("write without a quorum: %v", err)
 	}
-	c.Restart(t, 1)
+	// Both servers restart: the stream is new, so one replica may be empty, and an empty replica cannot form a quorum.
+	if err := c.Trio().Restart(1); err != nil {
+		t.Fatal(err)
+	}
+	c.Restart(t, 2)
 	// What could not be written is written now, once.
 	enginetest.Wait(t, func() string {
 		if left := tr.flush(t.Context(), false); left > 0 {
