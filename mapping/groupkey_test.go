@@ -107,15 +107,16 @@ func TestKeyWithLargeBacklogDoesNotStarveOthers(t *testing.T) {
 	sendKeyed(t, f.b, f.queue, noisy...)
 	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 10)), 10)
 	sendKeyed(t, f.b, f.queue, "q1")
-	for n := 10; ; n += 10 {
-		ds := receiveExactly(t, f.b, f.group, 10)
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 10)
-		if slices.Contains(bodies(ds), "q1") {
-			if n > 100 {
-				t.Errorf("it came after %d others", n)
-			}
-			return
+	// A delivery starts the scan for other keys, which runs in the background. A fast consumer can overtake it.
+	got := bodies(receiveExactly(t, f.b, f.group, 10))
+	enginetest.Wait(t, func() string {
+		if consumer, direct := f.b.MessagesRead(); consumer+direct <= int64(len(noisy)) {
+			return fmt.Sprintf("the group has scanned %d messages", consumer+direct)
 		}
+		return ""
+	})
+	if got = append(got, bodies(receiveExactly(t, f.b, f.group, 10))...); !slices.Contains(got, "q1") {
+		t.Errorf("q1 is not among %v", got)
 	}
 }
 
