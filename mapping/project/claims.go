@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
+	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 )
 
@@ -98,7 +98,9 @@ func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Du
 			}
 		}
 		all[id] = claim{size, time.Now().Add(ttl)}
-		if _, err = q.s.Records.Put(ctx, claimsKey, streams.JSON(all), revision, claimTTL); !errors.Is(err, ErrConflict) {
+		// Reread at once if the record is being written. A node that waited would always lose to one that writes continuously.
+		_, err = q.s.Records.tryPut(ctx, uuid.NewString(), write{claimsKey, streams.JSON(all), revision}, claimTTL)
+		if !streams.WrongSequence(err) {
 			return ToError(err)
 		}
 	}

@@ -47,18 +47,29 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 
 // Put stores value under key if the key's current revision equals revision; 0 means that the key must not exist. It returns
 // the new revision, or ErrConflict on a mismatch. A ttl of 0 means no expiry.
-func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (uint64, error) {
-	if err := c.bucket.Ensure(ctx); err != nil {
-		return 0, err
-	}
-	m := write{key, value, revision}.message()
-	if ttl > 0 {
-		m.Header.Set(jetstream.MsgTTLHeader, strconv.FormatInt(int64((ttl+time.Second-1)/time.Second), 10)+"s")
-	}
-	ack, err := c.s.Publish(ctx, m, uuid.NewString())
+func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (next uint64, err error) {
+	id := uuid.NewString()
+	err = streams.CompareAndSet(ctx, func() (err error) {
+		next, err = c.tryPut(ctx, id, write{key, value, revision}, ttl)
+		return err
+	})
 	if streams.WrongSequence(err) {
 		return 0, ErrConflict
 	}
+	return next, err
+}
+
+// tryPut is Put without the wait for other writes to the record. id is the write's deduplication ID. If the record has changed
+// or is being written, streams.WrongSequence is true for the error.
+func (c *records) tryPut(ctx context.Context, id string, w write, ttl time.Duration) (uint64, error) {
+	if err := c.bucket.Ensure(ctx); err != nil {
+		return 0, err
+	}
+	m := w.message()
+	if ttl > 0 {
+		m.Header.Set(jetstream.MsgTTLHeader, strconv.FormatInt(int64((ttl+time.Second-1)/time.Second), 10)+"s")
+	}
+	ack, err := c.s.Publish(ctx, m, id)
 	return ack.Sequence, err
 }
 
@@ -88,7 +99,7 @@ func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 		all[i].Header.Set(jetstream.MsgIDHeader, uuid.NewString())
 	}
 	for {
-		err := c.s.PublishTogether(ctx, all)
+		err := streams.CompareAndSet(ctx, func() error { return c.s.PublishTogether(ctx, all) })
 		if streams.Code(err) == streams.CodeNoBatches {
 			if err := c.allowBatches(ctx); err != nil {
 				return err

@@ -230,7 +230,11 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, note stri
 			m.Header.Set(operation, "DEL")
 			m.Data = []byte(note)
 		}
-		ack, err := b.js.PublishMsg(ctx, m, opts...)
+		var ack *jetstream.PubAck
+		err := streams.CompareAndSet(ctx, func() (err error) {
+			ack, err = b.js.PublishMsg(ctx, m, opts...)
+			return err
+		})
 		if streams.WrongSequence(err) {
 			if unanswered {
 				there, err := b.Read(ctx, key)
