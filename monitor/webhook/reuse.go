@@ -46,12 +46,13 @@ func newPool(c *connector) *pool {
 // send repeats the request once on a new connection if a reused one fails before any response. Both share the timeout.
 func (p *pool) send(req *http.Request, timeout time.Duration) (*http.Response, error) {
 	var reused bool
+	var requested time.Time // precedes the measurement of IdleTime, so that a scheduling delay cannot make a connection seem newer
 	var responded atomic.Bool
 	began, host := time.Now(), req.URL.Host
 	res, err := exchange(req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
-		GetConn: func(string) { reused = false },
+		GetConn: func(string) { reused, requested = false, time.Now() },
 		GotConn: func(info httptrace.GotConnInfo) {
-			if reused = info.Reused; info.WasIdle && p.failedWithin(host, info.IdleTime) {
+			if reused = info.Reused; info.WasIdle && p.failedAfter(host, requested.Add(-info.IdleTime)) {
 				_ = socketOf(info.Conn).Close() // nothing was written, so the request moves to another connection
 			} else if reused {
 				setAckTimeout(socketOf(info.Conn), min(maxAckWait, timeout/2))
@@ -87,10 +88,10 @@ func (p *pool) noteFailure(host string, began time.Time) {
 	}
 }
 
-func (p *pool) failedWithin(host string, d time.Duration) bool {
+func (p *pool) failedAfter(host string, t time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Since(p.failed[host]) < d
+	return p.failed[host].After(t)
 }
 
 // socketOf returns the connection below the recording and TLS.
