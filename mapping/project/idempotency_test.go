@@ -1,6 +1,7 @@
 package project
 
 import (
+	"context"
 	"sync"
 	"testing"
 	"time"
@@ -33,10 +34,13 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 		}
 		return present(stream)
 	}
-	if err := s.compareMoved(t.Context(), o); err != nil {
+	compare := func(o *Outgoing) error { // retries as a send does, because a new stream may not respond yet
+		return streams.Hold(t.Context(), func(ctx context.Context) error { return s.compareMoved(ctx, o) })
+	}
+	if err := compare(o); err != nil {
 		t.Errorf("the same request: %v", err)
 	}
-	if err := s.compareMoved(t.Context(), NewIdempotent(q, m, place, "another request", false)); !Has(err, dms.KeyReused) {
+	if err := compare(NewIdempotent(q, m, place, "another request", false)); !Has(err, dms.KeyReused) {
 		t.Errorf("another request: %v; want that its key is refused", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/streams"
 )
 
 var cluster *enginetest.Cluster
@@ -45,6 +46,13 @@ func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
 	}
 	made, err := s.Queue(t.Context(), id)
 	if err != nil {
+		t.Fatal(err)
+	}
+	// Some tests make a single attempt, so wait until the new stream responds.
+	if err := streams.Hold(t.Context(), func(ctx context.Context) error {
+		_, err := s.lookupDeduplicationID(ctx, layout.MessageSubject(id, nil), "probe")
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
 	return s, made
