@@ -3,10 +3,10 @@ package mapping
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/panics"
@@ -70,7 +70,7 @@ func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.Bloc
 	} else if m, err = s.Get(ctx, layout.DeadStream, k.Seq); streams.Absent(err) {
 		return dms.BlockedKey{}, nil
 	} else {
-		seq, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // original queue sequence; 0 if unknown
+		seq = browse.SourceOfRedriven(m)
 	}
 	if err != nil || !found {
 		return dms.BlockedKey{}, err

@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -186,7 +187,7 @@ func (s *session) makeBatch(q *project.Queue, ref dms.GroupRef, got home.Granted
 				meta.Deliveries += before
 			}
 			if got.Kind == dms.Redriven { // report the original queue sequence, which the peek and skip APIs expect
-				meta.Sequence = cmp.Or(sourceOfRedriven(m.Found), m.Seq)
+				meta.Sequence = cmp.Or(browse.SourceOfRedriven(m.Found), m.Seq)
 			}
 			if got.Kind == dms.Dead {
 				meta.Labels = layout.LabelsOf(m.Found.Payload)

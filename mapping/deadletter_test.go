@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/filter"
+	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
 	"dms/tenancy/testkit"
 
@@ -47,7 +48,7 @@ func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 		}
 		var moved []string
 		for _, c := range chosen {
-			m, _ := inDead(c)
+			m, _ := browse.InDead(c)
 			moved = append(moved, peekedBodies([]dms.Peeked{m})...)
 		}
 		if d := cmp.Diff(left, moved); d != "" {

@@ -70,6 +70,28 @@ func (s *session) jobIDs(ctx context.Context) ([]dms.JobID, error) {
 	return ids, nil
 }
 
+// readJobs returns the recorded jobs, except those that are unreadable or true in skip.
+func (s *session) readJobs(ctx context.Context, skip map[dms.JobID]bool) (map[dms.JobID]layout.Job, error) {
+	ids, err := s.jobIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	jobs := make(map[dms.JobID]layout.Job)
+	for _, id := range ids {
+		if skip[id] {
+			continue
+		}
+		j, revision, err := s.readJob(ctx, id)
+		if err != nil && !project.Unreadable(err) {
+			return nil, err
+		}
+		if revision > 0 {
+			jobs[id] = j
+		}
+	}
+	return jobs, nil
+}
+
 // Jobs returns the redrive jobs of the project, newest first: those that run, and those that have ended within a week. If
 // ref names a queue, only its jobs are returned.
 func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) {
@@ -78,20 +100,13 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 		return nil, err
 	}
 	defer release()
-	ids, err := s.jobIDs(ctx)
+	jobs, err := s.readJobs(ctx, nil)
 	if err != nil {
 		return nil, project.ToError(err)
 	}
 	var all []dms.Job
-	for _, id := range ids {
-		j, revision, err := s.readJob(ctx, id)
-		if project.Unreadable(err) {
-			continue // still list the other jobs
-		}
-		if err != nil {
-			return nil, project.ToError(err)
-		}
-		if revision > 0 && (ref.Queue == "" || ref.Queue == j.Queue) {
+	for id, j := range jobs {
+		if ref.Queue == "" || ref.Queue == j.Queue {
 			all = append(all, s.jobOf(id, j))
 		}
 	}

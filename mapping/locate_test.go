@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
 )
 
@@ -76,7 +77,7 @@ func TestSearchingALongQueueByID(t *testing.T) {
 	keyed, random := store(dms.Send{Messages: one, Key: "k"}), store(dms.Send{Messages: one})
 	fifo := store(dms.Send{Messages: []dms.Message{{Payload: payload("x"), Once: "id"}}, InOrder: true})
 	delayed := store(dms.Send{Messages: []dms.Message{{Payload: payload("x"), Delay: time.Hour}}})
-	for range peekMessages/dms.MaxBulkSend + 1 {
+	for range browse.MaxScanned/dms.MaxBulkSend + 1 {
 		store(dms.Send{Messages: slices.Repeat(one, dms.MaxBulkSend)})
 	}
 	for id, want := range map[dms.MessageID]uint64{random: 2, fifo: 3, delayed: 0} {
@@ -86,7 +87,7 @@ func TestSearchingALongQueueByID(t *testing.T) {
 	}
 	for id, want := range map[dms.MessageID]uint64{keyed: 1, layout.SequenceID(f.queue.Queue, 1<<40): 0} {
 		got := locate(t, f.b, f.queue, id, "")
-		if got.Presence != dms.PresenceUnknown || got.Next == "" || got.Scanned > peekMessages+8*peekBatch {
+		if got.Presence != dms.PresenceUnknown || got.Next == "" || got.Scanned > browse.MaxScanned+8*browse.BatchMessages {
 			t.Fatalf("first call: got %+v", got)
 		}
 		_, err := f.b.Locate(t.Context(), f.queue, dms.Locate{ID: random, Cursor: got.Next})

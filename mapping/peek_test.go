@@ -156,60 +156,20 @@ func TestAPeekShowsDelayedMessages(t *testing.T) {
 	}
 }
 
-func TestACursorIsForItsRequestOnly(t *testing.T) {
-	p := dms.Peek{Source: dms.InQueue, Limit: 10, Search: dms.Search{Text: "x"}}
-	p.Cursor = peekCursor(p, 42)
-	if got, err := parsePeekCursor(p); err != nil || got != 42 {
-		t.Fatalf("%d, %v", got, err)
-	}
-	p.Limit = 20
-	if _, err := parsePeekCursor(p); err != nil {
-		t.Errorf("another size of the page: %v", err)
-	}
-	other := p
-	other.Newest = true
-	for _, p := range []dms.Peek{other, {Cursor: "", Source: dms.InQueue}, {Cursor: p.Cursor + "A"}, {Cursor: "AAAA"}, {Cursor: p.Cursor}} {
-		if _, err := parsePeekCursor(p); !project.Has(err, dms.BadParameters) {
-			t.Errorf("%+v: %v", p, err)
-		}
-	}
-}
-
-func FuzzPeekCursor(f *testing.F) {
-	p := dms.Peek{Source: dms.InQueue}
-	f.Add(peekCursor(p, 7))
-	f.Add("")
-	f.Fuzz(func(t *testing.T, cursor string) {
-		p.Cursor = cursor
-		place, err := parsePeekCursor(p)
-		if err == nil && peekCursor(p, place) != cursor {
-			t.Errorf("%q is the place %d, whose cursor is %q", cursor, place, peekCursor(p, place))
-		}
-	})
-}
-
-func TestBackwardScanBuffersFewLargeMessages(t *testing.T) {
-	const messages, size = 20, 400 << 10
+func TestPeekReturnsLargeMessagesNewestFirst(t *testing.T) {
+	t.Parallel()
+	const messages = 20
 	f := newFixture(t, dms.NewQueue{})
 	for range messages {
-		send(t, f.b, f.queue, strings.Repeat("x", size))
+		send(t, f.b, f.queue, strings.Repeat("x", 400<<10))
 	}
-	s, q := f.opened(t)
-	v, err := s.view(t.Context(), q, dms.InQueue, "")
-	if err != nil {
-		t.Fatal(err)
+	got := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: messages, Newest: true})
+	if len(got) != messages {
+		t.Fatalf("got %d messages, want %d", len(got), messages)
 	}
-	for w, next := (&walk{view: v}), uint64(messages); next > 0; {
-		batch, err := w.readBackward(t.Context(), peekBatch)
-		if err != nil || len(batch) == 0 || len(batch)*size > 2*peekRead+size {
-			t.Fatalf("%d messages are held: %v", len(batch), err)
-		}
-		for _, m := range batch {
-			if m.Seq != next {
-				t.Fatalf("message %d comes, want %d", m.Seq, next)
-			}
-			w.advance(m, true)
-			next--
+	for i, m := range got {
+		if m.Sequence != uint64(messages-i) {
+			t.Fatalf("got message %d, want %d", m.Sequence, messages-i)
 		}
 	}
 }

@@ -2,44 +2,13 @@ package mapping
 
 import (
 	"context"
-	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/dms"
-	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 )
-
-// progress is a snapshot of a consumer group's progress in its queue.
-type progress struct {
-	home.Progress
-	g layout.Group
-}
-
-func (s *session) progressOf(ctx context.Context, q *project.Queue, g layout.Group) (progress, error) {
-	c, err := s.ProgressOf(ctx, q, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, dms.Live)
-	return progress{c, g}, err
-}
-
-// state returns the group's state for a message with the given tags, and its visibility deadline if it is in flight. It
-// does not consider dead letters.
-func (p progress) state(seq uint64, labels []string) (dms.State, time.Time) {
-	switch {
-	case !layout.MatchesLabels(p.g.Labels, p.g.Match, labels):
-		return dms.Unwanted, time.Time{}
-	case seq < p.g.Start:
-		return dms.Skipped, time.Time{}
-	case p.Settled(seq):
-		return dms.Settled, time.Time{}
-	case p.Told > 0 && seq > p.Told && seq <= p.Read:
-		return dms.Delivered, time.Time{} // the coordinator's report was truncated, so the message may also be settled or waiting
-	case p.View(seq).Until > 0:
-		return dms.Leased, time.UnixMilli(p.View(seq).Until)
-	}
-	return dms.Waiting, time.Time{}
-}
 
 // counters computes a group's counters from the stream state and the group's progress. They are exact if no message is
 // in flight.

@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/filter"
+	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -17,6 +18,9 @@ import (
 
 	"github.com/google/uuid"
 )
+
+// dryRunFor limits the scan of a dry run.
+const dryRunFor = 10 * time.Second
 
 // Redrive starts a job that moves a group's dead letters back to the group, or to a queue. A dry run only counts them.
 // The job covers the unacknowledged dead letters that exist when it starts.
@@ -33,7 +37,7 @@ func (b *Broker) Redrive(ctx context.Context, ref dms.GroupRef, req dms.Redrive)
 		return dms.Job{}, err
 	}
 	defer release()
-	wanted, err := s.compile(ctx, req.Search)
+	wanted, err := s.reader.Compile(ctx, req.Search)
 	if err != nil {
 		return dms.Job{}, err
 	}
@@ -187,7 +191,7 @@ func (r *redrive) count(ctx context.Context) error {
 		r.State = dms.JobDone
 		return err
 	}
-	end := time.Now().Add(peekTime * 5)
+	end := time.Now().Add(dryRunFor)
 	for r.Through < r.End {
 		if time.Now().After(end) {
 			r.Problem = "too many dead letters for one dry run; the counts cover only those scanned"
@@ -205,7 +209,7 @@ func (r *redrive) count(ctx context.Context) error {
 // choose reads the next dead letters and returns those that the redrive job must move. It sets r.Through to the last
 // sequence read, and updates r.Skipped and r.Moved.
 func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
-	batch, err := r.s.ScanToEnd(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1, redriveBatch, peekRead)
+	batch, err := r.s.ScanToEnd(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1, redriveBatch, browse.BatchBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -231,9 +235,9 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 		if len(r.Request.Sequences) > 0 && !slices.Contains(r.Request.Sequences, f.Seq) {
 			continue
 		}
-		m, ok := inDead(f)
+		m, ok := browse.InDead(f)
 		if ok {
-			ok, err = r.s.matches(ctx, r.wanted, m, &r.FilterErrors)
+			ok, err = r.s.reader.Matches(ctx, r.wanted, m, &r.FilterErrors)
 		}
 		if err != nil {
 			return nil, err

@@ -20,10 +20,10 @@ func (ps *pubSub) crowdSearches(ref dms.QueueRef) {
 	started := sync.OnceFunc(func() { close(busy) })
 	for range 2 { // two goroutines, so that one is always waiting for the semaphore
 		others.Go(func() {
-			for s.searching.Acquire(ctx, searchSlots()) == nil {
+			for s.reader.Slots.Acquire(ctx, searchSlots()) == nil {
 				started()
 				streams.Sleep(ctx, 250*time.Millisecond)
-				s.searching.Release(searchSlots())
+				s.reader.Slots.Release(searchSlots())
 			}
 		})
 	}

@@ -85,7 +85,7 @@ func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Posit
 	if err != nil {
 		return 0, err
 	}
-	at, err := s.visibleAt(ctx, c, layout.StreamName(q.Ref.Queue), to.Time)
+	at, err := s.reader.VisibleAt(ctx, c, layout.StreamName(q.Ref.Queue), to.Time)
 	return min(max(at, first), end), err
 }
 

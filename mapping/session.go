@@ -11,6 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -44,7 +45,7 @@ type session struct {
 	counting   *semaphore.Weighted // lets one caller at a time count the queues
 	queueCount recentCount
 
-	searching *semaphore.Weighted // limits concurrent filter evaluations; see inSearchSlot
+	reader browse.Reader
 
 	holder cachedHolder
 
@@ -56,7 +57,7 @@ type session struct {
 func newSession(b *Broker, id tenancy.ProjectID) *session {
 	s := &session{Homes: home.New(b.Node, project.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
 	s.jobs, s.creating, s.counting = newJobs(s), semaphore.NewWeighted(maxConcurrentCreates), semaphore.NewWeighted(1)
-	s.searching = semaphore.NewWeighted(searchSlots())
+	s.reader = browse.Reader{Homes: s.Homes, Node: b.Node, Slots: semaphore.NewWeighted(searchSlots())}
 	return s
 }
 

@@ -35,7 +35,10 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 		}
 		found, err := s.locateLive(ctx, q, &r)
 		if err == nil && !found {
-			found, err = s.locateRedriven(ctx, q, &r)
+			var copied uint64
+			if copied, err = s.reader.FindRedriven(ctx, q, r.Group, r.Seq); copied > 0 {
+				found, r.Kind, r.Start, r.Seq = true, dms.Redriven, 1, copied
+			}
 		}
 		if err != nil {
 			return err
@@ -59,29 +62,10 @@ func (s *session) locateLive(ctx context.Context, q *project.Queue, r *home.With
 	if err != nil {
 		return false, err
 	}
-	p, err := s.progressOf(ctx, q, g)
+	p, err := s.ProgressOf(ctx, q, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, dms.Live)
 	if err != nil || p.Settled(r.Seq) || !layout.MatchesLabels(g.Labels, g.Match, layout.SubjectLabels(m.Subject)) {
 		return false, err
 	}
 	r.Kind, r.Gen, r.Start, r.Since = dms.Live, p.Gen, g.Start, g.Since
 	return true, nil
-}
-
-// locateRedriven reports whether the backlog of r.Group has a redriven copy of message r.Seq. If so, it changes r to refer
-// to that copy.
-func (s *session) locateRedriven(ctx context.Context, q *project.Queue, r *home.WithdrawRequest) (bool, error) {
-	v, err := s.redrivenView(ctx, &view{q: q}, dms.Peek{Source: dms.InBacklog, Group: r.Group})
-	if err != nil {
-		return false, err
-	}
-	for f, err := range v.all(ctx) {
-		if err != nil {
-			return false, err
-		}
-		if m, unsettled := v.describe(f); unsettled && m.Sequence == r.Seq {
-			r.Kind, r.Start, r.Seq = dms.Redriven, 1, f.Seq
-			return true, nil
-		}
-	}
-	return false, nil
 }

@@ -152,7 +152,7 @@ func (ps *pubSub) stored(ref dms.QueueRef) []string {
 	for from := uint64(1); ; {
 		var got []streams.Message
 		ps.check(testkit.Poll(testkit.Context(ps.t), func() (err error) { // a resuming queue may have no leader yet
-			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, backupReadMessages, backupReadBytes); streams.NoStream(err) {
+			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, 1000, 4<<20); streams.NoStream(err) {
 				return nil
 			}
 			return err

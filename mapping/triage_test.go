@@ -145,9 +145,7 @@ func TestTriageCountsAndPurgesCausesBeyondOneBatch(t *testing.T) {
 	expect := func(limit int64, want string) {
 		t.Helper()
 		enginetest.Wait(t, func() string {
-			v, err := s.view(t.Context(), q, dms.InDead, "")
-			noError(t, err)
-			found, err := v.countCauses(t.Context(), limit)
+			found, err := s.reader.CountCauses(t.Context(), q, "", limit)
 			noError(t, err)
 			got := fmt.Sprint(found.Complete)
 			for _, c := range found.Causes {

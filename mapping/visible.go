@@ -2,9 +2,7 @@ package mapping
 
 import (
 	"context"
-	"time"
 
-	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/panics"
@@ -60,17 +58,6 @@ func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint
 		return m, false, err
 	}
 	return copies[0], true, nil
-}
-
-// visibleAt returns the sequence of the first user-visible message stored at or after the given time, including messages
-// that exist only as copies outside the queue's stream.
-func (s *session) visibleAt(ctx context.Context, c home.Contents, stream string, at time.Time) (uint64, error) {
-	seq, err := c.CopyAt(ctx, at)
-	if err != nil || seq > 0 {
-		return seq, err
-	}
-	seq, err = s.sequenceAt(ctx, stream, at)
-	return max(seq, c.Removed+1), err
 }
 
 // purgeQueue deletes a queue's messages, or only counts them if dryRun is set. It returns their number and the queue's last

@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"context"
@@ -15,45 +15,19 @@ import (
 
 // Cost limits for one peek. A peek that reaches a limit returns a cursor, so that the next request can continue the scan.
 const (
-	peekMessages      = 20_000            // limit on messages scanned
-	peekBytes         = 64 << 20          // limit on bytes scanned
-	peekResponseBytes = 4 << 20           // limit on payload bytes returned
-	peekTime          = 2 * time.Second   // limit on scan time
-	peekBatch         = 250               // messages per stream read
-	peekRead          = 2 << 20           // bytes per stream read
-	maxScanWindow     = uint64(1) << 20   // most sequences that one step of a newest-first scan covers
-	initialScanWindow = uint64(peekBatch) // most sequences that the first step of a newest-first scan covers
+	MaxScanned        = 20_000                // limit on messages scanned
+	peekBytes         = 64 << 20              // limit on bytes scanned
+	peekResponseBytes = 4 << 20               // limit on payload bytes returned
+	peekTime          = 2 * time.Second       // limit on scan time
+	BatchMessages     = 250                   // messages per stream read
+	BatchBytes        = 2 << 20               // bytes per stream read
+	maxScanWindow     = uint64(1) << 20       // most sequences that one step of a newest-first scan covers
+	initialScanWindow = uint64(BatchMessages) // most sequences that the first step of a newest-first scan covers
 )
-
-// Peek returns messages without consuming them. It reads them directly from a replica, not through a consumer group.
-func (b *Broker) Peek(ctx context.Context, ref dms.QueueRef, p dms.Peek) (dms.Page, error) {
-	if err := p.Validate(); err != nil {
-		return dms.Page{}, err
-	}
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return dms.Page{}, err
-	}
-	defer release()
-	wanted, err := s.compile(ctx, p.Search)
-	if err != nil {
-		return dms.Page{}, err
-	}
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return dms.Page{}, err
-	}
-	look, err := s.view(ctx, q, p.Source, p.Group)
-	if err != nil {
-		return dms.Page{}, project.ToError(err)
-	}
-	page, err := s.peekPage(ctx, look, p, wanted)
-	return page, project.ToError(err)
-}
 
 // view is a range of a stream that Peek reads.
 type view struct {
-	s        *session
+	s        *Reader
 	q        *project.Queue
 	stream   string
 	filter   string
@@ -66,11 +40,11 @@ type view struct {
 }
 
 // view returns the current sequence range of a source, such as the queue or its dead letters.
-func (s *session) view(ctx context.Context, q *project.Queue, source dms.Source, group dms.GroupID) (*view, error) {
+func (s *Reader) view(ctx context.Context, q *project.Queue, source dms.Source, group dms.GroupID) (*view, error) {
 	v := &view{s: s, q: q, stream: layout.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[dms.GroupID]*home.Progress)}
 	switch source {
 	case dms.InDead:
-		v.stream, v.filter, v.describe = layout.DeadStream, layout.DeadQueueFilter(q.Ref.Queue), inDead
+		v.stream, v.filter, v.describe = layout.DeadStream, layout.DeadQueueFilter(q.Ref.Queue), InDead
 		if group != "" {
 			v.filter = layout.DeadFilter(dms.GroupRef{QueueRef: q.Ref, Group: group})
 		}
@@ -140,12 +114,12 @@ func (v *view) includes(ctx context.Context, m dms.Peeked, wanted *filter.Filter
 			return false, err
 		}
 	}
-	return v.s.matches(ctx, wanted, m, failures)
+	return v.s.Matches(ctx, wanted, m, failures)
 }
 
 // narrow restricts a view of the queue to one group's backlog or, if source is dms.InFlight, to its in-flight messages.
-func (s *session) narrow(ctx context.Context, v *view, q *project.Queue, g layout.Group, source dms.Source) error {
-	p, err := s.progressOf(ctx, q, g)
+func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g layout.Group, source dms.Source) error {
+	p, err := s.ProgressOf(ctx, q, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, dms.Live)
 	if err != nil {
 		return err
 	}
@@ -159,7 +133,7 @@ func (s *session) narrow(ctx context.Context, v *view, q *project.Queue, g layou
 	}
 	v.describe = func(f streams.Message) (dms.Peeked, bool) {
 		m, _ := inQueue(f)
-		m.State, m.Until = p.state(f.Seq, m.Labels)
+		m.State, m.Until = progress{p, g}.state(f.Seq, m.Labels)
 		if source == dms.InFlight {
 			return m, m.State == dms.Leased || m.State == dms.Delivered
 		}
@@ -181,7 +155,8 @@ func inDelay(f streams.Message) (dms.Peeked, bool) {
 	return m, true
 }
 
-func inDead(f streams.Message) (dms.Peeked, bool) {
+// InDead describes a message of the dead-letter stream, and reports whether it is a dead letter.
+func InDead(f streams.Message) (dms.Peeked, bool) {
 	m, _ := inQueue(f)
 	m.ID, m.Sent, m.Labels = dms.MessageID(f.Header.Get(layout.HeaderID)), layout.OriginOf(f), layout.LabelsOf(f.Payload)
 	letter, ok := layout.DeadLetterOf(f)
@@ -198,7 +173,7 @@ func (v *view) begin(ctx context.Context, p dms.Peek) error {
 			at = at.Add(time.Nanosecond) // include messages stored at exactly this time
 		}
 		var err error
-		if from, err = v.s.visibleAt(ctx, v.contents, v.stream, at); err != nil {
+		if from, err = v.s.VisibleAt(ctx, v.contents, v.stream, at); err != nil {
 			return err
 		}
 		if p.Newest {
@@ -257,7 +232,7 @@ func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (pag
 
 // sequenceAt returns the sequence of the first message stored at or after the given time, or the last sequence plus one
 // if there is none.
-func (s *session) sequenceAt(ctx context.Context, stream string, at time.Time) (uint64, error) {
+func (s *Reader) sequenceAt(ctx context.Context, stream string, at time.Time) (uint64, error) {
 	m, err := s.Find(ctx, stream, map[string]any{"start_time": at.UTC().Format(time.RFC3339Nano), "next_by_subj": ">"})
 	if err == nil {
 		return m.Seq, nil
@@ -270,4 +245,15 @@ func (s *session) sequenceAt(ctx context.Context, stream string, at time.Time) (
 		return 1, nil
 	}
 	return info.State.LastSeq + 1, err
+}
+
+// VisibleAt returns the sequence of the first user-visible message stored at or after the given time, including messages
+// that exist only as copies outside the queue's stream.
+func (s *Reader) VisibleAt(ctx context.Context, c home.Contents, stream string, at time.Time) (uint64, error) {
+	seq, err := c.CopyAt(ctx, at)
+	if err != nil || seq > 0 {
+		return seq, err
+	}
+	seq, err = s.sequenceAt(ctx, stream, at)
+	return max(seq, c.Removed+1), err
 }

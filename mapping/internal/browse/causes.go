@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"cmp"
@@ -13,31 +13,16 @@ import (
 	"dms/mapping/project"
 )
 
-// trackedCauses limits how many distinct failure causes one DeadLetterCauses call counts, which bounds the call's memory to
+// trackedCauses limits how many distinct failure causes one CountCauses call counts, which bounds the call's memory to
 // about 10 MiB.
 const trackedCauses = 5000
 
-// DeadLetterCauses counts the unacknowledged dead letters of a group by failure cause, scanning the oldest first. An empty
-// group means all groups.
-func (b *Broker) DeadLetterCauses(ctx context.Context, ref dms.QueueRef, group dms.GroupID) (dms.Causes, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return dms.Causes{}, err
-	}
-	defer release()
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return dms.Causes{}, err
-	}
+// CountCauses counts at most limit unacknowledged dead letters by failure cause, oldest first. An empty group means all groups.
+func (s *Reader) CountCauses(ctx context.Context, q *project.Queue, group dms.GroupID, limit int64) (dms.Causes, error) {
 	v, err := s.view(ctx, q, dms.InDead, group)
 	if err != nil {
-		return dms.Causes{}, project.ToError(err)
+		return dms.Causes{}, err
 	}
-	causes, err := v.countCauses(ctx, dms.MaxCauseLetters)
-	return causes, project.ToError(err)
-}
-
-func (v *view) countCauses(ctx context.Context, limit int64) (dms.Causes, error) {
 	out, counts := dms.Causes{Complete: true}, make(map[string]dms.Cause)
 	size, end := 0, time.Now().Add(dms.MaxCauseTime)
 	for f, err := range v.all(ctx) {

@@ -1,4 +1,4 @@
-package mapping
+package backup
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 )
 
 // destinations returns the streams to which messages may have moved from the named stream during this backup round.
-func (c *backupRun) destinations(ctx context.Context, name string) (next []string, err error) {
+func (c *Run) destinations(ctx context.Context, name string) (next []string, err error) {
 	var sources []string
 	switch name {
 	case layout.AuditStream:
@@ -44,7 +44,7 @@ func (c *backupRun) destinations(ctx context.Context, name string) (next []strin
 // receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. The queue's groups and
 // settings determine where those messages go, and whether a restore finds them. If the backup's copy of these groups and
 // settings is outdated, the error is errQueuesChanged.
-func (c *backupRun) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
+func (c *Run) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	q, err := c.ExistingQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id})
 	var record *layout.Record
 	if err == nil {
@@ -84,7 +84,7 @@ func (c *backupRun) receivingStreams(ctx context.Context, id dms.QueueID) ([]str
 
 // routesChanged reports whether a queue's groups, routing or SQS attributes have changed since the backup copied its
 // record.
-func (c *backupRun) routesChanged(q *project.Queue, record *layout.Record) bool {
+func (c *Run) routesChanged(q *project.Queue, record *layout.Record) bool {
 	copied, then, now := cmp.Or(c.records[q.Ref.Queue], &layout.Record{}), q.Queue, q.Queue
 	copied.Attributes.Apply(&then)
 	record.Attributes.Apply(&now)
@@ -96,7 +96,7 @@ func (c *backupRun) routesChanged(q *project.Queue, record *layout.Record) bool 
 
 // history returns the settings that a queue has had during this backup round, and whether they include all changes since the
 // backup copied the queue records.
-func (c *backupRun) history(ctx context.Context, id dms.QueueID) (h queueHistory, complete bool, err error) {
+func (c *Run) history(ctx context.Context, id dms.QueueID) (h queueHistory, complete bool, err error) {
 	records, err := c.Info(ctx, layout.CtlStream, nil)
 	if err != nil && !streams.NoStream(err) {
 		return h, false, err
@@ -107,7 +107,7 @@ func (c *backupRun) history(ctx context.Context, id dms.QueueID) (h queueHistory
 
 // targetStreams returns every stream that may hold messages forwarded from source. That includes all other queues, because a
 // forwarding consumer group may refer to its target queue by name.
-func (c *backupRun) targetStreams(ctx context.Context, source dms.QueueID) ([]string, error) {
+func (c *Run) targetStreams(ctx context.Context, source dms.QueueID) ([]string, error) {
 	names, err := c.queueStreams(ctx, "")
 	names = slices.DeleteFunc(names, func(name string) bool {
 		id, _ := layout.ParseStreamName(name)
@@ -118,7 +118,7 @@ func (c *backupRun) targetStreams(ctx context.Context, source dms.QueueID) ([]st
 
 // queueStreams returns the streams in which a backup must look for messages that moved to the given queue. An empty id
 // means all queues.
-func (c *backupRun) queueStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
+func (c *Run) queueStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
 	subject := layout.QueuePrefixSubject
 	if id != "" {
 		subject = layout.QueueSubjects(id)
@@ -147,8 +147,8 @@ func (c *backupRun) queueStreams(ctx context.Context, id dms.QueueID) ([]string,
 
 // jobDestinations returns the streams to which the selected redrive jobs can have written during the current round of the
 // backup.
-func (c *backupRun) jobDestinations(ctx context.Context, selected func(layout.Job) bool) (next []string, err error) {
-	jobs, err := c.recentJobs(ctx)
+func (c *Run) jobDestinations(ctx context.Context, selected func(layout.Job) bool) (next []string, err error) {
+	jobs, err := c.readJobs(ctx, c.oldJobs)
 	if err != nil {
 		return nil, err
 	}
@@ -176,32 +176,11 @@ func (c *backupRun) jobDestinations(ctx context.Context, selected func(layout.Jo
 const jobGracePeriod = time.Minute
 
 // noteOldJobs marks the jobs that can no longer move messages, so that this backup round ignores them.
-func (c *backupRun) noteOldJobs(ctx context.Context) error {
+func (c *Run) noteOldJobs(ctx context.Context) error {
 	c.oldJobs = make(map[dms.JobID]bool)
-	jobs, err := c.recentJobs(ctx)
+	jobs, err := c.readJobs(ctx, c.oldJobs)
 	for id, j := range jobs {
 		c.oldJobs[id] = j.Ended() && time.Since(time.UnixMilli(j.Updated)) > jobGracePeriod
 	}
 	return err
-}
-
-func (c *backupRun) recentJobs(ctx context.Context) (map[dms.JobID]layout.Job, error) {
-	ids, err := c.jobIDs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	jobs := make(map[dms.JobID]layout.Job)
-	for _, id := range ids {
-		if c.oldJobs[id] {
-			continue
-		}
-		j, revision, err := c.readJob(ctx, id)
-		if err != nil && !project.Unreadable(err) {
-			return nil, err
-		}
-		if revision > 0 {
-			jobs[id] = j
-		}
-	}
-	return jobs, nil
 }

@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"context"
@@ -6,26 +6,31 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/filter"
-	"dms/mapping/internal/cores"
+	"dms/mapping/home"
 	"dms/mapping/project"
+
+	"golang.org/x/sync/semaphore"
 )
 
-// searchSlots returns how many filter expressions a project's requests and jobs may compile or evaluate at once. The
-// limit applies per node.
-func searchSlots() int64 { return cores.Share(4) }
+// Reader reads the messages of one project on one node.
+type Reader struct {
+	*home.Homes
+	Node  *home.Node
+	Slots *semaphore.Weighted // limits the filter expressions that requests and jobs compile or evaluate at once
+}
 
 // inSearchSlot runs work, which compiles or evaluates a filter expression, under the project's concurrency limit. Such
 // work can take a few hundred milliseconds.
-func inSearchSlot[T any](ctx context.Context, s *session, work func() (T, error)) (none T, err error) {
-	if err := s.searching.Acquire(ctx, 1); err != nil {
+func inSearchSlot[T any](ctx context.Context, s *Reader, work func() (T, error)) (none T, err error) {
+	if err := s.Slots.Acquire(ctx, 1); err != nil {
 		return none, err
 	}
-	defer s.searching.Release(1)
+	defer s.Slots.Release(1)
 	return work()
 }
 
-// compile validates and compiles the message filter of a peek or redrive.
-func (s *session) compile(ctx context.Context, search dms.Search) (*filter.Filter, error) {
+// Compile validates and compiles the message filter of a peek or redrive.
+func (s *Reader) Compile(ctx context.Context, search dms.Search) (*filter.Filter, error) {
 	if search.Filter == "" {
 		return filter.Compile(search)
 	}
@@ -33,9 +38,9 @@ func (s *session) compile(ctx context.Context, search dms.Search) (*filter.Filte
 	return wanted, project.ToError(err)
 }
 
-// matches reports whether m matches the filter of a peek, redrive or purge. If the filter expression fails on m, the result
+// Matches reports whether m matches the filter of a peek, redrive or purge. If the filter expression fails on m, the result
 // is false and the failure is added to failures. An expression that exceeds its evaluation cost limit returns an error.
-func (s *session) matches(ctx context.Context, wanted *filter.Filter, m dms.Peeked, failures *dms.SearchFailures) (bool, error) {
+func (s *Reader) Matches(ctx context.Context, wanted *filter.Filter, m dms.Peeked, failures *dms.SearchFailures) (bool, error) {
 	if !wanted.HasExpression() {
 		return wanted.Matches(ctx, filterable(m))
 	}
@@ -47,6 +52,11 @@ func (s *session) matches(ctx context.Context, wanted *filter.Filter, m dms.Peek
 		failures.Add(dms.SearchFailures{Count: 1, First: fmt.Sprintf("message %d: %s", m.Sequence, v.Reason)})
 	}
 	return v.Matches, err
+}
+
+// TestRouting evaluates a group's filter or subscription on one message, and explains the result.
+func (s *Reader) TestRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, r dms.Routing, m filter.Message) (dms.Verdict, error) {
+	return inSearchSlot(ctx, s, func() (dms.Verdict, error) { return s.Node.TestRouting(ctx, group, source, r, m) })
 }
 
 func filterable(m dms.Peeked) filter.Message {

@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"crypto/sha256"
@@ -48,7 +48,7 @@ func peekSum(p dms.Peek) []byte {
 	fmt.Fprintln(sum, p.FromTime.UnixNano())
 	p.FromTime = p.FromTime.UTC().Truncate(0)
 	if err := json.NewEncoder(sum).Encode(p); err != nil {
-		panic("mapping: a request of our own cannot be encoded: " + err.Error())
+		panic("browse: a request of our own cannot be encoded: " + err.Error())
 	}
 	return sum.Sum(nil)[:8]
 }

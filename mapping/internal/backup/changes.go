@@ -1,4 +1,4 @@
-package mapping
+package backup
 
 import (
 	"context"
@@ -10,66 +10,48 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// BackupBase describes the copy of a project that the caller of BackupChanges already has.
-type BackupBase struct {
-	Streams map[string]CopiedStream `json:"streams,omitempty"`
-	// Fingerprint is that of the call that completed the copy. It is empty if the copy has changed since.
-	Fingerprint string `json:"fingerprint,omitempty"`
+// End describes the end of an earlier copy of a stream; see mapping.CopiedStream.
+type End struct {
+	Last    uint64
+	Stored  int64
+	Created time.Time
+	Exact   Exact
 }
 
-// CopiedStream describes the end of the caller's copy of a stream.
-type CopiedStream struct {
-	Last    uint64    `json:"last"`
-	Stored  int64     `json:"stored,omitempty"` // time of message Last in Unix nanoseconds; 0 if unknown
-	Created time.Time `json:"created,omitzero"` // zero if unknown
-	Exact   ExactCopy `json:"exact,omitzero"`
+// Exact is the last moment at which a copy had no removed message; see mapping.ExactCopy.
+type Exact struct {
+	At      time.Time
+	Removed uint64
 }
 
-// ExactCopy is the last moment at which a copy had no message that was removed from its stream.
-type ExactCopy struct {
-	At      time.Time `json:"at"`
-	Removed uint64    `json:"removed"` // messages that had ever been removed from the stream by then
-}
-
-// BackupChanges is the result of Broker.BackupChanges.
-type BackupChanges struct {
-	Streams     []BackedUp
+// Changes is the result of an incremental pass; see mapping.BackupChanges.
+type Changes struct {
+	Streams     []Stream
 	Fingerprint string
-	// Unchanged means that the caller's copy is current. Streams is then empty.
-	Unchanged bool
+	Unchanged   bool
 }
 
-// BackupChanges is Backup for a caller that has an earlier copy. It continues each stream of the base that is still the same
-// stream, and restarts the others. The caller discards the messages before each stream's First.
-func (b *Broker) BackupChanges(ctx context.Context, id tenancy.ProjectID, base BackupBase, take TakeMessages) (changes BackupChanges, err error) {
-	err = b.withBackupRun(ctx, id, take, func(c *backupRun) (err error) {
-		changes, err = c.changes(ctx, base)
-		return err
-	})
-	return changes, err
-}
-
-func (c *backupRun) changes(ctx context.Context, base BackupBase) (changes BackupChanges, err error) {
+// Changes continues the copy whose streams end at base. previous is the fingerprint of the pass that completed it, or empty.
+func (c *Run) Changes(ctx context.Context, base map[string]End, previous string) (changes Changes, err error) {
 	now := time.Now().UTC()
 	infos, fingerprint, err := c.inspect(ctx)
 	if err != nil {
 		return changes, err
 	}
 	stale := func(name string) bool {
-		copied, has := base.Streams[name]
+		copied, has := base[name]
 		return has && infos[name] != nil && slices.Contains(sharedStreams, name) && needsReread(copied.Exact, infos[name].State, now)
 	}
 	// Equal fingerprints mean that no stream has changed from before the base was read until this call.
-	if fingerprint == base.Fingerprint && !slices.ContainsFunc(sharedStreams, stale) {
-		return BackupChanges{Fingerprint: fingerprint, Unchanged: true}, nil
+	if fingerprint == previous && !slices.ContainsFunc(sharedStreams, stale) {
+		return Changes{Fingerprint: fingerprint, Unchanged: true}, nil
 	}
-	for name, copied := range base.Streams {
+	for name, copied := range base {
 		same, err := c.isSameStream(ctx, name, infos[name], copied)
 		if err != nil {
 			return changes, err
@@ -81,7 +63,7 @@ func (c *backupRun) changes(ctx context.Context, base BackupBase) (changes Backu
 		}
 	}
 	exact, err := c.continueShared(base, infos, now)
-	if err == nil && base.Fingerprint == "" { // much may be missing, and the round should be short
+	if err == nil && previous == "" { // much may be missing, and the round should be short
 		err = c.catchUp(ctx)
 	}
 	if err != nil {
@@ -91,11 +73,11 @@ func (c *backupRun) changes(ctx context.Context, base BackupBase) (changes Backu
 	for i := range all {
 		all[i].Exact = exact[all[i].Config.Name]
 	}
-	return BackupChanges{Streams: all, Fingerprint: fingerprint}, err
+	return Changes{Streams: all, Fingerprint: fingerprint}, err
 }
 
 // inspect returns the state of all streams, and a hash that changes whenever one of them does.
-func (c *backupRun) inspect(ctx context.Context) (_ map[string]*jetstream.StreamInfo, fingerprint string, err error) {
+func (c *Run) inspect(ctx context.Context) (_ map[string]*jetstream.StreamInfo, fingerprint string, err error) {
 	names, err := c.Names(ctx, ">")
 	if err != nil {
 		return nil, "", err
@@ -117,7 +99,7 @@ func (c *backupRun) inspect(ctx context.Context) (_ map[string]*jetstream.Stream
 
 // isSameStream reports whether the sequences of a copy still stand for the same messages. A restore reuses sequences, and so does a
 // stream that has lost its newest messages with two of its disks.
-func (c *backupRun) isSameStream(ctx context.Context, name string, info *jetstream.StreamInfo, copied CopiedStream) (bool, error) {
+func (c *Run) isSameStream(ctx context.Context, name string, info *jetstream.StreamInfo, copied End) (bool, error) {
 	if info == nil || slices.Contains(stateStreams, name) {
 		return false, nil
 	}
@@ -146,12 +128,12 @@ func (c *backupRun) isSameStream(ctx context.Context, name string, info *jetstre
 }
 
 // continueShared prepares the shared streams for the first round, and returns when each copy was last exact.
-func (c *backupRun) continueShared(base BackupBase, infos map[string]*jetstream.StreamInfo, now time.Time) (map[string]ExactCopy, error) {
-	exact := make(map[string]ExactCopy)
+func (c *Run) continueShared(base map[string]End, infos map[string]*jetstream.StreamInfo, now time.Time) (map[string]Exact, error) {
+	exact := make(map[string]Exact)
 	for _, name := range sharedStreams {
 		last, continued := c.last[name]
 		if info := infos[name]; info != nil {
-			exact[name] = ExactCopy{At: now, Removed: removedFrom(info.State)}
+			exact[name] = Exact{At: now, Removed: removedFrom(info.State)}
 		}
 		if !continued {
 			if err := c.restart(name); err != nil {
@@ -161,8 +143,8 @@ func (c *backupRun) continueShared(base BackupBase, infos map[string]*jetstream.
 		}
 		// First must be read before the journals: a message that was removed later may have a destination that was already read.
 		state := infos[name].State
-		c.copied[name] = &BackedUp{Begun: now, First: max(state.FirstSeq, 1), Last: last}
-		if then := base.Streams[name].Exact; leftovers(then, state) > 0 {
+		c.copied[name] = &Stream{Begun: now, First: max(state.FirstSeq, 1), Last: last}
+		if then := base[name].Exact; leftovers(then, state) > 0 {
 			exact[name] = then
 		}
 	}
@@ -172,7 +154,7 @@ func (c *backupRun) continueShared(base BackupBase, infos map[string]*jetstream.
 func removedFrom(s jetstream.StreamState) uint64 { return s.LastSeq - s.Msgs }
 
 // leftovers returns the most messages that a copy can have after the stream's first sequence, although the stream has removed them.
-func leftovers(then ExactCopy, s jetstream.StreamState) uint64 {
+func leftovers(then Exact, s jetstream.StreamState) uint64 {
 	if s.Msgs == 0 {
 		return 0
 	}
@@ -188,7 +170,7 @@ const (
 
 // needsReread decides when the copy of a shared stream is replaced. Appending to it never drops removed messages, which a restore
 // would bring back.
-func needsReread(then ExactCopy, s jetstream.StreamState, now time.Time) bool {
+func needsReread(then Exact, s jetstream.StreamState, now time.Time) bool {
 	n := leftovers(then, s)
 	return n > 0 && (n >= s.Msgs || now.Sub(then.At) >= min(time.Duration(s.Bytes/rereadRate)*time.Second, rereadWithin))
 }

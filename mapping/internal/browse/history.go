@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"cmp"
@@ -7,27 +7,15 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/mapping/internal/proof"
 	"dms/mapping/layout"
+	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
 )
 
-// Message returns one message of the queue, with its state and outcome in every group.
-func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms.History, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return dms.History{}, err
-	}
-	defer release()
-	q, err := s.AwakeQueue(ctx, ref)
-	if err != nil {
-		return dms.History{}, err
-	}
-	h, err := s.history(ctx, q, seq)
-	return h, project.ToError(err)
-}
-
-func (s *session) history(ctx context.Context, q *project.Queue, seq uint64) (dms.History, error) {
+// History returns the message with a sequence, and its state and outcome in every group.
+func (s *Reader) History(ctx context.Context, q *project.Queue, seq uint64) (dms.History, error) {
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return dms.History{}, err
@@ -50,7 +38,7 @@ func (s *session) history(ctx context.Context, q *project.Queue, seq uint64) (dm
 
 // historyOf returns a message's history in one group, by combining the stored data in t with the queue coordinator's
 // state.
-func (s *session) historyOf(ctx context.Context, q *project.Queue, g layout.Group, t trace) (dms.GroupHistory, error) {
+func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g layout.Group, t trace) (dms.GroupHistory, error) {
 	h := groupHistory{s: s, q: q, g: g, t: t, ref: dms.GroupRef{QueueRef: q.Ref, Group: g.ID}}
 	h.GroupHistory = dms.GroupHistory{Group: g.ID, Name: g.Name, Outcome: dms.OutcomeUnknown}
 	if t.presence == dms.PresenceDelayed {
@@ -71,7 +59,7 @@ func (s *session) historyOf(ctx context.Context, q *project.Queue, g layout.Grou
 // groupHistory builds the history of one message in one group.
 type groupHistory struct {
 	dms.GroupHistory
-	s        *session
+	s        *Reader
 	q        *project.Queue
 	g        layout.Group
 	ref      dms.GroupRef
@@ -235,4 +223,67 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 		follow(first, id)
 	}
 	return err
+}
+
+// deduce gives a settled message the outcome that the group's counts, dead letters and filter prove, if none is recorded.
+func (h *groupHistory) deduce(ctx context.Context) error {
+	p := h.progress
+	if h.Outcome != dms.OutcomeSettled || !h.t.inQueue() || p.Message.Tally == nil {
+		return nil
+	}
+	c := proof.Case{
+		Seq: h.t.seq, Tally: *p.Message.Tally, Moved: p.Gen > 0, Origin: h.g.Since, Settled: p.Floor + p.Done,
+		Consumed: h.t.presence == dms.PresenceConsumed, Routing: h.g.Routing(), NeverSet: h.g.Revision == 0,
+		Selects:       func() (bool, error) { return h.selects(ctx) },
+		HasAllLetters: func() (bool, error) { return h.hasAllLetters(ctx) },
+	}
+	if h.g.Freed == 0 { // a seek replaces Start
+		c.Origin = max(h.g.Start, h.g.Since)
+	}
+	o, err := c.Outcome()
+	if o != line.Unknown {
+		h.Outcome, h.deduced = proof.Name(o), true
+	}
+	return err
+}
+
+// selects evaluates the group's current filter on the message.
+func (h *groupHistory) selects(ctx context.Context) (bool, error) {
+	v, err := h.s.TestRouting(ctx, h.ref, h.q.Mode, h.g.Routing(), h.t.filterable())
+	return v.Delivers(), err
+}
+
+// hasAllLetters compares the group's stored dead letters with its count. It reads the count last, so that the count includes every
+// dead letter that was found.
+func (h *groupHistory) hasAllLetters(ctx context.Context) (bool, error) {
+	stored, err := h.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(h.ref), 1)
+	if err != nil || stored == 0 {
+		return false, err
+	}
+	p, err := h.s.ProgressAt(ctx, h.q, h.ref, dms.Live, h.t.seq)
+	return err == nil && p.Gen == h.progress.Gen && p.Message.Letters == stored, err
+}
+
+// progress is a snapshot of a consumer group's progress in its queue.
+type progress struct {
+	home.Progress
+	g layout.Group
+}
+
+// state returns the group's state for a message with the given tags, and its visibility deadline if it is in flight. It
+// does not consider dead letters.
+func (p progress) state(seq uint64, labels []string) (dms.State, time.Time) {
+	switch {
+	case !layout.MatchesLabels(p.g.Labels, p.g.Match, labels):
+		return dms.Unwanted, time.Time{}
+	case seq < p.g.Start:
+		return dms.Skipped, time.Time{}
+	case p.Settled(seq):
+		return dms.Settled, time.Time{}
+	case p.Told > 0 && seq > p.Told && seq <= p.Read:
+		return dms.Delivered, time.Time{} // the coordinator's report was truncated, so the message may also be settled or waiting
+	case p.View(seq).Until > 0:
+		return dms.Leased, time.UnixMilli(p.View(seq).Until)
+	}
+	return dms.Waiting, time.Time{}
 }

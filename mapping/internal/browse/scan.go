@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"context"
@@ -20,7 +20,7 @@ type walk struct {
 }
 
 func (w *walk) over() bool {
-	return w.done || w.low > w.high || w.messages >= peekMessages || w.bytes >= peekBytes ||
+	return w.done || w.low > w.high || w.messages >= MaxScanned || w.bytes >= peekBytes ||
 		w.begun && time.Now().After(w.deadline)
 }
 
@@ -39,11 +39,11 @@ func (w *walk) advance(f streams.Message, newest bool) {
 func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]streams.Message, error) {
 	w.begun = true
 	if !all {
-		most = peekBatch
+		most = BatchMessages
 	}
-	most = min(most, peekBatch)
+	most = min(most, BatchMessages)
 	if newest {
-		return w.readBackward(ctx, most)
+		return w.readBackward(ctx, most, w.read)
 	}
 	batch, err := w.read(ctx, w.low, most)
 	if len(batch) == 0 {
@@ -60,7 +60,7 @@ func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Messa
 	if from = max(from, w.contents.Removed+1); from > w.high {
 		return nil, nil
 	}
-	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, most, peekRead)
+	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, most, BatchBytes)
 	if streams.NoStream(err) {
 		return nil, nil // the stream was just deleted
 	}
@@ -72,7 +72,7 @@ func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Messa
 
 // readBackward reads the last messages of the view, newest first. JetStream reads only forwards, so this reads a whole window
 // at the end of the view, and widens the next window if it finds few messages.
-func (w *walk) readBackward(ctx context.Context, most int) ([]streams.Message, error) {
+func (w *walk) readBackward(ctx context.Context, most int, read func(context.Context, uint64, int) ([]streams.Message, error)) ([]streams.Message, error) {
 	if w.window == 0 {
 		w.window = min(uint64(most), initialScanWindow)
 	}
@@ -83,7 +83,7 @@ func (w *walk) readBackward(ctx context.Context, most int) ([]streams.Message, e
 	var batch []streams.Message
 	size := 0
 	for at := from; at <= w.high; {
-		part, err := w.read(ctx, at, peekBatch)
+		part, err := read(ctx, at, BatchMessages)
 		if err != nil {
 			return nil, err
 		}
@@ -95,17 +95,17 @@ func (w *walk) readBackward(ctx context.Context, most int) ([]streams.Message, e
 		for _, f := range part {
 			size += len(f.Payload)
 		}
-		if at <= w.high && (len(batch) > 4*peekBatch || size > peekRead) {
+		if at <= w.high && (len(batch) > 4*BatchMessages || size > BatchBytes) {
 			// The window is too large, and only its older part has been read. Retry with a smaller one, because the
 			// newest messages must come first.
 			w.window = max((w.high-from+1)/8, 1)
-			return w.readBackward(ctx, most)
+			return w.readBackward(ctx, most, read)
 		}
 	}
 	if len(batch) == 0 {
 		w.high = from - 1
 	}
-	if len(batch) < most/2 && size < peekRead/2 {
+	if len(batch) < most/2 && size < BatchBytes/2 {
 		w.window = min(2*w.window, maxScanWindow)
 	}
 	slices.Reverse(batch)
@@ -116,7 +116,7 @@ func (w *walk) readBackward(ctx context.Context, most int) ([]streams.Message, e
 func (v *view) all(ctx context.Context) iter.Seq2[streams.Message, error] {
 	return func(yield func(streams.Message, error) bool) {
 		for w := (&walk{view: v}); w.low <= w.high; {
-			batch, err := w.next(ctx, false, peekBatch, true)
+			batch, err := w.next(ctx, false, BatchMessages, true)
 			if err != nil {
 				yield(streams.Message{}, err)
 				return

@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"bytes"
@@ -29,10 +29,10 @@ const (
 
 // idSearch scans streams for the messages with one ID or, without an ID, for the dead letters and redriven copies of one sequence.
 type idSearch struct {
-	s          *session
+	s          *Reader
 	id         dms.MessageID
 	seq        uint64
-	cursor     locateCursor
+	cursor     LocateCursor
 	scanned    int
 	unfinished bool // true if the search stopped with older messages left to scan
 }
@@ -43,7 +43,7 @@ func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(strea
 	v.limit(true, l.cursor[part])
 	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
 	for !w.over() {
-		batch, err := w.next(ctx, true, peekBatch, true)
+		batch, err := w.next(ctx, true, BatchMessages, true)
 		if err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func (l *idSearch) wants(m streams.Message) bool {
 	if _, seq, isLetter := layout.ParseDeadSubject(m.Subject); isLetter {
 		return seq == l.seq
 	}
-	return sourceOfRedriven(m) == l.seq
+	return SourceOfRedriven(m) == l.seq
 }
 
 // newest returns the newest message in v with the searched ID.
@@ -83,8 +83,8 @@ func (l *idSearch) newest(ctx context.Context, part int, v *view) (first streams
 // Some message IDs contain a timestamp or derive from a sequence. Such an ID reveals the message's position, so one
 // Locate call can find the message even in a long queue.
 const (
-	nearMessages = 8 * peekBatch // number of messages to scan around the timestamp in an ID
-	hashedIDs    = 250_000       // number of recent sequences to hash when looking for a sequence-derived ID
+	nearMessages = 8 * BatchMessages // number of messages to scan around the timestamp in an ID
+	hashedIDs    = 250_000           // number of recent sequences to hash when looking for a sequence-derived ID
 )
 
 // nearCreation searches the messages that were stored around the timestamp in the searched ID, if that is a version 7
@@ -94,16 +94,16 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m streams.Message
 	if id.Version() != 7 || v.low > v.high {
 		return m, false, nil
 	}
-	seq, err := l.s.visibleAt(ctx, v.contents, v.stream, time.Unix(id.Time().UnixTime()))
+	seq, err := l.s.VisibleAt(ctx, v.contents, v.stream, time.Unix(id.Time().UnixTime()))
 	if err != nil {
 		return m, false, err
 	}
 	near := *v
-	near.limit(false, seq-min(seq, peekBatch)) // start early to allow for clock skew between nodes
+	near.limit(false, seq-min(seq, BatchMessages)) // start early to allow for clock skew between nodes
 	w := &walk{view: &near, deadline: time.Now().Add(peekTime)}
 	defer func() { l.scanned += w.messages }()
 	for !w.over() && w.messages < nearMessages {
-		batch, err := w.next(ctx, false, peekBatch, true)
+		batch, err := w.next(ctx, false, BatchMessages, true)
 		if err != nil {
 			return m, false, err
 		}
@@ -130,13 +130,13 @@ func sequenceOfID(queue dms.QueueID, id dms.MessageID, last uint64) uint64 {
 	return 0
 }
 
-// locateCursor holds, for each source of a search by ID, the highest sequence that remains to be scanned. Its encoding
+// LocateCursor holds, for each source of a search by ID, the highest sequence that remains to be scanned. Its encoding
 // starts with a checksum of the request, and contains nothing secret.
-type locateCursor [locateParts]uint64
+type LocateCursor [locateParts]uint64
 
 const atNewest = math.MaxUint64
 
-func firstCursor() (c locateCursor) {
+func firstCursor() (c LocateCursor) {
 	for part := range c {
 		c[part] = atNewest
 	}
@@ -148,7 +148,7 @@ func locateSum(queue dms.QueueID, id dms.MessageID) []byte {
 	return sum[:8]
 }
 
-func (c locateCursor) encode(queue dms.QueueID, id dms.MessageID) string {
+func (c LocateCursor) encode(queue dms.QueueID, id dms.MessageID) string {
 	b := locateSum(queue, id)
 	for _, seq := range c {
 		b = binary.BigEndian.AppendUint64(b, seq)
@@ -156,7 +156,8 @@ func (c locateCursor) encode(queue dms.QueueID, id dms.MessageID) string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-func parseLocateCursor(queue dms.QueueID, req dms.Locate) (c locateCursor, err error) {
+// ParseLocateCursor returns the position at which a request continues its search.
+func ParseLocateCursor(queue dms.QueueID, req dms.Locate) (c LocateCursor, err error) {
 	if req.Cursor == "" {
 		return firstCursor(), nil
 	}

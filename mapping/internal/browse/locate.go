@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"context"
@@ -6,38 +6,12 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/streams"
 )
-
-// Locate finds a message by its ID, and returns its outcome in each group. There is no index: it scans the queue, its
-// delayed messages, its dead letters and its redriven messages, each newest first and within the cost limits of Peek.
-func (b *Broker) Locate(ctx context.Context, ref dms.QueueRef, req dms.Locate) (dms.Location, error) {
-	if _, err := dms.ParseMessageID(string(req.ID)); err != nil {
-		return dms.Location{}, err
-	}
-	cursor, err := parseLocateCursor(ref.Queue, req)
-	if err != nil {
-		return dms.Location{}, err
-	}
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return dms.Location{}, err
-	}
-	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return dms.Location{}, err
-	}
-	r, err := s.FreshRecord(ctx, q)
-	if err != nil {
-		return dms.Location{}, project.ToError(err)
-	}
-	found, err := s.newLocator(q, r, req, cursor).locate(ctx)
-	return found, project.ToError(err)
-}
 
 // locator finds one message. Lookups and filter tests share it, so that each can read whatever the other finds.
 type locator struct {
@@ -48,7 +22,7 @@ type locator struct {
 	trace  trace
 }
 
-func (s *session) newLocator(q *project.Queue, r *layout.Record, req dms.Locate, cursor locateCursor) *locator {
+func (s *Reader) newLocator(q *project.Queue, r *layout.Record, req dms.Locate, cursor LocateCursor) *locator {
 	return &locator{
 		idSearch: idSearch{s: s, id: req.ID, cursor: cursor}, q: q, record: r, req: req, trace: trace{id: req.ID, presence: dms.PresenceUnknown},
 	}
@@ -97,7 +71,9 @@ func (l *locator) findFirstLetter(ctx context.Context) error {
 	return nil
 }
 
-func (l *locator) locate(ctx context.Context) (found dms.Location, err error) {
+// Locate finds a message by its ID, which must be valid, and returns its outcome in each group of r.
+func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *layout.Record, req dms.Locate, cursor LocateCursor) (found dms.Location, err error) {
+	l := s.newLocator(q, r, req, cursor)
 	if err := l.findID(ctx); err != nil {
 		return found, err
 	}
@@ -251,7 +227,7 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) er
 
 // readableView returns a view of all messages that a queue still stores, including consumed ones, and the Extent that
 // identifies the consumed ones.
-func (s *session) readableView(ctx context.Context, q *project.Queue) (*view, home.Extent, error) {
+func (s *Reader) readableView(ctx context.Context, q *project.Queue) (*view, home.Extent, error) {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, home.Extent{}, err
@@ -267,4 +243,30 @@ func (s *session) readableView(ctx context.Context, q *project.Queue) (*view, ho
 		v.low = v.contents.Copies[0][0]
 	}
 	return v, extent, nil
+}
+
+// MessageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
+// no ID and sequence 0.
+func (s *Reader) MessageToTest(ctx context.Context, q *project.Queue, r *layout.Record, test dms.FilterTest) (filter.Message, error) {
+	if test.Sequence == 0 && test.ID == "" {
+		return filter.Message{Sent: time.Now(), Labels: test.Message.Labels, Payload: test.Message.Payload}, nil
+	}
+	l := s.newLocator(q, r, dms.Locate{ID: test.ID}, firstCursor())
+	if test.ID == "" {
+		err := l.findSequence(ctx, test.Sequence)
+		return l.trace.filterable(), err
+	}
+	err := l.findID(ctx)
+	switch {
+	case err != nil, l.trace.message.Payload != nil:
+	case l.unfinished:
+		err = dms.Errorf(dms.MessageNotFound, "message %s is not among the newest %d: look it up by its ID, and test its sequence", test.ID, MaxScanned)
+	default:
+		err = dms.Errorf(dms.MessageNotFound, "the queue does not store message %s: it has expired, was consumed or purged, or was sent to another queue", test.ID)
+	}
+	return l.trace.filterable(), err
+}
+
+func errNoMessage(seq uint64) error {
+	return dms.Errorf(dms.MessageNotFound, "the queue has no message %d: it has expired, was consumed or purged, or was never sent", seq)
 }

@@ -1,4 +1,4 @@
-package mapping
+package backup
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// backupReadMessages and backupReadBytes limit the messages and bytes in one read of a backup.
+// batchMessages and batchBytes limit the messages and bytes in one read of a backup.
 const (
-	backupReadMessages = 1000
-	backupReadBytes    = 4 << 20
+	batchMessages = 1000
+	batchBytes    = 4 << 20
 )
 
 // read copies the new messages of a stream into the backup. It reports whether any were removed before they could be copied.
-func (c *backupRun) read(ctx context.Context, name string) (missed bool, err error) {
+func (c *Run) read(ctx context.Context, name string) (missed bool, err error) {
 	if c.gone[name] {
 		return false, nil
 	}
@@ -41,7 +41,7 @@ func streamIsGone(err error) bool {
 
 // noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
 // the queue hibernated, the backup keeps an empty stream, because the copied queue record refers to a stream.
-func (c *backupRun) noteGone(ctx context.Context, id dms.QueueID, name string) error {
+func (c *Run) noteGone(ctx context.Context, id dms.QueueID, name string) error {
 	now, err := c.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
 	case streamIsGone(err) || project.Unreadable(err):
@@ -58,7 +58,7 @@ func (c *backupRun) noteGone(ctx context.Context, id dms.QueueID, name string) e
 	return nil
 }
 
-func (c *backupRun) readExisting(ctx context.Context, name string) (missed bool, err error) {
+func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err error) {
 	begun := time.Now()
 	info, err := c.Info(ctx, name, nil)
 	if err != nil {
@@ -76,7 +76,7 @@ func (c *backupRun) readExisting(ctx context.Context, name string) (missed bool,
 	}
 	one := c.copied[name]
 	if one == nil {
-		one = &BackedUp{Begun: begun, First: max(info.State.FirstSeq, 1)}
+		one = &Stream{Begun: begun, First: max(info.State.FirstSeq, 1)}
 		c.copied[name] = one
 	}
 	one.Config, one.Created, one.Messages, one.Bytes = info.Config, info.Created, info.State.Msgs, info.State.Bytes
@@ -100,7 +100,7 @@ func (c *backupRun) readExisting(ctx context.Context, name string) (missed bool,
 
 // readRecords copies the project's metadata records into the backup, and returns the last stream sequence that it read. A
 // record that changes meanwhile is found again at a later sequence.
-func (c *backupRun) readRecords(ctx context.Context) (last uint64, err error) {
+func (c *Run) readRecords(ctx context.Context) (last uint64, err error) {
 	for {
 		next, err := c.Next(ctx, layout.CtlStream, ">", last+1)
 		if err != nil || next == nil {
@@ -120,7 +120,7 @@ func (c *backupRun) readRecords(ctx context.Context) (last uint64, err error) {
 
 // readMessages copies the named stream into the backup, up to state.LastSeq. gapEnd is the highest sequence that was missing
 // from the stream, or 0 if none was.
-func (c *backupRun) readMessages(ctx context.Context, name string, state jetstream.StreamState) (gapEnd uint64, err error) {
+func (c *Run) readMessages(ctx context.Context, name string, state jetstream.StreamState) (gapEnd uint64, err error) {
 	for c.last[name] < state.LastSeq {
 		got, err := c.readBatch(ctx, name, max(c.last[name]+1, state.FirstSeq), state.LastSeq)
 		if err != nil {
@@ -145,11 +145,11 @@ func (c *backupRun) readMessages(ctx context.Context, name string, state jetstre
 }
 
 // readBatch reads the next messages of a stream. In a queue it skips only messages that all replicas have removed.
-func (c *backupRun) readBatch(ctx context.Context, name string, from, last uint64) ([]streams.Message, error) {
+func (c *Run) readBatch(ctx context.Context, name string, from, last uint64) ([]streams.Message, error) {
 	id, isQueue := layout.ParseStreamName(name)
 	queue := dms.QueueRef{Project: c.ID, Queue: id}
 	for from <= last {
-		got, err := c.ScanToEnd(ctx, name, ">", from, backupReadMessages, backupReadBytes)
+		got, err := c.ScanToEnd(ctx, name, ">", from, batchMessages, batchBytes)
 		if err != nil || !isQueue {
 			return got, err
 		}

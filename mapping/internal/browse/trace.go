@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"strconv"
@@ -41,7 +41,7 @@ func (t *trace) addLetter(m streams.Message) bool {
 	into := &t.letters
 	group, seq, isLetter := layout.ParseDeadSubject(m.Subject)
 	if !isLetter {
-		into, group, seq = &t.redriven, layout.RedrivenGroup(m.Subject), sourceOfRedriven(m)
+		into, group, seq = &t.redriven, layout.RedrivenGroup(m.Subject), SourceOfRedriven(m)
 	}
 	if t.presence == dms.PresenceUnknown {
 		t.presence, t.seq = dms.PresenceGone, seq
@@ -72,8 +72,8 @@ func (t *trace) describe() *dms.Peeked {
 	case t.message.Payload == nil:
 		return nil
 	default:
-		if m, isLetter = inDead(t.message); !isLetter {
-			m.Dead, m.Sequence = nil, sourceOfRedriven(t.message)
+		if m, isLetter = InDead(t.message); !isLetter {
+			m.Dead, m.Sequence = nil, SourceOfRedriven(t.message)
 		}
 	}
 	return &m
@@ -88,8 +88,8 @@ func (t *trace) filterable() filter.Message {
 	return filter.Message{Sequence: t.seq, ID: string(m.ID), Sent: m.Sent, Labels: m.Labels, Payload: m.Payload}
 }
 
-// sourceOfRedriven returns the sequence that a redriven message had in its queue, or 0 if that is unknown.
-func sourceOfRedriven(m streams.Message) uint64 {
+// SourceOfRedriven returns the sequence that a redriven message had in its queue, or 0 if that is unknown.
+func SourceOfRedriven(m streams.Message) uint64 {
 	seq, _ := strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64)
 	return seq
 }

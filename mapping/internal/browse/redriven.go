@@ -1,4 +1,4 @@
-package mapping
+package browse
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/filter"
 	"dms/mapping/layout"
+	"dms/mapping/project"
 	"dms/tenancy/streams"
 )
 
@@ -17,8 +18,12 @@ import (
 // redrivenCursor is the flag bit for a cursor that points into a group's redriven messages.
 const redrivenCursor = uint64(1) << 63
 
-// peekPage returns one page of a view, including the redriven messages of a group's backlog.
-func (s *session) peekPage(ctx context.Context, v *view, p dms.Peek, wanted *filter.Filter) (page dms.Page, err error) {
+// Peek returns one page of a source, including the redriven messages of a group's backlog. wanted is the compiled p.Search.
+func (s *Reader) Peek(ctx context.Context, q *project.Queue, p dms.Peek, wanted *filter.Filter) (page dms.Page, err error) {
+	v, err := s.view(ctx, q, p.Source, p.Group)
+	if err != nil {
+		return dms.Page{}, err
+	}
 	page.Last = v.last
 	parts, err := s.remainingParts(ctx, v, p)
 	if err != nil {
@@ -56,11 +61,11 @@ func (s *session) peekPage(ctx context.Context, v *view, p dms.Peek, wanted *fil
 
 // remainingParts returns the views that a peek has yet to read, in scan order. A peek covers v and the group's redriven
 // messages. The result starts at the request's cursor.
-func (s *session) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*view, error) {
+func (s *Reader) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*view, error) {
 	if err := v.begin(ctx, p); err != nil {
 		return nil, err
 	}
-	redriven, err := s.redrivenView(ctx, v, p)
+	redriven, err := s.redrivenView(ctx, v.q, p)
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +90,8 @@ func (s *session) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*v
 
 // redrivenView returns a view of the redriven dead letters that the group p.Group has yet to consume. The view is empty
 // unless p asks for a group's backlog or in-flight messages.
-func (s *session) redrivenView(ctx context.Context, of *view, p dms.Peek) (*view, error) {
-	v := &view{s: s, q: of.q, stream: layout.DeadStream, low: 1}
+func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p dms.Peek) (*view, error) {
+	v := &view{s: s, q: q, stream: layout.DeadStream, low: 1}
 	if !p.Source.NeedsGroup() {
 		return v, nil
 	}
@@ -108,7 +113,7 @@ func (s *session) redrivenView(ctx context.Context, of *view, p dms.Peek) (*view
 	v.filter, v.low, v.high = layout.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
 	v.describe = func(f streams.Message) (dms.Peeked, bool) {
 		m := dms.Peeked{ID: dms.MessageID(f.Header.Get(layout.HeaderID)), Sent: layout.OriginOf(f), Payload: f.Payload, Labels: layout.LabelsOf(f.Payload)}
-		m.Sequence = sourceOfRedriven(f)
+		m.Sequence = SourceOfRedriven(f)
 		m.State, m.Until = progress{Progress: line}.state(f.Seq, nil)
 		return m, m.State != dms.Settled && (p.Source != dms.InFlight || m.State != dms.Waiting) && inPeekRange(p, m.Sequence, m.Sent)
 	}
@@ -124,4 +129,22 @@ func inPeekRange(p dms.Peek, seq uint64, sent time.Time) bool {
 		order = cmp.Compare(seq, p.FromSequence)
 	}
 	return order == 0 || (order < 0) == p.Newest
+}
+
+// FindRedriven returns the sequence in the dead-letter stream of a group's unsettled, redriven copy of message seq, or 0 if
+// it has none.
+func (s *Reader) FindRedriven(ctx context.Context, q *project.Queue, group dms.GroupID, seq uint64) (uint64, error) {
+	v, err := s.redrivenView(ctx, q, dms.Peek{Source: dms.InBacklog, Group: group})
+	if err != nil {
+		return 0, err
+	}
+	for f, err := range v.all(ctx) {
+		if err != nil {
+			return 0, err
+		}
+		if m, unsettled := v.describe(f); unsettled && m.Sequence == seq {
+			return f.Seq, nil
+		}
+	}
+	return 0, nil
 }

@@ -1,0 +1,124 @@
+package mapping
+
+import (
+	"context"
+
+	"dms/mapping/dms"
+	"dms/mapping/internal/browse"
+	"dms/mapping/internal/cores"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+)
+
+// searchSlots returns how many filter expressions a project's requests and jobs may compile or evaluate at once. The
+// limit applies per node.
+func searchSlots() int64 { return cores.Share(4) }
+
+// Peek returns messages without consuming them. It reads them directly from a replica, not through a consumer group.
+func (b *Broker) Peek(ctx context.Context, ref dms.QueueRef, p dms.Peek) (dms.Page, error) {
+	if err := p.Validate(); err != nil {
+		return dms.Page{}, err
+	}
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return dms.Page{}, err
+	}
+	defer release()
+	wanted, err := s.reader.Compile(ctx, p.Search)
+	if err != nil {
+		return dms.Page{}, err
+	}
+	q, err := s.Queue(ctx, ref.Queue)
+	if err != nil {
+		return dms.Page{}, err
+	}
+	page, err := s.reader.Peek(ctx, q, p, wanted)
+	return page, project.ToError(err)
+}
+
+// Locate finds a message by its ID, and returns its outcome in each group. There is no index: it scans the queue, its
+// delayed messages, its dead letters and its redriven messages, each newest first and within the cost limits of Peek.
+func (b *Broker) Locate(ctx context.Context, ref dms.QueueRef, req dms.Locate) (found dms.Location, err error) {
+	if _, err := dms.ParseMessageID(string(req.ID)); err != nil {
+		return dms.Location{}, err
+	}
+	cursor, err := browse.ParseLocateCursor(ref.Queue, req)
+	if err != nil {
+		return dms.Location{}, err
+	}
+	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) (err error) {
+		found, err = s.reader.Locate(ctx, q, r, req, cursor)
+		return err
+	})
+	return found, project.ToError(err)
+}
+
+// Message returns one message of the queue, with its state and outcome in every group.
+func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms.History, error) {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return dms.History{}, err
+	}
+	defer release()
+	q, err := s.AwakeQueue(ctx, ref)
+	if err != nil {
+		return dms.History{}, err
+	}
+	h, err := s.reader.History(ctx, q, seq)
+	return h, project.ToError(err)
+}
+
+// DeadLetterCauses counts the unacknowledged dead letters of a group by failure cause, scanning the oldest first. An empty
+// group means all groups.
+func (b *Broker) DeadLetterCauses(ctx context.Context, ref dms.QueueRef, group dms.GroupID) (dms.Causes, error) {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return dms.Causes{}, err
+	}
+	defer release()
+	q, err := s.Queue(ctx, ref.Queue)
+	if err != nil {
+		return dms.Causes{}, err
+	}
+	causes, err := s.reader.CountCauses(ctx, q, group, dms.MaxCauseLetters)
+	return causes, project.ToError(err)
+}
+
+// TestFilter evaluates a filter or subscription on one message, as a group of the queue would, and explains the result. It changes nothing.
+func (b *Broker) TestFilter(ctx context.Context, ref dms.QueueRef, test dms.FilterTest) (v dms.Verdict, err error) {
+	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
+		group, g := dms.GroupRef{QueueRef: ref, Group: test.Group}, r.Find(test.Group)
+		switch {
+		case g != nil:
+			test.Routing = g.Routing()
+		case test.Group != "":
+			return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+		default:
+			if err := s.checkRouting(ctx, group, q.Mode, dms.Routing{}, test.Routing); err != nil {
+				return err
+			}
+		}
+		m, err := s.reader.MessageToTest(ctx, q, r, test)
+		if err != nil {
+			return err
+		}
+		if g != nil && !layout.MatchesLabels(g.Labels, g.Match, m.Labels) {
+			v.Reason = "the group's tag filter does not select the message"
+			return nil
+		}
+		v, err = s.reader.TestRouting(ctx, group, q.Mode, test.Routing, m)
+		return err
+	})
+	return v, project.ToError(err)
+}
+
+// checkRouting validates a consumer group's new filter or SNS subscription. The limits on new filters apply only if the
+// filter has changed.
+func (s *session) checkRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, old, next dms.Routing) error {
+	if next.Filter != old.Filter {
+		if _, err := s.reader.Compile(ctx, dms.Search{Filter: next.Filter}); err != nil {
+			return err
+		}
+	}
+	return s.b.CheckRouting(group, source, dms.Routing{Target: next.Target})
+}
