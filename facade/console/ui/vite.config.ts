@@ -30,7 +30,7 @@ export default defineConfig({
             { name: 'base', tags: ['$initial'], test: /node_modules(?!.*\.css)/, priority: 6 },
             { name: 'start', tags: ['$initial'], priority: 5 },
             { name: 'chart', test: /uplot|src\/parts\/chart(s|lines)?\.tsx?|src\/pages\/Top/, priority: 4 },
-            { name: 'guide', test: /src\/pages\/Guide|src\/parts\/code\.tsx/, priority: 3 },
+            { name: 'guide', test: /src\/pages\/Guide|src\/parts\/codeblock\.tsx/, priority: 3 },
             { name: 'yaml', test: /js-yaml/, priority: 3 },
             { name: 'widgets', test: /node_modules(?!.*all\.(en|fr)\.json)/, priority: 2 },
             { name: 'parts', test: /src\/(parts|api|lib)\//, priority: 1 },

@@ -12,7 +12,7 @@ import { useLocale, useT } from '../i18n';
 import type { Request } from '../lib/code';
 import { notes, sample, shape, typeName, type Document, type Operation, type Parameter } from './openapi';
 import { pretty } from '../lib/rawjson';
-import { Text } from '../parts/body';
+import { Text } from '../parts/bodytext';
 import { CodeTabs } from '../parts/codetabs';
 import { Failure } from '../parts/states';
 

@@ -7,7 +7,7 @@ import { useT } from '../i18n';
 import { createBoto3, receiveLoop } from '../lib/awscode';
 import { suggest } from '../lib/names';
 import { Alert, Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
-import { Code, Environment } from '../parts/code';
+import { Code, Environment } from '../parts/codeblock';
 import { Failure } from '../parts/states';
 import { To } from '../parts/text';
 

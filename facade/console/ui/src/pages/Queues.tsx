@@ -25,7 +25,7 @@ import { messageId } from '../lib/names';
 import { isTopic, kinds } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
-import { Code, Environment } from '../parts/code';
+import { Code, Environment } from '../parts/codeblock';
 import { HealthMark } from '../parts/health';
 import { Hour } from '../parts/spark';
 import { Empty, Failure } from '../parts/states';

@@ -12,7 +12,7 @@ import { useT } from '../i18n';
 import { environment } from '../lib/clientcode';
 import { curl } from '../lib/code';
 import { readDocument } from './openapi';
-import { Code } from '../parts/code';
+import { Code } from '../parts/codeblock';
 import { Failure, Skeleton } from '../parts/states';
 import { Call } from './Call';
 

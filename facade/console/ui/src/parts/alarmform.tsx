@@ -13,12 +13,16 @@ import type { Alarm, NewAlarm, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { known, useT, type T } from '../i18n';
 import { firings, round, worst } from '../lib/alarm';
 import { useLive } from '../live/live';
-import { metricName } from './alarms';
 import { Dialog } from './dialog';
 import { Threshold } from './threshold';
+
+export function metricName(t: T, id: string): string {
+  const key = `metric.${id}`;
+  return known(key) ? t(key) : id;
+}
 
 const metrics = ['available_messages', 'needs_attention', 'oldest_message_age', 'dead_avail_messages', 'in_flight_messages', 'time_to_drain', 'stuck_for', 'blocked_for', 'growing_for', 'growing_without_consumer', 'queued_messages', 'stored_bytes'];
 /** These are measured of a queue, and the others of each group. */

@@ -14,9 +14,9 @@ import { useFlash } from '../app/flash';
 import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { sentence, useFormat } from '../app/words';
-import { known, useT, type Key, type T } from '../i18n';
+import { useT, type Key } from '../i18n';
 import { download } from '../lib/export';
-import { AlarmForm } from './alarmform';
+import { AlarmForm, metricName } from './alarmform';
 import { Dialog } from './dialog';
 import { GroupName } from './groupname';
 import { Empty, Failure, Skeleton } from './states';
@@ -24,11 +24,6 @@ import { Table } from './table';
 import { Time, To, Visible } from './text';
 
 const looks: Record<Alarm['status'], StatusIndicatorProps.Type> = { ok: 'success', pending: 'pending', firing: 'error', muted: 'stopped', disabled: 'stopped' };
-
-export function metricName(t: T, id: string): string {
-  const key = `metric.${id}`;
-  return known(key) ? t(key) : id;
-}
 
 const ready: [Key, NewAlarm][] = [
   ['alarms.suggest4', { name: 'needs-attention', metric: 'needs_attention', comparison: '>', threshold: 0, for_seconds: 600, severity: 'major' }],

@@ -3,46 +3,22 @@ import Button from '@cloudscape-design/components/button';
 import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Tabs from '@cloudscape-design/components/tabs';
-import Toggle from '@cloudscape-design/components/toggle';
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
-import { useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
 import { documentOf, readable } from '../lib/content';
 import { asText, encoded, isBase64, unwrap } from '../lib/decode';
 import { hexRows } from '../lib/hex';
-import { blocks } from '../lib/blocks';
 import { isKept } from '../lib/protobuf/kept';
 import { pretty } from '../lib/rawjson';
+import { Text } from './bodytext';
 import { Skeleton } from './states';
 import { Tree } from './tree';
-import { Line, Visible } from './text';
+import { Line } from './text';
 
 const Protobuf = lazy(() => import('./protobuf'));
 
-/** More characters than these are shown when they are asked for. */
-const first = 64 * 1024;
 const hexFirst = 4096;
-
-export function Text({ text, label }: { text: string; label: string }) {
-  const t = useT();
-  const f = useFormat();
-  const [all, setAll] = useState(false);
-  const [wrap, setWrap] = useState(true);
-  const shown = all || text.length <= first ? text : text.slice(0, first);
-  return (
-    <SpaceBetween size="xs">
-      <Toggle checked={wrap} onChange={(e) => setWrap(e.detail.checked)}>{t('viewer.wrap')}</Toggle>
-      <pre className={wrap ? 'body' : 'body straight'} tabIndex={0} role="region" aria-label={label}>{blocks(shown).map((b, i) => <span key={i} className="block"><Visible text={b} /></span>)}</pre>
-      {shown.length < text.length && (
-        <SpaceBetween direction="horizontal" size="s" alignItems="center">
-          <span>{t('viewer.part', { size: f.bytes(first) })}</span>
-          <Button onClick={() => setAll(true)}>{t('viewer.showall', { size: f.bytes(text.length) })}</Button>
-        </SpaceBetween>
-      )}
-    </SpaceBetween>
-  );
-}
 
 /** BodyLine is the start of a body, for a table cell. */
 export function BodyLine({ body }: { body: string }) {

@@ -2,7 +2,7 @@ import Box from '@cloudscape-design/components/box';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useT } from '../i18n';
-import type { CodeProps } from './code';
+import type { CodeProps } from './codeblock';
 import { CodeTabs } from './codetabs';
 
 /** CodeDialog shows a request as code. */

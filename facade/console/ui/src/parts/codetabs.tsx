@@ -1,7 +1,7 @@
 import Tabs from '@cloudscape-design/components/tabs';
 import { useT } from '../i18n';
 import { curl, go, httpie, python } from '../lib/code';
-import { Code, Environment, type CodeProps } from './code';
+import { Code, Environment, type CodeProps } from './codeblock';
 
 export interface Snippet {
   label: string;

@@ -6,7 +6,8 @@ import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useEffect, useRef, useState, type ReactNode } from 'react';
 import { useT } from '../i18n';
-import { AsCode, type CodeProps } from './code';
+import { AsCode } from './code';
+import type { CodeProps } from './codeblock';
 import { Failure } from './states';
 
 interface Props {

@@ -6,7 +6,7 @@ import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useT } from '../i18n';
 import type { Credential } from '../lib/clientcode';
-import { Environment } from './code';
+import { Environment } from './codeblock';
 import { Copy } from './copy';
 
 /** KeySecret shows a new access key once, also as environment variables. */

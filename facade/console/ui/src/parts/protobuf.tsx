@@ -12,7 +12,7 @@ import { messageNames, readSchema, type Schema } from '../lib/protobuf/schema';
 import { WireError } from '../lib/protobuf/wire';
 import { likeliest, writeMessage } from '../lib/protobuf/write';
 import { pretty } from '../lib/rawjson';
-import { Text } from './body';
+import { Text } from './bodytext';
 
 /** A file of types with everything that it imports is hardly ever larger. */
 const largest = 8 << 20;

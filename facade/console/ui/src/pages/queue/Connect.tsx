@@ -14,7 +14,7 @@ import { Choice } from '../../parts/choice';
 import { SnippetTabs } from '../../parts/codetabs';
 import { Copy } from '../../parts/copy';
 import { Skeleton } from '../../parts/states';
-import type { TabProps } from './Queue';
+import type { TabProps } from './tabprops';
 
 /** Connect shows a queue's identifiers and client code. */
 export function Connect({ queue, onClose }: TabProps & { onClose: () => void }) {

@@ -25,7 +25,7 @@ import { AsCode } from '../../parts/code';
 import { Failure } from '../../parts/states';
 import { Time, To, Visible } from '../../parts/text';
 import { useConsuming, type AckMode, type Taken } from './consuming';
-import type { TabProps } from './Queue';
+import type { TabProps } from './tabprops';
 
 const intervals = [3, 5, 10, 30];
 

@@ -29,7 +29,7 @@ import { CauseFilter } from './Causes';
 import { DeleteLetters, type Selection } from './DeleteLetters';
 import { ExportMenu, fitColumns, groupKeyColumn, SearchBar, useSearch } from './MessageTools';
 import { RedriveDialog } from './Redrive';
-import type { HealthTabProps } from './Queue';
+import type { HealthTabProps } from './tabprops';
 
 export default function Dead({ queue, health }: HealthTabProps) {
   const t = useT();

@@ -7,7 +7,7 @@ import { Empty, Failure } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { anyFilter, useGroupColumns, useGroups } from '../group/columns';
 import { CreateGroups } from '../group/CreateGroups';
-import type { HealthTabProps } from './Queue';
+import type { HealthTabProps } from './tabprops';
 
 export default function Groups({ queue, health }: HealthTabProps) {
   const t = useT();

@@ -26,7 +26,7 @@ import { Num, Time } from '../../parts/text';
 import { Trace } from '../../parts/trace';
 import { Viewer } from '../../parts/viewer';
 import { ExportMenu, fitColumns, groupKeyColumn, SearchBar, useSearch } from './MessageTools';
-import type { HealthTabProps } from './Queue';
+import type { HealthTabProps } from './tabprops';
 
 const sources = ['queue', 'backlog', 'in_flight', 'delayed'] as const;
 

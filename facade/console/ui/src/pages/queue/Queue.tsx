@@ -4,10 +4,8 @@ import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, type ComponentType } from 'react';
 import { useParams, useSearchParams } from 'react-router';
 import { useFailure } from '../../api/failure';
-import type { QueueHealth } from '../../api/health';
 import { ApiError } from '../../api/http';
 import { showQueue } from '../../api/queries';
-import type { Queue } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { useProject, useWho } from '../../app/session';
 import { SubscriptionWording, useT, type Key } from '../../i18n';
@@ -16,14 +14,7 @@ import { useHealth } from '../../live/health';
 import { Failure, failureTitle, Skeleton } from '../../parts/states';
 import { Alert } from '../../plain';
 import { QueueHeader } from './QueueHeader';
-
-export interface TabProps {
-  queue: Queue;
-}
-
-export interface HealthTabProps extends TabProps {
-  health: QueueHealth;
-}
+import type { HealthTabProps, TabProps } from './tabprops';
 
 type Tab = [id: string, label: Key, content: ComponentType<HealthTabProps>];
 

@@ -1,5 +1,5 @@
 import { AlarmTable } from '../../parts/alarms';
-import type { TabProps } from './Queue';
+import type { TabProps } from './tabprops';
 
 export default function QueueAlarms({ queue }: TabProps) {
   return <AlarmTable queue={queue} />;

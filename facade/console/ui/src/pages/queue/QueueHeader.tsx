@@ -13,7 +13,7 @@ import { Button, SpaceBetween } from '../../plain';
 import { GroupActions } from '../group/Actions';
 import { useGroups } from '../group/columns';
 import { Connect } from './Connect';
-import type { HealthTabProps, TabProps } from './Queue';
+import type { HealthTabProps, TabProps } from './tabprops';
 import { RedriveToSource } from './RedriveToSource';
 
 /** SQSActions offers the actions of the group sqs while the tab of consumer groups is hidden. */

@@ -25,7 +25,7 @@ import { Failure } from '../../parts/states';
 import { Time, Visible } from '../../parts/text';
 import { DeleteQueues } from '../DeleteQueues';
 import { Tags } from './Tags';
-import type { TabProps } from './Queue';
+import type { TabProps } from './tabprops';
 
 export default function QueueSettings({ queue }: TabProps) {
   const t = useT();

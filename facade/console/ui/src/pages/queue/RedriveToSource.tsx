@@ -9,7 +9,7 @@ import { useT } from '../../i18n';
 import { Sources } from '../../parts/deadletterqueue';
 import { Dialog } from '../../parts/dialog';
 import { wrongNumber } from '../../parts/wrong';
-import type { TabProps } from './Queue';
+import type { TabProps } from './tabprops';
 
 const maxRate = 500;
 

@@ -22,7 +22,7 @@ import { Copy } from '../../parts/copy';
 import { Failure } from '../../parts/states';
 import { To } from '../../parts/text';
 import { AttributeFields, type Pair } from './AttributeFields';
-import type { TabProps } from './Queue';
+import type { TabProps } from './tabprops';
 
 export interface Draft {
   body?: string;

@@ -3,7 +3,7 @@ import { useWho } from '../../app/session';
 import { Needs } from '../../parts/states';
 import { Consumer } from './Consumer';
 import { Sender, type Draft } from './Sender';
-import type { TabProps } from './Queue';
+import type { TabProps } from './tabprops';
 
 export default function Test({ queue }: TabProps) {
   const { can } = useWho();

@@ -7,7 +7,7 @@ import { Needs } from '../../parts/states';
 import { Trace } from '../../parts/trace';
 import { useGroups } from '../group/columns';
 import { Consumer } from '../queue/Consumer';
-import type { TabProps } from '../queue/Queue';
+import type { TabProps } from '../queue/tabprops';
 import { Sender, type Draft } from '../queue/Sender';
 
 /** Publish shows what each subscription did with the last published message. */

@@ -8,7 +8,7 @@ import { countedOutcomes, countOf } from '../../lib/outcomes';
 import { Empty, Failure } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { useGroupColumns, useGroups } from '../group/columns';
-import type { HealthTabProps } from '../queue/Queue';
+import type { HealthTabProps } from '../queue/tabprops';
 import { AddWebhook, Subscribe } from './Subscribe';
 
 export default function Subscriptions({ queue, health }: HealthTabProps) {
