@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dms/deploy/internal/seccomp"
 )
 
 // disk counts and delays the fsyncs of this process, once interceptFsyncs has succeeded.
@@ -14,10 +16,8 @@ var disk fsyncMeter
 
 // interceptFsyncs routes every later fsync through disk. That cannot be undone, and costs CPU time for each fsync.
 var interceptFsyncs = sync.OnceValue(func() error {
-	if err := superviseFsyncs(disk.observe); err != nil {
-		return fmt.Errorf("counting and delaying fsyncs needs Linux 5.19 or later with seccomp user notification: %w", err)
-	}
-	return nil
+	_, err := seccomp.DelayFsyncs(true, disk.observe)
+	return err
 })
 
 type fsyncMeter struct {

@@ -1,0 +1,1 @@
+../../../deploy/internal/seccomp/doc.go

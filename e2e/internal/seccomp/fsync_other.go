@@ -1,0 +1,1 @@
+../../../deploy/internal/seccomp/fsync_other.go
