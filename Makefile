@@ -47,8 +47,9 @@ MODULES := . $(patsubst %/go.mod,%,$(wildcard e2e/go.mod))
 LINTED := $(MODULES) $(wildcard e2e/goclients) deploy/examples/tutorial/go
 
 .PHONY: help
-help: ## List the targets
+help:
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@echo "The other targets are listed in deploy/docs/development/testing.md."
 
 .PHONY: tools
 tools:
@@ -82,7 +83,7 @@ files:
 VERSION ?= $(shell sed -n 's/^## //p' deploy/docs/CHANGELOG.md | head -1)
 
 .PHONY: release
-release: tools console ## Build archives and Debian packages for amd64 and arm64 into dist
+release: tools console
 	deploy/package/build $(VERSION) dist
 
 .PHONY: run
@@ -110,7 +111,7 @@ test-compat: tools ## Test with third-party programs: SQS clients, curl, Prometh
 	@.ci/tier compat
 
 .PHONY: test-recorded
-test-recorded: tools ## Compare with recorded Amazon SQS responses (make test-recorded SQS_RECORDED=/path)
+test-recorded: tools
 	@.ci/tier recorded
 
 .PHONY: test-browser
@@ -180,7 +181,7 @@ soak-race:
 	@cd e2e && $(GOTEST) $(RACE) -p 1 -tags durability ./workload ./faults
 
 .PHONY: perf
-perf: browser build ## Check the speed bounds (needs an idle machine)
+perf: browser build
 	@failed=0; .ci/tier perf -parallel 1 || failed=1; \
 	cd $(CONSOLE) && DMS_PERF=1 node e2e/run.mjs acceptance console.test || failed=1; \
 	exit $$failed
@@ -222,17 +223,17 @@ overlays:
 	cd e2e && $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos ./cluster
 
 .PHONY: e2e
-e2e: tools ## Run the end-to-end tests of the default, compat, durability and soak tiers (needs root)
+e2e: tools
 	@.ci/packages --check
 	cd e2e && $(GOTEST) -p 1 -tags compat,durability,soak ./...
 
 .PHONY: rehearsal
-rehearsal: tools ## Follow the manual: install, grow to five nodes, back up and restore (needs root)
+rehearsal: tools
 	@.ci/packages --check durability soak
 	@ONLY=e2e/release .ci/tier soak -v
 
 .PHONY: fuzz
-fuzz: tools ## Run every fuzz target for T each (make fuzz T=30s)
+fuzz: tools
 	@for m in $(MODULES); do (cd $$m; \
 		go list -f '{{.Dir}}' ./... | while read -r dir; do \
 			{ grep -hoE '^func Fuzz[A-Za-z0-9_]+' "$$dir"/*_test.go 2>/dev/null || true; } | sed 's/^func //' | while read -r target; do \
@@ -243,18 +244,18 @@ fuzz: tools ## Run every fuzz target for T each (make fuzz T=30s)
 	done
 
 .PHONY: model
-model: tools ## Compare the service with its reference model (make model N=100000)
+model: tools
 	go test -count=1 -timeout 24h -v -tags soak -run 'TestAPIModel$$|TestTargetModel$$' ./mapping/modeltest -model.n $(N)
 	go test -count=1 -timeout 24h -v -tags soak -run 'FollowsTheReference$$' ./mapping/modeltest -model.n $$(($(N) / 10)) -model.worlds 64 -rapid.steps 400
 
 FAULTS = go test -count=1 -v -timeout 24h -tags durability -run HistoryUnderFaults ./faults -faults.for=$(FAULTS_FOR) -faults.seed=$(SEED)
 
 .PHONY: faults
-faults: tools ## Check client histories under in-process faults (make faults FOR=10m SEED=7)
+faults: tools
 	cd e2e && $(FAULTS)
 
 .PHONY: chaos
-chaos: tools ## Inject process, disk and network faults, and update e2e/LEDGER.md (needs root)
+chaos: tools
 	@.ci/packages --check durability
 	failed=0; go test -count=1 -v -timeout 24h -run NoMessageIsLostDuringHibernation ./mapping -sleep.tries=$(TRIES) || failed=1; \
 	cd e2e; $(FAULTS) || failed=1; \
@@ -277,16 +278,16 @@ SAMPLE ?= 200000
 MEMORY_MIB ?= 0
 
 .PHONY: scale
-scale: tools ## Measure the cost and failover time of many queues (make scale QUEUES=10000 AWAKE=1000)
+scale: tools
 	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -callers $(CALLERS) -sleep $(SLEEP)
 
 .PHONY: backlog
-backlog: tools ## Measure the cost of a backlog (make backlog MESSAGES=10000000 QUEUES=1 MEMORY_MIB=1024 FOLDER=dir)
+backlog: tools
 	cd e2e && go run ./scale -queues $(QUEUES) -nodes $(NODES) -backlog $(MESSAGES) -body $(BODY) $(if $(PHASES),-phases "$(PHASES)") \
 		-sample $(SAMPLE) -memory $(MEMORY_MIB) -folder "$(abspath $(FOLDER))"
 
 .PHONY: microbench
-microbench: tools ## Run the benchmarks of single functions, ten times each, for benchstat
+microbench: tools
 	go test -run '^$$' -bench . -benchmem -count 10 ./...
 
 .PHONY: golden
@@ -297,7 +298,7 @@ golden: tools ## Regenerate golden files and reference pages; review the diff be
 	git status --short -- '*.golden' deploy/docs/reference deploy/package/dms.1
 
 .PHONY: vuln
-vuln: tools ## Scan dependencies for known vulnerabilities (needs network access)
+vuln: tools
 	go tool govulncheck ./...
 
 # The web console is built by npm. Without Node the service is built without it and says so.
@@ -305,7 +306,7 @@ CONSOLE := facade/console/ui
 CONSOLE_SOURCES := $(shell find $(CONSOLE) \( -name node_modules -o -name e2e -o -name screenshots -o -name schema.d.ts \) -prune -o -type f -print) facade/openapi.yaml
 
 .PHONY: console
-console: facade/console/dist/index.html ## Build the web console, which the next "make build" embeds
+console: facade/console/dist/index.html
 
 facade/console/dist/index.html: $(CONSOLE_SOURCES)
 	@command -v npm >/dev/null || { echo "Node is missing: install Node 20.19 or newer from https://nodejs.org to build the console"; exit 1; }
@@ -317,18 +318,18 @@ browser:
 	@.ci/packages --check browser
 
 .PHONY: console-test
-console-test: console ## Run the console's unit tests
+console-test: console
 	cd $(CONSOLE) && npm run --silent test
 
 .PHONY: console-soak
-console-soak: browser build ## Run the long browser tests and check that the console build is reproducible
+console-soak: browser build
 	cd $(CONSOLE) && node e2e/reproducible.mjs
 	cd $(CONSOLE) && node e2e/run.mjs acceptance-long.test console.test
 
 .PHONY: e2e-console
-e2e-console: browser build ## Run all browser tests
+e2e-console: browser build
 	cd $(CONSOLE) && node e2e/run.mjs
 
 .PHONY: screenshots
-screenshots: browser build ## Update the screenshots of the console
+screenshots: browser build
 	cd $(CONSOLE) && node e2e/shots.mjs screenshots
