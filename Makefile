@@ -20,7 +20,7 @@ TRIES ?= 10000
 P ?= 4
 
 # RELEASE is the last released commit. The exported Go API must stay compatible with it, as it was with all earlier releases.
-RELEASE := 0cd36d45ce2471510200694a3c29addd46c679ca
+RELEASE := 6394bc482a18db1a4a796633e2c0f6b6ab18c4b5
 # TAGS are the build tags of all test tiers; see deploy/docs/development/testing.md.
 TAGS := compat,recorded,durability,soak,chaos,perf
 # The binary, the tests and the programs that tests build use the same settings, and so share one build cache.
@@ -129,7 +129,7 @@ RACE_SAMPLE := ./facade/internal/gate ./facade/limit ./facade/live ./mapping/con
 
 .PHONY: sample-upgrade sample-durability sample-soak sample-compat sample-race sample-browser
 sample-upgrade: tools
-	@TESTS='TestTheDataOfAReleaseIsOpenedWhole TestNodesOfAReleaseAreReplacedUnderLoad TestAuthorizationNeedsAllNodesUpgraded' \
+	@TESTS='TestTheDataOfAReleaseIsOpenedWhole TestNodesOfAReleaseAreReplacedUnderLoad TestTheBackupOfAReleaseIsRestoredWhole' \
 		.ci/tier durability -upgrade.from=$(RELEASE)
 sample-durability: tools
 	@.ci/packages --check durability

@@ -49,6 +49,9 @@ func (n *Node) components() (first, others []component) {
 		{"own account", n.connectControlAccount},
 		{"control records", n.openControl},
 		{"removed node", n.checkNotRemoved},
+		{"older nodes", n.excludeOlderNodes}, // must precede every change to the cluster's data
+		{"own account limits", n.provisionControlAccount},
+		{"data format", n.raiseFormat},
 		{"access keys", n.openAccessKeys},
 		{"console sessions", n.openSessions},
 		{"projects", n.openProjects},
@@ -56,7 +59,7 @@ func (n *Node) components() (first, others []component) {
 		{"audit trail", n.openTrail},
 
 		// Queues and groups.
-		{"group migration", n.beginMigration},
+		{"migration", n.finishMigration},
 		{"SNS signing key", n.openSigningKeys},
 		{"broker", n.startBroker},
 		{"gathered writes", service(n.gatherWrites)},
@@ -78,14 +81,11 @@ func (n *Node) components() (first, others []component) {
 		{"live figures", service(n.stats.ServeLive)},
 		{"first messages", service(n.stats.ServeFirstMessages)},
 		{"rest", service(n.hibernator.Serve)},
-		{"data format", service(n.formats.Serve)},
 		{"freezes", service(n.serveFreezes)},
 		{"quota usage", service(n.usage.Serve)},
 		{"consumers", service(n.stats.ServeConsumers)},
 		{"settled messages", service(n.stats.ServeSettled)},
-		{"group migration watcher", service(n.watchMigration)},
 		{"sleeping queues", periodic(n.hibernator.StartIdleScan)},
-		{"hibernation of new queues", periodic(n.hibernator.StartFormatCheck)},
 		{"delivery to targets", periodic(n.scanDeliveries)},
 		{"early hibernation", periodic(n.hibernator.StartEviction)},
 

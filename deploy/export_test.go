@@ -7,18 +7,11 @@ import (
 	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/repair"
 	"dms/deploy/internal/stats"
-	"dms/deploy/internal/upgrade"
 	"dms/mapping"
-	"dms/mapping/control"
 	"dms/tenancy"
 
 	"github.com/nats-io/nats.go"
 )
-
-// FormatGate returns the store of the cluster's data format, and the function that raises it.
-func (n *Node) FormatGate() (*control.Store, func(context.Context) error) {
-	return n.control, func(ctx context.Context) error { return n.formats.Allow(ctx, upgrade.Copies) }
-}
 
 // ProjectStorage returns the node's broker, and a connection that bypasses it.
 func (n *Node) ProjectStorage(ctx context.Context, id tenancy.ProjectID) (*mapping.Broker, *nats.Conn, error) {
@@ -29,7 +22,6 @@ func (n *Node) ProjectStorage(ctx context.Context, id tenancy.ProjectID) (*mappi
 // Services are the parts of a node that send requests to all nodes.
 type Services struct {
 	Nodes      *noderpc.Endpoint
-	Formats    *upgrade.Gate
 	Stats      *stats.Queues
 	Hibernator *maintenance.Hibernator
 	Rotation   *maintenance.KeyRotation
@@ -37,5 +29,5 @@ type Services struct {
 }
 
 func (n *Node) Services() Services {
-	return Services{n.nodes, &n.formats, &n.stats, &n.hibernator, n.rotation, n.repair}
+	return Services{n.nodes, &n.stats, &n.hibernator, n.rotation, n.repair}
 }

@@ -15,7 +15,7 @@ import (
 	"dms/deploy/deploytest"
 )
 
-// testdata/topics.json has a request for each topic, and the shape of the responses of version 0.5.0. Nodes of both versions
+// testdata/topics.json has a request for each topic, and the shape of the responses of version 0.6.0. Nodes of both versions
 // run together during an upgrade, so a release may only add fields. The file omits fields whose presence depends on timing.
 func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 	t.Parallel()
@@ -33,7 +33,7 @@ func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 	if err := errors.Join(err, json.Unmarshal([]byte(ids.Replace(string(text))), &topics)); err != nil {
 		t.Fatal(err)
 	}
-	store, _ := c.Node(t, 0).FormatGate()
+	store := c.Node(t, 0).Services().Nodes.Store
 	for _, want := range topics {
 		var got any
 		deploytest.WaitWithin(t, time.Minute, want.Topic, func() (string, bool) {

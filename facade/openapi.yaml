@@ -6479,7 +6479,7 @@ components:
         complete:
           type: boolean
           description: |
-            False if a node did not respond (it is down or runs an older version) or exceeded its
+            False if a node did not respond or exceeded its
             tracking limits.
     Consumer:
       type: object

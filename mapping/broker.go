@@ -59,8 +59,7 @@ type Options struct {
 	// Attendance holds the calls through which nodes tell each other which consumers are active. A single node does not need
 	// it.
 	Attendance Attendance
-	// Later, if true, defers serving consumer groups until ServeGroups is called, because nodes of an earlier version may
-	// still be serving them.
+	// Later, if true, defers serving consumer groups until ServeGroups is called.
 	Later bool
 	// Between is the inter-node connection, or nil for a single node. The Broker does not close it.
 	Between *nats.Conn

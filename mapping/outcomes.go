@@ -65,7 +65,7 @@ func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted dms.N
 // announcePurge tells the coordinator that the queue's messages will be purged.
 func (s *session) announcePurge(ctx context.Context, q *project.Queue, state jetstream.StreamState) error {
 	r, err := s.FreshRecord(ctx, q)
-	if err == nil && s.b.Serving() {
+	if err == nil {
 		s.AnnounceRemoval(ctx, q, r.Groups, home.Removal{Kind: dms.Live, First: state.FirstSeq, Through: state.LastSeq})
 	}
 	return err

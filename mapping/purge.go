@@ -95,9 +95,6 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 	if err != nil || p.DryRun {
 		return n, project.ToError(err)
 	}
-	if p.Source == dms.InDelay && !s.b.Serving() {
-		return n, nil // no coordinator to notify: nodes of an earlier version move the delayed messages
-	}
 	if p.Source == dms.InDelay {
 		_, err := home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last})
 		if err == nil {

@@ -118,10 +118,8 @@ func (s *session) createWithStream(ctx context.Context, id dms.QueueID, name str
 // prepareJournals ensures that the project has a stream for consumer-group progress. The stream is created with the
 // project's first queue, because no queue can be consumed without it.
 func (s *session) prepareJournals(ctx context.Context, first bool) error {
-	if !s.b.Serving() {
-		return nil // earlier versions do not support the journal stream
-	}
-	if err := s.GroupsStore.Ensure(ctx); err != nil || !first {
+	// The first queue proves that the project has no groups to import, unless Options.Later defers that import.
+	if err := s.GroupsStore.Ensure(ctx); err != nil || !first || !s.b.Serving() {
 		return err
 	}
 	return s.NoteMigrated(ctx)

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"dms/mapping/dms"
-	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
 )
@@ -63,13 +62,13 @@ func (b *Broker) prepare(q *project.Queue, req dms.Send, fingerprint string) pre
 		p.bulk = project.NewBulk(q, req, fingerprint)
 		p.all, p.now = p.bulk.Messages, p.bulk.Messages
 	} else {
-		p.all, p.now, p.later = b.prepareMessages(q, req, fingerprint)
+		p.all, p.now, p.later = prepareMessages(q, req, fingerprint)
 	}
 	return p
 }
 
 func (b *Broker) usesBatchIDs(id tenancy.ProjectID) bool {
-	return b.Serving() && (b.batchIDs == nil || b.batchIDs(id))
+	return b.batchIDs == nil || b.batchIDs(id)
 }
 
 // store publishes the messages of a send request that has passed the limit and quota checks, and returns the result for
@@ -93,7 +92,7 @@ func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p prep
 	switch {
 	case p.bulk != nil:
 		err = s.StoreBulk(ctx, q, p.bulk)
-	case p.shared && (p.keyed || b.Serving()): // version 0.1.0 expects an ID on every message
+	case p.shared:
 		err = s.StoreShared(ctx, q, out)
 	case p.keyed:
 		err = s.StoreOnce(ctx, q, out)
@@ -115,20 +114,16 @@ func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p prep
 
 // prepareMessages builds the messages of a send request, each with an ID header. out holds all of them, now those without a
 // delay, and later the delayed ones.
-func (b *Broker) prepareMessages(q *project.Queue, req dms.Send, request string) (out, now, later []*project.Outgoing) {
+func prepareMessages(q *project.Queue, req dms.Send, request string) (out, now, later []*project.Outgoing) {
 	out = make([]*project.Outgoing, len(req.Messages))
 	for i, m := range req.Messages {
 		id := project.MessageID(q.Ref, req.Key, i)
 		if request == "" {
 			out[i] = project.NewOutgoing(q, m, id)
 		} else {
-			out[i] = project.NewIdempotent(q, m, id, request, !b.Serving())
+			out[i] = project.NewIdempotent(q, m, id, request, false)
 		}
-		o := out[i]
-		if o.Delayed && !b.Serving() {
-			layout.Schedule(q.Ref.Queue, o.ID, o.Message)
-		}
-		if o.Delayed {
+		if o := out[i]; o.Delayed {
 			later = append(later, o)
 		} else {
 			now = append(now, o)

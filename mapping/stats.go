@@ -215,10 +215,6 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 	r.Attributes.Apply(&now)
 	f.settings[q.Ref.Queue] = queueSettings{now, r}
 	out.Retention, out.Keep = now.Retention, now.Keep
-	if !f.s.b.Serving() {
-		out.Complete = false
-		return out, nil
-	}
 	standings := log.Groups
 	if log.Home {
 		delete(f.journals, q.Ref.Queue)

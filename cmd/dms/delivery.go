@@ -93,7 +93,7 @@ func setPaused(paused bool) func(*session, []string) error {
 	}
 }
 
-// isHeld reports false if the server does not say, as those before 0.6.0.
+// isHeld reports false if the request fails.
 func (s *session) isHeld() bool {
 	var state struct{ Held bool }
 	return s.Call(s.cmd.Context(), http.MethodGet, "/state", nil, &state) == nil && state.Held

@@ -22,7 +22,7 @@ type groupHealth struct {
 	ConsumedTotal *int64     `json:"consumed_total"`
 	DeadQueue     bool       `json:"dead_letter_queue"`
 
-	Health    string   `json:"health,omitempty"` // earlier servers report none of these
+	Health    string   `json:"health,omitempty"`
 	Discarded *int64   `json:"recently_discarded"`
 	Expired   *int64   `json:"recently_expired"`
 	In        *float64 `json:"in_per_second"`
@@ -37,13 +37,6 @@ var (
 	healthHeader  = []string{"HEALTH", "REASON", "SINCE"}
 	backlogHeader = []string{"BACKLOG", "READY", "IN FLIGHT", "DELAYED", "DEAD LETTERS", "IN/S", "OUT/S"}
 )
-
-// fromEarlierServer fills in the fields that a server before 0.6.0 lacks.
-func (h *groupHealth) fromEarlierServer() {
-	if h.HealthReason == "" {
-		h.HealthReason, h.HealthSince, h.NeedsAttention = h.Reason, h.Since, h.state() != "healthy" && h.state() != "unknown"
-	}
-}
 
 // healthCells returns the cells under healthHeader.
 func (h groupHealth) healthCells() []string {
@@ -107,7 +100,6 @@ func (s *session) health(queue string) func(group string) groupHealth {
 	}
 	byID := make(map[string]groupHealth, len(report.Groups))
 	for _, g := range report.Groups {
-		g.fromEarlierServer()
 		byID[g.ID] = g.groupHealth
 	}
 	return func(group string) groupHealth {

@@ -33,8 +33,7 @@ func (p profile) findProvider(ctx context.Context, c *http.Client, id string) (l
 	var list struct {
 		All []loginProvider `json:"identity_providers"`
 	}
-	// Older nodes respond with 404.
-	if _, err := p.callService(ctx, c, "/.well-known/dms-login", nil, &list); err != nil && !hasStatus(err, http.StatusNotFound) {
+	if _, err := p.callService(ctx, c, "/.well-known/dms-login", nil, &list); err != nil {
 		return loginProvider{}, fmt.Errorf("list identity providers: %w", err)
 	}
 	var ids []string

@@ -178,9 +178,6 @@ func accountOf(g client.Group) (a client.Account) {
 	if g.Outcomes != nil {
 		return addAccounts(g.Outcomes.Account, g.Outcomes.Redriven)
 	}
-	if t := g.Target; t != nil { // an earlier server counts only since the coordinator started
-		a = client.Account{Acknowledged: &t.Status.Delivered, Filtered: &t.Status.Filtered, DeadLettered: &t.Status.DeadLettered, Discarded: &t.Status.Discarded}
-	}
 	return a
 }
 

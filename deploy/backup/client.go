@@ -22,8 +22,6 @@ type Client struct {
 	// Hold makes RestoreProject leave the project held: it calls no endpoint until an operator activates it.
 	Hold bool
 
-	legacy bool // use protocol 1
-
 	// A Move sets these on its copies of the clients.
 	temporary bool          // the backup is not kept, so it does not count as the project's latest
 	incoming  *IncomingMove // see RestoreRequest.Move
@@ -36,8 +34,8 @@ var errRefused = errors.New("rejected")
 // unauthorized marks a credential that a node has rejected.
 type unauthorized struct{ error }
 
-// errOldNode means that the node knows only protocol 1. It can be backed up, but its restores would replace keys and audit records.
-var errOldNode = errors.New("the node runs an earlier version of dms; upgrade all nodes before restoring")
+// errOldNode means that the node knows only protocol 1, as versions before 0.4.0 do.
+var errOldNode = errors.New("the node runs an earlier version of dms; back it up with that version, and upgrade all nodes before restoring")
 
 // do sends a request below Path, and returns the answer if it is a success. The caller closes its body.
 func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
@@ -48,7 +46,7 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 	if c.copyID != "" {
 		r.Header.Set(copyHeader, c.copyID)
 	}
-	c.Credential.sign(r, c.legacy)
+	c.Credential.sign(r)
 	client := *c.HTTP // which the caller may have set
 	client.CheckRedirect = noRedirect
 	answer, err := client.Do(r)
@@ -56,7 +54,7 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 		return answer, err
 	}
 	defer answer.Body.Close() //nolint:errcheck // it is of no use any more
-	if answer.StatusCode == http.StatusUnauthorized && answer.Header.Get(protocolHeader) == "" && !c.legacy {
+	if answer.StatusCode == http.StatusUnauthorized && answer.Header.Get(protocolHeader) == "" {
 		return nil, fmt.Errorf("%w: %w", errRefused, errOldNode)
 	}
 	if answer.StatusCode == http.StatusMethodNotAllowed { // an earlier version takes an unknown operation for the name of a stream
@@ -99,16 +97,6 @@ func (c *Client) exchange(ctx context.Context, method, path string, body io.Read
 	}
 	defer answer.Body.Close() //nolint:errcheck // it was read
 	return json.NewDecoder(answer.Body).Decode(out)
-}
-
-// withFallback calls f, and again with protocol 1 if the node requires it.
-func (c *Client) withFallback(f func(*Client) error) error {
-	if err := f(c); !errors.Is(err, errOldNode) {
-		return err
-	}
-	old := *c
-	old.legacy = true
-	return f(&old)
 }
 
 // noRedirect keeps a client from sending credentials to the destination of a redirect.

@@ -44,16 +44,13 @@ func NewCredential(set *keys.Set) (*Credential, error) {
 	return &Credential{boxes}, nil
 }
 
-// sign authenticates a request. With legacy it uses protocol 1.
-func (c *Credential) sign(r *http.Request, legacy bool) {
-	content := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Unix()))
-	if !legacy {
-		key := make([]byte, bodyKeySize)
-		rand.Read(key)
-		content = append(content, key...)
-		if r.Body != nil {
-			r.Body, r.GetBody, r.ContentLength = signBody(r.Body, key), nil, -1
-		}
+// sign authenticates a request and its body.
+func (c *Credential) sign(r *http.Request) {
+	key := make([]byte, bodyKeySize)
+	rand.Read(key)
+	content := append(binary.BigEndian.AppendUint64(nil, uint64(time.Now().Unix())), key...)
+	if r.Body != nil {
+		r.Body, r.GetBody, r.ContentLength = signBody(r.Body, key), nil, -1
 	}
 	r.Header.Set("Authorization", scheme+base64.RawURLEncoding.EncodeToString(c.boxes.Append(nil, content, signed(r))))
 }

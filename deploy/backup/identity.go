@@ -2,7 +2,6 @@ package backup
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"dms/mapping/dms"
@@ -12,7 +11,7 @@ import (
 
 // A restore moves the stored times of messages, but must not change the IDs that derive from them. See DESIGN.md.
 
-const newIDsWarning = "a node is down or runs a version before 0.6.0, so messages that are past half of their retention get a new Webhook-Id"
+const newIDsWarning = "the cluster has not confirmed data format 7, so messages may get a new Webhook-Id"
 
 // hasTargets reports whether any group of the project has a target.
 func (v *Verified) hasTargets() bool {
@@ -49,36 +48,10 @@ func (v *Verified) recordTime(m *streams.Message) {
 }
 
 // moveTime keeps a message of a stream with a retention period from expiring on arrival.
-func (r *rewriter) moveTime(s *Stream, m *streams.Message) {
+func (r *rewriter) moveTime(m *streams.Message) {
 	r.recordTime(m)
-	first := layout.FirstStored(*m)
 	m.Stored = m.Stored.Add(r.age)
-	if r.upgraded {
-		return
+	if !r.keepsIDs {
+		m.Header.Del(layout.HeaderFirstStored)
 	}
-	// Earlier versions derive IDs from the stored time alone. The times of a stream stay in order.
-	m.Header.Del(layout.HeaderFirstStored)
-	switch halfExpired := r.now.Add(-s.Config.MaxAge / 2); {
-	case !r.feedsTargets(s):
-	case first.After(halfExpired):
-		m.Stored = first
-	case m.Stored.After(halfExpired):
-		m.Stored = halfExpired
-	}
-}
-
-// feedsTargets reports whether a stream can hold messages whose IDs a target has seen.
-func (r *rewriter) feedsTargets(s *Stream) bool {
-	if r.only != nil {
-		return false
-	}
-	if id, isQueue := layout.ParseStreamName(s.Config.Name); isQueue {
-		return r.queues[id].record.HasTargets()
-	}
-	return r.redrivenToTarget
-}
-
-// hasRedrivenTarget reports whether dead letters were ever redriven to a group with a target.
-func (q *savedQueue) hasRedrivenTarget() bool {
-	return slices.ContainsFunc(q.record.Groups, func(g layout.Group) bool { return g.Redriven && g.Target != nil })
 }

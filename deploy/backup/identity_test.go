@@ -15,7 +15,7 @@ import (
 )
 
 func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
-	const retention, age = 72 * time.Hour, 5 * time.Hour
+	const age = 5 * time.Hour
 	ref := dms.GroupRef{QueueRef: dms.QueueRef{Queue: dms.NewQueueID()}, Group: dms.NewGroupID()}
 	queue := &Stream{Config: layout.QueueConfig(ref.Queue, dms.NewQueue{Name: "orders"}, time.Now()), Last: 9}
 	saved := &savedQueue{id: ref.Queue, stream: queue, draining: true}
@@ -26,9 +26,8 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	releasedID := func(m streams.Message) dms.MessageID { // as 0.5.0 derives it
 		return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, dms.Live, m.Seq, m.Stored.UnixNano()))
 	}
-	restore := func(s *Stream, m streams.Message, upgraded bool) streams.Message {
+	restore := func(s *Stream, m streams.Message) streams.Message {
 		r := newRewriter(v)
-		r.upgraded = upgraded
 		if s.Config.Name != layout.AsideStream {
 			r.rewrite(s, &m)
 			return m
@@ -53,15 +52,10 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	} {
 		for _, c := range []struct {
 			used     time.Duration // of the retention, at the backup
-			upgraded []bool        // the cluster of each restore
-			keepsID  bool
+			restores int
 		}{
-			{time.Hour, []bool{true}, true},
-			{71 * time.Hour, []bool{true, true, true}, true},
-			{time.Hour, []bool{false}, true},
-			{time.Hour, []bool{true, false, true, false}, true},
-			{35 * time.Hour, []bool{false}, false},
-			{71 * time.Hour, []bool{true, false}, false},
+			{time.Hour, 1},
+			{71 * time.Hour, 3},
 		} {
 			name := fmt.Sprintf("%s, %v", place.stream.Config.Name, c)
 			m := streams.Message{Seq: 7, Subject: place.subject, Stored: v.project.Ended.Add(-c.used), Header: nats.Header{}}
@@ -69,15 +63,13 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 			if id(m) != want {
 				t.Errorf("%s: the ID differs from that of 0.5.0 before any restore", name)
 			}
-			for _, upgraded := range c.upgraded {
-				if m = restore(place.stream, m, upgraded); !upgraded && id(m) != releasedID(m) {
-					t.Errorf("%s: the nodes of a mixed cluster derive different IDs", name)
-				}
+			for range c.restores {
+				m = restore(place.stream, m)
 			}
-			if (id(m) == want) != c.keepsID {
+			if id(m) != want {
 				t.Errorf("%s: the ID is %s, and was %s", name, id(m), want)
 			}
-			if used := time.Since(m.Stored); used > max(c.used, retention/2)+time.Hour {
+			if used := time.Since(m.Stored); used > c.used+time.Hour {
 				t.Errorf("%s: the message has used %s of its retention", name, used)
 			}
 			if place.stream.Config.Name != layout.DeadStream && !layout.OriginOf(m).Equal(sent) {

@@ -123,7 +123,6 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	if err != nil {
 		return err
 	}
-	r.upgraded = plan.KeepsIDs
 	for _, line := range r.differences(plan) {
 		if !slices.Contains(r.announced, line) {
 			r.tell("%s", line)

@@ -18,16 +18,14 @@ type rewriter struct {
 	last map[dms.GroupID]uint64 // the last sequence of each group's queue
 	// isCopy means that the project is restored under another ID. A copy must not call the original's endpoints unasked.
 	isCopy bool
-	// upgraded means that all nodes read layout.HeaderFirstStored.
-	upgraded bool
-	// redrivenToTarget means that layout.DeadStream can hold messages for a target.
-	redrivenToTarget bool
+	// keepsIDs means that a target may have seen the IDs of the messages. A single queue gets new IDs anyway.
+	keepsIDs bool
 }
 
 func newRewriter(v *Verified) *rewriter {
 	r := &rewriter{Verified: v, now: time.Now(), age: time.Since(v.project.Ended), last: make(map[dms.GroupID]uint64)}
+	r.keepsIDs = v.only == nil && v.hasTargets()
 	for _, q := range v.queues {
-		r.redrivenToTarget = r.redrivenToTarget || q.hasRedrivenTarget()
 		for _, g := range q.record.Groups {
 			r.last[g.ID] = q.stream.Last
 		}
@@ -50,7 +48,7 @@ func (r *rewriter) rewrite(s *Stream, m *streams.Message) bool {
 			layout.Detach(m)
 		}
 		if s.Config.MaxAge > 0 {
-			r.moveTime(s, m)
+			r.moveTime(m)
 		}
 	}
 	return true
@@ -112,7 +110,7 @@ func (r *rewriter) rewriteCopy(m *streams.Message) bool {
 	if err != nil || q == nil || original.Seq > q.stream.Last {
 		return false
 	}
-	r.moveTime(q.stream, &original)
+	r.moveTime(&original)
 	m.Header = layout.CopyOf(q.id, original).Header
 	return true
 }

@@ -64,9 +64,7 @@ func (c *Client) Take(ctx context.Context, to Store, version string, only []tena
 	if err := t.copyProjects(ctx, selected); err != nil {
 		return nil, err
 	}
-	if err := c.ask(ctx, "GET", "/revocations", nil, &t.index.Revocations); errors.Is(err, errOldNode) {
-		c.Tell("warning: the node runs an earlier version of dms; the backup does not include token revocations")
-	} else if err != nil {
+	if err := c.ask(ctx, "GET", "/revocations", nil, &t.index.Revocations); err != nil {
 		return nil, err
 	}
 	if err := t.finish(ctx); err != nil {
@@ -149,7 +147,7 @@ func readIfPresent(ctx context.Context, from Store, name string) ([]byte, error)
 
 // Projects returns the IDs and names of the service's projects.
 func (c *Client) Projects(ctx context.Context) (all []Project, err error) {
-	err = c.withFallback(func(c *Client) error { return c.ask(ctx, "GET", "", nil, &all) })
+	err = c.ask(ctx, "GET", "", nil, &all)
 	return all, err
 }
 
@@ -231,7 +229,7 @@ func (t *taking) project(ctx context.Context, p *Project) error {
 	}
 	for failures := 0; ; failures++ {
 		before := p.copiedUpTo()
-		err := t.withFallback(func(c *Client) error { return t.fetch(ctx, c, p) })
+		err := t.fetch(ctx, p)
 		if err == nil || errors.Is(err, errRefused) || errors.Is(err, errStore) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		}
@@ -266,8 +264,8 @@ func (p *Project) copiedUpTo() map[string]uint64 {
 }
 
 // fetch requests the missing data of a project once.
-func (t *taking) fetch(ctx context.Context, c *Client, p *Project) error {
-	answer, err := c.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(streams.JSON(map[string]any{"have": p.copiedUpTo(), "format": newestFormat})))
+func (t *taking) fetch(ctx context.Context, p *Project) error {
+	answer, err := t.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(streams.JSON(map[string]any{"have": p.copiedUpTo(), "format": newestFormat})))
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// The messages about lagging followers, all in the system account. Servers of earlier versions ignore them.
+// The messages about lagging followers, all in the system account.
 const (
 	// gatherSubject carries a gatherNotice from a stream's leader to all nodes.
 	gatherSubject = "dms.lag.gather"
@@ -116,7 +116,7 @@ func (m *Member) countBehind(ctx context.Context, system *nats.Conn) (behind int
 	for range m.server.NumRemotes() {
 		response, err := responses.NextMsgWithContext(ctx)
 		if err != nil {
-			break // a server of an earlier version does not respond
+			break // a server is slow, or has just stopped
 		}
 		groups, _ := strconv.Atoi(string(response.Data))
 		behind += groups

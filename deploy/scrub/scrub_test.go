@@ -3,7 +3,6 @@ package scrub
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -287,39 +286,6 @@ func FuzzRecordsNeverLeaveTheBlock(f *testing.F) {
 			t.Fatalf("%d of %d bytes are records", end, len(block))
 		}
 	})
-}
-
-// Earlier versions sum with SHA-256. No replica is damaged because a node of another version has another sum, but one that cannot be read is.
-func TestSumsOfAnotherVersionConfirmDamageAndAreNotCompared(t *testing.T) {
-	type earlierSum struct {
-		From uint64 `json:"f"`
-		To   uint64 `json:"t"`
-		Sum  uint64 `json:"s"`
-		Bad  string `json:"b,omitempty"`
-	}
-	tell := func(from, to any) {
-		text, err := json.Marshal(from)
-		if err = errors.Join(err, json.Unmarshal(text, to)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	own := sumsOf(t, blocks(t, 1, 10, 100), 1, 10)
-	var ofEarlier []Sum
-	var atEarlier []earlierSum
-	tell([]earlierSum{{From: 1, To: 10, Sum: 7}}, &ofEarlier)
-	tell(own, &atEarlier)
-	ofThis := []Sum{Sum(atEarlier[0])}
-	for name, c := range map[string]struct{ own, others []Sum }{
-		"at this version":   {own, ofEarlier},
-		"at an earlier one": {[]Sum{{From: 1, To: 10, Sum: 7}}, ofThis},
-	} {
-		if got := differ(c.own, [][]Sum{c.others, c.others}); got != "" {
-			t.Errorf("%s: %s", name, got)
-		}
-		if got := differ([]Sum{{From: 1, To: 4, Bad: "cut"}}, [][]Sum{c.others, c.others}); got != "cut" {
-			t.Errorf("%s: damage is not confirmed: %q", name, got)
-		}
-	}
 }
 
 func BenchmarkReadSums(b *testing.B) {

@@ -21,9 +21,6 @@ const rangeLength = 4096
 
 // Sum is the sum of at most 4096 messages that follow each other, all within one range of that
 // length. Stored messages never change, so all replicas of a stream have the same sums.
-//
-// Earlier versions sum with SHA-256, and call To and Sum "t" and "s". So a range of the other version ends at 0 for each, and is
-// not compared. It still says that the range can be read there.
 type Sum struct {
 	From uint64 `json:"f"`
 	To   uint64 `json:"e"`

@@ -214,12 +214,8 @@ func (n *Node) AdminURL() string { return "http://" + n.admin }
 // Run starts the nodes that are down, and returns how long it took until all were ready.
 func (c *Cluster) Run(ctx context.Context) (took time.Duration, err error) {
 	begin := time.Now()
-	for i, n := range c.Nodes {
-		if n.Process == nil {
-			if n.Process, err = c.launch(i); err != nil {
-				return 0, err
-			}
-		}
+	if err := c.Launch(); err != nil {
+		return 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.options.StartLimit, startLimit))
 	defer cancel()
@@ -241,6 +237,18 @@ func (c *Cluster) Run(ctx context.Context) (took time.Duration, err error) {
 	return time.Since(begin), nil
 }
 
+// Launch starts the nodes that are down, and does not wait for them.
+func (c *Cluster) Launch() (err error) {
+	for i, n := range c.Nodes {
+		if n.Process == nil {
+			if n.Process, err = c.launch(i); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (c *Cluster) launch(node int) (*e2e.Process, error) {
 	cmd := exec.Command(c.build, "serve", "--config", c.Nodes[node].config)
 	if c.options.Launch != nil {
@@ -248,6 +256,9 @@ func (c *Cluster) launch(node int) (*e2e.Process, error) {
 	}
 	return e2e.Launch(cmd, os.Stderr)
 }
+
+// Use selects the program with which Run starts nodes.
+func (c *Cluster) Use(binary string) { c.build = binary }
 
 // Replace shuts a node down gracefully and restarts it with another program, which Run uses from then on.
 func (c *Cluster) Replace(ctx context.Context, node int, binary string) error {
@@ -262,13 +273,21 @@ func (c *Cluster) Replace(ctx context.Context, node int, binary string) error {
 
 // RestartAll ends all nodes as a power cut does, and starts them.
 func (c *Cluster) RestartAll(ctx context.Context) (time.Duration, error) {
+	if err := c.KillAll(); err != nil {
+		return 0, err
+	}
+	return c.Run(ctx)
+}
+
+// KillAll ends all nodes with SIGKILL.
+func (c *Cluster) KillAll() error {
 	for _, n := range c.Nodes {
 		if err := n.Process.Kill(); err != nil {
-			return 0, err
+			return err
 		}
 		n.Process = nil
 	}
-	return c.Run(ctx)
+	return nil
 }
 
 // LoseDisk kills a node and deletes its data. Run starts it again.
@@ -286,7 +305,9 @@ func (c *Cluster) StopAll(ctx context.Context) error {
 	errs := make([]error, len(c.Nodes))
 	var all sync.WaitGroup
 	for i, n := range c.Nodes {
-		all.Go(func() { errs[i] = n.Process.Stop(ctx) })
+		if n.Process != nil {
+			all.Go(func() { errs[i] = n.Process.Stop(ctx) })
+		}
 	}
 	all.Wait()
 	for _, n := range c.Nodes {

@@ -24,10 +24,10 @@ const backedUpDefinitions = `{"queues": [
 	{"name": "later", "groups": ["readers"]}
 ]}`
 
-// The last release takes a backup of each earlier format, as its project uses more and more features.
+// Version 0.5.0 takes a backup of each earlier format, as its project uses more and more features.
 func TestBackupsOfEarlierFormatsAreRestoredWhole(t *testing.T) {
 	t.Parallel()
-	release, folder, backups := released[lastRelease], t.TempDir(), make(map[int]string)
+	release, folder, backups := released[deliveryRelease], t.TempDir(), make(map[int]string)
 	old, endpoint, c := startSmall(t, release, folder)
 	// take reports whether a new backup has the format. With format 4 the command fails.
 	take := func(format int, endpoint string) error {
@@ -104,6 +104,48 @@ func TestBackupsOfEarlierFormatsAreRestoredWhole(t *testing.T) {
 				c.expect(true, paused+"/messages"+usual)
 				c.call(nil, "PATCH", paused, `{"delivery":{"paused":false}}`)
 				c.take(1, paused+"/messages"+usual)
+			}
+		})
+	}
+}
+
+func TestTheBackupOfAReleaseIsRestoredWhole(t *testing.T) {
+	t.Parallel()
+	for name, before := range released {
+		if name == firstRelease { // it has no backups
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			folder, backup := t.TempDir(), t.TempDir()
+			p := startDev(t, before, folder)
+			c := firstCustomer(t, p)
+			orders := "/queues/" + c.create("/queues", `{"name":"orders","queue_mode":"FIFO","redrive_policy":"enable","max_consume_count":2}`)
+			unused := "/queues/" + c.create("/queues", `{"name":"unused"}`) // hibernated from format 3 on
+			billing, idle := c.group(orders, "billing"), c.group(unused, "idle")
+			c.send(orders, "", "done", "dead", "in flight", "waiting")
+			for _, status := range []string{"success", "fail", "fail"} {
+				c.settle(billing, status, c.take(1, billing+"/messages"+usual)...)
+			}
+			c.take(1, billing+"/messages?ack_wait=15")
+			c.send(orders, `,"delay_time":20000`, "delayed")
+			if name == lastRelease { // selects backup format 6
+				c.call(nil, "POST", unused+"/groups", `{"groups":[{"name":"hook","delivery":{"paused":true},"target":{"url":"`+p.Env.Endpoint+`","authorization":"Bearer token"}}]}`)
+			}
+			runCLI(t, before, p, folder, "backup", "--to", backup)
+			must(t, p.Stop(t.Context()))
+
+			folder = t.TempDir()
+			p = startDev(t, present, folder)
+			runCLI(t, present, p, folder, "restore", "--from", backup)
+			c = firstCustomer(t, p)
+			c.expect(false, billing+"/deadletters"+usual, "dead")
+			c.expect(true, billing+"/messages"+usual, "in flight", "waiting", "delayed")
+			c.send(unused, "", "new")
+			c.expect(false, idle+"/messages"+usual, "new")
+			var groups json.RawMessage
+			if c.call(&groups, "GET", unused+"/groups", ""); strings.Contains(string(groups), `"has_authorization":true`) != (name == lastRelease) {
+				t.Errorf("the groups are %s", groups)
 			}
 		})
 	}

@@ -18,8 +18,8 @@ import (
 
 const targetSecret = "a secret of the endpoint"
 
-// An HTTP target of 0.5.0 continues, and takes an Authorization value only once no node would send without it.
-func TestAuthorizationNeedsAllNodesUpgraded(t *testing.T) {
+// An HTTP target of 0.5.0 continues. No feature waits for a data format, even if a node was never upgraded.
+func TestFeaturesWorkWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	var received sync.Map // the Authorization header of signed requests, by body
 	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -29,33 +29,16 @@ func TestAuthorizationNeedsAllNodesUpgraded(t *testing.T) {
 		}
 	}))
 	t.Cleanup(endpoint.Close)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	c := startCluster(t, released[lastRelease], map[string]any{"targets": map[string]any{"allow": []string{endpoint.URL}}})
+	c := startCluster(t, released[deliveryRelease], map[string]any{"targets": map[string]any{"allow": []string{endpoint.URL}}})
 	user := func() customer {
 		return newCustomer(t, "http://"+c.Nodes[0].Address, c.Projects[0].ID, c.Projects[0].Token)
 	}
 	user().call(nil, "POST", "/definitions", ordersWith(fmt.Sprintf(`"target":{"url":%q,"secret":%q}`, endpoint.URL, targetSecret)))
 	paths := user().pathsByName()
-	authorize := func(status int, text string) {
-		t.Helper()
-		u := user()
-		must(await(t.Context(), waitLimit, func() error {
-			a, err := u.client.Do(t.Context(), "PATCH", u.base+paths["orders/g"], `{"target":{"authorization":"Bearer token"}}`)
-			if err == nil && (a.Status != status || !strings.Contains(string(a.Body), text)) {
-				err = fmt.Errorf("got %v, want %d with %q", a, status, text)
-			}
-			return err
-		}))
-	}
 	deliver := func(text, want string) {
 		t.Helper()
 		user().send(paths["orders"], "", text)
-		must(await(t.Context(), waitLimit, func() error {
+		must(t, await(t.Context(), waitLimit, func() error {
 			if got, _ := received.Load(fmt.Sprintf(`{"body":%q}`, text)); got != want {
 				return fmt.Errorf("%s: the Authorization header is %v, want %q", text, got, want)
 			}
@@ -63,17 +46,19 @@ func TestAuthorizationNeedsAllNodesUpgraded(t *testing.T) {
 		}))
 	}
 
-	authorize(http.StatusBadRequest, "authorization")
-	must(c.Replace(t.Context(), 0, present))
-	must(c.Replace(t.Context(), 1, present))
-	authorize(http.StatusServiceUnavailable, "only 2 of 3 nodes support data format 7")
-	deliver("mixed", "")
-	must(c.Nodes[2].Process.Stop(t.Context()))
-	authorize(http.StatusServiceUnavailable, "only 2 of 3 nodes support data format 7")
-	must(c.Replace(t.Context(), 2, present))
-	authorize(http.StatusOK, `"has_authorization":true`)
-	deliver("upgraded", "Bearer token")
-	goBack(t, c, released[lastRelease], false)
+	must(t, c.StopAll(t.Context()))
+	c.Use(present)
+	runFirstTwo(t, c)
+	deliver("upgraded", "")
+	user().call(nil, "PATCH", paths["orders/g"], `{"delivery":{"paused":true}}`)
+	user().call(nil, "PATCH", paths["orders/g"], `{"target":{"authorization":"Bearer token"},"delivery":{"paused":false}}`)
+	deliver("authorized", "Bearer token")
+
+	c.Use(released[deliveryRelease])
+	if _, err := c.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "it has format 7") {
+		t.Errorf("the third node must refuse to start with 0.5.0: %v", err)
+	}
+	must(t, c.Replace(t.Context(), 2, present))
 }
 
 // ordersWith returns the definition of a queue whose group has these fields.
@@ -87,10 +72,10 @@ func TestReleasesRejectBackupsOfLaterFormats(t *testing.T) {
 	t.Run(routingRelease, func(t *testing.T) {
 		rejectBackup(t, released[routingRelease], "has format 5", `"delivery":{"paused":true}`)
 	})
-	t.Run(lastRelease, func(t *testing.T) {
+	t.Run(deliveryRelease, func(t *testing.T) {
 		endpoint := httptest.NewServer(http.NotFoundHandler())
 		defer endpoint.Close()
-		rejectBackup(t, released[lastRelease], "has format 6", fmt.Sprintf(`"target":{"url":%q,"authorization":"Bearer token"}`, endpoint.URL))
+		rejectBackup(t, released[deliveryRelease], "has format 6", fmt.Sprintf(`"target":{"url":%q,"authorization":"Bearer token"}`, endpoint.URL))
 	})
 }
 

@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// No node or CLI of the last release ignores a freeze or a hold.
-func TestFreezesAndHoldsNeedAllNodesUpgraded(t *testing.T) {
+// Neither the nodes nor the CLI of 0.5.0 can ignore a freeze or a hold.
+func TestAnOlderReleaseCannotIgnoreFreezesAndHolds(t *testing.T) {
 	t.Parallel()
-	old := released[lastRelease]
+	old := released[deliveryRelease]
 	c := startCluster(t, old, nil)
 	project, plain := c.Projects[1].ID, c.Projects[2].ID
 	url := func() string { return "http://" + c.Nodes[0].Address }
@@ -32,25 +32,13 @@ func TestFreezesAndHoldsNeedAllNodesUpgraded(t *testing.T) {
 			t.Fatalf("%s: %v, %v; want %d with %q", verb, a, err, status, text)
 		}
 	}
-	replace := func(node int) {
-		t.Helper()
-		if err := c.Replace(t.Context(), node, present); err != nil {
-			t.Fatal(err)
-		}
-	}
 	fresh := func() string { return filepath.Join(t.TempDir(), "backup") }
 	saved, ofFrozen := fresh(), fresh()
 	hold := []string{"restore", "--from", saved, "--hold"}
 
 	run(old, "", "backup", "--to", saved, "--project", project)
 	run(present, "upgraded and running", hold...)
-	replace(0)
-	replace(1)
-	run(present, "only 2 of 3 nodes support data format 7", hold...)
-	operate("freeze", http.StatusServiceUnavailable, "only 2 of 3 nodes support data format 7")
-	newCustomer(t, url(), project, c.Projects[1].Token).call(nil, "GET", "/queues", "")
-
-	replace(2)
+	restartWith(t, c, present, stopAll)
 	operate("freeze", http.StatusOK, `"frozen":true`)
 	run(old, "newer version of dms", "backup", "--to", fresh(), "--project", project)
 	run(old, "", "backup", "--to", fresh(), "--project", plain)
@@ -65,5 +53,4 @@ func TestFreezesAndHoldsNeedAllNodesUpgraded(t *testing.T) {
 	operate("unfreeze", http.StatusOK, `"held":true`) // the old CLI has not ended the hold
 	operate("activate", http.StatusOK, "")
 	run(old, "", "backup", "--to", fresh())
-	goBack(t, c, old, false)
 }

@@ -22,17 +22,11 @@ import (
 // a lease. The history has no fault window, so every second lease of a message is a violation.
 func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
 	const fsync, loadPerStep, finalHandovers = 40 * time.Millisecond, 3 * time.Second, 200
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	dir := t.TempDir()
 	flags, err := overlay.Flags(t.Context(), dir, overlay.Handovers())
-	must(err)
+	must(t, err)
 	restless, err := e2e.Build(t.Context(), dir, flags...)
-	must(err)
+	must(t, err)
 
 	var disk slowdisk.Disk
 	handovers := filepath.Join(dir, "handovers")
@@ -41,7 +35,7 @@ func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
 		return disk.Launch(cmd, os.Stderr)
 	}})
 	w, err := workload.New(workload.Plan{Seed: 1, Patience: time.Minute, Drain: 3 * time.Minute}, filepath.Join(dir, "history.jsonl"))
-	must(err)
+	must(t, err)
 	defer w.Close()
 	for i, n := range c.Nodes {
 		w.Place(i, "http://"+n.Address)
@@ -54,9 +48,9 @@ func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
 		p := c.Projects[i]
 		w.Admit(p.ID, p.Token, fmt.Sprintf("tenant%d-marked", i+1))
 		_, err := w.AddSteady(t.Context(), i, s)
-		must(err)
+		must(t, err)
 		_, err = w.AddSteadySQS(t.Context(), i, p.Key, c.Secret, false, s)
-		must(err)
+		must(t, err)
 	}
 	disk.SetDelay(fsync)
 	stop := w.StartSteady(t.Context())
@@ -64,28 +58,28 @@ func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
 
 	// force lets upgraded nodes hand their queues over for a step's time, and until they have done so often enough.
 	force := func(want int) (count int) {
-		must(os.WriteFile(handovers, nil, 0o600))
+		must(t, os.WriteFile(handovers, nil, 0o600))
 		workload.Pause(t.Context(), loadPerStep)
-		must(await(t.Context(), 3*time.Minute, func() error {
+		must(t, await(t.Context(), 3*time.Minute, func() error {
 			done, err := os.ReadFile(handovers)
 			if count = len(done); err == nil && count < want {
 				err = fmt.Errorf("%d of %d handovers", count, want)
 			}
 			return err
 		}))
-		must(os.Remove(handovers))
+		must(t, os.Remove(handovers))
 		return count
 	}
 	// A queue that reaches a node of the release stays there, so only the last step is sure to have forced handovers.
 	for node, want := range []int{0, 0, finalHandovers} {
 		workload.Pause(t.Context(), loadPerStep)
-		must(c.Replace(t.Context(), node, restless))
+		must(t, c.Replace(t.Context(), node, restless))
 		t.Logf("%d nodes upgraded, %d forced handovers", node+1, force(want))
 	}
 	stop()
 	disk.SetDelay(0)
 	out, err := w.Finish(t.Context(), nil)
-	must(err)
+	must(t, err)
 	if t.Logf("\n%v", out); !out.OK() || out.Stored == 0 {
 		t.Error("the history is empty or has violations")
 	}

@@ -5,10 +5,11 @@ package upgrade
 import "dms/e2e"
 
 const (
-	firstRelease   = "format 1"
-	sqsRelease     = "format 3" // the first with SQS and hibernation
-	routingRelease = "format 5" // the first with topics, filters and targets
-	lastRelease    = "format 6"
+	firstRelease    = "format 1"
+	sqsRelease      = "format 3" // the first with SQS and hibernation
+	routingRelease  = "format 5" // the first with topics, filters and targets
+	deliveryRelease = "format 6" // 0.5.0, the newest that cannot run beside this version
+	lastRelease     = "format 7"
 )
 
 // release is a commit that people run.
@@ -20,7 +21,9 @@ func releases() []release {
 		{firstRelease, e2e.FirstRelease},
 		{"format 2", "46ae0ee6621f4b092a738b24eb6f12294c9d415e"},
 		{sqsRelease, "4438fe3d96fa63222f608074bbc96f3290c85c80"},
+		{"format 4", "bf1c7560ecaa868d9ec4b84c5b012f194a93f7a4"},
 		{routingRelease, "07dd1fe8109f0bd6918763186feb8abaa929a6e7"},
-		{lastRelease, "0cd36d45ce2471510200694a3c29addd46c679ca"},
+		{deliveryRelease, "0cd36d45ce2471510200694a3c29addd46c679ca"},
+		{lastRelease, "6394bc482a18db1a4a796633e2c0f6b6ab18c4b5"},
 	}
 }

@@ -4,8 +4,11 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -14,6 +17,8 @@ import (
 	"dms/e2e/cluster"
 	"dms/e2e/history"
 	"dms/e2e/workload"
+	"dms/mapping/dms"
+	"dms/mapping/layout"
 )
 
 func TestTheDataOfAReleaseIsOpenedWhole(t *testing.T) {
@@ -36,6 +41,56 @@ func TestTheDataOfAReleaseIsOpenedWhole(t *testing.T) {
 	}
 }
 
+// All nodes of a release end, and this version starts on their data.
+func TestTheClusterOfAReleaseIsOpenedWhole(t *testing.T) {
+	t.Parallel()
+	for name, before := range released {
+		for how, end := range map[string]func(context.Context, *cluster.Cluster) error{"stop": stopAll, "kill": killAll} {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				t.Parallel()
+				o := cluster.Options{Binary: before, Folder: t.TempDir()}
+				if name >= sqsRelease {
+					o.Settings = map[string]any{"queues": map[string]any{"sleep_after": "2s"}}
+				}
+				c := startClusterWith(t, o)
+				user := customerAt(t, c, 0)
+				id := user.create("/queues", `{"name":"emptied"}`)
+				emptied := "/queues/" + id
+				readers := user.group(emptied, "readers")
+				user.send(emptied, "", "before")
+				user.expect(false, readers+"/messages"+usual, "before")
+				user.call(nil, "POST", emptied+"/purge", `{"source":"queue"}`)
+				e, url := newClusterEstate(t, c)
+				if name >= sqsRelease {
+					awaitHibernation(t, o.Folder, id)
+				}
+
+				restartWith(t, c, present, end)
+				user = customerAt(t, c, 0)
+				e.check(user)
+				e.finish(user, url)
+				user.send(emptied, "", "after")
+				user.expect(false, readers+"/messages"+usual, "after")
+			})
+		}
+	}
+}
+
+// awaitHibernation waits until no node has a stream of the queue.
+func awaitHibernation(t *testing.T, folder, queue string) {
+	t.Helper()
+	must(t, await(t.Context(), 2*waitLimit, func() error {
+		all, err := filepath.Glob(filepath.Join(folder, "n?/*/*/jetstream/*/streams/q_*"))
+		if err != nil || len(all) == 0 {
+			t.Fatalf("found no streams of any queue: %v", err)
+		}
+		if slices.ContainsFunc(all, func(path string) bool { return strings.Contains(path, layout.StreamName(dms.QueueID(queue))) }) {
+			return errors.New("the queue still has a stream")
+		}
+		return nil
+	}))
+}
+
 func startDev(t *testing.T, build, folder string) *e2e.Process {
 	t.Helper()
 	p, err := e2e.Start(t.Context(), build, folder)
@@ -52,14 +107,21 @@ func startDev(t *testing.T, build, folder string) *e2e.Process {
 	return p
 }
 
-// Nodes are replaced one after the other while clients work, and one of them once more by
-// the old build, as somebody does who has second thoughts.
+// The nodes of the last release are replaced under load, and then all of them are rolled back. A cluster that an earlier release
+// has created still has an older data format.
 func TestNodesOfAReleaseAreReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
-	for name, before := range released {
-		t.Run(name, func(t *testing.T) {
+	for name, creator := range released {
+		if name != firstRelease && name != deliveryRelease && name != lastRelease {
+			continue
+		}
+		t.Run("created with "+name, func(t *testing.T) {
 			t.Parallel()
-			replaceNodes(t, before, name != firstRelease)
+			c := startCluster(t, creator, nil)
+			if name != lastRelease {
+				restartWith(t, c, released[lastRelease], stopAll)
+			}
+			replaceNodes(t, c, released[lastRelease])
 		})
 	}
 }
@@ -69,11 +131,9 @@ const (
 	settle = 5 * time.Second // until nothing is to be seen of a restart
 )
 
-// replaceNodes replaces the nodes of an earlier build. back says that one may go back to it in the end, too.
-func replaceNodes(t *testing.T, before string, back bool) {
-	c := startCluster(t, before, nil)
-	url, own := "http://"+c.Nodes[0].Address, c.Projects[0]
-	e := newEstate(newCustomer(t, url, own.ID, own.Token), url, own.Key, c.Secret)
+func replaceNodes(t *testing.T, c *cluster.Cluster, before string) {
+	e, url := newClusterEstate(t, c)
+	own := c.Projects[0]
 
 	// Each call rereads the description, because a later build's responses have more fields.
 	operator := func() customer {
@@ -86,7 +146,6 @@ func replaceNodes(t *testing.T, before string, back bool) {
 
 	plan := workload.Usual(1, load)
 	plan.Never, plan.Late = 0, 0 // which would have to be waited for
-	plan.Failed = 0              // of which only the earlier build knows, and forgets it with its nodes
 	w, err := workload.New(plan, filepath.Join(t.TempDir(), "history.jsonl"))
 	if err != nil {
 		t.Fatal(err)
@@ -111,14 +170,13 @@ func replaceNodes(t *testing.T, before string, back bool) {
 	for _, step := range []struct {
 		node  int
 		build string
-		look  int // a node of the earlier build, as long as there is one: it alone serves groups
-	}{{0, present, 1}, {1, present, 2}, {0, before, 0}, {2, present, 0}, {0, present, 0}} {
+	}{{0, present}, {1, present}, {2, present}, {0, before}, {1, before}, {2, before}} {
 		from := w.Now()
 		if err := c.Replace(t.Context(), step.node, step.build); err != nil {
 			t.Fatal(err)
 		}
 		windows = append(windows, history.Window{Name: fmt.Sprint("replace n", step.node+1), Start: from, End: w.Now() + settle})
-		e.check(newCustomer(t, "http://"+c.Nodes[step.look].Address, own.ID, own.Token))
+		e.check(customerAt(t, c, step.node))
 	}
 	cancel()
 	clients.Wait()
@@ -130,25 +188,10 @@ func replaceNodes(t *testing.T, before string, back bool) {
 	if !out.OK() {
 		t.Error("the history is not that of a correct service")
 	}
-	e.finish(newCustomer(t, url, own.ID, own.Token), url)
-	goBack(t, c, before, back)
+	e.finish(customerAt(t, c, 0), url)
 	var kept map[string]any
 	operator().call(&kept, "GET", fmt.Sprintf("/%s", made["id"]), "")
 	if all := differences("project", made, kept); len(all) > 0 {
 		t.Error(all)
-	}
-}
-
-// goBack runs the old build on a node after all have changed over. It must refuse to start if it would misread what they store.
-func goBack(t *testing.T, c *cluster.Cluster, before string, allowed bool) {
-	t.Helper()
-	if err := c.Nodes[0].Process.Stop(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Replace(t.Context(), 0, before); (err == nil) != allowed {
-		t.Errorf("the old build starts: %v", err)
-	}
-	if err := c.Replace(t.Context(), 0, present); err != nil {
-		t.Fatal(err)
 	}
 }

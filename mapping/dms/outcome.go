@@ -33,7 +33,7 @@ type Account struct {
 
 // OutcomeTotals are a group's counts since its creation, including redriven messages. A seek does not reset them.
 type OutcomeTotals struct {
-	Known bool // a coordinator of an earlier version reports none
+	Known bool // false if the coordinator has reported none
 	OutcomeCounts
 	FilterErrors int64
 }

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/line"
 )
 
-// Activity summarizes why a group's live and redriven messages are unsettled. Earlier versions report none.
+// Activity summarizes why a group's live and redriven messages are unsettled.
 type Activity struct {
 	line.Activity
 	Known int    `json:"k,omitempty"` // messages that the summary covers

@@ -25,8 +25,15 @@ type response[A any] struct {
 // Ask sends a request to the queue's coordinator, on any node, and starts one if there is none. It retries after a failover
 // or a lost response, so a request may be applied by two coordinators.
 func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, A], request Q) (result A, err error) {
-	if err := s.n.awaitServing(ctx); err != nil {
-		return result, err
+	select {
+	case <-s.n.served:
+	default: // a program that embeds the broker has not called ServeGroups yet
+		if m.optional {
+			return result, nil
+		}
+		if err := s.n.awaitServing(ctx); err != nil {
+			return result, err
+		}
 	}
 	timeout := streams.HoldFor
 	if m.poll != nil {

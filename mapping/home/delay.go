@@ -50,18 +50,12 @@ func (s *Homes) PrepareDelay(ctx context.Context, q *project.Queue) error {
 		return err
 	}
 	s.Delays.Store(true)
-	if !s.n.Serving() {
-		return nil // nodes of version 0.1.0 move it
-	}
 	_, err := Ask(ctx, s, q, ToDelay, DelayRequest{})
 	return err
 }
 
 // TellDelayed reports to the queue's coordinator, in the background, when the first of the stored messages is due.
 func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
-	if !s.n.Serving() {
-		return
-	}
 	d := DelayRequest{}
 	for _, o := range later {
 		at, _ := strconv.ParseInt(o.Message.Header.Get(layout.HeaderDue), 10, 64) // a project.NewQuestion has none

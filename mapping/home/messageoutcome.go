@@ -15,7 +15,7 @@ type MessageOutcome struct {
 	Done     bool   `json:"done,omitempty"`
 	First    Result `json:"first,omitzero"`
 	Redriven Result `json:"redriven,omitzero"` // of its latest redrive to the group
-	// Tally is the evidence for a settled message without a First. A coordinator of an earlier version sends none.
+	// Tally is the evidence for a settled message without a First.
 	Tally *line.Tally `json:"tally,omitempty"`
 	// Letters is the number of dead letters that the group has counted, or 0 while it is storing another.
 	Letters uint64 `json:"letters,omitempty"`

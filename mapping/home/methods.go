@@ -17,6 +17,8 @@ type method[Q, A any] struct {
 	handle func(h *Home, request Q, respond func(A, error))
 	// once is set if a retry from another node must not be applied again.
 	once bool
+	// optional is set if a periodic scan makes up for the request, so that it need not wait for Node.ServeGroups.
+	optional bool
 
 	// retry, if set, returns the request for another attempt, given the original one.
 	retry func(original Q, elapsed time.Duration, mayBeApplied bool) Q
@@ -64,7 +66,7 @@ var (
 	// ToHold pauses or resumes the delivery of a group's dead letters.
 	ToHold = method[HoldRequest, bool]{name: "hold", handle: (*Home).hold, once: true}
 	// ToDelay reports a change to the queue's delayed messages.
-	ToDelay = method[DelayRequest, struct{}]{name: "delay", handle: (*Home).delay}
+	ToDelay = method[DelayRequest, struct{}]{name: "delay", handle: (*Home).delay, optional: true}
 	// ToTellProgress returns a group's progress.
 	ToTellProgress = method[ProgressRequest, Progress]{name: "look", handle: (*Home).progress}
 	// ToListBlocked returns a group's blocked keys.

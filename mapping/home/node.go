@@ -85,7 +85,7 @@ func (n *Node) ServeGroups() { n.serve.Do(func() { close(n.served) }) }
 // Served returns a channel that ServeGroups closes.
 func (n *Node) Served() <-chan struct{} { return n.served }
 
-// Serving reports whether ServeGroups has been called. Until then, nodes of version 0.1.0 serve all groups.
+// Serving reports whether ServeGroups has been called.
 func (n *Node) Serving() bool {
 	select {
 	case <-n.served:
@@ -95,20 +95,17 @@ func (n *Node) Serving() bool {
 	}
 }
 
-var errUpgradeInProgress = dms.Errorf(dms.Unavailable, "only nodes of the earlier version serve consumer groups until all nodes are upgraded; retry the request")
+var errNotServing = dms.Errorf(dms.Unavailable, "this node does not serve consumer groups yet; retry the request")
 
 // awaitServing waits for ServeGroups, for at most streams.HoldFor.
 func (n *Node) awaitServing(ctx context.Context) error {
-	if n.Serving() {
-		return nil
-	}
 	timer := time.NewTimer(streams.HoldFor)
 	defer timer.Stop()
 	select {
 	case <-n.served:
 		return nil
 	case <-timer.C:
-		return errUpgradeInProgress
+		return errNotServing
 	case <-n.base.Done():
 		return ErrStopping
 	case <-ctx.Done():

@@ -13,8 +13,7 @@ import (
 
 // Reading the outcome counts of a queue's groups, and announcing a purge or seek, on any node.
 
-// reportRequest requests the status of targets, or outcomes if it has Groups. Both share a method because an earlier version
-// responds to it without outcomes, whereas it would reject a new method as if it were not the coordinator.
+// reportRequest requests the status of targets, or outcomes if it has Groups.
 type reportRequest struct {
 	Groups   map[dms.GroupID]origin `json:"groups,omitempty"`
 	Retained Retained               `json:"retained,omitzero"`

@@ -41,7 +41,7 @@ type ConsumeRequest struct {
 	Delivery     dms.DeliveryPolicy `json:"delivery,omitzero"`
 	Revision     uint32             `json:"revision,omitempty"`
 	IgnorePolicy bool               `json:"ignore_policy,omitempty"` // see dms.Receive
-	// Bulk replaces Most if it is larger. Earlier versions, which cannot lease more than 16 messages, ignore it.
+	// Bulk replaces Most if it is larger.
 	Bulk int `json:"bulk,omitempty"`
 
 	sender context.Context // at the coordinator: ends when the sending node is down; nil for this node

@@ -65,7 +65,7 @@ type remover struct {
 // StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
 // removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
 func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *layout.Record) {
-	if q.Settings(r).Keep != dms.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 || !s.n.Serving() {
+	if q.Settings(r).Keep != dms.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
 		return
 	}
 	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{}); err != nil {

@@ -25,7 +25,7 @@ const (
 	copyAtOnce = 8
 	copyBytes  = 8 << 20
 	copyTime   = 2 * time.Second
-	// copyRetry is the pause after the stream could not be prepared, as during a rolling upgrade.
+	// copyRetry is the pause after the stream could not be prepared.
 	copyRetry = 10 * time.Second
 )
 

@@ -45,8 +45,7 @@ type Delivery struct {
 type settleResults struct {
 	Settled int         `json:"settled"`
 	Refused []rejection `json:"refused,omitempty"` // one for each delivery
-	// Repeated counts the accepted acknowledgements of messages that an earlier request of a client had settled. Earlier versions
-	// report none.
+	// Repeated counts the accepted acknowledgements of messages that an earlier request of a client had settled.
 	Repeated int `json:"repeated,omitempty"`
 }
 

@@ -10,7 +10,7 @@ type GroupSummary struct {
 	Redriven LineSummary `json:"a,omitzero"`
 	Waiting  int         `json:"w,omitempty"` // polls
 	Activity Activity    `json:"y,omitzero"`
-	Totals   *Totals     `json:"t,omitempty"` // earlier versions report none
+	Totals   *Totals     `json:"t,omitempty"`
 }
 
 // LineSummary is a group's progress with one kind of message.

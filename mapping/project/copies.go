@@ -49,8 +49,7 @@ func (s *Project) ListCopies(ctx context.Context, id dms.QueueID) (StoredCopies,
 }
 
 // PrepareCopies creates the project's stream of message copies (layout.AsideStream) if necessary. epoch identifies that
-// stream's latest restore from a backup, and is "" if there was none. Creation fails while any node runs a DMS version that
-// cannot read copies.
+// stream's latest restore from a backup, and is "" if there was none. Creation fails if Host.AllowCopies does.
 func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 	info, err := s.Info(ctx, layout.AsideStream, nil)
 	if !streams.NoStream(err) {

@@ -18,8 +18,7 @@ import (
 // ErrRestoreReplaced means that another restore of the same queue name has started.
 var ErrRestoreReplaced = dms.Errorf(dms.QueueExists, "another restore of this queue has started")
 
-// errUsedEarly means that a node wrote a queue's metadata record while the queue was still being restored from a backup. For
-// example, a node of version 0.4.0 can do so.
+// errUsedEarly means that a node wrote a queue's metadata record while the queue was still being restored from a backup.
 var errUsedEarly = dms.Errorf(dms.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
 
 // MarkRestore writes a marker record which says that the named queue is being restored from a backup under id, and returns

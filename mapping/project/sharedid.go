@@ -23,7 +23,7 @@ const maxSharedPayload = layout.FormerMaxStored - 4<<10
 
 // CanShareID reports whether the request's messages can be stored as one atomic batch under a single deduplication ID (see
 // StoreShared). The result depends on the request alone, so that all retries with an Idempotency-Key are stored in the same
-// way. Small requests with a key are excluded, because a node of an earlier DMS version may receive the retry.
+// way. Small requests with a key are excluded, because version 0.6.0 gives each of their messages an ID, and may receive the retry.
 func CanShareID(req dms.Send) bool {
 	if len(req.Messages) < 2 || req.InOrder || req.Key != "" && len(req.Messages) <= dms.MaxBatch {
 		return false

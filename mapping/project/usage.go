@@ -17,10 +17,9 @@ const replicaUsageTimeout = 300 * time.Millisecond
 type replicaUsage struct {
 	s *Project
 
-	mu        sync.Mutex // held while the nodes are asked for their usage, so that concurrent sends share one query
-	stored    int64
-	supported bool      // true once the nodes have answered a storage usage query, which proves that they support it
-	until     time.Time // when the cached storage usage expires
+	mu     sync.Mutex // held while the nodes are asked for their usage, so that concurrent sends share one query
+	stored int64
+	until  time.Time // when the cached storage usage expires
 }
 
 // mayMissReplica reports whether a project may use significantly more storage than a third of JetStream's total for the
@@ -32,8 +31,8 @@ func mayMissReplica(all, own, limit int64, nodes int) bool {
 	return all/(layout.Replicas-1) > limit/2 && (nodes > layout.Replicas || max(differs, -differs) > limit/16)
 }
 
-// get returns the project's storage usage in bytes, as the nodes report it, and caches the result. Failures are cached too:
-// nodes of earlier versions do not support the request, and sends must not wait for a timeout each time.
+// get returns the project's storage usage in bytes, as the nodes report it, and caches the result. Failures are cached too,
+// so that sends do not wait for a timeout each time.
 func (f *replicaUsage) get() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -43,15 +42,10 @@ func (f *replicaUsage) get() int64 {
 	ctx, cancel := context.WithTimeout(f.s.Base, replicaUsageTimeout)
 	defer cancel()
 	stored, err := f.s.Host.Fullest(ctx, f.s.ID)
-	f.supported = f.supported || err == nil
-	again := usageRefreshAge
 	if err != nil {
-		if !f.supported {
-			again = maxUsageAge
-		}
 		f.s.Log.LogAttrs(ctx, slog.LevelDebug, "too few nodes reported their storage usage", slog.Any("err", err))
 	}
-	f.stored, f.until = stored, time.Now().Add(again)
+	f.stored, f.until = stored, time.Now().Add(usageRefreshAge)
 	return stored
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"dms/deploy/backup"
 	"dms/deploy/internal/restoreplan"
-	"dms/deploy/internal/upgrade"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
@@ -31,7 +30,7 @@ func (b Service) PreviewRestore(ctx context.Context, id tenancy.ProjectID, req b
 		r.Problems = append(r.Problems, "the project admits only credentials that are bound to a client certificate, and api.client_ca_file is not set")
 	}
 	r.Plan, err = b.previewPlan(ctx, *req.Restore)
-	if own, ok := errors.AsType[*dms.Error](err); ok && own.Code != dms.Unavailable || errors.Is(err, upgrade.ErrNotUpgraded) {
+	if own, ok := errors.AsType[*dms.Error](err); ok && own.Code != dms.Unavailable {
 		r.Rejection, err = err.Error(), nil
 	}
 	return r, err
@@ -41,11 +40,6 @@ var errPreviewed = errors.New("only a preview")
 
 // previewPlan returns what StartRestore would return.
 func (b Service) previewPlan(ctx context.Context, req backup.RestoreRequest) (plan backup.RestorePlan, err error) {
-	for _, f := range requiredFormats(req) {
-		if err := b.Formats.Check(ctx, f); err != nil {
-			return plan, err
-		}
-	}
 	if err := b.RefreshProjects(ctx); err != nil {
 		return plan, err
 	}
@@ -62,7 +56,7 @@ func (b Service) previewPlan(ctx context.Context, req backup.RestoreRequest) (pl
 	if !errors.Is(err, errPreviewed) {
 		return plan, err
 	}
-	plan.KeepsIDs = req.Targets && b.Formats.Check(ctx, upgrade.Identity) == nil
+	plan.KeepsIDs = req.Targets
 	return plan, nil
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/task"
-	"dms/deploy/internal/upgrade"
 	"dms/mapping"
 	"dms/mapping/dms"
 	"dms/tenancy"
@@ -51,7 +50,6 @@ type Service struct {
 	Projects *registry.Registry
 	Broker   *mapping.Broker
 	Nodes    *noderpc.Endpoint
-	Formats  *upgrade.Gate
 	Tasks    *task.Group
 
 	mu     sync.Mutex

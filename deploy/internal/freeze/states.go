@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 
-	"dms/deploy/internal/upgrade"
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/registry"
@@ -119,14 +118,6 @@ func conflict(message string) error { return &dms.Error{Code: dms.ProjectState, 
 func unfreeze(p *registry.Status) { p.Freeze, p.Move, p.MovedTo = "", "", "" }
 
 func (s *Service) freeze(ctx context.Context, id tenancy.ProjectID, f func(*registry.Status) error) (registry.Status, error) {
-	if p, err := s.Projects.ReadStatus(ctx, id); err != nil {
-		return p, err
-	} else if !p.Exists { // a mistyped ID must not raise the data format
-		return p, dms.Wrap(dms.ProjectNotFound, tenancy.ErrNoProject)
-	}
-	if err := s.Formats.Allow(ctx, upgrade.Freeze); err != nil {
-		return registry.Status{}, err
-	}
 	p, err := s.Projects.ChangeStatus(ctx, id, f)
 	if err != nil {
 		return p, err

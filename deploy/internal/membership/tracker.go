@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -35,9 +33,8 @@ var clusterTopic = noderpc.Topic[noderpc.Raw, report]{
 // TrackerOptions configure a Tracker.
 type TrackerOptions struct {
 	Nodes   *noderpc.Endpoint
-	System  *nats.Conn        // connection to the system account
-	Servers noderpc.Members   // the embedded servers of the cluster; a single machine has three
-	Zones   map[string]string // by member name
+	System  *nats.Conn      // connection to the system account
+	Servers noderpc.Members // the embedded servers of the cluster; a single machine has three
 	// Describe returns the report of this node. A brief report omits members and findings.
 	Describe func(brief bool) cluster.Node
 	// DiskFull returns an error while a disk of this node is nearly full.
@@ -45,7 +42,9 @@ type TrackerOptions struct {
 	// Memory returns what other nodes need to know about this one's memory, and HearMemory takes their reports.
 	Memory     func() memory.Report
 	HearMemory func(node string, r memory.Report)
-	Log        *slog.Logger
+	// HearVersion takes the version of each other node that responds.
+	HearVersion func(node, version string)
+	Log         *slog.Logger
 }
 
 // Tracker collects the reports of all nodes. It implements facade.Cluster.
@@ -100,6 +99,7 @@ func (p *Tracker) collect(ctx context.Context, about string) ([]cluster.Node, er
 		}
 		all = append(all, n.Node)
 		p.o.HearMemory(n.Name, n.Report)
+		p.o.HearVersion(n.Name, n.Version)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -148,7 +148,6 @@ func (p *Tracker) sum(ctx context.Context, leaving departures) (cluster.State, e
 		for j := range nodes[i].Members {
 			m := &nodes[i].Members[j]
 			_, m.Leaving = leaving[m.Name]
-			m.Zone = cmp.Or(m.Zone, p.o.Zones[m.Name]) // earlier versions do not report it
 		}
 	}
 	s := cluster.Sum(p.o.Servers.Names(), nodes, p.checkPeerDisks(time.Now()) != nil)
@@ -248,8 +247,14 @@ func (p *Tracker) PeerLimitUsed() (percent int) {
 	return percent
 }
 
-// Running returns the names of the nodes that respond, whichever version they run.
-func Running(ctx context.Context, nodes *noderpc.Endpoint) ([]string, error) {
-	r, err := clusterTopic.Ask(ctx, nodes, noderpc.Raw(briefReport))
-	return slices.Collect(maps.Keys(r.ByNode)), err
+// Versions returns the version of each named node that responds in time. Every release responds once it has started.
+func Versions(ctx context.Context, nodes *noderpc.Endpoint, names []string, within time.Duration) (map[string]string, error) {
+	named, topic := *nodes, clusterTopic
+	named.Members, topic.Timeout = noderpc.Fixed(names), within
+	r, err := topic.Ask(ctx, &named, noderpc.Raw(briefReport))
+	versions := make(map[string]string)
+	for _, n := range r.All {
+		versions[n.Name] = n.Version
+	}
+	return versions, err
 }

@@ -16,7 +16,7 @@ const (
 
 // Report is what a node tells the others about its memory. A send costs memory on every replica, whichever node accepts it.
 type Report struct {
-	// All asks to throttle every project. It is the only field that version 0.4.0 knows.
+	// All asks to throttle every project.
 	All bool `json:"memory_pressure,omitempty"`
 	// Throttled asks to throttle these projects.
 	Throttled []tenancy.ProjectID `json:"memory_throttled,omitempty"`

@@ -145,7 +145,7 @@ func (s *stalls) report() stallReport {
 func (s *stalls) intactReplicas(request []byte) []engine.Whole {
 	var other stallReport
 	m := s.supervisor.Member()
-	if m == nil || json.Unmarshal(request, &other) != nil { // earlier versions name none
+	if m == nil || json.Unmarshal(request, &other) != nil {
 		return nil
 	}
 	_, whole, err := m.Leaderless()

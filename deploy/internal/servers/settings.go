@@ -37,16 +37,6 @@ func exists(c config.Config, name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// IsFresh reports whether nothing was ever stored in the data directory.
-func IsFresh(c config.Config) bool {
-	for i := range config.Replicas {
-		if exists(c, engine.LocalName(i)) {
-			return false
-		}
-	}
-	return !exists(c, serverDir)
-}
-
 // CheckLayout rejects the data directory of a single machine in a cluster, and the reverse.
 func CheckLayout(c config.Config) error {
 	if !c.OneMachine() && exists(c, engine.LocalName(0)) && !exists(c, serverDir) {

@@ -50,12 +50,6 @@ func (u *Usage) Fullest(ctx context.Context, project tenancy.ProjectID) (int64, 
 		return u.sumStreams(ctx, project)
 	}
 	all, err := askUsage(ctx, u.Nodes, totalTopic, project)
-	if err != nil && ctx.Err() == nil {
-		// Version 0.5.0 serves only streamsTopic while its configuration lists a retired fourth node.
-		if total, err := u.sumStreams(ctx, project); err == nil {
-			return total, nil
-		}
-	}
 	return slices.Max(append(all, 0)), err
 }
 

@@ -12,7 +12,7 @@ import (
 // An OverdueScanner finds a project's delayed messages that should be in their queues by now.
 //
 // A Mover reads a slot again only after a Notice. There is none if the sending node fails after it has stored the message,
-// or does not know yet that the migration from version 0.1.0 has begun.
+// or does not serve groups yet.
 type OverdueScanner struct {
 	Storage Storage
 	Warn    Logger

@@ -27,10 +27,9 @@ func (c *Client) AnnounceStored(queue dms.QueueID, last uint64) {
 	_ = c.calls.Conn.Publish(storedPrefix+layout.QueueToken(queue), strconv.AppendUint(nil, last, 10))
 }
 
-// AnnounceSending notifies a queue's coordinator that messages are about to be stored. Earlier versions ignore the header, and
-// read that sequence 1 is stored, which causes at most one needless read of a new queue.
+// AnnounceSending notifies a queue's coordinator that messages are about to be stored.
 func (c *Client) AnnounceSending(queue dms.QueueID) {
-	_ = c.calls.Conn.PublishMsg(&nats.Msg{Subject: storedPrefix + layout.QueueToken(queue), Header: nats.Header{sendingHeader: {"1"}}, Data: []byte("1")})
+	_ = c.calls.Conn.PublishMsg(&nats.Msg{Subject: storedPrefix + layout.QueueToken(queue), Header: nats.Header{sendingHeader: {"1"}}})
 }
 
 // OnStored calls stored for each AnnounceStored of the queue, and sending for each AnnounceSending, until ctx ends.
@@ -40,7 +39,7 @@ func (c *Client) OnStored(ctx context.Context, queue dms.QueueID, stored func(la
 			sending()
 			return
 		}
-		last, _ := strconv.ParseUint(string(m.Data), 10, 64) // earlier versions send no sequence
+		last, _ := strconv.ParseUint(string(m.Data), 10, 64) // 0 means that the sequence is unknown
 		stored(last)
 	})
 	if err != nil {

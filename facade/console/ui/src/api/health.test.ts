@@ -34,7 +34,6 @@ test('the verdict is that of the service, whatever the other fields suggest', ()
   expect(summary([{}, { health: 'unconfirmed', needs_attention: true }]).health).toBe('unconfirmed');
 });
 
-test('the reports of older and newer nodes are understood', () => {
-  expect(summary([{ health: 'stuck', reason: 'no_consumer', since: 'then' }]).groups[0]).toMatchObject({ health_reason: 'no_consumer', health_since: 'then', needs_attention: true });
+test('the reports of newer nodes are understood', () => {
   expect(summary([{ health: 'new' as never, needs_attention: true }]).groups[0]).toMatchObject({ health: 'unknown', needs_attention: true });
 });

@@ -33,10 +33,7 @@ export function summarize(report: HealthReport | undefined, fresh: boolean, now:
 
   const describe = (g: GroupStatus): GroupHealth => ({
     ...g,
-    // During an upgrade, a 0.5.0 node sends none of these three fields, and a later node can send a health that has no word here.
-    health_reason: g.health_reason ?? g.reason,
-    health_since: g.health_reason ? g.health_since : g.since,
-    needs_attention: g.needs_attention ?? severity[g.health] < severity.unknown,
+    // During an upgrade, a later node can send a health that has no word here.
     health: !(g.health in severity) || (g.health === 'healthy' && !fresh) ? 'unknown' : g.health,
     oldest: g.oldest_message_at === null ? null : Math.max(0, (now - new Date(g.oldest_message_at).getTime()) / 1000),
   });

@@ -1,0 +1,102 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/deploy/internal/membership"
+	"dms/deploy/internal/noderpc"
+	"dms/deploy/internal/task"
+	"dms/tenancy/registry"
+	"dms/tenancy/streams"
+
+	"golang.org/x/mod/semver"
+)
+
+// previousRelease is the oldest release that may run in one cluster with this one.
+const previousRelease = "0.6.0"
+
+// absentFor is how long a member must be disconnected before it counts as stopped. A running one connects within seconds.
+const absentFor = 30 * time.Second
+
+// ErrOlderNode means that another node runs a release before previousRelease.
+var ErrOlderNode = errors.New("this version runs only beside " + previousRelease + " or later")
+
+// CheckPeer returns ErrOlderNode if a running node has reported a version that is too old.
+func CheckPeer(node, version string) error {
+	if !semver.IsValid("v" + version) {
+		version = "0.1.0" // the only release that reports no release number
+	}
+	if semver.Compare("v"+version, "v"+previousRelease) >= 0 {
+		return nil
+	}
+	return fmt.Errorf("node %s runs version %s, and %w; upgrade all nodes to %s first, or stop all nodes and then start this version on each",
+		node, version, ErrOlderNode, previousRelease)
+}
+
+// formatTopic is served only by releases that read Format. Version 0.6.0 named it after that format's first feature.
+var formatTopic = noderpc.Topic[struct{}, struct{}]{Name: "authorization", Timeout: 500 * time.Millisecond}
+
+// Serve confirms to other nodes that this release reads Format. It must precede AwaitPeers, because starting nodes wait for each other.
+func (m *Migration) Serve() (stop func(), err error) {
+	return formatTopic.Serve(m.Nodes, func(struct{}) (struct{}, error) { return struct{}{}, nil })
+}
+
+// AwaitPeers returns once no older release runs, or the migration is complete. It writes nothing, and returns ErrOlderNode if
+// it finds such a release. A node that is connected but still starting has an unknown version, so it waits for that node.
+func (m *Migration) AwaitPeers(ctx context.Context) error {
+	lastSeen := make(map[string]time.Time)
+	for {
+		var waiting []string
+		err := task.Retry(ctx, m.Nodes.Log, "check the versions of the other nodes", func(ctx context.Context) (err error) {
+			waiting, err = m.unconfirmedPeers(ctx, lastSeen)
+			return err
+		})
+		if err != nil || len(waiting) == 0 {
+			return err
+		}
+		m.Progress("waiting for the version of " + strings.Join(waiting, " and "))
+		if !streams.Sleep(ctx, streams.LongestPause) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// unconfirmedPeers lists the members that may be running an older release. lastSeen records when each was last connected.
+func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]time.Time) (waiting []string, err error) {
+	if done, err := m.isComplete(ctx); err != nil || done {
+		return nil, err
+	}
+	hasData, err := registry.Made(ctx, m.Control)
+	if err != nil {
+		return nil, err
+	}
+	confirmed, err := formatTopic.AskCurrent(ctx, m.Nodes, struct{}{})
+	if err != nil || len(confirmed.Missing) == 0 {
+		return nil, err
+	}
+	versions, err := membership.Versions(ctx, m.Nodes, confirmed.Missing, formatTopic.Timeout)
+	if err != nil {
+		return nil, err
+	}
+	connected := m.Connected()
+	for _, name := range confirmed.Missing {
+		if version, responded := versions[name]; responded {
+			if err := CheckPeer(name, version); err != nil {
+				return nil, fmt.Errorf("%w. Nothing was changed", err)
+			}
+		}
+		isUp := name == m.Nodes.Name || slices.Contains(connected, name)
+		if isUp || lastSeen[name].IsZero() {
+			lastSeen[name] = time.Now()
+		}
+		if isUp || hasData && time.Since(lastSeen[name]) < absentFor { // a new cluster does not wait for absent members
+			waiting = append(waiting, name)
+		}
+	}
+	return waiting, nil
+}

@@ -1,0 +1,53 @@
+package deploy
+
+import (
+	"context"
+
+	"dms/deploy/internal/task"
+	"dms/deploy/internal/upgrade"
+)
+
+// excludeOlderNodes fails if a node of a release before the previous one is running.
+func (n *Node) excludeOlderNodes(ctx context.Context) (stop, error) {
+	n.migration = &upgrade.Migration{
+		Nodes: n.nodes, Control: n.controlConn, Connected: n.connectedPeers,
+		Progress: func(text string) { n.progress.Set(n.log, text) },
+	}
+	end, err := n.migration.Serve()
+	if err != nil {
+		return nil, err
+	}
+	defer n.progress.Clear()
+	return closing(end), n.migration.AwaitPeers(ctx)
+}
+
+// raiseFormat cannot be undone: releases 0.2.0 to 0.5.0 then refuse to start.
+func (n *Node) raiseFormat(ctx context.Context) (stop, error) {
+	return nil, task.Retry(ctx, n.log, "raise the data format", func(ctx context.Context) error {
+		return n.control.RaiseFormat(ctx, upgrade.Format)
+	})
+}
+
+// finishMigration must run before the node serves any consumer group.
+func (n *Node) finishMigration(ctx context.Context) (stop, error) {
+	return nil, task.Retry(ctx, n.log, "migrate the projects", func(ctx context.Context) error {
+		return n.migration.Finish(ctx, n.tenants.registry, n.tenants.accounts)
+	})
+}
+
+// connectedPeers returns the names of the embedded servers that have a route to this node.
+func (n *Node) connectedPeers() (names []string) {
+	for _, m := range n.storage.Members() {
+		peers, _ := m.Neighbours()
+		names = append(names, peers...)
+	}
+	return names
+}
+
+// checkPeerVersion fails the node if it meets an older release, such as one that was partitioned during the migration. That
+// node would misread the data, and cannot act without a quorum.
+func (n *Node) checkPeerVersion(node, version string) {
+	if err := upgrade.CheckPeer(node, version); err != nil && n.failure.Err() == nil {
+		n.fail(err)
+	}
+}

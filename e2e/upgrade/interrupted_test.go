@@ -1,0 +1,69 @@
+//go:build durability
+
+package upgrade
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"dms/e2e"
+	"dms/e2e/cluster"
+	"dms/e2e/overlay"
+	"dms/e2e/overlay/planted"
+)
+
+// migrationSteps are the places before each write of the migration from format 1, in order. Later formats need a subset of them.
+var migrationSteps = []struct{ file, place string }{
+	{"deploy/tenants.go", `return nil, task.Retry(ctx, n.log, "provision the control account"`},
+	{"deploy/upgrade.go", `return n.control.RaiseFormat(`},
+	{"deploy/tenants.go", `if err := task.Retry(ctx, n.log, "lock out version 0.1.0"`},
+	{"deploy/internal/upgrade/migration.go", `if err := all.Provision(`},
+	{"deploy/internal/upgrade/migration.go", `if _, err := m.Nodes.Store.Put(`},
+	{"mapping/home/migrate.go", `written := make(chan error, 1)`},
+	{"mapping/home/migrate.go", `if err := legacy.DeleteState(`},
+	{"mapping/home/migrate.go", `if err := legacy.DeleteDelayConsumer(`},
+	{"mapping/home/migrate.go", `return s.NoteMigrated(ctx)`},
+}
+
+// Each start is killed one step later than the previous one.
+func TestAnInterruptedMigrationFinishesAtTheNextStart(t *testing.T) {
+	t.Parallel()
+	var changes []overlay.Change
+	for i, step := range migrationSteps {
+		changes = append(changes, overlay.Before(step.file, step.place, fmt.Sprintf(`if planted.Now("step %d") { planted.Crash() }`, i)))
+	}
+	dir := t.TempDir()
+	flags, err := overlay.Flags(t.Context(), dir, changes)
+	must(t, err)
+	crashing, err := e2e.Build(t.Context(), dir, flags...)
+	must(t, err)
+
+	crashAt := ""
+	c := startClusterWith(t, cluster.Options{Binary: released[firstRelease], Launch: func(_ int, cmd *exec.Cmd) (*e2e.Process, error) {
+		cmd.Env = []string{planted.Variable + "=" + crashAt}
+		return e2e.Launch(cmd, os.Stderr)
+	}})
+	e, url := newClusterEstate(t, c)
+	must(t, c.StopAll(t.Context()))
+	c.Use(crashing)
+	for i, step := range migrationSteps {
+		crashAt = fmt.Sprint("step ", i)
+		must(t, c.Launch())
+		must(t, await(t.Context(), 2*waitLimit, func() error {
+			if !slices.ContainsFunc(c.Nodes, hasExited) {
+				return errors.New("no node has reached " + step.place)
+			}
+			return nil
+		}))
+		must(t, c.KillAll())
+	}
+	c.Use(present)
+	_, err = c.Run(t.Context())
+	must(t, err)
+	e.check(customerAt(t, c, 0))
+	e.finish(customerAt(t, c, 0), url)
+}
