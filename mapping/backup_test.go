@@ -1,11 +1,8 @@
 package mapping
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,71 +39,6 @@ func (b memoryBackup) bodies(all []BackedUp) map[string]int {
 		}
 	}
 	return found
-}
-
-// Delayed messages come due, fail, are dead-lettered, and are redriven to their queue, which deletes settled messages.
-// None is ever acknowledged, so every backup must contain them all. The test is CPU-bound, so it is not parallel.
-func TestABackupMissesNothingThatMoves(t *testing.T) {
-	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1, Keep: dms.KeepUnread})
-	const n = 300
-	want := make(map[string]bool)
-	for i := range n {
-		body := fmt.Sprint("m", i)
-		want[string(payload(body))] = true
-		m := dms.Message{Payload: payload(body), Delay: time.Duration(i%5) * 700 * time.Millisecond}
-		if sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{m}}); err != nil || sent[0].Err != nil {
-			t.Fatal(err, sent)
-		}
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	defer work.Wait()
-	defer stop()
-	for range 2 {
-		work.Go(func() { // this consumer fails every message
-			for ctx.Err() == nil {
-				batch, err := f.b.Receive(ctx, f.group, live(10, 100*time.Millisecond))
-				if err != nil || len(batch.Deliveries) == 0 {
-					continue
-				}
-				failed := make([]bool, len(batch.Deliveries))
-				_, _ = f.b.AcknowledgeEach(ctx, f.group, dms.Live, acks(batch.Deliveries, failed...)) // after an error, the messages are redelivered
-			}
-		})
-	}
-	var redriven atomic.Int64
-	work.Go(func() {
-		for ctx.Err() == nil {
-			job, err := f.b.Redrive(ctx, f.group, dms.Redrive{Target: dms.ToQueue})
-			for err == nil && job.State == dms.JobRunning && streams.Sleep(ctx, 20*time.Millisecond) {
-				job, err = f.b.Job(ctx, f.queue, job.ID)
-			}
-			if err == nil {
-				redriven.Add(job.Moved)
-			}
-			streams.Sleep(ctx, 300*time.Millisecond)
-		}
-	})
-	for round, end := 0, time.Now().Add(time.Minute); redriven.Load() < 3*n; round++ {
-		if time.Now().After(end) {
-			t.Fatalf("only %d messages were redriven meanwhile", redriven.Load())
-		}
-		b := make(memoryBackup)
-		all, err := f.b.Backup(t.Context(), f.p.ID, nil, b.take)
-		if err != nil {
-			t.Fatal(err)
-		}
-		found := b.bodies(all)
-		missing := 0
-		for body := range want {
-			if found[body] == 0 {
-				missing++
-			}
-		}
-		if missing > 0 {
-			t.Errorf("backup %d lacks %d of %d messages", round, missing, n)
-		}
-	}
 }
 
 // A running redrive removes dead letters between two reads of the backup, and may store them in a queue that the backup

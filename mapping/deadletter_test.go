@@ -12,7 +12,6 @@ import (
 	"dms/mapping/filter"
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
-	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -199,44 +198,6 @@ func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 	slices.Sort(all)
 	if once := slices.Compact(slices.Clone(all)); len(once) != letters || len(all) != letters {
 		t.Errorf("of %d dead letters %d were consumed or moved, %d of them both", letters, len(once), len(all)-len(once))
-	}
-}
-
-// A dead letter that a job has stored at its destination, but cannot remove yet, is not delivered as a dead letter
-// meanwhile.
-func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
-	send(t, f.b, f.queue, "a")
-	deadLetterNext(t, f.b, f.group, 1)
-	s, _ := f.opened(t)
-	store := layout.DeadConfig()
-	store.DenyDelete = true
-	if _, err := s.JS.UpdateStream(testkit.Context(t), store); err != nil {
-		t.Fatal(err)
-	}
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue})
-	if err != nil {
-		t.Fatal(err)
-	}
-	moved := receiveExactly(t, f.b, f.group, 1)
-	if got := bodies(moved); !slices.Equal(got, []string{"a"}) {
-		t.Fatalf("at the target are %v", got)
-	}
-	acknowledge(t, f.b, f.group, dms.Live, acks(moved), 1) // otherwise the message would be dead-lettered again
-	if ds := receive(t, f.b, f.group, dead(1, jobStep+2*time.Second)); len(ds) > 0 {
-		t.Errorf("%v came as a dead letter, too", bodies(ds))
-	}
-	if _, err := f.b.CancelJob(t.Context(), f.queue, job.ID); err != nil {
-		t.Fatal(err)
-	}
-	if j := finished(t, f.b, f.group, job.ID); j.Moved != 1 {
-		t.Errorf("the job is %+v, want 1 moved", j)
-	}
-	send(t, f.b, f.queue, "b")
-	deadLetterNext(t, f.b, f.group, 1)
-	if got := bodies(receive(t, f.b, f.group, dead(10, 3*jobStep))); !slices.Equal(got, []string{"b"}) {
-		t.Errorf("when the job has given up, the dead letters are %v, want the one that it has not moved", got)
 	}
 }
 

@@ -84,6 +84,7 @@ func streamsOf(t testing.TB, b *Broker, ref dms.QueueRef) []string {
 }
 
 func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
+	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
 	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "orders", Keep: dms.KeepUnread, Description: new("what was bought")})
@@ -208,6 +209,7 @@ func TestRetentionUpdateRacesWithHibernation(t *testing.T) {
 
 // A node learns of a resumed queue's new stream while its request for the initial stream is in progress.
 func TestResumedQueueIsFoundDuringStreamLookup(t *testing.T) {
+	t.Parallel()
 	p := newProject(t)
 	first, second := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
 	queue, _ := newQueue(t, first, p, dms.NewQueue{})
@@ -266,11 +268,14 @@ func TestRetentionUpdateRacesWithResume(t *testing.T) {
 }
 
 // A queue is deleted at a random time while another node resumes it.
-func TestQueueDeletedDuringResumeStaysDeleted(t *testing.T) {
+func TestQueueDeletedDuringResumeStaysDeleted(t *testing.T) { deleteDuringResume(t, 10) }
+
+func deleteDuringResume(t *testing.T, rounds int) {
+	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
 	random := rand.New(rand.NewPCG(5, 6))
-	for range 60 {
+	for range rounds {
 		queue, _ := newQueue(t, nodes[0], p, dms.NewQueue{})
 		woken := make(chan error, 1)
 		go func() { // exits after sending its result
@@ -294,16 +299,29 @@ func TestQueueDeletedDuringResumeStaysDeleted(t *testing.T) {
 	}
 }
 
-var sleepTries = flag.Int("sleep.tries", 60, "how often a queue is put to sleep while messages are sent")
+var sleepTries = flag.Int("sleep.tries", 15, "how often a queue is put to sleep while messages are sent")
 
 // One node sends a message at a random time while another hibernates the queue.
-func TestNoMessageIsLostDuringHibernation(t *testing.T) {
+func TestNoMessageIsLostDuringHibernation(t *testing.T) { sendDuringHibernation(t, *sleepTries) }
+
+func sendDuringHibernation(t *testing.T, rounds int) {
+	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
 	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Mode: dms.FIFO})
 	random := rand.New(rand.NewPCG(1, 2))
-	slept, longest := 0, 50*time.Millisecond
-	for i := range *sleepTries {
+	// Load decides which side wins, so the test goes on, with a wider or narrower delay, until each has won once.
+	slept, longest, i := 0, 50*time.Millisecond, 0
+	for ; i < rounds || slept == 0 || slept == i; i++ {
+		switch {
+		case i < rounds:
+		case i == rounds+100:
+			t.Fatalf("the queue has hibernated in %d of %d rounds, want some but not all", slept, i)
+		case slept == 0:
+			longest = min(2*longest, 2*time.Second)
+		default:
+			longest = max(longest/2, 1)
+		}
 		type outcome struct {
 			asleep bool
 			err    error
@@ -332,10 +350,7 @@ func TestNoMessageIsLostDuringHibernation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Logf("of %d messages %d met a queue that slept or was falling asleep", *sleepTries, slept)
-	if slept == 0 || slept == *sleepTries {
-		t.Error("the queue has slept always or never")
-	}
+	t.Logf("of %d messages %d met a queue that slept or was falling asleep", i, slept)
 }
 
 // endDeduplicationWindow purges the consumed messages that a stream keeps only for their deduplication ids.

@@ -24,7 +24,7 @@ import (
 var cluster *enginetest.Cluster
 
 func TestMain(m *testing.M) {
-	enginetest.RunBeside(6)
+	enginetest.RunBeside(8)
 	enginetest.Main(m, &cluster)
 }
 

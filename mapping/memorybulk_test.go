@@ -6,42 +6,16 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
 	"dms/mapping/dms"
-	"dms/mapping/layout"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/testkit"
 )
 
 // These tests move thousands of messages each. Under the race detector, they would starve the tests beside them.
-
-func TestForwardersTrackOnlyTheirNextBatch(t *testing.T) {
-	t.Parallel()
-	const messages, subscriptions = 5000, 4
-	m := newBudgeted(t, 4<<30)
-	topic, to := m.create(newTopic("t")), m.queue("to", dms.Normal)
-	var groups []dms.GroupRef
-	for i := range subscriptions {
-		groups = append(groups, m.group(topic, fmt.Sprint("g", i), subscribing("to", `"4999"`)))
-		m.pause(groups[i], true)
-	}
-	m.fill(topic, messages, keyEach)
-	var exceeded sync.Once
-	m.beforeMatch.Store(new(func([]byte) {
-		if held := m.Held(tenancy.MemoryGroups); held > subscriptions*600*line.EntryCost {
-			exceeded.Do(func() { t.Errorf("the forwarders hold %d bytes", held) })
-		}
-	}))
-	for _, g := range groups {
-		m.pause(g, false)
-	}
-	m.wantStored(to, slices.Repeat([]string{"4999"}, subscriptions)...)
-}
 
 func TestTargetsProgressUnderMemoryPressure(t *testing.T) {
 	t.Parallel()
@@ -62,98 +36,64 @@ func TestTargetsProgressUnderMemoryPressure(t *testing.T) {
 }
 
 // The groups first read far ahead. Then other projects use up the memory, which puts the node under memory pressure.
-func TestGroupsShedTheirLookAheadAndDeliverEverything(t *testing.T) {
+func TestGroupsShedTheirLookAheadAndDeliverEverything(t *testing.T) { shedLookAhead(t, dms.FIFO, nil) }
+
+func shedLookAhead(t *testing.T, mode dms.Mode, labels []string) {
 	t.Parallel()
 	const messages = 6000
-	for name, c := range map[string]struct {
-		mode   dms.Mode
-		labels []string
-	}{"standard": {dms.Normal, nil}, "tag filter": {dms.Normal, []string{"a"}}, "FIFO": {dms.FIFO, nil}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			m := newBudgeted(t, 256<<20)
-			queue, group := newQueue(t, m.b, m.p, dms.NewQueue{Mode: c.mode})
-			var want []string
-			m.fill(queue, messages, func(i int, one *dms.Message) {
-				one.GroupKey, one.Labels = strconv.Itoa(i%2), []string{"a"}
-				if i%10 == 9 {
-					one.Labels = nil
-				}
-				if c.labels == nil || one.Labels != nil {
-					want = append(want, strconv.Itoa(i))
-				}
-			})
-			poll := dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Second, AckWait: time.Hour, Labels: c.labels}
-			var held []dms.Delivery
-			testkit.Eventually(t, func() (string, bool) { // on a FIFO queue, the third poll searches for another key
-				held = append(held, receive(t, m.b, group, poll)...)
-				return "the group has not looked ahead", m.Held(tenancy.MemoryGroups) > 5000*150
-			})
-
-			other := m.ledger.Account("other")
-			other.Add(tenancy.MemoryGroups, m.Pool(tenancy.MemoryGroups))
-			defer other.Add(tenancy.MemoryGroups, -m.Pool(tenancy.MemoryGroups))
-			m.ledger.SetPressure(true)
-			m.awaitHeld(tenancy.MemoryGroups, 1, 1500*line.EntryCost)
-			m.awaitHeld(tenancy.MemoryReadAhead, 0, 0)
-			_, read := m.b.MessagesRead()
-			if got := counters(t, m.b, group).Available; got != int64(len(want)) {
-				t.Errorf("after shedding, the backlog is %d, want %d", got, len(want))
-			}
-			if _, direct := m.b.MessagesRead(); direct > read+messages/2 {
-				t.Errorf("counting the backlog has read %d messages again", direct-read)
-			}
-			m.ledger.SetPressure(false)
-
-			got := bodies(held)
-			for _, d := range held {
-				acknowledge(t, m.b, group, dms.Live, acks([]dms.Delivery{d}), 1)
-			}
-			poll.Max = dms.MaxBulkReceive
-			testkit.Eventually(t, func() (string, bool) {
-				for len(got) < len(want) {
-					batch := receive(t, m.b, group, poll)
-					if len(batch) == 0 {
-						break
-					}
-					acknowledge(t, m.b, group, dms.Live, acks(batch), len(batch))
-					got = append(got, bodies(batch)...)
-				}
-				return fmt.Sprint("delivered: ", len(got)), len(got) >= len(want)
-			})
-			byKey := func(a, b string) int { return int(a[len(a)-1]%2) - int(b[len(b)-1]%2) }
-			slices.SortStableFunc(got, byKey)
-			if slices.SortStableFunc(want, byKey); !slices.Equal(got, want) {
-				t.Errorf("%d messages were delivered; they differ from the %d sent, or are out of order within a key", len(got), len(want))
-			}
-		})
-	}
-}
-
-func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
-	t.Parallel()
-	const messages = 2700 // more than the 2,000 delayed messages that are always kept in memory
-	m := newBudgeted(t, 1<<20)
-	queue := m.queue("q", dms.FIFO)
-	s, q := m.open(queue)
-	m.check(testkit.Poll(testkit.Context(t), func() error { return s.DelayStore.Ensure(t.Context()) }))
-	want, last := series("", messages), time.Now().Add(-time.Minute)
-	var out []*project.Outgoing
-	for i, body := range slices.Backward(want) {
-		due := last.Add(time.Duration(i-messages) * time.Millisecond)
-		out = append(out, &project.Outgoing{Message: layout.Delayed(queue.Queue, dms.MessageID(body), layout.MessageSubject(queue.Queue, nil), dms.Message{Payload: payload(body)}, due)})
-	}
-	for chunk := range slices.Chunk(out, 500) {
-		m.check(s.Store(t.Context(), q, nil, chunk))
-	}
-	m.check(s.PrepareDelay(t.Context(), q))
-	var most int64
-	testkit.Eventually(t, func() (string, bool) {
-		most = max(most, m.Held(tenancy.MemoryGroups)+m.Held(tenancy.MemoryReadAhead))
-		info, err := s.StreamInfo(t.Context(), queue.Queue, nil)
-		return fmt.Sprint("not all are moved: ", err), err == nil && info.State.Msgs >= messages
+	m := newBudgeted(t, 256<<20)
+	queue, group := newQueue(t, m.b, m.p, dms.NewQueue{Mode: mode})
+	var want []string
+	m.fill(queue, messages, func(i int, one *dms.Message) {
+		one.GroupKey, one.Labels = strconv.Itoa(i%2), []string{"a"}
+		if i%10 == 9 {
+			one.Labels = nil
+		}
+		if labels == nil || one.Labels != nil {
+			want = append(want, strconv.Itoa(i))
+		}
 	})
-	if m.wantStored(queue, want...); most == 0 || most > 500<<10 {
-		t.Errorf("the timetable held %d bytes", most)
+	poll := dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Second, AckWait: time.Hour, Labels: labels}
+	var held []dms.Delivery
+	testkit.Eventually(t, func() (string, bool) { // on a FIFO queue, the third poll searches for another key
+		held = append(held, receive(t, m.b, group, poll)...)
+		return "the group has not looked ahead", m.Held(tenancy.MemoryGroups) > 5000*150
+	})
+
+	other := m.ledger.Account("other")
+	other.Add(tenancy.MemoryGroups, m.Pool(tenancy.MemoryGroups))
+	defer other.Add(tenancy.MemoryGroups, -m.Pool(tenancy.MemoryGroups))
+	m.ledger.SetPressure(true)
+	m.awaitHeld(tenancy.MemoryGroups, 1, 1500*line.EntryCost)
+	m.awaitHeld(tenancy.MemoryReadAhead, 0, 0)
+	_, read := m.b.MessagesRead()
+	if got := counters(t, m.b, group).Available; got != int64(len(want)) {
+		t.Errorf("after shedding, the backlog is %d, want %d", got, len(want))
+	}
+	if _, direct := m.b.MessagesRead(); direct > read+messages/2 {
+		t.Errorf("counting the backlog has read %d messages again", direct-read)
+	}
+	m.ledger.SetPressure(false)
+
+	got := bodies(held)
+	for _, d := range held {
+		acknowledge(t, m.b, group, dms.Live, acks([]dms.Delivery{d}), 1)
+	}
+	poll.Max = dms.MaxBulkReceive
+	testkit.Eventually(t, func() (string, bool) {
+		for len(got) < len(want) {
+			batch := receive(t, m.b, group, poll)
+			if len(batch) == 0 {
+				break
+			}
+			acknowledge(t, m.b, group, dms.Live, acks(batch), len(batch))
+			got = append(got, bodies(batch)...)
+		}
+		return fmt.Sprint("delivered: ", len(got)), len(got) >= len(want)
+	})
+	byKey := func(a, b string) int { return int(a[len(a)-1]%2) - int(b[len(b)-1]%2) }
+	slices.SortStableFunc(got, byKey)
+	if slices.SortStableFunc(want, byKey); !slices.Equal(got, want) {
+		t.Errorf("%d messages were delivered; they differ from the %d sent, or are out of order within a key", len(got), len(want))
 	}
 }

@@ -112,6 +112,7 @@ func TestDelayedSendToQueueDeletedElsewhereIsRejected(t *testing.T) {
 		"beside another": {later, {Payload: payload("now")}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			modes(t, func(t *testing.T, mode dms.Mode) {
 				a, b, queue, _ := twoNodes(t, dms.NewQueue{Mode: mode})
 				if _, err := b.Send(t.Context(), queue, dms.Send{Messages: messages}); err != nil {

@@ -28,25 +28,6 @@ func TestPushFindsAGoodMessageBehindBadOnes(t *testing.T) {
 	ps.await(g, func(g dms.Group) bool { return g.TargetStatus.Delivered == 1 })
 }
 
-func TestPushUnblocksKeysThatAllBeginWithABadMessage(t *testing.T) {
-	ps := newPushing(t)
-	h, source := newHook(t, rejectBad), ps.queue("source", dms.FIFO)
-	r := h.target(dms.HTTPTarget{MaxAttempts: 12, Concurrency: 4})
-	r.Delivery.Retry = dms.Backoff{Min: time.Second, Max: time.Second}
-	g := ps.group(source, "g", r)
-	const keys = 8
-	for _, body := range []string{"bad", "good"} {
-		for key := range keys {
-			_, err := ps.b.Send(t.Context(), source, dms.Send{Messages: []dms.Message{{Payload: payload(body), GroupKey: fmt.Sprint(key)}}})
-			ps.check(err)
-		}
-	}
-	for unblocked := range int64(keys) {
-		ps.await(g, func(g dms.Group) bool { return g.TargetStatus.Delivered > unblocked })
-	}
-	ps.awaitSettled(g, keys)
-}
-
 func TestPushChangesDoNotWaitForTheBacklog(t *testing.T) {
 	ps := newPushing(t)
 	ps.b.drainFor = time.Hour

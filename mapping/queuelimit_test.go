@@ -11,6 +11,7 @@ import (
 )
 
 func TestConcurrentQueueCreationRespectsTheLimit(t *testing.T) {
+	t.Parallel()
 	p := newProject(t)
 	p.Limits.Queues = 5
 	b := newBroker(t, p, 0, 1)
@@ -31,6 +32,7 @@ func TestConcurrentQueueCreationRespectsTheLimit(t *testing.T) {
 
 // A node's cached queue count includes the queues that another node has created since.
 func TestQueuesOfAnotherNodeCountForTheLimit(t *testing.T) {
+	t.Parallel()
 	p := newProject(t)
 	p.Limits.Queues = 4*maxConcurrentCreates + 4
 	slow, fast := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)

@@ -13,11 +13,14 @@ import (
 )
 
 // Nodes concurrently create queues with the same name, some with a stream and some without.
-func TestQueueNameIsUniqueUnderConcurrentCreation(t *testing.T) {
+func TestQueueNameIsUniqueUnderConcurrentCreation(t *testing.T) { createOneNameConcurrently(t, 3) }
+
+func createOneNameConcurrently(t *testing.T, rounds int) {
+	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
 	nodes[2].createsHibernated = nil
-	for round := range 12 {
+	for round := range rounds {
 		name := fmt.Sprint("queue", round)
 		made := make([]dms.Queue, len(nodes))
 		failed := make([]error, len(nodes))
@@ -72,6 +75,7 @@ func TestQueueNameIsUniqueUnderConcurrentCreation(t *testing.T) {
 
 // If a node crashes while creating a queue, a retry gets "already exists", and the queue is listed.
 func TestPartlyCreatedQueueIsFound(t *testing.T) {
+	t.Parallel()
 	p := newProject(t)
 	b := threeNodes(t, p)[0]
 	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "orders"})
@@ -96,6 +100,7 @@ func TestPartlyCreatedQueueIsFound(t *testing.T) {
 
 // Earlier versions wrote a new queue's records one by one, and their control buckets do not allow atomic batches.
 func TestQueueCreationUpgradesLegacyControlBucket(t *testing.T) {
+	t.Parallel()
 	p := newProject(t)
 	b := threeNodes(t, p)[0]
 	newQueue(t, b, p, dms.NewQueue{Name: "first"})
@@ -117,6 +122,7 @@ func TestQueueCreationUpgradesLegacyControlBucket(t *testing.T) {
 
 // The other node uses a cached queue count that predates the new stream.
 func TestNameIsTakenByQueueJustCreatedWithAStream(t *testing.T) {
+	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
 	nodes[1].createsHibernated = nil
@@ -132,6 +138,7 @@ func TestNameIsTakenByQueueJustCreatedWithAStream(t *testing.T) {
 // Until queues are created in hibernation, a node of an earlier version may create streams without writing name
 // records.
 func TestNameIsTakenByStreamOfEarlierVersion(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, dms.NewQueue{})
 	s, _ := f.opened(t)
 	newQueue(t, f.b, f.p, dms.NewQueue{Name: "counted"})

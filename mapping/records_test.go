@@ -16,6 +16,7 @@ import (
 )
 
 func TestUnknownRecordFieldsArePreserved(t *testing.T) {
+	t.Parallel()
 	for _, r := range []any{new(layout.Record)} {
 		storedtest.Keeps(t, r)
 	}
@@ -31,6 +32,7 @@ func TestUnknownRecordFieldsArePreserved(t *testing.T) {
 }
 
 func TestUnreadableRecordAffectsOnlyItsQueue(t *testing.T) {
+	t.Parallel()
 	for _, state := range []string{"awake", "asleep", "woken by another node"} {
 		t.Run(state, func(t *testing.T) { testUnreadableRecord(t, state != "awake", state == "woken by another node") })
 	}

@@ -262,6 +262,16 @@ func TestAJobOutlivesItsNode(t *testing.T) {
 	if err := a.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	s, _ := (&fixture{b: b, p: p, queue: queue}).opened(t)
+	enginetest.Wait(t, func() string { // age the job's record, instead of waiting for jobTakeoverAfter
+		s.jobs.mu.Lock()
+		defer s.jobs.mu.Unlock()
+		if seen, watched := s.jobs.others[job.ID]; watched {
+			s.jobs.others[job.ID] = seenRevision{seen.revision, seen.at.Add(-jobTakeoverAfter)}
+			return "the job has not been taken over"
+		}
+		return ""
+	})
 	if j := finished(t, b, group, job.ID); j.State != dms.JobDone || j.Moved+j.Failed < 4 {
 		t.Errorf("the job is %+v", j)
 	}

@@ -163,9 +163,13 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	h := a.HomeOf(a.q.Ref.Queue)
 	h.mu.Lock()
 	v, now := h.group(a.group).line(dms.Live), time.Now()
+	var seqs []uint64
 	for seq := uint64(1); seq <= line.MaxKnown; seq++ {
 		v.Read(seq, 0, true)
-		v.Lease(seq, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{seq})
+		seqs = append(seqs, seq)
+	}
+	for part := range slices.Chunk(seqs, dms.MaxBulkReceive) {
+		v.Lease(part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
 	}
 	h.mu.Unlock()
 	batch := RandomBatch()

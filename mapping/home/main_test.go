@@ -20,7 +20,7 @@ import (
 var cluster *enginetest.Cluster
 
 func TestMain(m *testing.M) {
-	enginetest.RunBeside(3)
+	enginetest.RunBeside(5)
 	enginetest.Main(m, &cluster)
 }
 

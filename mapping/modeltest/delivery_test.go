@@ -36,7 +36,7 @@ type pacedMessage struct {
 
 func TestDeliveryModelSample(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			playPaced(t, seed, 120)

@@ -12,7 +12,7 @@ const maxBacklog = 30
 
 func TestAPIModelSample(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			playRandom(t, seed, 400)

@@ -12,7 +12,7 @@ import (
 // TestBrokerModelSample compares a few fixed sequences with the reference.
 func TestBrokerModelSample(t *testing.T) {
 	t.Parallel()
-	const samples, perSample = 3, 60
+	const samples, perSample = 2, 60
 	for first := range samples {
 		t.Run(fmt.Sprint(first), func(t *testing.T) {
 			t.Parallel()

@@ -210,7 +210,7 @@ func TestTargetModelSample(t *testing.T) {
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			playTargets(t, seed, 50)
+			playTargets(t, seed, 25)
 		})
 	}
 }

@@ -103,7 +103,8 @@ func open(o engine.LocalClusterOptions) (*Cluster, error) {
 		return nil, err
 	}
 	for i := range c.accounts {
-		if c.systems[i], err = local.SystemConn(i); err != nil {
+		// Each request about an account allocates a queue for its responses, by default of 512 KiB.
+		if c.systems[i], err = local.SystemConn(i, nats.SyncQueueLen(256)); err != nil {
 			c.Stop()
 			return nil, err
 		}

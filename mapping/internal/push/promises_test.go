@@ -170,12 +170,16 @@ func TestBadMessagesUnblockTheirKeys(t *testing.T) {
 
 // Until it ends, an outage is the same as a queue in which all messages are bad.
 func TestOutageIsChargedToOneMessageAtATime(t *testing.T) {
+	checkOutages(t, time.Second, time.Minute, time.Hour)
+}
+
+func checkOutages(t *testing.T, outages ...time.Duration) {
 	for name, c := range map[string]settings{
 		"defaults":     {concurrency: 4, attempts: 20},
 		"one attempt":  {concurrency: 64, attempts: 1},
 		"subscription": {concurrency: 16, attempts: 4, subscription: true},
 	} {
-		for _, outage := range []time.Duration{time.Second, time.Minute, time.Hour, day} {
+		for _, outage := range outages {
 			statuses := allStatuses
 			if outage == day && name != "defaults" {
 				statuses = []int{503} // a day of error responses takes 86,400 probes

@@ -1,0 +1,75 @@
+//go:build soak && !race
+
+package mapping
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+	"dms/mapping/line"
+	"dms/mapping/project"
+	"dms/tenancy"
+	"dms/tenancy/testkit"
+)
+
+func TestGroupsOfStandardQueuesShedTheirLookAhead(t *testing.T) {
+	t.Parallel()
+	t.Run("all messages", func(t *testing.T) { shedLookAhead(t, dms.Normal, nil) })
+	t.Run("tag filter", func(t *testing.T) { shedLookAhead(t, dms.Normal, []string{"a"}) })
+}
+
+func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
+	t.Parallel()
+	const messages = 2700 // more than the 2,000 delayed messages that are always kept in memory
+	m := newBudgeted(t, 1<<20)
+	queue := m.queue("q", dms.FIFO)
+	s, q := m.open(queue)
+	m.check(testkit.Poll(testkit.Context(t), func() error { return s.DelayStore.Ensure(t.Context()) }))
+	want, last := series("", messages), time.Now().Add(-time.Minute)
+	var out []*project.Outgoing
+	for i, body := range slices.Backward(want) {
+		due := last.Add(time.Duration(i-messages) * time.Millisecond)
+		out = append(out, &project.Outgoing{Message: layout.Delayed(queue.Queue, dms.MessageID(body), layout.MessageSubject(queue.Queue, nil), dms.Message{Payload: payload(body)}, due)})
+	}
+	for chunk := range slices.Chunk(out, 500) {
+		m.check(s.Store(t.Context(), q, nil, chunk))
+	}
+	m.check(s.PrepareDelay(t.Context(), q))
+	var most int64
+	testkit.Eventually(t, func() (string, bool) {
+		most = max(most, m.Held(tenancy.MemoryGroups)+m.Held(tenancy.MemoryReadAhead))
+		info, err := s.StreamInfo(t.Context(), queue.Queue, nil)
+		return fmt.Sprint("not all are moved: ", err), err == nil && info.State.Msgs >= messages
+	})
+	if m.wantStored(queue, want...); most == 0 || most > 500<<10 {
+		t.Errorf("the timetable held %d bytes", most)
+	}
+}
+
+func TestForwardersTrackOnlyTheirNextBatch(t *testing.T) {
+	t.Parallel()
+	const messages, subscriptions = 5000, 4
+	m := newBudgeted(t, 4<<30)
+	topic, to := m.create(newTopic("t")), m.queue("to", dms.Normal)
+	var groups []dms.GroupRef
+	for i := range subscriptions {
+		groups = append(groups, m.group(topic, fmt.Sprint("g", i), subscribing("to", `"4999"`)))
+		m.pause(groups[i], true)
+	}
+	m.fill(topic, messages, keyEach)
+	var exceeded sync.Once
+	m.beforeMatch.Store(new(func([]byte) {
+		if held := m.Held(tenancy.MemoryGroups); held > subscriptions*600*line.EntryCost {
+			exceeded.Do(func() { t.Errorf("the forwarders hold %d bytes", held) })
+		}
+	}))
+	for _, g := range groups {
+		m.pause(g, false)
+	}
+	m.wantStored(to, slices.Repeat([]string{"4999"}, subscriptions)...)
+}
