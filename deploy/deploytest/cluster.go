@@ -16,6 +16,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/engine"
+	"dms/deploy/internal/servers"
 	"dms/deploy/keys"
 	"dms/deploy/porttest"
 	"dms/tenancy"
@@ -82,7 +83,7 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*deploy.Conf
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := c.stopAll(); err != nil {
+		if err := c.stopAll(true); err != nil {
 			t.Errorf("stop the nodes: %v", err)
 		}
 	})
@@ -158,7 +159,7 @@ func (c *Cluster) startAll(t testing.TB, away ...int) error {
 		started = append(started, i)
 		n, err := deploy.New(t.Context(), c.configs[i], c.log)
 		if err != nil {
-			return errors.Join(err, c.stopAll())
+			return errors.Join(err, c.stopAll(true))
 		}
 		c.mu.Lock()
 		c.nodes[i] = n
@@ -174,22 +175,32 @@ func (c *Cluster) startAll(t testing.TB, away ...int) error {
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
-		return errors.Join(err, c.stopAll())
+		return errors.Join(err, c.stopAll(true))
 	}
 	return nil
 }
 
-func (c *Cluster) stopAll() error {
+// stopAll stops the running nodes concurrently. With discard, their servers run until no node needs storage any more, and
+// then stop without leadership transfers, which saves several seconds.
+func (c *Cluster) stopAll(discard bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
 	defer cancel()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var wg sync.WaitGroup
+	var wg, usingStorage sync.WaitGroup
+	usingStorage.Add(len(c.nodes))
 	errs := make([]error, len(c.configs))
 	for i, n := range c.nodes {
-		if n != nil {
-			wg.Go(func() { errs[i] = n.Stop(ctx) })
+		ctx, release := ctx, sync.OnceFunc(usingStorage.Done)
+		if discard {
+			ctx = servers.AbortAfter(ctx, func() { release(); usingStorage.Wait() })
 		}
+		wg.Go(func() {
+			defer release()
+			if n != nil {
+				errs[i] = n.Stop(ctx)
+			}
+		})
 		c.nodes[i] = nil
 	}
 	wg.Wait()
@@ -287,7 +298,7 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 // StopAll stops all nodes.
 func (c *Cluster) StopAll(t testing.TB) {
 	t.Helper()
-	if err := c.stopAll(); err != nil {
+	if err := c.stopAll(false); err != nil {
 		t.Errorf("stop the nodes: %v", err)
 	}
 }
