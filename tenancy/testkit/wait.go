@@ -14,13 +14,13 @@ const waitLimit = 2 * time.Minute
 // Poll calls check until it returns nil. If ctx ends first, Poll returns the last error of check.
 func Poll(ctx context.Context, check func() error) error {
 	begin := time.Now()
-	for pause := 5 * time.Millisecond; ; pause = min(pause+time.Millisecond, 50*time.Millisecond) {
+	for {
 		err := check()
 		if err == nil {
 			return nil
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(min(5*time.Millisecond+time.Since(begin)/10, 100*time.Millisecond)):
 		case <-ctx.Done():
 			return fmt.Errorf("gave up after %v: %w", time.Since(begin).Round(time.Second), err)
 		}
