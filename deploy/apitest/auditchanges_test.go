@@ -173,6 +173,7 @@ func describeRecord(o audit.Object) string {
 }
 
 func TestAuditRecordsNameTheirObjectsAndChanges(t *testing.T) {
+	t.Parallel()
 	tokens := make(chan string, 1)
 	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var got snsRequest

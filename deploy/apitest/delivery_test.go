@@ -13,11 +13,14 @@ import (
 )
 
 func TestDeliveryPolicies(t *testing.T) {
+	t.Parallel()
 	c := deploytest.Start(t, watched)
 	key := c.AccessKey(0)
 	as := func(t *testing.T) twoAPIs {
 		return twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
 	}
+	subtests := concurrently(t)
+	defer subtests.wait()
 	for name, test := range map[string]func(twoAPIs){
 		"PATCH merges and validates":            twoAPIs.testPolicyUpdates,
 		"manage suffices unless data moves":     twoAPIs.testPolicyPermissions,
@@ -25,8 +28,7 @@ func TestDeliveryPolicies(t *testing.T) {
 		"a move task ignores the policy":        twoAPIs.testMoveIgnoresPolicy,
 		"the last SQS failure is a dead letter": twoAPIs.testBackoffKeepsMaxReceiveCount,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			test(as(t))
 		})
 	}

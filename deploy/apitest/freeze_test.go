@@ -43,13 +43,15 @@ func newFreezeTest(t *testing.T, c *deploytest.Cluster) freezeTest {
 }
 
 func TestFreezeAndHold(t *testing.T) {
+	t.Parallel()
 	c := deploytest.Start(t, watched, allowLoopbackTargets)
 	t.Run("all nodes up", func(t *testing.T) {
+		subtests := concurrently(t)
+		defer subtests.wait()
 		for name, test := range map[string]func(freezeTest){
 			"clients": freezeTest.testClients, "work": freezeTest.testWork, "hold": freezeTest.testHold,
 		} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
+			subtests.run(name, func(t *testing.T) {
 				test(newFreezeTest(t, c))
 			})
 		}

@@ -20,7 +20,10 @@ import (
 )
 
 func TestFindingMessagesByID(t *testing.T) {
+	t.Parallel()
 	c := deploytest.Start(t)
+	subtests := concurrently(t)
+	defer subtests.wait()
 	for name, test := range map[string]func(twoAPIs){
 		"REST":          twoAPIs.testLocateREST,
 		"SQS":           twoAPIs.testLocateSQS,
@@ -29,8 +32,7 @@ func TestFindingMessagesByID(t *testing.T) {
 		"read and test": twoAPIs.testFoundMessagesCanBeReadAndTested,
 		"reasons":       twoAPIs.testFilterReasons,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(0)
 			test(twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
 		})

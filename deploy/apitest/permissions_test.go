@@ -16,15 +16,17 @@ import (
 )
 
 func TestPermissionsAlarmsAndAudit(t *testing.T) {
+	t.Parallel()
 	c := deploytest.Start(t, watched, func(c *deploy.Config) {
 		c.Limits.FailuresPerSecond, c.Tenants.Limits.GroupsPerQueue = 0, 10
 		c.AccessKeys = append(c.AccessKeys[:2:2], c.AccessKeys[1])
 		operator := &c.AccessKeys[2]
 		operator.ID, operator.Roles = "OPERATOR", []tenancy.Role{tenancy.Operator, tenancy.Manager}
 	})
+	subtests := concurrently(t)
+	defer subtests.wait()
 	run := func(name string, project int, test func(twoAPIs)) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(project)
 			test(twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
 		})

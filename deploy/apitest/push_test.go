@@ -32,6 +32,7 @@ type pushTest struct {
 }
 
 func TestHTTPTargets(t *testing.T) {
+	t.Parallel()
 	received := new(deploytest.Log)
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -47,14 +48,15 @@ func TestHTTPTargets(t *testing.T) {
 	t.Cleanup(endpoint.Close)
 	log := new(deploytest.Log)
 	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, func(o *deploy.Config) { o.Targets.Allow = []string{endpoint.URL} })
+	subtests := concurrently(t)
+	defer subtests.wait()
 	for name, test := range map[string]func(pushTest){
 		"validation": pushTest.testValidation, "permissions and secrecy": pushTest.testSecrecy, "failing": pushTest.testFailing,
 		"definitions": pushTest.testDefinitions, "restore": pushTest.testRestore, "authorization": pushTest.testAuthorization,
 		"defined authorization": pushTest.testDefinedAuthorization, "restored authorization": pushTest.testRestoredAuthorization,
 		"restored IDs": pushTest.testRestoredIDs, "restore preview": pushTest.testPreview,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			test(pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, endpoint: endpoint.URL, log: log, received: received}.inNewProject())
 		})
 	}

@@ -47,7 +47,12 @@ func create(c *deploytest.Caller, body string) (status int, id, code string) {
 
 func TestConcurrentCreatesOfOneNameHaveOneWinner(t *testing.T) {
 	t.Parallel()
-	const lanes, names = 4, 50 // 200 names
+	raceForNames(t, 8)
+}
+
+// raceForNames lets two nodes race for that many names in each of four lanes.
+func raceForNames(t *testing.T, names int) {
+	const lanes = 4
 	c := deploytest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Queues = 500 })
 	nodes := [2]*deploytest.Caller{c.Manager(t, 0), c.Manager(t, 1)}
 	var wg sync.WaitGroup

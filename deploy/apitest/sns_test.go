@@ -14,7 +14,10 @@ import (
 )
 
 func TestSNS(t *testing.T) {
+	t.Parallel()
 	c := deploytest.Start(t)
+	subtests := concurrently(t)
+	defer subtests.wait()
 	for name, test := range map[string]func(twoAPIs){
 		"topics":                   twoAPIs.testTopics,
 		"subscriptions":            twoAPIs.testSubscriptions,
@@ -29,8 +32,7 @@ func TestSNS(t *testing.T) {
 		"sent timestamp":           twoAPIs.testSentTimestamp,
 		"pages":                    twoAPIs.testSNSPages,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(0)
 			test(twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
 		})

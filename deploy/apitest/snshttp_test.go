@@ -44,8 +44,11 @@ type snsRequest struct {
 }
 
 func TestSNSOverHTTP(t *testing.T) {
+	t.Parallel()
 	log := new(deploytest.Log)
 	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, allowLoopbackTargets)
+	subtests := concurrently(t)
+	defer subtests.wait()
 	for name, test := range map[string]func(subscriberTest){
 		"confirmation": subscriberTest.testConfirmation, "tokens": subscriberTest.testTokens, "invalid subscriptions": subscriberTest.testInvalid,
 		"topic attributes": subscriberTest.testTopicChanges, "failures": subscriberTest.testFailures, "secrecy": subscriberTest.testURLSecrecy,
@@ -56,8 +59,7 @@ func TestSNSOverHTTP(t *testing.T) {
 		"last response":         subscriberTest.testLastResponse, "end of failures": subscriberTest.testFailingEnds,
 		"effective settings": subscriberTest.testEffectiveSettings,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			test(newSubscriberTest(t, c, log))
 		})
 	}

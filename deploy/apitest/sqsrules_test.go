@@ -14,11 +14,13 @@ import (
 )
 
 func TestSQSAndRESTShareQueueRules(t *testing.T) {
+	t.Parallel()
 	log := new(deploytest.Log)
 	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, nil)), func(c *deploy.Config) { c.Tenants.Limits.Stored = 6 << 20 })
+	subtests := concurrently(t)
+	defer subtests.wait()
 	run := func(name string, project int, test func(twoAPIs)) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(project)
 			rest := deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))
 			test(twoAPIs{T: t, cluster: c, log: log, rest: rest, key: key})

@@ -146,6 +146,7 @@ func (w workload) awaitEverywhere(k temporaryKey, code string) {
 }
 
 func TestWebIdentity(t *testing.T) {
+	t.Parallel()
 	const boundOnly = oidctest.Project1
 	authority, dir, idp := certtest.NewAuthority(t), t.TempDir(), oidctest.Start(t)
 	cert, key, ca := filepath.Join(dir, "crt"), filepath.Join(dir, "key"), filepath.Join(dir, "ca")
@@ -160,11 +161,12 @@ func TestWebIdentity(t *testing.T) {
 		return &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: authority.Pool(), Certificates: certificates}}}
 	}
 	tests := 0
+	subtests := concurrently(t)
+	defer subtests.wait()
 	run := func(name string, project tenancy.ProjectID, test func(workload)) {
 		tests++
 		w := workload{cluster: c, idp: idp, client: clientWith(), project: cmp.Or(project, c.AccessKey(0).Project), from: fmt.Sprint("192.0.2.", tests)}
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		subtests.run(name, func(t *testing.T) {
 			w.T = t
 			test(w)
 		})
