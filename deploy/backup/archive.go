@@ -57,7 +57,7 @@ func writeEntry(w *archive.Writer, h archive.Header, pieces ...[]byte) error {
 type archiveReader struct{ entries *archive.Reader }
 
 func newArchiveReader(r io.Reader) archiveReader {
-	return archiveReader{archive.NewReader(s2.NewReader(r))}
+	return archiveReader{archive.NewReader(s2.NewReader(r, s2.ReaderAllocBlock(64<<10)))} // the buffer grows with the blocks
 }
 
 // maxEntry is larger than any stored message.

@@ -93,7 +93,7 @@ func (s *service) BeginRestore(_ context.Context, p backup.Project) error {
 }
 
 func (s *service) RestoreStream(_ context.Context, _ tenancy.ProjectID, one backup.Stream, archived io.Reader) error {
-	r := archive.NewReader(s2.NewReader(archived))
+	r := archive.NewReader(s2.NewReader(archived, s2.ReaderAllocBlock(64<<10)))
 	var all []string
 	for {
 		h, err := r.Next()

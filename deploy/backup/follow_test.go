@@ -390,6 +390,7 @@ func TestLostFilesAreCopiedAgain(t *testing.T) {
 
 // One queue keeps its messages and gets few; the other gets many and drops them. The follower restarts now and then.
 func TestALocationDoesNotGrowWithoutBound(t *testing.T) {
+	t.Parallel()
 	s, ctx := newSite(t), t.Context()
 	f := s.follower()
 	var reading *backup.Project

@@ -1,8 +1,8 @@
 package backup_test
 
 import (
-	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -13,26 +13,33 @@ import (
 	"dms/tenancy/streams"
 )
 
-var seeds = flag.Uint64("backup.seeds", 4, "number of random histories in TestBackupOfMovingMessages")
-
 func TestBackupOfMovingMessages(t *testing.T) {
 	t.Parallel()
-	cluster := enginetest.Start(t)
-	cases := map[string]func(*world){
+	cases := randomCases(1)
+	maps.Copy(cases, map[string]func(*world){
 		"running move task":      runningMoveTask,
 		"dead-letter cycle":      deadLetterCycle,
 		"reused dead-letter IDs": reusedDeadLetterIDs,
 		"set aside meanwhile":    setAsideMeanwhile,
 		"old receipt handle":     oldReceiptHandle,
-	}
-	for seed := range *seeds {
-		cases[fmt.Sprint("seed ", seed)] = func(w *world) { randomHistory(w, seed) }
-		cases[fmt.Sprint("targets, seed ", seed)] = func(w *world) { forwardingHistory(w, seed) }
-		cases[fmt.Sprint("followed, seed ", seed)] = func(w *world) {
+	})
+	runInWorlds(t, cases)
+}
+
+func randomCases(seed uint64) map[string]func(*world) {
+	return map[string]func(*world){
+		fmt.Sprint("seed ", seed):          func(w *world) { randomHistory(w, seed) },
+		fmt.Sprint("targets, seed ", seed): func(w *world) { forwardingHistory(w, seed) },
+		fmt.Sprint("followed, seed ", seed): func(w *world) {
 			w.passes = 3
 			[]func(*world, uint64){randomHistory, forwardingHistory}[seed%2](w, seed)
-		}
+		},
 	}
+}
+
+// runInWorlds runs each case in a project of its own, and checks that it loses no message.
+func runInWorlds(t *testing.T, cases map[string]func(*world)) {
+	cluster := enginetest.Start(t)
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
