@@ -77,3 +77,7 @@ func TestStreamsCanBeCreatedSoonAfterAPeerReconnects(t *testing.T) {
 	})
 	testkit.AtMost(t, "creating a stream after the member returned", time.Since(begin), 4*time.Second)
 }
+
+func TestASuspectedLeaderLosesNoConfirmedMessageUnderFullLoad(t *testing.T) {
+	suspectLeadersUnderLoad(t, 0)
+}

@@ -62,6 +62,7 @@ func project() tenancy.Project {
 func TestMain(m *testing.M) {
 	text := os.Getenv(serverVariable)
 	if text == "" {
+		enginetest.RunBeside(6)
 		os.Exit(m.Run())
 	}
 	var s serverSpec
@@ -272,6 +273,12 @@ func TestStreamRequestsThroughPeersAreTracked(t *testing.T) {
 
 // A leader that is wrongly suspected keeps running, and learns only later that it has been replaced.
 func TestASuspectedLeaderLosesNoConfirmedMessage(t *testing.T) {
+	t.Parallel()
+	suspectLeadersUnderLoad(t, 25*time.Millisecond)
+}
+
+// suspectLeadersUnderLoad has one sender for each stream, which pauses between its messages.
+func suspectLeadersUnderLoad(t *testing.T, pause time.Duration) {
 	const streams = 8
 	c := startProcessCluster(t)
 	c.create(t, streams)
@@ -287,6 +294,7 @@ func TestASuspectedLeaderLosesNoConfirmedMessage(t *testing.T) {
 				if sequence, ok := c.publish(load, i, text); ok {
 					stored[i][sequence] = text
 				}
+				time.Sleep(pause)
 			}
 		})
 	}

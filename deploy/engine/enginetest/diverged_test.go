@@ -46,8 +46,11 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 		c.Kill(i)
 	}
 	Wait(t, func() string {
-		if err := nc.Publish("q.1.alone", nil); err != nil {
-			t.Fatal(err)
+		for range 10 {
+			if err := nc.Publish("q.1.alone", nil); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Millisecond) // messages that arrive together share an entry
 		}
 		if last, applied := entries(old); last-applied < alone {
 			return fmt.Sprintf("the leader has written %d entries alone", last-applied)
@@ -72,6 +75,7 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 			attempt, cancel := context.WithTimeout(load, time.Second)
 			_, _ = js.Publish(attempt, "q.1.m", nil) // publishes fail during the leader change
 			cancel()
+			time.Sleep(10 * time.Millisecond)
 		}
 	})
 	if err := c.Trio().Restart(old); err != nil {
