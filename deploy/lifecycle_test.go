@@ -33,7 +33,7 @@ import (
 
 // TestMain fails if a test leaks a goroutine.
 func TestMain(m *testing.M) {
-	enginetest.RunBeside(4)
+	enginetest.RunBeside(6)
 	goleak.VerifyTestMain(m)
 }
 
@@ -49,7 +49,7 @@ func loneNode(t *testing.T) Config {
 	c.Node = "n1"
 	c.DataFolder, c.KeysFolder = filepath.Join(dir, "data"), filepath.Join(dir, "keys")
 	c.API.Listen, c.Admin.Listen = "127.0.0.1:0", "127.0.0.1:0"
-	c.Disk.Limit = 1 << 30
+	c.Disk.Limit, c.Disk.Reserve = 1<<30, 1<<20
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.Cluster.Peers = append(c.Cluster.Peers, Peer{Name: name, Address: porttest.Address(t)})
 	}
