@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"dms/facade/openapitest"
 
@@ -17,7 +19,17 @@ import (
 )
 
 // Description is the OpenAPI document that the service serves of itself.
-type Description struct{ doc *openapi3.T }
+type Description struct {
+	doc   *openapi3.T
+	valid sync.Map // of validError; kin-openapi compiles the schemas again for every response that it validates
+}
+
+// validError identifies error responses that differ only in their generated request ID and their date.
+type validError struct {
+	operation    *openapi3.Operation
+	status       int
+	header, body string
+}
 
 // ReadDescription reads and checks the document.
 func ReadDescription(ctx context.Context, document []byte) (*Description, error) {
@@ -99,14 +111,30 @@ func (t Transport) check(req *http.Request, res *http.Response, body []byte) err
 		}
 		return nil
 	}
+	var known validError
+	if res.StatusCode >= http.StatusBadRequest && generatedID.MatchString(id) {
+		header := res.Header.Clone()
+		header.Del("Date")
+		header.Del("X-Request-Id")
+		known = validError{route.Operation, res.StatusCode, fmt.Sprint(header), strings.ReplaceAll(string(body), id, "\x00")}
+		if _, ok := t.Description.valid.Load(known); ok {
+			return nil
+		}
+	}
 	input := &openapi3filter.ResponseValidationInput{
 		RequestValidationInput: &openapi3filter.RequestValidationInput{Request: req, Route: route},
 		Status:                 res.StatusCode,
 		Header:                 res.Header,
 		Options:                &openapi3filter.Options{IncludeResponseStatus: true},
 	}
-	return openapi3filter.ValidateResponse(req.Context(), input.SetBodyBytes(body))
+	err := openapi3filter.ValidateResponse(req.Context(), input.SetBodyBytes(body))
+	if err == nil {
+		t.Description.valid.Store(known, nil)
+	}
+	return err
 }
+
+var generatedID = regexp.MustCompile(`^[0-9a-f-]{36}$`)
 
 // identity reports whether an operation is one of those whose errors have the shape of
 // OpenStack's identity service, which is as described.

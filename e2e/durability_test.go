@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"dms/tenancy/testkit"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -133,7 +135,7 @@ func (l *ledger) check(t *testing.T, stored, got []string) {
 
 func TestAcknowledgedMessagesSurviveACrash(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	folder := testkit.DiskDir(t)
 	p := ownService(t, folder)
 	keys := p.Env.Projects[0].SecretKey
 	c := customerOf(t, p, 0)

@@ -42,7 +42,7 @@ func widen() error {
 	if given {
 		return nil
 	}
-	return flag.Set("test.parallel", "6")
+	return flag.Set("test.parallel", "12")
 }
 
 // withService runs the tests with a service to share. One that does not stop in order
@@ -55,7 +55,7 @@ func withService(run func() int) (code int, err error) {
 		return 1, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
-	if binary, err = Build(ctx, folder); err != nil {
+	if binary, err = Build(ctx, folder, "-ldflags=-s -w"); err != nil {
 		return 1, err
 	}
 	if service, err = Start(ctx, binary, filepath.Join(folder, "data")); err != nil {
@@ -86,6 +86,11 @@ func ownService(t *testing.T, folder string) *Process {
 	if err != nil {
 		t.Fatal(err)
 	}
+	stopAtEnd(t, p)
+	return p
+}
+
+func stopAtEnd(t *testing.T, p *Process) {
 	t.Cleanup(func() {
 		// The test's own context has ended when clean-ups run.
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -97,5 +102,4 @@ func ownService(t *testing.T, folder string) *Process {
 			t.Logf("what the service wrote last:\n%s", p.Log())
 		}
 	})
-	return p
 }

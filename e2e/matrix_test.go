@@ -4,20 +4,26 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"log/slog"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/keys"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/testkit"
+	"dms/tenancy/token"
 )
 
 var fullMatrix = flag.Bool("matrix.full", false, "call every operation below every version, with every trick")
+
+// matrixClients is the number of operations that the matrix calls at once.
+const matrixClients = 8
 
 // A stranger is a way to call that gives no right to project one, or less than all.
 type stranger struct {
@@ -43,17 +49,73 @@ type matrix struct {
 	t       *testing.T
 	base    string
 	client  *Client
-	calls   int
-	missing map[string]string // what is told of what does not exist, by operation and caller
+	calls   atomic.Int64
+	missing sync.Map // what is told of what does not exist, by operation and caller
+}
+
+// isolated is a service with two projects, which the matrix calls.
+type isolated interface {
+	URL(t testing.TB, node int) string
+	AccessKey(project int) accesskey.Key
+	TokenUntil(t testing.TB, end time.Time, project tenancy.ProjectID, roles ...tenancy.Role) string
+}
+
+func tokenOf(t *testing.T, c isolated, project tenancy.ProjectID, roles ...tenancy.Role) string {
+	t.Helper()
+	return c.TokenUntil(t, time.Now().Add(time.Hour), project, roles...)
+}
+
+// devService is "dms dev" with the tokens that its cluster keys can seal.
+type devService struct {
+	env    Env
+	sealer *token.Sealer
+}
+
+func (d devService) URL(testing.TB, int) string { return d.env.Endpoint }
+
+func (d devService) AccessKey(project int) accesskey.Key {
+	p := d.env.Projects[project]
+	return accesskey.Key{ID: p.AccessKey, Secret: accesskey.Secret(p.SecretKey), Project: tenancy.ProjectID(p.ID), ProjectName: p.Name}
+}
+
+func (d devService) TokenUntil(t testing.TB, end time.Time, project tenancy.ProjectID, roles ...tenancy.Role) string {
+	t.Helper()
+	sealed, _, err := d.sealer.Seal(tenancy.Identity{
+		Issuer: "test", Subject: "test", Grants: map[tenancy.ProjectID]tenancy.Grant{project: {Roles: roles}},
+	}, end)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sealed
 }
 
 // TestTheIsolationMatrix calls every described operation, as every sort of caller that
 // may not do what it does, on everything that there is, is not, or never could be. What
-// the nodes log meanwhile must hold none of the secrets that were sent.
+// the service logs meanwhile must hold none of the secrets that were sent.
 func TestTheIsolationMatrix(t *testing.T) {
 	t.Parallel()
-	log := &deploytest.Log{}
-	c := deploytest.StartLogged(t, slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), func(o *deploy.Config) { o.Limits.FailuresPerSecond = 0 })
+	folder, log := t.TempDir(), new(testkit.Buffer)
+	p, err := start(t.Context(), binary, folder, log, "--log-level", "debug")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stopAtEnd(t, p)
+	set, err := keys.Load(filepath.Join(folder, "keys"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	sealing, err := set.Sealing("token")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sealer, err := token.New(sealing, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	runMatrix(t, devService{p.Env, sealer}, 1, log)
+}
+
+func runMatrix(t *testing.T, c isolated, nodes int, log *testkit.Buffer) {
 	one, two := c.AccessKey(0), c.AccessKey(1)
 	owner, other := tenantOf(t, c, one), tenantOf(t, c, two)
 	v, foreign := newVictim(owner), newVictim(other)
@@ -74,12 +136,16 @@ func TestTheIsolationMatrix(t *testing.T) {
 		return errorCode(a) == "DMS.10240102", a.String()
 	})
 	secrets = append(secrets, ending)
-	m := &matrix{t: t, base: c.URL(t, 0), missing: make(map[string]string)}
+	m := &matrix{t: t, base: c.URL(t, 0)}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	t.Cleanup(transport.CloseIdleConnections)
+	transport.MaxIdleConnsPerHost = matrixClients
 	m.client = NewClient(m.base, "", Transport{Base: transport, Description: description})
 
 	targets := targetsOf(one.Project, two.Project, v, foreign, deleted, deletedGroup, made.AccessKey)
+	callers, rows := strangers(t, c, ending), reaches()
+	var running sync.WaitGroup
+	slots := make(chan struct{}, matrixClients)
 	for _, op := range description.Operations() {
 		if op.NoToken {
 			continue
@@ -88,31 +154,36 @@ func TestTheIsolationMatrix(t *testing.T) {
 		if !*fullMatrix {
 			prefixes = prefixes[:1]
 		}
-		for _, prefix := range prefixes {
-			for _, s := range strangers(t, c, ending) {
-				for _, at := range targets {
-					if foreignHome := s.other && at.project == string(two.Project); !foreignHome && (*fullMatrix || !s.more) {
-						m.try(op, prefix, s, at, v)
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			for _, prefix := range prefixes {
+				for _, s := range callers {
+					for _, at := range targets {
+						if foreignHome := s.other && at.project == string(two.Project); !foreignHome && (*fullMatrix || !s.more) {
+							m.try(op, rows[op.ID], prefix, s, at, v)
+						}
 					}
 				}
 			}
-		}
+		})
 	}
-	least := 1500
+	running.Wait()
+	least := int64(1500)
 	if *fullMatrix {
 		least = 15_000
 	}
-	if m.calls < least {
-		t.Errorf("only %d calls were made, want %d", m.calls, least)
+	if m.calls.Load() < least {
+		t.Errorf("only %d calls were made, want %d", m.calls.Load(), least)
 	}
-	t.Logf("%d calls, %d bytes of logs", m.calls, len(log.String()))
+	t.Logf("%d calls, %d bytes of logs", m.calls.Load(), len(log.String()))
 	for _, secret := range secrets {
 		if text := log.String(); strings.Contains(text, secret) {
 			at := strings.Index(text, secret)
 			t.Errorf("the logs tell a secret: %.400s", text[max(0, at-300):])
 		}
 	}
-	trailsHold(t, c, owner)
+	trailsHold(t, c, nodes, owner)
 	nothingOutlivesAProject(t, c)
 	if after := v.state(owner); !slices.Equal(before, after) {
 		t.Errorf("what the owner sees has changed: %v, was %v", after, before)
@@ -124,10 +195,10 @@ func TestTheIsolationMatrix(t *testing.T) {
 
 // trailsHold expects the trails of the project and of the service to be whole, and the
 // project's to tell once of each of its changes, whichever node is asked.
-func trailsHold(t *testing.T, c *deploytest.Cluster, owner customer) {
+func trailsHold(t *testing.T, c isolated, nodes int, owner customer) {
 	t.Helper()
-	operator := c.Token(t, tenancy.ProjectID(owner.project.ID), tenancy.Operator)
-	for node := range deploytest.Size {
+	operator := tokenOf(t, c, tenancy.ProjectID(owner.project.ID), tenancy.Operator)
+	for node := range nodes {
 		client := NewClient(c.URL(t, node), owner.project.Token, Transport{Base: http.DefaultTransport, Description: description})
 		for path, token := range map[string]string{owner.base + "/audit/verify": owner.project.Token, "/admin/v1/audit/verify": operator} {
 			a, err := client.Do(t.Context(), "GET", path, "", "X-Auth-Token", token)
@@ -162,11 +233,11 @@ func trailsHold(t *testing.T, c *deploytest.Cluster, owner customer) {
 
 // nothingOutlivesAProject makes a project, deletes it as an operator and makes it again:
 // the access keys and alarms of the first are not those of the second.
-func nothingOutlivesAProject(t *testing.T, c *deploytest.Cluster) {
+func nothingOutlivesAProject(t *testing.T, c isolated) {
 	t.Helper()
 	project := accesskey.Key{Project: tenancy.ProjectID(strings.Repeat("d", 32))}
 	tenant := tenantOf(t, c, project)
-	operator := []string{"X-Auth-Token", c.Token(t, c.AccessKey(0).Project, tenancy.Operator)}
+	operator := []string{"X-Auth-Token", tokenOf(t, c, c.AccessKey(0).Project, tenancy.Operator)}
 	expect := func(want int, method, path, body string) {
 		t.Helper()
 		if a := tenant.at(method, path, body, operator...); a.Status != want {
@@ -208,18 +279,18 @@ func nothingOutlivesAProject(t *testing.T, c *deploytest.Cluster) {
 }
 
 // tenantOf is a customer of the cluster, with the rights of a manager.
-func tenantOf(t *testing.T, c *deploytest.Cluster, k accesskey.Key) customer {
+func tenantOf(t *testing.T, c isolated, k accesskey.Key) customer {
 	t.Helper()
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	t.Cleanup(transport.CloseIdleConnections)
-	token := c.Token(t, k.Project, tenancy.Manager)
+	token := tokenOf(t, c, k.Project, tenancy.Manager)
 	return customer{
 		t: t, project: Project{ID: string(k.Project), Name: k.ProjectName, Token: token}, base: "/v2/" + string(k.Project),
 		client: NewClient(c.URL(t, 0), token, Transport{Base: transport, Description: description}),
 	}
 }
 
-func strangers(t *testing.T, c *deploytest.Cluster, ended string) []stranger {
+func strangers(t *testing.T, c isolated, ended string) []stranger {
 	one, two := c.AccessKey(0), c.AccessKey(1)
 	token := func(token string) func(*testing.T, *http.Request, string) {
 		return func(_ *testing.T, r *http.Request, _ string) { r.Header.Set("X-Auth-Token", token) }
@@ -232,21 +303,21 @@ func strangers(t *testing.T, c *deploytest.Cluster, ended string) []stranger {
 			}
 		}
 	}
-	manager := c.Token(t, one.Project, tenancy.Manager)
+	manager := tokenOf(t, c, one.Project, tenancy.Manager)
 	return []stranger{
 		{name: "no token", prepare: token("")},
 		{name: "a token that is none", prepare: token("token")},
 		{name: "a changed token", more: true, prepare: token(manager[:len(manager)-8] + "AAAAAAAA")},
 		{name: "an ended token", prepare: token(ended)},
-		{name: "the other project's manager", other: true, prepare: token(c.Token(t, two.Project, tenancy.Manager))},
+		{name: "the other project's manager", other: true, prepare: token(tokenOf(t, c, two.Project, tenancy.Manager))},
 		{name: "the other project's key", other: true, more: true, prepare: sign(two.ID, two.Secret, 0)},
 		{name: "a key with another's secret", prepare: sign(one.ID, two.Secret, 0)},
 		{name: "an unknown key", more: true, prepare: sign("UNKNOWNKEY", one.Secret, 0)},
 		{name: "an old signature", prepare: sign(one.ID, one.Secret, -16*time.Minute)},
-		{name: "nobody's role", prepare: token(c.Token(t, one.Project)), roles: []tenancy.Role{"nobody"}},
-		{name: "viewer", prepare: token(c.Token(t, one.Project, tenancy.Viewer)), roles: []tenancy.Role{tenancy.Viewer}},
-		{name: "producer", more: true, prepare: token(c.Token(t, one.Project, tenancy.Producer)), roles: []tenancy.Role{tenancy.Producer}},
-		{name: "consumer", prepare: token(c.Token(t, one.Project, tenancy.Consumer)), roles: []tenancy.Role{tenancy.Consumer}},
+		{name: "nobody's role", prepare: token(tokenOf(t, c, one.Project)), roles: []tenancy.Role{"nobody"}},
+		{name: "viewer", prepare: token(tokenOf(t, c, one.Project, tenancy.Viewer)), roles: []tenancy.Role{tenancy.Viewer}},
+		{name: "producer", more: true, prepare: token(tokenOf(t, c, one.Project, tenancy.Producer)), roles: []tenancy.Role{tenancy.Producer}},
+		{name: "consumer", prepare: token(tokenOf(t, c, one.Project, tenancy.Consumer)), roles: []tenancy.Role{tenancy.Consumer}},
 		{name: "manager", prepare: token(manager), roles: []tenancy.Role{tenancy.Manager}},
 	}
 }
@@ -300,9 +371,8 @@ func allowed(op Operation, roles []tenancy.Role) bool {
 }
 
 // try makes one call, unless the caller may do just that, and judges the answer.
-func (m *matrix) try(op Operation, prefix string, s stranger, at target, v victim) {
+func (m *matrix) try(op Operation, row reach, prefix string, s stranger, at target, v victim) {
 	m.t.Helper()
-	row := reaches()[op.ID]
 	if row.caller && !at.own {
 		return // the URL names nothing
 	}
@@ -329,7 +399,7 @@ func (m *matrix) try(op Operation, prefix string, s stranger, at target, v victi
 		m.t.Errorf("%s, %s as %s: %v", op.ID, at.name, s.name, err)
 		return
 	}
-	m.calls++
+	m.calls.Add(1)
 	what := fmt.Sprintf("%s %s, %s as %s", op.Method, path, at.name, s.name)
 	switch {
 	case row.caller && a.Status < 300 && (s.other || len(s.roles) > 0):
@@ -354,8 +424,7 @@ func (m *matrix) try(op Operation, prefix string, s stranger, at target, v victi
 		return
 	}
 	key := op.ID + " " + s.name
-	if before, known := m.missing[key]; known && before != told(a) {
+	if before, known := m.missing.Swap(key, told(a)); known && before != told(a) {
 		m.t.Errorf("%.300s: %s, while of others it says %s", what, told(a), before)
 	}
-	m.missing[key] = told(a)
 }

@@ -86,11 +86,15 @@ func Launch(cmd *exec.Cmd, also io.Writer) (*Process, error) {
 // Start runs "dms dev" on free ports with its data in folder, and returns when it is
 // ready. A folder that was used before is taken up again.
 func Start(ctx context.Context, binary, folder string) (*Process, error) {
-	cmd := exec.Command(binary, "dev",
-		"--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", folder)
+	return start(ctx, binary, folder, nil)
+}
+
+// start is Start with further flags, and a writer for standard error unless that is nil.
+func start(ctx context.Context, binary, folder string, stderr io.Writer, flags ...string) (*Process, error) {
+	cmd := exec.Command(binary, append([]string{"dev", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", folder}, flags...)...)
 	stdout := newOutput(readyLine)
 	cmd.Stdout = stdout
-	p, err := Launch(cmd, nil)
+	p, err := Launch(cmd, stderr)
 	if err != nil {
 		return nil, err
 	}

@@ -1,3 +1,5 @@
+//go:build soak || compat
+
 package e2e
 
 import (

@@ -1,3 +1,5 @@
+//go:build durability || soak
+
 package faults
 
 import (

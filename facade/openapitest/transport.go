@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
-
-	"dms/facade"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
@@ -37,10 +37,21 @@ func NewTransport(base http.RoundTripper) (*Transport, error) {
 	return &Transport{base: base, doc: doc}, nil
 }
 
-// Document returns the parsed and validated description. Reading it takes a second with
+// source is the path of the description in the repository.
+const source = "facade/openapi.yaml"
+
+// Document returns the parsed and validated description, from the repository that contains the working directory.
+// Reading it takes a second with
 // the race detector, so it is read once; nobody may change it.
 var Document = sync.OnceValues(func() (*openapi3.T, error) {
-	doc, err := openapi3.NewLoader().LoadFromData(facade.OpenAPI())
+	// Importing facade for its embedded copy would make the e2e module compile that package and its dependencies again.
+	dir, _ := os.Getwd() // after an error, the file is not found
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, source)); err == nil {
+			break
+		}
+	}
+	doc, err := openapi3.NewLoader().LoadFromFile(filepath.Join(dir, source))
 	if err != nil {
 		return nil, fmt.Errorf("read the API description: %w", err)
 	}
@@ -123,20 +134,18 @@ func Servers(doc *openapi3.T, item *openapi3.PathItem) openapi3.Servers {
 
 // fits reports whether a path fits a template, and how many parameters that has.
 func fits(template, path string) (params int, ok bool) {
-	want, got := strings.Split(template, "/"), strings.Split(path, "/")
-	if len(want) != len(got) {
-		return 0, false
-	}
-	for i, segment := range want {
-		switch {
-		case strings.HasPrefix(segment, "{"):
-			if got[i] == "" {
-				return 0, false
-			}
+	more := true
+	for want := range strings.SplitSeq(template, "/") {
+		if !more {
+			return 0, false
+		}
+		var got string
+		got, path, more = strings.Cut(path, "/")
+		if strings.HasPrefix(want, "{") && got != "" {
 			params++
-		case segment != got[i]:
+		} else if want != got {
 			return 0, false
 		}
 	}
-	return params, true
+	return params, !more
 }

@@ -1,0 +1,20 @@
+//go:build soak
+
+package e2e
+
+import (
+	"log/slog"
+	"testing"
+
+	"dms/deploy"
+	"dms/deploy/deploytest"
+	"dms/tenancy/testkit"
+)
+
+// The nodes run in the test's process, where "make soak-race" watches them with the race detector.
+func TestTheIsolationMatrixOnThreeNodes(t *testing.T) {
+	t.Parallel()
+	log := new(testkit.Buffer)
+	c := deploytest.StartLogged(t, slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), func(o *deploy.Config) { o.Limits.FailuresPerSecond = 0 })
+	runMatrix(t, c, deploytest.Size, log)
+}
