@@ -17,7 +17,9 @@ FAULTS_FOR ?= $(FOR)
 # TRIES is how often "make chaos" sends a message to a queue that is starting to hibernate.
 TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
-P ?= 4
+P ?= 7
+# LONGEST are the packages that "make test" starts first, so that the others run while these wait.
+LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/home ./deploy ./deploy/engine ./tenancy/accounts
 
 # RELEASE is the last released commit. The exported Go API must stay compatible with it, as it was with all earlier releases.
 RELEASE := 6394bc482a18db1a4a796633e2c0f6b6ab18c4b5
@@ -92,10 +94,12 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 
 # A pipeline tests both modules concurrently; unlike a background job, it stops on Ctrl-C.
 # The build comes first, so that they do not both compile the same packages.
+# GOGC trades memory for CPU time in the compiler, the linker and the tests.
 .PHONY: test
+test: export GOGC ?= 400
 test: tools ## Run the unit, cluster and API tests (needs only Go)
 	@go build -buildvcs=false ./...
-	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && $(GOTEST) -p 2 ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) ./...
+	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p 2 ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
 
 .PHONY: check
 check: lint-go api-check ci-selftest lint-js console-test ## Run the linters, the API check and the console's unit tests
@@ -177,7 +181,7 @@ soak-other:
 soak-race:
 	@.ci/in-memory $(GOTEST) $(RACE) -p 2 $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./mapping/line ./deploy/engine/...)")
 	@GORACE=suppressions=$(CURDIR)/deploy/engine/testdata/race.supp $(GOTEST) -race -tags soak ./deploy/engine/...
-	@cd e2e && $(GOTEST) $(RACE) -run 'TheIsolationMatrix|ManyClientsRecordAtOnce' . ./history
+	@cd e2e && $(GOTEST) $(RACE) -tags soak -run 'TheIsolationMatrixOnThreeNodes|ManyClientsRecordAtOnce' . ./history
 	@cd e2e && $(GOTEST) $(RACE) -p 1 -tags durability ./workload ./faults
 
 .PHONY: perf
