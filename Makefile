@@ -94,9 +94,9 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 
 # A pipeline tests both modules concurrently; unlike a background job, it stops on Ctrl-C.
 # The build comes first, so that they do not both compile the same packages.
-# GOGC trades memory for CPU time in the compiler, the linker and the tests.
+# GOGC saves CPU time in the compiler and the linker. The tests keep the default, because their heaps would grow to gigabytes.
 .PHONY: test
-test: export GOGC ?= 400
+test: export GOFLAGS += '-toolexec=env GOGC=400'
 test: tools ## Run the unit, cluster and API tests (needs only Go)
 	@go build -buildvcs=false ./...
 	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p 2 ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...

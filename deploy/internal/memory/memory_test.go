@@ -34,7 +34,6 @@ func TestOnlySmallHeapsGetExtraRoom(t *testing.T) {
 }
 
 func TestTheEnvironmentOverridesTheRuntimeLimit(t *testing.T) {
-	t.Setenv("GOGC", "")
 	before := debug.SetMemoryLimit(-1)
 	for env, want := range map[string]int64{"": 850 << 20, "2GiB": before} {
 		t.Setenv("GOMEMLIMIT", env)
