@@ -2,7 +2,10 @@ package deploy
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
+	"dms/deploy/internal/membership"
 	"dms/deploy/internal/task"
 	"dms/deploy/internal/upgrade"
 )
@@ -18,12 +21,22 @@ func (n *Node) excludeOlderNodes(ctx context.Context) (stop, error) {
 		return nil, err
 	}
 	defer n.progress.Clear()
-	return closing(end), n.migration.AwaitPeers(ctx)
+	if err = n.migration.AwaitPeers(ctx); errors.Is(err, upgrade.ErrOlderNode) {
+		if failed := membership.Withdraw(ctx, n.nodes, n.system); failed != nil {
+			err = fmt.Errorf(`%w, but this node may count towards the quorum: run "dms node remove %s" if it is new (%v)`, err, n.config.Node, failed)
+		}
+	}
+	return closing(end), err
 }
 
 // raiseFormat cannot be undone: releases 0.2.0 to 0.5.0 then refuse to start.
 func (n *Node) raiseFormat(ctx context.Context) (stop, error) {
 	return nil, task.Retry(ctx, n.log, "raise the data format", func(ctx context.Context) error {
+		before, err := n.control.Format(ctx)
+		if err != nil || before >= upgrade.Format {
+			return err
+		}
+		n.log.InfoContext(ctx, "raising the data format; versions before 0.6.0 cannot start afterwards", "from", before, "to", upgrade.Format)
 		return n.control.RaiseFormat(ctx, upgrade.Format)
 	})
 }
@@ -45,7 +58,7 @@ func (n *Node) connectedPeers() (names []string) {
 }
 
 // checkPeerVersion fails the node if it meets an older release, such as one that was partitioned during the migration. That
-// node would misread the data, and cannot act without a quorum.
+// node may misread the data, so this one does not add to its quorum.
 func (n *Node) checkPeerVersion(node, version string) {
 	if err := upgrade.CheckPeer(node, version); err != nil && n.failure.Err() == nil {
 		n.fail(err)

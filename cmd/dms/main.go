@@ -15,9 +15,10 @@ import (
 
 // Exit codes.
 const (
-	exitOK      = 0
-	exitFailure = 1 // what was asked did not succeed
-	exitUsage   = 2 // what was asked was not understood
+	exitOK       = 0
+	exitFailure  = 1  // what was asked did not succeed
+	exitUsage    = 2  // what was asked was not understood
+	exitOperator = 78 // a restart cannot help; EX_CONFIG of sysexits.h
 )
 
 func main() {
@@ -48,6 +49,10 @@ func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
 		return exitUsage
 	}
 	fmt.Fprintf(stderr, "dms: %s\n", escapeUnprintable(err.Error(), goEscape))
+	var final interface{ NeedsOperator() }
+	if errors.As(err, &final) {
+		return exitOperator
+	}
 	return exitFailure
 }
 

@@ -130,7 +130,8 @@ func TestTheBackupOfAReleaseIsRestoredWhole(t *testing.T) {
 			c.take(1, billing+"/messages?ack_wait=15")
 			c.send(orders, `,"delay_time":20000`, "delayed")
 			if name == lastRelease { // selects backup format 6
-				c.call(nil, "POST", unused+"/groups", `{"groups":[{"name":"hook","delivery":{"paused":true},"target":{"url":"`+p.Env.Endpoint+`","authorization":"Bearer token"}}]}`)
+				c.call(nil, "POST", unused+"/groups", fmt.Sprintf(
+					`{"groups":[{"name":"hook","delivery":{"paused":true},"target":{"url":%q,"secret":%q,"authorization":"Bearer token"}}]}`, p.Env.Endpoint, targetSecret))
 			}
 			runCLI(t, before, p, folder, "backup", "--to", backup)
 			must(t, p.Stop(t.Context()))

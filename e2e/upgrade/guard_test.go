@@ -3,7 +3,13 @@
 package upgrade
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -46,7 +52,38 @@ func TestANewNodeStopsBesideOlderNodes(t *testing.T) {
 	}
 }
 
-// A node that hangs during the migration looks stopped. When it continues, it must not get a quorum.
+// A rejected fourth node must not raise the quorum of the three that remain.
+func TestARejectedNewMemberLeavesTheCluster(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	c := startClusterWith(t, cluster.Options{Binary: released[deliveryRelease], Folder: folder})
+	var config map[string]any
+	text, err := os.ReadFile(filepath.Join(folder, "n1.yaml"))
+	must(t, errors.Join(err, json.Unmarshal(text, &config)))
+	host := strings.Replace(c.Nodes[0].Address, ".1:8080", ".4", 1)
+	members := config["cluster"].(map[string]any)
+	members["listen"], members["peers"] = host+":6222", append(members["peers"].([]any), map[string]any{"name": "n4", "address": host + ":6222"})
+	config["node"], config["data_folder"] = "n4", "n4"
+	config["api"], config["admin"] = map[string]any{"listen": host + ":8080"}, map[string]any{"listen": host + ":9090"}
+	text, err = json.Marshal(config)
+	file := filepath.Join(folder, "n4.yaml")
+	must(t, errors.Join(err, os.WriteFile(file, text, 0o600)))
+
+	ctx, cancel := context.WithTimeout(t.Context(), 3*waitLimit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, present, "serve", "--config", file)
+	if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 78 || !strings.Contains(string(out), olderNodeAdvice) {
+		t.Fatalf("the new node must stop with status 78 and its advice: %v: %s", cmd.ProcessState, out)
+	}
+
+	// Two nodes can elect a leader only among three voters.
+	must(t, c.StopAll(t.Context()))
+	runFirstTwo(t, c)
+	user := customerAt(t, c, 0)
+	user.send("/queues/"+user.create("/queues", `{"name":"orders"}`), "", "a")
+}
+
+// A node that hangs during the migration looks stopped. When it continues, the new nodes must not serve beside it.
 func TestNewNodesStopWhenAnOlderNodeReturns(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, released[deliveryRelease], nil)

@@ -186,7 +186,7 @@ func (p *Tracker) RetireMember(ctx context.Context, name string) error {
 
 // removePeer removes a member from the meta group.
 func (p *Tracker) removePeer(ctx context.Context, name string) error {
-	err := requestJetStream(ctx, p.o.System, removeSubject, map[string]string{"peer_id": engine.PeerID(name)})
+	err := requestRemoval(ctx, p.o.System, name)
 	if streams.Code(err) == streams.CodeNotMember {
 		return cluster.ErrNoMember
 	}
@@ -198,6 +198,22 @@ func (p *Tracker) removePeer(ctx context.Context, name string) error {
 }
 
 const removeSubject = "$JS.API.SERVER.REMOVE"
+
+func requestRemoval(ctx context.Context, system *nats.Conn, name string) error {
+	return requestJetStream(ctx, system, removeSubject, map[string]string{"peer_id": engine.PeerID(name)})
+}
+
+// Withdraw removes this node from the meta group if it has never served in the cluster. Its server joins that group as soon as it
+// connects, and would otherwise count towards the quorum after a failed start.
+func Withdraw(ctx context.Context, nodes *noderpc.Endpoint, system *nats.Conn) error {
+	if nodes.Count() <= engine.Replicas {
+		return nil
+	}
+	if probe, err := nodes.Store.Get(ctx, ProbePrefix+nodes.Name); err != nil || probe.Revision > 0 {
+		return err
+	}
+	return requestRemoval(ctx, system, nodes.Name)
+}
 
 var errOthersFull = errors.New("the disks of other nodes are nearly full")
 

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +23,16 @@ const previousRelease = "0.6.0"
 const absentFor = 30 * time.Second
 
 // ErrOlderNode means that another node runs a release before previousRelease.
-var ErrOlderNode = errors.New("this version runs only beside " + previousRelease + " or later")
+var ErrOlderNode error = olderNodeError{}
+
+type olderNodeError struct{}
+
+func (olderNodeError) Error() string {
+	return "this version runs only beside " + previousRelease + " or later"
+}
+
+// NeedsOperator tells the command that a restart cannot help. Each one would give the older node a quorum.
+func (olderNodeError) NeedsOperator() {}
 
 // CheckPeer returns ErrOlderNode if a running node has reported a version that is too old.
 func CheckPeer(node, version string) error {
@@ -59,7 +67,7 @@ func (m *Migration) AwaitPeers(ctx context.Context) error {
 		if err != nil || len(waiting) == 0 {
 			return err
 		}
-		m.Progress("waiting for the version of " + strings.Join(waiting, " and "))
+		m.Progress("waiting until " + strings.Join(waiting, " and ") + " reports its version, or has been stopped for " + absentFor.String())
 		if !streams.Sleep(ctx, streams.LongestPause) {
 			return context.Cause(ctx)
 		}
@@ -97,6 +105,9 @@ func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]ti
 		if isUp || hasData && time.Since(lastSeen[name]) < absentFor { // a new cluster does not wait for absent members
 			waiting = append(waiting, name)
 		}
+	}
+	if hasData && len(waiting) == 0 {
+		m.Nodes.Log.WarnContext(ctx, "migrating without unreachable nodes; make sure that they are stopped, or run "+previousRelease+" or later", "nodes", confirmed.Missing)
 	}
 	return waiting, nil
 }
