@@ -190,7 +190,7 @@ func (e *estate) finish(c customer, serviceURL string) {
 	c.settle(e.stepsLeased, "success", e.stepsHeld...)
 	c.settle(e.bank+"/deadletters", "success", e.deadHeld...)
 
-	for _, d := range c.take(8, e.tried+"/messages"+usual) {
+	for _, d := range c.take(8, e.tried+"/messages"+held) { // the import from 0.1.0 hides the failed one for 31 s
 		if d.Message.Body == "o1" { // for the second time
 			c.settle(e.tried, "fail", d)
 		} else {

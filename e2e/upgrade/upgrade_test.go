@@ -57,9 +57,11 @@ func TestTheClusterOfAReleaseIsOpenedWhole(t *testing.T) {
 				id := user.create("/queues", `{"name":"emptied"}`)
 				emptied := "/queues/" + id
 				readers := user.group(emptied, "readers")
-				user.send(emptied, "", "before")
-				user.expect(false, readers+"/messages"+usual, "before")
-				user.call(nil, "POST", emptied+"/purge", `{"source":"queue"}`)
+				user.expect(false, readers+"/messages"+usual) // gives the queue a stream
+				if name == lastRelease && how == "kill" {     // a message delays hibernation by two minutes
+					user.send(emptied, "", "before")
+					user.call(nil, "POST", emptied+"/purge", `{"source":"queue"}`)
+				}
 				e, url := newClusterEstate(t, c)
 				if name >= sqsRelease {
 					awaitHibernation(t, o.Folder, id)
