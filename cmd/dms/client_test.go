@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -118,22 +119,33 @@ access_keys: [{id: FIRST, secret_file: secret, project: %s, project_name: first,
 func TestClientCommands(t *testing.T) {
 	connection := serveTLS(t)
 	// Each test gets a queue with its own name, and the group g.
-	for name, test := range map[string]func(*testing.T, string){
-		"exact": testSendPreservesData, "count": testSendCountsAfterErrors, "pause": testSendFlushesWhenInputPauses,
-		"consume": testConsume, "dead": testDeadLetters, "manage": testQueueManagement, "operate": testOperations,
-		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics, "targets": testTargets,
-		"webhooks": testDefinitionWebhooks, "transfer": testMessageImportAndExport, "resume": testMessageImportResumes,
-		"show": testShowByID, "tail": testTailReportsMissedMessages,
-		"lost": testLostMessages, "policy": testDeliveryPolicy, "push": testHTTPTargets,
-		"topic": testTopicCommands, "views": testViews, "tailfilter": testTailFilter, "bench": testBench,
-		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
-	} {
+	run := func(name string, test func(*testing.T, string)) {
 		t.Run(name, func(t *testing.T) {
 			succeeds(t, "", "queue create --max-consume-count 1", name)
 			succeeds(t, "", "group create", name, "g")
 			test(t, name)
 		})
 	}
+	for name, test := range map[string]func(*testing.T, string){
+		"exact": testSendPreservesData, "count": testSendCountsAfterErrors, "pause": testSendFlushesWhenInputPauses,
+		"consume": testConsume, "dead": testDeadLetters, "manage": testQueueManagement, "operate": testOperations,
+		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics,
+		"webhooks": testDefinitionWebhooks, "resume": testMessageImportResumes,
+		"show": testShowByID, "tail": testTailReportsMissedMessages,
+		"policy": testDeliveryPolicy,
+		"topic":  testTopicCommands, "views": testViews, "tailfilter": testTailFilter,
+		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
+	} {
+		run(name, test)
+	}
+	// These tests mostly wait, and check only their own queues. They cannot call t.Parallel, because serveTLS sets variables.
+	var running sync.WaitGroup
+	for name, test := range map[string]func(*testing.T, string){
+		"targets": testTargets, "transfer": testMessageImportAndExport, "lost": testLostMessages, "push": testHTTPTargets, "bench": testBench,
+	} {
+		running.Go(func() { run(name, test) })
+	}
+	running.Wait()
 }
 
 func testQueueManagement(t *testing.T, q string) {

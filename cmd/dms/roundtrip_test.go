@@ -26,7 +26,6 @@ func TestFilesRoundTrip(t *testing.T) {
 	t.Run("SQS queue rules", testSQSQueueRules)
 	t.Run("SQS queue creation", testSQSQueueCreation)
 	t.Run("links that broke later", testExportOfBrokenLinks)
-	t.Run("random projects", func(t *testing.T) { testRandomProjects(t, 2) })
 	t.Run("random messages", func(t *testing.T) { testRandomMessages(t, 1) })
 	t.Run("SQS output", testImportOfSQSOutput)
 	t.Run("messages in flight", testExportBehindAnotherConsumer)
