@@ -19,7 +19,8 @@ TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
 P ?= 7
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
-LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/home ./deploy ./deploy/engine ./tenancy/accounts
+LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/home ./deploy ./deploy/engine \
+	./mapping/modeltest ./deploy/engine/enginetest ./tenancy/...
 
 # RELEASE is the last released commit. The exported Go API must stay compatible with it, as it was with all earlier releases.
 RELEASE := 6394bc482a18db1a4a796633e2c0f6b6ab18c4b5
