@@ -19,8 +19,7 @@ TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
 P ?= 7
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
-LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/home ./deploy ./deploy/engine \
-	./mapping/modeltest ./deploy/engine/enginetest ./tenancy/...
+LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/home ./deploy ./deploy/engine ./tenancy/accounts
 
 # RELEASE is the last released commit. The exported Go API must stay compatible with it, as it was with all earlier releases.
 RELEASE := 6394bc482a18db1a4a796633e2c0f6b6ab18c4b5
@@ -272,7 +271,7 @@ bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="se
 	go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
 
 QUEUES ?= 1000
-AWAKE ?= 100
+AWAKE ?= 0
 NODES ?= 3
 OLD ?= 0
 CALLERS ?= 64
@@ -284,7 +283,8 @@ MEMORY_MIB ?= 0
 
 .PHONY: scale
 scale: tools
-	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -callers $(CALLERS) -sleep $(SLEEP)
+	cd e2e && go run ./scale -queues $(QUEUES) -awake $(AWAKE) -nodes $(NODES) -old $(OLD) -callers $(CALLERS) -sleep $(SLEEP) \
+		-traffic $(FOR) $(if $(KILL),-kill)
 
 .PHONY: backlog
 backlog: tools

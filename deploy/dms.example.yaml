@@ -147,8 +147,8 @@ limits:
   # Connections per client address. Trusted proxies are exempt.
   connections_per_source: 10000
   # Waiting long polls of one project per client address.
-  polls_per_source: 4096
-  # Waiting long polls per project. 0 means three quarters of the node's 4096.
+  polls_per_source: 8192
+  # Waiting long polls per project. 0 means three quarters of the node's 8192.
   polls_per_project: 0
   # Bytes of pending uploads per client address. Above it, the slowest are closed.
   uploads_per_source: 128MiB

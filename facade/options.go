@@ -119,7 +119,7 @@ type Options struct {
 // Capacity is how many requests of each class one node serves concurrently. Further requests get 503 immediately. 0 means the
 // default. Each class has its own limit, so that waiting consumers cannot block acknowledgements, which free resources.
 type Capacity struct {
-	Polls int // consuming; default 4096
+	Polls int // consuming; default 8192
 	Sends int // default 256
 	Acks  int // default 512
 	Admin int // everything else; default 128

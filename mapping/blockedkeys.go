@@ -30,7 +30,11 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref dms.GroupRef) (out dms.Blo
 			return err
 		}
 		state, err := s.VisibleState(ctx, q, info.State)
-		if err != nil || state.Msgs == 0 && !g.Redriven {
+		var redriven int64
+		if err == nil && state.Msgs == 0 && g.Redriven {
+			redriven, _, err = s.Left(ctx, q, ref, dms.Redriven)
+		}
+		if err != nil || state.Msgs == 0 && redriven == 0 {
 			return err
 		}
 		found, err := home.Ask(ctx, s.Homes, q, home.ToListBlocked, home.BlockedRequest{Group: ref.Group, First: state.FirstSeq})

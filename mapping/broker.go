@@ -65,6 +65,9 @@ type Options struct {
 	Between *nats.Conn
 	// Full, if set, reports whether this node has reached its limit on replicated streams and consumers.
 	Full func() bool
+	// MakeRoom, if set, replaces Full. It is called when the cluster has rejected a new stream, and returns nil once another
+	// attempt may succeed. Its error says why no stream can be freed.
+	MakeRoom func(context.Context, tenancy.ProjectID) error
 	// Overloaded, if set, reports whether the node is overloaded, and must therefore create fewer streams concurrently. It
 	// must not block.
 	Overloaded func() bool
@@ -168,8 +171,8 @@ func New(o Options) (*Broker, error) {
 		Host: project.NewHost(project.Host{
 			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), CurrentNodes: o.CurrentNodes, Damaged: o.Damaged, Unreadable: o.Unreadable,
 			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
-			Overloaded: o.Overloaded,
-			Memory:     o.Memory,
+			Overloaded: o.Overloaded, MakeRoom: o.MakeRoom,
+			Memory: o.Memory,
 		}),
 		sealer:             layout.Sealer{Sealer: boxes},
 		log:                o.Log.With("component", "mapping"),

@@ -60,7 +60,7 @@ func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms
 		return dms.History{}, err
 	}
 	defer release()
-	q, err := s.AwakeQueue(ctx, ref)
+	q, err := s.ExistingQueue(ctx, ref)
 	if err != nil {
 		return dms.History{}, err
 	}

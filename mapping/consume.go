@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
+	"dms/mapping/internal/idle"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -46,7 +47,7 @@ func (b *Broker) receive(ctx context.Context, ref dms.GroupRef, req dms.Receive)
 		return dms.Batch{}, err
 	}
 	defer release()
-	q, err := s.Queue(ctx, ref.Queue)
+	q, _, err := s.SleptQueue(ctx, ref.Queue)
 	if err != nil {
 		return dms.Batch{}, err
 	}
@@ -84,7 +85,11 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 	batch := home.RandomBatch()
 	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, dms.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
 	for {
-		if req.Kind == dms.Live {
+		if req.Kind == dms.Dead {
+			if _, err := s.Group(ctx, q, ref.Group); err != nil { // it may have been deleted while the poll waited
+				return dms.Batch{}, err
+			}
+		} else {
 			g, err := s.lockTagFilter(ctx, q, ref.Group, req.Labels, req.Match)
 			if err != nil {
 				return dms.Batch{}, err
@@ -95,6 +100,12 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 		}
 		want.Wait = max(time.Until(end), 0)
 		got, err := s.await(ctx, q, want, req)
+		if errors.Is(err, idle.ErrHibernated) {
+			if retry, err := s.awaitResume(ctx, q, ref, req, end); err != nil || !retry {
+				return dms.Batch{}, err
+			}
+			continue
+		}
 		if errors.Is(err, home.ErrMoved) {
 			q.Forget()
 			if streams.Sleep(ctx, streams.FirstPause/4) {
@@ -131,9 +142,12 @@ func emptyPollError(ctx context.Context) error {
 }
 
 // await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are
-// requeued.
+// requeued. It returns idle.ErrHibernated unless the queue is known to have a stream.
 func (s *session) await(ctx context.Context, q *project.Queue, want home.ConsumeRequest, req dms.Receive) (home.Granted, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
+	if r := q.CachedRecord(); r == nil || r.Stream.Asleep() {
+		return home.Granted{}, idle.ErrHibernated
+	}
+	ctx, cancel := context.WithCancelCause(idle.Passive(ctx))
 	defer cancel(nil)
 	defer context.AfterFunc(s.Base, func() { cancel(home.ErrStopping) })()
 	if req.Until != nil {
@@ -161,7 +175,8 @@ func (s *session) cancelPoll(q *project.Queue, want home.ConsumeRequest) {
 	s.Spawn(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), streams.HoldFor)
 		defer cancel()
-		if _, err := home.Ask(ctx, s.Homes, q, home.ToCancel, home.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch}); err != nil {
+		_, err := home.Ask(idle.Passive(ctx), s.Homes, q, home.ToCancel, home.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
+		if err != nil && !errors.Is(err, idle.ErrHibernated) {
 			s.LimitedLog.Warn(ctx, "failed to requeue an undelivered batch; it will be redelivered when ack_wait expires", project.ErrAttr(err))
 		}
 	})

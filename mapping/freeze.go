@@ -32,6 +32,7 @@ func (b *Broker) CloseProject(ctx context.Context, id tenancy.ProjectID) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, writersGrace)
 	defer cancel()
+	s.idlePolls.WakeAll()
 	for s.StopCoordinators(); b.hasWriters(s) && streams.Sleep(ctx, streams.FirstPause); {
 		s.StopCoordinators() // one may have been opening
 	}

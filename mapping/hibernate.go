@@ -49,9 +49,13 @@ type Replica struct {
 func (b *Broker) Rest(q RestQuestion) Rest {
 	r := Rest{User: layout.User{Node: b.Host.Node, Process: b.Process}}
 	if !q.Replicas {
+		unused := q.Unused
+		if s := b.existingSession(q.Queue.Project); s != nil && s.HomeOf(q.Queue.Queue) != nil {
+			unused = 0 // the coordinator stops only if it has been idle that long, and its end does not count as a use
+		}
 		b.LetGoUnused(q.Queue, q.Unused)
 		for end := time.Now().Add(coordinatorStopTimeout); ; {
-			if r.Rests = b.ReleaseStream(q.Queue.Queue, q.Unused); r.Rests || time.Now().After(end) || !streams.Sleep(b.base, streams.FirstPause) {
+			if r.Rests = b.ReleaseStream(q.Queue.Queue, unused); r.Rests || time.Now().After(end) || !streams.Sleep(b.base, streams.FirstPause) {
 				break
 			}
 		}
@@ -127,8 +131,31 @@ func (s *session) hibernate(ctx context.Context, ref dms.QueueRef, config jetstr
 	if err != nil {
 		return err
 	}
+	if err := s.finishHibernation(ctx, q, r, config, found.Name, unused); err != nil {
+		s.abandonHibernation(ctx, q, attempt)
+		return err
+	}
+	return s.EndStream(ctx, ref.Queue, config.Name)
+}
+
+// abandonHibernation clears the mark of a failed attempt, for which polls may be waiting. If that fails, they wait a limited time.
+func (s *session) abandonHibernation(ctx context.Context, q *project.Queue, attempt string) {
+	if r, err := s.FreshRecord(ctx, q); err == nil && r.Stream.Closing == attempt {
+		_, _ = s.Change(ctx, q, func(r *layout.Record) error {
+			if r.Stream.Closing != attempt {
+				return errQueueInUse
+			}
+			r.Stream.Closing = ""
+			return nil
+		})
+	}
+}
+
+// finishHibernation marks a queue as hibernated if it is empty and unused. r is its record with the mark of the attempt.
+func (s *session) finishHibernation(ctx context.Context, q *project.Queue, r *layout.Record, config jetstream.StreamConfig, name string, unused time.Duration) error {
+	ref, attempt := q.Ref, r.Stream.Closing
 	if err := s.confirmIdle(ctx, ref, r.Stream.Users, unused); err != nil {
-		return err // the next use of the queue clears the hibernation attempt
+		return err
 	}
 	if e, err := s.ExtentOf(ctx, q.Queue, r); err != nil || e.Count > 0 {
 		return errors.Join(err, errQueueInUse)
@@ -137,7 +164,7 @@ func (s *session) hibernate(ctx context.Context, ref dms.QueueRef, config jetstr
 	if err != nil {
 		return err
 	}
-	if err := s.ClaimName(ctx, found.Name, ref.Queue); err != nil {
+	if err := s.ClaimName(ctx, name, ref.Queue); err != nil {
 		return err
 	}
 	if err := s.ListSlept(ctx, ref.Queue); err != nil {
@@ -150,10 +177,7 @@ func (s *session) hibernate(ctx context.Context, ref dms.QueueRef, config jetstr
 		r.Stream.Sleep(ref.Queue, config, seq)
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return s.EndStream(ctx, ref.Queue, config.Name)
+	return err
 }
 
 // hasDelayed reports whether the queue has delayed messages.

@@ -301,7 +301,7 @@ func deleteDuringResume(t *testing.T, rounds int) {
 
 var sleepTries = flag.Int("sleep.tries", 15, "how often a queue is put to sleep while messages are sent")
 
-// One node sends a message at a random time while another hibernates the queue.
+// A send and a poll begin at random times while a node hibernates the queue.
 func TestNoMessageIsLostDuringHibernation(t *testing.T) { sendDuringHibernation(t, *sleepTries) }
 
 func sendDuringHibernation(t *testing.T, rounds int) {
@@ -331,10 +331,16 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 			asleep, err := tryHibernate(t.Context(), sleeper, queue)
 			ended <- outcome{asleep, err}
 		}()
-		body := fmt.Sprint("m", i)
+		body, poller, polled := fmt.Sprint("m", i), nodes[random.IntN(3)], make(chan []dms.Delivery, 1)
+		pollAfter := time.Duration(random.Int64N(int64(longest)))
+		go func() { // exits after one poll
+			streams.Sleep(t.Context(), pollAfter)
+			batch, _ := poller.Receive(t.Context(), group, live(1, idleWait))
+			polled <- batch.Deliveries
+		}()
 		streams.Sleep(t.Context(), time.Duration(random.Int64N(int64(longest))))
 		send(t, nodes[random.IntN(3)], queue, body)
-		got := receiveExactly(t, nodes[random.IntN(3)], group, 1)
+		got := <-polled
 		if !slices.Equal(bodies(got), []string{body}) {
 			t.Fatalf("%v comes, want %s", bodies(got), body)
 		}

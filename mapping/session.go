@@ -36,7 +36,8 @@ type session struct {
 	err    error
 	isOpen atomic.Bool
 
-	failed panics.Backoff // by job ID or notification subject
+	notifications *nats.Subscription
+	failed        panics.Backoff // by job ID or notification subject
 
 	stats    *statsCollector
 	jobs     *jobs
@@ -49,7 +50,10 @@ type session struct {
 
 	holder cachedHolder
 
-	queueNames sync.Map // caches queue IDs by name, for SQS requests
+	idlePolls idlePolls
+
+	queueNames sync.Map            // caches queue IDs by name, for SQS requests
+	finding    *semaphore.Weighted // see maxConcurrentFinds
 
 	series sync.Map // maps each running multi-part send (*dms.Series) to the number of parts that earlier attempts stored
 }
@@ -57,6 +61,7 @@ type session struct {
 func newSession(b *Broker, id tenancy.ProjectID) *session {
 	s := &session{Homes: home.New(b.Node, project.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
 	s.jobs, s.creating, s.counting = newJobs(s), semaphore.NewWeighted(maxConcurrentCreates), semaphore.NewWeighted(1)
+	s.finding = semaphore.NewWeighted(maxConcurrentFinds)
 	s.reader = browse.Reader{Homes: s.Homes, Node: b.Node, Slots: semaphore.NewWeighted(searchSlots())}
 	return s
 }
@@ -89,12 +94,12 @@ func (s *session) open(ctx context.Context) error {
 	return nil
 }
 
-func (s *session) connect(ctx context.Context) error {
+func (s *session) connect(ctx context.Context) (err error) {
 	if err := s.Project.Connect(ctx); err != nil {
 		return err
 	}
 	s.stats = newStatsCollector(s)
-	if _, err := s.Conn.Subscribe("wake.>", s.receiveNotification); err != nil {
+	if s.notifications, err = s.Conn.Subscribe("wake.>", s.receiveNotification); err != nil {
 		return err
 	}
 	s.Homes.Open()
@@ -129,6 +134,7 @@ func (s *session) handleNotification(m *nats.Msg) {
 		sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
 		if err == nil {
 			s.stats.schedule.gaps.observe(sequence)
+			s.idlePolls.gaps.observe(sequence)
 			s.queueCount.follow(sequence)
 		}
 		s.ctlChanged(strings.Split(m.Subject[len(layout.WakeCtl):], "."), m.Data, sequence)
@@ -140,6 +146,9 @@ func (s *session) handleNotification(m *nats.Msg) {
 		case 4: // a dead letter was redriven to its group
 			s.WakeGroup(t[1], t[2], dms.Redriven)
 			s.stats.deadChanged(t[1], t[2])
+			if len(t[1]) == 32 {
+				s.idlePolls.Wake(dms.QueueID(layout.Hyphenate(t[1])))
+			}
 		}
 	}
 }
@@ -154,6 +163,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	case "queue":
 		if id, err := dms.ParseQueueID(layout.Hyphenate(tokens[1])); err == nil {
 			s.RecordChanged(id, value, revision)
+			s.idlePolls.Wake(id)
 			s.refreshCoordinator(id)
 		}
 	case "slept":

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/streams"
 )
 
 // This file has the operations that only the SQS API uses.
@@ -19,6 +20,9 @@ import (
 // sqsGroupNames are the candidate names for the consumer group that all SQS clients of a queue share. The second is
 // used if the first is taken.
 var sqsGroupNames = [...]string{"sqs", "sqs-clients"}
+
+// maxConcurrentFinds limits a project's lookups by name, so that thousands of starting consumers cannot fill the servers' request queues.
+const maxConcurrentFinds = 32
 
 // QueueNamed finds a queue by name. Unless sure is set, it may return a cached result for a queue that has since been
 // deleted.
@@ -32,6 +36,12 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 		return dms.QueueRef{Project: id, Queue: known.(dms.QueueID)}, nil
 	}
 	s.queueNames.Delete(name)
+	waiting, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	defer cancel()
+	if err := s.finding.Acquire(waiting, 1); err != nil {
+		return dms.QueueRef{}, dms.Wrap(dms.Unavailable, err)
+	}
+	defer s.finding.Release(1)
 	queue, err := s.FindByName(ctx, name)
 	if err != nil {
 		return dms.QueueRef{}, err
@@ -48,11 +58,7 @@ func (b *Broker) SQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queu
 		return found, "", err
 	}
 	defer release()
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return found, "", err
-	}
-	r, err := s.RecordOf(ctx, q)
+	q, r, err := s.SleptQueue(ctx, ref.Queue)
 	if err != nil {
 		return found, "", err
 	}

@@ -29,7 +29,9 @@ func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []
 		return nil, err
 	}
 	defer release()
-	return s.stats.collect(ctx, mergeStreamStats(logs))
+	all, err := s.stats.collect(ctx, mergeStreamStats(logs))
+	addIdleConsumers(all, logs)
+	return all, err
 }
 
 // statsCollector computes a project's queue statistics, and caches data between sampling passes.

@@ -2,6 +2,8 @@ package mapping
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
@@ -71,7 +73,8 @@ func mergeStreamStats(logs []LogFigures) map[string]*LogFigures {
 	return merged
 }
 
-// TellGroups adds consumer-group progress to this node's stream statistics, for the queues that it coordinates.
+// TellGroups adds consumer-group progress to this node's stream statistics, for the queues that it coordinates. It appends
+// entries for the consumers that wait for hibernated queues.
 func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 	here := make(map[tenancy.ProjectID]map[string]*home.Home)
 	for _, h := range b.AllHomes() {
@@ -93,6 +96,12 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 			b.addProgress(l, h, deadFirst[l.Project])
 			delete(here[l.Project], l.Name)
 		}
+	}
+	b.mu.Lock()
+	sessions := slices.Collect(maps.Values(b.sessions))
+	b.mu.Unlock()
+	for _, s := range sessions {
+		logs = append(logs, s.idleConsumers()...)
 	}
 	return logs
 }

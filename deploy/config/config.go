@@ -281,7 +281,7 @@ func Default() Config {
 		Queues: QueueOptions{SleepAfter: 24 * time.Hour},
 		Limits: RequestLimits{
 			RequestsPerSecond: 20_000, BytesPerSecond: 512 << 20, FailuresPerSecond: 10,
-			ConnectionsPerSource: 10_000, PollsPerSource: 4096, UploadsPerSource: 128 << 20, StreamsPerSource: 64,
+			ConnectionsPerSource: 10_000, PollsPerSource: 8192, UploadsPerSource: 128 << 20, StreamsPerSource: 64,
 		},
 		Audit: AuditOptions{Keep: trail.DefaultKeep},
 		Stop:  ShutdownOptions{Drain: 10 * time.Second, Limit: 45 * time.Second},

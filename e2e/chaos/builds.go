@@ -12,6 +12,7 @@ import (
 const (
 	shipped  = "shipped"
 	unsynced = "unsynced" // confirms before it has written, and must lose
+	deaf     = "deaf"     // does not wake the polls of a queue that resumes
 	skewed   = "skewed"   // has a clock that is fast by so many seconds
 	crashing = "crashing" // kills itself at that point of a request, now and then
 	stuck    = "stuck"    // loses its storage, and cannot end it, when that file is there
@@ -37,6 +38,8 @@ func changes(name string) []overlay.Change {
 }()
 `),
 		}
+	case deaf:
+		return overlay.LostWakeUp()
 	case crashing:
 		return crashes()
 	case stuck:

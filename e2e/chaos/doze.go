@@ -2,10 +2,12 @@ package chaos
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"dms/e2e"
 	"dms/e2e/history"
 	"dms/e2e/workload"
 )
@@ -20,8 +22,8 @@ const (
 	leaseFor     = 15 * time.Second
 )
 
-// doze has queues get their first messages about when they fall asleep, while a leader is killed. All of them
-// have to come, in their order.
+// doze has queues get their first messages about when they hibernate under a waiting poll, while a leader is killed.
+// The poll must get the first message, and all must arrive in order.
 func doze(ctx context.Context, f *field) error {
 	var slept atomic.Int64
 	lives, err := f.liveAndKill(ctx, "doze", dozers, dozeFor, func(n *namesake) {
@@ -55,7 +57,12 @@ func (n *namesake) doze(ctx context.Context, idle time.Duration) (slept bool) {
 		workload.Pause(ctx, time.Second)
 		return false
 	}
-	n.insist(ctx, "GET", path+"/groups/"+made.Groups[0].ID+"/messages?time_wait=1", "", nil) // now it has a stream, which it may lose
+	group := path + "/groups/" + made.Groups[0].ID
+	n.insist(ctx, "POST", group+"/position", `{"to":"begin"}`, nil) // now it has a stream, which it may lose
+	polling, cancel := context.WithCancel(ctx)
+	defer cancel()
+	woken, firstNode := make(chan string, 1), n.calls
+	go func() { woken <- n.awaitMessage(polling, group, firstNode) }()
 	workload.Pause(ctx, idle)
 	for i := range dozeMessages {
 		body := fmt.Sprintf(`{"messages":[{"body":%d}]}`, i)
@@ -63,12 +70,35 @@ func (n *namesake) doze(ctx context.Context, idle time.Duration) (slept bool) {
 			n.ghosts = append(n.ghosts, fmt.Sprintf("queue %s refuses a message after %v: %d", queue.ID, idle, status))
 		}
 	}
-	n.read(ctx, path+"/groups/"+made.Groups[0].ID, idle)
+	select {
+	case handle := <-woken:
+		n.insist(ctx, "POST", group+"/ack", fmt.Sprintf(`{"message":[{"handler":%q,"status":"fail"}]}`, handle), nil)
+	case <-time.After(leaseFor + settle): // the first lease may have gone to a killed node
+		n.ghosts = append(n.ghosts, fmt.Sprintf("%s: %s", group, lostWakeUp))
+		cancel()
+	}
+	n.read(ctx, group, idle)
 	n.lives++
 	if status := n.insist(ctx, "DELETE", path, "", nil); status/100 != 2 && status != 404 {
 		n.ghosts = append(n.ghosts, fmt.Sprintf("queue %s cannot be deleted: %d", queue.ID, status))
 	}
 	return n.cluster.leaders.woke(stream(queue.ID))
+}
+
+const lostWakeUp = "a waiting poll did not get the first message"
+
+// awaitMessage keeps a long poll open until it gets a message, and returns the receipt handle. After an error it uses the next node.
+func (n *namesake) awaitMessage(ctx context.Context, group string, node int) (handle string) {
+	path := fmt.Sprintf("/v2/%s%s/messages?time_wait=60&ack_wait=%d&max_msgs=1", n.project, group, leaseFor/time.Second)
+	for ; ctx.Err() == nil; node++ {
+		var got []struct{ Handler string }
+		a, err := e2e.NewClient(n.cluster.nodes[node%size].url(), n.token, probes).Do(ctx, "GET", path, "")
+		if err == nil && json.Unmarshal(a.Body, &got) == nil && len(got) > 0 {
+			return got[0].Handler
+		}
+		workload.Pause(ctx, 200*time.Millisecond)
+	}
+	return ""
 }
 
 // read takes all messages of a group. Each comes until it is acknowledged, and the next one only then.

@@ -1,5 +1,8 @@
-// Command scale measures what many queues cost nodes on one machine, and how long they pause when a node
-// dies:
+// Command scale measures what queues cost that each have a waiting poll, and checks that these polls get every message:
+//
+//	make scale QUEUES=10000 FOR=10m KILL=1
+//
+// With AWAKE it measures instead what queues cost that hold a message, and how long they pause when a node dies:
 //
 //	make scale QUEUES=10000 AWAKE=1000
 //

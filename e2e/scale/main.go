@@ -20,6 +20,8 @@ type options struct {
 	backlog, nodes, old int
 	callers, active     int
 	settle, idle, sleep time.Duration
+	traffic             time.Duration
+	kill                bool
 	folder              string
 	sample              int
 	body                bodySize
@@ -31,7 +33,9 @@ type options struct {
 func main() {
 	var o options
 	flag.IntVar(&o.queues, "queues", 1000, "how many queues there are")
-	flag.IntVar(&o.awake, "awake", 100, "how many of them get a message")
+	flag.IntVar(&o.awake, "awake", 0, "if not 0, measure instead what so many queues cost that hold a message, without polls")
+	flag.DurationVar(&o.traffic, "traffic", 10*time.Minute, "how long messages are sent to the polled queues")
+	flag.BoolVar(&o.kill, "kill", false, "kill and restart a node during that time")
 	flag.IntVar(&o.active, "active", 0, "check instead that so many queues can each hold a message at once and deliver it")
 	flag.IntVar(&o.busy, "busy", 100, "how many of these are sent to while a node dies")
 	flag.IntVar(&o.nodes, "nodes", 3, "how many nodes there are")
@@ -50,7 +54,10 @@ func main() {
 	flag.Visit(func(f *flag.Flag) { o.measureRest = o.measureRest || f.Name == "settle" })
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	f := measure
+	f := measurePolled
+	if o.awake > 0 {
+		f = measure
+	}
 	if o.backlog > 0 {
 		f = measureBacklog
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
@@ -66,7 +67,7 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, 
 			return result, ErrFrozen
 		case s.Base.Err() != nil:
 			return result, ErrStopping
-		case errors.Is(err, ErrMoved), errors.Is(err, errPanicked):
+		case errors.Is(err, ErrMoved), errors.Is(err, errPanicked), errors.Is(err, idle.ErrHibernated):
 			return result, err
 		case !isRetryable(err, located):
 			return result, readError(err)

@@ -134,10 +134,3 @@ func (h *Home) stopIfIdle(unused time.Duration) {
 		return time.Since(h.lastUsed) > unused && !h.hasPolls() && !h.hasPendingWorkLocked()
 	})
 }
-
-// LetGoUnused stops the queue's coordinator if it is on this node, has been idle for the given time, and has no work.
-func (n *Node) LetGoUnused(ref dms.QueueRef, unused time.Duration) {
-	if h := n.coordinatorOf(ref.Project, ref.Queue); h != nil {
-		h.stopIfIdle(unused)
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
@@ -29,7 +30,7 @@ func (l *coordinatorLookup) cachedNode() string {
 }
 
 // locate returns the queue's coordinator if it is on this node, and otherwise the name of its node. If there is none, this
-// node takes over.
+// node takes over, unless ctx is idle.Passive and the queue is hibernated.
 func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, error) {
 	if h := s.HomeOf(q.Ref.Queue); h != nil {
 		return h, "", nil
@@ -70,6 +71,11 @@ func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, er
 	}
 	if err := s.checkRestart(q.Ref.Queue); err != nil {
 		return nil, "", err
+	}
+	if idle.IsPassive(ctx) {
+		if err := s.checkAwake(ctx, q); err != nil {
+			return nil, "", err
+		}
 	}
 	l.takingOver.Store(true)
 	defer l.takingOver.Store(false)

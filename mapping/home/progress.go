@@ -3,10 +3,12 @@ package home
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/internal/idle"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -118,7 +120,11 @@ func (s *Homes) ProgressOf(ctx context.Context, q *project.Queue, ref dms.GroupR
 
 // ProgressAt is ProgressOf with the outcome and the last failure of one message.
 func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind, seq uint64) (Progress, error) {
-	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: ref.Group, Kind: kind, Seq: seq, Detail: true})
+	request := ProgressRequest{Group: ref.Group, Kind: kind, Seq: seq, Detail: true}
+	l, err := Ask(idle.Passive(ctx), s, q, ToTellProgress, request)
+	if errors.Is(err, idle.ErrHibernated) {
+		l, err = s.progressInJournal(ctx, q, request)
+	}
 	if err != nil {
 		return Progress{}, err
 	}
@@ -130,6 +136,15 @@ func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref dms.GroupR
 		l.Floor = max(g.Start, 1) - 1
 	}
 	return l, nil
+}
+
+// progressInJournal responds for a hibernated queue. The request must not be Exact.
+func (s *Homes) progressInJournal(ctx context.Context, q *project.Queue, request ProgressRequest) (p Progress, err error) {
+	unserved, err := s.ReadUnserved(ctx, q, nil)
+	if err == nil {
+		unserved.progress(request, func(got Progress, failed error) { p, err = got, failed })
+	}
+	return p, err
 }
 
 // Backlog returns how many messages the group has not settled, and how many of them are in flight.

@@ -85,7 +85,7 @@ func (r response) restDeliveries() (all []received) {
 }
 
 // receive polls once if nothing is deliverable, and otherwise until it gets a batch.
-func (s *service) receive(g *apiGroup, most int) (batch []*entry) {
+func (s *service) receive(g *apiGroup, most int) []*entry {
 	c, wait, deliverable := s.clientFor(g), s.rng.IntN(2), g.deliverable()
 	if most > dms.MaxBatch {
 		c.via = viaREST
@@ -100,6 +100,11 @@ func (s *service) receive(g *apiGroup, most int) (batch []*entry) {
 		}
 		return ""
 	})
+	return s.checkBatch(c, g, most, deliverable, got)
+}
+
+// checkBatch checks the result of a poll against the messages that were deliverable, and records its leases.
+func (s *service) checkBatch(c client, g *apiGroup, most int, deliverable []*entry, got []received) (batch []*entry) {
 	if len(got) > most {
 		s.violated(safety, "%v: %d messages in a batch of at most %d", g, len(got), most)
 	}

@@ -227,6 +227,28 @@ func (s *service) hibernate(q *apiQueue) bool {
 	return asleep
 }
 
+// pollThroughHibernation hibernates the empty work queue under a waiting poll, and then sends a message, which must end that poll.
+func (s *service) pollThroughHibernation() {
+	const wait = 20 * time.Second
+	s.expire(func() {})
+	g := s.work.groups[0]
+	if len(g.unsettled) > 0 {
+		return
+	}
+	c, begun, polled := s.clientFor(g), time.Now(), make(chan response, 1)
+	go func() { polled <- c.poll(g, 1, int(wait/time.Second)) }()
+	s.eventually(bounded, func() string { return mismatch("hibernation under a poll", s.hibernate(s.work), true) })
+	s.send(s.message(good, "a", 0))
+	early := time.Since(begun) < wait/2
+	got := c.deliveries(<-polled)
+	if early && time.Since(begun) >= wait {
+		s.violated(progress, "%v: lost wake-up: a poll of %v waited until its end", c, g)
+	}
+	if len(got) > 0 {
+		s.settleEach(c, g, s.checkBatch(c, g, 1, g.deliverable(), got))
+	}
+}
+
 // redrive returns the dead letters of the REST group to that group.
 func (s *service) redrive() {
 	g, c := s.work.groups[1], s.client(viaREST)

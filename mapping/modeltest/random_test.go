@@ -59,6 +59,7 @@ func (s *service) actions() []action {
 		{weight: 2, sends: true, do: func() { s.streamNewKeys(s.anyWorkGroup(), 60) }},
 		{weight: 1, sends: true, do: func() { s.passThrough(defaultQuota + minQuota) }},
 		{weight: 2, sends: true, do: s.fillQuota},
+		{weight: 3, sends: true, do: s.pollThroughHibernation},
 		{weight: 5, sends: true, do: func() { s.visit(s.rng.IntN(fates)) }},
 
 		{weight: 1000, do: func() { s.consumeRandom(s.anyWorkGroup()) }},

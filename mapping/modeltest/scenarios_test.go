@@ -27,6 +27,7 @@ func TestAPIModelScenarios(t *testing.T) {
 		{"recreated dead-letter queue", false, recreatedDeadLetterQueue},
 		{"settings of a hibernating queue", false, idleSettings},
 		{"dead letters of a hibernating queue", false, idleDeadLetters},
+		{"polls of a hibernating queue", false, idlePolls},
 		{"metrics of both APIs", false, metricsOfBothAPIs},
 		{"every outcome", false, everyOutcome},
 	} {
@@ -153,6 +154,12 @@ func idleDeadLetters(s *service) {
 	s.expire(func() {
 		s.eventually(bounded, func() string { return mismatch("hibernation of an empty queue", s.hibernate(s.work), true) })
 	})
+}
+
+func idlePolls(s *service) {
+	for range 3 {
+		s.pollThroughHibernation()
+	}
 }
 
 func metricsOfBothAPIs(s *service) {

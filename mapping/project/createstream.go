@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"dms/mapping/dms"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -43,21 +44,50 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 	if err := s.Host.Tenants.Settle(ctx, s.ID); err != nil {
 		return unavailableUnlessDeleted(err)
 	}
-	err = s.Host.creations.Hold(ctx, func(ctx context.Context) error {
-		_, err := s.JS.CreateStream(ctx, c)
-		if streams.Code(err) == streams.CodeNoStream {
-			// An earlier attempt to create the stream is still in progress; see confirmMissing in tenancy/streams.
-			return fmt.Errorf("%w: %v", jetstream.ErrNoStreamResponse, err)
+	limited, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	defer cancel()
+	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+		if err = s.requestStream(limited, c); !errors.Is(err, errNoPeers) {
+			break
 		}
-		if streams.Code(err) == streams.CodeNoPeers && s.Host.Full() {
-			return ErrNoRoom // if the cluster is not full, "no peers" is transient: the servers have not discovered each other yet
+		done() // other projects must not wait for this one's room
+		// If the cluster is not full, "no peers" is transient: the servers have not discovered each other yet.
+		if err := s.makeRoom(limited); err != nil {
+			return err
 		}
-		return err
-	})
+		if !backoff.Wait(limited) {
+			return dms.Wrap(dms.Unavailable, err)
+		}
+	}
 	if err == nil || errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		s.AwaitListed(ctx, c.Name, c.Subjects[0], true)
 	}
 	return err
+}
+
+var errNoPeers = errors.New("too few servers can take another stream")
+
+func (s *Project) requestStream(ctx context.Context, c jetstream.StreamConfig) error {
+	return s.Host.creations.Hold(ctx, func(ctx context.Context) error {
+		_, err := s.JS.CreateStream(ctx, c)
+		switch streams.Code(err) {
+		case streams.CodeNoStream: // an earlier attempt is still in progress; see confirmMissing in tenancy/streams
+			return fmt.Errorf("%w: %v", jetstream.ErrNoStreamResponse, err)
+		case streams.CodeNoPeers:
+			return fmt.Errorf("%w: %v", errNoPeers, err)
+		}
+		return err
+	})
+}
+
+func (s *Project) makeRoom(ctx context.Context) error {
+	if s.Host.MakeRoom != nil {
+		return s.Host.MakeRoom(ctx, s.ID)
+	}
+	if s.Host.Full() {
+		return ErrNoRoom
+	}
+	return nil
 }
 
 // acquireCreateSlot acquires a stream-creation slot from the project's semaphore and then from the node's, so a project that

@@ -49,6 +49,9 @@ type Host struct {
 	Node         string // node name; stable across restarts
 	Process      string // identifies this run of the node's process; changes with each restart
 
+	// MakeRoom frees a stream when the cluster has reached its limit. If it is nil, Full decides whether a creation fails.
+	MakeRoom func(context.Context, tenancy.ProjectID) error
+
 	// AllowCopies is an optional check that runs before the node creates a project's stream of message copies
 	// (layout.AsideStream). An error prevents the creation.
 	AllowCopies func(context.Context, tenancy.ProjectID) error

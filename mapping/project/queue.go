@@ -242,7 +242,7 @@ func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.G
 		return *g, nil
 	}
 	// Deleting a queue also deletes its record, so check whether the queue or only the group is missing.
-	if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
+	if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 		return layout.Group{}, err
 	}
 	if r, err = s.LatestRecord(ctx, q); err != nil {
@@ -268,7 +268,7 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) e
 	if Has(err, dms.GroupNotFound) {
 		// The cached record was stale: the group was deleted, possibly with its queue.
 		q.Forget()
-		if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
+		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 			return nil, err
 		}
 	}
@@ -318,10 +318,7 @@ func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, err
 
 // GroupNow reads a consumer group's stored settings, bypassing the cache.
 func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group, error) {
-	if err := s.CheckExists(ctx, ref.Queue); err != nil {
-		return layout.Group{}, err
-	}
-	q, err := s.Queue(ctx, ref.Queue)
+	q, err := s.ExistingQueue(ctx, ref.QueueRef)
 	if err != nil {
 		return layout.Group{}, err
 	}

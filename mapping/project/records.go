@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/semaphore"
 )
 
 // records accesses the project's control bucket, a key-value store of metadata. Reads go to the leader of the bucket's
@@ -27,10 +28,11 @@ type records struct {
 	bucket        *lazyStream
 	find          func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) // reads one message from the stream leader
 	announcements announcementCache
+	reading       *semaphore.Weighted // see maxConcurrentReads
 }
 
 func newRecords(s *Project) *records {
-	return &records{s: s, bucket: newLazyStream(s, layout.CtlConfig), find: s.Find}
+	return &records{s: s, bucket: newLazyStream(s, layout.CtlConfig), find: s.Find, reading: semaphore.NewWeighted(maxConcurrentReads)}
 }
 
 // ErrConflict means that a compare-and-set of a metadata record failed because the record has changed since it was read.
@@ -38,6 +40,14 @@ var ErrConflict = errors.New("the record has changed")
 
 // Get returns the metadata record stored under key, and its revision. Revision 0 means that there is no such record.
 func (c *records) Get(ctx context.Context, key string) (value []byte, revision uint64, err error) {
+	if !c.reading.TryAcquire(1) {
+		waiting, cancel := context.WithTimeout(ctx, streams.HoldFor)
+		defer cancel()
+		if err := c.reading.Acquire(waiting, 1); err != nil {
+			return nil, 0, dms.Wrap(dms.Unavailable, err)
+		}
+	}
+	defer c.reading.Release(1)
 	m, err := c.find(ctx, layout.CtlStream, map[string]any{"last_by_subj": layout.CtlPrefix + key})
 	if streams.Absent(err) {
 		return nil, 0, nil
@@ -205,7 +215,8 @@ func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, u
 	}
 }
 
-// maxConcurrentReads is how many queues' metadata records OfEach reads at the same time.
+// maxConcurrentReads is how many of a project's records a node reads at the same time. When thousands of consumers connect at once,
+// further reads would time out in the servers' request queues, and their retries would keep these full.
 const maxConcurrentReads = 64
 
 // OfEach reads the metadata records of many queues concurrently, and returns them in the order of ids. A record that cannot

@@ -3,11 +3,14 @@ package maintenance
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/servers"
 	"dms/mapping/dms"
+	"dms/mapping/project"
+	"dms/tenancy"
 	"dms/tenancy/streams"
 )
 
@@ -26,24 +29,57 @@ const (
 	evictUnused = 50 * time.Millisecond
 	// evictRetry is how long a queue that could not hibernate is left alone. An attempt costs a write.
 	evictRetry = 30 * time.Second
-	// evictTimeout is how long a request waits for a free stream.
-	evictTimeout = 5 * time.Second
 )
 
-// Full reports whether the node has reached its stream limit and cannot free a stream.
-func (h *Hibernator) Full() bool { return !h.makeRoom(100) }
+// errRoomSoon is the result at the stream limit while some active queues hold no messages.
+var errRoomSoon = dms.Errorf(dms.Unavailable, "the cluster has reached its limit of active queues, and no empty queue can hibernate yet; retry the request")
 
-// Crowded reports whether the node must reject new queues.
-func (h *Hibernator) Crowded() bool { return !h.makeRoom(crowdedPercent) }
+// MakeRoom returns nil once this node is below its stream limit, and hibernates an empty queue if necessary. Projects take turns.
+// It fails at once if every active queue holds messages, and otherwise shortly before ctx ends.
+func (h *Hibernator) MakeRoom(ctx context.Context, id tenancy.ProjectID) error {
+	if end, ok := ctx.Deadline(); ok { // leave time to create the stream
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, end.Add(-time.Second))
+		defer cancel()
+	}
+	turn, _ := h.projectTurns.LoadOrStore(id, new(streams.Turn))
+	if turn.(*streams.Turn).Take(ctx) != nil {
+		return errRoomSoon
+	}
+	defer turn.(*streams.Turn).End()
+	for servers.AtStreamLimit(h.Servers, 100) && !h.evictOne(ctx, 100, false) {
+		if !h.Enabled() || !h.hasEmptyQueue(ctx) {
+			return project.ErrNoRoom
+		}
+		if !streams.Sleep(ctx, streams.LongestPause) {
+			return errRoomSoon
+		}
+	}
+	return nil
+}
 
-// makeRoom reports whether the node is below a percentage of its stream limit, or has just freed a stream.
-func (h *Hibernator) makeRoom(percent int) bool {
-	if !servers.AtStreamLimit(h.Servers, percent) {
+// hasEmptyQueue reports whether an active queue on this node may have no messages. The stream of such a queue can still hold
+// consumed ones, for their deduplication IDs. The result is cached, because it can take a request for each queue.
+func (h *Hibernator) hasEmptyQueue(ctx context.Context) bool {
+	if h.turn.Take(ctx) != nil {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(h.Tasks.Context, evictTimeout)
-	defer cancel()
-	return h.evictOne(ctx, percent, false) || !servers.AtStreamLimit(h.Servers, percent)
+	defer h.turn.End()
+	if time.Since(h.emptyChecked) > evictEvery {
+		all, err := servers.Queues(h.Servers)
+		h.anyEmpty = err != nil || slices.ContainsFunc(all, func(r servers.QueueReplica) bool { return r.Messages == 0 }) ||
+			slices.ContainsFunc(all, func(r servers.QueueReplica) bool {
+				q, err := h.Broker.Queue(ctx, r.Queue)
+				return err == nil && q.Messages == 0 || ctx.Err() != nil
+			})
+		h.emptyChecked = time.Now()
+	}
+	return h.anyEmpty
+}
+
+// Crowded reports whether the node must reject new queues. With hibernation it never does, because they get no stream.
+func (h *Hibernator) Crowded() bool {
+	return !h.Enabled() && servers.AtStreamLimit(h.Servers, crowdedPercent)
 }
 
 // StartEviction keeps some streams free, so that requests rarely wait for one.

@@ -12,7 +12,7 @@ import (
 // Capacity is how many requests of each class one node serves concurrently. Further requests get 503 immediately. 0 means the
 // default. Each class has its own limit, so that waiting consumers cannot block acknowledgements, which free resources.
 type Capacity struct {
-	Polls int // consuming; default 4096
+	Polls int // consuming; default 8192
 	Sends int // default 256
 	Acks  int // default 512
 	Admin int // everything else; default 128
@@ -56,7 +56,7 @@ func newPools(c Capacity, l Limits) pools {
 		return &pool{size: n, share: n - n/4, reserve: n / 4, running: make(map[tenancy.ProjectID]int)}
 	}
 	all := pools{
-		Admin: size(c.Admin, 128), Polls: size(c.Polls, 4096),
+		Admin: size(c.Admin, 128), Polls: size(c.Polls, 8192),
 		Sends: size(c.Sends, 256), Acks: size(c.Acks, 512),
 		Streams: size(c.Streams, 512),
 	}

@@ -1,0 +1,152 @@
+package mapping
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/mapping/internal/idle"
+	"dms/mapping/layout"
+	"dms/mapping/project"
+	"dms/tenancy/streams"
+)
+
+// A poll on a hibernated queue waits here, without a stream or a coordinator. Every resumption changes the queue's record before it
+// stores a message, and the notification of that change wakes the poll. See "Polls" in project/DESIGN.md.
+
+const (
+	// recordCheckEvery is how often a node with waiting polls checks for lost notifications. It takes two checks to find one.
+	recordCheckEvery = time.Second
+	// trustedFor is the wait from which a poll relies on these checks, and the age up to which the last one counts.
+	trustedFor = 3 * recordCheckEvery
+	// One in rereadOneIn empty polls rereads the record anyway, because a replaced leader may have served an outdated one.
+	rereadOneIn = 8
+)
+
+// idlePolls is a project's waiting polls, with the state of the check for lost notifications.
+type idlePolls struct {
+	idle.Polls
+	gaps    gapDetector
+	checked atomic.Int64 // when the last check succeeded, in Unix milliseconds
+}
+
+// awaitResume waits until the queue's record changes or the poll ends. It reports whether the caller must try again.
+func (s *session) awaitResume(ctx context.Context, q *project.Queue, ref dms.GroupRef, req dms.Receive, end time.Time) (retry bool, err error) {
+	var consumer dms.GroupID
+	if req.Kind == dms.Live {
+		consumer = ref.Group
+	}
+	poll := s.idlePolls.Add(ref.Queue, consumer)
+	defer poll.End()
+	if poll.MustWatch {
+		s.Spawn(s.watchRecords)
+	}
+	if frozen, _ := s.b.Suspended(s.ID); frozen { // after Add, so that CloseProject misses no poll
+		return false, home.ErrFrozen
+	}
+	wait := time.Until(end)
+	if !poll.Confirmed || wait <= 0 { // a short poll sees every send that was confirmed before it
+		if r, err := s.FreshRecord(ctx, q); err != nil || !r.Stream.Asleep() {
+			return true, err
+		}
+		poll.Confirm()
+	}
+	if resumed, err := s.resumeForDeadLetters(ctx, q, ref, req.Kind); resumed || err != nil {
+		return true, project.ToError(err)
+	}
+	timer := time.NewTimer(time.Until(end))
+	defer timer.Stop()
+	select {
+	case <-poll.Changed:
+		q.Forget()
+		return true, nil
+	case <-req.Until:
+		return false, nil
+	case <-s.Base.Done():
+		return false, nil
+	case <-ctx.Done():
+		return false, emptyPollError(ctx)
+	case <-timer.C:
+	}
+	trusted := wait >= trustedFor && time.Since(time.UnixMilli(s.idlePolls.checked.Load())) < trustedFor
+	if wait <= 0 || trusted && rand.IntN(rereadOneIn) > 0 {
+		return false, nil
+	}
+	r, err := s.FreshRecord(ctx, q) // without a quorum this fails, so that the client tries another node
+	if err != nil || r.Stream.Asleep() {
+		return false, err
+	}
+	s.idlePolls.Wake(ref.Queue)
+	return true, nil
+}
+
+// resumeForDeadLetters resumes a hibernated queue if the poll could get a dead letter or a redriven message. These are stored
+// outside the queue's stream, but only a coordinator delivers them.
+func (s *session) resumeForDeadLetters(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind) (resumed bool, err error) {
+	if kind == dms.Live {
+		if g, err := s.Group(ctx, q, ref.Group); err != nil || !g.Redriven {
+			return false, err
+		}
+		kind = dms.Redriven
+	}
+	if left, _, err := s.Left(ctx, q, ref, kind); err != nil || left == 0 {
+		return false, err
+	}
+	defer q.Forget()
+	return true, s.CheckExists(ctx, ref.Queue)
+}
+
+// watchRecords wakes all polls if a notification may have been lost. It runs while polls wait, and costs one request per check,
+// however many they are.
+func (s *session) watchRecords() {
+	for streams.Sleep(s.Base, recordCheckEvery) && s.idlePolls.KeepWatching() {
+		ctx, cancel := context.WithTimeout(s.Base, trustedFor)
+		info, err := s.Info(ctx, layout.CtlStream, nil)
+		if cancel(); err != nil {
+			continue
+		}
+		// The first check has no earlier sequence to compare with.
+		if first := s.idlePolls.checked.Swap(time.Now().UnixMilli()) == 0; s.idlePolls.gaps.missed(info.State.LastSeq) || first {
+			s.idlePolls.WakeAll()
+		}
+	}
+}
+
+// consumersPerEntry keeps an entry of idleConsumers well below the size of a message between nodes.
+const consumersPerEntry = 500
+
+// idleConsumers reports the consumers that wait for hibernated queues. Those have no stream, so the entries name the stream of
+// the project's records.
+func (s *session) idleConsumers() (entries []LogFigures) {
+	waiting := s.idlePolls.Consumers()
+	for groups := range slices.Chunk(slices.Collect(maps.Keys(waiting)), consumersPerEntry) {
+		entry := LogFigures{Project: s.ID, Name: layout.CtlStream}
+		for _, id := range groups {
+			entry.Groups = append(entry.Groups, home.GroupSummary{ID: id, Waiting: waiting[id]})
+		}
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
+// addIdleConsumers adds the consumers that idleConsumers has reported on any node to the statistics of their groups.
+func addIdleConsumers(queues []dms.QueueFigures, logs []LogFigures) {
+	waiting := make(map[dms.GroupID]int64)
+	for _, l := range logs {
+		for _, g := range l.Groups {
+			if l.Name == layout.CtlStream {
+				waiting[g.ID] += int64(g.Waiting)
+			}
+		}
+	}
+	for _, q := range queues {
+		for i := range q.Groups {
+			q.Groups[i].Waiting += waiting[q.Groups[i].ID]
+		}
+	}
+}
