@@ -78,7 +78,7 @@ func TestMoveTaskDistinguishesMessagesWithTheSameSequence(t *testing.T) {
 	job := &redrive{s: s, id: "job"}
 	for _, sent := range []int64{1, 1, 2} {
 		d := dms.Delivery{Payload: payload(fmt.Sprint(sent)), Meta: &dms.Meta{Sequence: 7, Sent: time.Unix(sent, 0)}}
-		if err := job.moveOne(t.Context(), target, d); err != nil {
+		if _, err := job.storeMoved(t.Context(), target, []dms.Delivery{d}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -120,7 +121,7 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 	}
 	before, end := r.Moved, time.Now().Add(jobStep/2)
 	for found := true; found && err == nil && r.leftToMove() > 0 && r.Moved-before < most && time.Now().Before(end); {
-		found, err = r.moveSome(ctx, int(min(dms.MaxBatch, most-(r.Moved-before), r.leftToMove())))
+		found, err = r.moveSome(ctx, int(min(dms.MaxBulkReceive, most-(r.Moved-before), r.leftToMove())))
 		if err == nil && !found {
 			err = r.checkRemaining(ctx)
 		}
@@ -194,40 +195,56 @@ func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error
 		return false, err
 	}
 	release := sync.OnceFunc(batch.Return) // affects only the messages that are still in flight
-	for _, d := range batch.Deliveries {
+	for rest := batch.Deliveries; len(rest) > 0; {
+		d, n := rest[0], 1
 		target, err := r.destinationOf(ctx, d)
 		if project.Has(err, dms.QueueNotFound) && r.Request.Other == "" {
 			r.task.unroutable[d.Meta.Sequence] = release
 			r.Failed = int64(len(r.task.unroutable))
 			r.Problem = fmt.Sprintf("message %s has no source queue that the task may use: start a task with a destination", d.Meta.ID)
+			rest = rest[1:]
 			continue
 		}
-		if err == nil {
-			err = r.moveOne(ctx, target, d)
+		for n < len(rest) && (r.Request.Other != "" || rest[n].Meta.DeadFrom == d.Meta.DeadFrom) {
+			n++
 		}
 		if err == nil {
-			err = r.deleteMoved(ctx, d)
+			n, err = r.storeMoved(ctx, target, rest[:n])
+			err = cmp.Or(r.deleteMoved(ctx, rest[:n]), err)
 		}
 		if err != nil {
 			release()
 			return true, err
 		}
-		delete(r.task.unroutable, d.Meta.Sequence) // the message may have been unroutable until its source queue was recreated
-		r.Moved, r.Failed = r.Moved+1, int64(len(r.task.unroutable))
+		rest = rest[n:]
 	}
 	return true, nil
 }
 
-func (r *redrive) deleteMoved(ctx context.Context, d dms.Delivery) error {
-	refused, err := r.s.b.UseHandles(ctx, r.ref, []dms.HandleUse{{Handle: d.Handle, Delete: true}})
-	if err == nil {
-		err = refused[0]
+// deleteMoved deletes messages that are stored at their destination, and counts them.
+func (r *redrive) deleteMoved(ctx context.Context, moved []dms.Delivery) (first error) {
+	if len(moved) == 0 {
+		return nil
 	}
-	r.task.unconfirmed = slices.DeleteFunc(r.task.unconfirmed, func(seq uint64) bool { return seq == d.Meta.Sequence })
-	if err != nil && len(r.task.unconfirmed) < maxUnconfirmed {
-		r.task.unconfirmed = append(r.task.unconfirmed, d.Meta.Sequence)
+	uses := make([]dms.HandleUse, len(moved))
+	for i, d := range moved {
+		uses[i] = dms.HandleUse{Handle: d.Handle, Delete: true}
 	}
-	return err
+	refused, failed := r.s.b.UseHandles(ctx, r.ref, uses)
+	for i, d := range moved {
+		err := failed
+		if err == nil {
+			err = refused[i]
+		}
+		r.task.unconfirmed = slices.DeleteFunc(r.task.unconfirmed, func(seq uint64) bool { return seq == d.Meta.Sequence })
+		if first = cmp.Or(first, err); err == nil {
+			delete(r.task.unroutable, d.Meta.Sequence) // the message may have been unroutable until its source queue was recreated
+			r.Moved, r.Failed = r.Moved+1, int64(len(r.task.unroutable))
+		} else if len(r.task.unconfirmed) < maxUnconfirmed {
+			r.task.unconfirmed = append(r.task.unconfirmed, d.Meta.Sequence)
+		}
+	}
+	return first
 }
 
 // destinationOf returns the queue that a message moves to. It returns QueueNotFound if there is none, or if the move task
@@ -245,24 +262,37 @@ func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project
 	return r.s.AwakeQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: id})
 }
 
-// moveOne stores one message at its destination, under a deterministic ID that deduplicates retries.
-func (r *redrive) moveOne(ctx context.Context, target *project.Queue, d dms.Delivery) error {
-	m := dms.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
-	if err := r.s.CheckLabels(ctx, target, m.Labels); err != nil {
-		return err
+// storeMoved stores the first n messages at their destination, in order and under deterministic IDs that deduplicate retries.
+// Without an error, n is at least 1.
+func (r *redrive) storeMoved(ctx context.Context, target *project.Queue, all []dms.Delivery) (n int, err error) {
+	var out []*project.Outgoing
+	var size int64
+	check := r.s.CheckBatch(target)
+	for _, d := range all {
+		m := dms.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
+		if err = check.Labels(ctx, m.Labels); err != nil {
+			break // the earlier messages can still move
+		}
+		// The sequence alone does not identify a message, because a restored queue reuses sequences.
+		o := project.NewOutgoing(target, m, project.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano())))
+		layout.Lineage{FormerIDs: d.Meta.FormerIDs}.Renamed(d.Meta.ID).Put(o.Message.Header)
+		out, size = append(out, o), size+int64(len(m.Payload))+project.RecordOverhead
 	}
-	settle, err := r.s.Quota.ReserveMove(ctx, int64(len(m.Payload))+project.RecordOverhead)
+	if len(out) == 0 {
+		return 0, err
+	}
+	settle, err := r.s.Quota.ReserveMove(ctx, size)
+	if project.Has(err, dms.QuotaExceeded) && len(out) > 1 {
+		return r.storeMoved(ctx, target, all[:len(out)/2])
+	}
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer settle()
-	// The sequence alone does not identify a message, because a restored queue reuses sequences.
-	id := project.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano()))
-	out := project.NewOutgoing(target, m, id)
-	layout.Lineage{FormerIDs: d.Meta.FormerIDs}.Renamed(d.Meta.ID).Put(out.Message.Header)
-	if err := r.s.Store(ctx, target, []*project.Outgoing{out}, nil); err != nil {
-		return err
+	err = r.s.StorePrefix(ctx, target, out)
+	for n < len(out) && out[n].Stored {
+		n++
 	}
-	r.s.TellStored(target.Ref.Queue, []*project.Outgoing{out})
-	return out.Err
+	r.s.TellStored(target.Ref.Queue, out)
+	return n, err
 }

@@ -36,12 +36,12 @@ func TestAMoveTaskCountsAMessageOnceAfterAFailedDeletion(t *testing.T) {
 			if d := batch.Deliveries[0]; c.copied {
 				to, err := job.destinationOf(ctx, d)
 				if err == nil {
-					err = job.moveOne(ctx, to, d)
+					_, err = job.storeMoved(ctx, to, batch.Deliveries)
 				}
 				if err != nil {
 					t.Fatal(err)
 				}
-				if d.Handle = "invalid"; job.deleteMoved(ctx, d) == nil {
+				if d.Handle = "invalid"; job.deleteMoved(ctx, []dms.Delivery{d}) == nil {
 					t.Fatal("a deletion with an invalid handle succeeded")
 				}
 			}

@@ -17,8 +17,9 @@ import (
 
 // Dead-lettering of messages that have used up their attempts.
 
-// deadLetterConcurrency is how many dead letters of a group are stored at once.
-const deadLetterConcurrency = 16
+// A journal write covers deadLetterConcurrency dead letters of a standard queue, which are stored at once, or deadLettersInOrder
+// others, which are stored one after another.
+const deadLetterConcurrency, deadLettersInOrder = 256, 16
 
 // deadLetterBytes limits the messages that all groups of a project read at once to dead-letter them. Each counts as
 // minDeadLetterCost or more.
@@ -48,7 +49,11 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 	backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause)
 	endTransfer := func() {}
 	defer func() { endTransfer() }()
-	for maxCount := deadLetterConcurrency; ; endTransfer() {
+	batchSize, unordered := deadLettersInOrder, v.kind == dms.Live && h.Q.Mode == dms.Normal
+	if unordered {
+		batchSize = deadLetterConcurrency
+	}
+	for maxCount := batchSize; ; endTransfer() {
 		exhausted := v.FirstDying(maxCount)
 		if h.endedBy != nil || len(exhausted) == 0 {
 			return
@@ -81,7 +86,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			err = <-written
 			var concurrent panics.Group
 			for i := 0; i < len(exhausted) && err == nil; i++ {
-				if v.kind == dms.Live && h.Q.Mode == dms.Normal {
+				if unordered {
 					concurrent.Go(func() error { return store(i) })
 				} else { // an ordered line keeps its order, and stops at the first error
 					err = store(i)
@@ -89,7 +94,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			}
 			err = cmp.Or(err, concurrent.Wait())
 		})
-		maxCount = deadLetterConcurrency
+		maxCount = batchSize
 		if !slices.Contains(stored, true) {
 			pause := backoff.Next()
 			if project.Has(err, dms.QuotaExceeded) {

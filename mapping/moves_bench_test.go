@@ -1,0 +1,141 @@
+package mapping
+
+import (
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy/streams"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// BenchmarkMoves compares each way of moving messages with a bulk send. Every row ends when four bulk consumers have acknowledged
+// the last message at its destination. Run it with -benchtime 100000x.
+func BenchmarkMoves(b *testing.B) {
+	b.Run("bulk send", func(b *testing.B) {
+		f := newMoveFixture(b, dms.NewQueue{})
+		b.ResetTimer()
+		f.fill(b, time.Time{})
+		f.drain(b, f.group, true)
+	})
+	b.Run("backlog", func(b *testing.B) {
+		f := newMoveFixture(b, dms.NewQueue{})
+		f.fill(b, time.Time{})
+		b.ResetTimer()
+		f.drain(b, f.group, true)
+	})
+	b.Run("due delays", func(b *testing.B) {
+		f := newMoveFixture(b, dms.NewQueue{})
+		due := time.Now().Add(time.Second + time.Duration(b.N)*400*time.Microsecond)
+		f.fill(b, due)
+		// Another queue's message falls due during the burst.
+		other, group := newQueue(b, f.b, f.p, dms.NewQueue{Name: "other"})
+		otherDue, late := due.Add(time.Second), make(chan time.Duration, 1)
+		if _, err := f.b.Send(b.Context(), other, dms.Send{Messages: []dms.Message{{Payload: payload("a"), Delay: time.Until(otherDue)}}}); err != nil {
+			b.Fatal(err)
+		}
+		go func() {
+			_, _ = f.b.Receive(b.Context(), group, live(1, 10*time.Minute))
+			late <- time.Since(otherDue)
+		}()
+		streams.Sleep(b.Context(), time.Until(due))
+		b.ResetTimer()
+		f.drain(b, f.group, true)
+		b.ReportMetric(float64((<-late).Milliseconds()), "ms-late-in-other-queue")
+	})
+	b.Run("dead letters", func(b *testing.B) {
+		f := newMoveFixture(b, dms.NewQueue{MaxConsumeCount: 1})
+		f.fill(b, time.Time{})
+		b.ResetTimer()
+		f.drain(b, f.group, false)
+	})
+	b.Run("redrive", func(b *testing.B) {
+		f := newMoveFixture(b, dms.NewQueue{MaxConsumeCount: 1})
+		f.fill(b, time.Time{})
+		f.drain(b, f.group, false)
+		b.ResetTimer()
+		if _, err := f.b.Redrive(b.Context(), f.group, dms.Redrive{Target: dms.ToQueue}); err != nil {
+			b.Fatal(err)
+		}
+		f.drain(b, f.group, true)
+	})
+	b.Run("move task", func(b *testing.B) {
+		f := newMoveFixture(b, dms.NewQueue{})
+		to, group := newQueue(b, f.b, f.p, dms.NewQueue{Name: "to"})
+		f.fill(b, time.Time{})
+		b.ResetTimer()
+		if _, err := f.b.MoveQueued(b.Context(), f.queue, to.Queue, "to", 0); err != nil {
+			b.Fatal(err)
+		}
+		f.drain(b, group, true)
+	})
+	b.Run("copies", func(b *testing.B) {
+		f := newMoveFixture(b, dms.NewQueue{})
+		to, group := newQueue(b, f.b, f.p, dms.NewQueue{Name: "to"})
+		f.fill(b, time.Time{})
+		b.ResetTimer()
+		copies := dms.NewGroup{Name: "copies", Position: &dms.Position{To: dms.AtBegin}, Routing: dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}}
+		if _, err := f.b.CreateGroupsAt(b.Context(), f.queue, []dms.NewGroup{copies}); err != nil {
+			b.Fatal(err)
+		}
+		f.drain(b, group, true)
+	})
+}
+
+type moveFixture struct{ fixture }
+
+func newMoveFixture(b *testing.B, q dms.NewQueue) moveFixture {
+	p := projectWithQuota(b, 256<<20)
+	f := fixture{b: newBroker(b, p, 0, 1), p: p}
+	f.queue, f.group = newQueue(b, f.b, p, q)
+	return moveFixture{f}
+}
+
+// fill sends b.N messages. Unless due is zero, they fall due within the second after it.
+func (f moveFixture) fill(b *testing.B, due time.Time) {
+	for left := b.N; left > 0; left -= dms.MaxBulkSend {
+		messages := numberedMessages(min(left, dms.MaxBulkSend), func(_ int, m *dms.Message) {
+			if !due.IsZero() {
+				m.Delay = max(time.Until(due), 0) + time.Millisecond + rand.N(time.Second)
+			}
+		})
+		if _, err := f.b.Send(b.Context(), f.queue, dms.Send{Messages: messages}); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// drain acknowledges or fails b.N messages.
+func (f moveFixture) drain(b *testing.B, group dms.GroupRef, success bool) {
+	var settled atomic.Int64
+	done := make(chan struct{})
+	var consumers errgroup.Group
+	for range 4 {
+		consumers.Go(func() error {
+			for settled.Load() < int64(b.N) {
+				batch, err := f.b.Receive(b.Context(), group, dms.Receive{Kind: dms.Live, Max: 100, Wait: time.Second, AckWait: time.Minute, Until: done})
+				all := acks(batch.Deliveries)
+				for i := range all {
+					all[i].Success = success
+				}
+				if err == nil && len(all) > 0 {
+					_, err = f.b.AcknowledgeEach(b.Context(), group, dms.Live, all)
+				}
+				if err != nil {
+					return err
+				}
+				if n := int64(len(all)); n > 0 && settled.Add(n) == int64(b.N) {
+					close(done)
+				}
+			}
+			return nil
+		})
+	}
+	if err := consumers.Wait(); err != nil {
+		b.Fatal(err)
+	}
+	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "messages/s")
+}
