@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy"
 	"dms/tenancy/panics"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -221,4 +222,27 @@ func (p *Probes) Synced(ctx context.Context, took time.Duration) {
 // Committed records how long the cluster needed.
 func (p *Probes) Committed(ctx context.Context, took time.Duration) {
 	p.commit.Record(ctx, took.Seconds())
+}
+
+// BackupAges exports the age of each project's last backup. read must return quickly.
+func (t *Telemetry) BackupAges(read func(context.Context) map[tenancy.ProjectID]time.Duration) error {
+	i := &instruments{meter: t.provider.Meter("dms/monitor")}
+	age := i.seconds("dms.project.backup.age", "Time since the start of the project's last stored backup; absent if it has none. Every node exports it.")
+	return i.register(func(ctx context.Context, o metric.Observer) error {
+		for id, d := range read(ctx) {
+			o.ObserveFloat64(age, d.Seconds(), metric.WithAttributes(attribute.String("project", string(id))))
+		}
+		return nil
+	})
+}
+
+// GapSkipped exports the Unix time at which a replica of this node last skipped a gap. That usually
+// happens during a start, before the first scrape, where the increase of a counter would go unseen.
+func (t *Telemetry) GapSkipped(last func() int64) error {
+	i := &instruments{meter: t.provider.Meter("dms/monitor")}
+	at := i.gauge("dms.node.gap.skipped.timestamp", "s", "Unix time at which a stalled replica last skipped sequences that no replica held; 0 if none since the node started.")
+	return i.register(func(_ context.Context, o metric.Observer) error {
+		o.ObserveInt64(at, last())
+		return nil
+	})
 }

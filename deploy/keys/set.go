@@ -4,6 +4,7 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"crypto/tls"
+	"encoding/hex"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -114,3 +115,15 @@ func (s *Set) String() string { return "keys of cluster " + s.clusterID.String()
 
 // GoString shows the cluster and nothing else.
 func (s *Set) GoString() string { return s.String() }
+
+// Fingerprints identify the keys that can be rotated, by names such as "sealing 2". They do not reveal the keys.
+func (s *Set) Fingerprints() map[string]string {
+	all := make(map[string]string)
+	for kind, keys := range map[Rotated][]seal.Key{Sealing: s.sealing, Store: s.store} {
+		for _, k := range keys {
+			sum := sha256.Sum256(append([]byte("dms key fingerprint"), k.Secret[:]...))
+			all[fmt.Sprintf("%s %d", kind, k.ID)] = hex.EncodeToString(sum[:8])
+		}
+	}
+	return all
+}

@@ -3,8 +3,10 @@ package scrub
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash"
 	"io/fs"
 	"path/filepath"
 )
@@ -59,4 +61,47 @@ func isCompressed(block []byte) bool { return bytes.HasPrefix(block, compressed)
 func Check(ctx context.Context, store string, k Key) (string, error) {
 	sums, err := checkFiles(ctx, k.Stream, filepath.Join(StreamFolder(store, k), "msgs"), &throttle{})
 	return firstBad(sums), err
+}
+
+// endOfHeaders is the empty line behind them.
+var endOfHeaders = []byte("\r\n\r\n")
+
+// wrongHeaderLength returns where a record has the length of its headers, and what that should be, if it is another. It is the one
+// field that the checksum does not cover: the server keeps such a record, and cannot read it, or reads another payload.
+// Source: nats-server v2.15.3, server/filestore.go, msgFromBufEx.
+func (r record) wrongHeaderLength() (at int, right uint32, wrong bool) {
+	if r.gone || binary.LittleEndian.Uint32(r.same)&withHeaders == 0 {
+		return 0, 0, false
+	}
+	at = headLength + int(binary.LittleEndian.Uint16(r.same[20:]))
+	length, content := int(binary.LittleEndian.Uint32(r.same[at:])), r.same[at+4:]
+	if length <= len(content) && bytes.HasSuffix(content[:length], endOfHeaders) {
+		return 0, 0, false
+	}
+	headers, _, found := bytes.Cut(content, endOfHeaders)
+	return at, uint32(len(headers) + len(endOfHeaders)), found
+}
+
+// sequenceAt is where a record has its sequence.
+const sequenceAt = 4
+
+// rightSequence returns the sequence with which a damaged record has its checksum: the one that was expected, or its own but for one
+// bit. With a sequence that is out of order the server reads the whole file anew for each of its messages.
+// Source: nats-server v2.15.3, server/filestore.go, loadMsgsWithLock.
+func rightSequence(damaged []byte, expected uint64, check hash.Hash) (right uint64, found bool) {
+	trial, own := bytes.Clone(damaged), binary.LittleEndian.Uint64(damaged[sequenceAt:])
+	fits := func(seq uint64) bool {
+		binary.LittleEndian.PutUint64(trial[sequenceAt:], seq)
+		_, err := recordAt(trial, 0, check)
+		return err == nil
+	}
+	if fits(expected) {
+		return expected, true
+	}
+	for bit := range 64 {
+		if seq := own ^ 1<<bit; fits(seq) {
+			return seq, true
+		}
+	}
+	return 0, false
 }

@@ -165,3 +165,67 @@ func queuePath(queue string) string { return "/queues/" + url.PathEscape(queue) 
 func groupPath(queue, group string) string {
 	return queuePath(queue) + "/groups/" + url.PathEscape(group)
 }
+
+// Account divides a group's messages into its backlog and their outcomes. Unless it is Complete, each count is a lower bound, or nil.
+type Account struct {
+	Messages     int64  `json:"messages"`
+	Backlog      int64  `json:"backlog"`
+	Acknowledged *int64 `json:"acknowledged"` // or delivered to the target
+	DeadLettered *int64 `json:"dead_lettered"`
+	Filtered     *int64 `json:"filtered"`
+	Discarded    *int64 `json:"discarded"`
+	Skipped      *int64 `json:"skipped"` // or purged
+	Expired      *int64 `json:"expired"`
+	Unknown      int64  `json:"unknown"`
+	Complete     bool   `json:"complete"`
+}
+
+// Outcomes accounts for every message since a group's start or last seek.
+type Outcomes struct {
+	Account
+	Redriven     Account `json:"redriven"`
+	FilterErrors int64   `json:"filter_errors"`
+}
+
+// GroupsWithOutcomes is Groups, and sets Group.Outcomes unless the server is of an earlier version.
+func (c *Client) GroupsWithOutcomes(ctx context.Context, queue string) ([]Group, error) {
+	var list struct{ Groups []Group }
+	query := withDead()
+	query.Set("include_outcomes", "true")
+	err := c.call(ctx, http.MethodGet, queuePath(queue)+"/groups", query, nil, &list)
+	return list.Groups, err
+}
+
+// Consumers are those who consume from a group.
+type Consumers struct {
+	Consumers []Consumer `json:"consumers"` // who was there last first
+	Since     time.Time  `json:"since"`     // from when on everybody is remembered
+	Complete  bool       `json:"complete"`  // false if a node did not tell all
+}
+
+// Consumer is a caller at an address.
+type Consumer struct {
+	Actor       Actor      `json:"actor"`
+	Address     string     `json:"address"` // "" for those who may not change the queue
+	Waiting     int        `json:"waiting_polls"`
+	LastPoll    *time.Time `json:"last_poll"`
+	LastAck     *time.Time `json:"last_ack"`
+	InFlight    int        `json:"in_flight_messages"`
+	LeasedSince *time.Time `json:"leased_since"`
+	LeasedUntil *time.Time `json:"leased_until"`
+	UserAgent   string     `json:"user_agent,omitempty"` // of the latest poll; shown like Address
+}
+
+// Actor is who calls, as far as the credential tells.
+type Actor struct {
+	Issuer  string `json:"issuer"`
+	Subject string `json:"subject"`
+	Client  string `json:"client"` // program that the token was issued to
+	KeyID   string `json:"key_id"` // access key
+}
+
+// Consumers tells who consumes from a group, and who holds its messages.
+func (c *Client) Consumers(ctx context.Context, queue, group string) (found Consumers, err error) {
+	err = c.call(ctx, http.MethodGet, groupPath(queue, group)+"/consumers", nil, nil, &found)
+	return found, err
+}

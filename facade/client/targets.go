@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"time"
 )
@@ -107,4 +108,77 @@ func (c *Client) CreateRoutedGroup(ctx context.Context, queue, name string, at *
 // UpdateGroup changes a group's filter, target or delivery policy.
 func (c *Client) UpdateGroup(ctx context.Context, queue, group string, r Routing) error {
 	return c.call(ctx, http.MethodPatch, groupPath(queue, group), nil, r, nil)
+}
+
+// DeliveryPolicy limits how a group's messages are delivered. A zero field sets no limit.
+type DeliveryPolicy struct {
+	Paused      bool        `json:"paused"`
+	Rate        float64     `json:"rate,omitempty"` // messages a second
+	MaxInFlight int         `json:"max_in_flight,omitempty"`
+	Retry       RetryDelays `json:"retry,omitzero"`
+}
+
+// RetryDelays are the bounds of a retry delay that doubles with each failure. In a request, 0 selects the default.
+type RetryDelays struct {
+	MinSeconds int `json:"min_seconds,omitempty"`
+	MaxSeconds int `json:"max_seconds,omitempty"`
+}
+
+// DeliveryChange sets parts of a delivery policy. A nil field changes nothing, and a pointer to zero removes the limit.
+type DeliveryChange struct {
+	Paused      *bool        `json:"paused,omitempty"`
+	Rate        *float64     `json:"rate,omitempty"`
+	MaxInFlight *int         `json:"max_in_flight,omitempty"`
+	Retry       *RetryDelays `json:"retry,omitempty"`
+}
+
+// MarshalJSON writes zero retry delays as null, which removes the backoff.
+func (c DeliveryChange) MarshalJSON() ([]byte, error) {
+	type plain DeliveryChange
+	if c.Retry == nil || *c.Retry != (RetryDelays{}) {
+		return json.Marshal(plain(c))
+	}
+	return json.Marshal(struct {
+		plain
+		Retry *RetryDelays `json:"retry"`
+	}{plain: plain(c)})
+}
+
+// FilterTest asks whether a filter matches a message. Set one of Filter, Policy and Group, and one of Message and Sequence.
+type FilterTest struct {
+	Filter      string   `json:"filter,omitempty"`              // a CEL expression
+	Policy      string   `json:"filter_policy,omitempty"`       // an SNS filter policy
+	PolicyScope string   `json:"filter_policy_scope,omitempty"` // MessageAttributes (default) or MessageBody
+	Group       string   `json:"group_id,omitempty"`
+	Message     *Message `json:"message,omitempty"`
+	Sequence    uint64   `json:"sequence,omitempty"`   // of a stored message
+	MessageID   string   `json:"message_id,omitempty"` // of a stored or delayed message
+}
+
+// FilterResult is the result of a FilterTest.
+type FilterResult struct {
+	Result    string `json:"result"`    // match, no_match or error
+	Delivered bool   `json:"delivered"` // a group with the filter gets the message
+	Reason    string `json:"reason,omitempty"`
+
+	Unconfirmed bool `json:"unconfirmed,omitempty"` // the group is a subscription that gets no message until it is confirmed
+}
+
+// TestFilter evaluates a filter on one message, and changes nothing.
+func (c *Client) TestFilter(ctx context.Context, queue string, test FilterTest) (result FilterResult, err error) {
+	err = c.call(ctx, http.MethodPost, queuePath(queue)+"/filter-test", nil, test, &result)
+	return result, err
+}
+
+// FilterErrors counts the messages that a search or redrive did not select because its filter failed on them.
+type FilterErrors struct {
+	Count int64  `json:"count"`
+	First string `json:"first"`
+}
+
+// FilterFailure describes the last message that a group received because its filter failed on it.
+type FilterFailure struct {
+	Reason    string    `json:"reason"`
+	OverLimit bool      `json:"over_limit"`
+	At        time.Time `json:"at"`
 }

@@ -13,10 +13,10 @@ import (
 	"slices"
 	"time"
 
-	gooidc "github.com/coreos/go-oidc/v3/oidc"
-
 	"dms/tenancy"
 	"dms/tenancy/claims"
+
+	gooidc "github.com/coreos/go-oidc/v3/oidc"
 )
 
 const maxToken = 16 << 10 // bytes of a token
@@ -257,4 +257,16 @@ func checkURL(s string) error {
 		return fmt.Errorf("%q is http and not on a loopback address", s)
 	}
 	return fmt.Errorf("%q is not https", s)
+}
+
+// VerifyWebIdentity is Verifier.VerifyIDToken of the provider that the token names as its issuer.
+func (s *Set) VerifyWebIdentity(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
+	if len(raw) > maxToken {
+		return refuse(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
+	}
+	v, err := s.issuerOf(raw)
+	if err != nil {
+		return refuse(err)
+	}
+	return v.VerifyIDToken(ctx, raw)
 }

@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"dms/tenancy"
 	"dms/tenancy/records"
 	"dms/tenancy/stored"
 	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
 )
 
 const (
@@ -241,4 +241,17 @@ func explain(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: %w", tenancy.ErrUnavailable, err)
+}
+
+// Created returns when a project was created, from the mirror of this node. That distinguishes it from other projects that had
+// the same ID. For a deleted project the error wraps tenancy.ErrNoProject.
+func (r *Registry) Created(id tenancy.ProjectID) (time.Time, error) {
+	switch e := r.get(id); {
+	case e.unreadable != nil:
+		return time.Time{}, fmt.Errorf("project %s: %w", id, explain(e.unreadable))
+	case e.rec == nil || e.rec.Deleting:
+		return time.Time{}, fmt.Errorf("project %s: %w", id, tenancy.ErrNoProject)
+	default:
+		return e.rec.Created, nil
+	}
 }
