@@ -59,19 +59,18 @@ func (h *Hibernator) MakeRoom(ctx context.Context, id tenancy.ProjectID) error {
 }
 
 // hasEmptyQueue reports whether an active queue on this node may have no messages. The stream of such a queue can still hold
-// consumed ones, for their deduplication IDs. The result is cached, because it can take a request for each queue.
+// consumed ones, for their deduplication IDs. That result is cached, because it takes a request for each queue.
 func (h *Hibernator) hasEmptyQueue(ctx context.Context) bool {
-	if h.turn.Take(ctx) != nil {
+	all, err := servers.Queues(h.Servers)
+	if err != nil || slices.ContainsFunc(all, func(r servers.QueueReplica) bool { return r.Messages == 0 }) || h.turn.Take(ctx) != nil {
 		return true
 	}
 	defer h.turn.End()
 	if time.Since(h.emptyChecked) > evictEvery {
-		all, err := servers.Queues(h.Servers)
-		h.anyEmpty = err != nil || slices.ContainsFunc(all, func(r servers.QueueReplica) bool { return r.Messages == 0 }) ||
-			slices.ContainsFunc(all, func(r servers.QueueReplica) bool {
-				q, err := h.Broker.Queue(ctx, r.Queue)
-				return err == nil && q.Messages == 0 || ctx.Err() != nil
-			})
+		h.anyEmpty = slices.ContainsFunc(all, func(r servers.QueueReplica) bool {
+			q, err := h.Broker.Queue(ctx, r.Queue)
+			return err == nil && q.Messages == 0 || ctx.Err() != nil
+		})
 		h.emptyChecked = time.Now()
 	}
 	return h.anyEmpty
