@@ -47,7 +47,7 @@ func CheckPeer(node, version string) error {
 }
 
 // formatTopic is served only by releases that read Format. Version 0.6.0 named it after that format's first feature.
-var formatTopic = noderpc.Topic[struct{}, struct{}]{Name: "authorization", Timeout: 500 * time.Millisecond}
+var formatTopic = noderpc.Topic[struct{}, struct{}]{Name: "authorization"}
 
 // Serve confirms to other nodes that this release reads Format. It must precede AwaitPeers, because starting nodes wait for each other.
 func (m *Migration) Serve() (stop func(), err error) {
@@ -58,24 +58,24 @@ func (m *Migration) Serve() (stop func(), err error) {
 // it finds such a release. A node that is connected but still starting has an unknown version, so it waits for that node.
 func (m *Migration) AwaitPeers(ctx context.Context) error {
 	lastSeen := make(map[string]time.Time)
-	for {
+	for timeout := streams.FirstPause; ; timeout = min(2*timeout, time.Second) { // nodes that start together respond soon
 		var waiting []string
 		err := task.Retry(ctx, m.Nodes.Log, "check the versions of the other nodes", func(ctx context.Context) (err error) {
-			waiting, err = m.unconfirmedPeers(ctx, lastSeen)
+			waiting, err = m.unconfirmedPeers(ctx, lastSeen, timeout)
 			return err
 		})
 		if err != nil || len(waiting) == 0 {
 			return err
 		}
 		m.Progress("waiting until " + strings.Join(waiting, " and ") + " reports its version, or has been stopped for " + absentFor.String())
-		if !streams.Sleep(ctx, streams.LongestPause) {
+		if !streams.Sleep(ctx, streams.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}
 }
 
 // unconfirmedPeers lists the members that may be running an older release. lastSeen records when each was last connected.
-func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]time.Time) (waiting []string, err error) {
+func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]time.Time, timeout time.Duration) (waiting []string, err error) {
 	if done, err := m.isComplete(ctx); err != nil || done {
 		return nil, err
 	}
@@ -83,11 +83,13 @@ func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]ti
 	if err != nil {
 		return nil, err
 	}
-	confirmed, err := formatTopic.AskCurrent(ctx, m.Nodes, struct{}{})
+	topic := formatTopic
+	topic.Timeout = timeout
+	confirmed, err := topic.AskCurrent(ctx, m.Nodes, struct{}{})
 	if err != nil || len(confirmed.Missing) == 0 {
 		return nil, err
 	}
-	versions, err := membership.Versions(ctx, m.Nodes, confirmed.Missing, formatTopic.Timeout)
+	versions, err := membership.Versions(ctx, m.Nodes, confirmed.Missing, timeout)
 	if err != nil {
 		return nil, err
 	}
