@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
+
+	"dms/facade"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
@@ -37,21 +37,10 @@ func NewTransport(base http.RoundTripper) (*Transport, error) {
 	return &Transport{base: base, doc: doc}, nil
 }
 
-// source is the path of the description in the repository.
-const source = "facade/openapi.yaml"
-
-// Document returns the parsed and validated description, from the repository that contains the working directory.
-// Reading it takes a second with
+// Document returns the parsed and validated description. Reading it takes a second with
 // the race detector, so it is read once; nobody may change it.
 var Document = sync.OnceValues(func() (*openapi3.T, error) {
-	// Importing facade for its embedded copy would make the e2e module compile that package and its dependencies again.
-	dir, _ := os.Getwd() // after an error, the file is not found
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, source)); err == nil {
-			break
-		}
-	}
-	doc, err := openapi3.NewLoader().LoadFromFile(filepath.Join(dir, source))
+	doc, err := openapi3.NewLoader().LoadFromData(facade.OpenAPI())
 	if err != nil {
 		return nil, fmt.Errorf("read the API description: %w", err)
 	}
