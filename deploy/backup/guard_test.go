@@ -56,18 +56,10 @@ func TestRejectedCredentialsAreCountedAndLimited(t *testing.T) {
 	}
 }
 
-func TestOlderNodeIsBackedUpButNotRestoredTo(t *testing.T) {
-	client, _ := serve(t, &service{n: 10}, func(h http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if len(r.Header.Get("Authorization")) > 100 { // it has a body key
-				w.WriteHeader(http.StatusUnauthorized)
-				return
-			}
-			h.ServeHTTP(w, r)
-		})
+func TestANodeThatKnowsOnlyProtocol1IsRejectedWithAdvice(t *testing.T) {
+	client, _ := serve(t, &service{n: 10}, func(http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
 	})
-	folder := backup.Folder(t.TempDir())
-	index, err := client.Take(t.Context(), folder, "1", nil)
-	must(t, err)
-	contains(t, fmt.Sprint(client.Restore(t.Context(), folder, index.Project(project), project)), "upgrade all nodes")
+	_, err := client.Take(t.Context(), backup.Folder(t.TempDir()), "1", nil)
+	contains(t, fmt.Sprint(err), "back it up with that version")
 }
