@@ -376,7 +376,8 @@ func TestSQSFIFOQueuesTakeAMessageOnce(t *testing.T) {
 	q.wantBodies(q.receive(1, 30), "x")
 
 	each := newSQSQueue(t, "sqs-once-each.fifo", "FifoQueue", "true", "ContentBasedDeduplication", "true", "DeduplicationScope", "messageGroup", "DelaySeconds", "3")
-	each.wantBodies(each.receive(0, 30)) // which wakes it
+	_, err = each.c.PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: each.url}) // which resumes it
+	each.must(err)
 	began := time.Now()
 	each.send("x", inGroup("g"))
 	each.send("x", inGroup("h"))
@@ -433,7 +434,8 @@ func TestSQSQueuesForDeadLetters(t *testing.T) {
 		dead.send("x")
 	}
 	other := newSQSQueue(t, "sqs-moved")
-	other.wantBodies(other.receive(0, 30)) // which wakes it
+	_, err = other.c.PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: other.url}) // which resumes it
+	other.must(err)
 	destination := other.attributes("QueueArn")["QueueArn"]
 	began := time.Now()
 	task, err = dead.c.StartMessageMoveTask(t.Context(), &sqs.StartMessageMoveTaskInput{SourceArn: &arn, DestinationArn: &destination, MaxNumberOfMessagesPerSecond: aws.Int32(1)})

@@ -53,8 +53,8 @@ func TestIdleQueuesMakeRoomNearTheStreamLimit(t *testing.T) {
 	for i := range limit {
 		urls = append(urls, a.do("CreateQueue", "QueueName", fmt.Sprint("q", i)).QueueURL)
 	}
-	for _, url := range urls { // a poll resumes the queue, which then stays empty
-		a.await("the error of a poll", func() any { return a.try("ReceiveMessage", "QueueUrl", url, "WaitTimeSeconds", 1).Error }, "")
+	for _, url := range urls { // a purge resumes the queue, which then stays empty
+		a.await("the error of a purge", func() any { return a.try("PurgeQueue", "QueueUrl", url).Error }, "")
 	}
 	a.await("room", func() any { return c.Member(t, 0).Fuller(90) }, false)
 	a.equal("most streams remain", c.Member(t, 0).Fuller(70), true)

@@ -105,7 +105,10 @@ func hibernationAndResuming(w *world) {
 			return fmt.Sprint("not hibernated: ", err), asleep
 		})
 	}
-	resume := func(g dms.GroupRef) { w.receive(g, dms.Live, 1) }
+	resume := func(g dms.GroupRef) {
+		_, err := w.broker.Purge(w.t.Context(), g.QueueRef, dms.Purge{Source: dms.InQueue})
+		must(w.t, err)
+	}
 	steps := make(map[string]func())
 	for _, stream := range []string{layout.GroupsStream, layout.DelayStream} {
 		sleeper, waker, both := w.newQueue(), w.newQueue(), w.newQueue()

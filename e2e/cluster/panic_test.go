@@ -91,9 +91,7 @@ func (p *activeProject) addIdleQueue(ctx context.Context, t *testing.T) {
 	t.Helper()
 	queue, err := p.via[0].CreateQueue(ctx, client.NewQueue{Name: "idle"})
 	check(t, err)
-	group, err := p.via[0].CreateGroup(ctx, queue, "workers", nil)
-	check(t, err)
-	_, err = p.via[0].Consume(ctx, queue, group, client.Consume{Max: 1, Wait: time.Second})
+	_, err = p.via[0].Purge(ctx, queue, "queue", "", false)
 	check(t, err)
 }
 
