@@ -31,7 +31,7 @@ func TestNoOtherPackageUsesPrivateState(t *testing.T) {
 		}
 		checked++
 		text, err := fs.ReadFile(deploy, path)
-		if path == "bench/fsync_linux.go" && !bytes.Contains(text, []byte("nats-io")) && !bytes.Contains(text, []byte(`"dms/`)) {
+		if path == "internal/seccomp/fsync_linux.go" && !bytes.Contains(text, []byte("nats-io")) && !bytes.Contains(text, []byte(`"dms/`)) {
 			text = bytes.Replace(text, []byte(`"unsafe"`), nil, 1) // it passes pointers to system calls, and sees no server
 		}
 		if found := private.Find(text); found != nil {
