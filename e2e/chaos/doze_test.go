@@ -11,10 +11,10 @@ import (
 )
 
 func TestPollsOnHibernatingQueuesAreWoken(t *testing.T) {
-	for _, build := range []string{shipped, deaf} {
+	for i, build := range []string{shipped, deaf} {
 		t.Run(build, func(t *testing.T) {
 			s, dir := newSeed(t), folder(t)
-			c, err := newCluster(t, clusterOptions{number: 5, build: build, disk: shortDisk, logs: dir})
+			c, err := newCluster(t, clusterOptions{number: 6 + i, build: build, disk: shortDisk, logs: dir})
 			if err != nil {
 				t.Fatal(err)
 			}

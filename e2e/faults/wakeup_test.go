@@ -16,7 +16,7 @@ func TestTheModelCatchesALostWakeUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	args := append([]string{"test", "-vet=off", "-count=1", "-run", "/polls_of_a_hibernating_queue"}, flags...)
+	args := append([]string{"test", "-vet=off", "-count=1", "-run", "TestAPIModelScenarios/polls_of_a_hibernating_queue"}, flags...)
 	cmd := exec.CommandContext(t.Context(), "go", append(args, "./mapping/modeltest")...)
 	if cmd.Dir, err = e2e.Source(t.Context()); err != nil {
 		t.Fatal(err)

@@ -230,14 +230,18 @@ func (s *service) hibernate(q *apiQueue) bool {
 // pollThroughHibernation hibernates the empty work queue under a waiting poll, and then sends a message, which must end that poll.
 func (s *service) pollThroughHibernation() {
 	const wait = 20 * time.Second
-	s.expire(func() {})
-	g := s.work.groups[0]
-	if len(g.unsettled) > 0 {
+	g, polled := s.work.groups[0], make(chan response, 1)
+	c, begun := s.clientFor(g), time.Time{}
+	s.expire(func() { // with a longer retention, the deduplication window would keep the queue active
+		if len(g.unsettled) == 0 {
+			begun = time.Now()
+			go func() { polled <- c.poll(g, 1, int(wait/time.Second)) }()
+			s.eventually(bounded, func() string { return mismatch("hibernation under a poll", s.hibernate(s.work), true) })
+		}
+	})
+	if begun.IsZero() {
 		return
 	}
-	c, begun, polled := s.clientFor(g), time.Now(), make(chan response, 1)
-	go func() { polled <- c.poll(g, 1, int(wait/time.Second)) }()
-	s.eventually(bounded, func() string { return mismatch("hibernation under a poll", s.hibernate(s.work), true) })
 	s.send(s.message(good, "a", 0))
 	early := time.Since(begun) < wait/2
 	got := c.deliveries(<-polled)

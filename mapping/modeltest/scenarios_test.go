@@ -156,8 +156,9 @@ func idleDeadLetters(s *service) {
 	})
 }
 
+// idlePolls uses a node twice, because a node's first check for lost notifications wakes every poll.
 func idlePolls(s *service) {
-	for range 3 {
+	for range nodeCount + 1 {
 		s.pollThroughHibernation()
 	}
 }
