@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"slices"
 	"testing"
 
@@ -48,6 +49,10 @@ func TestAnInterruptedMigrationFinishesAtTheNextStart(t *testing.T) {
 		return e2e.Launch(cmd, os.Stderr)
 	}})
 	e, url := newClusterEstate(t, c)
+	// The import gives these in-flight messages 31 s, which the restarts can outlast. finish still acknowledges them.
+	leased := e.orders + "/messages?source=backlog&group_id=" + path.Base(e.leased)
+	e.paths = slices.DeleteFunc(e.paths, func(p string) bool { return p == leased })
+	delete(e.seen, leased)
 	must(t, c.StopAll(t.Context()))
 	c.Use(crashing)
 	for i, step := range migrationSteps {

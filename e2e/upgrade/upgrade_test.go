@@ -81,7 +81,7 @@ func TestTheClusterOfAReleaseIsOpenedWhole(t *testing.T) {
 // awaitHibernation waits until no node has a stream of the queue.
 func awaitHibernation(t *testing.T, folder, queue string) {
 	t.Helper()
-	must(t, await(t.Context(), 2*waitLimit, func() error {
+	must(t, await(t.Context(), 2*time.Minute+2*waitLimit, func() error { // includes the deduplication window
 		all, err := filepath.Glob(filepath.Join(folder, "n?/*/*/jetstream/*/streams/q_*"))
 		if err != nil || len(all) == 0 {
 			t.Fatalf("found no streams of any queue: %v", err)
