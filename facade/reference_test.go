@@ -47,6 +47,7 @@ A send gets these responses while a condition lasts. All have ´Retry-After´, i
 | Condition | [Lines](../guide/log-shippers.md) | Other REST sends | SQS | SNS |
 |---|---|---|---|---|
 | Storage quota | 429 ´DMS.10240020´ | 400 ´DMS.10240020´ | 403 ´OverLimit´ | 429 ´Throttled´ |
+| [All active queues hold messages](../operations/runbook.md#dmslogsnearlyused), and this one is hibernated | 429 ´DMS.10240020´ | 400 ´DMS.10240020´ | 403 ´OverLimit´ | 429 ´Throttled´ |
 | Rate or concurrency of a project | 429 | 429 | 400 ´RequestThrottled´ | 429 ´Throttled´ |
 | Memory of a project | 429 | 429 | 400 ´RequestThrottled´ | 429 ´Throttled´ |
 | Memory or concurrency of a node | 503 | 503 | 503 | 503 |
