@@ -1,0 +1,38 @@
+package stats
+
+import (
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+
+	"dms/deploy/engine/enginetest"
+	"dms/deploy/internal/noderpc"
+	"dms/mapping/control"
+	"dms/tenancy"
+	"dms/tenancy/accounts"
+)
+
+func TestLiveStatisticsAreRequestedAgainIfNoNodeResponds(t *testing.T) {
+	c := enginetest.Start(t)
+	c.Provision(t, tenancy.Project{ID: accounts.Control, Limits: tenancy.Limits{Queues: 16, GroupsPerQueue: 1, StoredBytes: 64 << 20}})
+	store, err := control.Open(t.Context(), c.Conn(t, accounts.Control))
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodes := &noderpc.Endpoint{Store: store, Name: "a", Members: noderpc.Fixed{"a"}, Log: slog.New(slog.DiscardHandler)}
+	var requests atomic.Int64
+	stop, err := liveTopic.ServeParts(nodes, func(noderpc.Raw) ([]reportPart, error) {
+		if requests.Add(1) == 1 {
+			return nil, errors.New("no response")
+		}
+		return splitReport("", nil, nil), nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop()
+	if _, err := (&Queues{Nodes: nodes}).Figures(t.Context(), "p"); err != nil || requests.Load() < 2 {
+		t.Errorf("after %d requests: %v, want success after two", requests.Load(), err)
+	}
+}
