@@ -66,7 +66,7 @@ func flags() string {
 
 // builds are those that the tests need; that with a wrong clock takes long to make.
 func builds() []string {
-	needed := []string{shipped, unsynced, stuck}
+	needed := []string{shipped, unsynced, deaf, stuck}
 	for name, faults := range map[string][]string{skewed: {"N22"}, crashing: {"N25", "N26"}, restless: {"N43"}} {
 		asked := func(fault string) bool { return slices.Contains(strings.Split(*only, ","), fault) }
 		if *loadFor > 0 && (*only == "" || slices.ContainsFunc(faults, asked)) {
