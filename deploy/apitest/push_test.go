@@ -148,12 +148,19 @@ func (p pushTest) testFailing() {
 	p.equal(listing+" withholds the response", strings.Contains(listing, `"last_response_withheld":true`) && !strings.Contains(listing, "internal"), true)
 }
 
+// apply returns the first plan. Like the CLI, it repeats the request until nothing remains.
 func (p pushTest) apply(file string) string {
 	var result struct {
-		Changes  []struct{ Details []string }
-		Warnings []string
+		Changes   []struct{ Details []string }
+		Warnings  []string
+		Remaining int
 	}
 	p.rest.Must(200, "POST", "/definitions", file, &result)
+	for result.Remaining > 0 {
+		var next struct{ Remaining int }
+		p.rest.Must(200, "POST", "/definitions", file, &next)
+		result.Remaining = next.Remaining
+	}
 	return fmt.Sprint(result)
 }
 

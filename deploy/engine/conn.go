@@ -22,7 +22,7 @@ func (p provider) InProcessConn() (net.Conn, error) { return openInProcess(p.mem
 // dial connects through p. The connection reconnects until it is closed.
 func dial(p nats.InProcessConnProvider, opts []nats.Option) (*nats.Conn, error) {
 	return nats.Connect("", append([]nats.Option{
-		nats.InProcessServer(p), nats.IgnoreDiscoveredServers(), nats.MaxReconnects(-1),
+		nats.InProcessServer(p), nats.IgnoreDiscoveredServers(), nats.MaxReconnects(-1), nats.Timeout(routeHandshake),
 		nats.ReconnectWait(50 * time.Millisecond), nats.ReconnectJitter(20*time.Millisecond, 20*time.Millisecond),
 	}, opts...)...)
 }

@@ -32,8 +32,8 @@ const (
 	// syncStores is how often the files of every stream, even an idle one, are synced and compacted. Confirmed writes
 	// do not depend on it: they stay in the synced Raft log until the stream's files are synced.
 	syncStores = time.Minute
-	// routeHandshake is the timeout of the TLS handshake between two servers. A CPU-starved server needs seconds for each
-	// step, and a retry starts over.
+	// routeHandshake is the timeout of a handshake with another server or the node's own clients. A CPU-starved server needs
+	// seconds for each step, and a retry starts over.
 	routeHandshake = 15 * time.Second
 	// diskOperations limits the concurrent file operations, each of which blocks a thread. The server's default is 4,096.
 	diskOperations = 256
@@ -162,7 +162,7 @@ func (o Options) serverOptions(budget int64, resolver server.AccountResolver, st
 		ServerName: o.Name, Tags: zoneTags(o.Zone), JetStreamUniqueTag: uniqueTag,
 		// nats-server starts its routes only if it has a client listener. This port is never advertised.
 		Host: "127.0.0.1", Port: server.RANDOM_PORT,
-		NoSigs: true, NoLog: true, DisableJetStreamBanner: true, MaxClosedClients: 100,
+		NoSigs: true, NoLog: true, DisableJetStreamBanner: true, MaxClosedClients: 100, AuthTimeout: routeHandshake.Seconds(),
 		MaxPayload: maxPayload, MaxPending: 256 << 20, WriteDeadline: 10 * time.Second, MaxConn: 20_000,
 		JetStream: true, StoreDir: o.storeDir(),
 		JetStreamMaxMemory: 64 << 20, // set explicitly, because 0 means 75% of the machine's memory

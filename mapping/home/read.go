@@ -289,7 +289,7 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 		first, last = min(first, seq), max(last, seq)
 	}
 	has := make(map[uint64]bool)
-	if last-first < maxReadSpan {
+	if last-first < maxReadSpan && stream != layout.DelayStream { // there, a batch costs time in proportion to the stream
 		got, err = s.Scan(ctx, stream, filter, first, int(last-first)+1, dms.MaxMessageSize)
 		if err != nil && !streams.NoStream(err) {
 			return nil, err

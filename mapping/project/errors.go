@@ -52,7 +52,7 @@ func ToError(err error) error {
 }
 
 // ErrNoRoom rejects an operation that would exceed the cluster's limit on replicated streams and consumers.
-var ErrNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster has reached its limit of active queues: delete queues, or ask the operator to add nodes")
+var ErrNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster has reached its limit of active queues: consume or delete some queues, or ask the operator to raise queues.max_active or add nodes")
 
 // Has reports whether err is or wraps a dms.Error with code c.
 func Has(err error, c dms.Code) bool {

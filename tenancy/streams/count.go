@@ -47,7 +47,7 @@ func (a *Account) CountToEnd(ctx context.Context, stream, filter string, from ui
 // all it has, next is the sequence to go on with; otherwise it is 0.
 func (a *Account) countAtReplica(ctx context.Context, stream, filter string, from uint64, batch, most int) (n, next uint64, err error) {
 	from = max(from, 1)
-	replies, err := a.readBatch(ctx, a.present(stream), JSON(map[string]any{"seq": from, "next_by_subj": filter, "batch": batch, "max_bytes": most}))
+	replies, err := a.readBatch(ctx, a.present(stream), JSON(map[string]any{"seq": from, "next_by_subj": filter, "batch": batch, "max_bytes": most}), false)
 	if NoStream(err) {
 		return 0, 0, nil
 	}

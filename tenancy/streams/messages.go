@@ -47,8 +47,11 @@ func (m Message) StoredHeader() []byte {
 // after most bytes, but always reads one message. Any replica may answer; it can be behind the leader.
 func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, batch, most int) (got []Message, err error) {
 	stream = a.present(stream)
-	request := JSON(map[string]any{"seq": from, "next_by_subj": filter, "batch": batch, "max_bytes": most})
-	replies, err := a.readBatch(ctx, stream, request)
+	request := map[string]any{"seq": from, "next_by_subj": filter}
+	if batch > 1 { // JetStream counts the remaining messages for each request that has a batch size
+		request["batch"], request["max_bytes"] = batch, most
+	}
+	replies, err := a.readBatch(ctx, stream, JSON(request), batch <= 1)
 	got = slices.Grow(got, len(replies))
 	for _, m := range replies {
 		seq, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
@@ -83,13 +86,15 @@ type batchReply struct {
 	status   nats.Header
 }
 
-// expectBatch collects the replies to the returned subject, and sends them to whole when their status has come.
-func (w *Client) expectBatch(whole chan<- batchReply) (reply string, forget func()) {
+// expectBatch collects the replies to the returned subject, and sends them to whole when their status has come. No status
+// follows a single message.
+func (w *Client) expectBatch(whole chan<- batchReply, single bool) (reply string, forget func()) {
 	var messages []*nats.Msg
 	return w.expect(func(m *nats.Msg) {
 		if m.Header.Get(statusHeader) == "" {
-			messages = append(messages, m)
-			return
+			if messages = append(messages, m); !single {
+				return
+			}
 		}
 		select {
 		case whole <- batchReply{messages, m.Header}:
@@ -99,7 +104,7 @@ func (w *Client) expectBatch(whole chan<- batchReply) (reply string, forget func
 }
 
 // readBatch requests several messages from any replica. The first whole reply counts, also if it is a late one to an earlier attempt.
-func (a *Account) readBatch(ctx context.Context, stream string, request []byte) (got []*nats.Msg, err error) {
+func (a *Account) readBatch(ctx context.Context, stream string, request []byte, single bool) (got []*nats.Msg, err error) {
 	whole := make(chan batchReply, 1)
 	var attempts []func()
 	defer func() {
@@ -109,7 +114,7 @@ func (a *Account) readBatch(ctx context.Context, stream string, request []byte) 
 	}()
 	err = Hold(ctx, func(ctx context.Context) error {
 		if len(whole) == 0 {
-			inbox, forget := a.Calls.expectBatch(whole)
+			inbox, forget := a.Calls.expectBatch(whole, single)
 			attempts = append(attempts, forget)
 			if err := a.Conn.PublishMsg(&nats.Msg{Subject: directPrefix + stream, Reply: inbox, Data: request}); err != nil {
 				return err
@@ -118,7 +123,7 @@ func (a *Account) readBatch(ctx context.Context, stream string, request []byte) 
 		select {
 		case r := <-whole:
 			switch status := r.status.Get(statusHeader); status {
-			case "204", "404":
+			case "", "204", "404":
 				got = r.messages
 				return nil
 			case "503": // no replica serves the stream: is it there at all?

@@ -35,20 +35,21 @@ const (
 var errRoomSoon = dms.Errorf(dms.Unavailable, "the cluster has reached its limit of active queues, and no empty queue can hibernate yet; retry the request")
 
 // MakeRoom returns nil once this node is below its stream limit, and hibernates an empty queue if necessary. Projects take turns.
-// It fails at once if every active queue holds messages, and otherwise shortly before ctx ends.
+// It fails within three seconds if every active queue holds messages, and otherwise shortly before ctx ends.
 func (h *Hibernator) MakeRoom(ctx context.Context, id tenancy.ProjectID) error {
 	if end, ok := ctx.Deadline(); ok { // leave time to create the stream
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, end.Add(-time.Second))
 		defer cancel()
 	}
+	asked := time.Now()
 	turn, _ := h.projectTurns.LoadOrStore(id, new(streams.Turn))
 	if turn.(*streams.Turn).Take(ctx) != nil {
 		return errRoomSoon
 	}
 	defer turn.(*streams.Turn).End()
 	for servers.AtStreamLimit(h.Servers, 100) && !h.evictOne(ctx, 100, false) {
-		if !h.Enabled() || !h.hasEmptyQueue(ctx) {
+		if !h.Enabled() || h.allHoldMessages(ctx, asked) && servers.AtStreamLimit(h.Servers, 100) {
 			return project.ErrNoRoom
 		}
 		if !streams.Sleep(ctx, streams.LongestPause) {
@@ -58,22 +59,23 @@ func (h *Hibernator) MakeRoom(ctx context.Context, id tenancy.ProjectID) error {
 	return nil
 }
 
-// hasEmptyQueue reports whether an active queue on this node may have no messages. The stream of such a queue can still hold
-// consumed ones, for their deduplication IDs. That result is cached, because it takes a request for each queue.
-func (h *Hibernator) hasEmptyQueue(ctx context.Context) bool {
+// allHoldMessages reports whether every active queue on this node had messages at a time after since. The stream of an empty queue
+// can still hold consumed ones, for their deduplication IDs. That check is shared, because it takes a request for each queue, and
+// counts only after a pause, in which this node catches up with the streams that were being created or deleted.
+func (h *Hibernator) allHoldMessages(ctx context.Context, since time.Time) bool {
 	all, err := servers.Queues(h.Servers)
 	if err != nil || slices.ContainsFunc(all, func(r servers.QueueReplica) bool { return r.Messages == 0 }) || h.turn.Take(ctx) != nil {
-		return true
+		return false
 	}
 	defer h.turn.End()
 	if time.Since(h.emptyChecked) > evictEvery {
 		h.anyEmpty = slices.ContainsFunc(all, func(r servers.QueueReplica) bool {
 			q, err := h.Broker.Queue(ctx, r.Queue)
-			return err == nil && q.Messages == 0 || ctx.Err() != nil
+			return err == nil && q.Messages == 0 || project.Has(err, dms.QueueNotFound) || ctx.Err() != nil
 		})
 		h.emptyChecked = time.Now()
 	}
-	return h.anyEmpty
+	return !h.anyEmpty && h.emptyChecked.After(since) && time.Since(h.emptyChecked) >= streams.LongestPause
 }
 
 // Crowded reports whether the node must reject new queues. With hibernation it never does, because they get no stream.
