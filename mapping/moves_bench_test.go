@@ -29,7 +29,7 @@ func BenchmarkMoves(b *testing.B) {
 	})
 	b.Run("due delays", func(b *testing.B) {
 		f := newMoveFixture(b, dms.NewQueue{})
-		due := time.Now().Add(time.Second + time.Duration(b.N)*120*time.Microsecond)
+		due := time.Now().Add(time.Second + time.Duration(b.N)*400*time.Microsecond)
 		f.fill(b, due)
 		// Another queue's message falls due during the burst.
 		other, group := newQueue(b, f.b, f.p, dms.NewQueue{Name: "other"})

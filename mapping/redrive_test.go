@@ -162,6 +162,88 @@ func TestRedriveUsesRequestedDestination(t *testing.T) {
 	})
 }
 
+// buryAll stores a dead letter for each body, in that order.
+func buryAll(t testing.TB, s *session, ref dms.GroupRef, from int, bodies []string) {
+	t.Helper()
+	for i, body := range bodies {
+		l := layout.Letter{At: layout.GroupGeneration{GroupRef: ref}, Seq: uint64(from + i), Payload: payload(body)}
+		if err := s.Bury(t.Context(), l); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// A large batch is deleted with one purge, which must spare every dead letter that the job did not move.
+func TestLargeRedriveRemovesOnlyWhatItMoved(t *testing.T) {
+	t.Parallel()
+	const letters, last = redriveBatch + 50, redriveBatch + 49
+	for name, c := range map[string]struct {
+		stay   []int // the positions of the dead letters that must not move
+		choose string
+	}{
+		"all":                        {},
+		"search skips the first":     {[]int{0}, "search"},
+		"search skips one inside":    {[]int{100}, "search"},
+		"search skips a batch's end": {[]int{redriveBatch - 1}, "search"},
+		"search skips the last":      {[]int{last}, "search"},
+		"the first is leased":        {[]int{0}, "lease"},
+		"sequences omit one inside":  {[]int{10}, "sequences"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+			s, _ := f.opened(t)
+			other := addGroup(t, f.b, f.queue, "others")
+			var all, stay, move []string
+			for i := range letters {
+				if slices.Contains(c.stay, i) {
+					all = append(all, fmt.Sprintf("stay%03d", i))
+					stay = append(stay, all[i])
+				} else {
+					all = append(all, fmt.Sprintf("move%03d", i))
+					move = append(move, all[i])
+				}
+			}
+			buryAll(t, s, f.group, 1, all[:50])
+			buryAll(t, s, other, 1, []string{"other"})
+			buryAll(t, s, f.group, 51, all[50:])
+
+			req := dms.Redrive{Target: dms.ToQueue}
+			switch c.choose {
+			case "search":
+				req.Search.Text = "move"
+			case "lease":
+				if leased := bodies(receive(t, f.b, f.group, dead(len(stay), 10*time.Second))); !slices.Equal(leased, stay) {
+					t.Fatalf("leased %v, want %v", leased, stay)
+				}
+			case "sequences":
+				for i := range 50 { // these are the first messages of the dead-letter stream
+					if !slices.Contains(c.stay, i) {
+						req.Sequences = append(req.Sequences, uint64(i+1))
+					}
+				}
+				stay, move = append(stay, move[len(req.Sequences):]...), move[:len(req.Sequences)]
+			}
+			job, err := f.b.Redrive(t.Context(), f.group, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if j := finished(t, f.b, f.group, job.ID); j.State != dms.JobDone || j.Moved != int64(len(move)) {
+				t.Errorf("the job is %+v, want it done with %d moved", j, len(move))
+			}
+			enginetest.Wait(t, func() string { // a replica may still have the removed dead letters
+				in := func(source dms.Source, group dms.GroupID) []string {
+					return peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: source, Group: group, Limit: 200}))
+				}
+				want := map[string][]string{"moved": move, "left": stay, "other group": {"other"}}
+				got := map[string][]string{"moved": in(dms.InQueue, ""), "left": in(dms.InDead, f.group.Group), "other group": in(dms.InDead, other.Group)}
+				slices.Sort(got["moved"]) // a retry may change the order
+				return cmp.Diff(want, got)
+			})
+		})
+	}
+}
+
 func TestARedrivenMessageKeepsItsSequence(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})

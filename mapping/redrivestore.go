@@ -43,35 +43,24 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	}
 	begun := len(r.unremoved) > 0 // some messages may exist both at their destination and as dead letters
 	var redriven line.Runs
-	gapless := false // the batch has every dead letter between its first and its last
 	if !begun {
 		before := r.Job
 		if begun, err = r.storeBatch(ctx, &redriven); err != nil {
 			r.Job = before
 		}
-		moved, gapless = len(r.unremoved), len(r.Request.Sequences) == 0 && r.Skipped == before.Skipped && r.Failed == before.Failed
+		moved = len(r.unremoved)
 	}
 	var done line.Runs
 	for _, seq := range r.unremoved {
 		done.Add(seq, seq)
 	}
 	if len(done) > 0 {
-		if err = r.remove(ctx, gapless); err == nil {
+		if err = r.s.Remove(ctx, layout.DeadStream, r.unremoved); err == nil {
 			r.unremoved = nil
 		}
 	}
 	release(begun && err != nil, done, redriven)
 	return moved, err
-}
-
-// remove deletes the moved dead letters. If the group has no others before the last of them, one purge is enough.
-func (r *redrive) remove(ctx context.Context, gapless bool) error {
-	if filter := layout.DeadFilter(r.ref); gapless && len(r.unremoved) > redriveBatch/10 {
-		if first, _ := r.s.Next(ctx, layout.DeadStream, filter, 1); first != nil && first.Seq == r.unremoved[0] {
-			return r.s.Purge(ctx, layout.DeadStream, filter, r.unremoved[len(r.unremoved)-1]+1)
-		}
-	}
-	return r.s.Remove(ctx, layout.DeadStream, r.unremoved)
 }
 
 // complete reports whether the job has processed and removed all its dead letters.

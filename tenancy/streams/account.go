@@ -235,6 +235,10 @@ const removalTakes = 12 * time.Millisecond
 
 // Remove removes messages by their sequences. It is no error if one does not exist any more.
 func (a *Account) Remove(ctx context.Context, stream string, places []uint64) error {
+	places, err := a.removeAtFront(ctx, stream, places)
+	if err != nil {
+		return err
+	}
 	stream = a.present(stream)
 	gone := make([]bool, len(places))
 	var from, next uint64 // the leader has no message from the one up to the other

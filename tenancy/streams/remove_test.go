@@ -2,6 +2,7 @@ package streams
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"dms/deploy/engine/enginetest"
@@ -43,5 +44,46 @@ func TestWhatIsRemovedAgainCostsNoQuestionEach(t *testing.T) {
 	}
 	if info, err := a.Info(t.Context(), "q_1", nil); err != nil || info.State.Msgs != 1 {
 		t.Errorf("%v messages are left, %v; want the last one", info.State, err)
+	}
+}
+
+func TestRemoveDeletesOnlyTheGivenMessages(t *testing.T) {
+	t.Parallel()
+	span := func(first, last uint64) (seqs []uint64) {
+		for seq := first; seq <= last; seq++ {
+			seqs = append(seqs, seq)
+		}
+		return seqs
+	}
+	for name, c := range map[string]struct {
+		earlier, remove []uint64
+		maxRequests     uint64
+	}{
+		"the front":                    {nil, span(1, 50), 20},
+		"the whole stream":             {nil, span(1, 60), 20},
+		"the front, with deleted gaps": {[]uint64{1, 30}, slices.Concat(span(31, 55), span(2, 29)), 20},
+		"a message remains in between": {nil, slices.Concat(span(1, 29), span(31, 60)), 50},
+		"a message remains before":     {nil, span(2, 60), 80},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := withReplicaAt(t, 60, 0)
+			if err := a.Remove(t.Context(), "whole", c.earlier); err != nil {
+				t.Fatal(err)
+			}
+			before := a.Conn.Stats().OutMsgs
+			if err := a.Remove(t.Context(), "whole", c.remove); err != nil {
+				t.Fatal(err)
+			}
+			if n := a.Conn.Stats().OutMsgs - before; n > c.maxRequests {
+				t.Errorf("%d requests, want at most %d", n, c.maxRequests)
+			}
+			for _, seq := range span(1, 60) {
+				removed := slices.Contains(c.earlier, seq) || slices.Contains(c.remove, seq)
+				if _, err := a.Get(t.Context(), "whole", seq); removed != (Code(err) == CodeNoMessage) {
+					t.Errorf("message %d: removed: %t, but Get returns %v", seq, removed, err)
+				}
+			}
+		})
 	}
 }

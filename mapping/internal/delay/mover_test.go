@@ -3,7 +3,6 @@ package delay
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"regexp"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
@@ -32,10 +30,7 @@ type memoryStorage struct {
 	lastSeq    uint64
 	delayed    []streams.Message
 	moved      map[string]time.Time // by message ID
-	order      []string
 	failStores int
-	failAfter  int // unless 0, every so many stores fail
-	purges     int
 }
 
 func (s *memoryStorage) add(id string, delay time.Duration) Notice {
@@ -50,26 +45,13 @@ func (s *memoryStorage) add(id string, delay time.Duration) Notice {
 func (s *memoryStorage) ScanToEnd(_ context.Context, _, filter string, from uint64, _, _ int) (got []streams.Message, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pattern := subjectPattern(filter)
+	pattern := regexp.MustCompile("^" + strings.NewReplacer(".", `\.`, "*", `[^.]+`, ">", ".+").Replace(filter) + "$")
 	for _, m := range s.delayed {
 		if m.Seq >= from && pattern.MatchString(m.Subject) {
 			got = append(got, m)
 		}
 	}
 	return got, nil
-}
-
-func subjectPattern(filter string) *regexp.Regexp {
-	return regexp.MustCompile("^" + strings.NewReplacer(".", `\.`, "*", `[^.]+`, ">", ".+").Replace(filter) + "$")
-}
-
-func (s *memoryStorage) Purge(_ context.Context, _, filter string, before uint64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.purges++
-	pattern := subjectPattern(filter)
-	s.delayed = slices.DeleteFunc(s.delayed, func(m streams.Message) bool { return m.Seq < before && pattern.MatchString(m.Subject) })
-	return nil
 }
 
 func (s *memoryStorage) Count(ctx context.Context, stream, filter string, from uint64) (uint64, error) {
@@ -87,13 +69,13 @@ func (s *memoryStorage) Next(ctx context.Context, stream, filter string, from ui
 func (s *memoryStorage) Store(_ context.Context, _ *project.Queue, out, _ []*project.Outgoing) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failStores--; s.failStores >= 0 || s.failAfter > 0 && s.failStores%s.failAfter == 0 {
+	if s.failStores--; s.failStores >= 0 {
 		return errors.New("no leader")
 	}
 	for _, o := range out {
 		o.Stored = true
 		if id := o.Message.Header.Get(jetstream.MsgIDHeader); s.moved[id].IsZero() {
-			s.moved[id], s.order = time.Now(), append(s.order, id)
+			s.moved[id] = time.Now()
 		}
 	}
 	return nil
@@ -169,61 +151,6 @@ func TestMoverPublishesMessagesWhenDue(t *testing.T) {
 			}
 			if held := m.config.Memory.Held(tenancy.MemoryGroups); m.Active() || len(s.delayed) > 0 || held > 0 {
 				t.Errorf("%s: active: %t, with %d stored messages and %d bytes", name, m.Active(), len(s.delayed), held)
-			}
-		})
-	}
-}
-
-func TestBurstIsPurgedWithoutLosingAMessage(t *testing.T) {
-	const burst = 2500 // more than minEntries
-	rising := func(i int) time.Duration { return time.Duration(i) * time.Millisecond }
-	falling := func(i int) time.Duration { return rising(burst - i) }
-	for name, c := range map[string]struct {
-		mode       dms.Mode
-		delay      func(int) time.Duration
-		prepare    func(*Mover, *memoryStorage)
-		purged     bool
-		unreadable int
-	}{
-		"standard queue":                  {dms.Normal, falling, nil, true, 0},
-		"FIFO queue in the order of send": {dms.FIFO, rising, nil, true, 0},
-		"FIFO queue in another order":     {dms.FIFO, falling, nil, false, 0},
-		"failing stores":                  {dms.Normal, falling, func(_ *Mover, s *memoryStorage) { s.failAfter = 14 }, true, 0},
-		"more than fits into memory": {dms.Normal, falling, func(m *Mover, _ *memoryStorage) {
-			m.config.Memory = tenancy.NewMemoryLedger(1).Account("p")
-		}, true, 0},
-		"an earlier message of the slot is not due": {dms.Normal, falling, func(_ *Mover, s *memoryStorage) { s.add("last", 9*time.Second) }, false, 0},
-		"a message in the wrong slot": {dms.Normal, falling, func(_ *Mover, s *memoryStorage) {
-			s.add("last", 9*time.Second)
-			s.delayed[0].Header.Set(layout.HeaderDue, fmt.Sprint(time.Now().Add(15*time.Second).UnixMilli()))
-		}, false, 0},
-		"an unreadable message": {dms.Normal, falling, func(_ *Mover, s *memoryStorage) {
-			s.add("unreadable", time.Second)
-			s.delayed[0].Header.Del(layout.HeaderDue)
-		}, false, 1},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			m, s := newTestMover()
-			s.queue.Mode = c.mode
-			m.config.ReadBySeq = func(ctx context.Context, _, filter string, seqs []uint64) ([]streams.Message, error) {
-				all, err := s.ScanToEnd(ctx, "", filter, slices.Min(seqs), 0, 0)
-				return slices.DeleteFunc(all, func(m streams.Message) bool { return !slices.Contains(seqs, m.Seq) }), err
-			}
-			if c.prepare != nil {
-				c.prepare(m, s)
-			}
-			for i := range burst {
-				s.add(fmt.Sprintf("%06d", c.delay(i).Milliseconds()), time.Second+c.delay(i))
-			}
-			want := len(s.delayed) - c.unreadable
-			time.Sleep(5 * time.Second)
-			ctx, stop := context.WithCancel(t.Context())
-			defer stop()
-			m.Resume(ctx)
-			time.Sleep(time.Minute)
-			synctest.Wait()
-			if len(s.moved) != want || len(s.delayed) != c.unreadable || (s.purges > 0) != c.purged || c.mode == dms.FIFO && !slices.IsSorted(s.order) {
-				t.Errorf("%s: %d of %d moved, %d left, %d purges, in order: %t", name, len(s.moved), want, len(s.delayed), s.purges, slices.IsSorted(s.order))
 			}
 		})
 	}

@@ -66,7 +66,7 @@ func (o *OverdueScanner) Scan(ctx context.Context) error {
 func (o *OverdueScanner) report(ctx context.Context, filter string, after uint64, dueBefore time.Time) (uint64, error) {
 	first := make(map[dms.QueueID]time.Time)
 	last, err := scan(ctx, o.Storage, o.Warn, filter, after+1, func(d *layout.DueMessage) {
-		if d == nil || !dueBefore.IsZero() && !d.Due.Before(dueBefore) {
+		if !dueBefore.IsZero() && !d.Due.Before(dueBefore) {
 			return
 		}
 		if due, ok := first[d.Queue]; !ok || d.Due.Before(due) {

@@ -13,13 +13,11 @@ import (
 )
 
 const (
-	// batchSize is how many messages are published at once.
+	// batchSize is how many messages are moved at once.
 	batchSize = 100
-	// readSize and readBytes limit one read. They are large, because JetStream counts all matching subjects for each read.
+	// readSize and readBytes limit one read. They are large, because JetStream counts all subjects of the stream for each read.
 	readSize  = 10_000
 	readBytes = 2 << 20
-	// purgeSize is how many messages of a burst are moved before they are deleted together.
-	purgeSize = 10 * batchSize
 	// maxBulkRead is the most messages for which one read replaces a read of each slot.
 	maxBulkRead = 500
 	// clockSkew is how much the clocks of two nodes may differ.
@@ -36,7 +34,6 @@ type Storage interface {
 	ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]streams.Message, error)
 	Store(ctx context.Context, q *project.Queue, now, later []*project.Outgoing) error
 	Remove(ctx context.Context, stream string, seqs []uint64) error
-	Purge(ctx context.Context, stream, filter string, before uint64) error
 }
 
 // Logger logs warnings that a tenant can cause at any rate.
@@ -45,8 +42,7 @@ type Logger interface {
 }
 
 // scan calls found for each delayed message that matches the filter, starting at from, and returns the last sequence. The
-// leader confirms the end: a slot is read once, so a message that a replica lacks would be left behind. found gets nil for
-// an unreadable message.
+// leader confirms the end: a slot is read once, so a message that a replica lacks would be left behind.
 func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64, found func(*layout.DueMessage)) (last uint64, err error) {
 	for last = from - 1; ; {
 		got, err := s.ScanToEnd(ctx, layout.DelayStream, filter, last+1, readSize, readBytes)
@@ -61,6 +57,7 @@ func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64
 			d, err := layout.NewDueMessage(m)
 			if err != nil {
 				log.Warn(ctx, "failed to read a delayed message", project.ErrAttr(err))
+				continue
 			}
 			found(d)
 		}

@@ -22,6 +22,9 @@ const (
 	scheduleGrace = 15 * time.Second
 	// scheduleScanEvery is how often the mover looks for messages that JetStream has made due.
 	scheduleScanEvery = time.Second
+	// burstSize due messages are a burst. Those that fall due meanwhile join it every burstSortEvery.
+	burstSize      = 1000
+	burstSortEvery = 200 * time.Millisecond
 )
 
 // timetable holds a queue's delayed messages that are due soon, and tracks which slots were read. One goroutine owns it.
@@ -34,8 +37,6 @@ type timetable struct {
 	slots    map[time.Time]uint64 // the last sequence read from each slot that has not ended, by its start
 	hours    map[time.Time]uint64 // the same for hours that were read at once
 	knownDue time.Time            // when some stored message is due; until then the queue has delayed messages
-	// irregular means that a slot may hold a message that is unreadable or due at another time. Slots are then not purged.
-	irregular bool
 
 	scheduled      bool      // see Notice.Scheduled
 	scheduledUntil time.Time // until when JetStream may make such messages due
@@ -56,13 +57,18 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 	if err := t.load(ctx, now, ahead); err != nil {
 		return next, err
 	}
-	for len(t.waiting) > 0 && !t.waiting[0].Due.After(now) {
-		n, wholeSlot := t.nextMessages(time.Now())
-		for step := range slices.Chunk(t.waiting[:n], purgeSize) {
-			if err := t.config.transfer(ctx, func() error { return t.store(ctx, step, wholeSlot) }); err != nil {
-				t.waiting = slices.DeleteFunc(t.waiting, func(d *layout.DueMessage) bool { return d.Moved })
-				return next, err
-			}
+	for due, sorted := now, (time.Time{}); len(t.waiting) > 0 && !t.waiting[0].Due.After(due); {
+		if t.config.Queue.Mode != dms.FIFO && time.Since(sorted) > burstSortEvery {
+			due, sorted = time.Now(), time.Now()
+			t.sortBurst(due)
+		}
+		n := 1
+		for n < len(t.waiting) && n < batchSize && !t.waiting[n].Due.After(due) {
+			n++
+		}
+		if err := t.config.transfer(ctx, func() error { return t.store(ctx, t.waiting[:n]) }); err != nil {
+			t.waiting = slices.DeleteFunc(t.waiting, func(d *layout.DueMessage) bool { return d.Moved })
+			return next, err
 		}
 		clear(t.waiting[:n])
 		t.waiting = t.waiting[n:]
@@ -100,24 +106,12 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 	return later(next, now.Truncate(layout.SlotHour).Add(layout.SlotHour-layout.SlotLength)), nil
 }
 
-// nextMessages returns how many waiting messages to move next. With wholeSlot they are all that were read from one slot, in the
-// order of their sequences, so a purge up to any of them deletes no other message. Only a FIFO queue needs the order of due times.
-func (t *timetable) nextMessages(now time.Time) (n int, wholeSlot bool) {
-	dueBefore := func(end time.Time) int {
-		return sort.Search(len(t.waiting), func(i int) bool { return !t.waiting[i].Due.Before(end) })
+// sortBurst puts a large number of due messages into the order of their sequences, in which Storage.Remove is fastest. A standard
+// queue guarantees no order.
+func (t *timetable) sortBurst(now time.Time) {
+	if n := sort.Search(len(t.waiting), func(i int) bool { return t.waiting[i].Due.After(now) }); n >= burstSize {
+		slices.SortFunc(t.waiting[:n], func(a, b *layout.DueMessage) int { return cmp.Compare(a.Seq, b.Seq) })
 	}
-	end := t.waiting[0].Due.Truncate(layout.SlotLength).Add(layout.SlotLength)
-	due, slot := dueBefore(now.Add(1)), t.waiting[:dueBefore(end)]
-	if len(slot) > batchSize && len(slot) <= due && !t.irregular && (t.budget.overflow == nil || !t.budget.overflow.Due.Before(end)) {
-		bySequence := func(a, b *layout.DueMessage) int { return cmp.Compare(a.Seq, b.Seq) }
-		if t.config.Queue.Mode != dms.FIFO {
-			slices.SortFunc(slot, bySequence)
-		}
-		if slices.IsSortedFunc(slot, bySequence) {
-			return len(slot), true
-		}
-	}
-	return max(min(due, batchSize), 1), false
 }
 
 // load reads the messages that are due before until. An hour that has ended, or has few messages, is read at once.
@@ -169,42 +163,17 @@ func (t *timetable) readsWholeHour(ctx context.Context, hour, now time.Time) (bo
 // readAll adds the messages that match the filter, starting at from, and returns the last sequence.
 func (t *timetable) readAll(ctx context.Context, filter string, from uint64) (last uint64, err error) {
 	return scan(ctx, t.config.Storage, t.config.Warn, filter, from, func(d *layout.DueMessage) {
-		if d == nil {
-			t.irregular = true
-			return
-		}
 		if len(d.Header[layout.ScheduleAt]) > 0 && strings.HasPrefix(d.Subject, "dly.") { // JetStream gets the first chance
 			d.Due = d.Due.Add(scheduleGrace)
 			t.scheduledUntil = later(t.scheduledUntil, d.Due.Add(scheduleGrace))
 		}
-		t.irregular = t.irregular || !strings.HasPrefix(d.Subject, strings.TrimSuffix(layout.DelaySlot(t.queue(), d.Due), ">"))
 		t.add(d)
 	})
 }
 
 // store publishes messages to the queue, and then deletes them from the delay stream. They keep their IDs, so a crash in
-// between does not duplicate them. For wholeSlot, see nextMessages; one purge costs far less than a deletion for each message.
-func (t *timetable) store(ctx context.Context, messages []*layout.DueMessage, wholeSlot bool) (err error) {
-	for batch := range slices.Chunk(messages, batchSize) {
-		if err = t.publish(ctx, batch); err != nil {
-			break
-		}
-	}
-	var done []uint64
-	for _, d := range messages {
-		if d.Moved {
-			done = append(done, d.Seq)
-		}
-	}
-	// A message that remains is read again and deduplicated.
-	if wholeSlot && len(done) == len(messages) {
-		return errors.Join(err, t.config.Storage.Purge(ctx, layout.DelayStream, layout.DelaySlot(t.queue(), messages[0].Due), slices.Max(done)+1))
-	}
-	return errors.Join(err, t.config.Storage.Remove(ctx, layout.DelayStream, done))
-}
-
-// publish stores a batch in the queue, and marks the stored messages as moved.
-func (t *timetable) publish(ctx context.Context, batch []*layout.DueMessage) error {
+// between does not duplicate them.
+func (t *timetable) store(ctx context.Context, batch []*layout.DueMessage) error {
 	c := t.config
 	if err := t.fetch(ctx, batch); err != nil {
 		return err
@@ -216,19 +185,22 @@ func (t *timetable) publish(ctx context.Context, batch []*layout.DueMessage) err
 		}
 	}
 	err := c.Storage.Store(ctx, c.Queue, out, nil)
-	c.OnStored(t.queue(), out)
+	var done []uint64
+	i := 0
 	for _, d := range batch {
-		if d.Moved = d.Payload == nil; d.Moved { // it was purged
-			continue
+		if d.Payload != nil {
+			if d.Moved = out[i].Stored; !d.Moved {
+				err = cmp.Or(err, out[i].Err, out[i].Last)
+			}
+			i++
 		}
-		if d.Moved = out[0].Stored; d.Moved {
-			d.Payload, d.Header = nil, nil
-		} else {
-			err = cmp.Or(err, out[0].Err, out[0].Last)
+		if d.Moved || d.Payload == nil { // a message without a payload was purged
+			d.Moved = true
+			done = append(done, d.Seq)
 		}
-		out = out[1:]
 	}
-	return err
+	c.OnStored(t.queue(), out)
+	return errors.Join(err, c.Storage.Remove(ctx, layout.DelayStream, done)) // a message that remains is read again and deduplicated
 }
 
 // fetch reads the payloads that were not kept in memory.
@@ -263,7 +235,7 @@ func moveScheduled(ctx context.Context, c *Config) error {
 	}
 	c.Log.LogAttrs(ctx, slog.LevelDebug, "moving delayed messages stored by an earlier version", slog.Int("messages", len(t.waiting)))
 	for chunk := range slices.Chunk(t.waiting, batchSize) {
-		if err := t.store(ctx, chunk, false); err != nil {
+		if err := t.store(ctx, chunk); err != nil {
 			return err
 		}
 	}
