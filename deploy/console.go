@@ -37,9 +37,6 @@ func (n *Node) createConsole(context.Context) (stop, error) {
 		return nil, err
 	}
 	base := n.config.API.PublicURL
-	if n.devIDP != nil {
-		base = n.URL() // the development identity provider redirects browsers to this URL
-	}
 	o := console.Options{
 		Sessions: n.sessions, Tokens: n.credentials, Trail: n.trail, Sealing: sealing, BaseURL: base,
 		Secure: n.config.SecureBrowsers(), Instance: n.cookieInstance(base), ProjectName: n.tenants.name, Log: n.log,
@@ -58,6 +55,7 @@ func (n *Node) createConsole(context.Context) (stop, error) {
 		if err != nil {
 			return nil, fmt.Errorf("identity provider %s: console: %w", p.ID, err)
 		}
+		one.Embedded = n.devIDP != nil
 		o.Providers = append(o.Providers, one)
 	}
 	n.console, err = console.New(o)

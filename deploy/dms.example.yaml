@@ -289,7 +289,7 @@ monitoring:
 # Graceful shutdown.
 stop:
   # How long a stopping node keeps serving, so that load balancers can take it out of rotation.
-  # 0s to 5m, capped at half of stop.limit.
+  # 0s to 5m, capped at half of stop.limit. In the container image the default is 3s.
   drain: 10s
   # Timeout of a graceful shutdown, 1s to 10m.
   limit: 45s

@@ -4,10 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"dms/deploy"
 	"dms/deploy/keys"
@@ -64,11 +61,7 @@ and credentials are written to dev.env in that directory.`,
 	return cmd
 }
 
-// configured is a command that needs the configuration of a node, and refuses a wrong one.
-func configured(name, short string, run func(cmd *cobra.Command, path string, c deploy.Config) error) *cobra.Command {
-	return configuredBy(deploy.Check, name, short, run)
-}
-
+// configuredBy returns a command that needs the configuration of a node, and rejects an invalid one.
 func configuredBy(load func(string) (deploy.Config, error), name, short string, run func(*cobra.Command, string, deploy.Config) error) *cobra.Command {
 	var path string
 	cmd := &cobra.Command{
@@ -89,15 +82,6 @@ func configuredBy(load func(string) (deploy.Config, error), name, short string, 
 	}
 	cmd.Flags().StringVar(&path, "config", "", "configuration file of this node")
 	return cmd
-}
-
-func newServe() *cobra.Command {
-	return configured("serve", "Run one node of a cluster", func(cmd *cobra.Command, path string, c deploy.Config) error {
-		again := make(chan os.Signal, 1)
-		signal.Notify(again, syscall.SIGHUP)
-		defer signal.Stop(again)
-		return deploy.Serve(cmd.Context(), path, c, cmd.ErrOrStderr(), again, startAgain)
-	})
 }
 
 func newKeys() *cobra.Command {

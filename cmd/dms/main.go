@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -49,6 +51,10 @@ func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
 		return exitUsage
 	}
 	fmt.Fprintf(stderr, "dms: %s\n", escapeUnprintable(err.Error(), goEscape))
+	// Errors in a configuration keep only the text of their cause.
+	if text := err.Error(); strings.Contains(text, "permission denied") && !strings.Contains(text, "bind:") && slices.Contains([]string{"dev", "serve", "init"}, cmd.Name()) {
+		fmt.Fprintf(stderr, "User %d needs access: run \"chown -R %[1]d\" on the directory (for a bind mount, on the host), or run dms as its owner (docker run --user).\n", os.Geteuid())
+	}
 	var final interface{ NeedsOperator() }
 	if errors.As(err, &final) {
 		return exitOperator
@@ -85,7 +91,7 @@ for an invalid command line.`,
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err.Error()) })
-	addGroup(root, "Server commands:", newDev(), newServe(), withTokenCheck(newCheck()), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
+	addGroup(root, "Server commands:", newDev(), newServe(), withReadyCheck(withTokenCheck(newCheck())), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
 	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newTopic(), newMessage(), newJob(),
 		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newQuota(), newBench(), newProject(), newCluster(), newNode(), newToken(), newAPI())
 	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)

@@ -28,7 +28,7 @@ const bundleLimit = 32 << 20
 
 func newSupportBundle() *cobra.Command {
 	var out, logFile string
-	cmd := configured("support-bundle", "Collect this node's diagnostics, without secrets or messages", func(cmd *cobra.Command, path string, c deploy.Config) error {
+	cmd := configuredBy(deploy.Check, "support-bundle", "Collect this node's diagnostics, without secrets or messages", func(cmd *cobra.Command, path string, c deploy.Config) error {
 		if out == "" {
 			out = fmt.Sprintf("dms-%s-%s.tar.gz", c.Node, time.Now().UTC().Format("20060102-150405"))
 		}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"dms/facade/strictjson"
 	"dms/tenancy/textfile"
@@ -84,6 +85,9 @@ func apart(err error) []error {
 // parse reads a configuration over the defaults. It also returns the text as a tree, which is nil if it is no YAML.
 func parse(data []byte) (c Config, root *yaml.Node, found faults) {
 	c = Default()
+	if os.Getenv("container") != "" { // set by the image; "docker stop" kills a process after 10 s
+		c.Stop.Drain = 3 * time.Second
+	}
 	text, err := textfile.Decode(data)
 	if err != nil {
 		return c, nil, faults{err.Error()}

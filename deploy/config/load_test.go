@@ -50,3 +50,13 @@ func TestANoBreakSpaceIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// "docker stop" kills a process after 10 s.
+func TestTheDrainIsShorterInAContainer(t *testing.T) {
+	for _, c := range []struct{ container, setting, want string }{{"", "", "10s"}, {"oci", "", "3s"}, {"oci", "stop: {drain: 10s}\n", "10s"}} {
+		t.Setenv("container", c.container)
+		if got, err := load(t, minimal+c.setting); err != nil || got.Stop.Drain.String() != c.want {
+			t.Errorf("%+v: got %v, %v", c, got.Stop.Drain, err)
+		}
+	}
+}

@@ -1,11 +1,13 @@
 package devidp
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
+	"path"
 	"regexp"
 	"strings"
 	"time"
@@ -41,7 +43,7 @@ type Options struct {
 	// Users has at least one user.
 	Users []User
 	// Redirects are the exact URLs to which the console may be sent back after signing in, and
-	// LogoutRedirects after signing out.
+	// LogoutRedirects after signing out. One on the issuer's host is also accepted on the host of the request.
 	Redirects       []string
 	LogoutRedirects []string
 	// Hint is shown below the form, such as a name and a password to try; it may be empty.
@@ -74,6 +76,7 @@ type Membership struct {
 // Provider is a running identity provider. It starts no goroutines and needs no end.
 type Provider struct {
 	issuer string
+	origin string // the issuer without its path
 	store  *store
 	mux    *http.ServeMux
 }
@@ -105,6 +108,7 @@ func New(o Options) (*Provider, error) {
 	}
 	p := &Provider{
 		issuer: o.Issuer,
+		origin: strings.TrimSuffix(o.Issuer, u.Path),
 		store:  newStore(o, users, key, u.Path),
 		mux:    http.NewServeMux(),
 	}
@@ -116,7 +120,7 @@ func New(o Options) (*Provider, error) {
 		DeviceAuthorization: op.DeviceAuthorizationConfig{
 			Lifetime: signInLife, PollInterval: time.Second, UserFormPath: u.Path + "/device", UserCode: op.UserCodeBase20,
 		},
-	}, p.store, op.StaticIssuer(o.Issuer),
+	}, p.store, func(bool) (op.IssuerFromRequest, error) { return p.issuerFor, nil },
 		op.WithAllowInsecure(), op.WithCrypto(p.store), op.WithCORSOptions(nil))
 	if err != nil {
 		return nil, fmt.Errorf("identity provider: %w", err)
@@ -139,7 +143,27 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// op has no limit for forms.
 	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
 	w.Header().Set("Cache-Control", "no-store")
-	p.mux.ServeHTTP(w, r)
+	scheme, _, _ := strings.Cut(p.origin, "://")
+	p.mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), addressKey{}, strings.NewReplacer(p.origin+"/", scheme+"://"+r.Host+"/"))))
+}
+
+type addressKey struct{}
+
+// atClientAddress moves a URL on the issuer's host to the host that the request named. They differ behind a published port.
+func atClientAddress(ctx context.Context, url string) string {
+	if r, ok := ctx.Value(addressKey{}).(*strings.Replacer); ok {
+		return r.Replace(url)
+	}
+	return url
+}
+
+// issuerFor returns the base of the URLs in a response. Tokens always name the configured issuer.
+func (p *Provider) issuerFor(r *http.Request) string {
+	switch path.Base(r.URL.Path) {
+	case "openid-configuration", "device_authorization", "login":
+		return atClientAddress(r.Context(), p.issuer)
+	}
+	return p.issuer
 }
 
 func indexUsers(users []User) (map[string]User, error) {

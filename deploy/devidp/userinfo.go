@@ -3,6 +3,7 @@ package devidp
 import (
 	"context"
 	"errors"
+	"slices"
 
 	jose "github.com/go-jose/go-jose/v4"
 	"github.com/zitadel/oidc/v3/pkg/oidc"
@@ -43,14 +44,20 @@ func (s *store) GetPrivateClaimsFromScopes(context.Context, string, string, []st
 	return nil, nil
 }
 
-func (s *store) GetClientByClientID(_ context.Context, id string) (op.Client, error) {
+func (s *store) GetClientByClientID(ctx context.Context, id string) (op.Client, error) {
 	if id == CLIClient {
 		return client{id: CLIClient}, nil
 	}
 	if id != ConsoleClient {
 		return nil, errUnknown
 	}
-	return s.client, nil
+	c := s.client
+	for _, urls := range []*[]string{&c.redirects, &c.logoutRedirects} {
+		for _, u := range *urls {
+			*urls = append(slices.Clip(*urls), atClientAddress(ctx, u))
+		}
+	}
+	return c, nil
 }
 
 // TerminateSession removes the refresh tokens of a user at the client.

@@ -82,7 +82,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	}
 	// Lax, because the way back begins at another site.
 	c.setCookie(w, signInCookie, sealed, tripLife, http.SameSiteLaxMode)
-	http.Redirect(w, r, p.authURL(e, t), http.StatusFound)
+	http.Redirect(w, r, p.browserURL(p.authURL(e, t), c.base(r)), http.StatusFound)
 }
 
 // chosen returns the provider with the id. Without an id, it returns the only provider.

@@ -22,7 +22,7 @@ func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return nil
 	}
 	if p.SignOutByGET {
-		return signOutURL(to, p.ClientID, c.base(r)+Path)
+		return signOutURL(p.browserURL(to, c.base(r)), p.ClientID, c.base(r)+Path)
 	}
 	secret, err := c.o.Sessions.Start(ctx, tenancy.Session{Provider: one.Provider, ID: one.ID, Owner: one.Owner, Project: one.Project})
 	if err != nil {
@@ -83,7 +83,7 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	}
 	c.show(w, http.StatusOK, message{
 		Title: "You are signing out", Text: "You have signed out of the console and are being signed out of your identity provider.",
-		Post: to, Fields: map[string]string{
+		Post: p.browserURL(to, c.base(r)), Fields: map[string]string{
 			"id_token_hint": one.ID, "client_id": p.ClientID, "post_logout_redirect_uri": c.base(r) + Path,
 		},
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -34,6 +35,8 @@ type Provider struct {
 	SkipConsent bool
 	// SignOutByGET redirects to the sign-out endpoint instead of posting the ID token to it.
 	SignOutByGET bool
+	// Embedded means that this service serves the provider, so a browser reaches it at the same address as the console.
+	Embedded bool
 	// Client calls the provider. It must limit what it reads, and follow no redirects.
 	Client *http.Client
 }
@@ -119,6 +122,14 @@ func (p *provider) config(e *endpoints, redirect string) *oauth2.Config {
 	return &oauth2.Config{
 		ClientID: p.ClientID, ClientSecret: string(p.Secret), Endpoint: e.auth, RedirectURL: redirect, Scopes: oidc.Scopes(p.Scopes, e.scopes),
 	}
+}
+
+// browserURL returns the URL of one of the provider's endpoints for a browser that reaches the console at base.
+func (p *provider) browserURL(endpoint, base string) string {
+	if u, err := url.Parse(endpoint); err == nil && u.Host != "" && p.Embedded {
+		return base + u.RequestURI()
+	}
+	return endpoint
 }
 
 // offers reports whether the provider has the scope. Some refuse a request with a scope that they

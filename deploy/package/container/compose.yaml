@@ -2,7 +2,7 @@
 #
 #   docker load < dms_VERSION_amd64.image.tar
 #   export DMS=dms:VERSION
-#   docker compose up -d
+#   docker compose up --wait
 #   docker compose cp dms-1:/keys/firstkey .
 #   dms login --endpoint http://127.0.0.1:8081 --access-key FIRSTKEY <firstkey
 #
@@ -15,13 +15,14 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 90s
 services:
   keys:
     image: ${DMS:?set DMS to the image name, such as dms:0.7.0}
     command: [keys, init, --dir, /keys, --secret, /keys/firstkey, --unless-there]
     volumes: [keys:/keys]
+    healthcheck: {disable: true}
   dms-1: {<<: *node, hostname: dms-1, ports: ["127.0.0.1:8081:8080"], volumes: ["keys:/keys:ro", "data-1:/var/lib/dms"]}
   dms-2: {<<: *node, hostname: dms-2, ports: ["127.0.0.1:8082:8080"], volumes: ["keys:/keys:ro", "data-2:/var/lib/dms"]}
   dms-3: {<<: *node, hostname: dms-3, ports: ["127.0.0.1:8083:8080"], volumes: ["keys:/keys:ro", "data-3:/var/lib/dms"]}

@@ -58,6 +58,11 @@ func build(root, out, version, arch string, at time.Time) error {
 		Config: v1.Config{
 			User:       fmt.Sprintf("%d:%d", user, user),
 			Entrypoint: []string{"/usr/bin/dms"}, Cmd: []string{"serve", "--config", "/etc/dms/dms.yaml"},
+			Env: []string{"container=oci"}, // shortens the default of stop.drain
+			Healthcheck: &v1.HealthConfig{
+				Test:     []string{"CMD", "/usr/bin/dms", "check", "--ready"},
+				Interval: 5 * time.Second, Timeout: 10 * time.Second, StartPeriod: 30 * time.Minute, Retries: 3,
+			},
 			WorkingDir: "/var/lib/dms", Volumes: map[string]struct{}{"/var/lib/dms": {}},
 			ExposedPorts: map[string]struct{}{"8080/tcp": {}, "9090/tcp": {}, "6222/tcp": {}},
 			Labels:       map[string]string{"org.opencontainers.image.title": "dms", "org.opencontainers.image.version": version},

@@ -31,7 +31,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- else -}}
 {{- $_ := set $api "insecure_plaintext" true -}}
 {{- end -}}
-{{- $own := dict "data_folder" "/var/lib/dms/data" "keys_folder" "/keys" "api" $api
+{{- $own := dict "data_folder" "/var/lib/dms/data" "keys_folder" "/keys" "api" $api "stop" (dict "drain" "10s")
       "admin" (dict "listen" "0.0.0.0:9090") "cluster" (dict "listen" "0.0.0.0:6222" "peers" $peers) -}}
 {{- toYaml (mustMergeOverwrite $own (deepCopy .Values.config)) -}}
 {{- end }}

@@ -54,11 +54,14 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2
+            timeoutSeconds: 2
             failureThreshold: 2
+          # /livez responds before storage recovers, which can take minutes after a crash.
           livenessProbe:
             httpGet: {path: /livez, port: admin}
             initialDelaySeconds: 30
             periodSeconds: 10
+            timeoutSeconds: 10
             failureThreshold: 6
           {{- toYaml (pick .Values "resources" "env" "envFrom") | nindent 10 }}
           volumeMounts:
