@@ -11,6 +11,7 @@ import (
 
 	"dms/facade/client"
 	"dms/mapping/dms"
+	"dms/tenancy/streams"
 
 	"github.com/spf13/cobra"
 )
@@ -167,7 +168,7 @@ func (s *session) deleteBenchQueue(name string) error {
 		if err == nil {
 			return nil
 		}
-		if !transient(err) || !sleep(ctx, time.Second) {
+		if !transient(err) || !streams.Sleep(ctx, time.Second) {
 			return fmt.Errorf(`the queue was not deleted; run "dms queue delete %s": %w`, name, err)
 		}
 	}

@@ -165,18 +165,14 @@ func (s *session) settle(queue, group string, dead bool, acks []client.Ack) erro
 // newSettle creates the command ack, fail or release.
 func newSettle(name, short string, template client.Ack) *cobra.Command {
 	var dead bool
-	cmd := call(name+" QUEUE GROUP HANDLE...", short, func(s *session, args []string) error {
-		q, g, err := s.group(args[0], args[1])
-		if err != nil {
-			return err
-		}
+	cmd := call(name+" QUEUE GROUP HANDLE...", short, onGroup(func(s *session, q string, g client.Group, args []string) error {
 		var acks []client.Ack
 		for _, handle := range args[2:] {
 			template.Handler = handle
 			acks = append(acks, template)
 		}
 		return s.settle(q, g.ID, dead, acks)
-	}, "dms message "+name+` orders billing "$HANDLE"`)
+	}), "dms message "+name+` orders billing "$HANDLE"`)
 	cmd.Flags().BoolVar(&dead, "dead", false, "the receipt handles belong to dead letters")
 	if template.Failed || template.Release {
 		cmd.Flags().DurationVar(&template.Delay, "delay", 0, "delay before redelivery")

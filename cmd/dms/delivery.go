@@ -74,11 +74,7 @@ can end the freeze or hold of a project.`
 }
 
 func setPaused(paused bool) func(*session, []string) error {
-	return func(s *session, args []string) error {
-		q, g, err := s.group(args[0], args[1])
-		if err != nil {
-			return err
-		}
+	return onGroup(func(s *session, q string, g client.Group, _ []string) error {
 		change := client.Routing{Delivery: client.DeliveryChange{Paused: &paused}}
 		if !paused && g.Target != nil && g.Target.Paused {
 			change.Target.Paused = &paused
@@ -90,7 +86,7 @@ func setPaused(paused bool) func(*session, []string) error {
 			s.cmd.PrintErrln(`warning: the project is held, so the target sends nothing until an operator runs "dms project activate"`)
 		}
 		return nil
-	}
+	})
 }
 
 // isHeld reports false if the request fails.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -24,9 +25,7 @@ func parseDuration(text string) (time.Duration, error) {
 	var days int64
 	if m := leadingDays.FindStringSubmatch(text); m != nil {
 		days, _ = strconv.ParseInt(m[1], 10, 64) // too many digits give the maximum, which is rejected below
-		if text = m[2]; text == "" {
-			text = "0"
-		}
+		text = cmp.Or(m[2], "0")
 	}
 	rest, err := time.ParseDuration(text)
 	if err != nil || days > int64((math.MaxInt64-max(rest, 0))/day) {

@@ -12,11 +12,7 @@ import (
 )
 
 func newGroup() *cobra.Command {
-	list := call("list QUEUE", "List the consumer groups of a queue", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	list := call("list QUEUE", "List the consumer groups of a queue", onQueue(func(s *session, q client.Queue, _ []string) error {
 		groups, err := s.GroupsWithOutcomes(s.cmd.Context(), q.ID)
 		if err != nil {
 			return err
@@ -34,14 +30,10 @@ func newGroup() *cobra.Command {
 			table = append(table, slices.Concat([]string{groupLabel(g, groups)}, h.healthCells(), counts, []string{deliveryCell(g)}))
 		}
 		return s.show(all, table)
-	}, "dms group list orders")
+	}), "dms group list orders")
 	var newest bool
 	var flags routingFlags
-	create := call("create QUEUE NAME", "Create a consumer group", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	create := call("create QUEUE NAME", "Create a consumer group", onQueue(func(s *session, q client.Queue, args []string) error {
 		var at *client.Position
 		if newest {
 			at = &client.Position{To: "end"}
@@ -55,30 +47,22 @@ func newGroup() *cobra.Command {
 			return err
 		}
 		return s.show(map[string]string{"id": id, "name": args[1]}, [][]string{{id}})
-	}, "dms group create orders billing", `dms group create orders eu --filter 'attributes.region == "eu"' --target orders-eu`,
+	}), "dms group create orders billing", `dms group create orders eu --filter 'attributes.region == "eu"' --target orders-eu`,
 		"dms group create orders hook --target-url https://example.com/orders --secret-file hook.secret")
 	flags.addTo(create)
 	create.Flags().BoolVar(&newest, "newest", false, "start after the newest message instead of at the oldest; implied by --target and --target-url")
-	remove := call("delete QUEUE GROUP", "Delete a group with its dead letters", func(s *session, args []string) error {
-		q, g, err := s.group(args[0], args[1])
-		if err != nil {
-			return err
-		}
+	remove := call("delete QUEUE GROUP", "Delete a group with its dead letters", onGroup(func(s *session, q string, g client.Group, args []string) error {
 		if err := s.confirm("Delete group %q of queue %q with its dead letters", args[1], args[0]); err != nil {
 			return err
 		}
 		return s.DeleteGroup(s.cmd.Context(), q, g.ID)
-	}, "dms group delete orders billing")
+	}), "dms group delete orders billing")
 	destructive(remove)
-	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", listConsumers, "dms group consumers orders billing")
+	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", onGroup(listConsumers), "dms group consumers orders billing")
 	return family("group", "Manage consumer groups", list, create, newGroupUpdate(), newGroupPause(), newGroupResume(), newGroupTargets(), newGroupOutcomes(), consumers, newBlocked(), newSeek(), remove)
 }
 
-func listConsumers(s *session, args []string) error {
-	q, g, err := s.group(args[0], args[1])
-	if err != nil {
-		return err
-	}
+func listConsumers(s *session, q string, g client.Group, _ []string) error {
 	found, err := s.Consumers(s.cmd.Context(), q, g.ID)
 	if err != nil {
 		return err

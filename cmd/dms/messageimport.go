@@ -13,6 +13,7 @@ import (
 
 	"dms/facade/client"
 	"dms/mapping/dms"
+	"dms/tenancy/streams"
 
 	"github.com/spf13/cobra"
 )
@@ -103,10 +104,8 @@ func retryTransient[T any](ctx context.Context, request func() (T, error)) (T, e
 		if !transient || time.Until(end) < wait {
 			return result, err
 		}
-		select {
-		case <-ctx.Done():
+		if !streams.Sleep(ctx, wait) {
 			return result, err
-		case <-time.After(wait):
 		}
 	}
 }

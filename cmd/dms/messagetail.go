@@ -2,9 +2,9 @@ package main
 
 import (
 	"fmt"
-	"time"
 
 	"dms/facade/client"
+	"dms/tenancy/streams"
 
 	"github.com/spf13/cobra"
 )
@@ -46,10 +46,8 @@ func newTail() *cobra.Command {
 			if len(page.Messages) > 0 || request.Cursor != "" {
 				continue
 			}
-			select {
-			case <-ctx.Done():
+			if !streams.Sleep(ctx, pollInterval) {
 				return nil
-			case <-time.After(pollInterval):
 			}
 		}
 	}, "dms message tail orders", `dms message tail orders --filter 'attributes.region == "eu"'`)

@@ -36,11 +36,7 @@ func progressWord(outcome, state string) string {
 }
 
 func newGroupOutcomes() *cobra.Command {
-	cmd := call("outcomes QUEUE", "Count each group's messages by outcome", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	cmd := call("outcomes QUEUE", "Count each group's messages by outcome", onQueue(func(s *session, q client.Queue, _ []string) error {
 		groups, err := s.GroupsWithOutcomes(s.cmd.Context(), q.ID)
 		if err != nil {
 			return err
@@ -63,7 +59,7 @@ func newGroupOutcomes() *cobra.Command {
 			}
 		}
 		return s.show(all, table)
-	}, "dms group outcomes orders", "dms group outcomes topic:events")
+	}), "dms group outcomes orders", "dms group outcomes topic:events")
 	cmd.Long = `Count the messages since each group's start or last seek. Every message is in the
 backlog or has one outcome. A message is DELIVERED once a consumer has acknowledged it,
 or the group's target has accepted it.

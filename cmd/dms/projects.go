@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"dms/deploy/config"
 	"dms/tenancy"
@@ -130,17 +131,10 @@ func (o *projectOptions) request(s *session) (object, error) {
 	if s.changed("name") {
 		body["name"] = o.name
 	}
-	if s.changed("queues") {
-		limits["queues"] = o.queues
-	}
-	if s.changed("groups-per-queue") {
-		limits["groups_per_queue"] = o.groups
-	}
-	if s.changed("topics") {
-		limits["topics"] = o.topics
-	}
-	if s.changed("subscriptions-per-topic") {
-		limits["subscriptions_per_topic"] = o.subscriptions
+	for flag, n := range map[string]int{"queues": o.queues, "groups-per-queue": o.groups, "topics": o.topics, "subscriptions-per-topic": o.subscriptions} {
+		if s.changed(flag) {
+			limits[strings.ReplaceAll(flag, "-", "_")] = n
+		}
 	}
 	if s.changed("stored") {
 		size, err := config.ParseBytes(o.stored)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 
@@ -68,8 +69,5 @@ func (p projectDetails) state() string {
 	if p.Held {
 		words = append(words, "held")
 	}
-	if len(words) == 0 {
-		return "active"
-	}
-	return strings.Join(words, ", ")
+	return cmp.Or(strings.Join(words, ", "), "active")
 }

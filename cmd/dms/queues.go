@@ -23,24 +23,16 @@ func newQueue() *cobra.Command {
 		}
 		return s.show(queues, table)
 	}, "dms queue list")
-	remove := call("delete QUEUE", "Delete a queue with its messages and groups", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	remove := call("delete QUEUE", "Delete a queue with its messages and groups", onQueue(func(s *session, q client.Queue, _ []string) error {
 		if err := s.confirm("Delete queue %q with its messages and groups", q.Name); err != nil {
 			return err
 		}
 		return s.DeleteQueue(s.cmd.Context(), q.ID)
-	}, "dms queue delete orders")
+	}), "dms queue delete orders")
 	destructive(remove)
-	show := call("show QUEUE", "Show a queue's settings", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	show := call("show QUEUE", "Show a queue's settings", onQueue(func(s *session, q client.Queue, _ []string) error {
 		return s.showQueue(q.ID)
-	}, "dms queue show orders")
+	}), "dms queue show orders")
 	return family("queue", "Manage queues", list, show, newCreateQueue(), newUpdateQueue(), newQueueTag(), newPurge(), newRedriveQueue(), remove)
 }
 
@@ -154,24 +146,16 @@ with --dead. Purging a group's backlog does not affect other groups.`
 }
 
 func newQueueTag() *cobra.Command {
-	list := call("list QUEUE", "List a queue's tags", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	list := call("list QUEUE", "List a queue's tags", onQueue(func(s *session, q client.Queue, _ []string) error {
 		return s.showList("/queue/"+q.ID+"/tags", "tags", "key", "value")
-	}, "dms queue tag list orders")
+	}), "dms queue tag list orders")
 	return family("tag", "Manage queue tags", list,
 		call("set QUEUE KEY=VALUE...", "Add or replace queue tags", changeTags("create"), "dms queue tag set orders team=shop"),
 		call("delete QUEUE KEY...", "Delete queue tags", changeTags("delete"), "dms queue tag delete orders team"))
 }
 
 func changeTags(action string) func(*session, []string) error {
-	return func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	return onQueue(func(s *session, q client.Queue, args []string) error {
 		var tags []object
 		for _, arg := range args[1:] {
 			tag := object{"key": arg}
@@ -181,5 +165,5 @@ func changeTags(action string) func(*session, []string) error {
 			tags = append(tags, tag)
 		}
 		return s.showResponse(http.MethodPost, "/queue/"+q.ID+"/tags/action", object{"action": action, "tags": tags})
-	}
+	})
 }

@@ -5,20 +5,16 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"time"
 
 	"dms/facade/client"
+	"dms/tenancy/streams"
 
 	"github.com/spf13/cobra"
 )
 
 func newRedrive() *cobra.Command {
 	var r client.Redrive
-	cmd := call("redrive QUEUE GROUP", "Redrive a group's dead letters and wait for the job", func(s *session, args []string) error {
-		q, g, err := s.group(args[0], args[1])
-		if err != nil {
-			return err
-		}
+	cmd := call("redrive QUEUE GROUP", "Redrive a group's dead letters and wait for the job", onGroup(func(s *session, q string, g client.Group, _ []string) error {
 		if r.Group = g.ID; r.Target != "group" && r.Target != "queue" {
 			other, err := s.queue(r.Target)
 			if err != nil {
@@ -39,7 +35,7 @@ func newRedrive() *cobra.Command {
 			job, err = s.awaitJob(job)
 		}
 		return errors.Join(err, s.showJob(job, verb))
-	}, "dms message redrive orders billing --dry-run", "dms message redrive orders billing --rate 100")
+	}), "dms message redrive orders billing --dry-run", "dms message redrive orders billing --rate 100")
 	cmd.Flags().StringVar(&r.Target, "to", "group", `target: "group" (this group), "queue" (all groups) or another queue's name`)
 	cmd.Flags().IntVar(&r.Rate, "rate", 0, "maximum messages per second; 0 is unlimited")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the dead letters without moving them")
@@ -50,11 +46,7 @@ func newRedrive() *cobra.Command {
 func newRedriveQueue() *cobra.Command {
 	var rate int
 	var to string
-	cmd := call("redrive QUEUE", "Move the messages of an SQS dead-letter queue back to their sources", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	cmd := call("redrive QUEUE", "Move the messages of an SQS dead-letter queue back to their sources", onQueue(func(s *session, q client.Queue, _ []string) error {
 		request := object{"rate": rate}
 		if s.changed("to") {
 			destination, err := s.queue(to)
@@ -67,9 +59,9 @@ func newRedriveQueue() *cobra.Command {
 		if err := s.Call(s.cmd.Context(), http.MethodPost, "/queues/"+q.ID+"/redrive-to-source", request, &job); err != nil {
 			return err
 		}
-		job, err = s.awaitJob(job)
+		job, err := s.awaitJob(job)
 		return errors.Join(err, s.showJob(job, "moved"))
-	}, "dms queue redrive orders-dlq", "dms queue redrive events-dlq --to orders-eu")
+	}), "dms queue redrive orders-dlq", "dms queue redrive events-dlq --to orders-eu")
 	cmd.Flags().StringVar(&to, "to", "", "move the messages to this `queue` instead; required for the dead letters of a subscription")
 	cmd.Flags().IntVar(&rate, "rate", 0, "maximum messages per second, up to 500; 0 is unlimited")
 	return cmd
@@ -92,10 +84,7 @@ func (s *session) awaitJob(job client.Job) (client.Job, error) {
 	ctx, p := s.cmd.Context(), newProgress(s.cmd)
 	defer p.clear()
 	for job.State == "running" {
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
-		}
+		streams.Sleep(ctx, pollInterval)
 		latest, err := s.Job(ctx, job.ID)
 		if err != nil {
 			return job, fmt.Errorf(`stopped waiting, but the job continues; see "dms job show %s": %w`, job.ID, err)

@@ -127,6 +127,28 @@ func (s *session) group(queue, name string) (string, client.Group, error) {
 	return q.ID, g, err
 }
 
+// onQueue runs a command whose first argument is a queue. run gets all arguments.
+func onQueue(run func(s *session, q client.Queue, args []string) error) func(*session, []string) error {
+	return func(s *session, args []string) error {
+		q, err := s.queue(args[0])
+		if err != nil {
+			return err
+		}
+		return run(s, q, args)
+	}
+}
+
+// onGroup runs a command whose first arguments are a queue and one of its groups. run gets the queue's ID and all arguments.
+func onGroup(run func(s *session, queue string, g client.Group, args []string) error) func(*session, []string) error {
+	return func(s *session, args []string) error {
+		q, g, err := s.group(args[0], args[1])
+		if err != nil {
+			return err
+		}
+		return run(s, q, g, args)
+	}
+}
+
 // family puts commands about one kind of thing below a common one.
 func family(use, short string, commands ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}

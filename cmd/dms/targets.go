@@ -104,11 +104,7 @@ func (s *session) warnOfConcurrency(queue, group string, maxInFlight int) {
 }
 
 func newGroupTargets() *cobra.Command {
-	return call("targets QUEUE", "List the filters and targets of a queue's groups", func(s *session, args []string) error {
-		q, err := s.queue(args[0])
-		if err != nil {
-			return err
-		}
+	return call("targets QUEUE", "List the filters and targets of a queue's groups", onQueue(func(s *session, q client.Queue, _ []string) error {
 		groups, err := s.GroupsWithOutcomes(s.cmd.Context(), q.ID)
 		if err != nil {
 			return err
@@ -121,7 +117,7 @@ func newGroupTargets() *cobra.Command {
 			}
 		}
 		return s.showWithNotes(routed, table, targetNotes(groups))
-	}, "dms group targets orders", "dms group targets topic:events")
+	}), "dms group targets orders", "dms group targets topic:events")
 }
 
 // targetNotes describes the effective settings of each HTTP target and, after a failure, its URL and last response.

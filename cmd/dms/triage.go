@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
+
+	"dms/facade/client"
 )
 
 // selector is a string flag that rejects an empty value, so that an unset shell variable cannot select every message.
@@ -36,11 +38,7 @@ func (s *session) purge(queue, source, group, cause string, dryRun bool) (int64,
 }
 
 func newCauses() *cobra.Command {
-	return call("causes QUEUE GROUP", "Count a group's dead letters by cause", func(s *session, args []string) error {
-		q, g, err := s.group(args[0], args[1])
-		if err != nil {
-			return err
-		}
+	return call("causes QUEUE GROUP", "Count a group's dead letters by cause", onGroup(func(s *session, q string, g client.Group, _ []string) error {
 		var found struct {
 			Causes   []record `json:"causes"`
 			Counted  int64    `json:"counted"`
@@ -58,15 +56,11 @@ func newCauses() *cobra.Command {
 			table = append(table, []string{number(found.Other), "(other causes)"})
 		}
 		return s.show(found, table)
-	}, "dms message causes orders billing")
+	}), "dms message causes orders billing")
 }
 
 func newBlocked() *cobra.Command {
-	return call("blocked QUEUE GROUP", "List the group keys that a failing message blocks", func(s *session, args []string) error {
-		q, g, err := s.group(args[0], args[1])
-		if err != nil {
-			return err
-		}
+	return call("blocked QUEUE GROUP", "List the group keys that a failing message blocks", onGroup(func(s *session, q string, g client.Group, _ []string) error {
 		var found struct {
 			Total       int      `json:"total"`
 			Keys        []record `json:"keys"`
@@ -79,7 +73,7 @@ func newBlocked() *cobra.Command {
 			s.cmd.PrintErrf("warning: showing %d of %d blocked keys\n", len(found.Keys), found.Total)
 		}
 		return s.show(found, tableOf(found.Keys, "group_key", "sequence", "failures", "messages_behind", "next_attempt", "last_error"))
-	}, "dms group blocked orders billing")
+	}), "dms group blocked orders billing")
 }
 
 func newSkip() *cobra.Command {
