@@ -21,18 +21,13 @@ func bulkPairs() []pair {
 // restDrain stops before the queue is empty, because the wait of an empty poll would dominate a fast run.
 func restDrain(poll string, size int64) measurement {
 	return func(ctx context.Context, s *service) (result, error) {
-		return consuming(ctx, s, "NORMAL", func(ctx context.Context, group, _ string) (int64, error) {
-			lines, closeLines, err := s.lines(ctx, consumers)
-			if err != nil {
-				return 0, err
-			}
-			defer closeLines()
+		return consuming(ctx, s, "NORMAL", sendBody, func(ctx context.Context, group, _ string) (int64, error) {
 			var requested atomic.Int64
-			return workers(ctx, consumers, func(_ context.Context, i int) (int64, error) {
+			return s.onLines(ctx, consumers, func(l *line) (int64, error) {
 				if requested.Add(size) > int64(s.options.backlog) {
 					return 0, errDone
 				}
-				return lines[i].consumeWith(group, poll)
+				return l.consumeWith(group, poll)
 			})
 		})
 	}

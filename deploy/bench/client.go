@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -86,10 +87,7 @@ func (l *line) exchange(what string, request []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cap(l.content) < length {
-		l.content = make([]byte, length)
-	}
-	l.content = l.content[:length]
+	l.content = slices.Grow(l.content[:0], length)[:length]
 	if _, err := io.ReadFull(l.in, l.content); err != nil {
 		return nil, err
 	}

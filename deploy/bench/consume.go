@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"dms/tenancy/streams"
@@ -18,15 +19,11 @@ import (
 
 // fill stores enough messages for a measurement of consuming.
 func (s *service) fill(ctx context.Context, queue string, n int, body func(int) []byte) error {
-	left := make(chan struct{}, n/batch)
-	for range n / batch {
-		left <- struct{}{}
-	}
-	close(left)
+	var requests atomic.Int64
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	_, err := workers(ctx, connections, func(ctx context.Context, _ int) (int64, error) {
-		if _, ok := <-left; !ok {
+		if requests.Add(1) > int64(n/batch) {
 			return 0, errDone
 		}
 		return batch, s.call(ctx, http.MethodPost, queue+"/messages", body(batch), nil)
@@ -38,20 +35,20 @@ func (s *service) fill(ctx context.Context, queue string, n int, body func(int) 
 }
 
 // consuming fills a queue and measures how it is emptied.
-func consuming(ctx context.Context, s *service, mode string, f func(ctx context.Context, group, stream string) (int64, error)) (result, error) {
+func consuming(ctx context.Context, s *service, mode string, body func(int) []byte, f func(ctx context.Context, group, stream string) (int64, error)) (result, error) {
 	queue, group, stream, err := s.queue(ctx, mode)
 	if err != nil {
 		return result{}, err
 	}
 	defer s.remove(queue)
-	if err := s.fill(ctx, queue, s.options.backlog, sendBody); err != nil {
+	if err := s.fill(ctx, queue, s.options.backlog, body); err != nil {
 		return result{}, err
 	}
 	return timed(ctx, s, func(ctx context.Context) (int64, error) { return f(ctx, group, stream) })
 }
 
 func rawConsume(ctx context.Context, s *service) (result, error) {
-	return consuming(ctx, s, "NORMAL", func(ctx context.Context, _, stream string) (int64, error) {
+	return consuming(ctx, s, "NORMAL", sendBody, func(ctx context.Context, _, stream string) (int64, error) {
 		c, err := s.js.CreateConsumer(ctx, stream, jetstream.ConsumerConfig{
 			Durable: "bench", AckPolicy: jetstream.AckExplicitPolicy, AckWait: 31 * time.Second, MaxAckPending: 10_000, Replicas: 3,
 		})
@@ -79,7 +76,7 @@ func rawConsume(ctx context.Context, s *service) (result, error) {
 }
 
 func restConsume(ctx context.Context, s *service) (result, error) {
-	return consuming(ctx, s, "NORMAL", func(ctx context.Context, group, _ string) (int64, error) { return s.consumers(ctx, group, consumers) })
+	return consuming(ctx, s, "NORMAL", sendBody, func(ctx context.Context, group, _ string) (int64, error) { return s.consumers(ctx, group, consumers) })
 }
 
 // restConsumeMany spreads the consumers over fifty queues.
@@ -97,40 +94,32 @@ func restConsumeMany(ctx context.Context, s *service) (result, error) {
 		groups = append(groups, group)
 	}
 	return timed(ctx, s, func(ctx context.Context) (int64, error) {
-		lines, closeLines, err := s.lines(ctx, consumers)
-		if err != nil {
-			return 0, err
-		}
-		defer closeLines()
-		return workers(ctx, consumers, func(_ context.Context, i int) (int64, error) { return lines[i].consume(groups[rand.IntN(len(groups))]) })
+		return s.onLines(ctx, consumers, func(l *line) (int64, error) { return l.consume(groups[rand.IntN(len(groups))]) })
 	})
 }
 
 // restKeyed has many consumers of a FIFO queue with a hundred group keys.
 func restKeyed(ctx context.Context, s *service) (result, error) {
-	queue, group, _, err := s.queue(ctx, "FIFO")
-	if err != nil {
-		return result{}, err
-	}
-	defer s.remove(queue)
-	if err := s.fill(ctx, queue, s.options.backlog, keyedBody); err != nil {
-		return result{}, err
-	}
-	return timed(ctx, s, func(ctx context.Context) (int64, error) { return s.consumers(ctx, group, consumers) })
+	return consuming(ctx, s, "FIFO", keyedBody, func(ctx context.Context, group, _ string) (int64, error) { return s.consumers(ctx, group, consumers) })
 }
 
 func restFIFO(ctx context.Context, s *service) (result, error) {
-	return consuming(ctx, s, "FIFO", func(ctx context.Context, group, _ string) (int64, error) { return s.consumers(ctx, group, 1) })
+	return consuming(ctx, s, "FIFO", sendBody, func(ctx context.Context, group, _ string) (int64, error) { return s.consumers(ctx, group, 1) })
 }
 
-// consumers take batches and acknowledge them, each on a connection of its own.
-func (s *service) consumers(ctx context.Context, group string, n int) (int64, error) {
+// onLines runs n workers, each on a connection of its own.
+func (s *service) onLines(ctx context.Context, n int, f func(*line) (int64, error)) (int64, error) {
 	lines, closeLines, err := s.lines(ctx, n)
 	if err != nil {
 		return 0, err
 	}
 	defer closeLines()
-	return workers(ctx, n, func(_ context.Context, i int) (int64, error) { return lines[i].consume(group) })
+	return workers(ctx, n, func(_ context.Context, i int) (int64, error) { return f(lines[i]) })
+}
+
+// consumers take batches and acknowledge them.
+func (s *service) consumers(ctx context.Context, group string, n int) (int64, error) {
+	return s.onLines(ctx, n, func(l *line) (int64, error) { return l.consume(group) })
 }
 
 type delivery struct {
@@ -175,7 +164,7 @@ func (l *line) consumeWith(group, poll string) (int64, error) {
 // rawCursor does the least that a strict order needs: write a lease, read a batch, write the new
 // position.
 func rawCursor(ctx context.Context, s *service) (result, error) {
-	return consuming(ctx, s, "FIFO", func(ctx context.Context, _, stream string) (int64, error) {
+	return consuming(ctx, s, "FIFO", sendBody, func(ctx context.Context, _, stream string) (int64, error) {
 		subject := "$KV.ctl.bench." + uuid.NewString()
 		value := []byte(strings.Repeat("x", 200))
 		var floor, rev uint64

@@ -50,17 +50,7 @@ func restCycle(ctx context.Context, s *service) (result, error) {
 }
 
 // sqsCycle signs the send and the receive once. Each delete has a body of its own, so the client signs it within the measurement.
-func sqsCycle(ctx context.Context, s *service) (result, error) {
-	lines, closeLines, err := s.lines(ctx, connections)
-	if err != nil {
-		return result{}, err
-	}
-	defer closeLines()
-	url, remove, err := s.sqsQueue(lines[0])
-	if err != nil {
-		return result{}, err
-	}
-	defer remove()
+func sqsCycle(ctx context.Context, s *service, lines []*line, url string) (result, error) {
 	send, err := s.sqsRequest("SendMessage", fmt.Appendf(nil, `{"QueueUrl":%q,"MessageBody":"%s"}`, url, kilobyte))
 	if err != nil {
 		return result{}, err

@@ -2,13 +2,14 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	"dms/tenancy/streams"
 )
 
 const (
@@ -113,13 +114,5 @@ func withKey(n int, key, body string) []byte {
 		Body string `json:"body"`
 		Key  string `json:"group_key"`
 	}
-	all := make([]message, n)
-	for i := range all {
-		all[i] = message{body, key}
-	}
-	b, err := json.Marshal(map[string]any{"messages": all})
-	if err != nil {
-		panic("a request cannot be encoded: " + err.Error())
-	}
-	return b
+	return streams.JSON(map[string]any{"messages": slices.Repeat([]message{{body, key}}, n)})
 }

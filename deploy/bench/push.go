@@ -14,14 +14,9 @@ import (
 func pushPairs() []pair { return []pair{{"push", 0.8, pollSingly, pushToEndpoint}} }
 
 func pollSingly(ctx context.Context, s *service) (result, error) {
-	return consuming(ctx, s, "NORMAL", func(ctx context.Context, group, _ string) (int64, error) {
-		lines, closeLines, err := s.lines(ctx, consumers)
-		if err != nil {
-			return 0, err
-		}
-		defer closeLines()
-		return workers(ctx, consumers, func(_ context.Context, i int) (int64, error) {
-			return lines[i].consumeWith(group, "/messages?max_msgs=1&time_wait=1")
+	return consuming(ctx, s, "NORMAL", sendBody, func(ctx context.Context, group, _ string) (int64, error) {
+		return s.onLines(ctx, consumers, func(l *line) (int64, error) {
+			return l.consumeWith(group, "/messages?max_msgs=1&time_wait=1")
 		})
 	})
 }

@@ -21,7 +21,7 @@ const subscribers = 10
 // snsPairs compare publishing with SQS sends. The fan-out row counts the copies in the queues.
 func snsPairs() []pair {
 	return []pair{
-		{"sns publish 10", 0.9, sqsSend, snsPublish},
+		{"sns publish 10", 0.9, onSQSQueue(sqsSend), snsPublish},
 		{"sns fan-out", 1, fanOut(sendToEach), fanOut(publishToAll)},
 	}
 }

@@ -18,9 +18,9 @@ import (
 // sqsPairs are things that clients of the REST API and of SQS do alike.
 func sqsPairs() []pair {
 	return []pair{
-		{"sqs send 10", 0.9, restSend(batch), sqsSend},
-		{"sqs consume", 0.9, restConsume, sqsConsume},
-		{"sqs cycle", 0.9, restCycle, sqsCycle},
+		{"sqs send 10", 0.9, restSend(batch), onSQSQueue(sqsSend)},
+		{"sqs consume", 0.9, restConsume, onSQSQueue(sqsConsume)},
+		{"sqs cycle", 0.9, restCycle, onSQSQueue(sqsCycle)},
 	}
 }
 
@@ -73,6 +73,23 @@ func (s *service) sqsQueue(l *line) (url string, remove func(), err error) {
 	return made.QueueUrl, func() { _, _ = s.sqs(l, "DeleteQueue", fmt.Appendf(nil, `{"QueueUrl":%q}`, made.QueueUrl)) }, err // it goes with the process, too
 }
 
+// onSQSQueue gives a measurement its connections and the URL of a new queue.
+func onSQSQueue(measure func(ctx context.Context, s *service, lines []*line, url string) (result, error)) measurement {
+	return func(ctx context.Context, s *service) (result, error) {
+		lines, closeLines, err := s.lines(ctx, connections)
+		if err != nil {
+			return result{}, err
+		}
+		defer closeLines()
+		url, remove, err := s.sqsQueue(lines[0])
+		if err != nil {
+			return result{}, err
+		}
+		defer remove()
+		return measure(ctx, s, lines, url)
+	}
+}
+
 func sqsBatch(url string) []byte {
 	var entries []string
 	for i := range batch {
@@ -93,31 +110,11 @@ func (s *service) sqsSending(ctx context.Context, lines []*line, url string) (in
 	})
 }
 
-func sqsSend(ctx context.Context, s *service) (result, error) {
-	lines, closeLines, err := s.lines(ctx, connections)
-	if err != nil {
-		return result{}, err
-	}
-	defer closeLines()
-	url, remove, err := s.sqsQueue(lines[0])
-	if err != nil {
-		return result{}, err
-	}
-	defer remove()
+func sqsSend(ctx context.Context, s *service, lines []*line, url string) (result, error) {
 	return timed(ctx, s, func(ctx context.Context) (int64, error) { return s.sqsSending(ctx, lines, url) })
 }
 
-func sqsConsume(ctx context.Context, s *service) (result, error) {
-	lines, closeLines, err := s.lines(ctx, connections)
-	if err != nil {
-		return result{}, err
-	}
-	defer closeLines()
-	url, remove, err := s.sqsQueue(lines[0])
-	if err != nil {
-		return result{}, err
-	}
-	defer remove()
+func sqsConsume(ctx context.Context, s *service, lines []*line, url string) (result, error) {
 	for stored := int64(0); stored < int64(s.options.backlog); {
 		soon, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		n, err := s.sqsSending(soon, lines, url)

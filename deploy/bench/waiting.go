@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // wake measures how long after a send its message reaches a waiting poll.
@@ -43,7 +44,7 @@ func wake(ctx context.Context, s *service) error {
 			}
 			late = append(late, at.Sub(stored))
 		}
-		sort.Slice(late, func(i, j int) bool { return late[i] < late[j] })
+		slices.Sort(late)
 		fmt.Printf("wake %-7s after the send's answer: p50 %v p99 %v\n", mode, late[len(late)/2], late[len(late)*99/100])
 	}
 	return nil
@@ -108,20 +109,11 @@ func parked(ctx context.Context, s *service) error {
 }
 
 func (s *service) pollAll(ctx context.Context, polls []string, wait string) error {
-	var mu sync.Mutex
-	var failed error
-	var wg sync.WaitGroup
+	var all errgroup.Group
 	for _, p := range polls {
-		wg.Go(func() {
-			if err := s.call(ctx, http.MethodGet, p+wait, nil, nil); err != nil {
-				mu.Lock()
-				failed = err
-				mu.Unlock()
-			}
-		})
+		all.Go(func() error { return s.call(ctx, http.MethodGet, p+wait, nil, nil) })
 	}
-	wg.Wait()
-	return failed
+	return all.Wait()
 }
 
 // committed returns how many entries all Raft logs of the project have.
