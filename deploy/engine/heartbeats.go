@@ -42,15 +42,8 @@ func (m *Member) batchHeartbeats(ctx context.Context) {
 		return
 	}
 	defer coalescer.conn.Close()
-	t := time.NewTicker(heartbeatInterval)
-	defer t.Stop()
 	var beating atomic.Bool
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for range ticks(ctx, heartbeatInterval) {
 		if beating.CompareAndSwap(false, true) {
 			go func() { // ends with the server; may block while a disk hangs
 				defer beating.Store(false)

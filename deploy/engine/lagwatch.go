@@ -56,14 +56,8 @@ func (m *Member) watchLag(ctx context.Context) {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot measure the lag of replicas; a slow disk can delay a failover", slog.Any("err", err))
 		return
 	}
-	t := time.NewTicker(lagSweepEvery)
-	defer t.Stop()
-	for swept := time.Now(); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	swept := time.Now()
+	for range ticks(ctx, lagSweepEvery) {
 		now := time.Now()
 		for _, node := range w.nodes.Led() {
 			if natspriv.LastAppend(node, now).Before(swept.Add(-lagSweepEvery)) {

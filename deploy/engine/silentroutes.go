@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"log/slog"
-	"time"
 
 	"dms/deploy/engine/internal/natspriv"
 )
@@ -25,15 +24,8 @@ const (
 // closeSilentRoutes closes the connections to hung or partitioned peers early, until ctx ends. While this server is
 // overloaded, only nats-server's longer ping timeout applies.
 func (m *Member) closeSilentRoutes(ctx context.Context) {
-	t := time.NewTicker(silentCheckEvery)
-	defer t.Stop()
 	var before map[uint64]routeHistory
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for range ticks(ctx, silentCheckEvery) {
 		peers, err := natspriv.RoutesOf(m.server)
 		if err != nil {
 			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read nats-server route state; a hung peer is detected after 12 s", slog.Any("err", err))

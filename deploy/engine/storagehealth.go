@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"iter"
 	"log/slog"
 	"time"
 )
@@ -12,16 +13,9 @@ const watchEvery = time.Second
 // watch polls for failed or unresponsive storage. nats-server does not notify the embedding program, for example of a
 // full disk.
 func (m *Member) watch(ctx context.Context) {
-	t := time.NewTicker(watchEvery)
-	defer t.Stop()
 	probe := storageProbe{probe: func() { _, _ = m.server.Jsz(nil) }} // Jsz visits every stream; only its completion matters
 	var reads runawayScan
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for range ticks(ctx, watchEvery) {
 		m.logLimiter.expire(time.Now())
 		if err := m.storage(); err != nil {
 			m.fail(err)
@@ -82,4 +76,22 @@ func (s *storageProbe) poll() int {
 		s.probe()
 	}()
 	return 0
+}
+
+// ticks yields once in each period, until ctx ends.
+func ticks(ctx context.Context, period time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		t := time.NewTicker(period)
+		defer t.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case now := <-t.C:
+				if !yield(now) {
+					return
+				}
+			}
+		}
+	}
 }
