@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -111,10 +112,7 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 		}
 	}
 	slices.SortFunc(all, func(a, b dms.Job) int {
-		if c := b.Created.Compare(a.Created); c != 0 {
-			return c
-		}
-		return strings.Compare(string(a.ID), string(b.ID))
+		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
 	})
 	return all, nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -81,10 +83,7 @@ func (js *jobs) watch() {
 	defer tick.Stop()
 	for {
 		js.mu.Lock()
-		var ids []dms.JobID
-		for id := range js.others {
-			ids = append(ids, id)
-		}
+		ids := slices.Collect(maps.Keys(js.others))
 		js.watching = len(ids) > 0
 		js.mu.Unlock()
 		if len(ids) == 0 {

@@ -7,25 +7,18 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/mapping/project"
 	"dms/tenancy"
 )
 
 // QueueTags returns the queue's resource tags in the order they were first set.
 func (b *Broker) QueueTags(ctx context.Context, ref dms.QueueRef) ([]dms.Tag, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return nil, err
-	}
-	r, err := s.FreshRecord(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	return r.AllTags(), nil
+	var tags []dms.Tag
+	err := b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *layout.Record) error {
+		tags = r.AllTags()
+		return nil
+	})
+	return tags, err
 }
 
 // PutTags atomically adds queue tags, and overwrites the values of existing keys.

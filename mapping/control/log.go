@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,13 +51,9 @@ type Entry struct {
 // because JetStream has had errors with compressed blocks that it cuts, encrypts or sends to other
 // members. Logs that an earlier version has compressed stay readable.
 func (s *Store) Log(ctx context.Context, o LogOptions) (*Log, error) {
-	limit := o.PerKey
-	if limit == 0 {
-		limit = -1
-	}
 	_, err := s.ensure(ctx, jetstream.StreamConfig{
 		Name: "log_" + o.Name, Subjects: []string{logSubjects + o.Name + ".>"}, Storage: jetstream.FileStorage,
-		Replicas: replicas, MaxAge: o.MaxAge, MaxBytes: o.Bytes, MaxMsgsPerSubject: limit, MaxMsgSize: maxRecord,
+		Replicas: replicas, MaxAge: o.MaxAge, MaxBytes: o.Bytes, MaxMsgsPerSubject: cmp.Or(o.PerKey, -1), MaxMsgSize: maxRecord,
 		Discard: jetstream.DiscardOld, AllowDirect: true, Duplicates: dedupe(o.MaxAge),
 	})
 	if err != nil {
@@ -113,7 +110,7 @@ func (l *Log) Read(ctx context.Context, key string, from time.Time, f func(Entry
 func (l *Log) Last(ctx context.Context, key string) (e Entry, ok bool, err error) {
 	err = streams.Retry(ctx, func(ctx context.Context) error {
 		// The library would ask any replica, and one may not have the last change yet.
-		m, err := l.s.conn.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET.log_"+l.name, encode(map[string]any{"last_by_subj": logSubjects + l.name + "." + key}))
+		m, err := l.s.conn.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET.log_"+l.name, streams.JSON(map[string]any{"last_by_subj": logSubjects + l.name + "." + key}))
 		if err != nil {
 			return err
 		}
@@ -163,7 +160,7 @@ func (l *Log) batch(ctx context.Context, request map[string]any, f func(Entry) e
 		return 0, false, err
 	}
 	defer func() { err = errors.Join(err, sub.Unsubscribe()) }()
-	if err := l.s.conn.PublishMsg(&nats.Msg{Subject: "$JS.API.DIRECT.GET.log_" + l.name, Reply: sub.Subject, Data: encode(request)}); err != nil {
+	if err := l.s.conn.PublishMsg(&nats.Msg{Subject: "$JS.API.DIRECT.GET.log_" + l.name, Reply: sub.Subject, Data: streams.JSON(request)}); err != nil {
 		return 0, false, err
 	}
 	for {

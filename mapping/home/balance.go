@@ -1,6 +1,7 @@
 package home
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -92,9 +93,7 @@ func (n *Node) AllHomes() (all []*Home) {
 	defer n.mu.Unlock()
 	for _, s := range n.projects {
 		s.mu.Lock()
-		for _, h := range s.all {
-			all = append(all, h)
-		}
+		all = slices.AppendSeq(all, maps.Values(s.all))
 		s.mu.Unlock()
 	}
 	return all

@@ -205,7 +205,7 @@ func (v *bufferedLine) fail(all []Delivery) {
 		if o.Release {
 			v.Release(batchNumber(o.Batch), o.Seq, now.Add(o.Delay).UnixMilli())
 		} else {
-			v.Fail(batchNumber(o.Batch), o.Seq, v.retryAt(o.Seq, now, o.Delay, random), reasonOr(o.Reason))
+			v.Fail(batchNumber(o.Batch), o.Seq, v.retryAt(o.Seq, now, o.Delay, random), cmp.Or(o.Reason, reasonFailed))
 		}
 	}
 }
@@ -309,10 +309,3 @@ func (h *Home) respondAfterDeadLetters(v *bufferedLine, w SettleRequest, respond
 
 // deadLetterWait is how long a response waits for dead letters to be stored.
 const deadLetterWait = 3 * time.Second
-
-func reasonOr(given string) string {
-	if given == "" {
-		return reasonFailed
-	}
-	return given
-}

@@ -23,9 +23,7 @@ func ToError(err error) error {
 		return own
 	}
 	switch streams.Code(err) {
-	case streams.CodeAccountFull:
-		return dms.Wrap(dms.QuotaExceeded, err)
-	case streams.CodeTooManyStreams:
+	case streams.CodeAccountFull, streams.CodeTooManyStreams:
 		return dms.Wrap(dms.QuotaExceeded, err)
 	case streams.CodeNoStream:
 		return dms.Wrap(dms.QueueNotFound, err)

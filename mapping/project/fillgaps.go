@@ -117,10 +117,8 @@ func (s *Project) readRange(ctx context.Context, queue dms.QueueRef, from, to ui
 			err = s.StepDown(step, layout.StreamName(queue.Queue))
 			cancel()
 		}
-		select {
-		case <-ctx.Done():
+		if !streams.Sleep(ctx, gapRetryInterval) {
 			return errors.Join(gone, err)
-		case <-time.After(gapRetryInterval):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/streams"
 )
 
 const (
@@ -35,10 +36,8 @@ func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, err
 		if err != nil || least >= first {
 			return first, err
 		}
-		select {
-		case <-ctx.Done():
+		if !streams.Sleep(ctx, firstSeqPause) {
 			return 0, context.Cause(ctx)
-		case <-time.After(firstSeqPause):
 		}
 	}
 	s.Host.Damaged()
