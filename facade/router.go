@@ -1,6 +1,7 @@
 package facade
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -68,18 +69,12 @@ func collapseSlashes(path string) string {
 
 // routedPath returns the path that the router matches. An escaped slash in it is not a separator.
 func routedPath(r *http.Request) string {
-	if r.URL.RawPath != "" {
-		return r.URL.RawPath
-	}
-	return r.URL.Path
+	return cmp.Or(r.URL.RawPath, r.URL.Path)
 }
 
 // allowedMethods lists the methods that the request's URL supports.
 func allowedMethods(mux *chi.Mux, r *http.Request) []string {
-	path := chi.RouteContext(r.Context()).RoutePath
-	if path == "" {
-		path = routedPath(r)
-	}
+	path := cmp.Or(chi.RouteContext(r.Context()).RoutePath, routedPath(r))
 	var methods []string
 	for _, m := range []string{http.MethodDelete, http.MethodGet, http.MethodHead, http.MethodPatch, http.MethodPost, http.MethodPut} {
 		if mux.Match(chi.NewRouteContext(), m, path) || mux.Match(chi.NewRouteContext(), m, routedPath(r)) {

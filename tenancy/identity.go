@@ -119,12 +119,7 @@ func (id Identity) Bound() bool { return !id.Certificate.IsZero() }
 
 // Can reports whether the caller has the permission in the whole project.
 func (id Identity) Can(p Permission, project ProjectID) bool {
-	for _, r := range id.Grants[project].Roles {
-		if r.Allows(p) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(id.Grants[project].Roles, func(r Role) bool { return r.Allows(p) })
 }
 
 // Operates reports whether the caller may act on the whole service. An operator of any project may.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,20 +67,10 @@ func (x delayedIndex) sourcesOf(m streams.Message) (sources []*delayedEntry) {
 
 // hasMoved reports whether an entry of layout.DelayStream is already in its queue.
 func (x delayedIndex) hasMoved(m streams.Message) bool {
-	for _, e := range x.byID[delayedID(m)] {
-		if e.moved && e.stored == m.Stored.UnixNano() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(x.byID[delayedID(m)], func(e *delayedEntry) bool { return e.moved && e.stored == m.Stored.UnixNano() })
 }
 
 // awaitsSameID reports whether another message with the deduplication ID of a queued message is still delayed.
 func (x delayedIndex) awaitsSameID(m streams.Message) bool {
-	for _, e := range x.byID[m.Header.Get(jetstream.MsgIDHeader)] {
-		if !e.moved {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(x.byID[m.Header.Get(jetstream.MsgIDHeader)], func(e *delayedEntry) bool { return !e.moved })
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -169,9 +170,7 @@ func (c Config) validateTenants() error {
 		GroupsPerQueue: c.Tenants.Limits.GroupsPerQueue,
 		StoredBytes:    int64(c.Tenants.Limits.Stored),
 	}.WithTopics(c.Tenants.Limits.Topics, c.Tenants.Limits.SubscriptionsPerTopic)
-	if l.StoredBytes == 0 {
-		l.StoredBytes = tenancy.DefaultLimits().StoredBytes
-	}
+	l.StoredBytes = cmp.Or(l.StoredBytes, tenancy.DefaultLimits().StoredBytes)
 	var errs []error
 	if err := l.Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("tenants.limits: %w", err))

@@ -103,12 +103,8 @@ func Open(o Options) (*Watch, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.KeepFree == 0 {
-		o.KeepFree = max(min(now.Total/100*8, mostKept), min(leastKept, now.Total/5))
-	}
-	if o.Reserve == 0 {
-		o.Reserve = min(now.Total/20, mostReserved)
-	}
+	o.KeepFree = cmp.Or(o.KeepFree, max(min(now.Total/100*8, mostKept), min(leastKept, now.Total/5)))
+	o.Reserve = cmp.Or(o.Reserve, min(now.Total/20, mostReserved))
 	w := &Watch{o: o, state: State{KeepFree: o.KeepFree}}
 	if info, err := os.Stat(w.path()); err == nil {
 		w.state.Reserve = info.Size() // of an earlier run

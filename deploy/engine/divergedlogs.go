@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"maps"
 	"regexp"
 	"time"
 )
@@ -47,11 +48,7 @@ func (m *Member) repairDivergedLogs(ctx context.Context, groups <-chan string) {
 			}
 		case now := <-tick:
 			tick = nil
-			for group, d := range watched {
-				if !d.poll(now) {
-					delete(watched, group)
-				}
-			}
+			maps.DeleteFunc(watched, func(_ string, d *divergence) bool { return !d.poll(now) })
 		}
 		if tick == nil && len(watched) > 0 {
 			tick = time.After(divergedEvery)

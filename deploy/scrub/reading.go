@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 )
@@ -95,11 +96,7 @@ func (s *Scrubber) readAll(ctx context.Context, from *cursor) error {
 		}
 	}
 	s.mu.Lock()
-	for k := range s.sums {
-		if !there[k] {
-			delete(s.sums, k)
-		}
-	}
+	maps.DeleteFunc(s.sums, func(k Key, _ []Sum) bool { return !there[k] })
 	s.mu.Unlock()
 	if err := s.compareSums(ctx, own, s.background(ctx)); err != nil {
 		return errors.Join(failed, err)

@@ -233,9 +233,7 @@ func (s *summing) open(seq uint64) {
 }
 
 func (s *summing) bad(why string) {
-	if s.now.Bad == "" {
-		s.now.Bad = why
-	}
+	s.now.Bad = cmp.Or(s.now.Bad, why)
 }
 
 func (s *summing) close() {

@@ -1,6 +1,7 @@
 package limit
 
 import (
+	"maps"
 	"net/netip"
 	"sync"
 	"time"
@@ -89,9 +90,5 @@ func (f *Failures) drained(d debt, now time.Time) float64 {
 
 func (f *Failures) forget(now time.Time) {
 	f.swept = now
-	for source, d := range f.sources {
-		if f.drained(d, now) <= 0 {
-			delete(f.sources, source)
-		}
-	}
+	maps.DeleteFunc(f.sources, func(_ netip.Prefix, d debt) bool { return f.drained(d, now) <= 0 })
 }

@@ -1,6 +1,7 @@
 package limit
 
 import (
+	"maps"
 	"strconv"
 	"sync"
 	"time"
@@ -134,9 +135,5 @@ func (p *Projects) forget(now time.Time) {
 	}
 	p.swept = now
 	full := func(l *rate.Limiter) bool { return l == nil || l.TokensAt(now) >= float64(l.Burst()) }
-	for id, b := range p.buckets {
-		if full(b.requests) && full(b.bytes) {
-			delete(p.buckets, id)
-		}
-	}
+	maps.DeleteFunc(p.buckets, func(_ tenancy.ProjectID, b *buckets) bool { return full(b.requests) && full(b.bytes) })
 }

@@ -1,7 +1,7 @@
 package sqs
 
 import (
-	"cmp"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -59,11 +59,7 @@ func structured(entry string, form url.Values) (map[string]any, error) {
 		groups[first][n][part] = values
 	}
 	for name, parts := range groups {
-		numbers := make([]int, 0, len(parts))
-		for n := range parts {
-			numbers = append(numbers, n)
-		}
-		slices.SortFunc(numbers, cmp.Compare)
+		numbers := slices.Sorted(maps.Keys(parts))
 		if member, ok := listMembers[name]; ok {
 			var all []any
 			for _, n := range numbers {

@@ -1,6 +1,7 @@
 package alarm
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -40,10 +41,7 @@ func Prometheus(project tenancy.ProjectID, rules []Rule) []byte {
 			fmt.Fprintf(&b, "\n        keep_firing_for: %ds", s)
 		}
 		fmt.Fprintf(&b, "\n        labels:\n          severity: %s\n          alarm_id: %s", quote(string(r.Severity)), quote(string(r.ID)))
-		summary := r.Description
-		if summary == "" {
-			summary = m.Help
-		}
+		summary := cmp.Or(r.Description, m.Help)
 		fmt.Fprintf(&b, "\n        annotations:\n          summary: %s", quote(literal(summary)))
 	}
 	if n == 0 {

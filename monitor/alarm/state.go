@@ -161,8 +161,7 @@ func (s State) Evaluate(r Rule, f sample.Frame) (State, []Change) {
 		before.QueueName, before.GroupName = row.QueueName, row.GroupName
 		var v *float64
 		if n, ok := row.Value(place); ok {
-			value := float64(n)
-			v = &value
+			v = new(float64(n))
 		}
 		after := before.step(r, v, f.At)
 		if after.Status != before.Status {

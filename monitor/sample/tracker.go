@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -103,11 +104,7 @@ func (t *Tracker) Advance(at time.Time, queues []dms.QueueFigures, passed map[Pl
 			f.Rows = append(f.Rows, t.group(at, key, q, g, passed[Place{t.project, key.Queue, g.ID}]))
 		}
 	}
-	for key := range t.tracks {
-		if !sampled[key] && !f.Partial[key.Queue] {
-			delete(t.tracks, key)
-		}
-	}
+	maps.DeleteFunc(t.tracks, func(key Key, _ *track) bool { return !sampled[key] && !f.Partial[key.Queue] })
 	if len(f.Partial) > 0 {
 		f.Carried = t.carry(passed, func(key Key) bool { return f.Partial[key.Queue] && !sampled[key] })
 	}

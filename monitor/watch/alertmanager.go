@@ -2,11 +2,14 @@ package watch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,10 +65,7 @@ func (m *Alertmanager) post(ctx context.Context, alarms map[string]*watchedAlarm
 			firing[key+"/"+string(t.Queue)+"/"+string(t.Group)] = newAlert(a, t, now.Add(m.keep))
 		}
 	}
-	all := make([]alert, 0, len(firing))
-	for _, a := range firing {
-		all = append(all, a)
-	}
+	all := slices.AppendSeq(make([]alert, 0, len(firing)), maps.Values(firing))
 	for key, a := range m.told {
 		if _, still := firing[key]; !still {
 			a.EndsAt = now
@@ -101,9 +101,6 @@ func newAlert(a *watchedAlarm, t alarm.Target, until time.Time) alert {
 	if t.Group != "" {
 		labels["group"], labels["group_id"] = t.GroupName, string(t.Group)
 	}
-	summary := a.rule.Description
-	if summary == "" {
-		summary = fmt.Sprintf("%s %s %g", a.rule.Metric, a.rule.Comparison, a.rule.Threshold)
-	}
+	summary := cmp.Or(a.rule.Description, fmt.Sprintf("%s %s %g", a.rule.Metric, a.rule.Comparison, a.rule.Threshold))
 	return alert{Labels: labels, Annotations: map[string]string{"summary": summary}, StartsAt: t.Since, EndsAt: until}
 }

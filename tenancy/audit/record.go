@@ -2,6 +2,7 @@ package audit
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -103,12 +104,7 @@ func (r Record) Matches(action, actor string) bool {
 	if r.Kind == Change {
 		return (action == "" || r.Action == action) && (actor == "" || r.Actor.Is(actor))
 	}
-	for _, c := range r.Counts {
-		if (action == "" || c.Action == action) && (actor == "" || c.Actor.Is(actor)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Counts, func(c Count) bool { return (action == "" || c.Action == action) && (actor == "" || c.Actor.Is(actor)) })
 }
 
 const maxText = 256 // bytes of each text that a caller or an identity provider chooses

@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -74,9 +75,7 @@ func Compile(e Expressions) (*Mapping, error) {
 	}
 	var errs []error
 	compile := func(field, text, fallback string, yields func(*cel.Type) string) *expression {
-		if text == "" {
-			text = fallback
-		}
+		text = cmp.Or(text, fallback)
 		x, err := compile(env, field, text, yields)
 		errs = append(errs, err)
 		return x
@@ -97,9 +96,7 @@ func Compile(e Expressions) (*Mapping, error) {
 			errs = append(errs, fmt.Errorf("%s: no expression", field))
 			continue
 		}
-		if r.Message == "" {
-			r.Message = r.Expression
-		}
+		r.Message = cmp.Or(r.Message, r.Expression)
 		m.rules = append(m.rules, rule{compile(field, r.Expression, "", isBool), r.Message})
 	}
 	if err := errors.Join(errs...); err != nil {

@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,9 +85,7 @@ func (g *projectGrants) add(text, name string, roles []tenancy.Role) error {
 		return err
 	}
 	grant := g.grants[id]
-	if grant.Name == "" {
-		grant.Name = name
-	}
+	grant.Name = cmp.Or(grant.Name, name)
 	for _, r := range roles {
 		if !slices.Contains(grant.Roles, r) {
 			grant.Roles = append(grant.Roles, r)

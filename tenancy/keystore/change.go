@@ -13,6 +13,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/records"
+	"dms/tenancy/streams"
 )
 
 // MaxOverlap is the longest time for which the old secret stays valid after a rotation.
@@ -216,10 +217,8 @@ func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string
 			return entry{}, explain(fmt.Errorf("change access key: %w", err))
 		}
 		// The other write may be agreed on but not readable yet.
-		select {
-		case <-ctx.Done():
+		if !streams.Sleep(ctx, rereadEvery) {
 			return entry{}, explain(context.Cause(ctx))
-		case <-time.After(rereadEvery):
 		}
 	}
 	return entry{}, explain(records.ErrConflict)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -311,16 +312,10 @@ func (s *Store) note(m *mirror, i records.Item) {
 func (m *mirror) prune(now time.Time) {
 	m.pruned = now
 	m.ledger.prune(now)
-	for id, e := range m.keys {
-		if e.rec == nil && e.unusable == nil && now.Sub(e.written) > startOverAfter {
-			delete(m.keys, id)
-		}
-	}
-	for id, r := range m.revoked {
-		if now.After(r.until) {
-			delete(m.revoked, id)
-		}
-	}
+	maps.DeleteFunc(m.keys, func(_ string, e entry) bool {
+		return e.rec == nil && e.unusable == nil && now.Sub(e.written) > startOverAfter
+	})
+	maps.DeleteFunc(m.revoked, func(_ string, r revocation) bool { return now.After(r.until) })
 }
 
 // AccessKey implements accesskey.Keys. It needs no I/O.

@@ -2,6 +2,7 @@ package freeze
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -84,9 +85,7 @@ func (s *Service) scan() {
 		}
 	}
 	s.mu.Lock()
-	for id := range s.frozen {
-		ids = append(ids, id)
-	}
+	ids = slices.AppendSeq(ids, maps.Keys(s.frozen))
 	s.mu.Unlock()
 	for _, id := range ids {
 		s.follow(id)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"dms/deploy/engine"
@@ -117,11 +118,7 @@ func (m *Mover) move(ctx context.Context, have []engine.Replica, most int) error
 	for _, r := range have {
 		present[streamKey{r.Account, r.Stream}] = true
 	}
-	for k, at := range m.requested {
-		if !present[k] || time.Since(at) > moveRetry {
-			delete(m.requested, k)
-		}
-	}
+	maps.DeleteFunc(m.requested, func(k streamKey, at time.Time) bool { return !present[k] || time.Since(at) > moveRetry })
 	for _, r := range have {
 		k := streamKey{r.Account, r.Stream}
 		if len(m.requested) >= min(most, movesAtOnce) {

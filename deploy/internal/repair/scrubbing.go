@@ -270,12 +270,10 @@ func (r *Repairer) State() *cluster.Scrub {
 	c := r.Counts()
 	out := &cluster.Scrub{Comparisons: c.Passes, Readings: c.Readings, Found: c.Found, Repaired: c.Repaired}
 	if !c.Passed.IsZero() {
-		at := c.Passed.UTC()
-		out.Compared = &at
+		out.Compared = new(c.Passed.UTC())
 	}
 	if !c.Read.IsZero() {
-		at := c.Read.UTC()
-		out.Read = &at
+		out.Read = new(c.Read.UTC())
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -155,9 +156,7 @@ func (h *bufferedResponse) Header() http.Header { return h.header }
 
 // WriteHeader implements http.ResponseWriter.
 func (h *bufferedResponse) WriteHeader(status int) {
-	if h.status == 0 {
-		h.status = status
-	}
+	h.status = cmp.Or(h.status, status)
 }
 
 // Write implements http.ResponseWriter.

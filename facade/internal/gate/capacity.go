@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"time"
@@ -49,9 +50,7 @@ type pools [classCount]*pool
 // newPools creates the pools. Limits can set a project's share of long polls and event streams.
 func newPools(c Capacity, l Limits) pools {
 	size := func(n, fallback int) *pool {
-		if n == 0 {
-			n = fallback
-		}
+		n = cmp.Or(n, fallback)
 		// One project can use three quarters of a pool, which leaves room for others.
 		return &pool{size: n, share: n - n/4, reserve: n / 4, running: make(map[tenancy.ProjectID]int)}
 	}

@@ -91,8 +91,7 @@ func (a *Adapter) describeToken(r *http.Request, i tokenInfo) issuedToken {
 		}
 	}
 	if i.domain {
-		d := a.domain()
-		t.Token.Domain = &d
+		t.Token.Domain = new(a.domain())
 	}
 	t.Token.Catalog = a.catalog(r, project)
 	return t

@@ -92,8 +92,7 @@ func parseQueueChange(body []byte) (change dms.QueueChange, err error) {
 		return change, &dms.Error{Code: dms.BadMaxConsume}
 	}
 	if hours != nil {
-		retention := time.Duration(*hours) * time.Hour
-		change.Retention = &retention
+		change.Retention = new(time.Duration(*hours) * time.Hour)
 	}
 	if policy != nil {
 		given := 0

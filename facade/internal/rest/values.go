@@ -22,8 +22,7 @@ func unixMillisOrNil(t time.Time) *unixMillis {
 	if t.IsZero() {
 		return nil
 	}
-	m := unixMillisOf(t)
-	return &m
+	return new(unixMillisOf(t))
 }
 
 // timestamp is a time in RFC 3339 format, in UTC, with millisecond precision.
@@ -38,8 +37,7 @@ func timestampOrNil(t time.Time) *timestamp {
 	if t.IsZero() {
 		return nil
 	}
-	m := timestamp(t)
-	return &m
+	return new(timestamp(t))
 }
 
 func timeOrNil(t time.Time) *time.Time {

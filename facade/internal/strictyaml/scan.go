@@ -2,6 +2,7 @@ package strictyaml
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -245,9 +246,7 @@ func (s *scanner) blockScalar() error {
 		if widest = max(widest, s.column()); s.at(0) == '\n' || s.at(0) == 0 {
 			continue
 		}
-		if indent == 0 {
-			indent = widest
-		}
+		indent = cmp.Or(indent, widest)
 		if s.column() < indent {
 			break
 		}
