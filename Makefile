@@ -159,14 +159,14 @@ DIRS.soak-release := e2e/(balancer|release)
 SOAK_BY_DIR := soak-outage soak-faults soak-noisy soak-load soak-release
 SOAK_GO := $(SOAK_BY_DIR) soak-model-1 soak-model-2 soak-other
 # PARTS are the targets that "make soak" runs. With ONLY, it runs the soak tier in the matching directories.
-PARTS ?= $(if $(ONLY),soak-go,test-race test-compat test-browser test-durability $(SOAK_GO) soak-race console-soak)
+PARTS ?= $(if $(ONLY),soak-go,test-race test-compat test-browser test-durability $(SOAK_GO) soak-guest soak-race console-soak)
 
 .PHONY: soak
 soak: tools ## Run all tests that CI omits or samples (needs root; make soak PARTS="test-race soak-outage")
 	@$(if $(filter file,$(origin PARTS)),.ci/packages --check)
 	@. .ci/parts; for name in $(PARTS); do part $$name; done; finish
 
-.PHONY: soak-go soak-race $(SOAK_GO)
+.PHONY: soak-go soak-guest soak-race $(SOAK_GO)
 soak-go:
 	@SEED=$(SEED) .ci/tier soak
 $(SOAK_BY_DIR):
@@ -176,6 +176,9 @@ soak-model-1 soak-model-2: soak-model-%:
 	@ONLY=mapping/modeltest SHARD=$*/2 .ci/tier soak
 soak-other:
 	@EXCEPT='$(subst | ,|,$(foreach p,$(SOAK_BY_DIR),$(DIRS.$p)|))mapping/modeltest' .ci/tier soak
+soak-guest: tools console
+	@.ci/packages --check guest
+	@e2e/guest/run $(RELEASE) $(SCENARIOS)
 # mapping/line has no goroutines, and most of e2e tests a binary that is built without the race detector.
 # deploy/engine accesses private state of nats-server, so the detector watches the server there, too.
 soak-race:

@@ -3,17 +3,15 @@
 package release
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
-
-	"dms/e2e"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -151,24 +149,23 @@ func checkLongReleaseNames(t *testing.T, binary string) {
 	}
 }
 
-// runBackupJob runs the job's command against a local service.
-func runBackupJob(t *testing.T, binary string) {
-	data, backups := t.TempDir(), t.TempDir()
-	p, err := e2e.Start(t.Context(), binary, data)
-	if err != nil {
+// checkConfig has the binary check a configuration for nodes in containers, with keys where this test may write.
+func checkConfig(t *testing.T, binary, config, node string) {
+	t.Helper()
+	if !strings.Contains(config, "operator") {
+		t.Errorf("no key has the operator role:\n%s", config)
+	}
+	folder := newFolder(t)
+	keys := filepath.Join(folder, "keys")
+	if out, err := somebody(exec.Command(binary, "keys", "init", "--dir", keys, "--secret", keys+"/firstkey"), folder).CombinedOutput(); err != nil {
+		t.Fatalf("make keys: %v\n%s", err, out)
+	}
+	config = strings.ReplaceAll(strings.ReplaceAll(config, "/keys", keys), "/var/lib/dms", folder)
+	file := filepath.Join(folder, "dms.yaml")
+	if err := os.WriteFile(file, []byte("node: "+node+"\n"+config), 0o644); err != nil { //nolint:gosec // it has no secrets
 		t.Fatal(err)
 	}
-	defer func() {
-		if err := p.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	}()
-	const service = "http://queues.shop.svc"
-	args := strings.Trim(render(t, "backup.to="+backups).at(backupPod+"spec|containers|0|args"), "[]")
-	if !strings.Contains(args, service+" ") || !strings.Contains(args, "--insecure-plaintext") {
-		t.Fatalf("the job cannot reach a service without TLS: %s", args)
+	if out, err := somebody(exec.Command(binary, "check", "--config", file), folder).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s\n%s", err, out, config)
 	}
-	local := strings.NewReplacer(service, p.Env.Endpoint, "/keys", filepath.Join(data, "keys"), "$(JOB_NAME)", "job-1")
-	run(t, binary, strings.Fields(local.Replace(args))...)
-	run(t, binary, "restore", "--verify", "--from", filepath.Join(backups, "job-1"))
 }

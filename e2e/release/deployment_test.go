@@ -17,11 +17,9 @@ func TestDeploymentFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Run("compose", func(t *testing.T) { checkCompose(t, "../..", binary) })
 	t.Run("default chart", func(t *testing.T) { checkDefaultChart(t, binary) })
 	t.Run("long release names", func(t *testing.T) { checkLongReleaseNames(t, binary) })
 	t.Run("chart values", func(t *testing.T) { checkChartValues(t, binary) })
-	t.Run("backup job", func(t *testing.T) { runBackupJob(t, binary) })
 	t.Run("keys copied by root", func(t *testing.T) { checkAsUser(t, binary) })
 }
 

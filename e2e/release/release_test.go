@@ -5,15 +5,12 @@ package release
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"dms/e2e"
 	"dms/tenancy/testkit"
@@ -102,14 +99,6 @@ func TestAReleaseIsAllThatIsNeeded(t *testing.T) {
 	}
 	binary := filepath.Join(root, "usr/bin/dms")
 	t.Run("the quick start, twice", func(t *testing.T) { quickStart(t, source, binary) })
-	t.Run("the service of systemd", func(t *testing.T) { serve(t, root, binary) })
-	t.Run("the unit of the follower", func(t *testing.T) {
-		unit, err := os.ReadFile(filepath.Join(root, "usr/lib/systemd/system/dms-follow.service"))
-		if !bytes.Contains(unit, []byte("\nExecStart=/usr/bin/dms backup --follow")) {
-			t.Errorf("the unit is %s, %v", unit, err)
-		}
-	})
-	t.Run("the container image", func(t *testing.T) { runImage(t, filepath.Join(dist, "dms_0.1.0_amd64.image.tar")) })
 	t.Run("the chart", func(t *testing.T) { helm(t, "lint", "--strict", filepath.Join(dist, "dms_0.1.0_chart.tgz")) })
 	t.Run("the manual, from an empty machine to five nodes and a restored cluster", func(t *testing.T) { rehearse(t, source, deb) })
 }
@@ -141,60 +130,5 @@ func quickStart(t *testing.T, source, binary string) {
 		if err != nil || !bytes.HasSuffix(bytes.TrimSpace(out), []byte(`{"success":1,"fail":0}`)) {
 			t.Fatalf("the quick start: %v\n%s", err, out)
 		}
-	}
-}
-
-// serve runs the node as the unit does, and hears what systemd would hear.
-func serve(t *testing.T, root, binary string) {
-	folder := newFolder(t)
-	text, err := os.ReadFile(filepath.Join(root, "etc/dms/dms.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(folder, "dms.yaml")
-	text = fmt.Appendf(bytes.ReplaceAll(text, []byte("/var/lib/dms"), []byte(folder)), "api: {listen: '127.0.0.1:0'}\nadmin: {listen: '127.0.0.1:0'}\nstop: {drain: 0s}\nlog: {level: warn}\n")
-	if err := os.WriteFile(file, text, 0o644); err != nil { //nolint:gosec // it has no secrets
-		t.Fatal(err)
-	}
-	if out, err := somebody(exec.CommandContext(t.Context(), binary, "keys", "init", "--dir", filepath.Join(folder, "keys")), folder).CombinedOutput(); err != nil {
-		t.Fatalf("make keys: %v\n%s", err, out)
-	}
-	socket := filepath.Join(folder, "notify")
-	heard, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer heard.Close()
-	if err := os.Chmod(socket, 0o666); err != nil { //nolint:gosec // as that of systemd is
-		t.Fatal(err)
-	}
-	cmd := somebody(exec.Command(binary, "serve", "--config", file), folder)
-	cmd.Env = append(cmd.Env, "NOTIFY_SOCKET="+socket)
-	p, err := e2e.Launch(cmd, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := p.Kill(); err != nil { // it has ended, unless the test has failed
-			t.Error(err)
-		}
-	}()
-	hear := func(want string) {
-		t.Helper()
-		got := make([]byte, 64)
-		if err := heard.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
-			t.Fatal(err)
-		}
-		n, err := heard.Read(got)
-		if err != nil || string(got[:n]) != want {
-			t.Fatalf("systemd hears %q, %v, want %s\n%s", got[:n], err, want, p.Log())
-		}
-	}
-	hear("READY=1")
-	stopped := make(chan error, 1)
-	go func() { stopped <- p.Stop(t.Context()) }() // awaited below
-	hear("STOPPING=1")
-	if err := <-stopped; err != nil {
-		t.Error(err)
 	}
 }
