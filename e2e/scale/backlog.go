@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,7 +58,7 @@ func measureBacklog(ctx context.Context, o options) (err error) {
 	if err := checkDisk(o.folder, o.backlog+4*o.sample, o.body); err != nil {
 		return err
 	}
-	projects := o.queues/perProject + 1
+	projects := max(o.queues/perProject+1, 2) // with one queue, the short one belongs to another project
 	fullest := min(o.backlog, (o.queues/projects+1)*(o.backlog/o.queues+1)) + 4*o.sample
 	// The quota is twice what a project stores, disk.limit is at least twice all quotas, and disk.keep_free is 64 MiB.
 	// Only checkDisk therefore limits the size of a run.
@@ -164,43 +163,26 @@ func (r *backlogRun) awaitBlocks(ctx context.Context, reached func(size int64) b
 
 // purge empties the backlog, and times sends to the short queue until the disk space is free.
 func (r *backlogRun) purge(ctx context.Context) (string, error) {
-	const anyNumber = 1 << 20
-	short := r.state.short()
 	_, full := diskUsage(r.o.folder)
 	r.state.BlockBytes = max(r.state.BlockBytes, full)
-	short.Unconfirmed += anyNumber // the number of timed sends is unknown if this process is killed
-	if err := r.state.save(); err != nil {
-		return "", err
-	}
-	short.Unconfirmed -= anyNumber
-	before, err := r.timeSends(ctx, short, func(n int) bool { return n < 20 })
-	if err != nil {
-		return "", err
-	}
-	var finished atomic.Bool
-	var during string
-	var sendErr error
-	var sender sync.WaitGroup
-	sender.Go(func() { during, sendErr = r.timeSends(ctx, short, func(int) bool { return !finished.Load() }) })
-	begin := time.Now()
-	took, err := each(ctx, r.o.queues, 4, func(ctx context.Context, i int) error {
-		q := r.state.Queues[i]
-		q.Stored, q.Unconfirmed = 0, 0
-		return r.call(ctx, 0, q, request{path: q.Path + "/purge", body: `{"source":"queue"}`}, nil)
-	})
-	if err == nil {
-		err = r.awaitBlocks(ctx, func(size int64) bool {
-			_, kept := streamUsage(r.o.folder, short.stream())
-			return size-kept <= r.state.BlockBytes/100+int64(replicas*r.o.body.onDisk()*r.o.queues)
+	var took, freed time.Duration
+	others, err := r.whileSending(ctx, func() (err error) {
+		begin := time.Now()
+		took, err = each(ctx, r.o.queues, 4, func(ctx context.Context, i int) error {
+			q := r.state.Queues[i]
+			q.Stored, q.Unconfirmed = 0, 0
+			return r.call(ctx, 0, q, request{path: q.Path + "/purge", body: `{"source":"queue"}`}, nil)
 		})
-	}
-	freed := time.Since(begin)
-	finished.Store(true)
-	sender.Wait()
-	return strings.Join([]string{
-		fmt.Sprintf("took %.1f s, space free after %.1f s", took.Seconds(), freed.Seconds()),
-		"sends to another queue before: " + before, "meanwhile: " + during,
-	}, "; "), errors.Join(err, sendErr)
+		if err == nil {
+			err = r.awaitBlocks(ctx, func(size int64) bool {
+				_, kept := streamUsage(r.o.folder, r.state.short().stream())
+				return size-kept <= r.state.BlockBytes/100+int64(replicas*r.o.body.onDisk()*r.o.queues)
+			})
+		}
+		freed = time.Since(begin)
+		return err
+	})
+	return fmt.Sprintf("took %.1f s, space free after %.1f s; %s", took.Seconds(), freed.Seconds(), others), err
 }
 
 func pause(ctx context.Context, d time.Duration) error {

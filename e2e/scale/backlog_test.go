@@ -43,6 +43,21 @@ func TestBacklogChecksFindDamage(t *testing.T) {
 	}
 }
 
+func TestTheDrainIsCompleteOnlyWithEveryMessage(t *testing.T) {
+	l := newLedger(130)
+	for seq := 130; seq > 1; seq-- {
+		if complete, err := l.add([]int{seq, seq}); complete || err != nil {
+			t.Fatalf("without the first message: complete: %t, %v", complete, err)
+		}
+	}
+	if _, err := l.add([]int{131}); err == nil {
+		t.Error("a message that was never sent was accepted")
+	}
+	if complete, err := l.add([]int{1}); !complete || err != nil || l.repeated != 129 || len(l.tenths) != 11 {
+		t.Errorf("complete: %t, %v: %v", complete, err, l)
+	}
+}
+
 func TestBacklogCountsOnlyConfirmedSends(t *testing.T) {
 	const stored, failed = `{"error":null,"error_code":null,"state":0}`, `{"error":"full: \"state\":0","error_code":1,"state":1}`
 	for outcomes, want := range map[string]string{
@@ -79,7 +94,7 @@ func TestBacklogRunsTheChosenPhases(t *testing.T) {
 		{"fill,crash", "", []string{"create queues", "100: fill", "100: kill -9 all nodes"}},
 		{"purge,fill,tenth", "", []string{"create queues", "10: fill", "100: fill", "purge"}},
 		{"fill,consume", "10: fill", []string{"100: fill", "100: consume cold", "100: consume warm", "100: consume a short queue"}},
-		{allPhases, "100: consume a short queue", []string{"100: rebuild one disk", "purge"}},
+		{allPhases, "100: consume a short queue", []string{"100: rebuild one disk", "drain", "purge"}},
 		{allPhases, "purge", nil},
 	} {
 		r := &backlogRun{o: options{backlog: 100}, state: &backlogState{}}

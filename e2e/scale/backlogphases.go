@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// allPhases lists the values of -phases. "tenth" runs the other chosen phases, except the purge, with a tenth of the messages first.
-const allPhases = "tenth,fill,crash,consume,rebuild,purge"
+// allPhases lists the values of -phases. "tenth" runs the other chosen phases, except the drain and the purge, with a tenth of the messages first.
+const allPhases = "tenth,fill,crash,consume,rebuild,drain,purge"
 
 // phase is a step that can be repeated after an interruption.
 type phase struct {
@@ -49,7 +49,7 @@ func (r *backlogRun) remainingPhases(chosen map[string]bool) []phase {
 		[]phase{{"create queues", true, r.createQueues}},
 		pass(r.o.backlog/10, chosen["tenth"]),
 		pass(r.o.backlog, true),
-		[]phase{{"purge", chosen["purge"], r.purge}},
+		[]phase{{"drain", chosen["drain"], r.drain}, {"purge", chosen["purge"], r.purge}},
 	)
 	if done := r.state.Results; len(done) > 0 {
 		all = all[1+slices.IndexFunc(all, func(p phase) bool { return p.name == done[len(done)-1].Name }):]

@@ -1,7 +1,7 @@
 # start_kubernetes starts a cluster of one node, with DNS and local volumes. All components share one administrator's token.
 export KUBECONFIG=/etc/kubernetes/config
 
-daemon() { systemd-run -q -u "$1" -p Restart=always -p RestartSec=5 "$@"; }
+daemon() { systemd-run -q -u "test-$1" -p Restart=always -p RestartSec=5 "$@"; }
 
 start_kubernetes() {
 	mkdir -p /etc/kubernetes /etc/cni/net.d
