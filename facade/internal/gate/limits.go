@@ -3,7 +3,6 @@ package gate
 import (
 	"fmt"
 	"net/http"
-	"net/netip"
 	"strconv"
 	"sync"
 	"time"
@@ -49,40 +48,23 @@ func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
 		failures: limit.NewFailures(l.FailuresPerSecond),
 		verified: newVerifiedClients(),
 		uploads:  newUploads(budget, int64(l.UploadsPerSource)),
-		polls:    &sourceCounts{limit: l.PollsPerSource, held: make(map[projectSource]int)},
-		streams:  &sourceCounts{limit: l.StreamsPerSource, held: make(map[projectSource]int)},
+		polls:    &sourceCounts{limit: l.PollsPerSource},
+		streams:  &sourceCounts{limit: l.StreamsPerSource},
 	}
 }
 
 // sourceCounts limits concurrent requests per address. Each project has its own count, because projects can share an address.
 type sourceCounts struct {
-	limit int // 0 means none
-
-	mu   sync.Mutex
-	held map[projectSource]int
+	limit     int      // 0 means none
+	byProject sync.Map // of *limit.Counts
 }
 
-type projectSource struct {
-	project tenancy.ProjectID
-	source  netip.Prefix
-}
-
-func (s *sourceCounts) enter(key projectSource) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.limit > 0 && s.held[key] >= s.limit {
-		return false
+func (s *sourceCounts) of(project tenancy.ProjectID) *limit.Counts {
+	counts, ok := s.byProject.Load(project)
+	if !ok {
+		counts, _ = s.byProject.LoadOrStore(project, limit.NewCounts(s.limit))
 	}
-	s.held[key]++
-	return true
-}
-
-func (s *sourceCounts) leave(key projectSource) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.held[key]--; s.held[key] == 0 {
-		delete(s.held, key)
-	}
+	return counts.(*limit.Counts)
 }
 
 // DeferAuthFailures marks a call whose handler finds the credential, and then calls CheckAuthFailures. If the call fails before

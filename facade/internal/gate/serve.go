@@ -117,18 +117,18 @@ func (g *Gate) Execute(c *Call) error {
 		}
 		defer pool.leave(holder)
 	}
-	source := projectSource{c.Project.ID, c.Info.source}
+	project, source := c.Project.ID, c.Info.source
 	switch rt.Class {
 	case Polls:
-		if !g.limiters.polls.enter(source) {
+		if !g.limiters.polls.of(project).Enter(source) {
 			return dms.Errorf(dms.TooManyRequests, "too many concurrent long polls from this address (limits.polls_per_source); retry later")
 		}
-		defer g.limiters.polls.leave(source)
+		defer g.limiters.polls.of(project).Leave(source)
 	case Streams:
-		if !g.limiters.streams.enter(source) {
+		if !g.limiters.streams.of(project).Enter(source) {
 			return dms.Errorf(dms.TooManyRequests, "too many event streams from this address (limits.streams_per_source); close one and retry")
 		}
-		defer g.limiters.streams.leave(source)
+		defer g.limiters.streams.of(project).Leave(source)
 	}
 	releaseContent, err := g.admitContent(c)
 	if err != nil {
