@@ -34,7 +34,7 @@ func drainedQueue(record streams.Message) (dms.QueueID, bool) {
 
 // recordTime adds the headers that keep the IDs of a message when its time moves.
 func (v *Verified) recordTime(m *streams.Message) {
-	q := v.queues[ownerOf(m.Subject)]
+	q := v.queues[layout.QueueInSubject(m.Subject)]
 	if q == nil || v.only != nil { // a single queue gets new IDs anyway
 		return
 	}

@@ -106,7 +106,7 @@ func (r *rewriter) httpTargets() (n int) {
 // rewriteCopy drops the copy of a message that was sent after its queue was read, because its sequence will be used again.
 func (r *rewriter) rewriteCopy(m *streams.Message) bool {
 	original, err := layout.OriginalOf(*m)
-	q := r.queues[ownerOf(m.Subject)]
+	q := r.queues[layout.QueueInSubject(m.Subject)]
 	if err != nil || q == nil || original.Seq > q.stream.Last {
 		return false
 	}

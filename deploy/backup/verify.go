@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"dms/mapping/dms"
@@ -210,7 +209,7 @@ func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func
 			return err
 		}
 		err = readPart(part, func(m streams.Message) error {
-			if m.Seq < next || m.Seq > s.Last || v.only != nil && ownerOf(m.Subject) != v.only.id {
+			if m.Seq < next || m.Seq > s.Last || v.only != nil && layout.QueueInSubject(m.Subject) != v.only.id {
 				return nil
 			}
 			next = m.Seq + 1
@@ -222,14 +221,4 @@ func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func
 		read(p.Size)
 	}
 	return nil
-}
-
-// ownerOf returns the queue that a stored message belongs to. In every subject, the queue's ID is the first ID.
-func ownerOf(subject string) dms.QueueID {
-	for token := range strings.SplitSeq(subject, ".") {
-		if len(token) == 32 {
-			return dms.QueueID(layout.Hyphenate(token))
-		}
-	}
-	return ""
 }
