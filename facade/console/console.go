@@ -14,6 +14,8 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/seal"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Path begins all paths of the console.
@@ -148,7 +150,11 @@ func New(o Options) (*Console, error) {
 			return nil, fmt.Errorf("console: identity provider %q needs Tokens that implement UserInfoTokens", p.ID)
 		}
 		ids[p.ID] = true
-		c.providers = append(c.providers, &provider{Provider: p, now: o.Now})
+		one := &provider{Provider: p, now: o.Now, exchanges: semaphore.NewWeighted(maxExchanges)}
+		for i := range one.turns {
+			one.turns[i] = semaphore.NewWeighted(1)
+		}
+		c.providers = append(c.providers, one)
 	}
 	return c, nil
 }

@@ -5,11 +5,13 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"dms/tenancy/accesskey"
@@ -17,6 +19,8 @@ import (
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
 )
 
 // Provider is an identity provider with which people can sign in.
@@ -47,14 +51,20 @@ type Secret = accesskey.Secret
 // discoverAfter is for how long the endpoints of a provider are kept.
 const discoverAfter = time.Hour
 
+// maxExchanges is half of the connections of oidc.NewTransport. Any client can start a code exchange, so renewals need the rest.
+const maxExchanges = 4
+
+var sourceSeed = maphash.MakeSeed()
+
 // provider is a Provider with its endpoints.
 type provider struct {
 	Provider
 	now func() time.Time
 
-	mu    sync.Mutex
-	known *endpoints
-	at    time.Time
+	known     atomic.Pointer[endpoints]
+	discovery singleflight.Group
+	exchanges *semaphore.Weighted
+	turns     [1024]*semaphore.Weighted // by the hash of a client's address: one exchange at a time
 }
 
 // endpoints is what a provider publishes about itself.
@@ -65,32 +75,30 @@ type endpoints struct {
 	userInfo string   // "" if it has none
 	scopes   []string // nil if it does not say
 	entra    bool     // it is Microsoft Entra ID
+	fetched  time.Time
 }
 
 var errProvider = errors.New("the identity provider")
 
-// discover returns the provider's endpoints. If it cannot be reached, the earlier ones are used.
+// discover returns the provider's endpoints. If it cannot be reached, the earlier ones are used. Concurrent callers share one
+// request, which none of them can cancel.
 func (p *provider) discover(ctx context.Context) (*endpoints, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.known != nil && p.now().Sub(p.at) < discoverAfter {
-		return p.known, nil
+	if known := p.known.Load(); known != nil && p.now().Sub(known.fetched) < discoverAfter {
+		return known, nil
 	}
-	e, err := p.ask(ctx)
-	if err != nil {
-		if p.known != nil {
-			return p.known, nil
-		}
-		return nil, fmt.Errorf("discovery of identity provider %s: %w", p.ID, err)
+	_, err, _ := p.discovery.Do("", func() (any, error) { return nil, p.fetchEndpoints(context.WithoutCancel(ctx)) })
+	if known := p.known.Load(); known != nil {
+		return known, nil
 	}
-	p.known, p.at = e, p.now()
-	return e, nil
+	return nil, fmt.Errorf("discovery of identity provider %s: %w", p.ID, err)
 }
 
-func (p *provider) ask(ctx context.Context) (*endpoints, error) {
+func (p *provider) fetchEndpoints(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, signInWithin)
+	defer cancel()
 	found, err := gooidc.NewProvider(gooidc.ClientContext(ctx, p.Client), p.Issuer)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var more struct {
 		SignOut string   `json:"end_session_endpoint"`
@@ -99,15 +107,15 @@ func (p *provider) ask(ctx context.Context) (*endpoints, error) {
 		Cloud   any      `json:"cloud_instance_name"`
 	}
 	if err := found.Claims(&more); err != nil {
-		return nil, err
+		return err
 	}
 	e := &endpoints{
 		auth: found.Endpoint(), signOut: more.SignOut, userInfo: found.UserInfoEndpoint(), scopes: more.Scopes, entra: more.Cloud != nil,
-		verifier: found.Verifier(&gooidc.Config{ClientID: p.ClientID, Now: p.now}),
+		verifier: found.Verifier(&gooidc.Config{ClientID: p.ClientID, Now: p.now}), fetched: p.now(),
 	}
 	for _, u := range []string{e.auth.AuthURL, e.auth.TokenURL, e.signOut} {
 		if err := oidc.CheckEndpoint(u); u != "" && err != nil {
-			return nil, err
+			return err
 		}
 	}
 	// By default the library tries one style after the other. That could use up the code.
@@ -115,7 +123,8 @@ func (p *provider) ask(ctx context.Context) (*endpoints, error) {
 	if p.Secret != "" && (len(more.Methods) == 0 || slices.Contains(more.Methods, "client_secret_basic")) {
 		e.auth.AuthStyle = oauth2.AuthStyleInHeader
 	}
-	return e, nil
+	p.known.Store(e)
+	return nil
 }
 
 func (p *provider) config(e *endpoints, redirect string) *oauth2.Config {
@@ -155,7 +164,14 @@ func (p *provider) authURL(e *endpoints, t trip) string {
 
 // exchange exchanges a code for tokens, and checks that they belong to this sign-in. If they are
 // refused, the error wraps errRefused. Otherwise the provider could not be reached.
-func (p *provider) exchange(ctx context.Context, code string, t trip) (*oauth2.Token, error) {
+func (p *provider) exchange(ctx context.Context, source netip.Prefix, code string, t trip) (*oauth2.Token, error) {
+	turn := p.turns[maphash.Comparable(sourceSeed, source)%uint64(len(p.turns))]
+	for _, slots := range []*semaphore.Weighted{turn, p.exchanges} {
+		if err := slots.Acquire(ctx, 1); err != nil {
+			return nil, fmt.Errorf("wait for other sign-ins: %w", err)
+		}
+		defer slots.Release(1)
+	}
 	e, err := p.discover(ctx)
 	if err != nil {
 		return nil, err

@@ -83,7 +83,7 @@ func NewTransport(roots *x509.CertPool) *http.Transport {
 		TLSHandshakeTimeout:    fetchTimeout,
 		ResponseHeaderTimeout:  fetchTimeout,
 		MaxResponseHeaderBytes: maxHeader,
-		MaxConnsPerHost:        4,
+		MaxConnsPerHost:        8, // the console's code exchanges take at most half
 		IdleConnTimeout:        time.Minute,
 		ForceAttemptHTTP2:      true,
 	}
