@@ -31,7 +31,8 @@ func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 }
 
 // LimitAnonymousConnections limits the server's connections on which no request has authenticated, according to the node's memory
-// budget in bytes. At the limit, a new connection replaces the oldest. It sets the server's ConnContext and ConnState.
+// budget in bytes. At the limit, a new connection replaces the oldest. Authenticated connections beyond their project's share of a
+// second total count as anonymous. It sets the server's ConnContext and ConnState.
 func LimitAnonymousConnections(s *http.Server, memoryBudget int64) {
 	gate.LimitAnonymousConnections(s, memoryBudget)
 }

@@ -49,15 +49,10 @@ type pools [classCount]*pool
 
 // newPools creates the pools. Limits can set a project's share of long polls and event streams.
 func newPools(c Capacity, l Limits) pools {
-	size := func(n, fallback int) *pool {
-		n = cmp.Or(n, fallback)
-		// One project can use three quarters of a pool, which leaves room for others.
-		return &pool{size: n, share: n - n/4, reserve: n / 4, running: make(map[tenancy.ProjectID]int)}
-	}
 	all := pools{
-		Admin: size(c.Admin, 128), Polls: size(c.Polls, 8192),
-		Sends: size(c.Sends, 256), Acks: size(c.Acks, 512),
-		Streams: size(c.Streams, 512),
+		Admin: newPool(cmp.Or(c.Admin, 128)), Polls: newPool(cmp.Or(c.Polls, 8192)),
+		Sends: newPool(cmp.Or(c.Sends, 256)), Acks: newPool(cmp.Or(c.Acks, 512)),
+		Streams: newPool(cmp.Or(c.Streams, 512)),
 	}
 	for class, maximum := range map[Class]int{Polls: l.PollsPerProject, Streams: l.StreamsPerProject} {
 		if maximum > 0 {
@@ -67,7 +62,12 @@ func newPools(c Capacity, l Limits) pools {
 	return all
 }
 
-// pool limits concurrent requests. mu guards the fields below it.
+// newPool returns a pool of which one project can use three quarters, which leaves room for others.
+func newPool(size int) *pool {
+	return &pool{size: size, share: size - size/4, reserve: size / 4, running: make(map[tenancy.ProjectID]int)}
+}
+
+// pool limits concurrent requests or connections. mu guards the fields below it.
 type pool struct {
 	size, share, reserve int
 

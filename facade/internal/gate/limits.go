@@ -75,8 +75,14 @@ func (c *Call) DeferAuthFailures() { c.checkPending = true }
 func (g *Gate) NoteIssued(c *Call, issued Credential) { g.noteVerified(c, issued, c.Info.caller) }
 
 func (g *Gate) noteVerified(c *Call, credential Credential, caller tenancy.Identity) {
-	keepConnection(c.Context())
-	g.limiters.verified.add(c.Info.source, credential, caller, g.o.Now())
+	var project tenancy.ProjectID // the same one for every request of a caller with several
+	for id := range caller.Grants {
+		project = max(project, id)
+	}
+	if keep, ok := c.Context().Value(authenticatedKey{}).(func(tenancy.ProjectID)); ok {
+		keep(project)
+	}
+	g.limiters.verified.add(c.Info.source, credential, project, g.o.Now())
 }
 
 // CheckAuthFailures rejects an address with too many authentication failures, unless the credential was recently verified from

@@ -12,9 +12,9 @@ import (
 
 func TestAProjectEvictsOnlyItsOwnVerifiedClients(t *testing.T) {
 	v, source, now := newVerifiedClients(), netip.MustParsePrefix("192.0.2.1/32"), time.Now()
-	v.add(source, Token("quiet"), tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{"quiet": {}}}, now)
+	v.add(source, Token("quiet"), "quiet", now)
 	for i := range maxVerified {
-		v.add(source, Token(strconv.Itoa(i)), tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{"noisy": {}}}, now)
+		v.add(source, Token(strconv.Itoa(i)), "noisy", now)
 	}
 	for token, want := range map[string]bool{"quiet": true, "0": false, "1": true} {
 		if got := v.exempt(source, Token(token), now); got != want {

@@ -50,11 +50,7 @@ func (v *verifiedClients) key(source netip.Prefix, c Credential) uint64 {
 }
 
 // add records a verified credential.
-func (v *verifiedClients) add(source netip.Prefix, c Credential, caller tenancy.Identity, now time.Time) {
-	var project tenancy.ProjectID // the same one for every request of a caller with several
-	for id := range caller.Grants {
-		project = max(project, id)
-	}
+func (v *verifiedClients) add(source netip.Prefix, c Credential, project tenancy.ProjectID, now time.Time) {
 	if c == (Credential{}) || !v.put(v.key(source, c), project, now) {
 		return
 	}
