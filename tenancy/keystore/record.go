@@ -70,12 +70,13 @@ type entry struct {
 	unusable error // why nobody can use the key
 	revision uint64
 	written  time.Time
+	size     int64 // of the stored record
 }
 
 // entryOf reads a record. If the record is damaged, or sealed with a key that is gone, it can still
 // be listed and deleted, but nobody can use the key.
 func entryOf(boxes *seal.Sealer, id string, i records.Item) entry {
-	e := entry{revision: i.Revision, written: i.Written}
+	e := entry{revision: i.Revision, written: i.Written, size: int64(len(i.Data))}
 	if i.Data == nil {
 		return e
 	}

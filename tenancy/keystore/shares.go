@@ -75,6 +75,27 @@ func (l ledger) prune(now time.Time) {
 	}
 }
 
+// chargeMemory replaces each project's charge for its part of the mirror with a new estimate. The caller holds s.mu.
+func (s *Store) chargeMemory() {
+	const perRecord, perKeyByte = 512, 4
+	held := make(map[tenancy.ProjectID]int64)
+	for _, c := range s.mirror.ledger.charges {
+		held[c.project] += perRecord
+	}
+	for _, e := range s.mirror.keys {
+		if e.rec != nil {
+			held[e.rec.Project] += perKeyByte * e.size
+		}
+	}
+	for project, bytes := range held {
+		s.opts.Memory.Account(project).Add(tenancy.MemoryStorage, bytes)
+	}
+	for project, bytes := range s.charged {
+		s.opts.Memory.Account(project).Add(tenancy.MemoryStorage, -bytes)
+	}
+	s.charged = held
+}
+
 func callerOf(id tenancy.Identity) string { return id.Issuer + " " + id.Subject }
 
 // payersOf returns the projects that a revocation may count against. Tokens without a project share the service's own allowance.

@@ -168,3 +168,28 @@ func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 		t.Errorf("the deleted key reads as %q, %v", i.Data, err)
 	}
 }
+
+func TestTheMirrorIsChargedToItsProjects(t *testing.T) {
+	s, memory := newService(), tenancy.NewMemoryLedger(1<<30)
+	store := s.open(t, 0, func(o *Options) { o.Memory = memory })
+	p, other := enginetest.NewProject(), enginetest.NewProject()
+	heldAfter := func(d time.Duration) int64 {
+		s.pass(d)
+		mustScan(t, store)
+		return memory.Account(p.ID).Held(tenancy.MemoryStorage)
+	}
+	mustCreate(t, store, p, roles(tenancy.Viewer))
+	key := heldAfter(pruneEvery)
+	if key == 0 {
+		t.Error("a key is not charged")
+	}
+	assumeRevoked(store, p.ID, manager(p.ID), 100, s.now().Add(time.Hour))
+	assumeRevoked(store, other.ID, manager(other.ID), 7, s.now().Add(time.Hour))
+	store.learn(records.Item{Key: kindKey + "deleted", Note: string(p.ID), Revision: 1, Ends: s.now().Add(markLife)})
+	if got := heldAfter(pruneEvery) - key; got != 101*512 {
+		t.Errorf("100 revocations and a tombstone are charged %d bytes", got)
+	}
+	if got := heldAfter(markLife); got != key || len(memory.Charges()) != 1 {
+		t.Errorf("after they have expired, the charges are %v, want only %d bytes", memory.Charges(), key)
+	}
+}

@@ -53,7 +53,8 @@ type Options struct {
 	Now     func() time.Time // nil means time.Now
 	// Unreadable lists keys that cannot be used; it may be nil.
 	Unreadable *stored.Unreadable
-	Log        *slog.Logger // nil discards
+	Log        *slog.Logger          // nil discards
+	Memory     *tenancy.MemoryLedger // is charged for the mirror; it may be nil
 }
 
 // Store keeps access keys and revocations. It is safe for concurrent use. The caller must close it.
@@ -72,7 +73,8 @@ type Store struct {
 	mu         sync.RWMutex
 	configured accesskey.Set // replaced as a whole
 	mirror     *mirror
-	short      []records.Item // revocations that would end before their token
+	short      []records.Item              // revocations that would end before their token
+	charged    map[tenancy.ProjectID]int64 // see chargeMemory
 
 	usage usage
 
@@ -191,6 +193,7 @@ func (s *Store) scan(ctx context.Context) (err error) {
 	s.mirror, s.scanned = m, began
 	if now := s.opts.Now(); now.Sub(m.pruned).Abs() >= pruneEvery {
 		m.prune(now)
+		s.chargeMemory()
 	}
 	return nil
 }
@@ -345,17 +348,14 @@ func (s *Store) List(ctx context.Context, project tenancy.ProjectID) ([]tenancy.
 	}
 	var all []tenancy.AccessKey
 	s.mu.RLock()
-	configured := s.configured
-	s.mu.RUnlock()
-	for id, k := range configured {
+	for id, k := range s.configured {
 		if k.Project == project {
 			all = append(all, tenancy.AccessKey{
 				ID: id, Project: project, KeyScope: tenancy.KeyScope{Roles: k.Roles, Queues: k.Queues},
-				Expires: k.Expires, LastUsed: s.lastUsed(id), Configured: true, BasicAuth: k.BasicAuth,
+				Expires: k.Expires, LastUsed: s.lastUsedLocked(id), Configured: true, BasicAuth: k.BasicAuth,
 			})
 		}
 	}
-	s.mu.RLock()
 	for id, e := range s.mirror.keys {
 		if e.rec != nil && e.rec.Project == project {
 			all = append(all, e.describe(id, s.lastUsedLocked(id)))
