@@ -170,7 +170,7 @@ func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 // for consumer-group state and metadata. That can happen despite the request's reservation if the quota was lowered, or if a
 // node missed the reservation.
 func (q *quota) CheckPart(ctx context.Context, size int64) error {
-	settle, err := q.reserve(ctx, 0, func() bool { return q.used+size <= q.limit+q.reserveSize()/4*deadLetterQuarters })
+	settle, err := q.reserve(ctx, 0, func() bool { return q.used+size <= q.limit+q.reserveSize()/8*deadLetterEighths })
 	if err == nil {
 		settle()
 	}

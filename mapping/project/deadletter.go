@@ -67,7 +67,7 @@ func (s *Project) Bury(ctx context.Context, l layout.Letter) error {
 }
 
 func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string) error {
-	settle, err := s.Quota.reserveDeadLetter(ctx, int64(len(m.Data))+RecordOverhead)
+	settle, err := s.Quota.reserveGrowth(ctx, int64(len(m.Data))+RecordOverhead, deadLetterEighths)
 	if err != nil {
 		return err
 	}

@@ -37,12 +37,7 @@ func (q *quota) ReserveForwarded(ctx context.Context, out []*Outgoing) (settle f
 	for _, o := range out {
 		size += int64(len(o.Message.Data)) + RecordOverhead
 	}
-	if err := q.checkSpace(size); err != nil {
-		return nil, err
-	}
-	return q.reserve(ctx, size, func() bool {
-		return q.expected(0)+size <= q.limit+q.reserveSize()/8
-	})
+	return q.reserveGrowth(ctx, size, forwardEighths)
 }
 
 // StorePrefix stores messages in order and stops at the first error of any kind, so that no message overtakes an earlier one

@@ -14,8 +14,9 @@ import (
 // that dead letters cannot block their own redrive. The second half is for consumer-group state logs and metadata records,
 // without which nothing can be consumed, acknowledged or purged.
 const (
-	deadLetterQuarters = 1
-	moveQuarters       = 2
+	forwardEighths    = 1
+	deadLetterEighths = 2
+	moveEighths       = 4
 )
 
 // reserveSize returns how many bytes the project may store above its quota, as headroom for dead letters, redrives and
@@ -24,11 +25,12 @@ func (q *quota) reserveSize() int64 {
 	return tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
 }
 
-func (q *quota) reserveDeadLetter(ctx context.Context, size int64) (settle func(), err error) {
+// reserveGrowth is reserveAbove with a check for disk space, which moves do not need.
+func (q *quota) reserveGrowth(ctx context.Context, size, eighths int64) (settle func(), err error) {
 	if err := q.checkSpace(size); err != nil {
 		return nil, err
 	}
-	return q.reserveAbove(ctx, size, deadLetterQuarters)
+	return q.reserveAbove(ctx, size, eighths)
 }
 
 // checkSpace returns QuotaExceeded if the disks have no room for size bytes. With overcommitted quotas, the disks can
@@ -45,15 +47,15 @@ func (q *quota) checkSpace(size int64) error {
 // caller must call settle when the write has ended.
 func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
 	for end := time.Now().Add(2 * usageLag); ; {
-		settle, err = q.reserveAbove(ctx, size, moveQuarters)
+		settle, err = q.reserveAbove(ctx, size, moveEighths)
 		if !Has(err, dms.QuotaExceeded) || time.Now().After(end) || !streams.Sleep(ctx, recentSlot) {
 			return settle, err
 		}
 	}
 }
 
-func (q *quota) reserveAbove(ctx context.Context, size, quarters int64) (settle func(), err error) {
+func (q *quota) reserveAbove(ctx context.Context, size, eighths int64) (settle func(), err error) {
 	return q.reserve(ctx, size, func() bool {
-		return q.expected(0)+size <= q.limit+q.reserveSize()/4*quarters
+		return q.expected(0)+size <= q.limit+q.reserveSize()/8*eighths
 	})
 }
