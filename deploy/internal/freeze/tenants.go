@@ -2,14 +2,29 @@ package freeze
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
+	"dms/deploy/internal/noderpc"
 	"dms/tenancy"
 	"dms/tenancy/registry"
 )
 
 // Tenants is the registry as operators see it. It includes the incomplete copies of moves, so that they can be found and deleted.
-type Tenants struct{ *registry.Registry }
+type Tenants struct {
+	*registry.Registry
+	Nodes *noderpc.Endpoint
+}
+
+// Change changes a project, and has all nodes read it, so that a raised limit applies when the call returns. A node that does not
+// respond reads it within seconds.
+func (t Tenants) Change(ctx context.Context, id tenancy.ProjectID, f func(tenancy.Project) (tenancy.Project, error)) (tenancy.Project, error) {
+	p, err := t.Registry.Change(ctx, id, f)
+	if err == nil {
+		_, _ = progressTopic.Ask(ctx, t.Nodes, id)
+	}
+	return p, err
+}
 
 // All returns the projects, sorted by ID.
 func (t Tenants) All() []tenancy.Project {
