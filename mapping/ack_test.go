@@ -195,6 +195,44 @@ func TestDeadLettersAreAcknowledgedIndividually(t *testing.T) {
 	})
 }
 
+func TestRepeatedDeleteIsReportedOnceOnEveryPath(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	queue, _ := newQueue(t, nodes[0], p, dms.NewQueue{})
+	id, err := nodes[0].MakeSQSGroup(t.Context(), queue)
+	if err != nil {
+		t.Fatal(err)
+	}
+	group, settled := dms.GroupRef{QueueRef: queue, Group: id}, 0
+	for _, b := range nodes {
+		b.ObserveSettlements(func(_ context.Context, s dms.Settlement) { settled += s.Settled })
+	}
+	// Each number selects the handle of the first or second delivery. Each request goes to the next node.
+	for _, requests := range [][][]int{{{1}, {1}, {1}}, {{1, 1}}, {{0, 1}}, {{1, 0}}, {{0}, {1}}, {{1}, {0}}, {{0}, {0}, {1}}} {
+		send(t, nodes[0], queue, "m")
+		first := receiveExactly(t, nodes[0], group, 1)[0].Handle
+		use := func(b *Broker, uses ...dms.HandleUse) {
+			refused, err := b.UseHandles(t.Context(), group, uses)
+			if err = errors.Join(append(refused, err)...); err != nil {
+				t.Fatalf("%v: %v", requests, err)
+			}
+		}
+		use(nodes[0], dms.HandleUse{Handle: first})
+		handles, before := []dms.Handle{first, receiveExactly(t, nodes[0], group, 1)[0].Handle}, settled
+		for node, request := range requests {
+			var deletes []dms.HandleUse
+			for _, i := range request {
+				deletes = append(deletes, dms.HandleUse{Handle: handles[i], Delete: true})
+			}
+			use(nodes[node], deletes...)
+		}
+		if settled != before+1 {
+			t.Errorf("%v: %d messages reported as settled", requests, settled-before)
+		}
+	}
+}
+
 func TestRepeatedAcknowledgementIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode dms.Mode) {
