@@ -65,7 +65,8 @@ func withReadyCheck(cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		client := http.Client{Transport: &http.Transport{}, Timeout: 8 * time.Second} // without a proxy
+		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+		client := http.Client{Transport: &http.Transport{}, CheckRedirect: stay, Timeout: 8 * time.Second} // without a proxy
 		response, err := client.Get("http://" + c.Admin.Listen + "/readyz")
 		if err != nil {
 			return err

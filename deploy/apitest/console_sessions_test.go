@@ -100,13 +100,9 @@ func TestDevConsoleSignIn(t *testing.T) {
 	if found == nil {
 		t.Fatalf("no address in %s", env)
 	}
-	base := string(found[1])
+	base := strings.Replace(string(found[1]), "127.0.0.1", "localhost", 1)
 	b := newBrowser(t, nil)
-	moved := b.at(http.StatusFound, strings.Replace(base, "127.0.0.1", "localhost", 1)+"/console/login?return=/console/usage")
-	if !strings.HasPrefix(moved.location, base+"/console/login?") {
-		t.Fatalf("sent to %s", moved.location)
-	}
-	login := b.at(http.StatusFound, b.at(http.StatusFound, moved.location).location).location
+	login := b.at(http.StatusFound, b.at(http.StatusFound, base+"/console/login?return=/console/usage").location).location
 	form := b.at(http.StatusOK, login)
 	if !strings.Contains(form.body, "Try demo, operator or viewer") {
 		t.Errorf("the form: %s", form.body)
