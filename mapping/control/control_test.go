@@ -12,6 +12,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/control"
 	"dms/tenancy/accounts"
+	"dms/tenancy/streams"
 	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -330,5 +331,32 @@ func TestALargeProjectDoesNotEvictTheEntriesOfOthers(t *testing.T) {
 	kept := 0
 	if err := l.Read(t.Context(), "small.a", time.Time{}, func(control.Entry) error { kept++; return nil }); err != nil || kept != 40 {
 		t.Errorf("the small project has %d of 40 entries: %v", kept, err)
+	}
+}
+
+// A server can drop a connection, for example when its account changes. That must not end a node's startup.
+func TestARequestThatAReconnectInterruptsCanBeRetried(t *testing.T) {
+	conn := cluster.ConnVia(t, 0, accounts.Control)
+	s, err := control.Open(t.Context(), conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for range 10 {
+			_ = conn.ForceReconnect()
+			_ = conn.Flush()
+		}
+	}()
+	for running := true; running; {
+		select {
+		case <-done:
+			running = false
+		default:
+		}
+		if _, err := s.Ask(t.Context(), "nobody", 0, time.Minute); err != nil && !streams.Passing(err) {
+			t.Errorf("permanent error: %v", err)
+		}
 	}
 }
