@@ -26,9 +26,6 @@ func Assess(at time.Time, q dms.QueueFigures, g dms.GroupFigures, latest Row) He
 	if h.Value == "" {
 		h = backlogHealth(at, q, g, latest)
 	}
-	if since, _ := latest.Value(pausedSince); h.Value == "paused" && since > 0 {
-		h.Since = time.Unix(since, 0)
-	}
 	switch loss, known := recentLoss(latest, g); {
 	case loss != "" && h.NeedsAttention():
 		h.Value = loss

@@ -60,30 +60,3 @@ func TestAResumedTargetIsHealthyBeforeTheNextSample(t *testing.T) {
 	w.group().TargetPaused = false
 	w.wantHealth(row, "healthy")
 }
-
-func TestAPauseHasAStartTime(t *testing.T) {
-	for name, paused := range map[string]dms.GroupFigures{"policy": {Paused: true, DeadWaiting: 1}, "target": {HasTarget: true, TargetPaused: true}} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			paused.ID, paused.Available = "g", 1
-			for range 2 {
-				*w.group() = dms.GroupFigures{ID: "g", Available: 1}
-				_, row := w.step(time.Minute, Counts{}, Counts{})
-				if h := Assess(w.at, w.q, paused, row); !h.Since.IsZero() {
-					t.Errorf("before the next sample: %+v", h)
-				}
-				*w.group() = paused
-				began := w.at.Add(time.Minute)
-				for range 3 {
-					_, row = w.step(time.Minute, Counts{}, Counts{})
-					if h := Assess(w.at, w.q, paused, row); h.Value != "paused" || h.Since.Unix() != began.Unix() {
-						t.Errorf("at %v: %+v, want a pause since %v", w.at, h, began)
-					}
-				}
-				next := NewTracker("") // of another monitoring leader
-				next.Resume(Frame{At: w.at, Rows: []Row{row}})
-				w.want("after a failover", next.Advance(w.at.Add(time.Minute), []dms.QueueFigures{w.q}, nil).Rows[1], pausedSince, began.Unix())
-			}
-		})
-	}
-}

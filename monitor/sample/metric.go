@@ -82,7 +82,6 @@ const (
 	Paused
 	Throttled
 	needsAttention
-	pausedSince
 	groupMetrics
 )
 
@@ -134,7 +133,6 @@ func Metrics(level Level) []Metric {
 		{"paused", Group, Gauge, "boolean", "1 while the group's delivery policy pauses it.", "dms_group_paused"},
 		{"throttled", Group, Gauge, "boolean", "1 while the group's rate or max_in_flight holds ready messages back.", "dms_group_throttled"},
 		{"needs_attention", Group, Gauge, "boolean", "1 while the group's health needs attention, for any reason.", "dms_group_needs_attention"},
-		{"paused_since", Group, Gauge, "seconds", "Unix time of the first sample in which the group or its target was paused; 0 unless it is.", "dms_group_paused_since_seconds"},
 	}
 }
 

@@ -1,7 +1,6 @@
 package sample
 
 import (
-	"cmp"
 	"time"
 
 	"dms/mapping/dms"
@@ -65,7 +64,6 @@ type stateTrack struct {
 	polled       time.Time
 	deadSince    time.Time // zero without dead letters
 	growingSince time.Time // zero unless the backlog grows
-	pausedSince  int64     // Unix time; 0 unless the group or its target is paused
 	trend        []trendPoint
 }
 
@@ -77,7 +75,6 @@ type trendPoint struct {
 func (s *stateTrack) resume(at time.Time, r Row) {
 	code, _ := r.Value(StateCode)
 	since, _ := r.Value(StateSince)
-	s.pausedSince, _ = r.Value(pausedSince)
 	if condition(code) != noConsumer {
 		s.polled = at
 	}
@@ -119,7 +116,6 @@ func (k *track) updateState(at time.Time, g dms.GroupFigures, passed Counts, thr
 	} else if s.deadSince.IsZero() {
 		s.deadSince = at
 	}
-	s.pausedSince = flag(g.Paused || g.TargetPaused) * cmp.Or(s.pausedSince, at.Unix())
 	if s.followTrend(trendPoint{at, g.Ready(), k.settled}, threshold); g.DeadQueue {
 		s.growingSince, g.BlockedSince = time.Time{}, time.Time{}
 	}
@@ -130,7 +126,7 @@ func (k *track) updateState(at time.Time, g dms.GroupFigures, passed Counts, thr
 		s.growingSince, s.trend = time.Time{}, nil
 	}
 	c, since := k.condition(at, g, threshold)
-	v[StateCode], v[StateSince], v[pausedSince] = int64(c), max(since.Unix(), 0), s.pausedSince
+	v[StateCode], v[StateSince] = int64(c), max(since.Unix(), 0)
 	v[BlockedFor], v[GrowingFor] = secondsSince(at, g.BlockedSince), secondsSince(at, s.growingSince)
 }
 
