@@ -150,18 +150,21 @@ func (p pushTest) testFailing() {
 
 // apply returns the first plan. Like the CLI, it repeats the request until nothing remains.
 func (p pushTest) apply(file string) string {
-	var result struct {
-		Changes   []struct{ Details []string }
-		Warnings  []string
+	type plan struct {
+		Changes  []struct{ Details []string }
+		Warnings []string
+	}
+	var first struct {
+		plan
 		Remaining int
 	}
-	p.rest.Must(200, "POST", "/definitions", file, &result)
-	for result.Remaining > 0 {
+	p.rest.Must(200, "POST", "/definitions", file, &first)
+	for remaining := first.Remaining; remaining > 0; {
 		var next struct{ Remaining int }
 		p.rest.Must(200, "POST", "/definitions", file, &next)
-		result.Remaining = next.Remaining
+		remaining = next.Remaining
 	}
-	return fmt.Sprint(result)
+	return fmt.Sprint(first.plan)
 }
 
 func (p pushTest) testDefinitions() {
