@@ -250,7 +250,9 @@ func (a twoAPIs) testSNSPages() {
 	for i := range dms.MaxTargetGroups {
 		many = append(many, fmt.Sprintf(`{"queue":"absent-%d"}`, i))
 	}
-	a.rest.Must(200, "POST", "/definitions", `{"topics":[{"name":"page-2","subscriptions":[`+strings.Join(many, ",")+`]}]}`, nil)
+	// A slow machine cannot create them all within one request's timeout. A retry continues.
+	file := `{"topics":[{"name":"page-2","subscriptions":[` + strings.Join(many, ",") + `]}]}`
+	a.await("the definitions", func() any { return a.rest.Do("POST", "/definitions", file, nil) }, 200)
 	want = append(want, a.sns("ListSubscriptionsByTopic", "TopicArn", topic).Subscriptions...)
 	a.equal("number of subscriptions", len(want), 101)
 	a.snsFails("SubscriptionLimitExceeded", "Subscribe", subscription(topic, "absent")...)
