@@ -63,11 +63,6 @@ type BlockedKey struct {
 }
 
 func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(Blocked{}, err)
-		return
-	}
-	defer h.unlock()
 	h.stopIfFenced()
 	g := h.group(r.Group)
 	var out Blocked

@@ -137,11 +137,6 @@ func (r *deliveryConfirmer) confirm(q *project.Queue, all []Batch) {
 
 // confirmReached records that batches have reached their clients.
 func (h *Home) confirmReached(all []Batch, respond func(struct{}, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(struct{}{}, err)
-		return
-	}
-	defer h.unlock()
 	changed := false
 	for _, b := range all {
 		changed = h.confirmBatchReached(b) || changed

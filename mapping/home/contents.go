@@ -21,11 +21,6 @@ type extentRequest struct {
 }
 
 func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(Extent{}, err)
-		return
-	}
-	defer h.unlock()
 	if r.PurgedTo > 0 {
 		h.notePurged(r.PurgedTo)
 		h.mustWrite = true // a replaced coordinator must not confirm the purge

@@ -31,11 +31,6 @@ func (h *Home) newMover() *delay.Mover {
 
 // delay activates the mover, and responds once the journal shows that the queue has pending work.
 func (h *Home) delay(d DelayRequest, respond func(struct{}, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(struct{}{}, err)
-		return
-	}
-	defer h.unlock()
 	h.mover.Notify(h.base, delay.Notice(d))
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }

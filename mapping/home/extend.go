@@ -24,11 +24,6 @@ func (x ExtendRequest) retry(elapsed time.Duration, mayBeApplied bool) ExtendReq
 
 // extend applies the request to all its deliveries, or to none.
 func (h *Home) extend(x ExtendRequest, respond func(settleResults, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(settleResults{}, err)
-		return
-	}
-	defer h.unlock()
 	g := h.group(x.Group)
 	v := g.line(x.Kind)
 	out, valid := settleResults{Refused: make([]rejection, len(x.All))}, true

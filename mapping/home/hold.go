@@ -18,11 +18,6 @@ type HoldRequest struct {
 }
 
 func (h *Home) hold(w HoldRequest, respond func(bool, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(false, err)
-		return
-	}
-	defer h.unlock()
 	g := h.group(w.Group)
 	v := g.line(dms.Dead)
 	if !v.Begun() {

@@ -44,7 +44,7 @@ type codec[A any] struct {
 var (
 	// ToConsume polls for messages.
 	ToConsume = method[ConsumeRequest, Granted]{
-		name: "consume", handle: (*Home).consume, retry: ConsumeRequest.retry, codec: &codec[Granted]{encodeGranted, decodeGranted},
+		name: "consume", handle: whileOpen((*Home).consume), retry: ConsumeRequest.retry, codec: &codec[Granted]{encodeGranted, decodeGranted},
 		poll: &pollOptions[ConsumeRequest]{
 			wait:        func(c ConsumeRequest) time.Duration { return c.Wait },
 			statusCheck: func(c ConsumeRequest) ConsumeRequest { c.Check = true; return c },
@@ -52,32 +52,44 @@ var (
 		},
 	}
 	// ToSettle acknowledges, fails or releases deliveries.
-	ToSettle = method[SettleRequest, settleResults]{name: "settle", handle: (*Home).settle, once: true, retry: SettleRequest.retry}
+	ToSettle = method[SettleRequest, settleResults]{name: "settle", handle: whileOpen((*Home).settle), once: true, retry: SettleRequest.retry}
 	// ToExtend changes the visibility timeouts of deliveries.
-	ToExtend = method[ExtendRequest, settleResults]{name: "extend", handle: (*Home).extend, once: true, retry: ExtendRequest.retry}
+	ToExtend = method[ExtendRequest, settleResults]{name: "extend", handle: whileOpen((*Home).extend), once: true, retry: ExtendRequest.retry}
 	// ToUse applies the receipt handles of SQS clients.
-	ToUse = method[UseRequest, settleResults]{name: "use", handle: (*Home).use, once: true, retry: UseRequest.retry}
+	ToUse = method[UseRequest, settleResults]{name: "use", handle: whileOpen((*Home).use), once: true, retry: UseRequest.retry}
 	// ToCancel ends a poll, or requeues its batch.
-	ToCancel = method[Batch, struct{}]{name: "cancel", handle: (*Home).cancel, once: true}
+	ToCancel = method[Batch, struct{}]{name: "cancel", handle: whileOpen((*Home).cancel), once: true}
 	// ToWithdraw settles one message without a receipt handle. Repeating it has no further effect.
-	ToWithdraw = method[WithdrawRequest, struct{}]{name: "withdraw", handle: (*Home).withdraw, once: true}
+	ToWithdraw = method[WithdrawRequest, struct{}]{name: "withdraw", handle: whileOpen((*Home).withdraw), once: true}
 	// ToMove resets a group's position, or reports a purge.
-	ToMove = method[MoveRequest, struct{}]{name: "move", handle: (*Home).move, once: true}
+	ToMove = method[MoveRequest, struct{}]{name: "move", handle: whileOpen((*Home).move), once: true}
 	// ToHold pauses or resumes the delivery of a group's dead letters.
-	ToHold = method[HoldRequest, bool]{name: "hold", handle: (*Home).hold, once: true}
+	ToHold = method[HoldRequest, bool]{name: "hold", handle: whileOpen((*Home).hold), once: true}
 	// ToDelay reports a change to the queue's delayed messages.
-	ToDelay = method[DelayRequest, struct{}]{name: "delay", handle: (*Home).delay, optional: true}
+	ToDelay = method[DelayRequest, struct{}]{name: "delay", handle: whileOpen((*Home).delay), optional: true}
 	// ToTellProgress returns a group's progress.
-	ToTellProgress = method[ProgressRequest, Progress]{name: "look", handle: (*Home).progress}
+	ToTellProgress = method[ProgressRequest, Progress]{name: "look", handle: whileOpen((*Home).progress)}
 	// ToListBlocked returns a group's blocked keys.
-	ToListBlocked = method[BlockedRequest, Blocked]{name: "blocked", handle: (*Home).listBlocked}
+	ToListBlocked = method[BlockedRequest, Blocked]{name: "blocked", handle: whileOpen((*Home).listBlocked)}
 
-	toConfirmReached = method[[]Batch, struct{}]{name: "reach", handle: (*Home).confirmReached}
+	toConfirmReached = method[[]Batch, struct{}]{name: "reach", handle: whileOpen((*Home).confirmReached)}
 	toEnd            = method[struct{}, struct{}]{name: "end", handle: (*Home).deleted}
-	toGetExtent      = method[extentRequest, Extent]{name: "extent", handle: (*Home).getExtent}
+	toGetExtent      = method[extentRequest, Extent]{name: "extent", handle: whileOpen((*Home).getExtent)}
 	toSyncRoutes     = method[syncRequest, RouteReport]{name: "routes", handle: (*Home).syncRoutes}
 	toReportTargets  = method[reportRequest, RouteReport]{name: "targets", handle: (*Home).report}
 )
+
+// whileOpen returns a handler that calls handle with h.mu held, or rejects the request if the coordinator has ended.
+func whileOpen[Q, A any](handle func(*Home, Q, func(A, error))) func(*Home, Q, func(A, error)) {
+	return func(h *Home, request Q, respond func(A, error)) {
+		if err := h.lockOpen(); err != nil {
+			respond(*new(A), err)
+			return
+		}
+		defer h.unlock()
+		handle(h, request, respond)
+	}
+}
 
 // remoteMethods are the methods that other nodes may call, by name.
 var remoteMethods = indexMethods(

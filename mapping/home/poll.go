@@ -77,11 +77,6 @@ type grantedMessage struct {
 
 // consume responds with messages as soon as there are some, or with none when the poll times out.
 func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(Granted{}, err)
-		return
-	}
-	defer h.unlock()
 	g := h.group(request.Group)
 	g.hasRedriven = g.hasRedriven || request.Redriven
 	changed := g.setRoute(request.Revision, dms.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil)
@@ -176,11 +171,6 @@ type Batch struct {
 
 // cancel ends a poll. If the poll has leased a batch, that is requeued, because it has reached no client.
 func (h *Home) cancel(b Batch, respond func(struct{}, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(struct{}{}, err)
-		return
-	}
-	defer h.unlock()
 	h.group(b.Group).cancel(b.Kind, b.Batch)
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }

@@ -65,11 +65,6 @@ func (l *Progress) detail(views []line.View, runs line.Runs) {
 }
 
 func (h *Home) progress(l ProgressRequest, respond func(Progress, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(Progress{}, err)
-		return
-	}
-	defer h.unlock()
 	h.stopIfFenced()
 	g := h.group(l.Group)
 	v := g.line(l.Kind)

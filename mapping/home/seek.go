@@ -22,11 +22,6 @@ type MoveRequest struct {
 }
 
 func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(struct{}{}, err)
-		return
-	}
-	defer h.unlock()
 	g := h.group(m.Group)
 	v := g.line(m.Kind)
 	switch {

@@ -43,7 +43,7 @@ func TestBackwardSeekRedeliversMessageBeingDeadLettered(t *testing.T) {
 	a.consume(t, 1, 5*time.Second)
 	got := a.consume(t, 1, 5*time.Second)
 	deadLettered := make(chan error, 1)
-	a.HomeOf(a.q.Ref.Queue).settle(SettleRequest{Group: a.group, Kind: dms.Live, All: []Delivery{{Batch: got.batch, Seq: 2, Until: got.Deadline}}},
+	ToSettle.handle(a.HomeOf(a.q.Ref.Queue), SettleRequest{Group: a.group, Kind: dms.Live, All: []Delivery{{Batch: got.batch, Seq: 2, Until: got.Deadline}}},
 		func(_ settleResults, err error) { deadLettered <- err })
 	runtime.Gosched()
 	a.seekTo(t, 1)

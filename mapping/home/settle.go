@@ -119,11 +119,6 @@ func (v *bufferedLine) checkDelivery(o Delivery, requested time.Time) (inFlight 
 
 // settle applies a request, and responds once the journal has it.
 func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(settleResults{}, err)
-		return
-	}
-	defer h.unlock()
 	g := h.group(w.Group)
 	v := g.line(w.Kind)
 	g.applySettings(v)

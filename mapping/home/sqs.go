@@ -34,11 +34,6 @@ type Use struct {
 }
 
 func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
-	if err := h.lockOpen(); err != nil {
-		respond(settleResults{}, err)
-		return
-	}
-	defer h.unlock()
 	g := h.group(w.Group)
 	v := g.line(w.Kind)
 	now := time.Now()

@@ -28,11 +28,6 @@ var errWithdrawReset = dms.Errorf(dms.Unavailable, "the consumer group's positio
 // withdraw stores the dead letter before it settles the message, so a failure in between leaves a duplicate and loses nothing.
 func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 	done := func(err error) { respond(struct{}{}, err) }
-	if err := h.lockOpen(); err != nil {
-		done(err)
-		return
-	}
-	defer h.unlock()
 	g := h.group(r.Group)
 	v := g.line(r.Kind)
 	v.begin(origin{Start: r.Start, Since: r.Since})

@@ -56,23 +56,15 @@ func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
 
 // CountQueues returns an upper bound on the number of queues in the project.
 func (s *Project) CountQueues(ctx context.Context) (int, error) {
-	queues, err := s.Names(ctx, layout.QueuePrefixSubject)
-	if err != nil {
-		return 0, ToError(err)
-	}
-	slept, err := s.Slept(ctx)
+	all, err := s.readCatalog(ctx)
 	if err != nil {
 		s.unclaimed.Store(nil)
 		return 0, ToError(err)
 	}
-	all := make(map[dms.QueueID]bool, len(queues)+len(slept))
-	for _, id := range slept {
-		all[id] = true
-	}
 	var unclaimed []dms.QueueID
-	for _, stream := range queues {
-		if id, _ := layout.ParseStreamName(stream); !all[id] {
-			all[id], unclaimed = true, append(unclaimed, id)
+	for id, entry := range all {
+		if !entry.slept {
+			unclaimed = append(unclaimed, id)
 		}
 	}
 	s.unclaimed.Store(&unclaimed)

@@ -43,10 +43,7 @@ type Queue struct {
 
 // Queue returns a queue from the cache, or loads it. QueueNotFound always comes from JetStream, and is never cached.
 func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
-	s.queuesMu.Lock()
-	q, ok := s.queues[id]
-	s.queuesMu.Unlock()
-	if ok {
+	if q, ok := s.KnownQueue(id); ok {
 		return q, nil
 	}
 	found, _, err := s.ReadQueue(ctx, dms.QueueRef{Project: s.ID, Queue: id})
@@ -161,10 +158,7 @@ func (s *Project) RecordChanged(id dms.QueueID, value []byte, revision uint64) {
 
 // Forget removes the queue's metadata record from this node's cache, so that the next use reads it again.
 func (s *Project) Forget(id dms.QueueID) {
-	s.queuesMu.Lock()
-	q := s.queues[id]
-	s.queuesMu.Unlock()
-	if q != nil {
+	if q, ok := s.KnownQueue(id); ok {
 		q.Forget()
 	}
 }
@@ -214,10 +208,7 @@ func (q *Queue) cacheRecord(r *layout.Record, version uint64) {
 // RecordOf returns the queue's metadata record (consumer groups, tags and updated attributes) from the cache, or else reads
 // it from JetStream.
 func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error) {
-	q.mu.Lock()
-	r := q.record
-	q.mu.Unlock()
-	if r != nil {
+	if r := q.CachedRecord(); r != nil {
 		return r, nil
 	}
 	return s.FreshRecord(ctx, q)
@@ -226,10 +217,7 @@ func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error
 // Group returns the stored settings of a consumer group of q, or GroupNotFound. It rereads the queue's metadata record if
 // the cached record lacks the group.
 func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.Group, error) {
-	q.mu.Lock()
-	r := q.record
-	q.mu.Unlock()
-	if r != nil {
+	if r := q.CachedRecord(); r != nil {
 		if g := r.Find(id); g != nil {
 			return *g, nil
 		}
@@ -329,9 +317,7 @@ func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group,
 // CachedGroupName returns a consumer group's name from the queue's cached metadata record, or "" if that record is not
 // cached or lacks the group.
 func (q *Queue) CachedGroupName(id dms.GroupID) string {
-	q.mu.Lock()
-	r := q.record
-	q.mu.Unlock()
+	r := q.CachedRecord()
 	if r == nil {
 		return ""
 	}
