@@ -24,15 +24,17 @@ type Usage struct {
 	Nodes    *noderpc.Endpoint
 	Limit    int64 // bytes that one server stores at most
 
-	own, highest atomic.Int64 // percentages of Limit on this node, and on the fullest one
+	own   atomic.Int64               // percentage of Limit on this node
+	peers atomic.Pointer[func() int] // see Watch
 }
 
 // Watch refreshes the usage until the node stops. peers returns the highest percentage of the other nodes.
 func (u *Usage) Watch(tasks *task.Group, peers func() int) {
-	wait := u.refreshStoreUsage(peers)
+	u.peers.Store(&peers)
+	wait := u.refreshStoreUsage()
 	tasks.Go(func(ctx context.Context) {
 		for streams.Sleep(ctx, wait) {
-			wait = u.refreshStoreUsage(peers)
+			wait = u.refreshStoreUsage()
 		}
 	})
 }
@@ -63,7 +65,7 @@ const (
 var errStoreFull = errors.New("stored data has reached disk.limit")
 
 // refreshStoreUsage returns the time until the next refresh.
-func (u *Usage) refreshStoreUsage(peers func() int) time.Duration {
+func (u *Usage) refreshStoreUsage() time.Duration {
 	used := servers.StoredBytes(u.Servers)
 	percent := used * 100 / u.Limit
 	switch before := u.own.Swap(percent); {
@@ -72,7 +74,6 @@ func (u *Usage) refreshStoreUsage(peers func() int) time.Duration {
 	case before >= sendPercent && percent < sendPercent:
 		u.Nodes.Log.Warn("stored data is below disk.limit again", "used", used, "limit", u.Limit)
 	}
-	u.highest.Store(max(percent, int64(peers())))
 	untilFull := time.Duration((u.Limit-used)/(fastestFill/1000)) * time.Millisecond
 	return min(max(untilFull, minUsageInterval), maxUsageInterval)
 }
@@ -87,8 +88,11 @@ func (u *Usage) Full() error {
 
 // HasSpace reports whether the service may add data of its own, such as dead letters.
 func (u *Usage) HasSpace(size int64) bool {
-	d := u.Disks.Fullest()
-	return u.highest.Load()+size*100/u.Limit < deadLetterPercent && d.Free-size >= d.KeepFree/2
+	d, percent := u.Disks.Fullest(), u.own.Load()
+	if peers := u.peers.Load(); peers != nil { // not cached: a send that the reports admit must not get a quota error here
+		percent = max(percent, int64((*peers)()))
+	}
+	return percent+size*100/u.Limit < deadLetterPercent && d.Free-size >= d.KeepFree/2
 }
 
 // CheckRestoreFits fails if replacing a project's data with size bytes would exceed disk.limit.
