@@ -92,6 +92,16 @@ func TestConcurrentRequestsKeepToTheLimitOfRunningJobs(t *testing.T) {
 	if n := started.Load(); n != dms.MaxRunningJobs {
 		t.Errorf("%d jobs are running, want %d", n, dms.MaxRunningJobs)
 	}
+	jobs, err := nodes[0].Jobs(t.Context(), queue)
+	if err == nil {
+		_, err = nodes[0].CancelJob(t.Context(), queue, jobs[0].ID)
+	}
+	if err == nil {
+		_, err = nodes[1].MoveQueued(t.Context(), queue, group.Queue, "", 1)
+	}
+	if err != nil {
+		t.Errorf("starting a job in place of a cancelled one: %v", err)
+	}
 }
 
 func TestConcurrentQueuesWithStreamsKeepToTheLimit(t *testing.T) {

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -152,10 +153,11 @@ func TestWaitingPollSurvivesHandover(t *testing.T) {
 	b.settle(t, inFlight, 0)
 }
 
-// A group at its limit of in-flight messages returns an error, and not an empty response.
+// A group at its limit of in-flight messages returns an error, and not an empty response. The next poll after a call that
+// makes room does not.
 func TestPollFailsAtInFlightLimit(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
 	if got := a.consume(t, 1, time.Second).bodies(); len(got) > 0 {
 		t.Fatalf("an empty queue gives %v", got)
 	}
@@ -172,13 +174,36 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 		v.Lease(part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
 	}
 	h.mu.Unlock()
-	batch := RandomBatch()
-	_, err := Ask(t.Context(), a.Homes, a.q, ToConsume, ConsumeRequest{
-		Group: a.group, Kind: dms.Live, Batch: batch[:], Most: 1, Wait: time.Second, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
-	})
-	if !errors.Is(err, &dms.Error{Code: dms.ConsumeFailed}) {
-		t.Errorf("the poll ends with %v", err)
+	wantAtLimit := func(when string, want bool) {
+		t.Helper()
+		batch := RandomBatch()
+		_, err := Ask(t.Context(), b.Homes, b.q, ToConsume, ConsumeRequest{
+			Group: a.group, Kind: dms.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+		})
+		if want && !errors.Is(err, &dms.Error{Code: dms.ConsumeFailed}) || !want && err != nil {
+			t.Errorf("%s: the poll ends with %v", when, err)
+		}
 	}
+	use := func(u Use) {
+		t.Helper()
+		u.Batch = binary.BigEndian.AppendUint64(nil, 1)
+		if out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: dms.Live, All: []Use{u}}); err != nil || out.Refused[0] != accepted {
+			t.Fatal(out, err)
+		}
+	}
+	wantAtLimit("at the limit", true)
+	use(Use{Seq: 1})
+	wantAtLimit("after a release", false)
+	wantAtLimit("after the redelivery", true)
+	use(Use{Seq: 2, Delete: true})
+	wantAtLimit("after a deletion", false)
+	a.withLine(func(v *bufferedLine) {
+		v.Read(line.MaxKnown+1, 0, true)
+		v.Lease(line.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{line.MaxKnown + 1})
+	})
+	wantAtLimit("after another delivery", true)
+	a.seekTo(t, 1)
+	wantAtLimit("after a seek", false)
 }
 
 // A message that is stored while a read finds none must not wait for the periodic check.

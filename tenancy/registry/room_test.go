@@ -40,3 +40,31 @@ func TestListedProjectsAreCreatedBoundOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestRoomThatAnotherNodeFreesIsUsableAtOnce(t *testing.T) {
+	t.Parallel()
+	s := newService()
+	oneProject := func(o *Options) { o.TotalBytes = footprint }
+	a, b := s.open(t, 0, oneProject), s.open(t, 1, oneProject)
+	first := mustAdmit(t, a, newID())
+	if _, err := b.Admit(t.Context(), newID(), ""); !errors.Is(err, ErrFull) {
+		t.Fatalf("second project: got %v, want ErrFull", err)
+	}
+	if err := a.Delete(t.Context(), first.ID); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.Create(t.Context(), first); err != nil { // the ID is free too
+		t.Fatalf("after a deletion: %v", err)
+	}
+
+	oneAndSmall := func(o *Options) { o.TotalBytes = footprint + tenancy.Limits{StoredBytes: 1 << 20}.Footprint() }
+	a, b = s.open(t, 0, oneAndSmall), s.open(t, 1, oneAndSmall)
+	second := tenancy.Project{ID: newID(), Limits: first.Limits}
+	if err := b.Create(t.Context(), second); !errors.Is(err, ErrFull) {
+		t.Fatalf("second project: got %v, want ErrFull", err)
+	}
+	first.Limits.StoredBytes = 1 << 20
+	if err := errors.Join(a.Put(t.Context(), first), b.Create(t.Context(), second)); err != nil {
+		t.Errorf("after lowering a quota: %v", err)
+	}
+}
