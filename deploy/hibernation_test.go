@@ -131,19 +131,20 @@ func TestTheLimitOfActiveQueuesCountsOnlyQueuesWithMessages(t *testing.T) {
 		active++
 	}
 	via.Must(400, "POST", queues[active]+"/messages", message, nil)
+	via.Must(201, "POST", queues[0]+"/messages", message, nil)
 	via.Must(201, "POST", "/queues", `{"name":"another"}`, nil)
 
-	// A consumed message keeps its stream for its deduplication ID, so the rejection is temporary.
+	// A consumed message keeps its stream for its deduplication ID, so the rejection is temporary. The second of two quick
+	// acknowledgements takes a moment to show in the queue's count.
 	var made struct{ Groups []deploytest.Created }
 	via.Must(201, "POST", queues[0]+"/groups", `{"groups":[{"name":"g"}]}`, &made)
 	group := queues[0] + "/groups/" + made.Groups[0].ID
 	var got []struct{ Handler string }
-	via.Must(200, "GET", group+"/messages?time_wait=30", "", &got)
-	via.Must(200, "POST", group+"/ack", `{"message":[{"handler":"`+got[0].Handler+`","status":"success"}]}`, nil)
-	deploytest.WaitWithin(t, deploytest.Recovery, "a temporary rejection", func() (string, bool) {
-		status := via.Do("POST", queues[active]+"/messages", message, nil)
-		return fmt.Sprint(status), status == 503
-	})
+	for range 2 {
+		via.Must(200, "GET", group+"/messages?time_wait=30&max_msgs=1", "", &got)
+		via.Must(200, "POST", group+"/ack", `{"message":[{"handler":"`+got[0].Handler+`","status":"success"}]}`, nil)
+	}
+	c.Manager(t, 1).Must(503, "POST", queues[active]+"/messages", message, nil)
 
 	// A send takes the slot of an empty queue, although a consumer waits there.
 	via.Must(204, "DELETE", queues[0], "", nil)

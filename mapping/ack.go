@@ -99,15 +99,11 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms
 
 // withGroup checks that a consumer group exists, and calls f with its project's session and its queue.
 func (b *Broker) withGroup(ctx context.Context, ref dms.GroupRef, f func(*session, *project.Queue) error) error {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).cachedQueue)
 	if err != nil {
 		return err
 	}
 	defer release()
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return err
-	}
 	if _, err := s.Group(ctx, q, ref.Group); err != nil {
 		return err
 	}

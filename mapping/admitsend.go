@@ -26,8 +26,12 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 		}
 		size += int64(len(m.Payload)) + project.RecordOverhead
 	}
-	if settle, err = b.reserveSend(ctx, s, q, req, size); err != nil {
-		return nil, s.explainQuota(ctx, err)
+	err = s.awaitQuota(ctx, func() (err error) {
+		settle, err = b.reserveSend(ctx, s, q, req, size)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	if err := check.RecordDelayed(ctx); err != nil {
 		settle()

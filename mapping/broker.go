@@ -14,6 +14,7 @@ import (
 	"dms/mapping/consumers"
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/mapping/internal/peer"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -130,6 +131,7 @@ type Broker struct {
 	idleClose         time.Duration
 	consumerPeers     Attendance
 	consumers         *consumers.Memory
+	freeing           *peer.Freeing
 	checkIdle         func(context.Context, RestQuestion) ([]Rest, error)
 	nearStreamLimit   func() bool
 	createsHibernated func() bool
@@ -173,8 +175,7 @@ func New(o Options) (*Broker, error) {
 		Host: project.NewHost(project.Host{
 			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), CurrentNodes: o.CurrentNodes, Damaged: o.Damaged, Unreadable: o.Unreadable,
 			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
-			Overloaded: o.Overloaded, MakeRoom: o.MakeRoom,
-			Memory: o.Memory,
+			Overloaded: o.Overloaded, Memory: o.Memory,
 		}),
 		sealer:             layout.Sealer{Sealer: boxes},
 		log:                o.Log.With("component", "mapping"),
@@ -197,8 +198,16 @@ func New(o Options) (*Broker, error) {
 		b.idleClose = 10 * time.Minute
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
-	if b.Node, err = home.NewNode(b.base, o.Between); err != nil {
+	if b.freeing, err = peer.NewFreeing(b.base, o.Between); err != nil {
 		return nil, err
+	}
+	if b.Node, err = home.NewNode(b.base, o.Between, b.freeing); err != nil {
+		return nil, err
+	}
+	if o.MakeRoom != nil { // a queue counts as empty only after its consumed messages are removed
+		b.MakeRoom = func(ctx context.Context, id tenancy.ProjectID) error {
+			return b.freeing.AwaitRoom(ctx, id, func() error { return o.MakeRoom(ctx, id) })
+		}
 	}
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
 	b.allowTargets, b.CompileSubscription, b.drainFor = o.AllowTargets, o.CompileSubscription, defaultDrain
@@ -250,6 +259,24 @@ func (b *Broker) Close(ctx context.Context) error {
 // returned function when it is done. It fails for a frozen project.
 func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, func(), error) {
 	return b.useSession(ctx, id, 1)
+}
+
+// openQueue is session, and also looks up a queue with find: cachedQueue, ExistingQueue or AwakeQueue.
+func (b *Broker) openQueue(ctx context.Context, ref dms.QueueRef, find func(*session, context.Context, dms.QueueRef) (*project.Queue, error)) (*session, *project.Queue, func(), error) {
+	s, release, err := b.session(ctx, ref.Project)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	q, err := find(s, ctx, ref)
+	if err != nil {
+		release()
+		return nil, nil, nil, err
+	}
+	return s, q, release, nil
+}
+
+func (s *session) cachedQueue(ctx context.Context, ref dms.QueueRef) (*project.Queue, error) {
+	return s.Queue(ctx, ref.Queue)
 }
 
 // readingSession is session for a caller that changes nothing. It also works in a frozen project.
@@ -304,10 +331,7 @@ func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers i
 // GatherWrites makes this node release its writes to one of a project's streams only once per period, for two seconds.
 // A period of 0 ends that. It does nothing if the project is not in use on this node.
 func (b *Broker) GatherWrites(id tenancy.ProjectID, stream string, period time.Duration) {
-	b.mu.Lock()
-	s := b.sessions[id]
-	b.mu.Unlock()
-	if s != nil && s.opened() {
+	if s := b.existingSession(id); s != nil && s.opened() {
 		s.Calls.Gather(stream, period)
 	}
 }

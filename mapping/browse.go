@@ -55,15 +55,11 @@ func (b *Broker) Locate(ctx context.Context, ref dms.QueueRef, req dms.Locate) (
 
 // Message returns one message of the queue, with its state and outcome in every group.
 func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms.History, error) {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return dms.History{}, err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return dms.History{}, err
-	}
 	h, err := s.reader.History(ctx, q, seq)
 	return h, project.ToError(err)
 }
@@ -71,15 +67,11 @@ func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms
 // DeadLetterCauses counts the unacknowledged dead letters of a group by failure cause, scanning the oldest first. An empty
 // group means all groups.
 func (b *Broker) DeadLetterCauses(ctx context.Context, ref dms.QueueRef, group dms.GroupID) (dms.Causes, error) {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
 		return dms.Causes{}, err
 	}
 	defer release()
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return dms.Causes{}, err
-	}
 	causes, err := s.reader.CountCauses(ctx, q, group, dms.MaxCauseLetters)
 	return causes, project.ToError(err)
 }

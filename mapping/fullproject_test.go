@@ -182,3 +182,21 @@ func TestDeadLettersWaitWhileTheDisksAreFull(t *testing.T) {
 		return fmt.Sprintf("%+v", c), c.DeadAvailable == 1 && c.Available == 0
 	})
 }
+
+// Reading the usage visits every stream of the project.
+func TestRejectedSendsShareTheReadOfTheUsage(t *testing.T) {
+	t.Parallel()
+	p := projectWithQuota(t, 1<<20)
+	b := newBroker(t, p, 0, 1)
+	var reads atomic.Int64
+	b.Held = func(tenancy.ProjectID) (int64, error) { reads.Add(1); return 1 << 20, nil }
+	queue, _ := newQueue(t, b, p, dms.NewQueue{})
+	began := time.Now()
+	for range 200 {
+		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("a")}}})
+		wantCode(t, err, dms.QuotaExceeded)
+	}
+	if took := time.Since(began); reads.Load() > 2+int64(took/(250*time.Millisecond)) {
+		t.Errorf("the usage was read %d times in %v", reads.Load(), took)
+	}
+}

@@ -37,7 +37,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 			}
 		}
 	}
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
 		return nil, err
 	}
@@ -45,10 +45,6 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 	limits, err := b.Tenants.Project(ctx, ref.Project)
 	if err != nil {
 		return nil, project.ToError(err)
-	}
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return nil, err
 	}
 	if err := checkGroupCounts(wanted, limits.Limits); err != nil {
 		return nil, err
@@ -146,16 +142,13 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 
 // DeleteGroup removes the group and its dead letters. The queue's messages stay.
 func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).ExistingQueue)
 	if err != nil {
 		return err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref.QueueRef)
-	if err != nil {
-		return err
-	}
 	s.drainTargets(ctx, ref)
+	defer b.announceFreeing(ref.Project)()
 	var hadTargets bool
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		hadTargets = r.HasTargets()

@@ -361,7 +361,7 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 
 // endDeduplicationWindow purges the consumed messages that a stream keeps only for their deduplication ids.
 func endDeduplicationWindow(ctx context.Context, s *session, ref dms.QueueRef) error {
-	q, r, err := s.queueWithRecord(ctx, ref.Queue)
+	q, r, err := s.SleptQueue(ctx, ref.Queue)
 	if err != nil {
 		return err
 	}

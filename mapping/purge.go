@@ -27,6 +27,9 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 	if err := p.Validate(); err != nil {
 		return 0, err
 	}
+	if !p.DryRun {
+		defer b.announceFreeing(ref.Project)()
+	}
 	n, err := b.purgeSource(ctx, ref, p)
 	if err != nil || p.Source != dms.InQueue && p.Source != dms.InBacklog {
 		return n, err
@@ -41,19 +44,15 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 		m, err := b.seekGroup(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, seek{dms.Position{To: dms.AtEnd}, p.DryRun, true})
 		return m.Skipped, err
 	}
-	s, release, err := b.session(ctx, ref.Project)
+	find := (*session).AwakeQueue
+	if p.Source == dms.InDelay && p.DryRun { // counting delayed messages must not resume a hibernating queue
+		find = (*session).ExistingQueue
+	}
+	s, q, release, err := b.openQueue(ctx, ref, find)
 	if err != nil {
 		return 0, err
 	}
 	defer release()
-	find := s.AwakeQueue
-	if p.Source == dms.InDelay && p.DryRun { // counting delayed messages must not resume a hibernating queue
-		find = s.ExistingQueue
-	}
-	q, err := find(ctx, ref)
-	if err != nil {
-		return 0, err
-	}
 	if p.Source == dms.InQueue && q.Mode == dms.FIFO && !p.DryRun {
 		if err := s.resetDeduplication(ctx, q); err != nil {
 			return 0, err
@@ -229,15 +228,11 @@ func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bo
 // purgeRedriven removes the redriven messages of one group, or of all groups, and returns how many of them were still
 // waiting to be consumed or acknowledged.
 func (b *Broker) purgeRedriven(ctx context.Context, ref dms.QueueRef, p dms.Purge) (n int64, err error) {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
 		return 0, err
 	}
 	defer release()
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return 0, err
-	}
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return 0, err

@@ -213,6 +213,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	}
 	audit.NotesOf(ctx).Name(string(ref.Queue), found.Name)
 	s.drainTargets(ctx, dms.GroupRef{QueueRef: ref})
+	defer b.announceFreeing(ref.Project)()
 	endHome := func() {
 		s.EndHome(ctx, &project.Queue{Queue: found})
 		s.Drop(ref.Queue)
@@ -242,9 +243,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 // CachedNames returns the names of a queue and its group if this node has them in memory, as it does after a request that
 // used them. A name that is not known is empty. The call does no I/O.
 func (b *Broker) CachedNames(ref dms.GroupRef) (queue, group string) {
-	b.mu.Lock()
-	s := b.sessions[ref.Project]
-	b.mu.Unlock()
+	s := b.existingSession(ref.Project)
 	if s == nil {
 		return "", ""
 	}
@@ -261,15 +260,11 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueC
 	if err := c.Validate(); err != nil {
 		return dms.Queue{}, err
 	}
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return dms.Queue{}, err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return dms.Queue{}, err
-	}
 	if q.IsTopic() && c.Keep != nil && *c.Keep != q.Keep {
 		return dms.Queue{}, dms.Errorf(dms.BadManageBody, "keep cannot be changed for a topic")
 	}
@@ -296,6 +291,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueC
 		return dms.Queue{}, err
 	}
 	q.Learn(r)
+	defer b.announceFreeing(ref.Project)() // the queue may keep fewer messages now
 	if err := s.ApplyRetention(ctx, q); err != nil {
 		return dms.Queue{}, project.ToError(err)
 	}

@@ -12,14 +12,13 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/mapping/layout"
-	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/streams"
 )
 
 const (
 	// holderTTL is how long a node caches which queue uses most of a project's storage. Finding that queue costs one request
-	// per stream.
+	// per stream. It is found again sooner if storage has been freed.
 	holderTTL     = 10 * time.Second
 	holderTimeout = 2 * time.Second
 
@@ -35,28 +34,33 @@ type spaceHolder struct {
 type cachedHolder struct {
 	lock streams.Turn // guards the fields below
 	spaceHolder
-	expires time.Time
+	found time.Time // when the search began
 }
 
-// explainQuota extends a quota error with the queue that uses the most storage, and advice on freeing space. It returns
-// other errors unchanged.
-func (s *session) explainQuota(ctx context.Context, err error) error {
+// announceFreeing makes rejected sends wait for the storage that the caller is about to free. The caller calls done afterwards.
+func (b *Broker) announceFreeing(id tenancy.ProjectID) (done func()) {
+	b.freeing.Announce(id)
+	return func() { b.freeing.Announce(id) }
+}
+
+// awaitQuota calls reserve, and repeats it after a quota error while the project's storage is being freed. It extends a final
+// quota error with the queue that uses the most storage, and advice on freeing space.
+func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
+	called := time.Now()
+	err := s.b.freeing.AwaitRoom(ctx, s.ID, reserve)
 	full, ok := errors.AsType[*dms.Error](err)
 	if !ok || full.Code != dms.QuotaExceeded || s.holder.lock.Take(ctx) != nil {
 		return err
 	}
 	defer s.holder.lock.End()
-	if time.Now().After(s.holder.expires) {
+	if found := s.holder.found; time.Since(found) > holderTTL || found.Before(called) && found.Before(s.b.freeing.Until(s.ID)) {
 		search, cancel := context.WithTimeout(s.Base, holderTimeout)
 		defer cancel()
-		found, err := s.findHolder(search)
-		if err != nil {
-			found = spaceHolder{advice: genericQuotaAdvice}
-		}
-		s.holder.spaceHolder, s.holder.expires = found, time.Now().Add(holderTTL)
+		s.holder.found = time.Now()
+		s.holder.spaceHolder, _ = s.findHolder(search) // the advice is empty after an error
 	}
 	advice := s.holder.advice
-	if caller, ok := tenancy.FromContext(ctx); ok && !caller.CanOn(tenancy.Observe, s.ID, string(s.holder.queue)) {
+	if caller, ok := tenancy.FromContext(ctx); advice == "" || ok && !caller.CanOn(tenancy.Observe, s.ID, string(s.holder.queue)) {
 		advice = genericQuotaAdvice
 	}
 	return dms.Errorf(dms.QuotaExceeded, "%s: %s", full.Message, advice)
@@ -82,7 +86,7 @@ func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
 		return s.queueHolder(ctx, id)
 	}
 	if stream == "" || stream == layout.CtlStream {
-		return spaceHolder{advice: genericQuotaAdvice}, nil
+		return spaceHolder{}, nil
 	}
 	return s.sharedHolder(ctx, stream)
 }
@@ -90,7 +94,7 @@ func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
 // queueHolder returns advice on freeing a queue's storage. If the queue deletes consumed messages, the advice also names
 // the group that is furthest behind.
 func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder, error) {
-	q, r, err := s.queueWithRecord(ctx, id)
+	q, r, err := s.SleptQueue(ctx, id)
 	if err != nil {
 		return spaceHolder{}, err
 	}
@@ -117,13 +121,13 @@ func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder,
 func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder, error) {
 	oldest, err := s.Next(ctx, stream, ">", 1)
 	if err != nil || oldest == nil {
-		return spaceHolder{advice: genericQuotaAdvice}, err
+		return spaceHolder{}, err
 	}
 	id := layout.QueueInSubject(oldest.Subject)
 	if stream == layout.AsideStream {
 		return s.queueHolder(ctx, id)
 	}
-	q, r, err := s.queueWithRecord(ctx, id)
+	q, r, err := s.SleptQueue(ctx, id)
 	if err != nil {
 		return spaceHolder{}, err
 	}
@@ -137,13 +141,4 @@ func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder,
 		}
 	}
 	return spaceHolder{id, fmt.Sprintf("%s use the most space and the oldest belong to %s; purge them", kind, owner)}, nil
-}
-
-func (s *session) queueWithRecord(ctx context.Context, id dms.QueueID) (*project.Queue, *layout.Record, error) {
-	q, err := s.Queue(ctx, id)
-	if err != nil {
-		return nil, nil, err
-	}
-	r, err := s.RecordOf(ctx, q)
-	return q, r, err
 }

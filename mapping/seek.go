@@ -30,15 +30,11 @@ func (b *Broker) seekGroup(ctx context.Context, ref dms.GroupRef, to seek) (dms.
 	if err := to.Validate(); err != nil {
 		return dms.Move{}, err
 	}
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).AwakeQueue)
 	if err != nil {
 		return dms.Move{}, err
 	}
 	defer release()
-	q, err := s.AwakeQueue(ctx, ref.QueueRef)
-	if err != nil {
-		return dms.Move{}, err
-	}
 	m, err := s.seek(ctx, q, ref, to)
 	return m, project.ToError(err)
 }

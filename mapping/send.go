@@ -12,15 +12,11 @@ import (
 // Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
 // is unknown and no message was rejected, the whole call fails. A retry with the same Idempotency-Key is safe.
 func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dms.Sent, error) {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	q, err := s.Queue(ctx, ref.Queue)
-	if err != nil {
-		return nil, err
-	}
 	if len(req.Messages) > dms.MaxBatch {
 		done, err := q.AdmitBulk(ctx)
 		if err != nil {

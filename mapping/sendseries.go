@@ -87,12 +87,15 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 		if req.Rejection != nil {
 			return req.Rejection
 		}
-		settle, err = s.Quota.ReserveSeries(ctx, b.seriesSize(q, req, rest), stored > 0)
-		if stored > 0 && project.Has(err, dms.QuotaExceeded) { // a rejection would imply that nothing is stored
-			return dms.Errorf(dms.Unavailable, "the request is partly stored, and the project's storage quota has no room for the rest; retry it")
-		}
+		err = s.awaitQuota(ctx, func() (err error) {
+			settle, err = s.Quota.ReserveSeries(ctx, b.seriesSize(q, req, rest), stored > 0)
+			if stored > 0 && project.Has(err, dms.QuotaExceeded) { // a rejection would imply that nothing is stored
+				return dms.Errorf(dms.Unavailable, "the request is partly stored, and the project's storage quota has no room for the rest; retry it")
+			}
+			return err
+		})
 		if err != nil {
-			return s.explainQuota(ctx, err)
+			return err
 		}
 	}
 	if stored == 1 {

@@ -77,7 +77,7 @@ func (b *Broker) MakeSQSGroup(ctx context.Context, ref dms.QueueRef) (dms.GroupI
 
 // MakeSQSGroupNamed is like MakeSQSGroup, but uses the first of names that is not taken. All names must be valid.
 func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names ...string) (dms.GroupID, error) {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return "", err
 	}
@@ -85,10 +85,6 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names 
 	limits, err := b.Tenants.Project(ctx, ref.Project)
 	if err != nil {
 		return "", project.ToError(err)
-	}
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return "", err
 	}
 	g := layout.NewGroup("", time.Now())
 	g.SQS = true
@@ -112,15 +108,11 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names 
 
 // ChangeSQS updates a queue's SQS attributes. f receives the current attributes, and may be called several times.
 func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[string]string) (dms.SQSChange, error)) error {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return err
-	}
 	var revised bool
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		old := q.Settings(r).SQS
@@ -143,6 +135,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[str
 			return err
 		}
 	}
+	defer b.announceFreeing(ref.Project)() // the retention period may be shorter now
 	return project.ToError(s.ApplyRetention(ctx, q))
 }
 

@@ -41,15 +41,11 @@ func (b *Broker) RemoveTags(ctx context.Context, ref dms.QueueRef, tags []dms.Ta
 }
 
 func (b *Broker) changeRecord(ctx context.Context, ref dms.QueueRef, f func(*layout.Record) error) error {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return err
-	}
 	_, err = s.Change(ctx, q, f)
 	return err
 }

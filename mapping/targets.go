@@ -35,15 +35,11 @@ func groupOf(queue dms.QueueRef, g layout.Group) dms.Group {
 
 // withRecord calls f with an existing queue and its metadata record, read from storage and not from the cache.
 func (b *Broker) withRecord(ctx context.Context, ref dms.QueueRef, f func(*session, *project.Queue, *layout.Record) error) error {
-	s, release, err := b.session(ctx, ref.Project)
+	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
 	}
 	defer release()
-	q, err := s.ExistingQueue(ctx, ref)
-	if err != nil {
-		return err
-	}
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return err

@@ -25,6 +25,8 @@ type Node struct {
 	Key  [8]byte // random for each start of the node
 	base context.Context
 
+	freeing *peer.Freeing
+
 	// These are nil if there are no other nodes.
 	peers               *peer.Client
 	server              *peer.Server
@@ -67,10 +69,10 @@ type Node struct {
 }
 
 // NewNode returns a node that accepts requests from other nodes on toNodes, which is nil if there are none.
-func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
+func NewNode(base context.Context, toNodes *nats.Conn, freeing *peer.Freeing) (*Node, error) {
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]peerLoad)}
 	n.creating, n.forwarding = pull.NewThrottle(), forward.NewNodeSlots()
-	n.pushSlots = push.NewSlots(push.NodeLimits)
+	n.pushSlots, n.freeing = push.NewSlots(push.NodeLimits), freeing
 	n.Suspended = func(tenancy.ProjectID) (frozen, held bool) { return false, false }
 	rand.Read(n.Key[:])
 	return n, n.listen(toNodes)

@@ -114,7 +114,14 @@ func (h *Home) runRounds() {
 // removeBeforeWrite lets the page with an acknowledgement also hold the extent that results from it. That saves a quiet queue
 // one write for each message. A busy queue leaves the removal to the rounds, and so does a quiet one if its record is slow to read.
 func (h *Home) removeBeforeWrite(ctx context.Context) {
-	if !h.Q.Trims.Load() || !h.floorRoseAfterPause(h.Q.CachedRecord()) {
+	if !h.Q.Trims.Load() {
+		return
+	}
+	rose, quiet := h.floorRose(h.Q.CachedRecord())
+	if rose {
+		h.s.n.freeing.Announce(h.s.ID)
+	}
+	if !rose || !quiet {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordWait)
@@ -122,9 +129,9 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 	_ = h.removeSettled(ctx, h.settledByAll(), copied{}) // the next round retries, and logs its error
 }
 
-// floorRoseAfterPause reports whether all groups of a quiet queue have settled more messages since the previous call. cached is
-// the queue's record, or nil.
-func (h *Home) floorRoseAfterPause(cached *layout.Record) bool {
+// floorRose reports whether all groups have settled more messages since the previous call, and whether the queue was quiet.
+// cached is the queue's record, or nil.
+func (h *Home) floorRose(cached *layout.Record) (rose, quiet bool) {
 	h.mu.Lock()
 	defer h.unlock()
 	floor := uint64(math.MaxUint64)
@@ -132,14 +139,14 @@ func (h *Home) floorRoseAfterPause(cached *layout.Record) bool {
 		floor = min(floor, v.Floor())
 	}
 	if floor == math.MaxUint64 {
-		return false
+		return false, false
 	}
 	s, now := &h.space, time.Now()
-	rose, quiet := floor > s.floor, now.Sub(s.floorRaised) >= quietFor
+	rose, quiet = floor > s.floor, now.Sub(s.floorRaised) >= quietFor
 	if s.floor = floor; rose {
 		s.floorRaised = now
 	}
-	return rose && quiet && (cached == nil || h.allBegun(cached))
+	return rose && (cached == nil || h.allBegun(cached)), quiet
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.

@@ -32,6 +32,7 @@ type quota struct {
 	s        *Project
 	replicas replicaUsage
 	journals journalSpace
+	reading  streams.Turn // serializes refreshes
 	claiming streams.Turn // lock that serializes this node's updates of the cluster-wide quota reservations
 
 	mu         sync.Mutex
@@ -108,16 +109,27 @@ func (q *quota) refreshUnlocked(ctx context.Context) error {
 }
 
 // refresh reloads the project's storage usage and quota. The usage that JetStream reports may not include recent and
-// in-flight sends, so they remain counted locally.
+// in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every rejection asks for it,
+// so a result is reused for recentSlot.
 func (q *quota) refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	defer cancel()
+	if err := q.reading.Take(ctx); err != nil {
+		return err
+	}
+	defer q.reading.End()
 	project, err := q.s.Host.Tenants.Project(ctx, q.s.ID)
 	if err != nil {
 		return err
 	}
 	q.mu.Lock()
+	fresh := time.Since(q.refreshed) < recentSlot && q.limit == project.Limits.StoredBytes
 	before, unsure := q.since, q.inFlight+q.recent.sum(time.Now())
 	apart, known := q.exempt, !q.exemptRefreshed.IsZero() && time.Since(q.exemptRefreshed) < maxUsageAge
 	q.mu.Unlock()
+	if fresh {
+		return nil
+	}
 	if !known {
 		if apart, err = q.readExempt(ctx); err != nil {
 			return err
@@ -144,7 +156,6 @@ func (q *quota) refresh(ctx context.Context) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.limit, q.refreshed, q.since = project.Limits.StoredBytes, time.Now(), unsure+q.since-before
-	q.since = max(q.since, q.inFlight+q.recent.sum(time.Now())) // keep in-flight and recent sends counted, even if concurrent refreshes subtract the same bytes twice
 	q.used = used
 	if !known {
 		q.exempt, q.exemptRefreshed = apart, time.Now()

@@ -34,7 +34,7 @@ func (c *Client) AnnounceSending(queue dms.QueueID) {
 
 // OnStored calls stored for each AnnounceStored of the queue, and sending for each AnnounceSending, until ctx ends.
 func (c *Client) OnStored(ctx context.Context, queue dms.QueueID, stored func(last uint64), sending func()) {
-	sub, err := c.calls.Conn.Subscribe(storedPrefix+layout.QueueToken(queue), func(m *nats.Msg) {
+	_ = subscribe(ctx, c.calls.Conn, storedPrefix+layout.QueueToken(queue), func(m *nats.Msg) { // fails only if the node is stopping
 		if m.Header.Get(sendingHeader) != "" {
 			sending()
 			return
@@ -42,10 +42,15 @@ func (c *Client) OnStored(ctx context.Context, queue dms.QueueID, stored func(la
 		last, _ := strconv.ParseUint(string(m.Data), 10, 64) // 0 means that the sequence is unknown
 		stored(last)
 	})
-	if err != nil {
-		return // the node is stopping
+}
+
+// subscribe calls f for each message on the subject until ctx ends.
+func subscribe(ctx context.Context, conn *nats.Conn, subject string, f nats.MsgHandler) error {
+	sub, err := conn.Subscribe(subject, f)
+	if err == nil {
+		context.AfterFunc(ctx, func() { _ = sub.Unsubscribe() })
 	}
-	context.AfterFunc(ctx, func() { _ = sub.Unsubscribe() })
+	return err
 }
 
 // Load is the number of queues that a node coordinates.

@@ -1,0 +1,86 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"dms/mapping/dms"
+	"dms/tenancy"
+	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	freeingSubject = "node.freeing"
+	// announceEvery limits a project's announcements. freeingLag covers that pause, a round of the coordinator that deletes
+	// consumed messages, and the 2.5 s until every node's estimate of the usage reflects a deletion.
+	announceEvery = 500 * time.Millisecond
+	freeingLag    = 4 * time.Second
+	// While announcements continue, a request waits at most maxRoomWait. A project may have maxRoomWaiters on a node.
+	maxRoomWait    = 6 * time.Second
+	maxRoomWaiters = 32
+	roomRetryEvery = 250 * time.Millisecond
+)
+
+var errQuota = &dms.Error{Code: dms.QuotaExceeded}
+
+// Freeing tracks the projects whose storage is being freed through any node. Their usage is overstated for a few seconds.
+type Freeing struct {
+	conn    *nats.Conn
+	until   sync.Map // from a project's ID to the result of Until
+	waiters sync.Map // from a project's ID to a channel with an element for each call of AwaitRoom that waits
+}
+
+// NewFreeing receives the announcements of other nodes until ctx ends. conn is nil if there are no other nodes.
+func NewFreeing(ctx context.Context, conn *nats.Conn) (*Freeing, error) {
+	f := &Freeing{conn: conn}
+	if conn == nil {
+		return f, nil
+	}
+	return f, subscribe(ctx, conn, freeingSubject, func(m *nats.Msg) { f.note(tenancy.ProjectID(m.Data)) })
+}
+
+func (f *Freeing) note(id tenancy.ProjectID) { f.until.Store(id, time.Now().Add(freeingLag)) }
+
+// Announce notifies all nodes that a project's storage is being freed. Call it before the write that frees the storage, so that
+// the announcement arrives before the client's next request, and again afterwards if that write can take long.
+func (f *Freeing) Announce(id tenancy.ProjectID) {
+	if time.Until(f.Until(id)) > freeingLag-announceEvery {
+		return
+	}
+	if f.note(id); f.conn != nil {
+		_ = f.conn.Publish(freeingSubject, []byte(id))
+	}
+}
+
+// Until returns when the project's usage reflects everything that has been announced so far.
+func (f *Freeing) Until(id tenancy.ProjectID) time.Time {
+	stored, _ := f.until.Load(id)
+	until, _ := stored.(time.Time)
+	return until
+}
+
+// AwaitRoom calls try, and repeats it after QuotaExceeded while the project's storage is being freed.
+func (f *Freeing) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func() error) error {
+	began, err := time.Now(), try()
+	if !errors.Is(err, errQuota) || began.After(f.Until(id)) {
+		return err
+	}
+	waiters, _ := f.waiters.LoadOrStore(id, make(chan struct{}, maxRoomWaiters))
+	select {
+	case waiters.(chan struct{}) <- struct{}{}:
+		defer func() { <-waiters.(chan struct{}) }()
+	default:
+		return dms.Errorf(dms.TooManyRequests, "too many requests wait for the project's storage to be freed; retry later")
+	}
+	for end := began.Add(maxRoomWait); errors.Is(err, errQuota) && began.Before(f.Until(id)) && began.Before(end); {
+		if !streams.Sleep(ctx, roomRetryEvery) {
+			return dms.Wrap(dms.Unavailable, context.Cause(ctx))
+		}
+		began, err = time.Now(), try()
+	}
+	return err
+}
