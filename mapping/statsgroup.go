@@ -21,7 +21,7 @@ func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.G
 		l.Floor = max(g.Start, 1) - 1
 	}
 	out = dms.GroupFigures{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
-	out.Paused = g.Delivery.Policy().Paused
+	out.Paused, out.PausedAt = g.Delivery.Policy().Paused, timeOrZero(g.PausedAt)
 	if at.Totals != nil {
 		out.Outcomes = at.Totals.Figures()
 	}

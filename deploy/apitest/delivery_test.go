@@ -104,6 +104,7 @@ func (a twoAPIs) testPolicyIsVisible() {
 		awaitText("/health?queue_id="+path.Base(queue), `"delivery_state":"`+c.state+`"`)
 		a.rest.Must(201, "POST", "/alarms", fmt.Sprintf(`{"name":%q,"metric":%[1]q,"comparison":">","threshold":0,"for_seconds":0,"queue_id":%q}`, c.state, path.Base(queue)), nil)
 	}
+	awaitText("/health?queue_id="+path.Base(queue), `"health_reason":"paused","health_since":"2`)
 	awaitText("/alarms", `"status":"firing"`)
 	awaitText("/audit", `"attributes":["delivery=paused:true rate:0 max_in_flight:1 retry:off"]`)
 }

@@ -49,7 +49,8 @@ type GroupFigures struct {
 	NeedsSecret  bool      // an HTTP target with a backlog, whose secret or Authorization value cannot be opened
 	FailingSince time.Time // zero unless every attempt to deliver to the target fails
 
-	Paused    bool // by its delivery policy
+	Paused    bool      // by its delivery policy
+	PausedAt  time.Time // start of the pause of the group or its target; zero if unknown
 	Throttled Throttle
 
 	Outcomes OutcomeTotals

@@ -1,8 +1,10 @@
 package layout
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/tenancy/stored"
@@ -55,6 +57,12 @@ func (g *Group) Routing() dms.Routing {
 // SetRouting sets the consumer group's message filter, push target and delivery policy from r, and increments g.Revision. If
 // r.Target is nil, the group keeps its current target.
 func (g *Group) SetRouting(r dms.Routing) {
+	paused := func(p dms.DeliveryPolicy, t *dms.GroupTarget) bool { return p.Paused || t != nil && t.Paused }
+	if old := g.Routing(); !paused(r.Delivery, cmp.Or(r.Target, old.Target)) {
+		g.PausedAt = 0
+	} else if !paused(old.Delivery, old.Target) {
+		g.PausedAt = time.Now().UnixMilli()
+	}
 	g.Filter, g.Delivery = r.Filter, g.Delivery.with(r.Delivery)
 	g.Revision++
 	if r.Target == nil {

@@ -54,7 +54,7 @@ func deliveryHealth(g dms.GroupFigures) Health {
 		return Health{Value: "held", Reason: "project_held"}
 	case g.Paused || g.TargetPaused:
 		if g.Available > 0 {
-			return Health{Value: "paused", Reason: "paused"}
+			return Health{Value: "paused", Reason: "paused", Since: g.PausedAt}
 		}
 	case g.NeedsSecret:
 		return Health{Value: "failing", Reason: "needs_secret"}
@@ -81,7 +81,7 @@ func backlogHealth(at time.Time, q dms.QueueFigures, g dms.GroupFigures, latest 
 	case !g.DeadQueue && !g.Oldest.IsZero() && q.Retention > 0 && at.After(expiresSoon):
 		h = Health{Value: "expires_soon", Reason: "near_retention"}
 	case s.State == "healthy" && paused:
-		h.Reason = "paused"
+		h.Reason, h.Since = "paused", g.PausedAt
 	case s.State == "healthy" && g.Throttled != "":
 		h.Reason = "throttled"
 	}
