@@ -233,12 +233,9 @@ func (a *Account) Purge(ctx context.Context, stream, filter string, before uint6
 // removalTakes is how long a busy leader may need for each message. To ask again before it is through would add to its work.
 const removalTakes = 12 * time.Millisecond
 
-// Remove removes messages by their sequences. It is no error if one does not exist any more.
+// Remove removes messages by their sequences. It is no error if one does not exist any more. A purge would be faster, even at the
+// front of the stream, but would also delete the healthy copies of older messages that a corrupt leader lacks.
 func (a *Account) Remove(ctx context.Context, stream string, places []uint64) error {
-	places, err := a.removeAtFront(ctx, stream, places)
-	if err != nil {
-		return err
-	}
 	stream = a.present(stream)
 	gone := make([]bool, len(places))
 	var from, next uint64 // the leader has no message from the one up to the other

@@ -2,7 +2,6 @@ package streams
 
 import (
 	"context"
-	"slices"
 	"time"
 )
 
@@ -41,32 +40,4 @@ func (a *Account) purgeFront(ctx context.Context, stream string, before, stepByt
 		}
 	}
 	return nil
-}
-
-// minRun is the average length of consecutive sequences from which removeAtFront is faster than single deletions.
-const minRun = 12
-
-// removeAtFront purges those of the sequences that begin the stream, and returns the others. It never purges across a gap, which
-// may be a message that only a corrupt replica lacks. A purge by subject would do that, and also reads all later blocks.
-func (a *Account) removeAtFront(ctx context.Context, stream string, seqs []uint64) ([]uint64, error) {
-	seqs = slices.Sorted(slices.Values(seqs))
-	var runs [][]uint64
-	for start, i := 0, 1; i <= len(seqs); i++ {
-		if i == len(seqs) || seqs[i] != seqs[i-1]+1 {
-			runs, start = append(runs, seqs[start:i]), i
-		}
-	}
-	if len(seqs) < minRun*len(runs) {
-		return seqs, nil
-	}
-	for _, run := range runs {
-		if info, err := a.Info(ctx, stream, nil); err != nil || info.State.FirstSeq != run[0] {
-			break
-		}
-		if err := a.Purge(ctx, stream, "", run[len(run)-1]+1); err != nil {
-			return nil, err
-		}
-		seqs = seqs[len(run):]
-	}
-	return seqs, nil
 }

@@ -2,7 +2,6 @@ package streams
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"dms/deploy/engine/enginetest"
@@ -47,43 +46,30 @@ func TestWhatIsRemovedAgainCostsNoQuestionEach(t *testing.T) {
 	}
 }
 
-func TestRemoveDeletesOnlyTheGivenMessages(t *testing.T) {
+// A corrupt leader reports a message that only it lacks like a deleted one. A purge across that gap would delete the healthy copies.
+func TestRemoveDoesNotPurgeAcrossAGap(t *testing.T) {
 	t.Parallel()
-	span := func(first, last uint64) (seqs []uint64) {
-		for seq := first; seq <= last; seq++ {
+	a := withReplicaAt(t, 60, 0)
+	if err := a.Remove(t.Context(), "whole", []uint64{1, 30}); err != nil {
+		t.Fatal(err)
+	}
+	purges, err := a.Conn.SubscribeSync(purgePrefix + "whole")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var seqs []uint64
+	for seq := uint64(2); seq < 60; seq++ {
+		if seq != 30 {
 			seqs = append(seqs, seq)
 		}
-		return seqs
 	}
-	for name, c := range map[string]struct {
-		earlier, remove []uint64
-		maxRequests     uint64
-	}{
-		"the front":                    {nil, span(1, 50), 20},
-		"the whole stream":             {nil, span(1, 60), 20},
-		"the front, with deleted gaps": {[]uint64{1, 30}, slices.Concat(span(31, 55), span(2, 29)), 20},
-		"a message remains in between": {nil, slices.Concat(span(1, 29), span(31, 60)), 50},
-		"a message remains before":     {nil, span(2, 60), 80},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			a := withReplicaAt(t, 60, 0)
-			if err := a.Remove(t.Context(), "whole", c.earlier); err != nil {
-				t.Fatal(err)
-			}
-			before := a.Conn.Stats().OutMsgs
-			if err := a.Remove(t.Context(), "whole", c.remove); err != nil {
-				t.Fatal(err)
-			}
-			if n := a.Conn.Stats().OutMsgs - before; n > c.maxRequests {
-				t.Errorf("%d requests, want at most %d", n, c.maxRequests)
-			}
-			for _, seq := range span(1, 60) {
-				removed := slices.Contains(c.earlier, seq) || slices.Contains(c.remove, seq)
-				if _, err := a.Get(t.Context(), "whole", seq); removed != (Code(err) == CodeNoMessage) {
-					t.Errorf("message %d: removed: %t, but Get returns %v", seq, removed, err)
-				}
-			}
-		})
+	if err := a.Remove(t.Context(), "whole", seqs); err != nil {
+		t.Fatal(err)
+	}
+	if n, _, err := purges.Pending(); n > 0 || err != nil {
+		t.Errorf("Remove sent %d purge requests, %v", n, err)
+	}
+	if info, err := a.Info(t.Context(), "whole", nil); err != nil || info.State.Msgs != 1 || info.State.FirstSeq != 60 {
+		t.Errorf("the stream holds %+v, %v; want only message 60", info, err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -22,9 +21,6 @@ const (
 	scheduleGrace = 15 * time.Second
 	// scheduleScanEvery is how often the mover looks for messages that JetStream has made due.
 	scheduleScanEvery = time.Second
-	// burstSize due messages are a burst. Those that fall due meanwhile join it every burstSortEvery.
-	burstSize      = 1000
-	burstSortEvery = 200 * time.Millisecond
 )
 
 // timetable holds a queue's delayed messages that are due soon, and tracks which slots were read. One goroutine owns it.
@@ -57,13 +53,9 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 	if err := t.load(ctx, now, ahead); err != nil {
 		return next, err
 	}
-	for due, sorted := now, (time.Time{}); len(t.waiting) > 0 && !t.waiting[0].Due.After(due); {
-		if t.config.Queue.Mode != dms.FIFO && time.Since(sorted) > burstSortEvery {
-			due, sorted = time.Now(), time.Now()
-			t.sortBurst(due)
-		}
+	for len(t.waiting) > 0 && !t.waiting[0].Due.After(now) {
 		n := 1
-		for n < len(t.waiting) && n < batchSize && !t.waiting[n].Due.After(due) {
+		for n < len(t.waiting) && n < batchSize && !t.waiting[n].Due.After(now) {
 			n++
 		}
 		if err := t.config.transfer(ctx, func() error { return t.store(ctx, t.waiting[:n]) }); err != nil {
@@ -104,14 +96,6 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 		}
 	}
 	return later(next, now.Truncate(layout.SlotHour).Add(layout.SlotHour-layout.SlotLength)), nil
-}
-
-// sortBurst puts a large number of due messages into the order of their sequences, in which Storage.Remove is fastest. A standard
-// queue guarantees no order.
-func (t *timetable) sortBurst(now time.Time) {
-	if n := sort.Search(len(t.waiting), func(i int) bool { return t.waiting[i].Due.After(now) }); n >= burstSize {
-		slices.SortFunc(t.waiting[:n], func(a, b *layout.DueMessage) int { return cmp.Compare(a.Seq, b.Seq) })
-	}
 }
 
 // load reads the messages that are due before until. An hour that has ended, or has few messages, is read at once.
