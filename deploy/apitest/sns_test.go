@@ -250,9 +250,12 @@ func (a twoAPIs) testSNSPages() {
 	for i := range dms.MaxTargetGroups {
 		many = append(many, fmt.Sprintf(`{"queue":"absent-%d"}`, i))
 	}
-	// A slow machine cannot create them all within one request's timeout. A retry continues.
+	// A slow machine cannot create them all in one request. The next continues.
 	file := `{"topics":[{"name":"page-2","subscriptions":[` + strings.Join(many, ",") + `]}]}`
-	a.await("the definitions", func() any { return a.rest.Do("POST", "/definitions", file, nil) }, 200)
+	a.await("the definitions", func() any {
+		var applied struct{ Remaining int }
+		return [2]int{a.rest.Do("POST", "/definitions", file, &applied), applied.Remaining}
+	}, [2]int{200, 0})
 	want = append(want, a.sns("ListSubscriptionsByTopic", "TopicArn", topic).Subscriptions...)
 	a.equal("number of subscriptions", len(want), 101)
 	a.snsFails("SubscriptionLimitExceeded", "Subscribe", subscription(topic, "absent")...)

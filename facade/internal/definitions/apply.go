@@ -16,6 +16,7 @@ import (
 type Options struct {
 	DryRun bool
 	// Budget, unless zero, is the time after which no further object is started. At least one always is.
+	// An object with many steps, such as a topic with its subscriptions, is left unfinished after three times as long.
 	Budget time.Duration
 	// Reserve, unless nil, charges memory to the project before it is allocated.
 	Reserve func(bytes int64) (release func(), _ error)
@@ -114,7 +115,7 @@ func (p *plan) run(ctx context.Context, budget time.Duration) (written []dms.Que
 				return written, err
 			}
 			running.Go(func() error {
-				err := it.run(ctx, when)
+				err := it.run(ctx, when, func() bool { return budget > 0 && time.Since(deadline) > 2*budget })
 				mu.Lock()
 				defer mu.Unlock()
 				if q := it.queue; q != nil && q.Ref.Queue != "" && !slices.Contains(written, q.Ref.Queue) {
@@ -130,12 +131,12 @@ func (p *plan) run(ctx context.Context, budget time.Duration) (written []dms.Que
 	return written, nil
 }
 
-func (it *item) run(ctx context.Context, when phase) error {
-	for _, step := range it.steps[when] {
-		if err := step(ctx); err != nil {
+func (it *item) run(ctx context.Context, when phase, overdue func() bool) error {
+	for first := true; len(it.steps[when]) > 0 && (first || !overdue()); first = false {
+		if err := it.steps[when][0](ctx); err != nil {
 			return &StepError{it.String(), err}
 		}
+		it.steps[when] = it.steps[when][1:]
 	}
-	it.steps[when] = nil
 	return nil
 }

@@ -33,3 +33,21 @@ func TestRunStopsAtBudgetOrError(t *testing.T) {
 		}
 	})
 }
+
+func TestRunLeavesALongObjectUnfinished(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var p plan
+		topic := p.newItem("topic", "t", position{})
+		for range 10 {
+			topic.do(linkQueues, func(context.Context) error { <-time.After(2 * time.Second); return nil })
+		}
+		topic.do(putAlarms, func(context.Context) error { return nil })
+		for _, want := range []int{3, 0} {
+			_, err := p.run(t.Context(), 5*time.Second)
+			if _, steps := p.pending(); err != nil || steps != want {
+				t.Fatalf("%d steps remain, %v; want %d", steps, err, want)
+			}
+		}
+	})
+}
