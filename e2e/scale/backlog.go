@@ -64,7 +64,7 @@ func measureBacklog(ctx context.Context, o options) (err error) {
 	// Only checkDisk therefore limits the size of a run.
 	r.Cluster, err = cluster.Start(ctx, cluster.Options{
 		Folder: o.folder, Nodes: o.nodes, Network: "127.78.0", Projects: projects, Queues: perProject, SleepAfter: o.sleep,
-		Stored: 2*fullest*o.body.onDisk() + 4<<30, MemoryBudget: o.memory << 20, StartLimit: 12 * time.Hour,
+		Stored: 2*fullest*o.body.onDisk() + 4<<30, MemoryBudget: o.memory << 20, StartLimit: 12 * time.Hour, Profiles: true,
 	})
 	if err != nil {
 		return err

@@ -44,7 +44,7 @@ func TestBacklogChecksFindDamage(t *testing.T) {
 }
 
 func TestTheDrainIsCompleteOnlyWithEveryMessage(t *testing.T) {
-	l := newLedger(130)
+	l := newLedger(1, 130)
 	for seq := 130; seq > 1; seq-- {
 		if complete, err := l.add([]int{seq, seq}); complete || err != nil {
 			t.Fatalf("without the first message: complete: %t, %v", complete, err)
@@ -73,10 +73,11 @@ func TestBacklogCountsOnlyConfirmedSends(t *testing.T) {
 
 func TestBacklogRejectsAnImpossibleRun(t *testing.T) {
 	for want, o := range map[string]options{
-		"lower MESSAGES":        {backlog: 1 << 45, body: 100, phases: allPhases},
-		"-body is 7":            {backlog: 1, body: 7, phases: allPhases},
-		"-body is 1025":         {backlog: 1, body: 1025, phases: allPhases},
+		"lower MESSAGES":        {backlog: 1 << 45, body: 100, phases: defaultPhases},
+		"-body is 7":            {backlog: 1, body: 7, phases: defaultPhases},
+		"-body is 1025":         {backlog: 1, body: 1025, phases: defaultPhases},
 		`unknown phase "crush"`: {backlog: 1, body: 100, phases: "fill,crush"},
+		"each empty the queues": {backlog: 1, body: 100, phases: allPhases},
 		`lacks "fill"`:          {backlog: 1, body: 100, phases: "crash"},
 	} {
 		o.queues, o.sample, o.folder = 1, 1, t.TempDir()
@@ -94,8 +95,9 @@ func TestBacklogRunsTheChosenPhases(t *testing.T) {
 		{"fill,crash", "", []string{"create queues", "100: fill", "100: kill -9 all nodes"}},
 		{"purge,fill,tenth", "", []string{"create queues", "10: fill", "100: fill", "purge"}},
 		{"fill,consume", "10: fill", []string{"100: fill", "100: consume cold", "100: consume warm", "100: consume a short queue"}},
-		{allPhases, "100: consume a short queue", []string{"100: rebuild one disk", "drain", "purge"}},
-		{allPhases, "purge", nil},
+		{defaultPhases, "100: consume a short queue", []string{"100: rebuild one disk", "purge"}},
+		{"fill,drain", "100: fill", []string{"drain"}},
+		{defaultPhases, "purge", nil},
 	} {
 		r := &backlogRun{o: options{backlog: 100}, state: &backlogState{}}
 		if c.lastDone != "" {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,10 +10,10 @@ import (
 	"time"
 )
 
-// request is a GET, or a POST if it has a body.
+// request is by default a GET, or a POST if it has a body.
 type request struct {
-	path, body string
-	header     []string
+	method, path, body string
+	header             []string
 }
 
 // call retries a request through outages, overload and the expiry of its token. It decodes the response into into;
@@ -22,6 +23,7 @@ func (r *backlogRun) call(ctx context.Context, node int, q *backlogQueue, req re
 	if req.body != "" {
 		method = http.MethodPost
 	}
+	method = cmp.Or(req.method, method)
 	return r.retry(ctx, patience, func() (bool, error) {
 		r.tokens.Lock()
 		client := r.At(node%len(r.Nodes), project)

@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -14,114 +14,145 @@ import (
 	"dms/mapping/dms"
 )
 
-// ledger records which messages of a queue a group has received, and when each tenth of them was complete.
-type ledger struct {
-	mu       sync.Mutex
-	seen     []uint64 // one bit for each sequence
-	total    int
-	received int
-	repeated int
-	last     time.Time // of the latest new message
-	tenths   []time.Time
+// pinnedBytes is how much of a queue one unacknowledged message may keep on a replica.
+const pinnedBytes = 64 << 20
+
+// drained is a group that has acknowledged all messages of its queue but the first.
+type drained struct {
+	*backlogQueue
+	*ledger
+	group string
 }
 
-func newLedger(total int) *ledger {
-	return &ledger{seen: make([]uint64, total/64+1), total: total, last: time.Now(), tenths: []time.Time{time.Now()}}
-}
-
-// add records deliveries, and reports whether all messages have arrived.
-func (l *ledger) add(sequences []int) (complete bool, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, seq := range sequences {
-		switch {
-		case seq < 1 || seq > l.total:
-			return false, fmt.Errorf("received sequence %d of %d", seq, l.total)
-		case l.seen[seq/64]&(1<<(seq%64)) != 0:
-			l.repeated++
-			continue
-		}
-		l.seen[seq/64] |= 1 << (seq % 64)
-		l.received, l.last = l.received+1, time.Now()
-		for l.received*10 >= len(l.tenths)*l.total {
-			l.tenths = append(l.tenths, l.last)
-		}
-	}
-	if time.Since(l.last) > patience {
-		return false, fmt.Errorf("%d of %d messages never arrived", l.total-l.received, l.total)
-	}
-	return l.received == l.total, nil
-}
-
-func (l *ledger) String() string {
-	var rates []int
-	for i, end := range l.tenths[1:] {
-		rates = append(rates, int(rate(l.total/10, end.Sub(l.tenths[i]))))
-	}
-	return fmt.Sprintf("all %d arrived, %d of them again; each tenth at %v a second, the slowest at %.2f of the fastest",
-		l.received, l.repeated, rates, float64(slices.Min(rates))/float64(max(slices.Max(rates), 1)))
-}
-
-// drain consumes each queue to its end with a new group, while it times sends to the short queue. The group of the samples lags.
+// drain consumes each queue to its end with a new group, while the group of the samples lags and sends to the short queue are timed.
+// The lagging group then skips its backlog, which must free the disk although the first message is still unacknowledged.
 func (r *backlogRun) drain(ctx context.Context) (string, error) {
-	var results []string
-	others, err := r.whileSending(ctx, func() error {
+	var all []drained
+	var took, freed time.Duration
+	cpu, _ := r.usage()
+	var throughput string
+	others, err := r.whileSending(ctx, func() (err error) {
+		begin := time.Now()
 		for _, q := range r.state.Queues[:r.o.queues] {
-			l, err := r.drainQueue(ctx, q)
+			d, err := r.drainQueue(ctx, q)
 			if err != nil {
 				return fmt.Errorf("queue %d: %w", q.Number, err)
 			}
-			results = append(results, l.String())
+			all = append(all, d)
 		}
-		return nil
+		took = time.Since(begin)
+		throughput = r.throughput(took, cpu)
+		err = r.skipBacklogs(ctx)
+		freed = time.Since(begin) - took
+		return err
 	})
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%d queues; in the first, %s; %s", len(results), results[0], others), nil
+	text := fmt.Sprintf("%s; in the first queue, %s; space free %.0f s after the lagging group skipped; %s", throughput, all[0].ledger, freed.Seconds(), others)
+	_, err = each(ctx, len(all), len(all), func(ctx context.Context, i int) error { return r.acknowledgeFirst(ctx, all[i]) })
+	return text, err
 }
 
-// drainQueue never acknowledges the first message.
-func (r *backlogRun) drainQueue(ctx context.Context, q *backlogQueue) (*ledger, error) {
-	name := "drain-" + rand.Text()[:8]
-	group, err := r.ensure(ctx, q, q.Path+"/groups", name, `{"groups":[{"name":"`+name+`","position":{"to":"begin"}}]}`)
-	if err != nil {
-		return nil, err
+// drainQueue makes the queue delete consumed messages. After an interruption, it therefore starts at the oldest one that is left.
+func (r *backlogRun) drainQueue(ctx context.Context, q *backlogQueue) (d drained, err error) {
+	d.backlogQueue = q
+	create := func() (err error) {
+		d.group, err = r.ensure(ctx, q, q.Path+"/groups", "drain", `{"groups":[{"name":"drain"}]}`)
+		return err
 	}
-	l := newLedger(q.Stored)
-	_, err = each(ctx, consumers, consumers, func(ctx context.Context, node int) error {
-		for complete := false; !complete; {
-			var got []struct {
-				Handler string
-				Message struct{ Body string }
-				Meta    struct{ Sequence int }
-			}
-			poll := request{path: fmt.Sprintf("%s/bulk/messages?ack_wait=300&time_wait=1&include=meta&max_msgs=%d", group, dms.MaxBulkReceive)}
-			if err := r.call(ctx, node, q, poll, &got); err != nil {
-				return err
+	var oldest struct{ Messages [1]peeked }
+	keep := func(how string) error {
+		return r.call(ctx, 0, q, request{method: http.MethodPatch, path: q.Path, body: `{"keep":"` + how + `"}`}, nil)
+	}
+	for _, step := range []func() error{
+		func() error { return keep("retention") },
+		create, // or find the group of an interrupted run
+		func() error { return r.call(ctx, 0, q, request{method: http.MethodDelete, path: d.group}, nil) },
+		create,
+		func() error { return r.call(ctx, 0, q, request{path: q.Path + "/messages?limit=1"}, &oldest) },
+		func() error { return keep("until_consumed") },
+	} {
+		if err := step(); err != nil {
+			return d, err
+		}
+	}
+	first := oldest.Messages[0].Sequence
+	d.ledger = newLedger(first, q.Stored-first+1)
+	var complete atomic.Bool
+	_, err = each(ctx, consumers+1, consumers+1, func(ctx context.Context, i int) (err error) {
+		for !complete.Load() && err == nil {
+			if i == consumers {
+				_, err = r.consumeBatch(ctx, 0, q, 100)
+				err = errors.Join(err, pause(ctx, time.Second))
+				continue
 			}
 			var sequences []int
-			var acks []string
-			for _, d := range got {
-				if _, _, err := r.o.body.parse(q.Number, d.Message.Body); err != nil {
-					return err
-				}
-				if sequences = append(sequences, d.Meta.Sequence); d.Meta.Sequence > 1 {
-					acks = append(acks, `{"handler":"`+d.Handler+`"}`)
-				}
+			if sequences, err = r.receiveAllBut(ctx, i, d, first); err == nil {
+				var done bool
+				done, err = d.add(sequences)
+				complete.CompareAndSwap(false, done)
 			}
-			var err error
-			if complete, err = l.add(sequences); err == nil && len(acks) > 0 {
-				err = r.call(ctx, node, q, request{path: group + "/ack", body: `{"independent":true,"message":[` + strings.Join(acks, ",") + `]}`}, nil)
-			}
-			if err != nil {
-				return err
-			}
-			r.moved.Add(int64(len(got)))
 		}
-		return nil
+		return err
 	})
-	return l, err
+	return d, err
+}
+
+// receiveAllBut receives and checks a batch, acknowledges all of it but one sequence, and returns all its sequences.
+func (r *backlogRun) receiveAllBut(ctx context.Context, node int, d drained, held int) (sequences []int, err error) {
+	var got []struct {
+		Handler string
+		Message struct{ Body string }
+		Meta    struct{ Sequence int }
+	}
+	poll := request{path: fmt.Sprintf("%s/bulk/messages?ack_wait=60&time_wait=1&include=meta&max_msgs=%d", d.group, dms.MaxBulkReceive)}
+	if err := r.call(ctx, node, d.backlogQueue, poll, &got); err != nil {
+		return nil, err
+	}
+	var acks []string
+	for _, m := range got {
+		if _, _, err := r.o.body.parse(d.Number, m.Message.Body); err != nil {
+			return nil, err
+		}
+		if sequences = append(sequences, m.Meta.Sequence); m.Meta.Sequence != held {
+			acks = append(acks, `{"handler":"`+m.Handler+`"}`)
+		}
+	}
+	if len(acks) > 0 {
+		var response []byte
+		err = r.call(ctx, node, d.backlogQueue, request{path: d.group + "/ack", body: `{"independent":true,"message":[` + strings.Join(acks, ",") + `]}`}, &response)
+	}
+	r.moved.Add(int64(len(got)))
+	return sequences, err
+}
+
+// skipBacklogs moves the lagging groups to the end, and waits until the disk space is free.
+func (r *backlogRun) skipBacklogs(ctx context.Context) error {
+	for _, q := range r.state.Queues[:r.o.queues] {
+		if err := r.call(ctx, 0, q, request{path: q.Group + "/position", body: `{"to":"end"}`}, nil); err != nil {
+			return err
+		}
+	}
+	return r.awaitBlocks(ctx, func(size int64) bool {
+		_, kept := streamUsage(r.o.folder, r.state.short().stream())
+		return size-kept <= int64(replicas*pinnedBytes*r.o.queues)
+	})
+}
+
+// acknowledgeFirst requires that the first message is delivered again. The queue must then be empty.
+func (r *backlogRun) acknowledgeFirst(ctx context.Context, d drained) error {
+	for begin := time.Now(); time.Since(begin) < patience; {
+		sequences, err := r.receiveAllBut(ctx, 0, d, 0)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(sequences, d.first) {
+			d.Stored, d.Unconfirmed = 0, 0
+			return nil
+		}
+	}
+	return fmt.Errorf("queue %d has lost its unacknowledged message", d.Number)
 }
 
 // whileSending times sends to the short queue before and during some work.

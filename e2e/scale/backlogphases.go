@@ -7,8 +7,11 @@ import (
 	"strings"
 )
 
-// allPhases lists the values of -phases. "tenth" runs the other chosen phases, except the drain and the purge, with a tenth of the messages first.
-const allPhases = "tenth,fill,crash,consume,rebuild,drain,purge"
+// The values of -phases. "tenth" runs the other chosen phases, except the drain and the purge, with a tenth of the messages first.
+const (
+	defaultPhases = "tenth,fill,crash,consume,rebuild,purge"
+	allPhases     = defaultPhases + ",drain"
+)
 
 // phase is a step that can be repeated after an interruption.
 type phase struct {
@@ -28,6 +31,9 @@ func parsePhases(list string) (map[string]bool, error) {
 	}
 	if !chosen["fill"] {
 		return nil, fmt.Errorf(`-phases %q lacks "fill", which the other phases need`, list)
+	}
+	if chosen["drain"] && chosen["purge"] {
+		return nil, fmt.Errorf(`-phases %q has both "drain" and "purge", which each empty the queues`, list)
 	}
 	return chosen, nil
 }

@@ -29,7 +29,7 @@ func (r *backlogRun) sendBatch(ctx context.Context, node int, q *backlogQueue, n
 	for left := n - 1; left >= 0; left-- {
 		body = append(r.o.body.append(append(body, `{"body":"`...), q.Number, key, left), `"},`...)
 	}
-	req := request{q.Path + "/bulk/messages", string(body[:len(body)-1]) + "]}", []string{"Idempotency-Key", key}}
+	req := request{path: q.Path + "/bulk/messages", body: string(body[:len(body)-1]) + "]}", header: []string{"Idempotency-Key", key}}
 	begin := time.Now()
 	err := r.retry(ctx, patience, func() (bool, error) {
 		var response []byte

@@ -48,7 +48,7 @@ func main() {
 	flag.StringVar(&o.folder, "folder", "", "keep the data in this directory; with -backlog, resume the run that it holds")
 	flag.IntVar(&o.sample, "sample", 200_000, "with -backlog, the most messages to consume in each measurement")
 	flag.IntVar((*int)(&o.body), "body", 100, fmt.Sprintf("with -backlog, the size of a message body in bytes, %d to %d", minBody, maxBody))
-	flag.StringVar(&o.phases, "phases", allPhases, "with -backlog, the phases to run; tenth runs them with a tenth of the messages first")
+	flag.StringVar(&o.phases, "phases", defaultPhases, "with -backlog, the phases to run; tenth runs them with a tenth of the messages first")
 	flag.Int64Var(&o.memory, "memory", 0, "with -backlog, each node's memory.budget in MiB; the run fails if a node exceeds it")
 	flag.Parse()
 	flag.Visit(func(f *flag.Flag) { o.measureRest = o.measureRest || f.Name == "settle" })
