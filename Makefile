@@ -175,6 +175,7 @@ $(SOAK_BY_DIR):
 soak-model-1 soak-model-2: soak-model-%:
 	@ONLY=mapping/modeltest SHARD=$*/2 .ci/tier soak
 soak-other:
+	@.ci/packages --check rabbitmq
 	@EXCEPT='$(subst | ,|,$(foreach p,$(SOAK_BY_DIR),$(DIRS.$p)|))mapping/modeltest' .ci/tier soak
 soak-guest: tools console
 	@.ci/packages --check guest
@@ -272,6 +273,11 @@ chaos: tools
 .PHONY: bench
 bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="send 10"); FSYNC=40ms delays every fsync
 	go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
+
+.PHONY: bench-rabbitmq
+bench-rabbitmq: tools
+	@.ci/packages --check rabbitmq
+	cd e2e && go run ./rabbitmq
 
 QUEUES ?= 1000
 AWAKE ?= 0

@@ -6,16 +6,21 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"dms/e2e"
 	"dms/mapping/dms"
 )
 
-// pinnedBytes is how much of a queue one unacknowledged message may keep on a replica.
-const pinnedBytes = 64 << 20
+const (
+	drainers = 32
+	// pinnedBytes is how much of a queue one unacknowledged message may keep on a replica.
+	pinnedBytes = 64 << 20
+)
 
 // drained is a group that has acknowledged all messages of its queue but the first.
 type drained struct {
@@ -32,15 +37,16 @@ func (r *backlogRun) drain(ctx context.Context) (string, error) {
 	cpu, _ := r.usage()
 	var throughput string
 	others, err := r.whileSending(ctx, func() (err error) {
-		begin := time.Now()
+		begin, received := time.Now(), 0
 		for _, q := range r.state.Queues[:r.o.queues] {
 			d, err := r.drainQueue(ctx, q)
 			if err != nil {
 				return fmt.Errorf("queue %d: %w", q.Number, err)
 			}
-			all = append(all, d)
+			all, received = append(all, d), received+d.received
 		}
 		took = time.Since(begin)
+		r.moved.Store(int64(received)) // without the timed sends
 		throughput = r.throughput(took, cpu)
 		err = r.skipBacklogs(ctx)
 		freed = time.Since(begin) - took
@@ -80,9 +86,9 @@ func (r *backlogRun) drainQueue(ctx context.Context, q *backlogQueue) (d drained
 	first := oldest.Messages[0].Sequence
 	d.ledger = newLedger(first, q.Stored-first+1)
 	var complete atomic.Bool
-	_, err = each(ctx, consumers+1, consumers+1, func(ctx context.Context, i int) (err error) {
+	_, err = each(ctx, drainers+1, drainers+1, func(ctx context.Context, i int) (err error) {
 		for !complete.Load() && err == nil {
-			if i == consumers {
+			if i == drainers {
 				_, err = r.consumeBatch(ctx, 0, q, 100)
 				err = errors.Join(err, pause(ctx, time.Second))
 				continue
@@ -101,29 +107,29 @@ func (r *backlogRun) drainQueue(ctx context.Context, q *backlogQueue) (d drained
 
 // receiveAllBut receives and checks a batch, acknowledges all of it but one sequence, and returns all its sequences.
 func (r *backlogRun) receiveAllBut(ctx context.Context, node int, d drained, held int) (sequences []int, err error) {
-	var got []struct {
-		Handler string
-		Message struct{ Body string }
-		Meta    struct{ Sequence int }
-	}
+	var response []byte
 	poll := request{path: fmt.Sprintf("%s/bulk/messages?ack_wait=60&time_wait=1&include=meta&max_msgs=%d", d.group, dms.MaxBulkReceive)}
-	if err := r.call(ctx, node, d.backlogQueue, poll, &got); err != nil {
+	if err := r.call(ctx, node, d.backlogQueue, poll, &response); err != nil {
 		return nil, err
 	}
+	handles, bodies, numbers := e2e.Fields(response, "handler"), e2e.Fields(response, "body"), e2e.Fields(response, "sequence")
+	if len(bodies) != len(handles) || len(numbers) != len(handles) {
+		return nil, fmt.Errorf("a delivery is incomplete: %.300s", response)
+	}
 	var acks []string
-	for _, m := range got {
-		if _, _, err := r.o.body.parse(d.Number, m.Message.Body); err != nil {
+	for i, handle := range handles {
+		seq, _ := strconv.Atoi(numbers[i]) // the ledger rejects 0
+		if _, _, err := r.o.body.parse(d.Number, bodies[i]); err != nil {
 			return nil, err
 		}
-		if sequences = append(sequences, m.Meta.Sequence); m.Meta.Sequence != held {
-			acks = append(acks, `{"handler":"`+m.Handler+`"}`)
+		if sequences = append(sequences, seq); seq != held {
+			acks = append(acks, `{"handler":"`+handle+`"}`)
 		}
 	}
 	if len(acks) > 0 {
-		var response []byte
-		err = r.call(ctx, node, d.backlogQueue, request{path: d.group + "/ack", body: `{"independent":true,"message":[` + strings.Join(acks, ",") + `]}`}, &response)
+		err = r.call(ctx, node, d.backlogQueue, request{path: d.group + "/ack", body: `{"independent":true,"message":[` + strings.Join(acks, ",") + `]}`}, nil)
 	}
-	r.moved.Add(int64(len(got)))
+	r.moved.Add(int64(len(handles)))
 	return sequences, err
 }
 
