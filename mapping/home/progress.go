@@ -137,7 +137,7 @@ func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref dms.GroupR
 func (s *Homes) progressInJournal(ctx context.Context, q *project.Queue, request ProgressRequest) (p Progress, err error) {
 	unserved, err := s.ReadUnserved(ctx, q, nil)
 	if err == nil {
-		unserved.progress(request, func(got Progress, failed error) { p, err = got, failed })
+		whileOpen((*Home).progress)(unserved.Home, request, func(got Progress, failed error) { p, err = got, failed })
 	}
 	return p, err
 }
