@@ -14,7 +14,6 @@ import (
 	"dms/mapping/consumers"
 	"dms/mapping/dms"
 	"dms/mapping/home"
-	"dms/mapping/internal/peer"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -131,7 +130,6 @@ type Broker struct {
 	idleClose         time.Duration
 	consumerPeers     Attendance
 	consumers         *consumers.Memory
-	freeing           *peer.Freeing
 	checkIdle         func(context.Context, RestQuestion) ([]Rest, error)
 	nearStreamLimit   func() bool
 	createsHibernated func() bool
@@ -198,15 +196,12 @@ func New(o Options) (*Broker, error) {
 		b.idleClose = 10 * time.Minute
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
-	if b.freeing, err = peer.NewFreeing(b.base, o.Between); err != nil {
-		return nil, err
-	}
-	if b.Node, err = home.NewNode(b.base, o.Between, b.freeing); err != nil {
+	if b.Node, err = home.NewNode(b.base, o.Between); err != nil {
 		return nil, err
 	}
 	if o.MakeRoom != nil { // a queue counts as empty only after its consumed messages are removed
 		b.MakeRoom = func(ctx context.Context, id tenancy.ProjectID) error {
-			return b.freeing.AwaitRoom(ctx, id, func() error { return o.MakeRoom(ctx, id) })
+			return b.Freeing.AwaitRoom(ctx, id, func() error { return o.MakeRoom(ctx, id) })
 		}
 	}
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()

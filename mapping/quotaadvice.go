@@ -39,21 +39,21 @@ type cachedHolder struct {
 
 // announceFreeing makes rejected sends wait for the storage that the caller is about to free. The caller calls done afterwards.
 func (b *Broker) announceFreeing(id tenancy.ProjectID) (done func()) {
-	b.freeing.Announce(id)
-	return func() { b.freeing.Announce(id) }
+	b.Freeing.Announce(id)
+	return func() { b.Freeing.Announce(id) }
 }
 
 // awaitQuota calls reserve, and repeats it after a quota error while the project's storage is being freed. It extends a final
 // quota error with the queue that uses the most storage, and advice on freeing space.
 func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 	called := time.Now()
-	err := s.b.freeing.AwaitRoom(ctx, s.ID, reserve)
+	err := s.b.Freeing.AwaitRoom(ctx, s.ID, reserve)
 	full, ok := errors.AsType[*dms.Error](err)
 	if !ok || full.Code != dms.QuotaExceeded || s.holder.lock.Take(ctx) != nil {
 		return err
 	}
 	defer s.holder.lock.End()
-	if found := s.holder.found; time.Since(found) > holderTTL || found.Before(called) && found.Before(s.b.freeing.Until(s.ID)) {
+	if found := s.holder.found; time.Since(found) > holderTTL || found.Before(called) && found.Before(s.b.Freeing.Until(s.ID)) {
 		search, cancel := context.WithTimeout(s.Base, holderTimeout)
 		defer cancel()
 		s.holder.found = time.Now()

@@ -46,7 +46,7 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 		if !found {
 			return dms.Errorf(dms.MessageNotFound, "the consumer group's backlog has no message %d: it was settled, expired or was never sent", r.Seq)
 		}
-		return b.freeing.AwaitRoom(ctx, s.ID, func() error {
+		return b.Freeing.AwaitRoom(ctx, s.ID, func() error {
 			_, err := home.Ask(ctx, s.Homes, q, home.ToWithdraw, r)
 			return err
 		})

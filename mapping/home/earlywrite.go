@@ -100,7 +100,7 @@ func (h *Home) endEarlyWrite() {
 // noteSettled follows a request that settles messages of a line.
 func (g *servedGroup) noteSettled(v *bufferedLine) {
 	if v.kind == dms.Redriven { // see purgeRedriven
-		g.h.s.n.freeing.Announce(g.h.s.ID)
+		g.h.s.n.Freeing.Announce(g.h.s.ID)
 	}
 	if v.kind == dms.Live && v.Out() == 0 {
 		g.ackSpeed.prompt = time.Now().UnixMilli()-g.ackSpeed.responded.Load() < lazyWriteDelay.Milliseconds()

@@ -66,7 +66,7 @@ func (h *Home) purgeRemoved(ctx context.Context) error {
 			return err
 		}
 		state.lastPurge = time.Now()
-		h.s.n.freeing.Announce(h.s.ID)
+		h.s.n.Freeing.Announce(h.s.ID)
 		h.s.Host.CountPurgedEarly(last - min(last, old))
 	}
 	state.nextPurge = time.Now().Add(interval)

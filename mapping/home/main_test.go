@@ -8,7 +8,6 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
-	"dms/mapping/internal/peer"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -50,7 +49,7 @@ func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
 	for i := range both {
 		base, stop := context.WithCancel(context.Background())
 		control := cluster.ConnVia(t, i, accounts.Control)
-		n, err := NewNode(base, control, new(peer.Freeing))
+		n, err := NewNode(base, control)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ type Node struct {
 	Key  [8]byte // random for each start of the node
 	base context.Context
 
-	freeing *peer.Freeing
+	Freeing *peer.Freeing // the projects whose storage is being freed
 
 	// These are nil if there are no other nodes.
 	peers               *peer.Client
@@ -69,10 +69,14 @@ type Node struct {
 }
 
 // NewNode returns a node that accepts requests from other nodes on toNodes, which is nil if there are none.
-func NewNode(base context.Context, toNodes *nats.Conn, freeing *peer.Freeing) (*Node, error) {
+func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
+	freeing, err := peer.NewFreeing(base, toNodes)
+	if err != nil {
+		return nil, err
+	}
 	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]peerLoad)}
 	n.creating, n.forwarding = pull.NewThrottle(), forward.NewNodeSlots()
-	n.pushSlots, n.freeing = push.NewSlots(push.NodeLimits), freeing
+	n.pushSlots, n.Freeing = push.NewSlots(push.NodeLimits), freeing
 	n.Suspended = func(tenancy.ProjectID) (frozen, held bool) { return false, false }
 	rand.Read(n.Key[:])
 	return n, n.listen(toNodes)

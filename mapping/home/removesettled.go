@@ -119,7 +119,7 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 	}
 	rose, quiet := h.floorRose(h.Q.CachedRecord())
 	if rose {
-		h.s.n.freeing.Announce(h.s.ID)
+		h.s.n.Freeing.Announce(h.s.ID)
 	}
 	if !rose || !quiet {
 		return
