@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/mapping/home"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -58,11 +60,19 @@ func TestLongPollReturnsOnFirstMessage(t *testing.T) {
 		if ds := receive(t, f.b, f.group, live(10, time.Second)); len(ds) != 0 {
 			t.Fatalf("an empty queue delivered %v", bodies(ds))
 		}
-		got := make(chan []dms.Delivery, 1)
-		go func() { got <- receive(t, f.b, f.group, live(10, 20*time.Second)) }()
+		got, end := make(chan []dms.Delivery, 1), time.Now().Add(time.Minute)
+		go func() { got <- receive(t, f.b, f.group, live(10, time.Until(end))) }()
+		s, q := f.opened(t)
+		testkit.Eventually(t, func() (string, bool) {
+			p, err := home.Ask(t.Context(), s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: f.group.Group, Kind: dms.Live})
+			return fmt.Sprint("no poll waits: ", err), p.Waiting == 1
+		})
 		send(t, f.b, f.queue, "hello")
 		if d := cmp.Diff([]string{"hello"}, bodies(<-got)); d != "" {
 			t.Errorf("messages (-want +got):\n%s", d)
+		}
+		if !time.Now().Before(end) {
+			t.Error("the poll returned only when its wait had ended")
 		}
 	})
 }

@@ -54,6 +54,12 @@ func TestTimeoutsDeadLetterWithoutAPoll(t *testing.T) {
 		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "m1")
 		receive(t, f.b, f.group, shortly(1))
+		enginetest.Wait(t, func() string { // a poll for dead letters would itself expire the delivery
+			if len(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})) == 0 {
+				return "the message was not dead-lettered"
+			}
+			return ""
+		})
 		got := receive(t, f.b, f.group, dead(10, 30*time.Second))
 		if d := cmp.Diff([]string{"m1"}, bodies(got)); d != "" {
 			t.Fatalf("dead letters (-want +got):\n%s", d)

@@ -96,11 +96,15 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 		sender, receiver := nodes[round], nodes[(round+1)%3]
 		sent := []string{fmt.Sprint("a", round), fmt.Sprint("b", round)}
 		send(t, sender, queue, sent...)
-		want := live(10, 5*time.Second)
+		want := live(10, time.Minute)
 		want.Meta = true
 		var got []string
 		for len(got) < 2 {
-			for _, d := range receive(t, receiver, group, want) {
+			ds := receive(t, receiver, group, want)
+			if len(ds) == 0 {
+				t.Fatalf("after %d hibernations, only %v of %v were delivered", round, got, sent)
+			}
+			for _, d := range ds {
 				sequences = append(sequences, d.Meta.Sequence)
 				got = append(got, bodies([]dms.Delivery{d})...)
 				acknowledge(t, receiver, group, dms.Live, acks([]dms.Delivery{d}), 1)

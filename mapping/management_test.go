@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"dms/mapping/project"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sync/errgroup"
 )
 
 func TestPurgeRemovesExistingMessages(t *testing.T) {
@@ -110,6 +112,45 @@ func TestAQueueIsUpdatedForAllNodes(t *testing.T) {
 	acknowledge(t, b, group, dms.Live, acks(ds, false), 0)
 	if d := cmp.Diff([]string{"one"}, bodies(receive(t, b, group, dead(1, 20*time.Second)))); d != "" {
 		t.Errorf("dead letters (-want +got):\n%s", d)
+	}
+}
+
+// A purge returns the number of messages that existed when it began. Every other message must still be in the queue.
+func TestPurgeKeepsMessagesSentMeanwhile(t *testing.T) {
+	t.Parallel()
+	const senders, each = 4, 50
+	f := newFixture(t, dms.NewQueue{})
+	var sending errgroup.Group
+	var running atomic.Int64
+	running.Store(senders)
+	for range senders {
+		sending.Go(func() error {
+			defer running.Add(-1)
+			for range each {
+				sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("m")}}})
+				if err != nil {
+					return err
+				}
+				if sent[0].Err != nil {
+					return sent[0].Err
+				}
+			}
+			return nil
+		})
+	}
+	left := int64(senders * each)
+	for more := true; more; more = running.Load() > 0 {
+		n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InQueue})
+		if err != nil {
+			t.Errorf("purge: %v", err)
+		}
+		left -= n
+	}
+	if err := sending.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	if q, err := f.b.Queue(t.Context(), f.queue); err != nil || q.Messages != left {
+		t.Errorf("%d messages are left after the purges, want %d: %v", q.Messages, left, err)
 	}
 }
 

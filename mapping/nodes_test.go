@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -73,6 +74,18 @@ func TestStateIsSharedBetweenNodes(t *testing.T) {
 		acknowledge(t, a, group, dms.Live, acks(ds, false), 0)
 		if got := receive(t, b, group, dead(10, 5*time.Second)); len(got) != 1 {
 			t.Fatalf("%d dead letters, want 1", len(got))
+		}
+		for i, changes := range []*Broker{a, b, a} { // from the second change on, both nodes have the settings cached
+			retention := time.Duration(i+1) * time.Hour
+			if _, err := changes.UpdateQueue(t.Context(), queue, dms.QueueChange{Retention: &retention}); err != nil {
+				t.Fatal(err)
+			}
+			for _, node := range []*Broker{a, b} {
+				testkit.Eventually(t, func() (string, bool) {
+					cached, _, err := node.SQSQueue(t.Context(), queue)
+					return fmt.Sprintf("a node still has the retention %v, want %v: %v", cached.Retention, retention, err), cached.Retention == retention
+				})
+			}
 		}
 		if err := a.DeleteGroup(t.Context(), group); err != nil {
 			t.Fatal(err)

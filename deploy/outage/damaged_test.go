@@ -151,23 +151,21 @@ func TestADamagedReplicaIsFoundAndRebuilt(t *testing.T) {
 // Between scrubs a reader is not fooled: what JetStream passes over comes all the same.
 func TestAReaderIsNotFooledByADamagedReplica(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	for name, c := range map[string]struct{ messages, size, damaged, place int }{
-		"in the middle": {200, 4000, 100, inLength},
-		// Enough for a second file, with which the damaged replica begins then.
-		"at the front": {400, 40_000, 1, wholeFile},
-	} {
+	for name, place := range map[string]int{"in the middle": inLength, "at the front": wholeFile} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			const messages = 400 // enough for a second file: what is missing at the end of the last one is fetched
 			cluster := deploytest.Start(t, readLate)
 			via := func(i int) *deploytest.Caller { return cluster.Manager(t, i) }
 			queue, group := via(0).MakeQueue()
-			storeSized(via(0), queue, 0, c.messages, c.size)
-			settled := drain(t, via(0), group, 20)
+			storeSized(via(0), queue, 0, messages, 40_000)
+			// A coordinator reads from its own node's replica, and only its first reads are sure to bypass the durable consumer.
 			node, stream := leaderOf(t, cluster)
-			damageMessage(t, cluster, node, stream, c.damaged, c.place)
+			settled := drain(t, via(node), group, 20)
+			damageMessage(t, cluster, node, stream, len(settled)+2, place)
 			makeLead(t, cluster, node, stream)
-			got := drain(t, via(node), group, c.messages-len(settled))
-			for n := range c.messages {
+			got := drain(t, via(node), group, messages-len(settled))
+			for n := range messages {
 				if got[n]+settled[n] == 0 {
 					t.Errorf("message %d does not come", n)
 				}
