@@ -13,3 +13,17 @@ func Handovers() []Change {
 	}
 }()`)}
 }
+
+// RiskyMark is the byte that RiskyHandovers appends.
+const RiskyMark = "!"
+
+// RiskyHandovers adds to Handovers: it starts one right after a third of the deliveries that precede their journal write.
+func RiskyHandovers() []Change {
+	return append(Handovers(), Before("mapping/home/handover.go", "		g.h.leasesUnwritten += messages\n",
+		`if time.Now().UnixMicro()%3 == 0 && planted.Marked("`+RiskyMark+`") { g.h.leave() }`))
+}
+
+// AbruptHandovers makes a planned handover skip the last journal write, so the successor misses the latest leases.
+func AbruptHandovers() []Change {
+	return []Change{{File: "mapping/home/handover.go", Old: "h.whenJournaled(func(error) { h.stop(peer.ErrElsewhere) })", New: "go h.end(peer.ErrElsewhere)"}}
+}

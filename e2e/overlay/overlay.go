@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"dms/e2e"
@@ -21,6 +22,8 @@ type Change struct {
 
 // Before puts a line before the one place of a source file that has a text.
 func Before(file, place, line string) Change { return Change{file, place, line + "\n" + place} }
+
+var packageClause = regexp.MustCompile(`(?m)^package \w+$`)
 
 // Flags writes changed copies into a folder and returns the compiler's flags for a build
 // with them. A change that does not fit the source any more is an error: a build that is
@@ -51,7 +54,7 @@ func Flags(ctx context.Context, folder string, changes []Change) ([]string, erro
 		}
 		text = strings.Replace(text, c.Old, c.New, 1)
 		if strings.Contains(c.New, "planted.") && !strings.Contains(text, `"dms/planted"`) {
-			text = strings.Replace(text, "\nimport ", "\nimport \"dms/planted\"\nimport ", 1)
+			text = packageClause.ReplaceAllString(text, "$0\nimport \"dms/planted\"")
 		}
 		replace[file] = filepath.Join(folder, fmt.Sprintf("%d.go", i))
 		if err := os.WriteFile(replace[file], []byte(text), 0o600); err != nil {

@@ -3,10 +3,13 @@
 package upgrade
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,9 +24,22 @@ import (
 // A coordinator may deliver before it has journaled the lease. Slow disks widen the time in which a successor could miss such
 // a lease. The history has no fault window, so every second lease of a message is a violation.
 func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
-	const fsync, loadPerStep, finalHandovers = 40 * time.Millisecond, 3 * time.Second, 200
+	if out := handOverOnSlowDisks(t, nil); !out.OK() || out.Stored == 0 {
+		t.Error("the history is empty or has violations")
+	}
+}
+
+func TestLeasesLostInHandoversAreFound(t *testing.T) {
+	if out := handOverOnSlowDisks(t, overlay.AbruptHandovers()); !slices.Contains(out.Violated(), "K6") {
+		t.Errorf("the violated checks are %v, want K6 (two live leases) among them", out.Violated())
+	}
+}
+
+// handOverOnSlowDisks upgrades a cluster under load to a build with these faults, forces handovers, and checks the history.
+func handOverOnSlowDisks(t *testing.T, faults []overlay.Change) *workload.Outcome {
+	const loadPerStep, finalRisky = 3 * time.Second, 20
 	dir := t.TempDir()
-	flags, err := overlay.Flags(t.Context(), dir, overlay.Handovers())
+	flags, err := overlay.Flags(t.Context(), dir, append(overlay.RiskyHandovers(), faults...))
 	must(t, err)
 	restless, err := e2e.Build(t.Context(), dir, flags...)
 	must(t, err)
@@ -52,35 +68,57 @@ func TestNoMessageIsLeasedTwiceOnSlowDisks(t *testing.T) {
 		_, err = w.AddSteadySQS(t.Context(), i, p.Key, c.Secret, false, s)
 		must(t, err)
 	}
-	disk.SetDelay(fsync)
+	speedUp := slowDownInTurns(t.Context(), &disk)
+	defer speedUp()
 	stop := w.StartSteady(t.Context())
 	defer stop()
 
-	// force lets upgraded nodes hand their queues over for a step's time, and until they have done so often enough.
-	force := func(want int) (count int) {
+	// force lets upgraded nodes hand their queues over for a step's time, and until enough handovers began with an unsaved lease.
+	force := func(want int) (all, risky int) {
 		must(t, os.WriteFile(handovers, nil, 0o600))
 		workload.Pause(t.Context(), loadPerStep)
 		must(t, await(t.Context(), 3*time.Minute, func() error {
 			done, err := os.ReadFile(handovers)
-			if count = len(done); err == nil && count < want {
-				err = fmt.Errorf("%d of %d handovers", count, want)
+			if all, risky = len(done), strings.Count(string(done), overlay.RiskyMark); err == nil && risky < want {
+				err = fmt.Errorf("%d handovers began with an unsaved lease, want %d", risky, want)
 			}
 			return err
 		}))
 		must(t, os.Remove(handovers))
-		return count
+		return all, risky
 	}
 	// A queue that reaches a node of the release stays there, so only the last step is sure to have forced handovers.
-	for node, want := range []int{0, 0, finalHandovers} {
+	for node, want := range []int{0, 0, finalRisky} {
 		workload.Pause(t.Context(), loadPerStep)
 		must(t, c.Replace(t.Context(), node, restless))
-		t.Logf("%d nodes upgraded, %d forced handovers", node+1, force(want))
+		all, risky := force(want)
+		t.Logf("%d nodes upgraded, %d forced handovers, %d of them with an unsaved lease", node+1, all, risky)
 	}
 	stop()
-	disk.SetDelay(0)
+	speedUp()
 	out, err := w.Finish(t.Context(), nil)
 	must(t, err)
-	if t.Logf("\n%v", out); !out.OK() || out.Stored == 0 {
-		t.Error("the history is empty or has violations")
+	t.Logf("\n%v", out)
+	return out
+}
+
+// slowDownInTurns delays the disk's fsyncs in every second period. A coordinator delivers ahead of the journal only after a fast
+// write, so a disk that is always slow would put no lease at risk. The result ends the delays, and may be called again.
+func slowDownInTurns(ctx context.Context, disk *slowdisk.Disk) (stop func()) {
+	const fsync, period = 40 * time.Millisecond, 500 * time.Millisecond
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for ctx.Err() == nil {
+			disk.SetDelay(fsync)
+			workload.Pause(ctx, period)
+			disk.SetDelay(0)
+			workload.Pause(ctx, period)
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
 	}
 }

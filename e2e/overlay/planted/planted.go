@@ -11,13 +11,20 @@ import (
 // Variable names the mistake in the environment.
 const Variable = "DMS_PLANTED"
 
+// FaultVariable names a fault of package mutation. Without the prefix DMS_, it also reaches the processes that a test starts.
+const FaultVariable = "PLANTED_FAULT"
+
 var (
 	named = os.Getenv(Variable)
+	fault = os.Getenv(FaultVariable)
 	told  atomic.Bool
 )
 
 // Now reports whether the process makes this mistake.
 func Now(mistake string) bool { return named == mistake }
+
+// Fault reports whether FaultVariable names this fault.
+func Fault(name string) bool { return fault == name }
 
 // Unlucky is Now, but only now and then.
 func Unlucky(mistake string) bool { return Now(mistake) && rand.IntN(20) == 0 }
@@ -38,13 +45,16 @@ func Crash() {
 }
 
 // Counted reports whether the file that Variable names exists, and if so appends one byte to it.
-func Counted() bool {
+func Counted() bool { return Marked(".") }
+
+// Marked is Counted with a chosen byte.
+func Marked(mark string) bool {
 	f, err := os.OpenFile(named, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	_, err = f.WriteString(".")
+	_, err = f.WriteString(mark)
 	return err == nil
 }
 
