@@ -152,7 +152,7 @@ sample-browser: browser build
 
 # The directories of the soak tier's parts. soak-other runs all remaining directories.
 DIRS.soak-outage := deploy/outage|e2e/siteloss
-DIRS.soak-faults := e2e/(chaos|faults)
+DIRS.soak-faults := e2e/(chaos|faults|mutation)
 DIRS.soak-noisy := e2e/noisy
 DIRS.soak-load := e2e/(cluster|overload|scale)
 DIRS.soak-release := e2e/(balancer|release)
@@ -228,7 +228,7 @@ lint-js: console
 sample:
 	$(GOTEST) ./mapping/modeltest
 overlays:
-	cd e2e && $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos ./cluster
+	cd e2e && $(GOTEST) -run ChangedBuildsDiffer ./faults ./chaos ./cluster ./mutation
 
 .PHONY: e2e
 e2e: tools

@@ -1,0 +1,54 @@
+package mutation
+
+func deadLetterFaults() []fault {
+	return []fault{{
+		name:  "a message gets one attempt too many",
+		patch: swap("mapping/line/line.go", "m.failures-m.exempt >= l.limit", "m.failures-m.exempt > l.limit"),
+		test:  "TestFailedMessageIsRedeliveredThenDeadLettered",
+		want:  "dead letters (-want +got)",
+	}, {
+		name:  "visibility timeouts expire only while a poll waits",
+		patch: swap("mapping/home/serving.go", "at > 0", "at > 0 && g.hasPolls()"),
+		test:  "TestTimeoutsDeadLetterWithoutAPoll",
+		want:  "the message was not dead-lettered",
+	}, {
+		name:  "a dead letter gets a new send time",
+		patch: insert("mapping/home/deadletters.go", "l.Lineage = ", "l.Sent = time.Now()"),
+		test:  "TestDeadLetterKeepsSendTimeAndTags",
+		want:  "it is consumed as a dead letter with",
+	}, {
+		name:  "a redrive moves acknowledged dead letters",
+		patch: swap("mapping/redrive.go", "c.Settled(f.Seq)", "false"),
+		test:  "TestAcknowledgedDeadLettersAreExcluded",
+		want:  "a job that had begun before moves",
+	}, {
+		name:  "a redrive to a group goes to its queue",
+		patch: insert("mapping/redrive.go", "return r.s.markRedriven(", "r.target = r.q"),
+		test:  "TestRedriveToGroupAffectsOnlyThatGroup",
+		want:  "the other group got",
+	}, {
+		name:  "redriven messages ignore the keys in flight",
+		patch: swap("mapping/line/redriven.go", "l.peer == nil", "true"),
+		test:  "TestARedrivenMessageBlocksOnlyItsKey",
+		want:  `received "a1", want ""`,
+	}, {
+		name: "a peek at a group's backlog receives a message",
+		patch: insert("mapping/browse.go", "page, err := s.reader.Peek(",
+			"_, _ = b.receive(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, dms.Receive{Kind: dms.Live, Max: 1, AckWait: dms.DefaultAckWait})"),
+		test:  "TestLookingChangesNothing",
+		want:  "[rapid] failed after",
+		flags: "-model.worlds=1 -rapid.shrinktime=1s",
+	}, {
+		name: "a purge also removes the messages that arrive while it runs",
+		patch: insert("mapping/visible.go", "if err := s.PurgeFront(",
+			"if now, err := s.visibleInfo(ctx, q); err == nil { last = now.State.LastSeq }"),
+		test:  "TestPurgeKeepsMessagesSentMeanwhile",
+		want:  "messages are left after the purges",
+		flags: untilFailure,
+	}, {
+		name:  "a seek ends one message after its preview",
+		patch: insert("mapping/seek.go", "return m, s.seekTo(", "place++"),
+		test:  "TestSeekRedeliversOrSkipsMessages",
+		want:  "received 3 messages, want 4",
+	}}
+}

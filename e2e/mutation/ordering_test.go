@@ -1,0 +1,52 @@
+package mutation
+
+func orderingFaults() []fault {
+	return []fault{{
+		name:  "a FIFO queue is scheduled like a standard queue",
+		patch: insert("mapping/line/line.go", "l := &Line{", "ordered = false"),
+		test:  "TestFIFOOrderHoldsForCompetingConsumersOnTwoNodes",
+		want:  "order (-want +got)",
+		flags: untilFailure,
+	}, {
+		name:  "an in-flight batch does not block its key",
+		patch: swap("mapping/line/line.go", "len(k.inFlight) == 0", "true"),
+		test:  "TestFIFOHasOneBatchOutstanding",
+		want:  "while a batch was outstanding",
+	}, {
+		name:  "an out-of-order FIFO failure counts",
+		patch: insert("mapping/home/settle.go", "for i, o := range rest {\n\t\tif isNext", "isNext = true"),
+		test:  "TestOutOfOrderFIFOFailureIsNotCounted",
+		want:  "received 2 messages, want 3",
+	}, {
+		name:  "one key may use up the limit of tracked messages",
+		patch: insert("mapping/line/backlog.go", "return l.backlogs.byKey[key] != nil", "return false"),
+		test:  "TestBlockedKeyWithLargeBacklogDoesNotBlockOtherKeys",
+		want:  "the line is full after",
+	}, {
+		name:  "shed messages are not read again",
+		patch: insert("mapping/line/capacity.go", "l.read, l.window.scanned = ", "return"),
+		test:  "TestGroupsShedTheirLookAheadAndDeliverEverything",
+		want:  "delivered:",
+	}, {
+		name:  "memory pressure stops forwarding",
+		patch: insert("mapping/home/forwardmemory.go", "b.Messages = nil", "wait = time.Hour"),
+		test:  "TestTargetsProgressUnderMemoryPressure",
+		want:  "the queue has [",
+	}, {
+		name:  "a deleted group's consumer is left behind",
+		patch: insert("mapping/home/feed.go", "s.Spawn(func() { s.durableOf(ref).Delete", "return"),
+		test:  "TestEachActiveGroupHasOneDurableConsumer",
+		want:  "the floors are",
+	}, {
+		name:  "a gap in the consumer's deliveries is ignored",
+		patch: swap("mapping/home/feed.go", "m.Seq != want", "false"),
+		test:  "TestAConsumerOnACorruptReplicaLosesNothing",
+		want:  "got message",
+		flags: untilFailure,
+	}, {
+		name:  "a single-key backlog is scanned",
+		patch: insert("mapping/home/lastkey.go", "known := k.Runs.Count(from)", "return false"),
+		test:  "TestSingleKeyFIFOBacklogIsNotScanned",
+		want:  "the coordinator has read",
+	}}
+}
