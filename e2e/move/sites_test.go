@@ -67,7 +67,7 @@ func startSites(t *testing.T, network string, settings map[string]any) *sites {
 
 func (s *sites) startSite(folder, network string, settings map[string]any) *site {
 	c, err := cluster.Start(s.Context(), cluster.Options{
-		Folder: folder, Network: network, Binary: s.build, Projects: 1, Queues: 10, Stored: 1 << 30, Operator: true, Settings: settings,
+		Folder: folder, Network: network, Binary: s.build, Projects: 1, Queues: 10, Stored: 2 << 30, Operator: true, Settings: settings,
 	})
 	s.must(err)
 	s.Cleanup(func() { s.must(c.Close()) })
@@ -103,10 +103,13 @@ func (s *sites) await(check func() error) {
 	s.must(testkit.Poll(ctx, check))
 }
 
+func (s *sites) moveCommand(ctx context.Context, from, to *site) *exec.Cmd {
+	return exec.CommandContext(ctx, s.build, "project", "move", s.project, "--from-url", from.url, "--to-url", to.url, "--keys", s.keys, "--via", s.via)
+}
+
 // move runs the command until it ends, or is killed through ctx.
 func (s *sites) move(ctx context.Context, from, to *site) (output string, err error) {
-	cmd := exec.CommandContext(ctx, s.build, "project", "move", s.project, "--from-url", from.url, "--to-url", to.url, "--keys", s.keys, "--via", s.via)
-	out, err := cmd.CombinedOutput()
+	out, err := s.moveCommand(ctx, from, to).CombinedOutput()
 	from.fault.Store(nil)
 	to.fault.Store(nil)
 	return string(out), err
