@@ -26,6 +26,9 @@ func TestBackupBesideChangingQueues(t *testing.T) {
 	for name, run := range map[string]func(*world){
 		"queues come and go":                queuesComeAndGo,
 		"hibernation":                       hibernationAndResuming,
+		"frequent hibernation":              frequentHibernation,
+		"hibernation beside forwarding":     hibernationBesideForwarding,
+		"resumed target":                    resumedTarget,
 		"dead letters of a deleted queue":   into(deadLetterInto, deleted),
 		"removed redrive policy":            into(deadLetterAndRemovePolicy, kept),
 		"two hops":                          into(deadLetterThroughDeleted, deleted),
@@ -68,6 +71,105 @@ func (w *world) setAttribute(g dms.GroupRef, name, value string) {
 	}))
 }
 
+func (w *world) hibernate(g dms.GroupRef) {
+	testkit.Eventually(w.t, func() (string, bool) {
+		asleep, err := w.broker.Sleep(w.t.Context(), g.QueueRef, 0)
+		return fmt.Sprint("not hibernated: ", err), asleep
+	})
+}
+
+func (w *world) resume(g dms.GroupRef) {
+	_, err := w.broker.Purge(w.t.Context(), g.QueueRef, dms.Purge{Source: dms.InQueue})
+	must(w.t, err)
+}
+
+func (w *world) addTarget(from dms.GroupRef, to dms.Destination) {
+	target := dms.Routing{Target: &dms.GroupTarget{Queue: to}}
+	_, err := w.broker.CreateGroupsAt(w.t.Context(), from.QueueRef, []dms.NewGroup{{Name: "g", Position: &dms.Position{To: dms.AtBegin}, Routing: target}})
+	must(w.t, err)
+}
+
+// removeForwarded waits until a queue has forwarded its messages up to a sequence, and frees their space.
+func (w *world) removeForwarded(from dms.GroupRef, last uint64) {
+	testkit.Eventually(w.t, func() (string, bool) {
+		done, err := w.broker.ResumeDelivery(w.t.Context(), from.QueueRef, last)
+		return fmt.Sprint("not forwarded: ", err), done
+	})
+	must(w.t, w.account.Purge(w.t.Context(), w.streamOf(from), "", last+1))
+}
+
+// followWhile calls change in each round of a follower's pass, between its reads of the records and of the queues.
+func (w *world) followWhile(change func()) (rounds int) {
+	w.passes = 1
+	w.send(w.x, 3, 0, true)
+	var inRecords bool
+	w.backUpAndRestore(func(stream string) {
+		if stream == layout.DelayStream && inRecords {
+			rounds++
+			change()
+			w.send(w.rest, 1, time.Hour, false)
+		}
+		inRecords = stream == layout.CtlStream
+	}, func() {})
+	return rounds
+}
+
+// frequentHibernation has a queue and its dead-letter queue take turns to hibernate.
+func frequentHibernation(w *world) {
+	awake, asleep := w.newQueue(), w.newQueue()
+	w.others = append(w.others, awake, asleep)
+	w.setAttribute(awake, dms.SQSDeadQueue, string(asleep.Queue))
+	w.setAttribute(asleep, dms.SQSDeadQueue, string(awake.Queue))
+	w.resume(awake)
+	w.send(w.rest, 1, time.Hour, false)
+	rounds := w.followWhile(func() {
+		w.hibernate(awake)
+		w.resume(asleep)
+		awake, asleep = asleep, awake
+	})
+	if rounds != 1 {
+		w.t.Errorf("the pass took %d rounds, want 1", rounds)
+	}
+	w.send(awake, 1, 0, true)
+	w.send(asleep, 1, 0, true)
+}
+
+// hibernationBesideForwarding has a queue resume whenever another has forwarded a message that the backup has not seen.
+func hibernationBesideForwarding(w *world) {
+	from, other := w.newQueue(), w.newQueue()
+	w.addTarget(from, dms.Destination{Name: "x", ByName: true})
+	w.send(from, 1, 0, true)
+	w.send(w.rest, 1, time.Hour, false)
+	last := uint64(1)
+	w.removeForwarded(from, last)
+	rounds := w.followWhile(func() {
+		w.send(from, 1, 0, false)
+		last++
+		w.removeForwarded(from, last)
+		w.hibernate(other)
+		w.resume(other)
+	})
+	if rounds != 1 {
+		w.t.Errorf("the pass took %d rounds, want 1", rounds)
+	}
+}
+
+// resumedTarget dead-letters messages into a queue that has been read. It forwards them to a hibernated queue, which it names.
+func resumedTarget(w *world) {
+	from, between, to := w.newQueue(), w.newQueue(), w.newQueue()
+	w.addTarget(between, dms.Destination{Name: fmt.Sprint("q", w.sent), ByName: true})
+	w.setAttribute(from, dms.SQSDeadQueue, string(between.Queue))
+	w.others = append(w.others, to)
+	w.resume(between)
+	w.send(from, 3, 0, true)
+	w.send(w.rest, 1, time.Hour, false)
+	w.followWhile(sync.OnceFunc(func() {
+		w.send(from, 1, 0, false)
+		w.failAll(from)
+		w.removeForwarded(between, 4)
+	}))
+}
+
 // queuesComeAndGo creates a queue and deletes an older one after every read, without end.
 func queuesComeAndGo(w *world) {
 	var recent []dms.GroupRef
@@ -99,16 +201,7 @@ func queuesComeAndGo(w *world) {
 
 // hibernationAndResuming has queues change their streams before and after the records are read. All of them work after the restore.
 func hibernationAndResuming(w *world) {
-	hibernate := func(g dms.GroupRef) {
-		testkit.Eventually(w.t, func() (string, bool) {
-			asleep, err := w.broker.Sleep(w.t.Context(), g.QueueRef, 0)
-			return fmt.Sprint("not hibernated: ", err), asleep
-		})
-	}
-	resume := func(g dms.GroupRef) {
-		_, err := w.broker.Purge(w.t.Context(), g.QueueRef, dms.Purge{Source: dms.InQueue})
-		must(w.t, err)
-	}
+	hibernate, resume := w.hibernate, w.resume
 	steps := make(map[string]func())
 	for _, stream := range []string{layout.GroupsStream, layout.DelayStream} {
 		sleeper, waker, both := w.newQueue(), w.newQueue(), w.newQueue()
@@ -184,17 +277,10 @@ func redriveInto(w *world, from, to dms.GroupRef) {
 
 func forwardInto(delaySeconds string) func(w *world, from, to dms.GroupRef) {
 	return func(w *world, from, to dms.GroupRef) {
-		ctx := w.t.Context()
 		if delaySeconds != "" {
 			w.setAttribute(to, dms.SQSDelay, delaySeconds)
 		}
-		target := dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}
-		_, err := w.broker.CreateGroupsAt(ctx, from.QueueRef, []dms.NewGroup{{Name: "g", Position: &dms.Position{To: dms.AtBegin}, Routing: target}})
-		must(w.t, err)
-		testkit.Eventually(w.t, func() (string, bool) {
-			done, err := w.broker.ResumeDelivery(ctx, from.QueueRef, 4)
-			return fmt.Sprint("not forwarded: ", err), done
-		})
-		must(w.t, w.account.Purge(ctx, w.streamOf(from), "", 5))
+		w.addTarget(from, dms.Destination{ID: to.Queue})
+		w.removeForwarded(from, 4)
 	}
 }

@@ -48,6 +48,7 @@ type Run struct {
 	records     map[dms.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
 	recordsAsOf uint64                         // the backup includes the project's metadata up to this sequence of the metadata stream
 	watch       *recordWatch
+	watched     bool               // watch had seen all later records when destinations was last called
 	oldJobs     map[dms.JobID]bool // true for redrive jobs that finished before this round of the backup
 }
 
@@ -153,8 +154,7 @@ func (c *Run) round(ctx context.Context) (all []Stream, err error) {
 }
 
 // selectQueues updates the backup's list of queue streams to match the copied queue records. It returns the streams that
-// are still unread. It lists forwarding queues first, because deleting such a queue before it is read can restart the
-// backup.
+// are still unread.
 func (c *Run) selectQueues() (unread []string) {
 	c.queues = slices.DeleteFunc(c.queues, func(name string) bool {
 		id, number, _ := layout.ParseNumberedStream(name)
@@ -173,15 +173,7 @@ func (c *Run) selectQueues() (unread []string) {
 			unread = append(unread, name)
 		}
 	}
-	var forwarding, others []string
-	for _, name := range slices.Concat(c.queues, unread) {
-		if id, _ := layout.ParseStreamName(name); c.records[id] != nil && c.records[id].Forwards() {
-			forwarding = append(forwarding, name)
-		} else {
-			others = append(others, name)
-		}
-	}
-	c.queues = append(forwarding, others...)
+	c.queues = append(c.queues, unread...)
 	return unread
 }
 

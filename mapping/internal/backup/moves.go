@@ -15,12 +15,19 @@ import (
 
 // destinations returns the streams to which messages may have moved from the named stream during this backup round.
 func (c *Run) destinations(ctx context.Context, name string) (next []string, err error) {
-	var sources []string
 	switch name {
 	case layout.AuditStream:
 		return nil, nil
 	case layout.DelayStream:
 		return c.queues, nil
+	}
+	records, err := c.Info(ctx, layout.CtlStream, nil)
+	if err != nil && !streams.NoStream(err) {
+		return nil, err
+	}
+	c.watched = c.watch.await(ctx, c.recordsAsOf, records.State.LastSeq)
+	var sources []string
+	switch name {
 	case layout.DeadStream:
 		return c.jobDestinations(ctx, func(j layout.Job) bool { return !j.Request.Queued })
 	case layout.AsideStream:
@@ -54,32 +61,21 @@ func (c *Run) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, e
 	if err != nil && !deleted && !project.Unreadable(err) {
 		return nil, err
 	}
-	history, complete, failed := c.history(ctx, id)
+	history := c.watch.history(id)
 	switch {
-	case failed != nil:
-		return nil, failed
-	case project.Unreadable(err) || deleted && (!complete || !history.configured):
-		next, err := c.queueStreams(ctx, "")
-		return append(next, layout.DelayStream, layout.DeadStream), err
+	case project.Unreadable(err) || history.unreadable || deleted && (!c.watched || history.name == ""):
+		return c.allStreams(ctx)
 	case !deleted && c.routesChanged(q, record):
 		return nil, errQueuesChanged
 	case !deleted:
-		history.addRecord(record)
+		history.addRecord(id, record)
 		history.addPolicy(q.SQS)
 	}
+	next, err := c.queueStreams(ctx, history.receivers...)
 	if history.targets {
-		next, err := c.targetStreams(ctx, id)
-		return append(next, layout.DeadStream), err
+		next = append(next, layout.DelayStream)
 	}
-	var next []string
-	for _, dead := range history.deadQueues {
-		names, err := c.queueStreams(ctx, dead)
-		if err != nil {
-			return nil, err
-		}
-		next = append(next, names...)
-	}
-	return append(next, layout.DeadStream), nil
+	return append(next, layout.DeadStream), err
 }
 
 // routesChanged reports whether a queue's groups, routing or SQS attributes have changed since the backup copied its
@@ -94,55 +90,28 @@ func (c *Run) routesChanged(q *project.Queue, record *layout.Record) bool {
 	})
 }
 
-// history returns the settings that a queue has had during this backup round, and whether they include all changes since the
-// backup copied the queue records.
-func (c *Run) history(ctx context.Context, id dms.QueueID) (h queueHistory, complete bool, err error) {
-	records, err := c.Info(ctx, layout.CtlStream, nil)
-	if err != nil && !streams.NoStream(err) {
-		return h, false, err
+// queueStreams returns the streams in which a backup must look for messages that moved to the given queues. That includes
+// streams that are gone, whose messages may have moved on.
+func (c *Run) queueStreams(ctx context.Context, queues ...dms.Destination) ([]string, error) {
+	if len(queues) > 0 && !c.watched {
+		return c.allStreams(ctx)
 	}
-	h, complete = c.watch.history(ctx, id, c.recordsAsOf, records.State.LastSeq)
-	return h, complete, nil
+	names := c.watch.streamsOf(queues)
+	return names, c.checkListed(names)
 }
 
-// targetStreams returns every stream that may hold messages forwarded from source. That includes all other queues, because a
-// forwarding consumer group may refer to its target queue by name.
-func (c *Run) targetStreams(ctx context.Context, source dms.QueueID) ([]string, error) {
-	names, err := c.queueStreams(ctx, "")
-	names = slices.DeleteFunc(names, func(name string) bool {
-		id, _ := layout.ParseStreamName(name)
-		return id == source || c.copied[name] != nil && layout.IsTopicStream(c.copied[name].Config)
-	})
-	return append([]string{layout.DelayStream}, names...), err
+// allStreams is queueStreams for messages that may have moved anywhere.
+func (c *Run) allStreams(ctx context.Context) ([]string, error) {
+	names, err := c.Names(ctx, layout.QueuePrefixSubject)
+	return append(names, layout.DelayStream, layout.DeadStream), cmp.Or(err, c.checkListed(names))
 }
 
-// queueStreams returns the streams in which a backup must look for messages that moved to the given queue. An empty id
-// means all queues.
-func (c *Run) queueStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
-	subject := layout.QueuePrefixSubject
-	if id != "" {
-		subject = layout.QueueSubjects(id)
+// checkListed fails if the copied records lack one of the queue streams.
+func (c *Run) checkListed(names []string) error {
+	if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(c.queues, name) }) {
+		return errQueuesChanged
 	}
-	names, err := c.Names(ctx, subject)
-	switch {
-	case err != nil:
-		return nil, err
-	case slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(c.queues, name) }):
-		return nil, errQueuesChanged
-	case len(names) > 0 || id == "":
-		return names, nil
-	}
-	// The queue has no stream now, but it may have had one during the backup and forwarded the messages.
-	for _, name := range c.queues {
-		if owner, _ := layout.ParseStreamName(name); owner == id {
-			return []string{name}, nil
-		}
-	}
-	history, complete, err := c.history(ctx, id)
-	if err == nil && (history.hadStream || !complete) {
-		err = errQueuesChanged
-	}
-	return nil, err
+	return nil
 }
 
 // jobDestinations returns the streams to which the selected redrive jobs can have written during the current round of the
@@ -159,9 +128,11 @@ func (c *Run) jobDestinations(ctx context.Context, selected func(layout.Job) boo
 		case j.Request.Target == dms.ToGroup:
 			targets, err = c.receivingStreams(ctx, j.Queue)
 		case j.Request.Target == dms.ToQueue:
-			targets, err = c.queueStreams(ctx, j.Queue)
+			targets, err = c.queueStreams(ctx, dms.Destination{ID: j.Queue})
+		case j.Request.Other != "":
+			targets, err = c.queueStreams(ctx, dms.Destination{ID: j.Request.Other})
 		default:
-			targets, err = c.queueStreams(ctx, j.Request.Other)
+			targets, err = c.allStreams(ctx)
 		}
 		if err != nil {
 			return nil, err

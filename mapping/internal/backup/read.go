@@ -28,7 +28,7 @@ func (c *Run) read(ctx context.Context, name string) (missed bool, err error) {
 		return missed, err
 	}
 	if id, isQueue := layout.ParseStreamName(name); isQueue {
-		return true, c.noteGone(ctx, id, name)
+		return c.noteGone(ctx, id, name)
 	}
 	_, missed = c.copied[name]
 	delete(c.copied, name)
@@ -40,22 +40,25 @@ func streamIsGone(err error) bool {
 }
 
 // noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
-// the queue hibernated, the backup keeps an empty stream, because the copied queue record refers to a stream.
-func (c *Run) noteGone(ctx context.Context, id dms.QueueID, name string) error {
+// the queue hibernated, the backup keeps the stream, because the copied queue record refers to one. It reports whether
+// the stream may have had messages that the backup lacks.
+func (c *Run) noteGone(ctx context.Context, id dms.QueueID, name string) (missed bool, err error) {
 	now, err := c.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
 	case streamIsGone(err) || project.Unreadable(err):
 		delete(c.copied, name)
+		c.gone[name] = true
 	case err != nil:
-		return err
+		return false, err
 	case one == nil || now.Config.Name == name || now.Config.FirstSeq == 0:
-		return errQueuesChanged
+		return false, errQueuesChanged
+	case one.Last+1 >= now.Config.FirstSeq:
+		return false, nil
 	default:
-		one.Last = max(one.Last, now.Config.FirstSeq-1)
+		one.Last = now.Config.FirstSeq - 1
 		one.First, one.Messages, one.Bytes = one.Last+1, 0, 0
 	}
-	c.gone[name] = true
-	return nil
+	return true, nil
 }
 
 func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err error) {
@@ -71,7 +74,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 		}
 		c.last[name] = max(c.last[name]+1, info.Config.FirstSeq) - 1 // sequence numbers continue after hibernation
 		if c.watch != nil {
-			c.watch.update(id, func(h *queueHistory) { h.addConfig(info.Config) })
+			c.watch.update(id, func(h *queueHistory) { h.addConfig(info.Config); h.streams = with(h.streams, name) })
 		}
 	}
 	one := c.copied[name]
@@ -109,7 +112,7 @@ func (c *Run) readRecords(ctx context.Context) (last uint64, err error) {
 		if id, ok := layout.QueueOfRecord(next.Subject); ok {
 			r := decodeRecord(next.Payload)
 			c.records[id] = r
-			c.watch.update(id, func(h *queueHistory) { h.addRecord(r) })
+			c.watch.update(id, func(h *queueHistory) { h.addRecord(id, r) })
 		}
 		if err := c.take(layout.CtlStream, false, []streams.Message{*next}); err != nil {
 			return 0, err

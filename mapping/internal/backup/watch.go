@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -21,32 +22,48 @@ import (
 
 // queueHistory summarizes all versions of a queue's settings that a backup has seen.
 type queueHistory struct {
-	configured bool          // the history includes the queue's creation-time settings
-	hadStream  bool          // the queue has had a stream
-	targets    bool          // the queue has had a group that pushes to a queue or URL, or an unreadable record
-	deadQueues []dms.QueueID // dead-letter queues of all the queue's past and present redrive policies
+	name       string            // empty unless the history includes the queue's creation-time settings
+	streams    []string          // that the queue has had
+	unreadable bool              // a version of its record was
+	targets    bool              // the queue has had a group that pushes to a queue or URL
+	receivers  []dms.Destination // the queues of all its past and present targets and redrive policies
+}
+
+// with returns all with one more element, unless it has it. It does not modify all, which a copy of the history may share.
+func with[T comparable](all []T, one T) []T {
+	if slices.Contains(all, one) {
+		return all
+	}
+	return append(slices.Clip(all), one)
 }
 
 func (h *queueHistory) addPolicy(attributes map[string]string) {
-	if id := dms.QueueID(attributes[dms.SQSDeadQueue]); id != "" && !slices.Contains(h.deadQueues, id) {
-		h.deadQueues = append(h.deadQueues, id)
+	if id := dms.QueueID(attributes[dms.SQSDeadQueue]); id != "" {
+		h.receivers = with(h.receivers, dms.Destination{ID: id})
 	}
 }
 
 func (h *queueHistory) addConfig(config jetstream.StreamConfig) {
 	if q, err := layout.ParseQueueConfig(dms.QueueRef{}, config); err == nil {
-		h.configured = true
+		h.name = q.Name
 		h.addPolicy(q.SQS)
 	}
 }
 
 // addRecord merges one version of the queue's record into the history. r is nil if that version is unreadable.
-func (h *queueHistory) addRecord(r *layout.Record) {
+func (h *queueHistory) addRecord(id dms.QueueID, r *layout.Record) {
 	if r == nil {
-		h.hadStream, h.targets = true, true
+		h.unreadable = true
 		return
 	}
-	h.hadStream, h.targets = h.hadStream || usesStream(r), h.targets || r.HasTargets()
+	if usesStream(r) {
+		h.streams = with(h.streams, layout.NumberedStream(id, r.Stream.Number))
+	}
+	for _, g := range r.Groups {
+		if t := g.Routing().Target; t != nil {
+			h.targets, h.receivers = true, with(with(h.receivers, t.Queue), t.DeadLetter)
+		}
+	}
 	h.addPolicy(r.Attributes.SQS)
 	if config, err := r.Stream.NextConfig(); err == nil {
 		h.addConfig(config)
@@ -95,7 +112,7 @@ func (w *recordWatch) receive(m *nats.Msg) {
 		return
 	}
 	if id, ok := layout.QueueOfRecord(layout.CtlPrefix + strings.TrimPrefix(m.Subject, layout.WakeCtl)); ok {
-		w.update(id, func(h *queueHistory) { h.addRecord(decodeRecord(m.Data)) })
+		w.update(id, func(h *queueHistory) { h.addRecord(id, decodeRecord(m.Data)) })
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,24 +131,34 @@ func (w *recordWatch) update(id dms.QueueID, change func(*queueHistory)) {
 	change(w.queues[id])
 }
 
-// history returns a queue's settings history. complete is true if the history includes every record with a sequence in
-// (from, to]. A lost change notification makes the history incomplete.
-func (w *recordWatch) history(ctx context.Context, id dms.QueueID, from, to uint64) (h queueHistory, complete bool) {
-	for deadline := time.Now().Add(streams.AttemptFor); ; {
-		w.mu.Lock()
-		if known := w.queues[id]; known != nil {
-			h = *known
-			h.deadQueues = slices.Clone(h.deadQueues)
-		}
-		first, last := w.first, w.last
-		w.mu.Unlock()
-		switch {
-		case to <= from:
-			return h, true
-		case last >= to:
-			return h, first <= from+1
-		case time.Now().After(deadline) || !streams.Sleep(ctx, streams.FirstPause):
-			return h, false
+// history returns a queue's settings history.
+func (w *recordWatch) history(id dms.QueueID) (h queueHistory) {
+	w.update(id, func(known *queueHistory) { h = *known })
+	return h
+}
+
+// streamsOf returns all streams that the queues have had. A queue whose name is unknown matches every name.
+func (w *recordWatch) streamsOf(queues []dms.Destination) (names []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for id, h := range w.queues {
+		if slices.ContainsFunc(queues, func(d dms.Destination) bool { return d.ID == id || d.ByName && cmp.Or(h.name, d.Name) == d.Name }) {
+			names = append(names, h.streams...)
 		}
 	}
+	return names
+}
+
+// await reports whether the histories include every record with a sequence in (from, to]. A lost change notification
+// makes them incomplete.
+func (w *recordWatch) await(ctx context.Context, from, to uint64) (complete bool) {
+	for deadline := time.Now().Add(streams.AttemptFor); to > from; {
+		w.mu.Lock()
+		first, last := w.first, w.last
+		w.mu.Unlock()
+		if last >= to || time.Now().After(deadline) || !streams.Sleep(ctx, streams.FirstPause) {
+			return last >= to && first <= from+1
+		}
+	}
+	return true
 }
