@@ -22,6 +22,8 @@ func TestBackupOfMovingMessages(t *testing.T) {
 		"reused dead-letter IDs": reusedDeadLetterIDs,
 		"set aside meanwhile":    setAsideMeanwhile,
 		"old receipt handle":     oldReceiptHandle,
+		"gathered writes":        gatheredHistory,
+		"gathered and full":      gatheredInFullProject,
 	})
 	runInWorlds(t, cases)
 }
