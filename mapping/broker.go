@@ -286,7 +286,7 @@ func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers i
 		b.mu.Unlock()
 		return nil, nil, home.ErrStopping
 	}
-	if frozen, _ := b.Suspended(id); frozen && writers > 0 { // under b.mu, so that CloseProject misses no writer
+	if frozen, _ := b.Suspended(id); frozen && writers > 0 && ctx.Value(endsTransfer{}) == nil { // under b.mu, so that CloseProject misses no writer
 		b.mu.Unlock()
 		return nil, nil, home.ErrFrozen
 	}

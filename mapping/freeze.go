@@ -12,6 +12,9 @@ import (
 // Once Options.Suspended reports a project as frozen, it gets no new writer, coordinator, push or transfer. Its running work is then
 // ended in two steps, and all nodes should finish the first before any begins the second: a transfer can need another node's coordinator.
 
+// endsTransfer marks the context of a call that a frozen project still admits, because DrainProject waits for it.
+type endsTransfer struct{}
+
 // writersGrace is how long CloseProject lets running requests finish.
 const writersGrace = 5 * time.Second
 

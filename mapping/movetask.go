@@ -109,7 +109,6 @@ func (t *moveTask) release() {
 
 // moveQueued runs one step of an SQS move task. Moved messages are counted even if a later batch of the step fails.
 func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
-	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
 	if len(r.task.unroutable) == 0 || time.Since(r.task.heldSince) > moveAckWait/2 {
 		r.task.release()
 		r.task.unroutable, r.task.heldSince, r.Failed = make(map[uint64]func()), time.Now(), 0
@@ -189,8 +188,7 @@ func (r *redrive) finishMove() {
 
 // moveSome receives and moves one batch. It reports whether any messages were received.
 func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error) {
-	b := r.s.b
-	batch, err := b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, Wait: movePoll, AckWait: moveAckWait, Meta: true, IgnorePolicy: true})
+	batch, err := r.s.b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, Wait: movePoll, AckWait: moveAckWait, Meta: true, IgnorePolicy: true})
 	if err != nil || len(batch.Deliveries) == 0 {
 		return false, err
 	}
@@ -230,7 +228,7 @@ func (r *redrive) deleteMoved(ctx context.Context, moved []dms.Delivery) (first 
 	for i, d := range moved {
 		uses[i] = dms.HandleUse{Handle: d.Handle, Delete: true}
 	}
-	refused, failed := r.s.b.UseHandles(ctx, r.ref, uses)
+	refused, failed := r.s.b.UseHandles(context.WithValue(ctx, endsTransfer{}, true), r.ref, uses)
 	for i, d := range moved {
 		err := failed
 		if err == nil {

@@ -62,3 +62,22 @@ func TestAMoveTaskCountsAMessageOnceAfterAFailedDeletion(t *testing.T) {
 		})
 	}
 }
+
+// A message that stayed at its source would be moved again after the freeze, when its ID may have expired.
+func TestAMoveTaskDeletesWhatItHasStoredBeforeAFreeze(t *testing.T) {
+	t.Parallel()
+	ctx, p := testkit.Context(t), newProject(t)
+	b := newBroker(t, p, 0, 1)
+	frozen := freezable(b)
+	queue, group := newQueue(t, b, p, dms.NewQueue{Name: "dead"})
+	send(t, b, queue, "a")
+	batch, err := b.receive(ctx, group, dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Minute, AckWait: time.Minute, Meta: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	job := &redrive{s: b.existingSession(p.ID), ref: group}
+	frozen.Store(true)
+	if err := job.deleteMoved(ctx, batch.Deliveries); err != nil || job.Moved != 1 {
+		t.Errorf("%d moved, %v; want 1", job.Moved, err)
+	}
+}

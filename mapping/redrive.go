@@ -137,7 +137,6 @@ const redriveBatch = 250
 
 // prepare finds the queue, the group and the target of the job. The job fails if one of them was deleted.
 func (r *redrive) prepare(ctx context.Context) (err error) {
-	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
 	if r.q, err = r.s.AwakeQueue(ctx, r.ref.QueueRef); err != nil {
 		return err
 	}

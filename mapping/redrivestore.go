@@ -25,6 +25,7 @@ import (
 func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
+	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
 	if r.Request.Queued {
 		return r.moveQueued(ctx)
 	}
