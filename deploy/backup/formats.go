@@ -15,34 +15,22 @@ type DeliveryService interface {
 	AllowDelivery(ctx context.Context) error
 }
 
-// authorizationService is a Service that can restore the Authorization values of HTTP targets.
-type authorizationService interface {
-	AllowAuthorization(ctx context.Context) error
-}
-
-// freezeService is a Service that can freeze and hold projects.
-type freezeService interface {
-	AllowFreezes(ctx context.Context) error
-}
-
-// freezesPath is the formatPath of freezes and holds.
-const freezesPath = "/formats/freezes"
+// These are the formatPaths of freezes and holds, and of preloaded streams.
+const (
+	freezesPath  = "/formats/freezes"
+	preloadsPath = "/formats/preloads"
+)
 
 // formatPath is below Path. A version without the format reads it as the upload of a stream, and rejects the project ID "formats".
 func formatPath(format int) string { return "/formats/" + strconv.Itoa(format) }
 
-// allowFormat returns the handler of a formatPath. allow is a method of the optional interface S.
-func allowFormat[S any](service Service, allow func(S, context.Context) error) func(http.ResponseWriter, *http.Request) error {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		s, ok := service.(S)
-		if !ok {
-			return errors.ErrUnsupported
-		}
-		if err := allow(s, r.Context()); err != nil {
-			return err
-		}
-		return answerJSON(w, struct{}{})
+// allowFormat serves each formatPath that this version knows.
+func (h *server) allowFormat(_ http.ResponseWriter, r *http.Request) (any, error) {
+	s, ok := h.service.(DeliveryService)
+	if !ok {
+		return nil, errors.ErrUnsupported
 	}
+	return struct{}{}, s.AllowDelivery(r.Context())
 }
 
 // requireFormat must succeed before data with these features is uploaded. An earlier version would accept and misread it.

@@ -37,23 +37,29 @@ type Guard struct {
 // spentFor covers the whole validity of a credential from a client whose clock is ahead.
 const spentFor = 2*goodFor + time.Minute
 
-// spentSet holds the valid credentials that this node has seen within spentFor.
-type spentSet struct {
+// recentSet holds the keys that this node has seen recently.
+type recentSet struct {
 	mu    sync.Mutex
-	seen  map[string]time.Time
+	added map[string]time.Time
 	swept time.Time
 }
 
-func (s *spentSet) add(id string) (first bool) {
+// add reports whether the key is new, or was added longer ago than keep.
+func (s *recentSet) add(key string, keep time.Duration) (isNew bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if time.Since(s.added[key]) < keep {
+		return false
+	}
+	if s.added == nil {
+		s.added = make(map[string]time.Time)
+	}
 	if time.Since(s.swept) > goodFor {
-		maps.DeleteFunc(s.seen, func(_ string, at time.Time) bool { return time.Since(at) > spentFor })
+		maps.DeleteFunc(s.added, func(_ string, at time.Time) bool { return time.Since(at) >= keep })
 		s.swept = time.Now()
 	}
-	_, again := s.seen[id]
-	s.seen[id] = time.Now()
-	return !again
+	s.added[key] = time.Now()
+	return true
 }
 
 var errReplayed = errors.New("the credential has already been used")
@@ -78,7 +84,7 @@ func (h *server) admit(w http.ResponseWriter, r *http.Request) error {
 
 // firstUse falls back on this node's memory if the cluster cannot store anything, because backups must work on full disks.
 func (h *server) firstUse(ctx context.Context, id string) bool {
-	if first := h.spent.add(id); !first || h.Spend == nil {
+	if first := h.spent.add(id, spentFor); !first || h.Spend == nil {
 		return first
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.HoldFor)

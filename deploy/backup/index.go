@@ -126,6 +126,8 @@ type Stream struct {
 	Created  time.Time              `json:"created,omitzero"`
 	Exact    mapping.ExactCopy      `json:"exact,omitzero"`
 	Parts    []Part                 `json:"parts,omitempty"`
+
+	whole *Stream // of which this is the tail; see tailOf
 }
 
 // State is what JetStream is told of a stream that it restores.
@@ -227,10 +229,8 @@ func parseIndex(data []byte) (*Index, error) {
 			return nil, errors.New("the backup index is corrupt: empty project")
 		}
 		p.revocations = x.Revocations
-		for _, s := range p.Streams {
-			if isInvalid(s) {
-				return nil, errors.New("the backup index is corrupt: invalid stream")
-			}
+		if slices.ContainsFunc(p.Streams, isInvalid) {
+			return nil, errors.New("the backup index is corrupt: invalid stream")
 		}
 	}
 	for _, m := range x.Missing {

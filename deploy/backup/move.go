@@ -5,16 +5,22 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"dms/mapping/dms"
+	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/registry"
 	"dms/tenancy/streams"
+
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // A Move transfers a project between clusters. deploy/internal/freeze/DESIGN.md explains why at most one side is ever active.
@@ -34,6 +40,8 @@ const (
 	stepAttempts = 5
 	// abandonLimit is how long a failed or interrupted move tries to reopen its source.
 	abandonLimit = 30 * time.Second
+	// minPreloaded is the size in bytes from which a queue is worth the additional requests of a preload.
+	minPreloaded = 1 << 20
 
 	// These estimate the pause of a move.
 	pauseBase        = 2 * time.Second
@@ -79,16 +87,15 @@ func (m Move) handOver(ctx context.Context, folder Folder, source registry.Statu
 
 	m.Tell("[1/5] copying the project")
 	index, err := from.Take(ctx, folder, m.Version, []tenancy.ProjectID{m.Project})
-	v, err := m.verify(ctx, folder, index, err)
+	v, err := m.verify(ctx, folder, index, nil, err)
 	if err == nil {
 		err = m.reserve(ctx, &to, v)
 	}
 	if err != nil {
 		return "", frozenAt, err
 	}
-	to.copyID = to.incoming.Copy
 
-	m.Tell(fmt.Sprintf("[2/5] freezing the source; expect a pause of about %s for %s", expectedPause(v), megabytes(v.Bytes())))
+	m.Tell(fmt.Sprintf("[2/5] freezing the source; expect a pause of about %s", expectedPause(v)))
 	frozenAt = time.Now()
 	frozen, err := m.stepOnce(ctx, m.From, stepFreeze, moveRequest{})
 	if err != nil {
@@ -100,7 +107,7 @@ func (m Move) handOver(ctx context.Context, folder Folder, source registry.Statu
 
 	m.Tell("[3/5] copying the rest")
 	index, err = from.Update(ctx, folder, m.Version)
-	if v, err = m.verify(ctx, folder, index, err); err != nil {
+	if v, err = m.verify(ctx, folder, index, v.preloaded, err); err != nil {
 		return "", frozenAt, err
 	}
 
@@ -136,7 +143,7 @@ func (m Move) check(ctx context.Context, source registry.Status) error {
 }
 
 // verify checks the backup that a pass has returned together with err.
-func (m Move) verify(ctx context.Context, folder Folder, index *Index, err error) (*Verified, error) {
+func (m Move) verify(ctx context.Context, folder Folder, index *Index, preloaded []*Stream, err error) (*Verified, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -144,11 +151,11 @@ func (m Move) verify(ctx context.Context, folder Folder, index *Index, err error
 	if p == nil {
 		return nil, errors.New("the project was deleted at the source")
 	}
-	return Verify(ctx, folder, p, "", m.From.Tell)
+	return verify(ctx, folder, p, "", preloaded, m.From.Tell)
 }
 
-// reserve begins the restore before the source is frozen. All checks of the destination thus precede the pause, and an empty project
-// there accepts no more clients.
+// reserve begins the restore before the source is frozen, and preloads the large queues. All checks of the destination thus precede
+// the pause, and an empty project there accepts no more clients.
 func (m Move) reserve(ctx context.Context, to *Client, v *Verified) error {
 	preview, err := to.Preview(ctx, v, m.Project, nil)
 	switch {
@@ -172,22 +179,92 @@ func (m Move) reserve(ctx context.Context, to *Client, v *Verified) error {
 		return err
 	}
 	r := to.newRestoring(v, m.Project)
-	_, err = r.start(ctx, r.request(nil))
+	if _, err := r.start(ctx, r.request(nil)); err != nil {
+		return err
+	}
+	to.copyID = to.incoming.Copy
+	v.preloaded, err = r.preload(ctx)
 	return err
 }
 
+// preload uploads the large queues before the freeze, and returns their streams. A node of version 0.6.0 takes none.
+func (r *restoring) preload(ctx context.Context) (preloaded []*Stream, err error) {
+	if err := r.ask(ctx, http.MethodPut, preloadsPath, struct{}{}, &struct{}{}); errors.Is(err, errRefused) {
+		r.tell("the destination runs version 0.6.0, so all data is restored during the pause")
+		return nil, nil
+	}
+	for _, q := range r.queues {
+		s := q.stream
+		settings, _ := layout.ParseQueueConfig(dms.QueueRef{}, s.Config) // an unreadable queue has none
+		q.record.Attributes.Apply(&settings)
+		// A tail's deduplication IDs last longer. That would drop a message that merely repeats an earlier body.
+		if s.Bytes < minPreloaded || s.Config.MaxAge == 0 || settings.SQS["ContentBasedDeduplication"] == "true" {
+			continue
+		}
+		if err := r.sendStream(ctx, http.MethodPost, opPreload, s); err == nil {
+			preloaded = append(preloaded, s)
+		} else if !errors.Is(err, errors.ErrUnsupported) {
+			return nil, err
+		}
+	}
+	return preloaded, nil
+}
+
+// tailOf returns the messages that s has after its preloaded copy. It returns s if that does not continue one, or is mostly new.
+func tailOf(s *Stream, preloaded []*Stream) *Stream {
+	for _, copied := range preloaded {
+		// No later pass repeats the position of a part, so s has this one only if it is still the same stream.
+		i := slices.Index(s.Parts, copied.Parts[len(copied.Parts)-1])
+		if i >= 0 && s.First+s.Last <= 2*copied.Last {
+			return &Stream{Config: s.Config, First: copied.Last + 1, Last: s.Last, Parts: s.Parts[i+1:], whole: s}
+		}
+	}
+	return s
+}
+
+// continueStream completes a preloaded stream with its tail, or else replaces it.
+func (r *restoring) continueStream(ctx context.Context, tail *Stream) error {
+	s := tail.whole
+	err := r.upload(ctx, http.MethodPost, opContinue, Stream{Config: s.Config, First: s.First, Last: s.Last}, []*Stream{tail}, &struct{}{})
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	r.tell("stream %s: %v; restoring all its messages", s.Config.Name, err)
+	private := &Verified{from: r.from, project: r.project, queues: r.queues} // measure changes its receiver
+	if err := private.measure(ctx, s, r.progress); err != nil {
+		return err
+	}
+	return r.sendStream(ctx, http.MethodPut, s.Config.Name, s)
+}
+
+// prepareAppend adapts a message of a tail to being published, which gives it a new time and a new batch.
+func prepareAppend(s *Stream, m *streams.Message) {
+	m.Header[layout.HeaderFirstStored] = layout.OriginHeader(layout.FirstStored(*m))
+	m.Header[layout.HeaderOrigin] = layout.OriginHeader(layout.OriginOf(*m))
+	if time.Since(m.Stored) > s.Config.Duplicates {
+		layout.Detach(m)
+	} else if layout.HasBatchID(*m) {
+		m.Header.Set(layout.HeaderID, string(layout.IDOf(*m)))
+	}
+	maps.DeleteFunc(m.Header, func(name string, _ []string) bool {
+		return strings.HasPrefix(name, "Nats-") && name != jetstream.MsgIDHeader
+	})
+}
+
 func expectedPause(v *Verified) time.Duration {
-	transfer := time.Duration(float64(v.Bytes()) / restoredBytesPer * float64(time.Second))
+	rest := v.Bytes() - (&Verified{streams: v.preloaded}).Bytes()
+	transfer := time.Duration(float64(rest) / restoredBytesPer * float64(time.Second))
 	return (pauseBase + time.Duration(len(v.streams))*pausePerStream + transfer).Round(time.Second)
 }
 
 // activate opens the copy to which the source was handed over.
 func (m Move) activate(ctx context.Context, copyID string) error {
 	_, err := m.step(ctx, m.To, stepActivate, moveRequest{Copy: copyID})
-	switch {
-	case err == nil:
+	if err == nil {
 		return nil
-	case errors.Is(err, errRefused):
+	}
+	// While another command restores its own copy, the destination reports only that it is unavailable.
+	if target, failed := m.stepOnce(ctx, m.To, stepStatus, moveRequest{}); errors.Is(err, errRefused) || failed == nil && target.RestoreID != copyID {
 		return fmt.Errorf("%w\nthe source stays frozen, because it was handed over to a copy that is not at %s; "+
 			`if that copy is gone for good, use "dms project unfreeze --force"`, err, m.To.URL)
 	}

@@ -44,8 +44,6 @@ func (w *partWriter) add(m streams.Message) error {
 	return writeMessage(w.entries, m, header)
 }
 
-func (w *partWriter) full() bool { return w.size >= maxPart }
-
 // finish returns the part.
 func (w *partWriter) finish() ([]byte, error) {
 	err := w.zip.Close()

@@ -91,6 +91,9 @@ type restoring struct {
 func (c *Client) newRestoring(v *Verified, id tenancy.ProjectID) *restoring {
 	rewriter := newRewriter(v)
 	rewriter.isCopy = id != v.project.ID
+	if c.incoming != nil { // a preloaded stream and its tail must agree, whatever changes between them
+		rewriter.age, rewriter.keepsIDs = 0, true
+	}
 	return &restoring{Client: c, rewriter: rewriter, id: id, progress: newProgress(c.Tell, fmt.Sprintf("project %s: restored", id), v.streams)}
 }
 
@@ -128,11 +131,22 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 			r.tell("%s", line)
 		}
 	}
+	for _, s := range r.preloaded {
+		if r.stream(s.Config.Name).Config.Name != "" {
+			continue
+		}
+		// The queue was deleted or has hibernated, and another stream may need its subjects.
+		if err := r.sendStream(ctx, http.MethodPost, opDiscard, &Stream{Config: s.Config}); err != nil {
+			return err
+		}
+	}
 	group, within := errgroup.WithContext(ctx)
 	group.SetLimit(restoredAtOnce)
 	for _, s := range r.streams {
-		if s.Config.Name != layout.AuditStream || !req.NoTrail && !plan.KeepsTrail {
-			group.Go(func() error { return r.restoreStream(within, s) })
+		if s.whole != nil {
+			group.Go(func() error { return r.continueStream(within, s) })
+		} else if s.Config.Name != layout.AuditStream || !req.NoTrail && !plan.KeepsTrail {
+			group.Go(func() error { return r.sendStream(within, http.MethodPut, s.Config.Name, s) })
 		}
 	}
 	settings := r.project.revocations
@@ -220,11 +234,12 @@ func (r *restoring) differences(plan RestorePlan) (lines []string) {
 	return lines
 }
 
-func (r *restoring) restoreStream(ctx context.Context, s *Stream) error {
+// sendStream uploads a stream, and retries after transient failures.
+func (r *restoring) sendStream(ctx context.Context, method, path string, s *Stream) error {
 	head := *s
 	head.Parts = nil
 	for attempt := 1; ; attempt++ {
-		err := r.upload(ctx, http.MethodPut, s.Config.Name, head, []*Stream{s}, &struct{}{})
+		err := r.upload(ctx, method, path, head, []*Stream{s}, &struct{}{})
 		if err == nil {
 			return nil
 		}

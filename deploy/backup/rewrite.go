@@ -44,6 +44,9 @@ func (r *rewriter) rewrite(s *Stream, m *streams.Message) bool {
 	case layout.AsideStream:
 		return r.rewriteCopy(m)
 	default:
+		if s.whole != nil {
+			prepareAppend(s, m)
+		}
 		if r.couldMatchNew(s, *m) {
 			layout.Detach(m)
 		}

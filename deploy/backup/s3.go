@@ -14,8 +14,6 @@ import (
 	"path"
 	"strings"
 
-	"dms/tenancy/textfile"
-
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
@@ -66,27 +64,14 @@ func OpenStoreTrusting(name, caFile string) (Store, error) {
 
 func s3Transport(caFiles ...string) (*http.Transport, error) {
 	transport, err := minio.DefaultTransport(true)
-	if err != nil {
-		return nil, err
-	}
-	pool, err := x509.SystemCertPool()
-	if err != nil {
-		pool = x509.NewCertPool()
-	}
+	var pool *x509.CertPool
 	for _, file := range caFiles {
-		if file == "" {
-			continue
+		if file != "" && err == nil {
+			pool, _, err = addCertificates(pool, file)
+			transport.TLSClientConfig.RootCAs = pool
 		}
-		text, err := textfile.ReadPEMFile(file)
-		if err != nil {
-			return nil, err
-		}
-		if !pool.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("%s contains no PEM certificate", file)
-		}
-		transport.TLSClientConfig.RootCAs = pool
 	}
-	return transport, nil
+	return transport, err
 }
 
 func (b *bucket) Write(ctx context.Context, name string, data []byte) error {

@@ -77,11 +77,12 @@ type server struct {
 	Guard
 	service    Service
 	full       FullService // nil if service is not one
+	moves      moveService // likewise
 	credential *Credential
 	log        *slog.Logger
 	failures   *limit.Failures
-	spent      spentSet
-	followers  followerSet
+	spent      recentSet // valid credentials
+	followers  recentSet // runs and projects that are in the audit trails
 }
 
 // NewHandler is NewGuardedHandler without an audit trail and limits.
@@ -93,7 +94,6 @@ func NewHandler(s Service, c *Credential, log *slog.Logger) http.Handler {
 func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http.Handler {
 	h := &server{Guard: g, service: s, credential: c, log: log, failures: limit.NewFailures(g.FailuresPerSecond)}
 	h.full, _ = s.(FullService)
-	h.spent.seen = make(map[string]time.Time)
 	mux := http.NewServeMux()
 	mux.Handle("GET "+Path, h.route(ActionBackup, h.projects))
 	mux.Handle("GET "+Path+"/revocations", h.route(ActionBackup, h.revocations))
@@ -104,27 +104,39 @@ func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http
 		mux.Handle("POST "+Path+"/{project}"+changesPath, h.route(ActionBackup, c.changes))
 		mux.Handle("POST "+Path+storedPath, h.route(ActionBackup, c.stored))
 	}
-	mux.Handle("PUT "+Path+formatPath(formatDelivery), h.route(ActionStartRestore, allowFormat(h.service, DeliveryService.AllowDelivery)))
-	mux.Handle("PUT "+Path+formatPath(formatAuthorization), h.route(ActionStartRestore, allowFormat(h.service, authorizationService.AllowAuthorization)))
-	mux.Handle("PUT "+Path+freezesPath, h.route(ActionStartRestore, allowFormat(h.service, freezeService.AllowFreezes)))
+	for _, path := range []string{formatPath(formatDelivery), formatPath(formatAuthorization), freezesPath, preloadsPath} {
+		mux.Handle("PUT "+Path+path, h.route(ActionStartRestore, h.allowFormat))
+	}
+	if s, ok := s.(moveService); ok {
+		h.moves = s
+		mux.Handle("PUT "+Path+"/{project}"+movePath+"{step}", h.route(actionMove, h.move))
+		mux.Handle("POST "+Path+"/{project}/preview", h.route(ActionStartRestore, h.preview))
+		for op, store := range map[string]storeStream{opPreload: s.PreloadStream, opContinue: h.continueStream, opDiscard: s.DiscardStream} {
+			mux.Handle("POST "+Path+"/{project}/"+op, h.route(ActionRestore, h.fenced(false, receiveStream(store))))
+		}
+	}
 	mux.Handle("PUT "+Path+"/{project}", h.route(ActionStartRestore, h.fenced(true, h.begin)))
-	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.fenced(false, h.restore)))
+	mux.Handle("PUT "+Path+"/{project}/{stream}", h.route(ActionRestore, h.fenced(false, receiveStream(s.RestoreStream))))
 	mux.Handle("POST "+Path+"/{project}/{$}", h.route(ActionRestore, h.fenced(false, h.finish)))
-	mux.Handle("PUT "+Path+"/{project}"+movePath+"{step}", h.route(actionMove, h.move))
 	mux.Handle("POST "+Path+"/{project}/queues", h.route(ActionRestoreQueue, h.restoreQueue))
-	mux.Handle("POST "+Path+"/{project}/preview", h.route(ActionStartRestore, h.preview))
 	return mux
 }
 
-func (h *server) route(action string, serve func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+// A handler returns the JSON response to a request, or nil if it has responded itself.
+type handler func(http.ResponseWriter, *http.Request) (any, error)
+
+func (h *server) route(action string, serve handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(protocolHeader, "2")
 		r = r.WithContext(r.Context()) // a copy, because admit replaces the body
 		if err := h.admit(w, r); err != nil {
 			h.reject(w, r, action, err)
-		} else if err := serve(w, r); err != nil {
+		} else if response, err := serve(w, r); err != nil {
 			h.log.WarnContext(r.Context(), "backup or restore request failed", "path", r.URL.Path, "err", err)
 			h.reject(w, r, action, err)
+		} else if response != nil {
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(response) // the client may be gone
 		}
 	}
 }
@@ -151,27 +163,15 @@ func readBody(r *http.Request, into any) error {
 	return nil
 }
 
-func (h *server) revocations(w http.ResponseWriter, r *http.Request) (err error) {
-	var all []Setting
-	if h.full != nil {
-		if all, err = h.full.Revocations(r.Context()); err != nil {
-			return err
-		}
+func (h *server) revocations(_ http.ResponseWriter, r *http.Request) (any, error) {
+	if h.full == nil {
+		return []Setting(nil), nil
 	}
-	return answerJSON(w, all)
+	return h.full.Revocations(r.Context())
 }
 
-func answerJSON(w http.ResponseWriter, answer any) error {
-	w.Header().Set("Content-Type", "application/json")
-	return json.NewEncoder(w).Encode(answer)
-}
-
-func (h *server) projects(w http.ResponseWriter, r *http.Request) error {
-	all, err := h.currentProjects(r.Context())
-	if err != nil {
-		return err
-	}
-	return answerJSON(w, all)
+func (h *server) projects(_ http.ResponseWriter, r *http.Request) (any, error) {
+	return h.currentProjects(r.Context())
 }
 
 func (h *server) currentProjects(ctx context.Context) ([]Project, error) {
@@ -216,20 +216,20 @@ func (h *server) projectFor(ctx context.Context, id tenancy.ProjectID, format in
 }
 
 // take answers with everything that a project stores.
-func (h *server) take(w http.ResponseWriter, r *http.Request) error {
+func (h *server) take(w http.ResponseWriter, r *http.Request) (any, error) {
 	var asked struct {
 		Have   map[string]uint64 `json:"have"`
 		Format int               `json:"format"` // the newest that the client writes; earlier versions send none
 	}
 	id, err := readRequest(r, &asked)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if _, err := h.projectFor(r.Context(), id, asked.Format); err != nil {
-		return err
+		return nil, err
 	}
 	h.recordBackup(r, id)
-	return h.sendProject(w, r, id, asked.Format, func(take mapping.TakeMessages) (all mapping.BackupChanges, err error) {
+	return nil, h.sendProject(w, r, id, asked.Format, func(take mapping.TakeMessages) (all mapping.BackupChanges, err error) {
 		all.Streams, err = h.service.Backup(r.Context(), id, asked.Have, take)
 		return all, err
 	})
@@ -314,7 +314,7 @@ func (f *frames) take(stream string, anew bool, all []streams.Message) error {
 		if err := f.part.add(m); err != nil {
 			return err
 		}
-		if f.part.full() {
+		if f.part.size >= maxPart {
 			if err := f.flush(); err != nil {
 				return err
 			}

@@ -2,9 +2,7 @@ package backup
 
 import (
 	"context"
-	"maps"
 	"net/http"
-	"sync"
 	"time"
 
 	"dms/mapping"
@@ -55,21 +53,19 @@ type changesServer struct {
 	changesService
 }
 
-func (h changesServer) beginPass(w http.ResponseWriter, r *http.Request) (err error) {
+func (h changesServer) beginPass(_ http.ResponseWriter, r *http.Request) (_ any, err error) {
 	var start passStart
 	if start.Instance, err = h.Instance(r.Context()); err != nil {
-		return err
+		return nil, err
 	}
 	if start.Projects, err = h.currentProjects(r.Context()); err != nil {
-		return err
+		return nil, err
 	}
 	start.Known = h.KnownProjects()
 	if h.full != nil {
-		if start.Revocations, err = h.full.Revocations(r.Context()); err != nil {
-			return err
-		}
+		start.Revocations, err = h.full.Revocations(r.Context())
 	}
-	return answerJSON(w, start)
+	return start, err
 }
 
 // checkInstance is repeated for each request, because an address can lead to another cluster at any time.
@@ -81,27 +77,27 @@ func (h changesServer) checkInstance(ctx context.Context, want string) error {
 	return err
 }
 
-func (h changesServer) changes(w http.ResponseWriter, r *http.Request) error {
+func (h changesServer) changes(w http.ResponseWriter, r *http.Request) (any, error) {
 	var req changesRequest
 	id, err := readRequest(r, &req)
 	if err == nil && req.Follower != nil {
 		err = h.checkInstance(r.Context(), req.Follower.Instance)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if _, err := h.projectFor(r.Context(), id, req.Format); err != nil {
-		return err
+		return nil, err
 	}
-	if req.Follower == nil || h.followers.add(req.Follower.Run, id) {
+	if req.Follower == nil || h.followers.add(sum([]byte(req.Follower.Run))+string(id), auditFollowerEvery) {
 		h.recordBackup(r, id)
 	}
-	return h.sendProject(w, r, id, req.Format, func(take mapping.TakeMessages) (mapping.BackupChanges, error) {
+	return nil, h.sendProject(w, r, id, req.Format, func(take mapping.TakeMessages) (mapping.BackupChanges, error) {
 		return h.BackupChanges(r.Context(), id, req.Base, take)
 	})
 }
 
-func (h changesServer) stored(w http.ResponseWriter, r *http.Request) error {
+func (h changesServer) stored(_ http.ResponseWriter, r *http.Request) (any, error) {
 	var req storedRequest
 	err := readBody(r, &req)
 	if err == nil && req.Instance != "" {
@@ -110,32 +106,8 @@ func (h changesServer) stored(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		err = h.NoteBackups(r.Context(), req.AsOf)
 	}
-	if err != nil {
-		return err
-	}
-	return answerJSON(w, struct{}{})
+	return struct{}{}, err
 }
 
 // auditFollowerEvery is how often a node records that a follower still reads a project. A record for each pass would flood the trail.
 const auditFollowerEvery = 24 * time.Hour
-
-// followerSet holds the followers that this node has recorded in the audit trails within auditFollowerEvery.
-type followerSet struct {
-	mu       sync.Mutex
-	recorded map[[2]string]time.Time
-}
-
-func (s *followerSet) add(run string, project tenancy.ProjectID) (isNew bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	key := [2]string{sum([]byte(run)), string(project)}
-	if time.Since(s.recorded[key]) < auditFollowerEvery {
-		return false
-	}
-	if s.recorded == nil {
-		s.recorded = make(map[[2]string]time.Time)
-	}
-	maps.DeleteFunc(s.recorded, func(_ [2]string, at time.Time) bool { return time.Since(at) >= auditFollowerEvery })
-	s.recorded[key] = time.Now()
-	return true
-}

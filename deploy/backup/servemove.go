@@ -3,6 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
+	"io"
+	"iter"
 	"net/http"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/registry"
+	"dms/tenancy/streams"
 )
 
 // IncomingMove makes a restore the copy of a move, which stays frozen until the move activates it.
@@ -19,8 +22,12 @@ type IncomingMove struct {
 	Created time.Time `json:"created"`          // of the source; temporary credentials are bound to it
 }
 
-// moveService is a Service that can be either side of a move. Package freeze documents the methods.
+// moveService is a Service that can be either side of a move. Packages freeze and backupservice document the methods.
 type moveService interface {
+	PreviewRestore(context.Context, tenancy.ProjectID, PreviewRequest) (PreviewResponse, error)
+	PreloadStream(ctx context.Context, id tenancy.ProjectID, s Stream, archive io.Reader) error
+	ContinueStream(ctx context.Context, id tenancy.ProjectID, s Stream, tail iter.Seq2[streams.Message, error]) error
+	DiscardStream(ctx context.Context, id tenancy.ProjectID, s Stream, archive io.Reader) error
 	MoveStatus(ctx context.Context, id tenancy.ProjectID) (registry.Status, error)
 	FreezeSource(ctx context.Context, id tenancy.ProjectID) (registry.Status, error)
 	HandOver(ctx context.Context, id tenancy.ProjectID, freeze, copyID string) (registry.Status, error)
@@ -38,6 +45,9 @@ const (
 	stepActivate = "activate"
 )
 
+// These paths below a project take the uploads of preloaded streams.
+const opPreload, opContinue, opDiscard = "preload", "continue", "discard"
+
 // actionMove is the audit action of the hand-over, and of rejected steps.
 const actionMove = "moveProject"
 
@@ -53,18 +63,14 @@ type moveRequest struct {
 }
 
 // move performs one step of a move, and responds with the project's status.
-func (h *server) move(w http.ResponseWriter, r *http.Request) error {
-	s, ok := h.service.(moveService)
-	if !ok {
-		return errors.ErrUnsupported
-	}
+func (h *server) move(w http.ResponseWriter, r *http.Request) (any, error) {
 	var req moveRequest
 	id, err := readRequest(r, &req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(freezeLimit + stallLimit)); err != nil {
-		return err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), freezeLimit)
 	defer cancel()
@@ -72,54 +78,54 @@ func (h *server) move(w http.ResponseWriter, r *http.Request) error {
 	var action string
 	switch step := r.PathValue("step"); step {
 	case stepStatus:
-		status, err = s.MoveStatus(ctx, id)
+		status, err = h.moves.MoveStatus(ctx, id)
 	case stepFreeze:
 		action = "freezeProject"
-		status, err = s.FreezeSource(ctx, id)
+		status, err = h.moves.FreezeSource(ctx, id)
 	case stepHandOver:
 		action = actionMove
-		status, err = s.HandOver(ctx, id, req.Freeze, req.Copy)
+		status, err = h.moves.HandOver(ctx, id, req.Freeze, req.Copy)
 	case stepAbandon:
-		if status, err = s.Abandon(ctx, id, req.Freeze); status.Freeze == "" {
+		if status, err = h.moves.Abandon(ctx, id, req.Freeze); status.Freeze == "" {
 			action = "unfreezeProject"
 		}
 	case stepActivate:
 		action = "activateProject"
-		status, err = s.ActivateCopy(ctx, id, req.Copy)
+		status, err = h.moves.ActivateCopy(ctx, id, req.Copy)
 	default:
-		return &dms.Error{Code: dms.NoSuchRoute}
+		return nil, &dms.Error{Code: dms.NoSuchRoute}
 	}
 	if errors.Is(err, tenancy.ErrNoProject) {
-		return dms.Wrap(dms.ProjectNotFound, err)
+		return nil, dms.Wrap(dms.ProjectNotFound, err)
 	}
 	if action != "" {
 		h.record(r, action, audit.Object{Project: id}, err)
 	}
-	if err != nil {
-		return err
-	}
-	return answerJSON(w, status)
+	return status, err
+}
+
+func (h *server) continueStream(ctx context.Context, id tenancy.ProjectID, s Stream, tail io.Reader) error {
+	return h.moves.ContinueStream(ctx, id, s, newArchiveReader(tail).rest)
 }
 
 // fenced wraps a handler of a restore's requests. The copy of a move accepts only those of the command that began it last, so that
 // two commands cannot assemble or complete one copy. A request that begins a restore needs no copyHeader.
-func (h *server) fenced(begins bool, serve func(http.ResponseWriter, *http.Request) error) func(http.ResponseWriter, *http.Request) error {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		s, ok := h.service.(moveService)
+func (h *server) fenced(begins bool, serve handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) (any, error) {
 		copyID := r.Header.Get(copyHeader)
-		if !ok || begins && copyID == "" {
+		if h.moves == nil || begins && copyID == "" {
 			return serve(w, r)
 		}
 		id, err := projectOf(r)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		p, err := s.MoveStatus(r.Context(), id)
+		p, err := h.moves.MoveStatus(r.Context(), id)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if (copyID != "" || p.Move == tenancy.MoveIncoming) && p.RestoreID != copyID {
-			return dms.Errorf(dms.ProjectState, "another move or restore has replaced this copy of the project")
+			return nil, dms.Errorf(dms.ProjectState, "another move or restore has replaced this copy of the project")
 		}
 		return serve(w, r)
 	}

@@ -67,15 +67,15 @@ const (
 	maxHead = 8 << 20
 )
 
-func (h *server) begin(w http.ResponseWriter, r *http.Request) error {
+func (h *server) begin(w http.ResponseWriter, r *http.Request) (any, error) {
 	var req RestoreRequest
 	id, err := readRequest(r, &req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	req.ID = id
 	if err := errors.Join(http.NewResponseController(w).SetWriteDeadline(time.Now().Add(finishLimit)), h.auditReady(r.Context())); err != nil {
-		return err
+		return nil, err
 	}
 	plan := RestorePlan{Limits: req.Limits}
 	if h.full != nil {
@@ -84,10 +84,10 @@ func (h *server) begin(w http.ResponseWriter, r *http.Request) error {
 		err = h.service.BeginRestore(r.Context(), req.Project)
 	}
 	if h.record(r, ActionStartRestore, audit.Object{Project: id}, err); err != nil {
-		return err
+		return nil, err
 	}
 	h.log.WarnContext(r.Context(), "restore started; the project is unavailable until it completes", "project", id, "client", r.RemoteAddr)
-	return answerJSON(w, plan)
+	return plan, nil
 }
 
 // patient reads a body of any duration, as long as its sender does not stall.
@@ -123,49 +123,52 @@ func readUpload(w http.ResponseWriter, r *http.Request, head any) (tenancy.Proje
 	return id, io.MultiReader(start, body), nil
 }
 
-func (h *server) restore(w http.ResponseWriter, r *http.Request) error {
-	var s Stream
-	id, archive, err := readUpload(w, r, &s)
-	if err != nil {
-		return err
+type storeStream func(ctx context.Context, id tenancy.ProjectID, s Stream, archive io.Reader) error
+
+// receiveStream returns the handler of a stream's upload.
+func receiveStream(store storeStream) handler {
+	return func(w http.ResponseWriter, r *http.Request) (any, error) {
+		var s Stream
+		id, archive, err := readUpload(w, r, &s)
+		if err != nil {
+			return nil, err
+		}
+		if name := r.PathValue("stream"); name != "" && name != s.Config.Name {
+			return nil, dms.Errorf(dms.BadManageBody, "the stream name %q does not match the URL", s.Config.Name)
+		}
+		if err = store(r.Context(), id, s, archive); err == nil {
+			_, err = io.Copy(io.Discard, archive) // which store may not have needed
+		}
+		return struct{}{}, err
 	}
-	if s.Config.Name != r.PathValue("stream") {
-		return dms.Errorf(dms.BadManageBody, "the stream name %q does not match the URL", s.Config.Name)
-	}
-	if err := h.service.RestoreStream(r.Context(), id, s, archive); err != nil {
-		return err
-	}
-	return answerJSON(w, struct{}{})
 }
 
-func (h *server) finish(w http.ResponseWriter, r *http.Request) error {
+func (h *server) finish(w http.ResponseWriter, r *http.Request) (any, error) {
 	var settings []Setting
 	id, err := readRequest(r, &settings)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(finishLimit)); err != nil {
-		return err
+		return nil, err
 	}
 	left, err := h.service.FinishRestore(r.Context(), id, settings)
-	if h.record(r, ActionRestore, audit.Object{Project: id}, err); err != nil {
-		return err
-	}
-	return answerJSON(w, finished{Left: left})
+	h.record(r, ActionRestore, audit.Object{Project: id}, err)
+	return finished{Left: left}, err
 }
 
 // restoreQueue reads an archive that holds the messages of a queue and then its entries in the shared streams.
-func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) error {
+func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) (any, error) {
 	if h.full == nil {
-		return errors.ErrUnsupported
+		return nil, errors.ErrUnsupported
 	}
 	var head queueHead
 	id, body, err := readUpload(w, r, &head)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := h.auditReady(r.Context()); err != nil {
-		return err
+		return nil, err
 	}
 	in, state := newArchiveReader(body), head.Stream.State()
 	load := func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error {
@@ -185,10 +188,8 @@ func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) error {
 	if restored.ID != "" {
 		object.Names = map[string]string{object.Queue: audit.Clip(head.Name)}
 	}
-	if h.record(r, ActionRestoreQueue, object, err); err != nil {
-		return err
-	}
-	return answerJSON(w, restored)
+	h.record(r, ActionRestoreQueue, object, err)
+	return restored, err
 }
 
 // PreviewRequest asks what a restore would do.
@@ -218,24 +219,11 @@ type Verdict struct {
 	Problem       string `json:"problem,omitempty"` // any other cause
 }
 
-// previewService is a Service that can check a restore without changing anything.
-type previewService interface {
-	PreviewRestore(context.Context, tenancy.ProjectID, PreviewRequest) (PreviewResponse, error)
-}
-
-func (h *server) preview(w http.ResponseWriter, r *http.Request) error {
-	s, ok := h.service.(previewService)
-	if !ok {
-		return errors.ErrUnsupported
-	}
+func (h *server) preview(_ http.ResponseWriter, r *http.Request) (any, error) {
 	var req PreviewRequest
 	id, err := readRequest(r, &req)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	response, err := s.PreviewRestore(r.Context(), id, req)
-	if err != nil {
-		return err
-	}
-	return answerJSON(w, response)
+	return h.moves.PreviewRestore(r.Context(), id, req)
 }

@@ -227,9 +227,14 @@ func (t *taking) project(ctx context.Context, p *Project) error {
 	for name := range p.copiedUpTo() {
 		t.inherited[name] = true
 	}
+	return t.retry(ctx, p, t.fetch)
+}
+
+// retry repeats a request for the data of a project until it succeeds, or has failed too often without progress.
+func (t *taking) retry(ctx context.Context, p *Project, fetch func(context.Context, *Project) error) error {
 	for failures := 0; ; failures++ {
 		before := p.copiedUpTo()
-		err := t.fetch(ctx, p)
+		err := fetch(ctx, p)
 		if err == nil || errors.Is(err, errRefused) || errors.Is(err, errStore) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		}

@@ -30,7 +30,7 @@ func (c *Client) Update(ctx context.Context, to Store, version string) (*Index, 
 	t := &taking{Client: c, to: to, index: index}
 	for _, p := range index.Projects {
 		t.progress = newProgress(c.Tell, fmt.Sprintf("project %s: copied", p.ID), nil)
-		if err := t.update(ctx, p); err != nil {
+		if err := t.retry(ctx, p, t.update); err != nil {
 			return nil, fmt.Errorf("%s: %w", describe(p.ID, p.Name), err)
 		}
 	}
@@ -41,21 +41,12 @@ func (c *Client) Update(ctx context.Context, to Store, version string) (*Index, 
 }
 
 func (t *taking) update(ctx context.Context, p *Project) error {
-	for attempt := 1; ; attempt++ {
-		p.fingerprint = ""
-		p.Streams = slices.DeleteFunc(p.Streams, func(s *Stream) bool {
-			_, isQueue := layout.ParseStreamName(s.Config.Name)
-			return !isQueue
-		})
-		err := t.fetchChanges(ctx, p, nil, t.add)
-		if err == nil || errors.Is(err, errRefused) || errors.Is(err, errStore) || ctx.Err() != nil || attempt == takeAttempts {
-			return err
-		}
-		t.Tell(fmt.Sprintf("project %s: %v; retrying", p.ID, err))
-		if !streams.Sleep(ctx, takePause) {
-			return context.Cause(ctx)
-		}
-	}
+	p.fingerprint = ""
+	p.Streams = slices.DeleteFunc(p.Streams, func(s *Stream) bool {
+		_, isQueue := layout.ParseStreamName(s.Config.Name)
+		return !isQueue
+	})
+	return t.fetchChanges(ctx, p, nil, t.add)
 }
 
 // silenceLimit is how long a node may send nothing. It exceeds the node's own limits.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,6 +27,8 @@ type Verified struct {
 	announced []string
 	// batchIDs is set if the ID of a message derives from its bulk request, which earlier versions cannot read.
 	batchIDs bool
+	// preloaded lists the streams that the destination of a move already has.
+	preloaded []*Stream
 }
 
 // savedQueue is a queue in a backup.
@@ -41,9 +44,14 @@ type savedQueue struct {
 // Verify reads all data of a project in a backup, checks the checksums, and decodes every message. If queue is not empty, it reads
 // only what the queue with that name needs. It reports progress to tell.
 func Verify(ctx context.Context, from Store, p *Project, queue string, tell func(string)) (*Verified, error) {
-	v := &Verified{from: from, project: p, queues: make(map[dms.QueueID]*savedQueue)}
+	return verify(ctx, from, p, queue, nil, tell)
+}
+
+// verify reads only the tails of preloaded streams.
+func verify(ctx context.Context, from Store, p *Project, queue string, preloaded []*Stream, tell func(string)) (*Verified, error) {
+	v := &Verified{from: from, project: p, queues: make(map[dms.QueueID]*savedQueue), preloaded: preloaded}
 	for _, s := range p.Streams {
-		v.streams = append(v.streams, new(*s))
+		v.streams = append(v.streams, tailOf(new(*s), preloaded))
 	}
 	err := v.findQueues(ctx)
 	if err == nil && queue != "" {
@@ -68,7 +76,7 @@ func Verify(ctx context.Context, from Store, p *Project, queue string, tell func
 func (v *Verified) Bytes() (total int64) {
 	for _, s := range v.streams {
 		if s.Config.Name != layout.AuditStream {
-			total += int64(s.Bytes)
+			total += int64(cmp.Or(s.whole, s).Bytes)
 		}
 	}
 	return total

@@ -58,9 +58,11 @@ func (s *sites) killAtEachStep(tr *traffic, afterCopy func()) {
 	}{
 		{name: "first copy", at: s.east, method: "POST", suffix: s.project, serving: s.east},
 		{name: "reservation", at: s.west, method: "PUT", suffix: s.project, serving: s.east},
+		{name: "preload", at: s.west, method: "POST", suffix: "/preload", serving: s.east},
 		{name: "freeze", at: s.east, method: "PUT", suffix: "/freeze", reopen: true},
 		{name: "final copy", at: s.east, method: "POST", suffix: "/changes"},
 		{name: "start of the restore", at: s.west, method: "PUT", suffix: s.project, nth: 2, reopen: true},
+		{name: "continuation", at: s.west, method: "POST", suffix: "/continue"},
 		{name: "upload", at: s.west, method: "PUT", suffix: "/delay"},
 		{name: "end of the restore", at: s.west, method: "POST", suffix: s.project + "/"},
 		{name: "unsent hand-over", at: s.east, method: "PUT", suffix: "/hand-over", unsent: true, reopen: true},

@@ -5,11 +5,8 @@ package move
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"flag"
 	"regexp"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -59,14 +56,4 @@ func TestMoving100MBPausesBriefly(t *testing.T) {
 		limit = 15 * time.Second
 	}
 	testkit.AtMost(t, "the pause", paused, limit)
-}
-
-// kilobyteMessages returns a bulk request whose bodies do not compress.
-func kilobyteMessages(n int) string {
-	random, messages := make([]byte, 750), make([]string, n)
-	for i := range messages {
-		rand.Read(random)
-		messages[i] = `{"body":"` + base64.StdEncoding.EncodeToString(random) + `"}`
-	}
-	return `{"messages":[` + strings.Join(messages, ",") + `]}`
 }

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -152,11 +153,15 @@ func (tr *traffic) try(ctx context.Context, method, path, body string, header ..
 
 func (tr *traffic) send(ctx context.Context) {
 	for n := 1; !tr.stop.Load() && streams.Sleep(ctx, 100*time.Millisecond); n++ {
+		var padding string
+		if n <= 8 { // makes the queues so large that a move preloads them
+			padding = strings.Repeat("x", 150_000)
+		}
 		for queue, fields := range map[string]string{
 			"orders": fmt.Sprintf(`,"group_key":"k%d"`, n%keys), "delayed": `,"delay_time":1500`, "failing": "", "topic:news": "",
 		} {
 			for {
-				body := fmt.Sprintf(`{"messages":[{"body":"message-%d"%s}]}`, n, fields)
+				body := fmt.Sprintf(`{"messages":[{"body":"message-%d%s"%s}]}`, n, padding, fields)
 				if _, ok := tr.try(ctx, "POST", "/queues/"+tr.queues[queue]+"/messages", body, "Idempotency-Key", fmt.Sprint("message-", n)); ok {
 					break
 				}

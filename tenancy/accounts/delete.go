@@ -88,12 +88,12 @@ func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public strin
 		if err := a.askPurge(ctx, public); err != nil {
 			return false, err
 		}
-		left, nodes, err := a.streams(ctx, public)
+		left, nodes, err := a.replicas(ctx, public)
 		switch {
 		case err != nil:
 			return false, err
-		case left > 0:
-			return false, fmt.Errorf("streams left: %d", left)
+		case len(left) > 0:
+			return false, fmt.Errorf("streams left: %d", len(left))
 		case nodes < a.nodes() && time.Now().Before(patience):
 			return false, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.nodes())
 		}
@@ -109,13 +109,6 @@ func (a *Accounts) askPurge(ctx context.Context, public string) error {
 		return fmt.Errorf("query the cluster leader: %w", err)
 	}
 	return refused(m)
-}
-
-// streams counts the account's replicas of streams on the nodes that answer, and these nodes. It
-// fails if less than a majority answers.
-func (a *Accounts) streams(ctx context.Context, public string) (left, nodes int, err error) {
-	all, nodes, err := a.replicas(ctx, public)
-	return len(all), nodes, err
 }
 
 // replica is one member's replica of a stream.

@@ -28,6 +28,6 @@ func (a *Accounts) Streams(ctx context.Context, id tenancy.ProjectID) (int, erro
 	if err != nil {
 		return 0, err
 	}
-	left, _, err := a.streams(ctx, k.public)
-	return left, err
+	left, _, err := a.replicas(ctx, k.public)
+	return len(left), err
 }

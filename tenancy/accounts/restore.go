@@ -31,3 +31,31 @@ func (a *Accounts) StreamReplicated(ctx context.Context, id tenancy.ProjectID, s
 	}
 	return nil
 }
+
+// Replicated returns nil if each stream of a project has so many replicas with the same messages. It is for a project that nobody
+// uses. JetStream's own answer, whether a replica is current, is yes before it begins to copy a stream that was restored.
+func (a *Accounts) Replicated(ctx context.Context, id tenancy.ProjectID, least int) error {
+	k, err := a.derive(id)
+	if err != nil {
+		return err
+	}
+	all, _, err := a.replicas(ctx, k.public)
+	if err != nil {
+		return err
+	}
+	first, same := make(map[string]replica), make(map[string]int)
+	for _, r := range all {
+		if _, seen := first[r.Name]; !seen {
+			first[r.Name] = r
+		}
+		if first[r.Name] == r {
+			same[r.Name]++
+		}
+	}
+	for name, n := range same {
+		if n < least {
+			return fmt.Errorf("%w: stream %s has %d complete replicas", ErrUnavailable, name, n)
+		}
+	}
+	return nil
+}

@@ -48,8 +48,8 @@ func (a *Ages) read(ctx context.Context) (times backupTimes, revision uint64, er
 	return times, r.Revision, nil
 }
 
-// note records backups, and forgets deleted projects.
-func (a *Ages) note(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error {
+// NoteBackups records backups, and forgets deleted projects.
+func (a *Ages) NoteBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
 	for {

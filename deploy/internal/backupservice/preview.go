@@ -1,11 +1,11 @@
 package backupservice
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"dms/deploy/backup"
-	"dms/deploy/internal/restoreplan"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
@@ -43,21 +43,16 @@ func (b Service) previewPlan(ctx context.Context, req backup.RestoreRequest) (pl
 	if err := b.RefreshProjects(ctx); err != nil {
 		return plan, err
 	}
-	planner := &restoreplan.Planner{Request: req, Defaults: b.Defaults, Projects: b.Projects.Known()}
 	err = b.Projects.StartRestore(ctx, req.ID, registry.Restore{
 		Plan: func(ctx context.Context, target registry.RestoreTarget) (tenancy.Project, registry.Kept, error) {
-			p, kept, err := b.planRestore(ctx, planner, target)
-			if plan = publishedPlan(p, kept); err == nil {
-				err = errPreviewed
-			}
-			return p, kept, err
+			p, kept, err := b.planRestore(ctx, req, target, &plan)
+			return p, kept, cmp.Or(err, errPreviewed)
 		},
 	})
-	if !errors.Is(err, errPreviewed) {
-		return plan, err
+	if errors.Is(err, errPreviewed) {
+		err = nil
 	}
-	plan.KeepsIDs = req.Targets
-	return plan, nil
+	return plan, err
 }
 
 func (b Service) checkDependency(id tenancy.ProjectID, d backup.Dependency) backup.Verdict {
