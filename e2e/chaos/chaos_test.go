@@ -58,7 +58,7 @@ func TestChaos(t *testing.T) {
 	for number := 1; time.Now().Before(end); number++ {
 		r := round{
 			number: number, seed: s + uint64(number), rate: *rate, section: *section, until: earlier(end, time.Now().Add(roundLimit)),
-			victim: victimOf(s), file: filepath.Join(dir, fmt.Sprintf("round%d.jsonl", number)), delivery: true,
+			victim: victimOf(s), file: filepath.Join(dir, fmt.Sprintf("round%d.jsonl", number)), delivery: true, sleepers: true,
 		}
 		for more := true; more; more = time.Duration(len(deck))*r.section < roundLimit { // all kinds, and more than a round has time for
 			deck = append(deck, shuffled(all, rng)...)

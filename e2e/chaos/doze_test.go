@@ -37,3 +37,19 @@ func TestPollsOnHibernatingQueuesAreWoken(t *testing.T) {
 		})
 	}
 }
+
+// The round has no fault, because a failed poll would excuse the next one.
+func TestSleepersCatchALostWakeUp(t *testing.T) {
+	dir := folder(t)
+	c, err := newCluster(t, clusterOptions{number: 8, build: deaf, disk: shortDisk, logs: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := c.play(t.Context(), round{seed: newSeed(t), file: filepath.Join(dir, "sleepers.jsonl"), rate: 150, sleepers: true}, t.Logf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.ContainsFunc(p.Complaints, func(text string) bool { return strings.Contains(text, lostWakeUp) }) {
+		t.Errorf("the planted lost wake-up was not found: %q", p.Complaints)
+	}
+}

@@ -15,6 +15,8 @@ type leaders struct {
 	of     map[string]int  // node by stream without its number, or metaGroup
 	woken  map[string]bool // streams of queues that have slept
 	health map[int]health  // by node
+	// shortLived has the streams whose damage is not counted: a node does not report that a corrupt replica was deleted.
+	shortLived sync.Map
 	// bad are lines of a program that broke down.
 	bad []string
 }
@@ -35,6 +37,7 @@ func newLeaders() *leaders {
 
 var (
 	newStreamLeader = regexp.MustCompile(`new stream leader for '\S+ > (q_[^\s'_]+|[^\s']+?)(_\d{1,10})?'`)
+	queueStream     = regexp.MustCompile(`q_[0-9a-f]{32}`)
 	// firstStream ends the name of the stream that a queue gets when it is first used.
 	firstStream   = "_1"
 	newMetaLeader = []byte("Self is new JetStream cluster metadata leader")
@@ -68,6 +71,7 @@ func (l *leaders) read(node int, line []byte) {
 	switch {
 	case bytes.Contains(line, wasRead):
 		l.note(node, health{readings: 1})
+	case l.isShortLived(line) && (bytes.Contains(line, isDamaged) || bytes.Contains(line, wasRebuilt)):
 	case bytes.Contains(line, isDamaged):
 		l.note(node, health{found: 1})
 	case bytes.Contains(line, wasRebuilt):
@@ -90,6 +94,14 @@ func (l *leaders) read(node int, line []byte) {
 	if woken {
 		l.woken[who] = true
 	}
+}
+
+// ignoreDamage excludes a queue's stream from the counts of corrupt and rebuilt replicas.
+func (l *leaders) ignoreDamage(stream string) { l.shortLived.Store(stream, true) }
+
+func (l *leaders) isShortLived(line []byte) bool {
+	_, found := l.shortLived.Load(string(queueStream.Find(line)))
+	return found
 }
 
 // woke reports whether a queue's stream is one that it got after it had slept.

@@ -61,6 +61,8 @@ type round struct {
 	minStored int
 	// delivery adds HTTP targets, delivery policies and bulk sends.
 	delivery bool
+	// sleepers adds queues that hibernate under waiting polls.
+	sleepers bool
 }
 
 // played is what came of a round.
@@ -192,6 +194,17 @@ func (c *cluster) play(ctx context.Context, r round, log func(string, ...any)) (
 
 // underLoad plays the faults while all clients work.
 func (f *field) underLoad(ctx context.Context, r round, p *played, log func(string, ...any)) error {
+	if r.sleepers {
+		stop, err := f.startSleepers(ctx)
+		if err != nil {
+			return err
+		}
+		defer func() {
+			summary, complaints := stop()
+			log("%s", summary)
+			p.Complaints = append(p.Complaints, complaints...)
+		}()
+	}
 	load, stop := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() { // ends with load, and is waited for
