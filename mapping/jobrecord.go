@@ -127,11 +127,8 @@ func (b *Broker) Job(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.J
 	}
 	defer release()
 	j, revision, err := s.readJob(ctx, id)
-	if err != nil {
-		return dms.Job{}, project.ToError(err)
-	}
-	if revision == 0 {
-		return dms.Job{}, errNoJob
+	if err != nil || revision == 0 {
+		return dms.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
 	}
 	return s.jobOf(id, j), nil
 }
@@ -146,11 +143,8 @@ func (b *Broker) CancelJob(ctx context.Context, ref dms.QueueRef, id dms.JobID) 
 	defer release()
 	for {
 		j, revision, err := s.readJob(ctx, id)
-		if err != nil {
-			return dms.Job{}, project.ToError(err)
-		}
-		if revision == 0 {
-			return dms.Job{}, errNoJob
+		if err != nil || revision == 0 {
+			return dms.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
 		}
 		if j.Ended() {
 			return s.jobOf(id, j), nil

@@ -24,13 +24,10 @@ func (t *Telemetry) Memory(read func() Memory) error {
 	pressure := i.gauge("dms.node.memory.pressure", "", "1 while live memory is so close to the budget that the node drops caches and throttles sends.")
 	throttled := i.total("dms.node.sends.throttled", "", "Send requests delayed or rejected because this node or a peer was short of memory.")
 	return i.register(func(_ context.Context, o metric.Observer) error {
-		m, flag := read(), int64(0)
-		if m.Pressure {
-			flag = 1
-		}
+		m := read()
 		o.ObserveInt64(budget, m.Budget)
 		o.ObserveInt64(live, m.Live)
-		o.ObserveInt64(pressure, flag)
+		o.ObserveInt64(pressure, oneIf(m.Pressure))
 		o.ObserveInt64(throttled, m.Throttled)
 		return nil
 	})
@@ -51,11 +48,8 @@ func (t *Telemetry) ProjectMemory(read func() ProjectMemory) error {
 	throttled := i.gauge("dms.project.memory.throttled", "", "1 while the project's sends are throttled because it holds the most memory of a node under pressure; otherwise absent.")
 	all := i.gauge("dms.node.memory.throttling_all", "", "1 while the sends of all projects are throttled, because of this node's memory or a peer's.")
 	return i.register(func(_ context.Context, o metric.Observer) error {
-		m, flag := read(), int64(0)
-		if m.ThrottlesAll {
-			flag = 1
-		}
-		o.ObserveInt64(all, flag)
+		m := read()
+		o.ObserveInt64(all, oneIf(m.ThrottlesAll))
 		for _, c := range m.Charges {
 			attrs := metric.WithAttributes(attribute.String("project", string(c.Project)), attribute.String("use", c.Use.String()))
 			if o.ObserveInt64(held, c.Bytes, attrs); c.Use != tenancy.MemoryStorage {

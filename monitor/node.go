@@ -103,12 +103,6 @@ func (t *Telemetry) Node(read func() Node) error {
 	unreadable := i.gauge("dms.node.record.unreadable", "", "1 for each unreadable metadata record, whose resource is unavailable. A single 0 if there are none.")
 	passes := i.total("dms.node.scrub.passes", "", "Scrub comparisons of this node's replicas with their peers, by kind.")
 	scrubbed := i.total("dms.node.scrub.bytes", "By", "Message bytes read by the scrubber.")
-	flag := func(b bool) int64 {
-		if b {
-			return 1
-		}
-		return 0
-	}
 	with := func(pairs ...string) metric.MeasurementOption {
 		var attrs []attribute.KeyValue
 		for p := 0; p < len(pairs); p += 2 {
@@ -118,7 +112,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	}
 	return i.register(func(_ context.Context, o metric.Observer) error {
 		n := read()
-		o.ObserveInt64(ready, flag(n.Ready))
+		o.ObserveInt64(ready, oneIf(n.Ready))
 		o.ObserveInt64(groups, int64(n.RaftGroups))
 		o.ObserveInt64(most, int64(n.RaftLimit))
 		o.ObserveInt64(led, int64(n.LedStreams), with("kind", "queue"))
@@ -132,8 +126,8 @@ func (t *Telemetry) Node(read func() Node) error {
 		for node, behind := range n.ReplicaLag {
 			o.ObserveFloat64(lag, behind.Seconds(), with("replica", node))
 		}
-		o.ObserveInt64(metaLeader, flag(n.MetaLeader))
-		o.ObserveInt64(metaQuorum, flag(n.MetaQuorum))
+		o.ObserveInt64(metaLeader, oneIf(n.MetaLeader))
+		o.ObserveInt64(metaQuorum, oneIf(n.MetaQuorum))
 		o.ObserveInt64(used, n.StoreUsed)
 		o.ObserveInt64(limit, n.StoreLimit)
 		o.ObserveInt64(committed, n.StoreCommitted)
@@ -176,7 +170,7 @@ func (t *Telemetry) Node(read func() Node) error {
 		observeProjects(o, frozen, n.Frozen)
 		observeProjects(o, held, n.Held)
 		for id, needed := range n.OlderKeys {
-			o.ObserveInt64(older, flag(needed), with("key", id))
+			o.ObserveInt64(older, oneIf(needed), with("key", id))
 		}
 		for _, l := range n.Load {
 			o.ObserveInt64(running, int64(l.Running), with("class", l.Class))
@@ -245,4 +239,11 @@ func (t *Telemetry) GapSkipped(last func() int64) error {
 		o.ObserveInt64(at, last())
 		return nil
 	})
+}
+
+func oneIf(set bool) int64 {
+	if set {
+		return 1
+	}
+	return 0
 }

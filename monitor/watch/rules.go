@@ -56,20 +56,13 @@ func (r *storedRule) UnmarshalJSON(b []byte) error {
 }
 func (r storedRule) MarshalJSON() ([]byte, error) { return stored.Write(plainRule(r), r.Members) }
 
-func decodeRule(r Record) (storedRule, error) {
-	var s storedRule
-	if len(r.Value) == 0 {
-		return storedRule{Deleted: true}, nil
-	}
-	if err := json.Unmarshal(r.Value, &s); err != nil {
-		return s, fmt.Errorf("%s: %w: %w", r.Key, stored.ErrUnreadable, err)
-	}
-	return s, nil
-}
+func decodeRule(r Record) (storedRule, error)   { return decodeRecord(r, storedRule{Deleted: true}) }
+func decodeState(r Record) (alarm.State, error) { return decodeRecord(r, alarm.State{}) }
 
-func decodeState(r Record) (s alarm.State, err error) {
+// decodeRecord returns deleted for a record without a value.
+func decodeRecord[T any](r Record, deleted T) (s T, err error) {
 	if len(r.Value) == 0 {
-		return s, nil
+		return deleted, nil
 	}
 	if err := json.Unmarshal(r.Value, &s); err != nil {
 		return s, fmt.Errorf("%s: %w: %w", r.Key, stored.ErrUnreadable, err)

@@ -19,11 +19,7 @@ const projectRefresh = 5 * time.Second
 // VerifyWebIdentity implements facade.WebIdentity.
 func (c *Credentials) VerifyWebIdentity(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
 	id, expires, err := c.Providers.VerifyWebIdentity(ctx, raw)
-	if err != nil {
-		return tenancy.Identity{}, time.Time{}, err
-	}
-	id, err = c.current(id, foreignTokenID(raw))
-	return id, expires, err
+	return c.currentForeign(raw, id, expires, err)
 }
 
 // IssueTemporary implements facade.WebIdentity.
