@@ -14,6 +14,7 @@ import (
 	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 func TestBackupBesideChangingQueues(t *testing.T) {
@@ -28,6 +29,7 @@ func TestBackupBesideChangingQueues(t *testing.T) {
 		"hibernation":                       hibernationAndResuming,
 		"frequent hibernation":              frequentHibernation,
 		"hibernation beside forwarding":     hibernationBesideForwarding,
+		"hibernation during a read":         hibernationDuringRead,
 		"resumed target":                    resumedTarget,
 		"dead letters of a deleted queue":   into(deadLetterInto, deleted),
 		"removed redrive policy":            into(deadLetterAndRemovePolicy, kept),
@@ -152,6 +154,38 @@ func hibernationBesideForwarding(w *world) {
 	if rounds != 1 {
 		w.t.Errorf("the pass took %d rounds, want 1", rounds)
 	}
+}
+
+// hibernationDuringRead has a queue dead-letter its messages and hibernate between two batches of one read.
+func hibernationDuringRead(w *world) {
+	from, to := w.newQueue(), w.newQueue()
+	w.others = append(w.others, to)
+	w.setAttribute(from, dms.SQSDeadQueue, string(to.Queue))
+	w.send(from, 3, 0, true)
+	w.send(w.rest, 1, time.Hour, false)
+	name := w.streamOf(from)
+	steps := map[string]func(){}
+	steps[layout.DelayStream] = func() {
+		for range 101 { // more than one batch
+			w.send(from, 10, 0, false)
+		}
+		steps[name] = func() {
+			w.failAll(from)
+			info, err := w.account.Info(w.t.Context(), name, nil)
+			must(w.t, err)
+			info.Config.Duplicates = 100 * time.Millisecond // hibernation waits for this window
+			js, _ := jetstream.New(w.account.Conn)
+			_, err = js.UpdateStream(w.t.Context(), info.Config)
+			must(w.t, err)
+			w.hibernate(from)
+		}
+	}
+	w.backUpAndRestore(func(stream string) {
+		if step := steps[stream]; step != nil {
+			delete(steps, stream)
+			step()
+		}
+	}, func() {})
 }
 
 // resumedTarget dead-letters messages into a queue that has been read. It forwards them to a hibernated queue, which it names.

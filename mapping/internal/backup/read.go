@@ -91,7 +91,9 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 		c.recordsAsOf = max(one.Last, info.State.LastSeq)
 	default:
 		var gapEnd uint64
-		gapEnd, err = c.readMessages(ctx, name, info.State)
+		if gapEnd, err = c.readMessages(ctx, name, info.State); err != nil {
+			return false, err // one.Last stays, so that noteGone does not take the copy for complete
+		}
 		one.Last, missed = max(one.Last, info.State.LastSeq), gapEnd > 0
 		if isQueue { // readers treat a gap inside a queue as corruption
 			one.First = max(one.First, gapEnd+1)
