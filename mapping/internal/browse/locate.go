@@ -172,7 +172,7 @@ func (l *locator) findLetters(ctx context.Context) error {
 	dead, err := l.s.view(ctx, l.q, dms.InDead, "")
 	if err == nil && t.inQueue() && dead.low <= dead.high {
 		l.cursor[partDead], l.cursor[partRedriven] = atNewest, atNewest
-		err = dead.begin(ctx, dms.Peek{FromTime: t.message.Stored.Add(-home.ClocksApart)})
+		err = dead.begin(ctx, dms.Peek{FromTime: layout.FirstStored(t.message).Add(-home.ClocksApart)})
 	}
 	if err != nil {
 		return err
