@@ -26,7 +26,7 @@ func testTargets(t *testing.T, q string) {
 	succeeds(t, "", "group create routed eu --paused --target", q, "--filter", `body == "us"`)
 	succeeds(t, "  paused\n", "group list routed")
 	succeeds(t, "3 sent", "message send routed us eu withdrawn")
-	eventuallyMatches(t, `eu +paused +paused +- +3 +3 `, "group", "list", "routed")
+	eventuallyMatches(t, `eu +paused +paused +[\d-]{10} [\d:]{8} +3 +3 `, "group", "list", "routed")
 	eventually(t, `"reason": "target_paused"`, "group list routed -o json")
 	succeeds(t, "", "message dead-letter routed eu 3")
 	expect(t, "", exitUsage, "nothing to update", "group update routed eu")
