@@ -18,12 +18,19 @@ import (
 // extentRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
 type extentRequest struct {
 	PurgedTo uint64 `json:"purged_to,omitempty"` // the stream was purged up to this sequence, and copies must go too
+	Reread   bool   `json:"reread,omitempty"`    // the queue's record has changed, and its notification may be late
 }
 
 func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
 	if r.PurgedTo > 0 {
 		h.notePurged(r.PurgedTo)
 		h.mustWrite = true // a replaced coordinator must not confirm the purge
+	}
+	if r.Reread {
+		h.spawn(func() {
+			_, _ = h.s.FreshRecord(h.base, h.Q) // after a failure, the next write starts the removal
+			h.startRemoving()
+		})
 	}
 	h.stopIfFenced()
 	e := h.space.extent

@@ -68,7 +68,7 @@ func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *layout.R
 	if q.Settings(r).Keep != dms.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
 		return
 	}
-	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{}); err != nil {
+	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{Reread: true}); err != nil {
 		s.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", project.ErrAttr(err))
 	}
 }

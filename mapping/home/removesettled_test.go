@@ -66,3 +66,26 @@ func TestADeletedGroupKeepsNoMessages(t *testing.T) {
 		return cmp.Diff(uint64(1), e.Removed)
 	})
 }
+
+func TestRemovalStartsBeforeTheCoordinatorSeesTheNewSetting(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a.send(t, "1")
+	a.settle(t, a.consume(t, 1, 5*time.Second), 0)
+	r, err := b.Change(t.Context(), b.q, func(r *layout.Record) error {
+		r.Attributes.Change(dms.QueueChange{Keep: new(dms.KeepUnread)})
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.q.Trims.Store(false) // the notification of the change is late
+	b.StartRemoving(t.Context(), b.q, r)
+	enginetest.Wait(t, func() string {
+		e, err := b.extentOf(t.Context(), b.q)
+		if err != nil {
+			return err.Error()
+		}
+		return cmp.Diff(uint64(1), e.Removed)
+	})
+}
