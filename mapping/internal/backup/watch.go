@@ -24,7 +24,7 @@ import (
 type queueHistory struct {
 	name       string            // empty unless the history includes the queue's creation-time settings
 	streams    []string          // that the queue has had
-	unreadable bool              // a version of its record was
+	unreadable bool              // a version of its record could not be decoded
 	targets    bool              // the queue has had a group that pushes to a queue or URL
 	receivers  []dms.Destination // the queues of all its past and present targets and redrive policies
 }
