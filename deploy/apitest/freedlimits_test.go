@@ -102,6 +102,17 @@ func (a twoAPIs) fillWithDeadLetter() (queue, group string) {
 	return queue, group
 }
 
+// fillBehindHeldMessage creates the SQS queue "full" with a message in flight, and a large one after it.
+func (a twoAPIs) fillBehindHeldMessage() (group string) {
+	a.create("full", "VisibilityTimeout", "600")
+	a.do("SendMessage", "QueueUrl", "full", "MessageBody", "held")
+	a.receive("full")
+	a.do("SendMessage", "QueueUrl", "full", "MessageBody", quotaFiller)
+	var listed struct{ Groups []deploytest.Created }
+	a.rest.Must(200, "GET", a.pathOf("full")+"/groups", "", &listed)
+	return a.pathOf("full") + "/groups/" + listed.Groups[0].ID
+}
+
 // call returns a function that makes a REST request, which must succeed.
 func (a twoAPIs) call(method, url, body string) func() {
 	return func() { a.equal("success of "+method+" "+url, a.rest.Do(method, url, body, nil) < 300, true) }
@@ -217,6 +228,14 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 		}},
 		"bytes, delete a message": {stored, func(a twoAPIs) (limitUse, func()) {
 			fillSQS(a)
+			return sendFillerREST(a), func() { a.take("full") }
+		}},
+		"bytes, acknowledge behind a message in flight": {stored, func(a twoAPIs) (limitUse, func()) {
+			group := a.fillBehindHeldMessage()
+			return sendFillerREST(a), a.acknowledgeNext(group)
+		}},
+		"bytes, delete behind a message in flight": {stored, func(a twoAPIs) (limitUse, func()) {
+			a.fillBehindHeldMessage()
 			return sendFillerREST(a), func() { a.take("full") }
 		}},
 		"bytes, seek": {stored, func(a twoAPIs) (limitUse, func()) {

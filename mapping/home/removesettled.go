@@ -40,6 +40,7 @@ type space struct {
 
 	floor       uint64    // the lowest floor of the groups at the previous write
 	floorRaised time.Time // when a write last found it higher
+	outOfOrder  uint64    // a message that a client has settled above the floor since the previous write, or 0
 
 	purgedRedriven map[dms.GroupID]uint64 // the last purged sequence
 }
@@ -117,11 +118,11 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 	if !h.Q.Trims.Load() {
 		return
 	}
-	rose, quiet := h.floorRose(h.Q.CachedRecord())
-	if rose {
+	more, removeNow := h.settledMore(h.Q.CachedRecord())
+	if more {
 		h.s.n.Freeing.Announce(h.s.ID)
 	}
-	if !rose || !quiet {
+	if !more || !removeNow {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordWait)
@@ -129,24 +130,31 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 	_ = h.removeSettled(ctx, h.settledByAll(), copied{}) // the next round retries, and logs its error
 }
 
-// floorRose reports whether all groups have settled more messages since the previous call, and whether the queue was quiet.
-// cached is the queue's record, or nil.
-func (h *Home) floorRose(cached *layout.Record) (rose, quiet bool) {
+// settledMore reports whether all groups have settled more messages since the previous call, in any order. removeNow reports
+// whether the floor of a quiet queue has risen. cached is the queue's record, or nil.
+func (h *Home) settledMore(cached *layout.Record) (more, removeNow bool) {
 	h.mu.Lock()
 	defer h.unlock()
-	floor := uint64(math.MaxUint64)
+	s, now := &h.space, time.Now()
+	floor, aboveFloor := uint64(math.MaxUint64), s.outOfOrder > 0
 	for _, v := range h.liveLines {
-		floor = min(floor, v.Floor())
+		floor, aboveFloor = min(floor, v.Floor()), aboveFloor && v.Done(s.outOfOrder)
 	}
-	if floor == math.MaxUint64 {
+	if s.outOfOrder = 0; floor == math.MaxUint64 {
 		return false, false
 	}
-	s, now := &h.space, time.Now()
-	rose, quiet = floor > s.floor, now.Sub(s.floorRaised) >= quietFor
+	rose, quiet := floor > s.floor, now.Sub(s.floorRaised) >= quietFor
 	if s.floor = floor; rose {
 		s.floorRaised = now
 	}
-	return rose && (cached == nil || h.allBegun(cached)), quiet
+	return (rose || aboveFloor) && (cached == nil || h.allBegun(cached)), rose && quiet
+}
+
+// noteIfOutOfOrder records for settledMore that a client has settled a message after an unsettled one. The caller holds h.mu.
+func (h *Home) noteIfOutOfOrder(v *bufferedLine, seq uint64) {
+	if v.kind == dms.Live && seq > v.Floor() && v.Done(seq) {
+		h.space.outOfOrder = seq
+	}
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.
