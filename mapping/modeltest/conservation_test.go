@@ -64,6 +64,7 @@ func (g *apiGroup) settleAll(o dms.Outcome, matches func(*entry) bool) {
 			return false
 		}
 		g.ledger.settle(1, e.redriven, o)
+		g.orphanedLease = g.orphanedLease || e.inFlight() && o != dms.OutcomeAcknowledged && o != dms.OutcomeDeadLettered
 		return true
 	})
 }

@@ -43,7 +43,12 @@ type apiGroup struct {
 	deadLetters []*apiMessage
 	counts      sample.Counts
 	ledger      ledger
+	// orphanedLease is set once a message was removed while in flight. Its lease may outlast the test.
+	orphanedLease bool
 }
+
+// mayHoldLease reports whether the group may have a lease, which keeps its queue from hibernating.
+func (g *apiGroup) mayHoldLease() bool { return g.orphanedLease || len(g.inFlight()) > 0 }
 
 func (g *apiGroup) path() string { return g.q.path() + "/groups/" + string(g.id) }
 

@@ -233,7 +233,7 @@ func (s *service) pollThroughHibernation() {
 	g, polled := s.work.groups[0], make(chan response, 1)
 	c, begun := s.clientFor(g), time.Time{}
 	s.expire(func() { // with a longer retention, the deduplication window would keep the queue active
-		if len(g.unsettled) == 0 {
+		if len(g.unsettled) == 0 && !slices.ContainsFunc(s.work.groups, (*apiGroup).mayHoldLease) {
 			begun = time.Now()
 			go func() { polled <- c.poll(g, 1, int(wait/time.Second)) }()
 			s.eventually(bounded, func() string { return mismatch("hibernation under a poll", s.hibernate(s.work), true) })
