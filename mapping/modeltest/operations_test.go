@@ -71,6 +71,9 @@ func (s *service) recreate(q *apiQueue) {
 	g := q.groups[0]
 	s.fixConsumers(g)
 	s.consumeGood(g, dms.MaxBatch)
+	if slices.ContainsFunc(g.unsettled, func(e *entry) bool { return e.deliveries > 0 && !e.inFlight() }) {
+		s.drainGroup(g) // SQS may redeliver a message while later ones of its key are in flight
+	}
 	clients := s.allClients()
 	responses := make(chan func(), len(clients))
 	var polls sync.WaitGroup
