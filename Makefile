@@ -270,9 +270,10 @@ chaos: tools
 	go test -count=1 -v -timeout 24h -tags 'chaos $(if $(PERF),perf)' ./chaos -chaos.for=$(FOR) -chaos.seed=$(SEED) -chaos.book $(CHAOS) || failed=1; \
 	exit $$failed
 
+# A thread in a delayed fsync keeps its scheduler slot for several milliseconds, so three servers in one process need spare slots.
 .PHONY: bench
 bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="send 10"); FSYNC=40ms delays every fsync
-	go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
+	$(if $(FSYNC),GOMAXPROCS=16) go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
 
 .PHONY: bench-rabbitmq
 bench-rabbitmq: tools
