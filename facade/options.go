@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"dms/facade/internal/gate"
 	"dms/facade/internal/ports"
 	"dms/facade/limit"
 	"dms/tenancy"
@@ -118,45 +119,13 @@ type Options struct {
 
 // Capacity is how many requests of each class one node serves concurrently. Further requests get 503 immediately. 0 means the
 // default. Each class has its own limit, so that waiting consumers cannot block acknowledgements, which free resources.
-type Capacity struct {
-	Polls int // consuming; default 8192
-	Sends int // default 256
-	Acks  int // default 512
-	Admin int // everything else; default 128
-	// Streams limits event streams, which stay open while a client watches; default 512.
-	Streams int
-}
+type Capacity gate.Capacity
 
 // Limits keep callers from using more than their share of this node. 0 means no limit.
-type Limits struct {
-	RequestsPerSecond int // per project; also the burst size
-	BytesPerSecond    int // per project, requests and responses together
-	FailuresPerSecond int // authentication failures per address; the burst is five seconds' worth
-	PollsPerSource    int // concurrent long polls of a project per address
-	PollsPerProject   int // concurrent long polls per project; 0 means three quarters of Capacity.Polls
-	UploadsPerSource  int // bytes per address of bodies that are being read before their request is admitted
-	StreamsPerSource  int // event streams of a project per address
-	StreamsPerProject int // event streams per project; 0 means three quarters of Capacity.Streams
-}
+type Limits gate.Limits
 
 // Observation describes one completed request, for metrics.
-type Observation struct {
-	Method   string
-	Route    string // pattern of the route, "" when the URL is unknown
-	Status   int
-	Code     string // published error code, "" for a success
-	Project  tenancy.ProjectID
-	Duration time.Duration
-	Received int64 // bytes of the request body that were read
-	Sent     int64 // bytes of the response body
-	// AWSService is "SQS", "SNS" or "STS" if Action is an action of that service, and otherwise "".
-	AWSService string
-	Action     string // name of the operation, "" when the URL is unknown
-}
+type Observation gate.Observation
 
 // Load counts the running requests of one class, and those that the node has rejected since it started.
-type Load struct {
-	Class                       string
-	Running, Capacity           int
-	RefusedNode, RefusedProject int64
-}
+type Load gate.Load
