@@ -46,10 +46,18 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 		if !found {
 			return dms.Errorf(dms.MessageNotFound, "the consumer group's backlog has no message %d: it was settled, expired or was never sent", r.Seq)
 		}
-		return b.Freeing.AwaitRoom(ctx, s.ID, func() error {
+		if !r.DeadLetter {
+			defer b.announceFreeing(ref.Project)()
+		}
+		err = b.Freeing.AwaitRoom(ctx, s.ID, func() error {
 			_, err := home.Ask(ctx, s.Homes, q, home.ToWithdraw, r)
 			return err
 		})
+		if err == nil && r.Kind == dms.Redriven {
+			// The coordinator deletes a redriven copy only after it has read up to it. A count starts that read; so does the next poll.
+			_, _, _ = s.Left(ctx, q, ref, dms.Redriven)
+		}
+		return err
 	}))
 }
 

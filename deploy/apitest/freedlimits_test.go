@@ -243,6 +243,19 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 			a.fillBehindHeldMessage()
 			return sendFillerREST(a), func() { a.take("full") }
 		}},
+		"bytes, skip": {stored, func(a twoAPIs) (limitUse, func()) {
+			_, group := a.fillQuota("until_consumed")
+			return sendFillerREST(a), a.call("POST", group+"/messages/1/skip", `{}`)
+		}},
+		"bytes, skip a redriven message": {stored, func(a twoAPIs) (limitUse, func()) {
+			queue, group := a.fillWithDeadLetter()
+			a.call("POST", queue+"/redrive", `{"target":"group"`+ofGroup(group)+`}`)()
+			return sendFillerREST(a), a.call("POST", group+"/messages/1/skip", `{}`)
+		}},
+		"bytes, skip behind a message in flight": {stored, func(a twoAPIs) (limitUse, func()) {
+			group := a.fillBehindHeldMessage()
+			return sendFillerREST(a), a.call("POST", group+"/messages/2/skip", `{}`)
+		}},
 		"bytes, seek": {stored, func(a twoAPIs) (limitUse, func()) {
 			_, group := a.fillQuota("until_consumed")
 			return sendFillerREST(a), a.call("POST", group+"/position", `{"to":"end"}`)
