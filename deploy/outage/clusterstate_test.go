@@ -142,16 +142,19 @@ func send(c *deploytest.Caller, queue string, n int) int {
 	return resp.StatusCode
 }
 
-// drain consumes and acknowledges until every number has come, and returns how often.
+// drain consumes and acknowledges until n distinct messages have arrived, and returns how often each one did.
+// It pauses only after a receive without a new message. A pause after each receive would limit it to 100 messages
+// a second, which is far less than the senders of these tests store.
 func drain(t *testing.T, via *deploytest.Caller, group string, n int) map[int]int {
 	t.Helper()
 	seen := make(map[int]int)
-	deploytest.WaitWithin(t, deploytest.Recovery, fmt.Sprintf("%d messages", n), func() (string, bool) {
+	receive := func() (anyNew bool) {
 		var got []struct {
 			Message struct{ Body struct{ N int } }
 			Handler string
 		}
 		via.Must(200, "GET", group+"/messages?max_msgs=10&time_wait=3", "", &got)
+		before := len(seen)
 		if len(got) > 0 {
 			var acks []string
 			for _, m := range got {
@@ -159,6 +162,11 @@ func drain(t *testing.T, via *deploytest.Caller, group string, n int) map[int]in
 				acks = append(acks, fmt.Sprintf(`{"handler":%q,"status":"success"}`, m.Handler))
 			}
 			via.Must(200, "POST", group+"/ack", `{"message":[`+strings.Join(acks, ",")+`]}`, nil)
+		}
+		return len(seen) > before
+	}
+	deploytest.WaitWithin(t, deploytest.Recovery, fmt.Sprintf("%d messages", n), func() (string, bool) {
+		for receive() && len(seen) < n {
 		}
 		return fmt.Sprintf("%d have come", len(seen)), len(seen) >= n
 	})
