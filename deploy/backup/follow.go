@@ -83,7 +83,7 @@ func (c *Client) Follow(ctx context.Context, to Store, version string, only []te
 		case errors.Is(err, errStopped), err != nil && existing == nil && f.owner == nil: // the latter is likely a wrong option
 			return err
 		}
-		f.report("pass", err)
+		f.report(ctx, "pass", err)
 		if !streams.Sleep(ctx, time.Until(next)) {
 			return nil
 		}
@@ -104,8 +104,9 @@ func (c *Client) newFollower(to Store, version string, only []tenancy.ProjectID,
 }
 
 // report tells the operator when a subject begins to fail, fails differently, or recovers.
-func (f *follower) report(subject string, err error) {
+func (f *follower) report(ctx context.Context, subject string, err error) {
 	switch last := f.problems[subject]; {
+	case ctx.Err() != nil: // the follower is stopping, and retries nothing
 	case err != nil && err.Error() != last:
 		f.problems[subject] = err.Error()
 		f.Tell(fmt.Sprintf("%s failed, and will be retried: %v", subject, err))
@@ -135,7 +136,7 @@ func (f *follower) pass(ctx context.Context) error {
 	for waiting := true; waiting && f.running > 0; {
 		select {
 		case result := <-f.results:
-			f.accept(result)
+			f.accept(ctx, result)
 		case <-deadline:
 			waiting = false
 		case <-ctx.Done():
@@ -165,7 +166,7 @@ func (f *follower) begin(ctx context.Context) (start passStart, err error) {
 			return start, err
 		}
 		f.Tell(fmt.Sprintf("following %s in %s, every %s", f.URL, f.to, f.interval))
-		f.report("cleanup", f.sweep(ctx)) // also if no pass ever completes
+		f.report(ctx, "cleanup", f.sweep(ctx)) // also if no pass ever completes
 		return start, nil
 	case f.owner.Instance != start.Instance:
 		return start, f.errOtherCluster()
@@ -208,11 +209,11 @@ func (f *follower) oldestRunning() (file int) {
 	return file
 }
 
-func (f *follower) accept(pass *projectPass) {
+func (f *follower) accept(ctx context.Context, pass *projectPass) {
 	p := pass.project
 	state := f.projects[p.ID]
 	f.running--
-	f.report(fmt.Sprintf("backup of project %s", p.ID), pass.err)
+	f.report(ctx, fmt.Sprintf("backup of project %s", p.ID), pass.err)
 	if pass.corrupt != 0 {
 		f.markLost(pass.corrupt)
 	}
@@ -249,7 +250,7 @@ func (f *follower) commit(ctx context.Context, start passStart) error {
 		f.finished = true
 		_ = f.to.Remove(ctx, unfinishedName) // indexName takes precedence
 	}
-	f.report("report of the backup's time", f.reportStored(ctx, f.owner.Instance, index.Projects))
+	f.report(ctx, "report of the backup's time", f.reportStored(ctx, f.owner.Instance, index.Projects))
 	f.sweepIfDue(ctx)
 	return nil
 }

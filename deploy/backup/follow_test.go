@@ -369,6 +369,38 @@ func TestAFailedWriteLeavesTheLocationIntact(t *testing.T) {
 	}
 }
 
+func TestAStoppedFollowerAnnouncesNoRetry(t *testing.T) {
+	afterWriting := func(file string) func(*site, func()) {
+		return func(s *site, stop func()) {
+			s.store.fail = func(name string) (bool, error) {
+				if strings.HasPrefix(name, file) {
+					stop()
+				}
+				return true, nil
+			}
+		}
+	}
+	for name, arrange := range map[string]func(*site, func()){
+		"after the claim": afterWriting("unfinished.json"),
+		"during a copy":   func(s *site, stop func()) { s.projects[project].midway = func() error { stop(); return nil } },
+		"after the data":  afterWriting("messages-"),
+		"after the index": afterWriting("backup.json"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			arrange(s, stop)
+			s.client.Tell = func(line string) {
+				if strings.Contains(line, "retried") {
+					t.Error(line)
+				}
+			}
+			must(t, s.client.Follow(ctx, s.store, "test", nil, time.Hour))
+		})
+	}
+}
+
 func TestLostFilesAreCopiedAgain(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		s, ctx := newSite(t), t.Context()

@@ -39,7 +39,7 @@ type sweeper struct {
 
 func (f *follower) sweepIfDue(ctx context.Context) {
 	if time.Since(f.sweeper.at) >= sweepEvery {
-		f.report("cleanup", f.sweep(ctx))
+		f.report(ctx, "cleanup", f.sweep(ctx))
 	}
 }
 
@@ -47,7 +47,7 @@ func (f *follower) sweepIfDue(ctx context.Context) {
 func (f *follower) makeRoom(ctx context.Context) {
 	if time.Since(f.sweeper.at) >= sweepEvery && len(f.sweeper.unused) > 0 {
 		f.sweeper.at = time.Now()
-		f.report("cleanup", f.deleteUnused(ctx, maps.Keys(f.sweeper.unused)))
+		f.report(ctx, "cleanup", f.deleteUnused(ctx, maps.Keys(f.sweeper.unused)))
 	}
 }
 
