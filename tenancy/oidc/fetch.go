@@ -30,7 +30,7 @@ func fetchKeys(ctx context.Context, client *http.Client, issuer string) ([]provi
 	if err := provider.Claims(&metadata); err != nil {
 		return nil, fmt.Errorf("discovery: %w", err)
 	}
-	if err := checkURL(metadata.Keys); err != nil {
+	if err := CheckEndpoint(metadata.Keys); err != nil {
 		return nil, fmt.Errorf("discovery: keys: %w", err)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, metadata.Keys, nil)

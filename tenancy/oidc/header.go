@@ -25,8 +25,8 @@ type header struct {
 	Type      string // lower case, without "application/"
 }
 
-// readHeader reads the header of a signed token. It refuses encrypted tokens, tokens that could be
-// written differently, and headers that name their own key or rules.
+// readHeader reads the header of a signed token. It rejects encrypted tokens, tokens that could be written differently, and
+// JWS extensions. It ignores jku, jwk, x5u and x5c: only the provider's own key set is trusted.
 func readHeader(raw string) (header, error) {
 	if len(raw) > maxToken {
 		return header{}, fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken)
@@ -53,7 +53,7 @@ func readHeader(raw string) (header, error) {
 	if err != nil {
 		return header{}, fmt.Errorf("header: %w", err)
 	}
-	for _, name := range []string{"jwk", "jku", "x5u", "x5c", "crit", "zip", "enc", "b64"} {
+	for _, name := range []string{"crit", "zip", "enc", "b64"} {
 		if _, ok := object[name]; ok {
 			return header{}, fmt.Errorf("header has %s", name)
 		}
@@ -86,7 +86,7 @@ func (h header) checkType(accessOnly bool) error {
 	if accessOnly {
 		return fmt.Errorf("type %.32q is not at+jwt", h.Type)
 	}
-	if h.Type != "" && h.Type != "jwt" {
+	if h.Type != "" && h.Type != "jwt" && h.Type != "jose" {
 		return fmt.Errorf("type %.32q is not accepted", h.Type)
 	}
 	return nil

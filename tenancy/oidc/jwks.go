@@ -17,7 +17,7 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 )
 
-const maxKeys = 64 // of one provider
+const maxKeys = 1024 // of one provider
 
 // keyName names one key of a provider. It consists of the provider's name for the key, its
 // algorithm and the hash of the key.

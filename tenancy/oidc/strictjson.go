@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -40,7 +41,10 @@ func readObject(b []byte) (object, error) {
 	return o, nil
 }
 
-// scan reads a value. It refuses an object with two equal names, also if they differ in case.
+// registeredNames may not occur in two spellings at the top level, because go-oidc decodes claims without regard to case.
+var registeredNames = []string{"alg", "kid", "typ", "iss", "sub", "aud", "exp", "nbf", "iat", "jti", "nonce", "at_hash"}
+
+// scan reads a value. It rejects an object with two equal names.
 func scan(d *json.Decoder, depth int) error {
 	t, err := d.Token()
 	if err != nil {
@@ -61,7 +65,10 @@ func scan(d *json.Decoder, depth int) error {
 				return err
 			}
 			name, _ := t.(string)
-			if name = strings.ToLower(name); seen[name] {
+			if lower := strings.ToLower(name); depth == 0 && slices.Contains(registeredNames, lower) {
+				name = lower
+			}
+			if seen[name] {
 				return fmt.Errorf("name %.32q occurs twice", name)
 			}
 			seen[name] = true

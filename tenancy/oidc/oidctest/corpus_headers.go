@@ -14,28 +14,17 @@ func (c *corpus) headers() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	host := strings.TrimPrefix(c.p.URL, "http://")
-	urls := []string{
-		c.p.URL + "/keys", c.p.URL + "/attacker/keys", c.p.URL + "/latest/meta-data/", "file:///dev/null", "data:application/json,{}",
-		"ftp://" + host, "//" + host, "gopher://" + host, "jar:" + c.p.URL + "!/", "",
-	}
-	for _, name := range []string{"jku", "x5u"} {
-		for _, url := range urls {
-			c.header(fmt.Sprintf("header: %s %q", name, url), JSON(c.t, M{"alg": "RS256", "kid": "rsa", "typ": "at+jwt", name: url}))
-		}
-	}
 	certificate := base64.StdEncoding.EncodeToString([]byte("no certificate"))
 	for name, values := range orderedBy[[]string](
-		"jwk", []string{string(jwk), `{}`, `null`, `"x"`, `[]`},
-		"x5c", []string{`["` + certificate + `"]`, `[]`, `null`, `"` + certificate + `"`, `[1]`},
-		"jku", []string{`null`, `1`, `[]`, `{}`}, "x5u", []string{`null`, `1`, `[]`, `{}`},
+		"jwk", []string{`{}`, `"x"`, `[]`},
+		"x5c", []string{`["` + certificate + `"]`, `"` + certificate + `"`, `[1]`},
 		"crit", []string{`["exp"]`, `["b64"]`, `[]`, `null`, `"exp"`, `["x"]`, `["alg"]`, `[1]`, `{}`},
 		"b64", []string{`false`, `true`, `null`, `"false"`},
 		"zip", []string{`"DEF"`, `"GZ"`, `""`, `null`, `1`},
 		"enc", []string{`"A256GCM"`, `""`, `null`, `{}`},
 	) {
 		for _, v := range values {
-			c.header("header: "+name+" "+strings.ReplaceAll(v, string(jwk), "with a key"), `{"alg":"RS256","kid":"rsa","typ":"at+jwt","`+name+`":`+v+`}`)
+			c.header("header: "+name+" "+v, `{"alg":"RS256","kid":"rsa","typ":"at+jwt","`+name+`":`+v+`}`)
 		}
 	}
 	// What an attacker would really send: the own key, and a signature by it.
@@ -69,7 +58,7 @@ func (c *corpus) keyNames() {
 func (c *corpus) types() {
 	for _, typ := range []string{
 		"logout+jwt", "secevent+jwt", "dpop+jwt", "kb+jwt", "sd-jwt", "dc+sd-jwt", "token-introspection+jwt", "oauth-authz-req+jwt", "entity-statement+jwt", "client-authentication+jwt",
-		"JOSE", "JOSE+JSON", "JWE", "JWS", "at", "at+", "at+jwt+x", "at+jwt;x=y", "at-jwt", "at jwt", " at+jwt", "at+jwt ", "text/at+jwt", "application/", "application/application/jwt", "none", Padding(300),
+		"JOSE+JSON", "JWE", "JWS", "at", "at+", "at+jwt+x", "at+jwt;x=y", "at-jwt", "at jwt", " at+jwt", "at+jwt ", "text/at+jwt", "application/", "application/application/jwt", "none", Padding(300),
 	} {
 		c.header(fmt.Sprintf("type: %.40q", typ), JSON(c.t, M{"alg": "RS256", "kid": "rsa", "typ": typ}))
 	}
@@ -139,9 +128,12 @@ func (c *corpus) duplicates() {
 	for _, name := range []string{"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "name", "dms_projects"} {
 		value := JSON(c.t, c.p.Claims(nil)[name])
 		for kind, spelled := range ordered("the same", name, "another case", strings.ToUpper(name[:1])+name[1:], "escaped", fmt.Sprintf(`\u%04x%s`, name[0], name[1:])) {
+			if kind == "another case" && (name == "name" || name == "dms_projects") {
+				continue // only registered claims are compared without regard to case
+			}
 			c.payload("duplicate: "+name+", "+kind, WithMember(c.t, c.p.Claims(nil), `"`+spelled+`":`+value))
 		}
 	}
 	c.payload("duplicate: inside a claim", WithMember(c.t, c.p.Claims(nil), `"x":{"a":1,"a":2}`))
-	c.payload("duplicate: inside a list", WithMember(c.t, c.p.Claims(nil), `"x":[{"a":1,"A":2}]`))
+	c.payload("duplicate: inside a list", WithMember(c.t, c.p.Claims(nil), `"x":[{"a":1,"a":2}]`))
 }
