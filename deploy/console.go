@@ -81,7 +81,7 @@ func (n *Node) cookieInstance(base string) string {
 func consoleProvider(p IdentityProvider) (one console.Provider, err error) {
 	one = console.Provider{
 		ID: p.ID, Name: p.Console.Name, Issuer: p.Issuer, ClientID: p.Console.ClientID, Scopes: p.Console.Scopes,
-		UserInfo: p.Console.UserInfo, SkipConsent: p.Console.SkipConsent, SignOutByGET: p.Console.SignOut == "get",
+		UserInfo: p.Console.UserInfo, SkipConsent: p.Console.SkipConsent, SignOut: console.SignOutMode(p.Console.SignOut),
 	}
 	if one.Client, err = auth.ProviderClient(p); err != nil {
 		return one, err

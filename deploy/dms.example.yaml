@@ -222,7 +222,8 @@ identity_providers:
       userinfo: false
       # Request offline_access without prompt=consent. Microsoft Entra ID never gets that parameter.
       skip_consent: false
-      # Request to the provider's sign-out endpoint: post (the default; with the ID token) or get (without it).
+      # Request to the provider's sign-out endpoint: post (the default; with the ID token), get (without it)
+      # or get_no_return (also without a return address).
       # sign_out: post
 
     # Sign-in with "dms login" through this provider; omit it to disable that. Register a public

@@ -28,7 +28,7 @@ type signInCluster struct {
 	suffix string // of the names of its cookies
 }
 
-func startSignIn(t *testing.T) *signInCluster {
+func startSignIn(t *testing.T, options ...func(*deploy.ConsoleClient)) *signInCluster {
 	t.Helper()
 	s := &signInCluster{}
 	var provider atomic.Pointer[devidp.Provider]
@@ -47,6 +47,9 @@ func startSignIn(t *testing.T) *signInCluster {
 			ID: "people", Issuer: s.issuer, Audience: []string{devidp.Audience}, RequireAccessType: true,
 			Console: &deploy.ConsoleClient{Name: "People", ClientID: devidp.ConsoleClient},
 		}}
+		for _, change := range options {
+			change(c.IdentityProviders[0].Console)
+		}
 		if nodes++; nodes%deploytest.Size == 0 {
 			c.Console.SessionIdle = time.Second
 		}

@@ -29,7 +29,7 @@ type ConsoleClient struct {
 	UserInfo bool `yaml:"userinfo"`
 	// SkipConsent requests offline_access without prompt=consent.
 	SkipConsent bool `yaml:"skip_consent"`
-	// SignOut is the HTTP method for the provider's sign-out endpoint: "post" or "get". Empty means "post".
+	// SignOut is the request to the provider's sign-out endpoint: "post", "get" or "get_no_return". Empty means "post".
 	SignOut string `yaml:"sign_out"`
 }
 
@@ -54,8 +54,8 @@ func (c Config) validateConsole() error {
 		}
 		at := fmt.Sprintf("identity_providers[%d].console", i)
 		errs = append(errs, validateClient(at, p.Console.ClientID, p.Console.Scopes)...)
-		if s := p.Console.SignOut; s != "" && s != "post" && s != "get" {
-			errs = append(errs, fmt.Errorf("%s.sign_out: %q, expected post or get", at, s))
+		if s := p.Console.SignOut; s != "" && s != "post" && s != "get" && s != "get_no_return" {
+			errs = append(errs, fmt.Errorf("%s.sign_out: %q, expected post, get or get_no_return", at, s))
 		}
 		if !c.SecureBrowsers() && !IsLoopback(c.API.Listen) {
 			errs = append(errs, fmt.Errorf("%s: session cookies would be sent in plain text; set tls_cert_file and tls_key_file, or set api.public_url to the https URL of your TLS proxy", at))

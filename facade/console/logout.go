@@ -10,6 +10,17 @@ import (
 	"dms/tenancy"
 )
 
+// SignOutMode is the form of the request to a provider's sign-out endpoint. The default posts the ID token. No mode puts that
+// token in a URL: it can be exchanged for a DMS token until it expires, and would stay in the browser's history.
+type SignOutMode string
+
+const (
+	// SignOutGET redirects the browser to the endpoint, and asks the provider to send it back.
+	SignOutGET SignOutMode = "get"
+	// SignOutGETNoReturn is for providers that reject post_logout_redirect_uri without id_token_hint.
+	SignOutGETNoReturn SignOutMode = "get_no_return"
+)
+
 // leaveWithin is how long the browser may take between signing out here and at the provider.
 const leaveWithin = time.Minute
 
@@ -21,8 +32,11 @@ func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if to == "" {
 		return nil
 	}
-	if p.SignOutByGET {
+	switch p.SignOut {
+	case SignOutGET:
 		return signOutURL(p.browserURL(to, c.base(r)), p.ClientID, c.base(r)+Path)
+	case SignOutGETNoReturn:
+		return signOutURL(p.browserURL(to, c.base(r)), p.ClientID, "")
 	}
 	secret, err := c.o.Sessions.Start(ctx, tenancy.Session{Provider: one.Provider, ID: one.ID, Owner: one.Owner, Project: one.Project})
 	if err != nil {
@@ -42,8 +56,10 @@ func signOutURL(endpoint, clientID, back string) *string {
 	}
 	query := u.Query()
 	query.Set("client_id", clientID)
-	query.Set("post_logout_redirect_uri", back)
-	query.Set("logout_uri", back) // Amazon Cognito's name for it
+	if back != "" {
+		query.Set("post_logout_redirect_uri", back)
+		query.Set("logout_uri", back) // Amazon Cognito's name for it
+	}
 	u.RawQuery = query.Encode()
 	return new(u.String())
 }

@@ -37,8 +37,7 @@ type Provider struct {
 	UserInfo bool
 	// SkipConsent requests offline_access without prompt=consent.
 	SkipConsent bool
-	// SignOutByGET redirects to the sign-out endpoint instead of posting the ID token to it.
-	SignOutByGET bool
+	SignOut     SignOutMode
 	// Embedded means that this service serves the provider, so a browser reaches it at the same address as the console.
 	Embedded bool
 	// Client calls the provider. It must limit what it reads, and follow no redirects.

@@ -3,6 +3,7 @@
 # Create an application "dms" with an OAuth2/OpenID provider: client type public, client ID dms,
 # the scopes openid, profile and offline_access, and a signing key. Without a signing key,
 # authentik uses HS256, which DMS rejects. "dms login" needs a device code flow in the brand.
+# Select the invalidation flow default-invalidation-flow, so that signing out ends the authentik session.
 # For a machine, add its service account to a group, and request the scope profile.
 
 # For the node settings, see ../../dms.example.yaml.
@@ -27,5 +28,9 @@ identity_providers:
         .filter(g, g.matches("^dms/[0-9a-f]{32}/(viewer|producer|consumer|manager|operator)$"))
         .map(g, g.split("/"))
         .map(p, {"id": p[1], "roles": [p[2]]})
-    console: {name: authentik, client_id: dms}
+    console:
+      name: authentik
+      client_id: dms
+      # Older versions accept only GET, and newer ones reject a return address without the ID token.
+      sign_out: get_no_return
     cli: {client_id: dms}
