@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -24,11 +26,27 @@ func (r *reached) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.config, "config", "", "configuration file of a node on this machine (replaces --url and --keys)")
 	cmd.Flags().StringVar(&r.URL, "url", "", "base URL of the service (requires --keys)")
 	cmd.Flags().StringVar(&r.KeysFolder, "keys", "", "directory with the cluster's keys (used with --url)")
-	cmd.Flags().StringVar(&r.CertFile, "ca", "", "PEM file with additional CA certificates for the service and for S3")
+	cmd.Flags().StringVar(&r.CertFile, "ca", "", "PEM file with additional CA certificates for the service and for S3 (default: $DMS_CA_FILE)")
 	cmd.Flags().BoolVar(&r.InsecurePlaintext, "insecure-plaintext", false, "allow plain HTTP to another machine; all data is sent unencrypted")
 }
 
+// trustedCAs returns the file of --ca, or else that of DMS_CA_FILE.
+func trustedCAs(flag string) string { return cmp.Or(flag, os.Getenv("DMS_CA_FILE")) }
+
+// keysFolder returns the keys directory that the flags name, or "" if they name none.
+func (r *reached) keysFolder() (string, error) {
+	if r.config == "" {
+		return r.KeysFolder, nil
+	}
+	c, err := deploy.Check(r.config)
+	if err != nil {
+		return "", err
+	}
+	return c.KeysFolder, nil
+}
+
 func (r *reached) client(cmd *cobra.Command) (*backup.Client, error) {
+	r.CertFile = trustedCAs(r.CertFile)
 	if r.config != "" {
 		c, err := deploy.Check(r.config)
 		if err != nil {
@@ -57,6 +75,7 @@ func newBackup() *cobra.Command {
 	var to string
 	var projects []string
 	var follow time.Duration
+	var unencrypted bool
 	cmd := &cobra.Command{
 		Use:   "backup --to LOCATION",
 		Short: "Back up a running service to a directory or an S3 bucket",
@@ -73,8 +92,8 @@ interval. "dms restore" can read the location at any time. The location belongs 
 cluster: the command fails, and changes nothing, if the cluster is another or was recreated,
 or if the location holds an ordinary backup.
 
-Backups are not encrypted. They do not contain the cluster's keys directory: keep a separate
-copy of it.
+Backups are encrypted with a key from the cluster's keys directory, which they do not contain.
+Keep a copy of that directory at another site: without it, no backup can be restored.
 
 For S3, set AWS_REGION and, for other providers, AWS_ENDPOINT_URL. Credentials come from
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the shared credentials file, or a pod or task
@@ -94,13 +113,16 @@ s3:DeleteObject.`,
 			if cmd.Flags().Changed("follow") && follow < time.Second {
 				return usage("--follow must be at least 1s")
 			}
-			store, err := backup.OpenStoreTrusting(to, from.CertFile)
+			store, err := backup.OpenStoreTrusting(to, trustedCAs(from.CertFile))
 			if err != nil {
 				return usage("--to: " + err.Error())
 			}
 			client, err := from.client(cmd)
 			if err != nil {
 				return err
+			}
+			if unencrypted {
+				client.Key = nil
 			}
 			only, err := projectsOfService(cmd.Context(), client, projects)
 			if err != nil {
@@ -126,6 +148,7 @@ s3:DeleteObject.`,
 	cmd.Flags().StringVar(&to, "to", "", "location of the backup: a directory or s3://bucket/prefix")
 	cmd.Flags().StringSliceVar(&projects, "project", nil, "name or ID of a project to back up; repeatable (default: all projects)")
 	cmd.Flags().DurationVar(&follow, "follow", 0, "keep running, and update the backup at this interval, such as 5s")
+	cmd.Flags().BoolVar(&unencrypted, "unencrypted", false, "store the backup without encryption, so that it can be read and restored without the keys")
 	return cmd
 }
 

@@ -38,9 +38,9 @@ project must be absent or unused, or be left over from an earlier move between t
 	flags.StringVar(&o.toURL, "to-url", "", "base URL of the destination cluster")
 	flags.StringVar(&o.from.KeysFolder, "keys", "", "directory with the clusters' keys")
 	flags.StringVar(&o.toKeys, "to-keys", "", "directory with the destination's keys, if they differ")
-	flags.StringVar(&o.via, "via", "", "directory for a temporary, unencrypted backup of the project")
+	flags.StringVar(&o.via, "via", "", "directory for a temporary, encrypted backup of the project")
 	flags.BoolVar(&o.ignoreWarnings, "ignore-warnings", false, "move although some access keys, alarms or targets will not work at the destination")
-	flags.StringVar(&o.from.CertFile, "ca", "", "PEM file with additional CA certificates for both clusters")
+	flags.StringVar(&o.from.CertFile, "ca", "", "PEM file with additional CA certificates for both clusters (default: $DMS_CA_FILE)")
 	flags.BoolVar(&o.from.InsecurePlaintext, "insecure-plaintext", false, "allow plain HTTP to another machine; all data is sent unencrypted")
 	return cmd
 }
@@ -52,6 +52,7 @@ func (o *moveOptions) run(cmd *cobra.Command, project string) error {
 	case strings.Contains(o.via, "://"):
 		return usage("--via must be a local directory")
 	}
+	o.from.CertFile = trustedCAs(o.from.CertFile)
 	to := o.from
 	to.URL, to.KeysFolder = o.toURL, cmp.Or(o.toKeys, to.KeysFolder)
 	tell := func(line string) { cmd.PrintErrln(plain(line)) }

@@ -19,6 +19,7 @@ import (
 type restoreOptions struct {
 	to                      reached
 	from, as, queue, rename string
+	backupKeys              string
 	projects                []string
 	hold                    bool
 	list, verify            bool
@@ -45,6 +46,10 @@ With --queue, one queue is added to a project that stays in use, with its consum
 dead letters and delayed messages. The queue and its groups keep their names and get new IDs.
 --project is needed only if several projects in the backup have a queue with that name.
 
+An encrypted backup needs the keys of the cluster that it was taken from. If the target
+cluster has other keys, add --backup-keys. --list and --verify also work without keys; with
+them, --verify also authenticates and decrypts the data.
+
 See "dms backup --help" for S3 settings.`,
 		Example: `  # Verify a backup; this needs no running service
   dms restore --from /backups/monday --verify
@@ -62,6 +67,7 @@ See "dms backup --help" for S3 settings.`,
 	}
 	o.to.flags(cmd)
 	cmd.Flags().StringVar(&o.from, "from", "", "location of the backup: a directory or s3://bucket/prefix")
+	cmd.Flags().StringVar(&o.backupKeys, "backup-keys", "", "directory with the keys that encrypted the backup (default: the keys of the target cluster)")
 	cmd.Flags().StringSliceVar(&o.projects, "project", nil, "name or ID of a project in the backup; repeatable (default: all projects)")
 	cmd.Flags().StringVar(&o.as, "as", "", "restore one project under this ID, without its access keys, alarms and audit trail")
 	cmd.Flags().StringVar(&o.queue, "queue", "", "restore only the queue with this name, into a live project")
@@ -80,11 +86,11 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if o.hold && o.queue != "" {
 		return usage("--hold applies to whole projects; the targets of a queue restored with --queue are always paused")
 	}
-	store, err := backup.OpenStoreTrusting(o.from, o.to.CertFile)
+	store, err := backup.OpenStoreTrusting(o.from, trustedCAs(o.to.CertFile))
 	if err != nil {
 		return usage("--from: " + err.Error())
 	}
-	index, err := backup.Open(cmd.Context(), store)
+	index, key, err := o.open(cmd, store)
 	if err != nil {
 		return err
 	}
@@ -100,11 +106,14 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if incomplete := index.CheckComplete(); incomplete != nil && !o.list {
 		defer cmd.PrintErrf("warning: %v\n", incomplete) // last, so that progress lines do not hide it
 	}
+	if o.verify && index.Key != nil && key == nil {
+		return o.verifyChecksums(cmd, store, projects)
+	}
 	if o.verify {
 		verified, err := o.verifyAll(cmd, store, projects)
 		if err == nil {
 			o.previewVerified(cmd, projects, verified)
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Verified %s: all checksums of the selected data match\n", store)
+			err = printVerified(cmd, store)
 		}
 		return err
 	}
@@ -113,6 +122,9 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 		return err
 	}
 	client.Hold = o.hold
+	if index.Key == nil {
+		cmd.PrintErrln("the backup is not encrypted, so the keys cannot confirm that it is authentic")
+	}
 	verified, err := o.verifyAll(cmd, store, projects)
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was changed; use --project or --queue to restore the intact parts", err)
@@ -130,6 +142,50 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 		return rejected[0]
 	}
 	return o.restoreQueue(cmd, client, verified[0], o.target(projects[0]))
+}
+
+// open reads the index. The key is nil if the flags name no keys.
+func (o *restoreOptions) open(cmd *cobra.Command, store backup.Store) (_ *backup.Index, key *backup.Key, err error) {
+	dir := o.backupKeys
+	if dir == "" {
+		dir, err = o.to.keysFolder()
+	}
+	if dir != "" {
+		key, err = backup.LoadKey(dir)
+	}
+	// A listing needs no keys, and their directory may be unreadable for this user.
+	if err != nil && (!o.list || o.verify || o.backupKeys != "") {
+		return nil, nil, err
+	}
+	index, err := backup.Open(cmd.Context(), store, key)
+	if errors.Is(err, backup.ErrWrongKey) {
+		if o.list && !o.verify {
+			cmd.PrintErrf("warning: %v\n", err)
+			index, err = backup.Open(cmd.Context(), store, nil)
+			return index, nil, err
+		}
+		err = fmt.Errorf("%w; nothing was changed; specify that directory with --backup-keys", err)
+	}
+	return index, key, err
+}
+
+// verifyChecksums verifies an encrypted backup without its key.
+func (o *restoreOptions) verifyChecksums(cmd *cobra.Command, store backup.Store, projects []*backup.Project) error {
+	var failed []error
+	for _, p := range projects {
+		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.AsOf().Format(time.RFC3339))
+		failed = append(failed, backup.VerifyChecksums(cmd.Context(), store, p, o.queue, func(line string) { cmd.PrintErrln(line) }))
+	}
+	if err := errors.Join(failed...); err != nil {
+		return err
+	}
+	cmd.PrintErrln("the backup is encrypted; add --keys to check that your keys decrypt it")
+	return printVerified(cmd, store)
+}
+
+func printVerified(cmd *cobra.Command, store backup.Store) error {
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Verified %s: all checksums of the selected data match\n", store)
+	return err
 }
 
 func (o *restoreOptions) target(p *backup.Project) tenancy.ProjectID {

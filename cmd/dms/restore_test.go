@@ -1,10 +1,16 @@
 package main
 
 import (
+	"encoding/pem"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"dms/tenancy/certtest"
 )
 
 func TestRestoreVerifiesWithoutAService(t *testing.T) {
@@ -56,11 +62,63 @@ func TestRestoreReportsMissingProjects(t *testing.T) {
 func TestBackupSelectsProjectsByName(t *testing.T) {
 	service(t)
 	succeeds(t, "", "queue create only")
-	take := "backup --url " + os.Getenv("DMS_ENDPOINT") + " --keys " + filepath.Join(filepath.Dir(os.Getenv("DMS_ID_TOKEN_FILE")), "keys")
+	take := "backup --url " + os.Getenv("DMS_ENDPOINT") + " --keys " + serviceKeys()
 	for _, project := range []string{"demo", os.Getenv("DMS_PROJECT_ID")} {
 		dir := t.TempDir()
 		succeeds(t, "Backed up 1 project to", take, "--to", dir, "--project", project)
 		succeeds(t, "demo\n  queue only\n", "restore --list --from", dir)
 	}
 	fails(t, `the service has no project "absent"`, take, "--to", t.TempDir(), "--project", "demo", "--project", "absent")
+}
+
+// serviceKeys returns the keys directory of the running service.
+func serviceKeys() string { return filepath.Join(filepath.Dir(os.Getenv("DMS_ID_TOKEN_FILE")), "keys") }
+
+func TestBackupsAreEncryptedByDefault(t *testing.T) {
+	service(t)
+	succeeds(t, "", "queue create only")
+	original, encrypted, plain := serviceKeys(), t.TempDir(), t.TempDir()
+	take := "backup --url " + os.Getenv("DMS_ENDPOINT") + " --keys " + original
+	if code, _, stderr := execute(t, append(strings.Fields(take), "--to", encrypted)...); code != 0 || !strings.Contains(stderr, "keep a copy of that directory") {
+		t.Errorf("exit %d: %s", code, stderr)
+	}
+	succeeds(t, "Backed up", take, "--to", plain, "--unencrypted")
+	succeeds(t, "not encrypted", "restore --list --from", plain)
+	succeeds(t, "encrypted with the keys of cluster", "restore --list --from", encrypted)
+	succeeds(t, "Verified", "restore --verify --from", encrypted)
+	succeeds(t, "Verified", "restore --verify --queue only --from", encrypted)
+	succeeds(t, "Verified", "restore --verify --from", encrypted, "--keys", original)
+	fails(t, `no queue "x"`, "restore --verify --queue x --from", encrypted)
+
+	service(t)
+	restore := "restore --url " + os.Getenv("DMS_ENDPOINT") + " --keys " + serviceKeys() + " --from " + encrypted
+	fails(t, "encrypted with other keys", restore)
+	fails(t, "--backup-keys", restore, "--verify")
+	succeeds(t, "queue only", restore, "--list")
+	succeeds(t, "Restored 1 project", restore, "--project", "demo", "--backup-keys", original)
+	succeeds(t, "only", "queue list")
+
+	if err := os.Truncate(filepath.Join(encrypted, "messages-000000"), 100); err != nil {
+		t.Fatal(err)
+	}
+	fails(t, "messages-000000", "restore --verify --from", encrypted)
+}
+
+func TestBackupCommandsTrustTheCAOfTheEnvironment(t *testing.T) {
+	service(t)
+	endpoint, err := url.Parse(os.Getenv("DMS_ENDPOINT"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(endpoint))
+	defer proxy.Close()
+	ca, dir := filepath.Join(t.TempDir(), "ca.pem"), t.TempDir()
+	certtest.WriteFile(t, ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw}))
+	flags := " --url " + proxy.URL + " --keys " + serviceKeys()
+	fails(t, "certificate", "backup"+flags, "--to", dir)
+
+	t.Setenv("DMS_CA_FILE", ca)
+	succeeds(t, "Backed up", "backup"+flags, "--to", dir)
+	succeeds(t, "Restored", "restore"+flags, "--project", "demo", "--from", dir)
+	fails(t, "reach the same cluster", "project move demo --from-url", proxy.URL, "--to-url", proxy.URL, "--keys", serviceKeys(), "--via", t.TempDir())
 }

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -12,7 +11,7 @@ import (
 // startService starts a development service, and returns the flags that select it for a backup or restore.
 func startService(t *testing.T) string {
 	service(t)
-	return " --url " + os.Getenv("DMS_ENDPOINT") + " --keys " + filepath.Join(filepath.Dir(os.Getenv("DMS_ID_TOKEN_FILE")), "keys")
+	return " --url " + os.Getenv("DMS_ENDPOINT") + " --keys " + serviceKeys()
 }
 
 func TestRestoreSaysFirstWhatWillNotWork(t *testing.T) {
@@ -49,6 +48,7 @@ func TestRestoreSaysFirstWhatWillNotWork(t *testing.T) {
 	fails(t, "orders", "queue show orders")
 	hasAll(onTerminal(t, restore+" --hold"+original, "", ""), "once activated, will call "+endpoint.URL, "Restored 1 project")
 
+	restore += " --backup-keys " + serviceKeys()
 	other := startService(t)
 	screen := onTerminal(t, restore+other, "[y/N]", "y\r")
 	before, after, _ := strings.Cut(screen, "[y/N]")

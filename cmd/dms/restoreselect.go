@@ -82,11 +82,11 @@ func projectInBackup(index *backup.Index, name string) (tenancy.ProjectID, error
 func projectOfQueue(ctx context.Context, store backup.Store, all []*backup.Project, queue string) (found []*backup.Project, _ error) {
 	var labels []string
 	for _, p := range all {
-		queues, err := backup.Queues(ctx, store, p)
+		summary, err := backup.Summarize(ctx, store, p)
 		if err != nil {
 			return nil, fmt.Errorf("%w; select a project with --project", err)
 		}
-		if slices.Contains(queues, queue) {
+		if _, has := summary.Queues[queue]; has {
 			found, labels = append(found, p), append(labels, fmt.Sprintf("%s (%q)", p.ID, p.Name))
 		}
 	}
@@ -108,6 +108,11 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backup.Store, inde
 	var text strings.Builder
 	var failed []error
 	fmt.Fprintf(&text, "taken by dms %s, as of %s\n", plain(index.Version), index.AsOf().Format(time.RFC3339))
+	if index.Key != nil {
+		fmt.Fprintf(&text, "encrypted with the keys of cluster %s\n", plain(index.Key.Cluster))
+	} else {
+		fmt.Fprintln(&text, "not encrypted")
+	}
 	for _, p := range projects {
 		var messages, bytes uint64
 		for _, s := range p.Streams {
@@ -118,13 +123,15 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backup.Store, inde
 		if p.Moved {
 			fmt.Fprintln(&text, "  left by a move: another cluster may have a newer copy")
 		}
-		queues, err := backup.Queues(cmd.Context(), store, p)
-		failed = append(failed, err)
-		for _, name := range queues {
+		summary, err := backup.Summarize(cmd.Context(), store, p)
+		if err != nil {
+			failed = append(failed, err)
+			continue
+		}
+		for _, name := range summary.QueueNames() {
 			fmt.Fprintf(&text, "  queue %s\n", plain(name))
 		}
-		needed, _ := backup.SealingKeys(cmd.Context(), store, p) // Queues has reported the error
-		for _, id := range needed {
+		for _, id := range summary.SealingKeys {
 			fmt.Fprintf(&text, "  needs sealing key %d\n", id)
 		}
 	}

@@ -77,7 +77,7 @@ func TestRestoreFindsProjectsByNameAndQueue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	index, err := backup.Open(t.Context(), store)
+	index, err := backup.Open(t.Context(), store, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func TestAFollowerKeepsUpWithHibernation(t *testing.T) {
 	}
 	var resumed int
 	f.await("the messages in the backup", func() any {
-		index, err := backup.Open(ctx, folder)
+		index, err := backup.Open(ctx, folder, client.Key)
 		f.check(err)
 		var last uint64
 		for _, s := range index.Project(f.project).Streams {

@@ -157,7 +157,7 @@ func serve(t *testing.T, s backup.Service, between func(http.Handler) http.Handl
 // restoreAll restores the backup, and compares it with what the service had.
 func restoreAll(t *testing.T, client *backup.Client, s *service, from backup.Store) {
 	t.Helper()
-	index, err := backup.Open(t.Context(), from)
+	index, err := backup.Open(t.Context(), from, client.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func TestABackupThatWasInterruptedGoesOn(t *testing.T) {
 	if _, err := client.Take(t.Context(), &failing{folder, 2}, "1", nil); !errors.Is(err, errFull) {
 		t.Fatalf("the backup ends with %v, want %v", err, errFull)
 	}
-	if _, err := backup.Open(t.Context(), folder); err == nil {
+	if _, err := backup.Open(t.Context(), folder, client.Key); err == nil {
 		t.Error("an unfinished backup can be restored")
 	}
 	if _, err := client.Take(t.Context(), folder, "1", nil); err != nil {

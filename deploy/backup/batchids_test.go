@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy/backup"
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -30,7 +29,7 @@ func restoredBatchIDs(t *testing.T, s *shop) {
 		return ""
 	})
 	folder, p := s.backUp()
-	if index, err := backup.Open(t.Context(), folder); err != nil || index.Format != 5 {
+	if index, err := s.backUpUnencrypted(); err != nil || index.Format != 5 {
 		t.Fatalf("the backup is %+v, %v; want format 5", index, err)
 	}
 

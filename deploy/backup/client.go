@@ -17,6 +17,8 @@ type Client struct {
 	URL        string
 	HTTP       *http.Client
 	Credential *Credential
+	// Key encrypts the backups that the client takes. If it is nil, they are unencrypted.
+	Key *Key
 	// Tell receives progress lines and notices for the operator.
 	Tell func(string)
 	// Hold makes RestoreProject leave the project held: it calls no endpoint until an operator activates it.

@@ -2,8 +2,6 @@ package backup_test
 
 import (
 	"testing"
-
-	"dms/deploy/backup"
 )
 
 func restoredPolicies(t *testing.T, s *shop) {
@@ -13,7 +11,7 @@ func restoredPolicies(t *testing.T, s *shop) {
 	s.Must(201, "POST", s.queues()["paced"]+"/groups", `{"groups":[{"name":"g",`+policy+`}]}`, nil)
 	s.send(s.queues()["paced"], "held")
 	folder, p := s.backUp()
-	if index, err := backup.Open(t.Context(), folder); err != nil || index.Format != 5 {
+	if index, err := s.backUpUnencrypted(); err != nil || index.Format != 5 {
 		t.Fatalf("the backup is %+v, %v; want format 5", index, err)
 	}
 

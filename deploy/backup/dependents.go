@@ -2,7 +2,6 @@ package backup
 
 import (
 	"cmp"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -90,17 +89,4 @@ func originOf(raw string) string {
 		return "an invalid URL"
 	}
 	return u.Scheme + "://" + u.Host
-}
-
-// SealingKeys returns the sorted IDs of the sealing keys that a restore of the project needs. It does not read messages.
-func SealingKeys(ctx context.Context, from Store, p *Project) (ids []int, _ error) {
-	v, err := readQueues(ctx, from, p)
-	if err != nil {
-		return nil, err
-	}
-	for _, d := range v.dependents() {
-		ids = append(ids, d.sealing...)
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids), nil
 }

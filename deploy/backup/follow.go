@@ -35,12 +35,13 @@ type follower struct {
 	only     []tenancy.ProjectID
 	interval time.Duration
 
-	owner    *owner    // nil until the location is claimed
-	begun    time.Time // when a follower first claimed the location
-	finished bool      // the location has an indexName
-	projects map[tenancy.ProjectID]*followed
-	sweeper  sweeper
-	problems map[string]string // the last reported error of each subject
+	owner      *owner    // nil until the location is claimed
+	begun      time.Time // when a follower first claimed the location
+	finished   bool      // the location has an indexName
+	converting bool      // some copies still have unencrypted data
+	projects   map[tenancy.ProjectID]*followed
+	sweeper    sweeper
+	problems   map[string]string // the last reported error of each subject
 
 	running int // projects that are being copied
 	slots   chan struct{}
@@ -143,6 +144,7 @@ func (f *follower) pass(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
+	f.encryptKept(ctx)
 	return f.commit(ctx, start)
 }
 
@@ -184,10 +186,7 @@ func (f *follower) startProject(ctx context.Context, id tenancy.ProjectID, first
 	}
 	state.runningFrom = firstFile
 	f.running++
-	pass := &projectPass{
-		client: f.Client, files: f.files, owner: f.owner, lost: f.sweeper.lost, sparse: f.sweeper.sparse, compactFor: f.interval / 4,
-		project: cmp.Or(state.next, state.good, &Project{ID: id}).clone(),
-	}
+	pass := f.newPass(cmp.Or(state.next, state.good, &Project{ID: id}))
 	f.workers.Go(func() {
 		f.slots <- struct{}{}
 		pass.err = pass.run(ctx)
@@ -197,6 +196,14 @@ func (f *follower) startProject(ctx context.Context, id tenancy.ProjectID, first
 		case <-ctx.Done():
 		}
 	})
+}
+
+// newPass returns a pass that works on a clone of p.
+func (f *follower) newPass(p *Project) *projectPass {
+	return &projectPass{
+		client: f.Client, files: f.files, owner: f.owner, lost: f.sweeper.lost, sparse: f.sweeper.sparse, compactFor: f.interval / 4,
+		project: p.clone(),
+	}
 }
 
 // oldestRunning returns the lowest runningFrom, or 0 if no project is being copied.
@@ -242,7 +249,7 @@ func (f *follower) commit(ctx context.Context, start passStart) error {
 	if err := f.checkOwner(ctx); err != nil {
 		return err
 	}
-	if err := f.to.Write(ctx, indexName, index.encode()); err != nil {
+	if err := index.write(ctx, f.to, indexName, f.Key); err != nil {
 		f.makeRoom(ctx)
 		return err
 	}
@@ -279,6 +286,7 @@ func (f *follower) index(start passStart) *Index {
 			x.Deleted = append(x.Deleted, state.good.withoutManifest())
 		case state.runningFrom == 0:
 			delete(f.projects, id)
+			delete(f.problems, fmt.Sprintf("encryption of project %s", id))
 			delete(f.problems, fmt.Sprintf("backup of project %s", id))
 		}
 	}

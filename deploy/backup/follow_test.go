@@ -153,7 +153,7 @@ func (s *site) follower() backup.Follower { return backup.NewFollower(s.client, 
 // holds verifies the location, and compares the last sequence of each project.
 func (s *site) holds(want map[tenancy.ProjectID]uint64) *backup.Index {
 	s.t.Helper()
-	index, err := backup.Open(s.t.Context(), s.store)
+	index, err := backup.Open(s.t.Context(), s.store, s.client.Key)
 	must(s.t, err)
 	got := make(map[tenancy.ProjectID]uint64)
 	for _, p := range index.Projects {
@@ -307,7 +307,7 @@ func TestASlowProjectDoesNotDelayTheOthers(t *testing.T) {
 	passUntil := func(id tenancy.ProjectID, last uint64) {
 		for {
 			must(t, errors.Join(f.Pass(ctx), f.Sweep(ctx, time.Hour)))
-			index, err := backup.Open(ctx, s.store)
+			index, err := backup.Open(ctx, s.store, s.client.Key)
 			if must(t, err); index.Project(id).Streams[0].Last == last {
 				return
 			}

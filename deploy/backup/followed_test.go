@@ -19,7 +19,7 @@ import (
 // replaceFrom deletes the project, and restores it from a location.
 func (s *shop) replaceFrom(from backup.Store) {
 	s.T.Helper()
-	index, err := backup.Open(s.T.Context(), from)
+	index, err := backup.Open(s.T.Context(), from, s.client.Key)
 	must(s.T, err)
 	s.deleteQueues()
 	must(s.T, s.client.Restore(s.T.Context(), from, index.Project(s.id), s.id))

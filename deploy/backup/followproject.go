@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/layout"
 	"dms/tenancy/streams"
 )
 
@@ -19,6 +20,10 @@ type projectPass struct {
 	project *Project // complete if err is nil
 	err     error
 	corrupt int // a file that compaction could not read; 0 if none
+
+	// records is the last received part of the control stream, which saves the summary a read from the store.
+	records   []byte
+	recordsID string
 }
 
 // clone returns a copy that shares nothing that a pass modifies.
@@ -34,19 +39,23 @@ func (p *Project) clone() *Project {
 
 func (pp *projectPass) run(ctx context.Context) error {
 	p := pp.project
-	stored := make(map[string]Part) // by checksum: records and journals are sent whole, but are often unchanged
+	stored := make(map[string]Part) // by content: records and journals are sent whole, but are often unchanged
 	for _, s := range p.Streams {
 		if slices.ContainsFunc(s.Parts, func(part Part) bool { return pp.lost[part.File] }) {
 			*s, p.fingerprint = Stream{Config: s.Config}, ""
 		}
 		for _, part := range s.Parts {
-			stored[part.Sum] = part
+			stored[part.contentID()] = part
 		}
 	}
 	err := pp.client.fetchChanges(ctx, p, pp.owner, func(ctx context.Context, s *Stream, part Part, data []byte) (err error) {
-		if same, ok := stored[part.Sum]; ok {
+		id := pp.client.Key.contentID(part.Sum)
+		if s.Config.Name == layout.CtlStream {
+			pp.records, pp.recordsID = data, id
+		}
+		if same, ok := stored[id]; ok {
 			part = same
-		} else if part, err = pp.files.add(ctx, part, data); err != nil {
+		} else if part, err = pp.add(ctx, part, data); err != nil {
 			return err
 		}
 		s.Parts = append(s.Parts, part)
@@ -55,21 +64,35 @@ func (pp *projectPass) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return pp.finish(ctx)
+}
+
+// finish compacts a complete copy, and stores its manifest if that has changed.
+func (pp *projectPass) finish(ctx context.Context) (err error) {
 	if err := pp.compact(ctx); err != nil {
 		return err
 	}
-	data := p.encodeManifest()
-	if m := p.Manifest; m != nil && m.Sum == sum(data) && !pp.lost[m.File] && !pp.sparse[m.File] {
+	p, key := pp.project, pp.client.Key
+	if m := p.Manifest; m != nil && m.contentID() == p.manifest().contentID(key) && !pp.lost[m.File] && !pp.sparse[m.File] {
 		return nil
 	}
-	m, err := pp.files.add(ctx, Part{Sum: sum(data)}, data)
+	if key != nil {
+		if p.Summary, err = p.summarize(ctx, pp.load); err != nil {
+			return err
+		}
+	}
+	m, data, err := p.manifest().encode(key)
+	if err == nil {
+		m, err = pp.files.add(ctx, m, data)
+	}
 	if err == nil {
 		p.Manifest = &m
 	}
 	return err
 }
 
-// compact merges small parts, and moves parts out of sparse files. It continues in the next pass if its time ends.
+// compact merges small parts, moves parts out of sparse files, and encrypts plain parts. It continues in the next pass if its
+// time ends.
 func (pp *projectPass) compact(ctx context.Context) error {
 	deadline := time.Now().Add(pp.compactFor)
 	for _, s := range pp.project.Streams {
@@ -79,7 +102,7 @@ func (pp *projectPass) compact(ctx context.Context) error {
 			}
 		}
 		for i, part := range s.Parts {
-			if !pp.sparse[part.File] {
+			if !pp.sparse[part.File] && (part.encrypted() || pp.client.Key == nil) {
 				continue
 			}
 			if err := pp.move(ctx, &s.Parts[i]); err != nil || time.Now().After(deadline) {
@@ -122,7 +145,7 @@ func partsToMerge(parts []Part) (from, to int) {
 func (pp *projectPass) merge(ctx context.Context, s *Stream, from, to int) error {
 	w := newPartWriter()
 	for _, part := range s.Parts[from:to] {
-		data, err := pp.read(ctx, part)
+		data, err := pp.load(ctx, part)
 		if err != nil {
 			return err
 		}
@@ -140,7 +163,7 @@ func (pp *projectPass) merge(ctx context.Context, s *Stream, from, to int) error
 	if err != nil {
 		return err
 	}
-	merged, err := pp.files.add(ctx, Part{Sum: sum(data), Last: w.last, Stored: w.stored}, data)
+	merged, err := pp.add(ctx, Part{Sum: sum(data), Last: w.last, Stored: w.stored}, data)
 	if err == nil {
 		s.Parts = slices.Replace(s.Parts, from, to, merged)
 	}
@@ -152,13 +175,39 @@ func (pp *projectPass) move(ctx context.Context, part *Part) error {
 	if err != nil {
 		return err
 	}
-	moved, err := pp.files.add(ctx, *part, data)
+	add := pp.add
+	if part.encrypted() {
+		add = pp.files.add
+	}
+	moved, err := add(ctx, *part, data)
 	if err == nil {
 		*part = moved
 	}
 	return err
 }
 
+// add encrypts and stores a plain part.
+func (pp *projectPass) add(ctx context.Context, part Part, data []byte) (Part, error) {
+	part, data, err := pp.client.Key.encryptPart(part, data)
+	if err != nil {
+		return part, err
+	}
+	return pp.files.add(ctx, part, data)
+}
+
+// load is a partLoader.
+func (pp *projectPass) load(ctx context.Context, part Part) ([]byte, error) {
+	if part.contentID() == pp.recordsID {
+		return pp.records, nil
+	}
+	data, err := pp.read(ctx, part)
+	if err != nil {
+		return nil, err
+	}
+	return pp.client.Key.decryptPart(part, data)
+}
+
+// read returns a part as it is stored.
 func (pp *projectPass) read(ctx context.Context, part Part) ([]byte, error) {
 	data, err := pp.files.read(ctx, part)
 	if isLost(err) {

@@ -27,7 +27,8 @@ func TestDeliveryPoliciesNeedBackupFormat5(t *testing.T) {
 		t.Error("the project was served to an earlier client")
 	}
 	x := Index{Projects: []*Project{&paced, {ID: "routed", PubSub: true}}, Missing: []MissingProject{{}}}
-	if read, err := parseIndex(x.encode()); err != nil || read.Format != 5 {
+	data, _ := x.encode(nil)
+	if read, err := parseIndex(data, nil); err != nil || read.Format != 5 {
 		t.Errorf("the index is %+v, %v; want format 5", read, err)
 	}
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -41,8 +42,11 @@ const formatAuthorization = 6
 // formatFollowed is the format of a follower's location. Earlier versions would restore its projects empty, or write to it.
 const formatFollowed = 6
 
+// formatEncrypted is the format of all encrypted backups.
+const formatEncrypted = 7
+
 // newestFormat is the highest format that this version reads and writes.
-const newestFormat = formatAuthorization
+const newestFormat = formatEncrypted
 
 const (
 	indexName = "backup.json"
@@ -54,7 +58,9 @@ const (
 type Index struct {
 	Format int `json:"format"`
 	// Follower is set in a location that Follow keeps current. It precedes all fields of variable size; see checkOwner.
-	Follower *owner     `json:"follower,omitempty"`
+	Follower *owner `json:"follower,omitempty"`
+	// Key identifies the key of an encrypted backup.
+	Key      *KeyID     `json:"key,omitempty"`
 	Version  string     `json:"version"` // of the program
 	Begun    time.Time  `json:"begun"`
 	Ended    time.Time  `json:"ended,omitzero"`
@@ -66,6 +72,10 @@ type Index struct {
 	Missing []MissingProject `json:"missing,omitempty"`
 	// Revocations are the revoked tokens of the whole service.
 	Revocations []Setting `json:"revocations,omitempty"`
+	// EncryptedRevocations replaces Revocations in a stored, encrypted index.
+	EncryptedRevocations []byte `json:"encrypted_revocations,omitempty"`
+	// MAC authenticates an encrypted index. It covers the compact index without this field and with an empty Sum.
+	MAC string `json:"index_mac,omitempty"`
 	// Sum is the SHA-256 of the compact index with an empty Sum. Earlier versions wrote none.
 	Sum string `json:"index_sum"`
 }
@@ -93,7 +103,11 @@ type Project struct {
 	Moved bool `json:"moved,omitempty"`
 	// Manifest replaces Streams and Settings in the stored index of a follower.
 	Manifest *Part `json:"manifest,omitempty"`
+	// Summary and Encrypted are those of manifest.
+	Summary   *Summary `json:"summary,omitempty"`
+	Encrypted []byte   `json:"encrypted,omitempty"`
 
+	key         *Key      // decrypts the parts
 	revocations []Setting // of the index
 	fingerprint string    // of the project's streams when the copy began; see mapping.BackupBase
 }
@@ -140,11 +154,18 @@ type Part struct {
 	File int    `json:"file"`
 	At   int64  `json:"at"`
 	Size int64  `json:"size"`
-	Sum  string `json:"sum"`  // SHA-256
+	Sum  string `json:"sum"`  // SHA-256 of the stored bytes
 	Last uint64 `json:"last"` // sequence of the last message
 	// Stored is the time of the last message in Unix nanoseconds. Earlier versions set none.
 	Stored int64 `json:"stored,omitempty"`
+	// Digest is set if the part is encrypted. It is a keyed hash of the content; a plain hash would confirm guesses.
+	Digest string `json:"digest,omitempty"`
 }
+
+func (p Part) encrypted() bool { return p.Digest != "" }
+
+// contentID is equal for parts with the same content and key.
+func (p Part) contentID() string { return cmp.Or(p.Digest, p.Sum) }
 
 func fileName(n int) string { return fmt.Sprintf("messages-%06d", n) }
 
@@ -184,11 +205,11 @@ func (x *Index) AsOf() time.Time {
 	return oldest
 }
 
-// encode sets the format and the checksum, and returns the index as it is stored.
-func (x *Index) encode() []byte {
+// encode sets the format and the checksum, and returns the index as it is stored. A nil key leaves it unencrypted.
+func (x *Index) encode(key *Key) (_ []byte, err error) {
 	x.Format, x.Sum = Format, ""
 	for _, p := range x.Projects {
-		p.revocations = x.Revocations
+		p.revocations, p.key = x.Revocations, key
 		if slices.ContainsFunc(p.Streams, func(s *Stream) bool { return s.Config.Name == layout.AsideStream && s.Last > 0 }) {
 			x.Format = max(x.Format, formatAside)
 		}
@@ -208,11 +229,28 @@ func (x *Index) encode() []byte {
 	if x.Follower != nil {
 		x.Format = formatFollowed
 	}
-	x.Sum = sum(streams.JSON(x))
-	return streams.JSON(x)
+	stored := x
+	if key != nil {
+		x.Format, x.Key = formatEncrypted, &key.id
+		if stored, err = x.encrypt(key); err != nil {
+			return nil, err
+		}
+	}
+	stored.Sum = sum(streams.JSON(stored))
+	return streams.JSON(stored), nil
 }
 
-func parseIndex(data []byte) (*Index, error) {
+// write stores the index under a name.
+func (x *Index) write(ctx context.Context, to Store, name string, key *Key) error {
+	data, err := x.encode(key)
+	if err != nil {
+		return err
+	}
+	return to.Write(ctx, name, data)
+}
+
+// parseIndex decrypts an encrypted index, unless key is nil.
+func parseIndex(data []byte, key *Key) (*Index, error) {
 	x := &Index{}
 	if err := json.Unmarshal(data, x); err != nil {
 		return nil, fmt.Errorf("the backup index is corrupt: %w", err)
@@ -221,14 +259,15 @@ func parseIndex(data []byte) (*Index, error) {
 		return nil, fmt.Errorf("the backup has format %d, and this version of dms reads formats up to %d", x.Format, newestFormat)
 	}
 	var compact bytes.Buffer
-	if x.Sum != "" && (json.Compact(&compact, data) != nil || sum(bytes.Replace(compact.Bytes(), []byte(x.Sum), nil, 1)) != x.Sum) {
+	_ = json.Compact(&compact, data) // it was parsed above
+	unsummed := bytes.Replace(compact.Bytes(), []byte(x.Sum), nil, 1)
+	if x.Sum != "" && sum(unsummed) != x.Sum {
 		return nil, errors.New("the backup index is corrupt: checksum mismatch")
 	}
 	for _, p := range slices.Concat(x.Projects, x.Deleted) {
 		if p == nil {
 			return nil, errors.New("the backup index is corrupt: empty project")
 		}
-		p.revocations = x.Revocations
 		if slices.ContainsFunc(p.Streams, isInvalid) {
 			return nil, errors.New("the backup index is corrupt: invalid stream")
 		}
@@ -237,6 +276,14 @@ func parseIndex(data []byte) (*Index, error) {
 		if slices.Contains(m.Streams, nil) {
 			return nil, errors.New("the backup index is corrupt: invalid stream")
 		}
+	}
+	if x.Key != nil && key != nil {
+		if err := x.decrypt(key, unsummed); err != nil {
+			return nil, err
+		}
+	}
+	for _, p := range slices.Concat(x.Projects, x.Deleted) {
+		p.revocations = x.Revocations
 	}
 	return x, nil
 }

@@ -17,16 +17,43 @@ type manifest struct {
 	Streams     []*Stream `json:"streams"`
 	Settings    []Setting `json:"settings,omitempty"`
 	Fingerprint string    `json:"fingerprint,omitempty"`
+	// Summary is set in an encrypted backup.
+	Summary *Summary `json:"summary,omitempty"`
+	// Encrypted holds the settings, the fingerprint and the streams, of which Streams is then only an outline.
+	Encrypted []byte `json:"encrypted,omitempty"`
 }
 
-func (p *Project) encodeManifest() []byte {
-	return s2.Encode(nil, streams.JSON(manifest{Streams: p.Streams, Settings: p.Settings, Fingerprint: p.fingerprint}))
+func (p *Project) manifest() manifest {
+	return manifest{Streams: p.Streams, Settings: p.Settings, Fingerprint: p.fingerprint, Summary: p.Summary, Encrypted: p.Encrypted}
+}
+
+func (p *Project) setManifest(m manifest) {
+	p.Streams, p.Settings, p.fingerprint, p.Summary, p.Encrypted = m.Streams, m.Settings, m.Fingerprint, m.Summary, m.Encrypted
+}
+
+// encode returns the manifest as it is stored, and its part without a position. A nil key leaves it unencrypted.
+func (m manifest) encode(key *Key) (part Part, data []byte, err error) {
+	if key != nil {
+		part.Digest = m.contentID(key)
+		if m, err = m.encrypt(key); err != nil {
+			return part, nil, err
+		}
+	}
+	data = s2.Encode(nil, streams.JSON(m))
+	part.Sum = sum(data)
+	return part, data, nil
+}
+
+// contentID returns the Part.contentID of the stored manifest.
+func (m manifest) contentID(key *Key) string {
+	m.Summary = nil // it derives from the rest
+	return key.contentID(sum(s2.Encode(nil, streams.JSON(m))))
 }
 
 // withoutManifest returns the project as a follower's index lists it.
 func (p *Project) withoutManifest() *Project {
 	entry := *p
-	entry.Streams, entry.Settings = nil, nil
+	entry.setManifest(manifest{})
 	return &entry
 }
 
@@ -78,7 +105,10 @@ func (p *Project) readManifest(ctx context.Context, from Store) error {
 	if err != nil || slices.ContainsFunc(m.Streams, isInvalid) {
 		return fmt.Errorf("the backup index is corrupt: invalid manifest of project %s", p.ID)
 	}
-	p.Streams, p.Settings, p.fingerprint = m.Streams, m.Settings, m.Fingerprint
+	if m, err = m.decrypt(p.key); err != nil {
+		return fmt.Errorf("project %s: %w", p.ID, err)
+	}
+	p.setManifest(m)
 	return nil
 }
 

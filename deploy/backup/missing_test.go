@@ -39,12 +39,20 @@ func (s *troubledFirst) Backup(ctx context.Context, id tenancy.ProjectID, have m
 
 func TestAFailingProjectLeavesTheOthersRestorable(t *testing.T) {
 	defer backup.Small()()
+	t.Run("encrypted", func(t *testing.T) { failOneProject(t, true, 7, 7) })
+	t.Run("unencrypted", func(t *testing.T) { failOneProject(t, false, 4, backup.Format) })
+}
+
+func failOneProject(t *testing.T, encrypted bool, partialFormat, completeFormat int) {
 	s := &troubledFirst{service: service{n: 100}, fails: true}
 	client, _ := serve(t, s, nil)
+	if !encrypted {
+		client = unencrypted(client)
+	}
 	folder := backup.Folder(t.TempDir())
 	_, err := client.Take(t.Context(), folder, "1", []tenancy.ProjectID{troubled})
 	contains(t, fmt.Sprint(err), "noisy")
-	_, err = backup.Open(t.Context(), folder)
+	_, err = backup.Open(t.Context(), folder, client.Key)
 	contains(t, fmt.Sprint(err), "no finished backup")
 
 	for range 2 {
@@ -52,9 +60,9 @@ func TestAFailingProjectLeavesTheOthersRestorable(t *testing.T) {
 			t.Fatal(err)
 		}
 		contains(t, err.Error(), troubled, "noisy", "journal pages are missing")
-		index, err := backup.Open(t.Context(), folder)
+		index, err := backup.Open(t.Context(), folder, client.Key)
 		must(t, err)
-		if index.Format != 4 || len(index.Missing) != 1 || len(index.Projects) != 1 || index.Project(troubled) != nil {
+		if index.Format != partialFormat || len(index.Missing) != 1 || len(index.Projects) != 1 || index.Project(troubled) != nil {
 			t.Fatalf("the index is %+v; earlier versions read formats up to 3", index)
 		}
 		restoreAll(t, client, &s.service, folder)
@@ -63,7 +71,7 @@ func TestAFailingProjectLeavesTheOthersRestorable(t *testing.T) {
 	s.fails, s.asked = false, nil
 	index, err := client.Take(t.Context(), folder, "1", nil)
 	must(t, err)
-	if index.Format != backup.Format || len(index.Projects) != 2 || len(s.asked) != 1 || s.asked[0][queue] == 0 {
+	if index.Format != completeFormat || len(index.Projects) != 2 || len(s.asked) != 1 || s.asked[0][queue] == 0 {
 		t.Errorf("the completed backup is %+v, after the requests %v", index, s.asked)
 	}
 	_, err = backup.Verify(t.Context(), folder, index.Project(troubled), "", client.Tell)

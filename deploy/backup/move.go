@@ -230,7 +230,7 @@ func (r *restoring) continueStream(ctx context.Context, tail *Stream) error {
 		return err
 	}
 	r.tell("stream %s: %v; restoring all its messages", s.Config.Name, err)
-	private := &Verified{from: r.from, project: r.project, queues: r.queues} // measure changes its receiver
+	private := &Verified{load: r.load, project: r.project, queues: r.queues} // measure changes its receiver
 	if err := private.measure(ctx, s, r.progress); err != nil {
 		return err
 	}

@@ -45,12 +45,18 @@ func (f *follower) readOwnIndex(ctx context.Context) (*Index, error) {
 	if err != nil {
 		return nil, err
 	}
-	index, err := parseIndex(data)
+	index, err := parseIndex(data, f.Key)
+	if errors.Is(err, ErrWrongKey) {
+		return nil, fmt.Errorf("%w: %w", f.errOtherCluster(), err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.to, err)
 	}
 	if index.Follower == nil {
 		return nil, foreign
+	}
+	if index.Key != nil && f.Key == nil {
+		return nil, fmt.Errorf("%w: %w", errStopped, f.checkEncryption(index, f.to))
 	}
 	return index, nil
 }
@@ -75,7 +81,11 @@ func (f *follower) claim(ctx context.Context, instance string) error {
 		return f.errOtherCluster()
 	}
 	index.Follower = &owner{Instance: instance, Run: rand.Text()}
-	claimed := index.encode()
+	wasPlain := index.Key == nil
+	claimed, err := index.encode(f.Key)
+	if err != nil {
+		return err
+	}
 	if err := index.readManifests(ctx, f.to); err != nil {
 		return err
 	}
@@ -85,6 +95,13 @@ func (f *follower) claim(ctx context.Context, instance string) error {
 	f.owner, f.begun = index.Follower, index.Begun
 	for _, p := range slices.Concat(index.Projects, index.Deleted) {
 		f.projects[p.ID] = &followed{good: p}
+		f.converting = f.converting || f.Key != nil && p.hasPlainData()
+	}
+	if f.converting {
+		f.Tell(fmt.Sprintf("%s has unencrypted data; encrypting it while the backup stays current", f.to))
+	}
+	if wasPlain {
+		f.remindOfKeys()
 	}
 	return nil
 }
@@ -95,7 +112,11 @@ func (f *follower) errOtherCluster() error {
 
 // checkOwner reads the start of the index, and fails unless this process wrote it.
 func (f *follower) checkOwner(ctx context.Context) error {
-	want := fmt.Appendf(nil, `{"format":%d,"follower":%s`, formatFollowed, streams.JSON(f.owner))
+	format := formatFollowed
+	if f.Key != nil {
+		format = formatEncrypted
+	}
+	want := fmt.Appendf(nil, `{"format":%d,"follower":%s`, format, streams.JSON(f.owner))
 	head, err := f.to.Read(ctx, indexName, 0, int64(len(want)))
 	if errors.Is(err, ErrAbsent) && !f.finished {
 		head, err = f.to.Read(ctx, unfinishedName, 0, int64(len(want)))

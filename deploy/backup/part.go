@@ -67,6 +67,26 @@ func loadPart(ctx context.Context, from Store, p Part) ([]byte, error) {
 	return data, err
 }
 
+// A partLoader returns the checked and decrypted content of a part.
+type partLoader func(context.Context, Part) ([]byte, error)
+
+func (p *Project) loader(from Store) partLoader {
+	return func(ctx context.Context, part Part) ([]byte, error) {
+		data, err := loadPart(ctx, from, part)
+		if err != nil {
+			return nil, p.explainAbsent(err)
+		}
+		return p.key.decryptPart(part, data)
+	}
+}
+
+func (p *Project) explainAbsent(err error) error {
+	if errors.Is(err, ErrAbsent) && p.Manifest != nil {
+		return fmt.Errorf("%w; a running follower may have replaced it: run the command again, or stop the follower first", err)
+	}
+	return err
+}
+
 // isLost reports whether loadPart has failed for good.
 func isLost(err error) bool { return errors.Is(err, ErrAbsent) || errors.Is(err, errChecksum) }
 

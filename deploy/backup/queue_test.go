@@ -77,7 +77,7 @@ func setAside(t *testing.T, s *shop) {
 		}
 		return ""
 	})
-	if index, err := backup.Open(t.Context(), folder); err != nil || index.Format != 2 {
+	if index, err := s.backUpUnencrypted(); err != nil || index.Format != 2 {
 		t.Fatalf("the backup is %+v, %v; want format 2", index, err)
 	}
 	whole, single := newShop(t, s.cluster), newShop(t, s.cluster).create()
@@ -95,7 +95,7 @@ func setAside(t *testing.T, s *shop) {
 func interruptedQueue(t *testing.T, s *shop) {
 	s.admin.Must(201, "POST", "/projects", fmt.Sprintf(`{"id":%q,"limits":{"queues":1}}`, s.id), nil)
 	folder := backup.Folder("testdata/4438fe3")
-	index, err := backup.Open(t.Context(), folder)
+	index, err := backup.Open(t.Context(), folder, s.client.Key)
 	must(t, err)
 	p := index.Projects[0]
 	for _, stream := range p.Streams {

@@ -52,6 +52,10 @@ func Reach(a Address) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	key, err := newKey(set)
+	if err != nil {
+		return nil, err
+	}
 	u, err := url.Parse(a.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("%q is not an http or https URL", a.URL)
@@ -66,7 +70,7 @@ func Reach(a Address) (*Client, error) {
 		}
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute}
-	return &Client{URL: a.URL, HTTP: &http.Client{Transport: transport, CheckRedirect: noRedirect}, Credential: credential, Tell: func(string) {}}, nil
+	return &Client{URL: a.URL, HTTP: &http.Client{Transport: transport, CheckRedirect: noRedirect}, Credential: credential, Key: key, Tell: func(string) {}}, nil
 }
 
 // trust adds the certificates of a file to those of the system. A service that is reached by an IP address may have a certificate

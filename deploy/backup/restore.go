@@ -23,8 +23,8 @@ const (
 	restoreAttempts = 5
 )
 
-// Open reads the index of a backup.
-func Open(ctx context.Context, from Store) (*Index, error) {
+// Open reads the index of a backup. If that is encrypted and key is nil, the result serves only Summarize and VerifyChecksums.
+func Open(ctx context.Context, from Store, key *Key) (*Index, error) {
 	data, err := from.Read(ctx, indexName, 0, maxIndex)
 	if errors.Is(err, ErrAbsent) {
 		return nil, fmt.Errorf("%s contains no finished backup", from)
@@ -32,7 +32,7 @@ func Open(ctx context.Context, from Store) (*Index, error) {
 	if err != nil {
 		return nil, err
 	}
-	index, err := parseIndex(data)
+	index, err := parseIndex(data, key)
 	if err != nil {
 		return nil, err
 	}

@@ -171,7 +171,7 @@ func loweredQuota(t *testing.T, s *shop) {
 
 func releasedBackup(t *testing.T, s *shop) {
 	folder := backup.Folder("testdata/4438fe3")
-	index, err := backup.Open(t.Context(), folder)
+	index, err := backup.Open(t.Context(), folder, s.client.Key)
 	must(t, err)
 	p := index.Projects[0]
 	s.Caller = deploytest.NewCaller(t, s.cluster.URL(t, 1), p.ID, s.cluster.Token(t, p.ID, "manager"))
@@ -193,7 +193,7 @@ func revocations(t *testing.T, s *shop) {
 	must(t, err)
 	must(t, answer.Body.Close())
 	folder, _ := s.backUp()
-	index, err := backup.Open(t.Context(), folder)
+	index, err := backup.Open(t.Context(), folder, s.client.Key)
 	if must(t, err); len(index.Revocations) != 1 {
 		t.Fatalf("revocation: %s; the backup has %v", answer.Status, index.Revocations)
 	}
@@ -206,7 +206,7 @@ func revocations(t *testing.T, s *shop) {
 		return ""
 	})
 	folder, _ = s.backUp()
-	if index, err = backup.Open(t.Context(), folder); err != nil || len(index.Revocations) != 2 {
+	if index, err = backup.Open(t.Context(), folder, s.client.Key); err != nil || len(index.Revocations) != 2 {
 		t.Errorf("after the restore the service has the revocations %v, %v; want both", index.Revocations, err)
 	}
 }

@@ -73,6 +73,7 @@ func (c *Client) Take(ctx context.Context, to Store, version string, only []tena
 	if c.temporary {
 		return t.index, t.index.CheckComplete()
 	}
+	c.remindOfKeys()
 	// A node of an earlier version rejects the report.
 	if err := c.reportStored(ctx, "", selected); err != nil && !errors.Is(err, errRefused) {
 		c.Tell(fmt.Sprintf("warning: the backup is stored, but the service has not recorded its time: %v", err))
@@ -86,7 +87,7 @@ func (t *taking) finish(ctx context.Context) error {
 		return err
 	}
 	t.index.Ended = time.Now().UTC()
-	if err := t.to.Write(ctx, indexName, t.index.encode()); err != nil {
+	if err := t.index.write(ctx, t.to, indexName, t.Key); err != nil {
 		return err
 	}
 	if err := t.to.Remove(ctx, unfinishedName); err != nil {
@@ -99,8 +100,11 @@ func (t *taking) finish(ctx context.Context) error {
 func (t *taking) resume(ctx context.Context) error {
 	data, err := readIfPresent(ctx, t.to, indexName)
 	if err == nil {
-		if t.index, err = parseIndex(data); err != nil || len(t.index.Missing) == 0 || t.index.Follower != nil {
+		if t.index, err = parseIndex(data, t.Key); err != nil || len(t.index.Missing) == 0 || t.index.Follower != nil {
 			return fmt.Errorf("%s already contains a backup; choose another location", t.to)
+		}
+		if err := t.checkEncryption(t.index, t.to); err != nil {
+			return err
 		}
 		t.completing = true
 		t.Tell("adding the missing projects to the backup started at " + t.index.Begun.Format(time.RFC3339))
@@ -115,14 +119,35 @@ func (t *taking) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.index, err = parseIndex(data); err != nil {
+	if t.index, err = parseIndex(data, t.Key); err != nil {
 		return err
 	}
 	if t.index.Follower != nil {
 		return errFollowed(t.to)
 	}
+	if err := t.checkEncryption(t.index, t.to); err != nil {
+		return err
+	}
 	t.Tell("resuming the backup started at " + t.index.Begun.Format(time.RFC3339))
 	return nil
+}
+
+// checkEncryption keeps a client from adding plain parts to an encrypted backup, or the reverse.
+func (c *Client) checkEncryption(x *Index, location Store) error {
+	switch {
+	case x.Key == nil && c.Key != nil:
+		return fmt.Errorf("%s contains an unencrypted backup; choose another location, or continue it with --unencrypted", location)
+	case x.Key != nil && c.Key == nil:
+		return fmt.Errorf("%s contains an encrypted backup; choose another location, or continue it without --unencrypted", location)
+	}
+	return nil
+}
+
+// remindOfKeys tells the operator what the restore of a new backup depends on.
+func (c *Client) remindOfKeys() {
+	if c.Key != nil {
+		c.Tell("the backup is encrypted and cannot be restored without the cluster's keys directory; keep a copy of that directory at another site, apart from the backup")
+	}
 }
 
 // probeName is a file that proves that the store can be read.
@@ -279,7 +304,24 @@ func (t *taking) fetch(ctx context.Context, p *Project) error {
 	if err != nil {
 		return err
 	}
-	return t.end(p, end.End)
+	if err := t.end(p, end.End); err != nil {
+		return err
+	}
+	return t.summarize(ctx, p)
+}
+
+// summarize sets the Summary of a complete project in an encrypted backup.
+func (t *taking) summarize(ctx context.Context, p *Project) (err error) {
+	if p.key = t.Key; p.key == nil {
+		return nil
+	}
+	p.Summary, err = p.summarize(ctx, func(ctx context.Context, part Part) ([]byte, error) {
+		if part.File == t.index.Files {
+			return t.Key.decryptPart(part, t.file.Bytes()[part.At:part.At+part.Size])
+		}
+		return p.loader(t.to)(ctx, part)
+	})
+	return err
 }
 
 // addPart stores a part and appends it to its stream.
@@ -334,6 +376,10 @@ func noEnd(err error) error {
 }
 
 func (t *taking) add(ctx context.Context, s *Stream, p Part, data []byte) error {
+	p, data, err := t.Key.encryptPart(p, data)
+	if err != nil {
+		return err
+	}
 	p.File, p.At = t.index.Files, int64(t.file.Len())
 	t.file.Write(data)
 	t.progress.add(p.Size)
@@ -344,7 +390,7 @@ func (t *taking) add(ctx context.Context, s *Stream, p Part, data []byte) error 
 	if err := t.writeFile(ctx); err != nil {
 		return err
 	}
-	return t.to.Write(ctx, unfinishedName, t.index.encode())
+	return t.index.write(ctx, t.to, unfinishedName, t.Key)
 }
 
 // writeFile stores the parts that were collected.

@@ -95,7 +95,7 @@ func TestCorruptIndexIsRejected(t *testing.T) {
 	must(t, err)
 	data, err := os.ReadFile(filepath.Join(string(folder), "backup.json"))
 	must(t, err)
-	must(t, folder.Write(t.Context(), "backup.json", bytes.Replace(data, []byte(`"first":3`), []byte(`"first":7`), 1)))
-	_, err = backup.Open(t.Context(), folder)
+	must(t, folder.Write(t.Context(), "backup.json", bytes.Replace(data, []byte(`"messages":10`), []byte(`"messages":17`), 1)))
+	_, err = backup.Open(t.Context(), folder, client.Key)
 	contains(t, fmt.Sprint(err), "checksum mismatch")
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/backup"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/testkit"
@@ -60,7 +59,7 @@ func restoredTargets(t *testing.T, s *shop) {
 	contains(t, get(s.Caller, "/audit"), `"targets":["`+id+`"]`)
 	s.admin.Must(200, "PATCH", "/projects/"+string(s.id), `{"limits":{"topics":0,"subscriptions_per_topic":7}}`, nil)
 	folder, p := s.backUp()
-	if index, err := backup.Open(t.Context(), folder); err != nil || index.Format != 3 {
+	if index, err := s.backUpUnencrypted(); err != nil || index.Format != 3 {
 		t.Fatalf("the backup is %+v, %v; want format 3", index, err)
 	}
 

@@ -19,12 +19,15 @@ import (
 // Update brings all projects of a finished backup up to date. It copies the new messages of each queue, and all other streams whole.
 // If it fails or is interrupted, the previous backup stays intact.
 func (c *Client) Update(ctx context.Context, to Store, version string) (*Index, error) {
-	index, err := Open(ctx, to)
+	index, err := Open(ctx, to, c.Key)
 	if err != nil {
 		return nil, err
 	}
 	if index.Follower != nil {
 		return nil, errFollowed(to)
+	}
+	if err := c.checkEncryption(index, to); err != nil {
+		return nil, err
 	}
 	index.Version = version
 	t := &taking{Client: c, to: to, index: index}
@@ -46,7 +49,10 @@ func (t *taking) update(ctx context.Context, p *Project) error {
 		_, isQueue := layout.ParseStreamName(s.Config.Name)
 		return !isQueue
 	})
-	return t.fetchChanges(ctx, p, nil, t.add)
+	if err := t.fetchChanges(ctx, p, nil, t.add); err != nil {
+		return err
+	}
+	return t.summarize(ctx, p)
 }
 
 // silenceLimit is how long a node may send nothing. It exceeds the node's own limits.
@@ -81,7 +87,7 @@ func (c *Client) fetchChanges(ctx context.Context, p *Project, follower *owner, 
 	if last.Unchanged {
 		end.Streams = p.Streams
 	}
-	end.Manifest, end.fingerprint = p.Manifest, last.Fingerprint
+	end.Manifest, end.Summary, end.fingerprint = p.Manifest, p.Summary, last.Fingerprint
 	*p = *end
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +16,7 @@ import (
 
 // Verified is a project of a backup, or one of its queues, whose data has passed verification.
 type Verified struct {
-	from    Store
+	load    partLoader
 	project *Project
 	streams []*Stream // to restore, with exact bounds and sizes
 	only    *savedQueue
@@ -49,7 +48,10 @@ func Verify(ctx context.Context, from Store, p *Project, queue string, tell func
 
 // verify reads only the tails of preloaded streams.
 func verify(ctx context.Context, from Store, p *Project, queue string, preloaded []*Stream, tell func(string)) (*Verified, error) {
-	v := &Verified{from: from, project: p, queues: make(map[dms.QueueID]*savedQueue), preloaded: preloaded}
+	if p.Encrypted != nil {
+		return nil, fmt.Errorf("project %s: %w", p.ID, ErrNoKey)
+	}
+	v := &Verified{load: p.loader(from), project: p, queues: make(map[dms.QueueID]*savedQueue), preloaded: preloaded}
 	for _, s := range p.Streams {
 		v.streams = append(v.streams, tailOf(new(*s), preloaded))
 	}
@@ -118,24 +120,6 @@ func (v *Verified) findQueues(ctx context.Context) error {
 	return err
 }
 
-// Queues returns the sorted names of a project's queues in a backup, without reading their messages.
-func Queues(ctx context.Context, from Store, p *Project) ([]string, error) {
-	v, err := readQueues(ctx, from, p)
-	if err != nil {
-		return nil, err
-	}
-	return slices.Sorted(maps.Keys(v.queuesByName())), nil
-}
-
-// readQueues reads only the records of a project.
-func readQueues(ctx context.Context, from Store, p *Project) (*Verified, error) {
-	v := &Verified{from: from, project: p, streams: p.Streams, queues: make(map[dms.QueueID]*savedQueue)}
-	if err := v.findQueues(ctx); err != nil {
-		return nil, fmt.Errorf("project %s: %w", p.ID, err)
-	}
-	return v, nil
-}
-
 func (v *Verified) queuesByName() map[string]*savedQueue {
 	all := make(map[string]*savedQueue)
 	for _, q := range v.queues {
@@ -151,10 +135,14 @@ func (v *Verified) queuesByName() map[string]*savedQueue {
 func (v *Verified) selectQueue(name string) error {
 	queues := v.queuesByName()
 	if v.only = queues[name]; v.only == nil {
-		return fmt.Errorf("the backup has no queue %q; it has %q", name, slices.Sorted(maps.Keys(queues)))
+		return errNoQueue(name, slices.Sorted(maps.Keys(queues)))
 	}
 	v.streams = []*Stream{v.only.stream, v.stream(layout.GroupsStream), v.stream(layout.DeadStream), v.stream(layout.AsideStream), v.stream(layout.DelayStream)}
 	return nil
+}
+
+func errNoQueue(name string, present []string) error {
+	return fmt.Errorf("the backup has no queue %q; it has %q", name, present)
 }
 
 const (
@@ -209,10 +197,7 @@ func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		part, err := loadPart(ctx, v.from, p)
-		if errors.Is(err, ErrAbsent) && v.project.Manifest != nil {
-			return fmt.Errorf("%w; a running follower may have replaced it: run the command again, or stop the follower first", err)
-		}
+		part, err := v.load(ctx, p)
 		if err != nil {
 			return err
 		}

@@ -283,7 +283,7 @@ func (w *world) backUpAndRestore(between func(stream string), afterwards func())
 		w.interleave(during, func() error { return follower.Pass(w.t.Context()) })
 	}
 	afterwards()
-	index, err := backup.Open(w.t.Context(), folder)
+	index, err := backup.Open(w.t.Context(), folder, client.Key)
 	must(w.t, err)
 	must(w.t, client.Restore(w.t.Context(), folder, index.Projects[0], w.project.ID))
 	w.startBroker()

@@ -57,6 +57,15 @@ func (s *Set) Store() ([]seal.Key, error) {
 	return append(slices.Clone(s.store), seal.Key{Secret: [32]byte(first)}), nil
 }
 
+// Backup returns the secrets that encrypt and authenticate backups. They derive from the master secret, which no rotation changes.
+func (s *Set) Backup() (encryption, authentication []byte, err error) {
+	both, err := hkdf.Key(sha256.New, s.master, nil, "dms backup", 2*secretLen)
+	if err != nil {
+		return nil, nil, fmt.Errorf("derive the backup key: %w", err)
+	}
+	return both[:secretLen], both[secretLen:], nil
+}
+
 // Sealing returns the keys for one purpose, newest first. Seal with the first one; open with the
 // one whose id is in the text. A text that was sealed for one purpose cannot be opened for another.
 func (s *Set) Sealing(purpose string) ([]seal.Key, error) {

@@ -30,7 +30,7 @@ func backupsOf(t *testing.T, c *deploytest.Cluster, i int) *backup.Client {
 // restore restores the first project of the cluster under an id.
 func restore(t *testing.T, c *deploytest.Cluster, from backup.Store, id tenancy.ProjectID) {
 	t.Helper()
-	index, err := backup.Open(t.Context(), from)
+	index, err := backup.Open(t.Context(), from, backupsOf(t, c, 0).Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 		t.Error("a finished backup is written over")
 	}
 	sent := sending.end()
-	index, err := backup.Open(t.Context(), folder)
+	index, err := backup.Open(t.Context(), folder, client.Key)
 	if err != nil {
 		t.Fatal(err)
 	}

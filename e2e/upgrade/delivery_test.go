@@ -83,7 +83,7 @@ func rejectBackup(t *testing.T, release, formatError, groupFields string) {
 	folder, oldFolder, backup := t.TempDir(), t.TempDir(), t.TempDir()
 	p, old := startDev(t, present, folder), startDev(t, release, oldFolder)
 	firstCustomer(t, p).call(nil, "POST", "/definitions", ordersWith(groupFields))
-	runCLI(t, present, p, folder, "backup", "--to", backup)
+	runCLI(t, present, p, folder, "backup", "--unencrypted", "--to", backup)
 
 	for _, c := range []struct {
 		program, url, folder, want string

@@ -43,7 +43,7 @@ func TestAnOlderReleaseCannotIgnoreFreezesAndHolds(t *testing.T) {
 	run(old, "newer version of dms", "backup", "--to", fresh(), "--project", project)
 	run(old, "", "backup", "--to", fresh(), "--project", plain)
 	run(old, "frozen", "restore", "--from", saved)
-	run(present, "", "backup", "--to", ofFrozen, "--project", project)
+	run(present, "", "backup", "--unencrypted", "--to", ofFrozen, "--project", project)
 	run(old, "has format 6", "restore", "--from", ofFrozen)
 	operate("unfreeze", http.StatusOK, "")
 

@@ -1,0 +1,83 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"dms/mapping/dms"
+	"dms/mapping/layout"
+)
+
+// Summary lists the contents of a project. An encrypted backup stores it, so that it can be listed and verified without the key.
+type Summary struct {
+	// Queues maps the name of each queue to that of its stream.
+	Queues map[string]string `json:"queues,omitempty"`
+	// SealingKeys are the sorted IDs of the sealing keys that a restore needs.
+	SealingKeys []int `json:"sealing_keys,omitempty"`
+}
+
+// QueueNames returns the sorted names of the queues.
+func (s *Summary) QueueNames() []string { return slices.Sorted(maps.Keys(s.Queues)) }
+
+// Summarize returns the Summary of a project in a backup, without reading its messages.
+func Summarize(ctx context.Context, from Store, p *Project) (*Summary, error) {
+	if p.Summary != nil {
+		return p.Summary, nil
+	}
+	s, err := p.summarize(ctx, p.loader(from))
+	if err != nil {
+		return nil, fmt.Errorf("project %s: %w", p.ID, err)
+	}
+	return s, nil
+}
+
+func (p *Project) summarize(ctx context.Context, load partLoader) (*Summary, error) {
+	v := &Verified{load: load, project: p, streams: p.Streams, queues: make(map[dms.QueueID]*savedQueue)}
+	if err := v.findQueues(ctx); err != nil {
+		return nil, err
+	}
+	s := &Summary{Queues: make(map[string]string)}
+	for name, q := range v.queuesByName() {
+		s.Queues[name] = q.stream.Config.Name
+	}
+	for _, d := range v.dependents() {
+		s.SealingKeys = append(s.SealingKeys, d.sealing...)
+	}
+	slices.Sort(s.SealingKeys)
+	s.SealingKeys = slices.Compact(s.SealingKeys)
+	return s, nil
+}
+
+// VerifyChecksums is the part of Verify that needs no key.
+func VerifyChecksums(ctx context.Context, from Store, p *Project, queue string, tell func(string)) error {
+	selected := p.Streams
+	if queue != "" {
+		summary, err := Summarize(ctx, from, p)
+		if err != nil {
+			return err
+		}
+		own, ok := summary.Queues[queue]
+		if !ok {
+			return fmt.Errorf("project %s: %w", p.ID, errNoQueue(queue, summary.QueueNames()))
+		}
+		selected = slices.DeleteFunc(slices.Clone(selected), func(s *Stream) bool {
+			_, isQueue := layout.ParseStreamName(s.Config.Name)
+			return isQueue && s.Config.Name != own || s.Config.Name == layout.AuditStream
+		})
+	}
+	progress := newProgress(tell, fmt.Sprintf("project %s: verified", p.ID), selected)
+	for _, s := range selected {
+		for _, part := range s.Parts {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if _, err := loadPart(ctx, from, part); err != nil {
+				return fmt.Errorf("project %s: %w", p.ID, p.explainAbsent(err))
+			}
+			progress.add(part.Size)
+		}
+	}
+	return nil
+}
