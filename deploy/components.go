@@ -48,6 +48,7 @@ func (n *Node) components() (first, others []component) {
 		{"accounts", n.openAccounts},
 		{"own account", n.connectControlAccount},
 		{"control records", n.openControl},
+		{"start state", service(n.serveStartState)},
 		{"removed node", n.checkNotRemoved},
 		{"older nodes", n.excludeOlderNodes}, // must precede every change to the cluster's data
 		{"own account limits", n.provisionControlAccount},
@@ -55,6 +56,7 @@ func (n *Node) components() (first, others []component) {
 		{"access keys", n.openAccessKeys},
 		{"console sessions", n.openSessions},
 		{"projects", n.openProjects},
+		{"hold", n.applyStartHold}, // must precede every component that calls an endpoint
 		{"connection between nodes", n.connectNodes},
 		{"audit trail", n.openTrail},
 

@@ -103,6 +103,10 @@ scrub:
 tenants:
   # Create a project on the first request that has a valid credential for it.
   auto_provision: true
+  # Hold all projects when the cluster starts: they call no endpoint until "dms project activate".
+  # Set it on every node of a site that another may replace. Restarting one node of a cluster
+  # that runs with this setting holds nothing.
+  start_held: false
   # Quotas of new projects. Change those of existing projects with "dms project update".
   limits:
     # Queues per project, 0 to 5000.

@@ -16,9 +16,18 @@ import (
 
 func newCluster() *cobra.Command {
 	cmd := call("cluster", "Show cluster health (operator role)", func(s *session, _ []string) error {
-		var state cluster.State
-		if err := s.Call(s.cmd.Context(), http.MethodGet, "/admin/v1/cluster", nil, &state); err != nil {
+		var state struct {
+			cluster.State
+			Held []heldProject `json:"held_projects,omitzero"`
+		}
+		err := s.Call(s.cmd.Context(), http.MethodGet, "/admin/v1/cluster", nil, &state.State)
+		if err != nil {
 			return err
+		}
+		if state.Leader != "" { // without a quorum, only the cluster's state is served
+			if state.Held, err = s.heldProjects(); err != nil {
+				s.cmd.PrintErrf("warning: failed to list the held projects: %v\n", err)
+			}
 		}
 		table := [][]string{{"NODE", "READY", "VERSION", "UPTIME", "DISK FREE", ""}}
 		for _, n := range state.Nodes {
@@ -35,6 +44,9 @@ func newCluster() *cobra.Command {
 		if slices.ContainsFunc(state.Nodes, func(n cluster.Node) bool { return len(n.KeysDiffer) > 0 }) {
 			table = append(table, []string{"warning: the nodes have different keys, and may reject each other's tokens and receipt handles; see DMSKeysDiffer in the runbook"})
 		}
+		if len(state.Held) > 0 {
+			table = append(table, []string{heldLine(state.Held)})
+		}
 		if state.Backups != nil {
 			table = append(table, []string{backupsLine(*state.Backups)})
 		}
@@ -46,9 +58,22 @@ func newCluster() *cobra.Command {
 		}
 		return errors.New("the cluster cannot accept writes")
 	}, "dms cluster")
-	cmd.Long = `Show each node's state, how many node failures the cluster can tolerate, and the age of
-the last backup. Exits with 1 if the cluster cannot accept writes. Requires the operator role.`
+	cmd.Long = `Show each node's state, how many node failures the cluster can tolerate, the held projects,
+and the age of the last backup. Exits with 1 if the cluster cannot accept writes. Requires the
+operator role.`
 	return cmd
+}
+
+func heldLine(held []heldProject) string {
+	const shown = 5
+	var names []string
+	for _, p := range held[:min(len(held), shown)] {
+		names = append(names, p.String())
+	}
+	if len(held) > shown {
+		names = append(names, "...")
+	}
+	return fmt.Sprintf(`held: %s (%s); no endpoint is called until "dms project activate"`, counted(len(held), "project"), strings.Join(names, ", "))
 }
 
 func backupsLine(b cluster.Backups) string {

@@ -2,7 +2,11 @@ package main
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"math"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"dms/tenancy"
@@ -38,13 +42,75 @@ because the project could then be active in two clusters.`
 }
 
 func newActivate() *cobra.Command {
-	cmd := call("activate PROJECT", "Let a held project call its endpoints", func(s *session, args []string) error {
+	var all bool
+	cmd := call("activate [PROJECT]", "Let a held project call its endpoints", func(s *session, args []string) error {
+		switch {
+		case all == (len(args) == 1):
+			return usage("expected either PROJECT or --all")
+		case all:
+			return s.activateAll()
+		}
 		return s.changeProjectState(args[0], "/activate")
-	}, "dms project activate shop")
-	cmd.Long = `End the hold that "dms restore --hold" has set. The project starts to call its HTTP targets,
-SNS subscriptions and alarm webhooks, except those that its users have paused. First make sure
-that no other cluster serves the project.`
+	}, "dms project activate shop", "dms project activate --all")
+	cmd.Long = `End the hold that "dms restore --hold" or tenants.start_held has set. The project starts to
+call its HTTP targets, SNS subscriptions and alarm webhooks, except those that its users have
+paused. First make sure that no other cluster serves the project. A frozen project stays frozen.`
+	cmd.Flags().BoolVar(&all, "all", false, "activate all held projects")
 	return cmd
+}
+
+// heldProject identifies a held project in the output of commands.
+type heldProject struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+}
+
+func (p heldProject) String() string { return cmp.Or(p.Name, p.ID) }
+
+func (s *session) heldProjects() ([]heldProject, error) {
+	all, err := s.records(projectsPath, url.Values{}, "projects", math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	var projects []projectDetails
+	if err := decodeRecords(all, &projects); err != nil {
+		return nil, err
+	}
+	held := []heldProject{}
+	for _, p := range projects {
+		if p.Held {
+			held = append(held, heldProject{p.ID, p.Name})
+		}
+	}
+	return held, nil
+}
+
+// activateAll continues after a failure, and shows the projects that it has activated.
+func (s *session) activateAll() error {
+	held, err := s.heldProjects()
+	if err != nil {
+		return err
+	}
+	if len(held) == 0 {
+		s.cmd.PrintErrln("no project is held")
+		return s.show(held, nil)
+	}
+	activated, table := []record{}, [][]string{{"ID", "NAME", "STATE"}}
+	var failed error
+	for _, p := range held {
+		var r record
+		var details []projectDetails
+		err := s.Call(s.cmd.Context(), http.MethodPost, projectsPath+"/"+p.ID+"/activate", nil, &r)
+		if err == nil {
+			err = decodeRecords([]record{r}, &details)
+		}
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("activate project %s: %w", p, err))
+			continue
+		}
+		activated, table = append(activated, r), append(table, []string{p.ID, p.Name, details[0].state()})
+	}
+	return errors.Join(s.show(activated, table), failed)
 }
 
 func (s *session) changeProjectState(project, operation string) error {

@@ -143,6 +143,8 @@ type TenantOptions struct {
 	// Otherwise only the projects of the configuration exist, and those that operators make.
 	AutoProvision bool         `yaml:"auto_provision"`
 	Limits        TenantLimits `yaml:"limits"`
+	// StartHeld holds all projects when the cluster starts.
+	StartHeld bool `yaml:"start_held"`
 	// Overcommit is the factor by which the sum of all storage quotas may exceed the disk limit. 0 means 1.
 	Overcommit int `yaml:"overcommit"`
 	// BoundOnly says for single projects whether they admit only tokens that are bound to a client

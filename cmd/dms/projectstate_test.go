@@ -1,0 +1,38 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"dms/deploy"
+	"dms/deploy/deploytest"
+	"dms/tenancy"
+)
+
+func TestActivateAllAfterAHeldStart(t *testing.T) {
+	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) { c.Tenants.StartHeld = true })
+	project := c.AccessKey(0).Project
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	t.Setenv("DMS_ENDPOINT", c.URL(t, 0))
+	t.Setenv("DMS_PROJECT_ID", string(project))
+	t.Setenv("DMS_TOKEN", c.Token(t, project, tenancy.Operator))
+	t.Setenv("DMS_ACCESS_KEY", "")
+
+	succeeds(t, "", "project create later")
+	succeeds(t, "frozen, held", "project freeze project-2")
+	if out := succeeds(t, "held: 2 projects (", "cluster"); !strings.Contains(out, "project-1") || strings.Contains(out, "later") {
+		t.Errorf("the held projects are wrong:\n%s", out)
+	}
+	succeeds(t, `"held_projects"`, "cluster -o json")
+	expect(t, "", exitUsage, "either PROJECT or --all", "project activate")
+	expect(t, "", exitUsage, "either PROJECT or --all", "project activate later --all")
+
+	out := succeeds(t, "project-1  active", "project activate --all")
+	if !strings.Contains(out, "project-2  frozen\n") || strings.Contains(out, "later") {
+		t.Errorf("the activated projects are wrong:\n%s", out)
+	}
+	if out := succeeds(t, "", "cluster"); strings.Contains(out, "held") {
+		t.Errorf("projects are still held:\n%s", out)
+	}
+	succeeds(t, "no project is held", "project activate --all")
+}
