@@ -142,6 +142,10 @@ paths:
       parameters:
         - $ref: '#/components/parameters/IncludeSQS'
         - $ref: '#/components/parameters/IncludeDeadletter'
+        - name: include_sources
+          in: query
+          description: Whether to include sources.
+          schema: {type: boolean, default: false}
       responses:
         "200":
           description: The queue.
@@ -2574,6 +2578,10 @@ paths:
           in: query
           description: Only validate the file and list the changes.
           schema: {type: boolean, default: false}
+        - name: subscriptions
+          in: query
+          description: Reject the file unless its topics exist, and its subscriptions are all new (`create`) or all exist (`update`).
+          schema: {type: string, enum: [create, update]}
       requestBody:
         required: true
         content:
@@ -4812,6 +4820,7 @@ components:
         sqs_arn: {type: string, description: "For a topic, its SNS ARN."}
         dead_letter_queue: {$ref: '#/components/schemas/QueueLink'}
         dead_letter_sources: {type: array, items: {$ref: '#/components/schemas/QueueLink'}, description: The queues whose redrive policy names this queue.}
+        sources: {type: array, items: {$ref: '#/components/schemas/QueueLink'}, description: The topics and queues whose subscriptions or targets deliver to this queue.}
     QueueList:
       type: object
       additionalProperties: false
@@ -5219,7 +5228,7 @@ components:
       required: [body]
       properties:
         body:
-          description: Any JSON value except null, nested at most 1000 levels.
+          description: Any JSON value except null, nested at most 1000 levels. A topic or an SQS queue rejects the empty string.
         attributes: {type: [object, 'null'], description: Nested at most 1000 levels.}
         tags:
           type: [array, 'null']

@@ -48,10 +48,7 @@ func newKey() *cobra.Command {
 	}, `dms key rotate "$KEY" --overlap 1h`)
 	rotate.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the previous secret stays valid")
 	remove := call("delete KEY", "Delete an access key and revoke its tokens, or revoke temporary credentials", func(s *session, args []string) error {
-		if err := s.confirm("Delete access key %q", args[0]); err != nil {
-			return err
-		}
-		return s.showResponse(http.MethodDelete, keyPath(args[0]), nil)
+		return s.delete(keyPath(args[0]), newDeletion("access key %q", args[0]))
 	}, `dms key delete "$KEY"`)
 	destructive(remove)
 	cmd := family("key", "Manage the access keys of clients", list, show, create, update, rotate, remove)
@@ -83,6 +80,7 @@ type keyOptions struct {
 func (o *keyOptions) flags(cmd *cobra.Command, defaultRoles ...string) {
 	f := cmd.Flags()
 	f.StringVar(&o.description, "description", "", "description of the key")
+	allowEmpty(cmd, "description")
 	f.StringSliceVar(&o.roles, "role", defaultRoles, "viewer, producer, consumer, manager or operator; repeatable")
 	f.StringSliceVar(&o.queues, "queue", nil, "restrict the key to this queue instead of granting roles; repeatable")
 	f.StringSliceVar(&o.permissions, "permission", nil, "with --queue: observe, produce, consume, inspect or manage; repeatable")

@@ -64,10 +64,7 @@ See NewAlarm in /openapi.yaml for all fields, and "dms api GET /metrics" for the
 	}), "dms alarm history backlog")
 	test := call("test ALARM", "Send a test notification to each webhook", onAlarm(testWebhooks), "dms alarm test backlog")
 	remove := call("delete ALARM", "Delete an alarm", onAlarm(func(s *session, path string, args []string) error {
-		if err := s.confirm("Delete alarm %q", args[0]); err != nil {
-			return err
-		}
-		return s.showResponse(http.MethodDelete, path, nil)
+		return s.delete(path, newDeletion("alarm %q", args[0]))
 	}), "dms alarm delete backlog")
 	destructive(remove)
 	return family("alarm", "Manage alarms", list, show, create, replace, mute, history, test, remove)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,10 +19,10 @@ func newAPI() *cobra.Command {
 			return usage(`PATH must start with "/", such as /queues or /admin/v1/cluster`)
 		case len(args) == 3 && file != "":
 			return usage("--file cannot be combined with a JSON argument")
-		case len(args) == 3:
+		case len(args) == 3 && args[2] != "-":
 			body = json.RawMessage(args[2])
-		case file != "":
-			if body, err = s.readRequest(file); err != nil {
+		case len(args) == 3 || file != "":
+			if body, err = s.readRequest(cmp.Or(file, "-")); err != nil {
 				return err
 			}
 		}

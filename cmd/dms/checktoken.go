@@ -28,11 +28,14 @@ With --token, explain why a node with this configuration accepts or rejects a to
 For dms dev, omit --config and load its dev.env, which sets DMS_ISSUER.`
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("token") {
+			if cmd.Flags().Changed("output") {
+				return usage("--output requires --token")
+			}
 			return checkNode(cmd, args)
 		}
 		return checkToken(cmd, cmd.Flag("config").Value.String(), *file)
 	}
-	return cmd
+	return usesGlobal(cmd, "output")
 }
 
 // checkToken needs only the configuration and the provider's keys, so it also works on a machine that is not a node.

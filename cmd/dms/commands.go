@@ -214,5 +214,5 @@ func newVersion() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON on one line")
-	return cmd
+	return usesGlobal(cmd, "output")
 }

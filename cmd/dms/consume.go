@@ -26,11 +26,17 @@ type consumer struct {
 func newConsume() *cobra.Command {
 	c := consumer{request: client.Consume{Meta: true}}
 	cmd := call("consume QUEUE GROUP", "Consume messages as a member of a consumer group", func(s *session, args []string) error {
-		if c.follow && s.changed("max") {
+		switch {
+		case c.follow && s.changed("max"):
 			return usage("--follow cannot be combined with --max")
-		}
-		if c.limit <= 0 {
-			c.limit = dms.MaxBatch
+		case c.limit < 1:
+			return usage("--max must be at least 1; use --follow for no limit")
+		case c.request.Wait == 0:
+			return usage("--wait must be 1s to 60s")
+		case c.request.AllOf && len(c.request.Labels) == 0:
+			return usage("--all-tags requires --tag")
+		case c.raw && s.format != "table":
+			return errRawFormat
 		}
 		q, g, err := s.group(args[0], args[1])
 		if err != nil {
@@ -98,8 +104,13 @@ func (c *consumer) acknowledge(queue, group string, batch []client.Delivery) err
 	return c.settle(queue, group, c.request.Dead, acks)
 }
 
+var errRawFormat = usage("--raw cannot be combined with --output")
+
+func deliveryHeader() [][]string { return [][]string{{"ID", "SENT", "BODY"}} }
+
+// deliveryRow has no sequence, because dead letters and redriven messages are delivered under numbers of their own.
 func deliveryRow(d client.Delivery) []string {
-	return []string{number(d.Meta.Sequence), moment(d.Meta.Sent), bodyOf(d.Message.Body)}
+	return []string{d.Meta.ID, moment(d.Meta.Sent), bodyOf(d.Message.Body)}
 }
 
 // print writes a batch. Without --raw and --follow, all batches form one table or list.
@@ -130,12 +141,10 @@ func (c *consumer) print(batch []client.Delivery) (err error) {
 	}
 	var table [][]string
 	if c.printed == 0 {
-		table = messageHeader()
+		table = deliveryHeader()
 	}
 	for _, d := range batch {
-		row := deliveryRow(d)
-		row[0] = fmt.Sprintf("%-*s", len("SEQUENCE"), row[0]) // aligns later batches with the header
-		table = append(table, row)
+		table = append(table, deliveryRow(d))
 	}
 	return c.show(batch, table)
 }
@@ -144,7 +153,7 @@ func (c *consumer) finish() (err error) {
 	switch {
 	case c.raw, c.follow:
 	case c.printed == 0:
-		err = c.show([]client.Delivery{}, messageHeader())
+		err = c.show([]client.Delivery{}, deliveryHeader())
 	case c.format == "json":
 		_, err = io.WriteString(c.out, "\n]\n")
 	}
@@ -179,6 +188,7 @@ func newSettle(name, short string, template client.Ack) *cobra.Command {
 	}
 	if template.Failed {
 		cmd.Flags().StringVar(&template.Reason, "reason", "", "failure reason, stored with the dead letter")
+		allowEmpty(cmd, "reason")
 	}
 	return cmd
 }

@@ -39,7 +39,7 @@ func newApply() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		result, err := s.apply(file, dryRun)
+		result, err := s.apply(file, client.ApplyOptions{DryRun: dryRun})
 		if err != nil {
 			return err
 		}
@@ -66,13 +66,13 @@ func readDefinitions(cmd *cobra.Command, path string) ([]byte, error) {
 }
 
 // apply repeats the request until the service has finished. The first response lists all changes.
-func (s *session) apply(file []byte, dryRun bool) (client.Applied, error) {
+func (s *session) apply(file []byte, o client.ApplyOptions) (client.Applied, error) {
 	status := newProgress(s.cmd)
 	defer status.clear()
-	first, err := s.ApplyDefinitions(s.cmd.Context(), file, dryRun)
+	first, err := s.ApplyDefinitions(s.cmd.Context(), file, o)
 	for err == nil && first.Remaining > 0 {
 		status.update("%d of %d done", len(first.Changes)-first.Remaining, len(first.Changes))
-		next, err := s.ApplyDefinitions(s.cmd.Context(), file, dryRun)
+		next, err := s.ApplyDefinitions(s.cmd.Context(), file, o)
 		if err != nil {
 			return first, fmt.Errorf("the file is partly applied: %w", err)
 		}

@@ -203,7 +203,7 @@ func testFormat1(t *testing.T) {
 		{"name":"half","queue_mode":"NORMAL","redrive_policy":"disable","groups":["g"],"tags":[{"key":"k","value":"v"}]},
 		{"name":"whole","queue_mode":"FIFO","redrive_policy":"enable","max_consume_count":7,"keep":"until_consumed","retention_hours":72,"groups":[],"tags":[]}],
 		"alarms":[{"name":"old","description":"","metric":"queued_messages","comparison":">","threshold":5,"for_seconds":0,"severity":"minor","enabled":true,"queue":"whole"}]}`,
-		"add group g; set tag k")
+		"add group g; set tag k=v")
 	succeeds(t, "max_consume_count: 7", "queue show -o yaml whole")
 }
 
@@ -221,7 +221,7 @@ func testDefinitionResponses(t *testing.T) {
 	if err := c.Call(t.Context(), http.MethodGet, "/definitions", nil, nil); err != nil {
 		t.Error(err)
 	}
-	if _, err := c.ApplyDefinitions(t.Context(), []byte(sampleDefinitions), true); err != nil {
+	if _, err := c.ApplyDefinitions(t.Context(), []byte(sampleDefinitions), client.ApplyOptions{DryRun: true}); err != nil {
 		t.Error(err)
 	}
 }

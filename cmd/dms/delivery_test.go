@@ -21,7 +21,7 @@ func testDeliveryPolicy(t *testing.T, q string) {
 	succeeds(t, "held", "message consume --ack --wait 60s --max 1", q, "paced")
 	expect(t, "", exitUsage, "whole seconds", "group update --retry-min 500ms", q, "paced")
 	expect(t, "", exitUsage, "cannot be combined", "group update --no-retry --retry-max 1s", q, "paced")
-	fails(t, "delivery.rate must be", "group update --rate -1", q, "paced")
+	fails(t, "delivery.rate must be", "group update --rate 1e12", q, "paced")
 }
 
 func testDefinitionPolicies(t *testing.T) {

@@ -46,8 +46,9 @@ func newMatch() *cobra.Command {
 		`dms message match orders --sequence 42 --group eu`,
 		`dms message match topic:events --id 019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f --group orders-eu`)
 	cmd.Long = `Test whether a CEL filter, an SNS filter policy or a group's own filter matches a
-message, and show why not. Nothing is sent or consumed. The message is BODY, or a
-stored message with --id or --sequence, which needs the inspect or consume permission.`
+message, and show why not. Nothing is sent or consumed. The message is BODY (- for
+standard input), or a stored message with --id or --sequence, which needs the inspect or
+consume permission.`
 	f := cmd.Flags()
 	f.StringVar(&flags.test.Filter, "filter", "", "test this CEL `expression`")
 	f.StringVar(&flags.test.Policy, "policy", "", "test this SNS filter `policy`")
@@ -63,11 +64,13 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 	switch given := f.test.Filter + f.test.Policy + f.group; {
 	case given == "" || given != cmp.Or(f.test.Filter, f.test.Policy, f.group):
 		return usage("set exactly one of --filter, --policy and --group")
+	case f.test.PolicyScope != "" && f.test.Policy == "":
+		return usage("--policy-scope requires --policy")
 	case (len(args) > 1) == (f.test.Sequence != 0 || f.id != ""), f.test.Sequence != 0 && f.id != "":
 		return usage("give either BODY or --sequence or --id")
 	case len(args) > 1:
-		f.test.Message, err = f.parse(args[1])
-	case len(f.attributes)+len(f.numbers)+len(f.message.Labels)+len(f.message.GroupKey) > 0:
+		f.test.Message, err = f.parse(s, args[1])
+	case len(f.attributes)+len(f.numbers)+len(f.message.Labels)+len(f.message.GroupKey) > 0, f.isJSON:
 		return usage("--id or --sequence cannot be combined with flags that describe a message")
 	}
 	if err != nil {
@@ -115,7 +118,13 @@ func (s *session) showFilterTest(queue string, test client.FilterTest) error {
 	return s.show(result, [][]string{{strings.TrimSuffix(line+": "+result.Reason, ": ")}})
 }
 
-func (m *messageFlags) parse(body string) (_ *client.Message, err error) {
+// parse returns the message with a body. For "-", the body is all of standard input.
+func (m *messageFlags) parse(s *session, body string) (_ *client.Message, err error) {
+	if body == "-" {
+		if body, err = interruptible(s.cmd.Context(), func() (string, error) { return readText(s.cmd.InOrStdin()) }); err != nil {
+			return nil, fmt.Errorf("standard input: %w", err)
+		}
+	}
 	if err := checkText(body+m.message.GroupKey, false); err != nil {
 		return nil, usage("BODY or --group-key: " + err.Error())
 	}
@@ -128,11 +137,18 @@ func (m *messageFlags) parse(body string) (_ *client.Message, err error) {
 	if m.message.Attributes, err = parseAttributes(m.attributes); err != nil {
 		return nil, err
 	}
+	numbers, err := parsePairs("--number", m.numbers)
+	if err != nil {
+		return nil, err
+	}
 	dataTypes := make(map[string]string)
-	for _, pair := range m.numbers {
-		name, value, _ := strings.Cut(pair, "=")
-		if value == "" || json.Unmarshal([]byte(value), new(json.Number)) != nil {
-			return nil, usage(fmt.Sprintf("--number %q must have the form name=number", pair))
+	for name, value := range numbers {
+		var n json.Number
+		if json.Unmarshal([]byte(value), &n) != nil || n.String() != value {
+			return nil, usage(fmt.Sprintf("--number %q must have the form name=number", name+"="+value))
+		}
+		if _, given := m.message.Attributes[name]; given {
+			return nil, usage(fmt.Sprintf("attribute %q is given by both --attribute and --number", name))
 		}
 		m.message.Attributes[name], dataTypes[name] = value, "Number"
 		m.message.Attributes["AWS.Types"] = dataTypes

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/facade/client"
+	"dms/tenancy/textfile"
 
 	"github.com/spf13/cobra"
 )
@@ -37,6 +38,8 @@ func newGroup() *cobra.Command {
 		var at *client.Position
 		if newest {
 			at = &client.Position{To: "end"}
+		} else if s.changed("newest") { // overrides the default of a target
+			at = &client.Position{To: "begin"}
 		}
 		routing, err := flags.routing(s)
 		if err != nil {
@@ -52,10 +55,7 @@ func newGroup() *cobra.Command {
 	flags.addTo(create)
 	create.Flags().BoolVar(&newest, "newest", false, "start after the newest message instead of at the oldest; implied by --target and --target-url")
 	remove := call("delete QUEUE GROUP", "Delete a group with its dead letters", onGroup(func(s *session, q string, g client.Group, args []string) error {
-		if err := s.confirm("Delete group %q of queue %q with its dead letters", args[1], args[0]); err != nil {
-			return err
-		}
-		return s.DeleteGroup(s.cmd.Context(), q, g.ID)
+		return s.deleteGroup(q, g, fmt.Sprintf("group %q of %s", groupLabel(g, nil), queueLabel(args[0])))
 	}), "dms group delete orders billing")
 	destructive(remove)
 	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", onGroup(listConsumers), "dms group consumers orders billing")
@@ -126,7 +126,7 @@ func parsePosition(text string) (client.Position, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
 		return client.Position{To: "time", Time: t}, nil
 	}
-	if d, err := parseDuration(text); err == nil && d > 0 {
+	if d, err := textfile.ParseDuration(text); err == nil && d > 0 {
 		return client.Position{To: "time", Time: time.Now().Add(-d)}, nil
 	}
 	return client.Position{}, usage(fmt.Sprintf(

@@ -31,8 +31,6 @@ func (f *httpTargetFlags) applyTo(cmd *cobra.Command, t *client.RoutingTarget) e
 	switch {
 	case given("target-url") && given("target"):
 		return usage("--target cannot be combined with --target-url")
-	case given("target-url") && f.url == "":
-		return usage("--target-url must not be empty")
 	case given("concurrency") && f.concurrency < 1, given("max-attempts") && f.maxAttempts < 1:
 		return usage("--concurrency and --max-attempts must be at least 1")
 	case given("target-timeout") && (f.timeout < time.Second || f.timeout%time.Second != 0):

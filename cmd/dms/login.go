@@ -95,6 +95,13 @@ func (p profile) signIn(ctx context.Context, c *http.Client) (issuedToken, error
 	header, err := p.callService(ctx, c, "/v3/auth/tokens", object{"auth": object{"identity": object{
 		"methods": []string{"application_credential"}, "application_credential": object{"id": p.AccessKey, "secret": p.Secret},
 	}}}, &result)
+	if hasStatus(err, http.StatusUnauthorized) { // checked only now, because a valid secret can look like a mistake
+		if cause := textfile.CheckValue(p.AccessKey); cause != nil {
+			err = fmt.Errorf("the ID: %w", cause)
+		} else if cause := textfile.CheckValue(p.Secret); cause != nil {
+			err = fmt.Errorf("the secret: %w", cause)
+		}
+	}
 	if err != nil {
 		return issuedToken{}, fmt.Errorf("sign-in with access key %q failed: %w", p.AccessKey, err)
 	}
@@ -107,16 +114,21 @@ func (p *profile) loginWithAccessKey(cmd *cobra.Command, c *http.Client) (err er
 	if p.Secret, err = readSecret(cmd); err != nil {
 		return fmt.Errorf("read the secret: %w", err)
 	}
-	token, err := p.signIn(cmd.Context(), c)
+	p.Project, err = p.projectOfKey(cmd.Context(), c)
+	return err
+}
+
+// projectOfKey returns the ID of the access key's project. It fails if the profile names another project.
+func (p profile) projectOfKey(ctx context.Context, c *http.Client) (string, error) {
+	token, err := p.signIn(ctx, c)
 	if err != nil {
-		return err
+		return "", err
 	}
 	own := token.Project
 	if p.Project != "" && p.Project != own.ID && p.Project != own.Name {
-		return fmt.Errorf("access key %q belongs to project %q (%s), not %q", p.AccessKey, own.Name, own.ID, p.Project)
+		return "", fmt.Errorf("access key %q belongs to project %q (%s), not %q", p.AccessKey, own.Name, own.ID, p.Project)
 	}
-	p.Project = own.ID
-	return nil
+	return own.ID, nil
 }
 
 // selectProject resolves the profile's project to one of a token's projects. Without one, it selects the first.
@@ -139,7 +151,7 @@ func (p *profile) selectProject(cmd *cobra.Command, all []namedProject) error {
 
 // login verifies the credential that the flags select, and completes the profile.
 func (p *profile) login(cmd *cobra.Command, provider string) (err error) {
-	if p.CA = caFile(cmd, cmp.Or(p.CA, os.Getenv("DMS_CA_FILE"))); p.CA != "" {
+	if p.CA = caFile(cmd, cmp.Or(os.Getenv("DMS_CA_FILE"), p.CA)); p.CA != "" {
 		if p.CA, err = filepath.Abs(p.CA); err != nil {
 			return err
 		}
@@ -160,9 +172,17 @@ func newLogin() *cobra.Command {
 	var p profile
 	var provider string
 	cmd := command("login [PROFILE]", "Sign in and save a connection profile", func(cmd *cobra.Command, args []string) error {
-		name := "default"
+		name := cmd.Flag("profile").Value.String()
 		if len(args) > 0 {
+			if args[0] == "" || name != "" && name != args[0] {
+				return usage("give one profile name, as PROFILE or with --profile")
+			}
 			name = args[0]
+		}
+		name = cmp.Or(name, "default")
+		env := fromEnvironment()
+		if p.Supersedes = env.credentialDigest(); env.Endpoint == "" {
+			p.Project = cmp.Or(p.Project, env.Project)
 		}
 		all, err := readProfiles()
 		if err != nil {
@@ -195,7 +215,8 @@ func newLogin() *cobra.Command {
 		"dms login --endpoint http://127.0.0.1:8080 --access-key FIRSTKEY < firstkey",
 		"dms login production --endpoint https://dms.example.com --access-key FIRSTKEY --ca ca.pem")
 	cmd.Long = `Verify a credential and save it, with the endpoint and the path of --ca, as the current
-profile. Profiles are stored in ~/.config/dms/profiles.yaml, which only you can read.
+profile. Its name is PROFILE or --profile, or else "default". Profiles are stored in
+~/.config/dms/profiles.yaml, which only you can read.
 
 By default, you sign in at the service's identity provider: open the page that is shown,
 in a browser on any device. Later commands refresh the token. To sign in again with an
@@ -204,9 +225,9 @@ existing profile, omit --endpoint.
 With --token-file, only the path is saved, and the file is read for every request.
 With --access-key, the secret is read from standard input and is not echoed.`
 	cmd.Flags().StringVar(&p.Endpoint, "endpoint", "", "base URL of the service")
-	cmd.Flags().StringVar(&p.Project, "project", "", "project ID or name; defaults to the credential's first project")
+	cmd.Flags().StringVar(&p.Project, "project", "", "project ID or name; defaults to DMS_PROJECT_ID, or the credential's first project")
 	cmd.Flags().StringVar(&provider, "provider", "", "ID of the identity provider, if the service has several")
 	cmd.Flags().StringVar(&p.TokenFile, "token-file", "", "`file` with an access token, such as a Kubernetes service account token")
 	cmd.Flags().StringVar(&p.AccessKey, "access-key", "", "access key ID")
-	return cmd
+	return usesGlobal(cmd, "profile", "ca")
 }

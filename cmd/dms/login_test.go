@@ -91,10 +91,16 @@ func TestLoginWithOIDC(t *testing.T) {
 		if out := deviceLogin(t, "viewer", exitFailure, login+" --project other"); !strings.Contains(out, `does not grant project "other"`) {
 			t.Error(out)
 		}
-		if out := deviceLogin(t, "demo", exitOK, login); !strings.Contains(out, "selected project "+os.Getenv("DMS_PROJECT_ID")+" (demo)") {
+		demo := os.Getenv("DMS_PROJECT_ID")
+		t.Setenv("DMS_PROJECT_ID", "")
+		if out := deviceLogin(t, "demo", exitOK, login); !strings.Contains(out, "selected project "+demo+" (demo)") {
 			t.Error(out)
 		}
 		succeeds(t, "orders", "queue list")
+		fails(t, "not found", "queue show orders --project other")
+		t.Setenv("DMS_PROJECT_ID", os.Getenv("DMS_PROJECT2_ID"))
+		fails(t, "not found", "queue show orders")
+		t.Setenv("DMS_PROJECT_ID", "")
 
 		// The provider accepts a refresh token once, so only one of these commands may use it.
 		first := changeLogin(t, expire)
@@ -113,6 +119,7 @@ func TestLoginWithOIDC(t *testing.T) {
 
 		changeLogin(t, func(l *oidcLogin) { expire(l); l.Exchange = true })
 		succeeds(t, "orders", "queue list")
+		fails(t, `run "dms login default --project other"`, "queue list --project other")
 		if token := succeeds(t, "", "token"); strings.HasPrefix(token, "eyJ") {
 			t.Error("the ID token was not exchanged")
 		}

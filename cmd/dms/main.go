@@ -75,9 +75,12 @@ Client commands connect with the first of these:
      DMS_ACCESS_KEY with DMS_SECRET_KEY, or else DMS_TOKEN, or else DMS_TOKEN_FILE.
   3. The current profile, saved by "dms login".
 
+Without DMS_ENDPOINT, the other variables override the profile's settings. A profile
+keeps its credential if --profile names it, or if they were already set at its sign-in.
+
 Queues, topics, groups, alarms and projects can be given by name or ID. Durations look
-like 30s, 5m, 12h or 7d. Destructive client commands ask for confirmation only on a
-terminal. Tables are for people; scripts should use --output json or yaml.
+like 30s, 5m, 7d or 1d12h. Destructive client commands ask for confirmation only on a
+terminal. Scripts should use --output json or yaml.
 
 The exit status is 0 on success, 1 on failure (including partial failure), and 2
 for an invalid command line.`,
@@ -95,9 +98,10 @@ for an invalid command line.`,
 	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newTopic(), newMessage(), newJob(),
 		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newQuota(), newBench(), newProject(), newCluster(), newNode(), newToken(), newAPI())
 	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)
+	root.PersistentFlags().String("project", "", "project name or ID, instead of the profile's or DMS_PROJECT_ID")
 	root.PersistentFlags().String("ca", "", "PEM `file` with additional CAs for client commands to trust")
 	root.PersistentFlags().StringP("output", "o", "table", "output format of client commands: table, json or yaml")
-	acceptDays(root)
+	enforceFlagRules(root)
 	completeFlags(root)
 	return root
 }

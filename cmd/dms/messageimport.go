@@ -73,6 +73,7 @@ Transient errors are retried without creating duplicates. Any other error stops 
 import and names the line to resume from.`
 	cmd.Flags().IntVar(&first, "from-line", 1, "start at this line")
 	cmd.Flags().StringVar(&groupKey, "group-key", "", "group key for messages that have none")
+	allowEmpty(cmd, "group-key")
 	return cmd
 }
 

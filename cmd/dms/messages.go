@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"encoding/json"
 	"time"
 
 	"dms/facade/client"
@@ -23,15 +25,49 @@ func newMessage() *cobra.Command {
 		newSettle("release", "Requeue messages without counting a failed attempt", client.Ack{Release: true}))
 }
 
-func messageHeader() [][]string { return [][]string{{"SEQUENCE", "SENT", "BODY"}} }
-
 // row previews a browsed message on one line.
 func row(m client.Peeked) []string {
-	body := []rune(bodyOf(m.Body))
+	return []string{number(m.Sequence), moment(m.Sent), preview(m.Body)}
+}
+
+// preview returns the start of a body.
+func preview(raw json.RawMessage) string {
+	body := []rune(bodyOf(raw))
 	if len(body) > 100 {
 		body = append(body[:100], '…')
 	}
-	return []string{number(m.Sequence), moment(m.Sent), string(body)}
+	return string(body)
+}
+
+// listedMessage has a sequence only if that is its number in the queue, which is what other commands take. The API numbers dead
+// letters and delayed messages separately.
+type listedMessage struct {
+	Sequence     uint64 `json:"sequence,omitempty"`
+	DeadSequence uint64 `json:"dead_letter_sequence,omitempty"`
+	client.Peeked
+}
+
+// list returns the result and the table for messages of the source.
+func (o source) list(messages []client.Peeked) ([]listedMessage, [][]string) {
+	all, table := []listedMessage{}, [][]string{{"SEQUENCE", "SENT", "BODY"}}
+	if o.delayed {
+		table[0][0] = "ID"
+	} else if o.dead {
+		table[0] = append(table[0], "REASON")
+	}
+	for _, m := range messages {
+		listed, cells := listedMessage{Sequence: m.Sequence, Peeked: m}, row(m)
+		if o.delayed {
+			listed.Sequence, cells[0] = 0, m.ID
+		} else if o.dead {
+			dead := cmp.Or(m.Dead, new(client.DeadLetter))
+			listed.Sequence, listed.DeadSequence = dead.Sequence, m.Sequence
+			cells = append(cells, dead.Reason)
+			cells[0] = number(dead.Sequence)
+		}
+		all, table = append(all, listed), append(table, cells)
+	}
+	return all, table
 }
 
 // source selects which messages of a queue to browse or purge.
@@ -73,7 +109,7 @@ func (o source) resolve(s *session, queue string) (queueID, groupID string, err 
 
 func searchFlags(cmd *cobra.Command, search *client.Search) {
 	cmd.Flags().StringSliceVar(&search.Labels, "tag", nil, "only messages with this tag; repeatable")
-	cmd.Flags().Var(selector{&search.GroupKey}, "group-key", "only messages with this group key (SQS message group ID)")
+	cmd.Flags().StringVar(&search.GroupKey, "group-key", "", "only messages with this group key (SQS message group ID)")
 	causeFlag(cmd, &search.Cause)
 	cmd.Flags().StringVar(&search.Text, "text", "", "only messages whose body contains this text")
 	cmd.Flags().StringVar(&search.Filter, "filter", "", "only messages that match this CEL expression, such as 'body.total > 100'")
@@ -84,32 +120,28 @@ func newList() *cobra.Command {
 	var from source
 	var limit int
 	cmd := call("list QUEUE", "List messages, newest first, without consuming them", func(s *session, args []string) error {
+		if limit < 1 {
+			return usage("--limit must be at least 1")
+		}
 		q, g, err := from.resolve(s, args[0])
 		if err != nil {
 			return err
 		}
 		p.Source, p.Group, p.Limit = from.name(), g, min(limit, pageSize)
-		all, table := []client.Peeked{}, messageHeader()
+		var all []client.Peeked
 		for m, err := range s.search(q, p) {
 			if err != nil {
 				return err
 			}
-			if all, table = append(all, m), append(table, row(m)); len(all) >= limit {
+			if all = append(all, m); len(all) >= limit {
 				break
 			}
 		}
-		if from.dead { // dead letters are numbered separately from their queue
-			table[0] = append(table[0], "SOURCE SEQUENCE", "REASON")
-			for i, m := range all {
-				if m.Dead != nil {
-					table[i+1] = append(table[i+1], number(m.Dead.Sequence), m.Dead.Reason)
-				}
-			}
-		}
-		return s.show(all, table)
+		return s.show(from.list(all))
 	}, "dms message list orders --text refund", "dms message list orders --dead -o json")
 	cmd.Long = `List messages, newest first, without consuming them. The table shows the first 100
-characters of each body; JSON and YAML output is complete.`
+characters of each body; JSON and YAML output is complete. A dead letter has the
+sequence that it had in the queue, and a delayed message gets one when it is due.`
 	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of messages")
 	from.flags(cmd)
 	searchFlags(cmd, &p.Search)

@@ -12,7 +12,7 @@ import (
 
 func testSendPreservesData(t *testing.T, q string) {
 	const value, file = `{"a": "<b>",  "n": 12345678901234567890.10}`, "a\r\n\r\n\tb\n"
-	succeeds(t, "1 sent", "message send --json", q, value, "-a", `j="q"`, "-a", "k=1,l=2", "-a", "m=x,y")
+	succeeds(t, "1 sent", "message send --json", q, value, "-a", `j="q"`, "-a", "k=1", "-a", "l=2", "-a", "m=x,y")
 	succeeds(t, "1 sent", "message send", q, "--file", writeTemp(t, file))
 	for i, want := range []string{value, file} {
 		if got := succeeds(t, "", "message show --raw", q, number(i+1)); got != want {

@@ -22,7 +22,10 @@ func newShowMessage() *cobra.Command {
 		sequence, notNumber := strconv.ParseUint(args[1], 10, 64)
 		id, notID := dms.ParseMessageID(strings.ToLower(args[1]))
 		if notNumber != nil && notID != nil {
-			return usage(`MESSAGE must be a message ID, or a sequence number from "dms message list"; for a dead letter, its source sequence`)
+			return usage(`MESSAGE must be a message ID, or a sequence number from "dms message list"`)
+		}
+		if raw && s.format != "table" {
+			return errRawFormat
 		}
 		q, err := s.queue(args[0])
 		switch {

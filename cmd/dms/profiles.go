@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"dms/deploy/config"
 	"dms/deploy/files"
-	"dms/facade/strictjson"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -22,15 +22,16 @@ import (
 
 // profile is a project of a service, and one credential for it.
 type profile struct {
-	Endpoint  string     `yaml:"endpoint"`
-	Project   string     `yaml:"project"`
-	AccessKey string     `yaml:"access_key"`
-	Secret    string     `yaml:"secret"`
-	CA        string     `yaml:"ca_file,omitempty"`
-	TokenFile string     `yaml:"token_file,omitempty"`
-	OIDC      *oidcLogin `yaml:"oidc,omitempty"`
-	token     string     // of the environment
-	name      string     // under which it is saved
+	Endpoint   string     `yaml:"endpoint"`
+	Project    string     `yaml:"project"`
+	AccessKey  string     `yaml:"access_key"`
+	Secret     string     `yaml:"secret"`
+	CA         string     `yaml:"ca_file,omitempty"`
+	TokenFile  string     `yaml:"token_file,omitempty"`
+	OIDC       *oidcLogin `yaml:"oidc,omitempty"`
+	Supersedes string     `yaml:"supersedes,omitempty"` // the credentialDigest of the environment at the sign-in
+	token      string     // of the environment
+	name       string     // under which it is saved
 }
 
 type profiles struct {
@@ -52,47 +53,13 @@ func readProfiles() (p profiles, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, nil
 	}
-	var root *yaml.Node
 	if err == nil {
-		root, err = strictjson.ParseYAML(text)
-	}
-	if err == nil && root != nil {
-		err = root.Decode(&p)
+		err = config.Decode(text, &p)
 	}
 	if err != nil {
 		return p, fmt.Errorf("read %s: %w", path, err)
 	}
 	return p, nil
-}
-
-// fromEnvironment is what dms dev writes into dev.env.
-func fromEnvironment() profile {
-	return profile{
-		Endpoint: os.Getenv("DMS_ENDPOINT"), Project: os.Getenv("DMS_PROJECT_ID"), CA: os.Getenv("DMS_CA_FILE"),
-		AccessKey: os.Getenv("DMS_ACCESS_KEY"), Secret: os.Getenv("DMS_SECRET_KEY"), token: os.Getenv("DMS_TOKEN"),
-		TokenFile: os.Getenv("DMS_TOKEN_FILE"),
-	}
-}
-
-// choose returns the profile with the name. Without one it is that of the environment, or else the current one.
-func choose(name string) (profile, error) {
-	if p := fromEnvironment(); name == "" && p.Endpoint != "" {
-		return p, nil
-	}
-	all, err := readProfiles()
-	if err != nil {
-		return profile{}, err
-	}
-	name = cmp.Or(name, all.Current)
-	p, ok := all.All[name]
-	switch {
-	case ok:
-		p.name = name
-		return p, nil
-	case name != "":
-		return p, unknownProfile(name)
-	}
-	return p, errors.New(`no service configured: run "dms login", or load the dev.env file of "dms dev"`)
 }
 
 func unknownProfile(name string) error {
@@ -154,15 +121,20 @@ func lockFile(ctx context.Context, path string) (*os.File, error) {
 
 // useProfile changes the profiles, makes one the current profile, and reports whether commands will use it.
 func useProfile(cmd *cobra.Command, name string, change func(*profiles) error) error {
+	var current profile
 	if err := updateProfiles(cmd.Context(), func(all *profiles) error {
-		all.Current = name
-		return change(all)
+		err := change(all)
+		all.Current, current = name, all.All[name]
+		return err
 	}); err != nil {
 		return err
 	}
 	if fromEnvironment().Endpoint != "" {
 		cmd.PrintErrf("warning: profile %[1]q is saved, but DMS_ENDPOINT overrides it; unset DMS_ENDPOINT or pass --profile %[1]q\n", name)
 		return nil
+	}
+	if current.yieldsTo(fromEnvironment()) {
+		cmd.PrintErrf("warning: DMS_ACCESS_KEY, DMS_TOKEN or DMS_TOKEN_FILE overrides the credential of profile %[1]q; unset them or pass --profile %[1]q\n", name)
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "the current profile is now %q\n", name)
 	return err
@@ -203,7 +175,7 @@ func newProfile() *cobra.Command {
 		return useProfile(cmd, args[0], func(all *profiles) error { return all.check(args[0]) })
 	}, "dms profile use production")
 	remove := command("delete PROFILE", "Delete a profile and revoke its refresh token; an access key stays valid", deleteProfile, "dms profile delete production")
-	return family("profile", "Manage connection profiles", list, use, remove)
+	return family("profile", "Manage connection profiles", usesGlobal(list, "output"), use, remove)
 }
 
 func listProfiles(cmd *cobra.Command, _ []string) error {

@@ -87,13 +87,10 @@ A name that another project has is rejected, unless --id is set.`
 		if err != nil {
 			return err
 		}
-		if err := s.confirm("Delete project %q (%s) and all its data", cell(p, "name"), cell(p, "id")); err != nil {
-			return err
-		}
 		if cell(p, "move") == string(tenancy.MoveDone) {
 			s.cmd.PrintErrln("warning: tenants.auto_provision or a configured access key can recreate the project here, empty; route no client to this cluster")
 		}
-		return s.showResponse(http.MethodDelete, path, nil)
+		return s.delete(path, newDeletion("project %q (%s) and all its data", cell(p, "name"), cell(p, "id")))
 	}, "dms project delete shop")
 	destructive(remove)
 	return family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate(), newMove())

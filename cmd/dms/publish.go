@@ -15,11 +15,11 @@ func newPublish() *cobra.Command {
 	var message messageFlags
 	var subject, key string
 	cmd := call("publish TOPIC BODY", "Publish a message and print its ID", onTopic(func(s *session, t client.Queue, args []string) error {
-		m, err := message.parse(args[0])
+		m, err := message.parse(s, args[0])
 		switch {
 		case err != nil:
 			return err
-		case args[0] == "":
+		case m.Body == "":
 			return usage("BODY must not be empty")
 		case t.Mode == string(dms.FIFO) && m.GroupKey == "":
 			return usage("a FIFO topic requires --group-key")
@@ -46,10 +46,11 @@ func newPublish() *cobra.Command {
 		return s.show(object{"id": sent[0].ID}, [][]string{{sent[0].ID}})
 	}), `dms topic publish events '{"order": 42}' -a region=eu --number total=200`)
 	cmd.Long = `Publish a message and print its ID. "dms message show topic:TOPIC ID" then shows its
-outcome in each subscription. To publish files or many messages, use
-"dms message send topic:TOPIC".`
+outcome in each subscription. The BODY "-" is all of standard input. To publish many
+messages, use "dms message send topic:TOPIC".`
 	message.addTo(cmd)
 	cmd.Flags().StringVar(&subject, "subject", "", "Subject of the SNS envelope")
 	cmd.Flags().StringVar(&key, "dedup-id", "", "publish only once if the command is repeated with this `key` within two minutes")
+	allowEmpty(cmd, "subject")
 	return cmd
 }

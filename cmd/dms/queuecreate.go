@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -45,9 +46,7 @@ of an SQS FIFO queue ends in ".fifo".`
 }
 
 func (o *createQueueFlags) run(s *session, args []string) error {
-	if o.Name = args[0]; o.MaxConsumeCount < 0 {
-		return errNegativeCount
-	}
+	o.Name = args[0]
 	create := o.createREST
 	if o.isSQS {
 		create = o.createSQS
@@ -95,6 +94,8 @@ func (o *createQueueFlags) sqsAttributes(s *session) (map[string]string, error) 
 	switch fifo := strings.HasSuffix(o.Name, sqs.FIFO); {
 	case o.FIFO && !fifo:
 		return nil, usage(fmt.Sprintf("the name of an SQS FIFO queue must end in %q", sqs.FIFO))
+	case s.changed("fifo") && !o.FIFO && fifo:
+		return nil, usage(fmt.Sprintf("a name that ends in %q contradicts --fifo=false", sqs.FIFO))
 	case s.changed("until-consumed") && !o.UntilConsumed:
 		return nil, usage("an SQS queue always deletes consumed messages")
 	case s.changed("dead-letter-queue") != (o.MaxConsumeCount > 0):
@@ -104,13 +105,16 @@ func (o *createQueueFlags) sqsAttributes(s *session) (map[string]string, error) 
 	case fifo:
 		attributes[sqs.FifoQueue] = "true"
 	}
-	for _, pair := range o.attributes {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok {
-			return nil, usage(fmt.Sprintf("--sqs-attribute %q must have the form name=value", pair))
-		}
-		attributes[name] = value
+	others, err := parsePairs("--sqs-attribute", o.attributes)
+	if err != nil {
+		return nil, err
 	}
+	for name, flag := range map[string]string{sqs.RetentionPeriod: "retention", sqs.VisibilityTimeout: "visibility-timeout", sqs.RedrivePolicy: "dead-letter-queue"} {
+		if _, given := others[name]; given && s.changed(flag) {
+			return nil, usage(fmt.Sprintf("--%s cannot be combined with --sqs-attribute %s", flag, name))
+		}
+	}
+	maps.Copy(attributes, others)
 	if s.changed("retention") {
 		attributes[sqs.RetentionPeriod] = number(int64(o.retention / time.Second))
 	}

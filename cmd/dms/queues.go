@@ -24,10 +24,7 @@ func newQueue() *cobra.Command {
 		return s.show(queues, table)
 	}, "dms queue list")
 	remove := call("delete QUEUE", "Delete a queue with its messages and groups", onQueue(func(s *session, q client.Queue, _ []string) error {
-		if err := s.confirm("Delete queue %q with its messages and groups", q.Name); err != nil {
-			return err
-		}
-		return s.DeleteQueue(s.cmd.Context(), q.ID)
+		return s.deleteQueue(q)
 	}), "dms queue delete orders")
 	destructive(remove)
 	show := call("show QUEUE", "Show a queue's settings", onQueue(func(s *session, q client.Queue, _ []string) error {
@@ -40,9 +37,8 @@ func queueFlags(cmd *cobra.Command, q *client.NewQueue) {
 	cmd.Flags().StringVar(&q.Description, "description", "", "description of the queue")
 	cmd.Flags().IntVar(&q.MaxConsumeCount, "max-consume-count", 0, "failed deliveries before a message is dead-lettered; 0 is never")
 	cmd.Flags().BoolVar(&q.UntilConsumed, "until-consumed", false, "delete messages once all groups have acknowledged them")
+	allowEmpty(cmd, "description")
 }
-
-var errNegativeCount = usage("--max-consume-count must not be negative")
 
 // ifChanged returns nil unless the flag is on the command line.
 func ifChanged[T any](s *session, flag string, value T) *T {
@@ -65,15 +61,17 @@ func newUpdateQueue() *cobra.Command {
 		if change == (client.QueueChange{}) {
 			return errNoChange
 		}
-		if o.MaxConsumeCount < 0 {
-			return errNegativeCount
-		}
 		q, err := s.queue(args[0])
 		if err != nil {
 			return err
 		}
 		if change.Retention != nil && retention < q.Retention() {
 			if err := s.confirm("Delete the messages of queue %q that are older than %s", q.Name, durationText(retention)); err != nil {
+				return err
+			}
+		}
+		if o.UntilConsumed && q.Keep == "" {
+			if err := s.confirm("Delete the messages of queue %q that all groups have acknowledged", q.Name); err != nil {
 				return err
 			}
 		}
@@ -96,9 +94,6 @@ func newPurge() *cobra.Command {
 	var cause string
 	var dryRun bool
 	cmd := call("purge QUEUE", "Purge messages, dead letters or a group's backlog", func(s *session, args []string) error {
-		if s.changed("group") && from.group == "" { // an unset shell variable must not widen the purge
-			return usage("--group must not be empty")
-		}
 		if cause != "" && (!from.dead || from.group == "") {
 			return usage("--cause requires --dead and --group")
 		}
@@ -156,6 +151,11 @@ func newQueueTag() *cobra.Command {
 
 func changeTags(action string) func(*session, []string) error {
 	return onQueue(func(s *session, q client.Queue, args []string) error {
+		if action == "create" {
+			if _, err := parsePairs("tag", args[1:]); err != nil {
+				return err
+			}
+		}
 		var tags []object
 		for _, arg := range args[1:] {
 			tag := object{"key": arg}

@@ -15,12 +15,9 @@ import (
 func newRedrive() *cobra.Command {
 	var r client.Redrive
 	cmd := call("redrive QUEUE GROUP", "Redrive a group's dead letters and wait for the job", onGroup(func(s *session, q string, g client.Group, _ []string) error {
-		if r.Group = g.ID; r.Target != "group" && r.Target != "queue" {
-			other, err := s.queue(r.Target)
-			if err != nil {
-				return err
-			}
-			r.Target, r.Other = "other", other.ID
+		r.Group = g.ID
+		if err := s.resolveRedriveTarget(q, &r); err != nil {
+			return err
 		}
 		job, err := s.Redrive(s.cmd.Context(), q, r)
 		if err != nil {
@@ -41,6 +38,31 @@ func newRedrive() *cobra.Command {
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the dead letters without moving them")
 	searchFlags(cmd, &r.Search)
 	return cmd
+}
+
+// resolveRedriveTarget reads --to, which is a keyword or a queue.
+func (s *session) resolveRedriveTarget(queueID string, r *client.Redrive) error {
+	if !s.changed("to") {
+		return nil
+	}
+	queues, err := s.Queues(s.cmd.Context())
+	if err != nil {
+		return err
+	}
+	to, found := byIDOrName(queues, r.Target, func(q client.Queue) (string, string) { return q.ID, q.Name })
+	switch keyword := r.Target == "group" || r.Target == "queue"; {
+	case keyword && found && to.ID != queueID:
+		return usage(fmt.Sprintf("--to %s is ambiguous, because a queue has that name: use %s for that queue, %s for all groups of the source, "+
+			"or omit --to for this group", r.Target, to.ID, queueID))
+	case keyword:
+	case !found:
+		return fmt.Errorf("queue %q not found", r.Target)
+	case to.ID == queueID:
+		r.Target = "queue"
+	default:
+		r.Target, r.Other = "other", to.ID
+	}
+	return nil
 }
 
 func newRedriveQueue() *cobra.Command {

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,6 +29,9 @@ func newSend() *cobra.Command {
 		if len(files) > 0 && len(args) > 1 {
 			return usage("--file cannot be combined with BODY arguments")
 		}
+		if inputs := slices.Concat(args[1:], files); slices.Contains(inputs[slices.Index(inputs, "-")+1:], "-") {
+			return usage(`"-" is given twice, but standard input can be read only once`)
+		}
 		if b.template.Attributes, err = parseAttributes(attributes); err != nil {
 			return err
 		}
@@ -48,7 +50,8 @@ func newSend() *cobra.Command {
 	}, `dms message send orders "first order" -a priority=high`,
 		`dms message send orders --json < orders.jsonl`,
 		`dms message send orders --json --file order.json`)
-	cmd.Long = `Send one message per BODY argument, per --file, or per line of standard input.
+	cmd.Long = `Send one message per BODY argument, per --file, or per line of standard input,
+which is read without BODY or for the BODY "-".
 
 Input must be UTF-8, or UTF-16 with a byte order mark. Lines may end in LF or CRLF
 (or CR, if there is no LF), and blank lines are skipped. With --file, line endings
@@ -57,7 +60,7 @@ and blank lines are preserved. JSON values are stored exactly as written.
 Sending stops at the first error. The count is always the number of messages that
 the service confirmed, and the error names the input to resume from.`
 	f := cmd.Flags()
-	f.StringArrayVarP(&attributes, "attribute", "a", nil, "attribute as `name=value`; repeatable, or a CSV list of pairs")
+	f.StringArrayVarP(&attributes, "attribute", "a", nil, "attribute as `name=value`; repeatable")
 	f.StringArrayVar(&files, "file", nil, "send this `file` as one message (- for standard input); repeatable")
 	f.StringSliceVar(&b.template.Labels, "tag", nil, "message tag; repeatable")
 	f.StringVar(&b.template.GroupKey, "group-key", "", "group key; FIFO queues preserve order within a key")
@@ -67,37 +70,20 @@ the service confirmed, and the error names the input to resume from.`
 	return cmd
 }
 
-// parseAttributes takes each value literally, unless it is a CSV record of name=value pairs.
-func parseAttributes(values []string) (map[string]any, error) {
-	attributes := make(map[string]any)
-	for _, value := range values {
-		if err := checkText(value, false); err != nil {
-			return nil, usage("--attribute: " + err.Error())
-		}
-		pairs, err := csv.NewReader(strings.NewReader(value)).Read()
-		notPair := func(p string) bool { return !strings.Contains(p, "=") }
-		if err != nil || strings.ContainsAny(value, "\r\n") || slices.ContainsFunc(pairs, notPair) {
-			pairs = []string{value}
-		}
-		for _, pair := range pairs {
-			name, text, ok := strings.Cut(pair, "=")
-			if !ok {
-				return nil, usage(fmt.Sprintf("--attribute %q must have the form name=value", pair))
-			}
-			attributes[name] = text
-		}
-	}
-	return attributes, nil
-}
-
 func bodies(args, files []string, stdin io.Reader) iter.Seq[input] {
 	if len(args)+len(files) == 0 {
 		return readLines(stdin)
 	}
 	return func(yield func(input) bool) {
 		for i, text := range args {
-			if !yield(input{"body " + number(i+1), text, checkText(text, false)}) {
-				return
+			inputs := slices.Values([]input{{"body " + number(i+1), text, checkText(text, false)}})
+			if text == "-" {
+				inputs = readLines(stdin)
+			}
+			for in := range inputs {
+				if !yield(in) {
+					return
+				}
 			}
 		}
 		for _, path := range files {

@@ -56,6 +56,7 @@ func call(use, short string, run func(s *session, args []string) error, examples
 		}
 		return run(s, args)
 	}, examples...)
+	usesGlobal(cmd, "profile", "project", "ca", "output")
 	if !strings.HasSuffix(use, " FILE") {
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			return complete(cmd, strings.Fields(use)[1:], args), cobra.ShellCompDirectiveNoFileComp
@@ -64,25 +65,23 @@ func call(use, short string, run func(s *session, args []string) error, examples
 	return cmd
 }
 
-// open selects the service. It connects only to find the project of a token.
+// open selects the service. It connects only if it must look up the project.
 func open(cmd *cobra.Command) (_ *session, err error) {
 	s := &session{cmd: cmd}
 	if s.printer, err = newPrinter(cmd); err != nil {
 		return nil, err
 	}
-	if s.profile, err = choose(cmd.Flag("profile").Value.String()); err != nil {
+	var project string
+	if s.profile, project, err = choose(cmd); err != nil {
 		return nil, err
 	}
-	s.profile.CA = caFile(cmd, s.profile.CA)
 	c, err := s.profile.httpClient()
 	if err != nil {
 		return nil, err
 	}
 	s.token = s.profile.tokenSource(c)
-	if p := s.profile; p.Project == "" && p.AccessKey == "" && p.token+p.TokenFile != "" {
-		if s.profile.Project, err = s.onlyProject(c); err != nil {
-			return nil, err
-		}
+	if s.profile.Project, err = s.resolveProject(c, project); err != nil {
+		return nil, err
 	}
 	s.Client, err = client.New(client.Options{Endpoint: s.profile.Endpoint, Project: s.profile.Project, Token: s.token, HTTP: c})
 	return s, err
@@ -93,16 +92,26 @@ func (s *session) changed(flag string) bool { return s.cmd.Flags().Changed(flag)
 
 var errNoChange = usage("nothing to update: set at least one flag")
 
+// byIDOrName prefers an ID, because a name can look like one, and its owner still has its own ID.
+func byIDOrName[T any](all []T, wanted string, keys func(T) (id, name string)) (found T, ok bool) {
+	for _, one := range all {
+		if id, name := keys(one); id == wanted {
+			return one, true
+		} else if name == wanted {
+			found, ok = one, true
+		}
+	}
+	return found, ok
+}
+
 // queue finds a queue by its name or id.
 func (s *session) queue(name string) (client.Queue, error) {
 	queues, err := s.Queues(s.cmd.Context())
 	if err != nil {
 		return client.Queue{}, err
 	}
-	for _, q := range queues {
-		if q.Name == name || q.ID == name {
-			return q, nil
-		}
+	if q, ok := byIDOrName(queues, name, func(q client.Queue) (string, string) { return q.ID, q.Name }); ok {
+		return q, nil
 	}
 	if topic := dms.TopicPrefix + name; slices.ContainsFunc(queues, func(q client.Queue) bool { return q.Name == topic }) {
 		return client.Queue{}, fmt.Errorf("queue %q not found; for the topic, write %q", name, topic)

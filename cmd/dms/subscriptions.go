@@ -62,8 +62,8 @@ func groupLabel(g client.Group, all []client.Group) string {
 
 // findGroup selects a group by its name or ID, or else by its target or its label.
 func findGroup(groups []client.Group, name string) (g client.Group, found bool, err error) {
-	if i := slices.IndexFunc(groups, func(g client.Group) bool { return g.Name == name || g.ID == name }); i >= 0 {
-		return groups[i], true, nil
+	if g, ok := byIDOrName(groups, name, func(g client.Group) (string, string) { return g.ID, g.Name }); ok {
+		return g, true, nil
 	}
 	var names []string
 	for _, candidate := range groups {
@@ -228,9 +228,6 @@ func (o *subscribeFlags) subscribeSNS(s *session, topic client.Queue) error {
 	}
 	attributes := make(map[string]string)
 	subscription := snsSubscription(o.queue, o.url, attributes)
-	if s.changed("filter-policy") && o.policy == "" { // an unset shell variable must not subscribe to everything
-		return usage("--filter-policy must not be empty")
-	}
 	if o.policy != "" {
 		attributes["FilterPolicy"] = o.policy
 	}
@@ -247,7 +244,7 @@ func (o *subscribeFlags) subscribeSNS(s *session, topic client.Queue) error {
 		}
 		subscription["dead_letter_queue"] = dead.Name
 	}
-	_, err = s.applyTopic(object{"name": topic.Name, "subscriptions": []object{subscription}})
+	_, err = s.applyTopic(object{"name": topic.Name, "subscriptions": []object{subscription}}, "create")
 	return err
 }
 
@@ -266,8 +263,6 @@ func (o *subscribeFlags) subscribeURL(s *session, topic client.Queue) error {
 		return usage("--url must be an absolute URL, such as https://example.com/hook")
 	case o.secretFile == "":
 		return usage("--url requires --secret-file, or --sns")
-	case s.changed("filter") && o.filter == "":
-		return usage("--filter must not be empty")
 	}
 	r := client.Routing{Filter: ifChanged(s, "filter", o.filter), Target: client.RoutingTarget{URL: o.url}}
 	if err := readTargetSecrets(s.cmd, o.secretFile, o.authorizationFile, &r.Target); err != nil {
@@ -305,10 +300,7 @@ func newUnsubscribe() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := s.confirm("Unsubscribe %q from topic %q, and delete its %s", endpointOf(g), t.Name, counted(g.Available+g.DeadAvailable, "undelivered message")); err != nil {
-			return err
-		}
-		return s.DeleteGroup(s.cmd.Context(), t.ID, g.ID)
+		return s.deleteGroup(t.ID, g, fmt.Sprintf("subscription %q of topic %q", groupLabel(g, nil), t.Name))
 	}), "dms topic unsubscribe events orders-eu")
 	destructive(cmd)
 	return cmd

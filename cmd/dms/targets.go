@@ -24,6 +24,7 @@ func (f *routingFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.filter, "filter", "", "skip messages that do not match this CEL `expression`; empty for no filter")
 	cmd.Flags().StringVar(&f.target, "target", "", "deliver the messages to this `queue` instead of to consumers")
 	cmd.Flags().BoolVar(&f.paused, "paused", false, "pause delivery to the target; --paused=false resumes it")
+	allowEmpty(cmd, "filter")
 	f.http.addTo(cmd)
 	f.delivery.addTo(cmd)
 	// "dms group pause" and --max-in-flight replace these flags. Cobra's deprecation notice would change the output of scripts.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,16 +36,13 @@ func interruptible(ctx context.Context, read func() (string, error)) (string, er
 	}
 }
 
-// readSecret reads one line from stdin, without echo on a terminal.
+// readSecret reads stdin like a secret file, or one line without echo on a terminal.
 func readSecret(cmd *cobra.Command) (string, error) {
 	stdin := cmd.InOrStdin()
 	if !isTerminal(stdin) {
 		return interruptible(cmd.Context(), func() (string, error) {
-			for in := range readLines(stdin) {
-				secret, err := textfile.Read(strings.NewReader(in.text), maxSecretFile)
-				return string(secret), cmp.Or(in.err, err)
-			}
-			return "", errors.New("standard input is empty")
+			secret, err := textfile.Read(stdin, maxSecretFile)
+			return string(secret), err
 		})
 	}
 	fd := int(stdin.(*os.File).Fd())

@@ -85,3 +85,8 @@ func testMessageTable(t *testing.T, id string) {
 		t.Errorf("the output to a pipe has a new key:\n%s", piped)
 	}
 }
+
+// testDeletionPrompt cancels a deletion, and checks its prompt.
+func testDeletionPrompt(t *testing.T, line string, parts []string) {
+	contains(t, onTerminal(t, line, "[y/N]", "n\r"), parts...)
+}

@@ -41,19 +41,3 @@ func (p *profile) loginWithTokenFile(cmd *cobra.Command, c *http.Client) (err er
 	}
 	return p.selectProject(cmd, projects)
 }
-
-// onlyProject returns the project of a token that grants exactly one.
-func (s *session) onlyProject(c *http.Client) (string, error) {
-	token, err := s.token(s.cmd.Context())
-	if err != nil {
-		return "", err
-	}
-	projects, err := s.profile.projectsOf(s.cmd.Context(), c, token)
-	if err != nil {
-		return "", err
-	}
-	if len(projects) > 1 {
-		return "", fmt.Errorf("the token grants several projects; set DMS_PROJECT_ID to one of %v", projects)
-	}
-	return projects[0].ID, nil
-}

@@ -58,10 +58,7 @@ func (s *session) setFilter(topic client.Queue, g client.Group, filter, scope st
 		attributes["FilterPolicyScope"] = scope
 	}
 	subscription := snsSubscription(g.Target.QueueName, endpointOf(g), attributes)
-	if dead := g.Target.DeadLetterQueue; dead != "" {
-		subscription["dead_letter_queue"] = dead
-	}
-	_, err = s.applyTopic(object{"name": topic.Name, "subscriptions": []object{subscription}})
+	_, err = s.applyTopic(object{"name": topic.Name, "subscriptions": []object{subscription}}, "update")
 	return err
 }
 
@@ -76,7 +73,7 @@ func newTopicTest() *cobra.Command {
 		if trial.Filter != "" && trial.Policy != "" || scope != "" && trial.Policy == "" {
 			return usage("set either --filter, or --filter-policy with an optional --filter-scope")
 		}
-		if trial.Message, err = message.parse(args[0]); err != nil {
+		if trial.Message, err = message.parse(s, args[0]); err != nil {
 			return err
 		}
 		if trial.Filter+trial.Policy != "" {
@@ -85,7 +82,8 @@ func newTopicTest() *cobra.Command {
 		return s.testSubscriptions(t, trial.Message)
 	}), `dms topic test events '{"total": 200}' -a region=eu`, `dms topic test events hello -a region=EU --filter-policy '{"region": ["eu"]}'`)
 	cmd.Long = `Show which subscriptions would get a message, and why the others would not. With
---filter-policy or --filter, test that filter instead. Nothing is published.`
+--filter-policy or --filter, test that filter instead. Nothing is published. The BODY
+"-" is all of standard input.`
 	message.addTo(cmd)
 	cmd.Flags().StringVar(&trial.Policy, "filter-policy", "", "test this SNS filter `policy`")
 	scopeFlag(cmd, &scope)

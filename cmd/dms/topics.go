@@ -30,10 +30,8 @@ func newTopic() *cobra.Command {
 		return s.showQueue(t.ID)
 	}), "dms topic show events")
 	remove := call("delete TOPIC", "Delete a topic with its subscriptions", onTopic(func(s *session, t client.Queue, _ []string) error {
-		if err := s.confirm("Delete topic %q with its subscriptions and undelivered messages", t.Name); err != nil {
-			return err
-		}
-		return s.DeleteQueue(s.cmd.Context(), t.ID)
+		t.Name = dms.TopicPrefix + t.Name
+		return s.deleteQueue(t)
 	}), "dms topic delete events")
 	destructive(remove)
 	cmd := family("topic", "Manage topics and subscriptions, and publish messages", list, show, newCreateTopic(), newSubscribe(),
@@ -48,14 +46,14 @@ func newCreateTopic() *cobra.Command {
 	var fifo bool
 	cmd := call("create NAME", "Create a topic", func(s *session, args []string) error {
 		name := args[0]
-		if fifo && !strings.HasSuffix(name, sqs.FIFO) {
-			return usage(fmt.Sprintf("the name of a FIFO topic must end in %q", sqs.FIFO))
+		if s.changed("fifo") && fifo != strings.HasSuffix(name, sqs.FIFO) {
+			return usage(fmt.Sprintf("the name of a FIFO topic must end in %q, and that of a standard topic must not", sqs.FIFO))
 		}
 		exists := fmt.Errorf("topic %q already exists", name)
 		if t, err := s.topic(name); err == nil && t.Name == name { // the audit trail would show the attempt as a success
 			return exists
 		}
-		result, err := s.applyTopic(object{"name": name})
+		result, err := s.applyTopic(object{"name": name}, "")
 		if err != nil {
 			return err
 		}
@@ -72,13 +70,14 @@ func newCreateTopic() *cobra.Command {
 	return cmd
 }
 
-// applyTopic applies the definition of one topic, which leaves its other settings and subscriptions unchanged.
-func (s *session) applyTopic(topic object) (client.Applied, error) {
+// applyTopic applies the definition of one topic, which leaves its other settings and subscriptions unchanged. subscriptions is
+// "create" or "update" if the service must reject the other, so that simultaneous commands cannot overwrite or undo each other.
+func (s *session) applyTopic(topic object, subscriptions string) (client.Applied, error) {
 	file, err := json.Marshal(object{"topics": []object{topic}})
 	if err != nil {
 		return client.Applied{}, err
 	}
-	result, err := s.ApplyDefinitions(s.cmd.Context(), file, false)
+	result, err := s.apply(file, client.ApplyOptions{Subscriptions: subscriptions})
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		e.Message = strings.ReplaceAll(e.Message, "line 1: ", "") // the user has written no file
 	}
@@ -107,10 +106,8 @@ func (s *session) topic(name string) (client.Queue, error) {
 	if err != nil {
 		return client.Queue{}, err
 	}
-	for _, t := range topics {
-		if t.Name == strings.TrimPrefix(name, dms.TopicPrefix) || t.ID == name {
-			return t, nil
-		}
+	if t, ok := byIDOrName(topics, strings.TrimPrefix(name, dms.TopicPrefix), func(t client.Queue) (string, string) { return t.ID, t.Name }); ok {
+		return t, nil
 	}
 	return client.Queue{}, fmt.Errorf("topic %q not found", name)
 }

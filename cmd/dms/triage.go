@@ -1,30 +1,15 @@
 package main
 
 import (
-	"errors"
 	"net/http"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"dms/facade/client"
 )
 
-// selector is a string flag that rejects an empty value, so that an unset shell variable cannot select every message.
-type selector struct{ value *string }
-
-func (s selector) String() string { return *s.value }
-func (s selector) Type() string   { return "string" }
-
-func (s selector) Set(value string) error {
-	if *s.value = value; value == "" {
-		return errors.New("must not be empty")
-	}
-	return nil
-}
-
 func causeFlag(cmd *cobra.Command, cause *string) {
-	cmd.Flags().Var(selector{cause}, "cause", `only dead letters with this cause, as shown by "dms message causes"`)
+	cmd.Flags().StringVar(cause, "cause", "", `only dead letters with this cause, as shown by "dms message causes"`)
 }
 
 func (s *session) purge(queue, source, group, cause string, dryRun bool) (int64, error) {
@@ -74,37 +59,4 @@ func newBlocked() *cobra.Command {
 		}
 		return s.show(found, tableOf(found.Keys, "group_key", "sequence", "failures", "messages_behind", "next_attempt", "last_error"))
 	}), "dms group blocked orders billing")
-}
-
-func newSkip() *cobra.Command {
-	cmd := call("skip QUEUE GROUP SEQUENCE", "Remove one message from a group's backlog", func(s *session, args []string) error {
-		return s.withdraw(args, "Skip", "/skip", nil)
-	}, "dms message skip orders billing 42")
-	destructive(cmd)
-	return cmd
-}
-
-func newDeadLetter() *cobra.Command {
-	var reason string
-	cmd := call("dead-letter QUEUE GROUP SEQUENCE", "Dead-letter one message of a group's backlog", func(s *session, args []string) error {
-		return s.withdraw(args, "Dead-letter", "/dead-letter", object{"reason": reason})
-	}, "dms message dead-letter orders billing 42 --reason 'invalid address'")
-	cmd.Flags().StringVar(&reason, "reason", "", "reason to record instead of the last failure's")
-	destructive(cmd)
-	return cmd
-}
-
-func (s *session) withdraw(args []string, verb, action string, body any) error {
-	sequence, err := strconv.ParseUint(args[2], 10, 64)
-	if err != nil {
-		return usage(`SEQUENCE must be a number from "dms message list" or "dms group blocked"`)
-	}
-	q, g, err := s.group(args[0], args[1])
-	if err != nil {
-		return err
-	}
-	if err := s.confirm("%s message %d for group %q of queue %q", verb, sequence, args[1], args[0]); err != nil {
-		return err
-	}
-	return s.showResponse(http.MethodPost, "/queues/"+q+"/groups/"+g.ID+"/messages/"+number(sequence)+action, body)
 }

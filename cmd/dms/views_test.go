@@ -9,16 +9,17 @@ import (
 
 	"dms/deploy/backup"
 	"dms/tenancy/audit"
+	"dms/tenancy/textfile"
 )
 
 func TestDurationsAcceptDays(t *testing.T) {
 	for text, want := range map[string]time.Duration{"7d": 7 * day, "1d12h": 36 * time.Hour, "1m30s": 90 * time.Second, "0s": 0} {
-		if got, err := parseDuration(text); err != nil || got != want || durationText(got) != text {
+		if got, err := textfile.ParseDuration(text); err != nil || got != want || durationText(got) != text {
 			t.Errorf("%s: %v (%s), %v", text, got, durationText(got), err)
 		}
 	}
 	for _, text := range []string{"", "d", "7", "1.5d", "1d-1h", "1dd", "106752d", "106751d24h", "99999999999999999999d"} {
-		if got, err := parseDuration(text); err == nil {
+		if got, err := textfile.ParseDuration(text); err == nil {
 			t.Errorf("%q is accepted as %v", text, got)
 		}
 	}

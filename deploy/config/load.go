@@ -109,6 +109,23 @@ func parse(data []byte) (c Config, root *yaml.Node, found faults) {
 	return c, root, found
 }
 
+// Decode reads another YAML file by the rules of the configuration, which reject unknown keys. An empty file changes nothing.
+func Decode[T any](data []byte, into *T) error {
+	root, err := strictjson.ParseYAML(data)
+	if err != nil || root == nil {
+		return err
+	}
+	var found faults
+	found.check("", root, reflect.TypeFor[T]())
+	if err := root.Decode(into); err != nil {
+		found = append(found, plainTypes(err)...)
+	}
+	if len(found) > 0 {
+		return errors.New(strings.Join(found, "; "))
+	}
+	return nil
+}
+
 var wrongType = regexp.MustCompile("^(line [0-9]+): cannot unmarshal !!\\w+ (?:`(.*)` )?into (.+)$")
 
 // plainTypes replaces the Go types in the errors of the parser by plain words.

@@ -60,3 +60,20 @@ func TestTheDrainIsShorterInAContainer(t *testing.T) {
 		}
 	}
 }
+
+func TestValuesAreReadAsTyped(t *testing.T) {
+	for text, want := range map[string]string{"0": "0s", "1d12h": "36h0m0s", `"7d"`: "168h0m0s"} {
+		if c, err := load(t, minimal+"queues: {sleep_after: "+text+"}\n"); err != nil || c.Queues.SleepAfter.String() != want {
+			t.Errorf("%s: got %v, %v", text, c.Queues.SleepAfter, err)
+		}
+	}
+	for text, want := range map[string]string{
+		"queues: {sleep_after: 5}\n":           "invalid duration",
+		"tenants: {limits: {queues: 1.000}}\n": "thousands separator",
+		"api: {domain: “Research”}\n":          "api.domain: typographic quotes",
+	} {
+		if _, err := load(t, minimal+text); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}

@@ -24,7 +24,7 @@ Validate it with "dms check".
 
 - Quote a value that starts with a symbol, such as the expression '!has(claims.guest)'. YAML tags are [errors](../guide/definitions.md#write-yaml-safely).
 - Unknown keys are errors. Relative paths are resolved against the file's directory.
-- A duration is written like 90s, 15m, 12h or 30d. A size is an integer with an optional unit: KiB, MiB, GiB or TiB.
+- A duration is written like 90s, 15m, 30d or 1d12h. A size is an integer with an optional unit: KiB, MiB, GiB or TiB.
 - A reload (SIGHUP) applies changes of access_keys and log.level. Other changes need a restart.
 
 ## Node

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"dms/tenancy/textfile"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -25,14 +27,13 @@ func (f *faults) add(line int, format string, args ...any) {
 }
 
 var (
-	days     = regexp.MustCompile(`^[0-9]{1,5}d$`)
 	duration = reflect.TypeFor[time.Duration]()
 	readsOwn = reflect.TypeFor[yaml.Unmarshaler]()
 	readText = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
 
 // check compares a value with the type of its setting. What is wrong is reported and taken out, so that the rest can still be
-// decoded and checked. A time may be in days, which is changed to hours.
+// decoded and checked. Durations and numbers are rewritten in the syntax of the YAML library.
 func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 	if node.Kind == yaml.AliasNode {
 		node = node.Alias
@@ -45,14 +46,14 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 		*node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", Line: node.Line}
 	}
 	pointer := reflect.PointerTo(t)
-	switch {
+	switch quotes := textfile.CheckQuotes(node.Value); {
+	case quotes != nil && node.Style == 0:
+		refuse("%s: %v", name, quotes)
 	case t == duration:
-		if days.MatchString(node.Value) {
-			n, _ := strconv.Atoi(strings.TrimSuffix(node.Value, "d"))
-			node.Value = strconv.Itoa(24*n) + "h"
-		}
-		if _, err := time.ParseDuration(node.Value); err != nil {
-			refuse("%s: invalid duration %q: expected a value such as 90s, 15m, 12h or 30d", name, node.Value)
+		if d, err := textfile.ParseDuration(node.Value); err != nil {
+			refuse("%s: invalid duration %q: %v", name, node.Value, err)
+		} else {
+			node.Tag, node.Value = "!!str", d.String()
 		}
 	case pointer.Implements(readsOwn):
 		if err := reflect.New(t).Interface().(yaml.Unmarshaler).UnmarshalYAML(node); err != nil {
@@ -65,7 +66,9 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 	case t.Kind() == reflect.Int && node.Kind == yaml.ScalarNode:
 		// The library would read 010 as eight, cut 1.5 to one, and reject "10", as which templates write numbers.
 		n, err := strconv.ParseFloat(strings.ReplaceAll(node.Value, "_", ""), 64)
-		if err == nil && n != math.Trunc(n) {
+		if ambiguous := textfile.CheckNumber(node.Value); ambiguous != nil {
+			refuse("%s: %s is ambiguous: %v", name, node.Value, ambiguous)
+		} else if err == nil && n != math.Trunc(n) {
 			refuse("%s: expected a whole number, not %q", name, node.Value)
 		} else if err == nil {
 			node.Tag, node.Style, node.Value = "", 0, strconv.FormatFloat(n, 'f', 0, 64)
@@ -114,7 +117,7 @@ func (f *faults) checkMembers(name string, node *yaml.Node, t reflect.Type) {
 
 func fieldOf(t reflect.Type, key string) (reflect.StructField, bool) {
 	for field := range t.Fields() {
-		if field.Tag.Get("yaml") == key {
+		if key != "" && keyOf(field) == key {
 			return field, true
 		}
 	}
@@ -123,9 +126,16 @@ func fieldOf(t reflect.Type, key string) (reflect.StructField, bool) {
 
 func keysOf(t reflect.Type) (keys []string) {
 	for field := range t.Fields() {
-		keys = append(keys, field.Tag.Get("yaml"))
+		if field.IsExported() {
+			keys = append(keys, keyOf(field))
+		}
 	}
 	return keys
+}
+
+func keyOf(field reflect.StructField) string {
+	key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+	return key
 }
 
 var step = regexp.MustCompile(`^([a-z_]+)((?:\[[0-9]+\])*)$`)

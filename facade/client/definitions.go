@@ -26,8 +26,19 @@ type Applied struct {
 	Remaining int                `json:"remaining"`
 }
 
+// ApplyOptions control ApplyDefinitions.
+type ApplyOptions struct {
+	DryRun bool
+	// Subscriptions is "create" if the file's subscriptions must be new, "update" if they must exist, or "".
+	Subscriptions string
+}
+
 // ApplyDefinitions applies a YAML or JSON definitions file. Call it again until Remaining is 0.
-func (c *Client) ApplyDefinitions(ctx context.Context, file []byte, dryRun bool) (result Applied, err error) {
-	err = c.call(ctx, http.MethodPost, "/definitions", url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, document(file), &result)
+func (c *Client) ApplyDefinitions(ctx context.Context, file []byte, o ApplyOptions) (result Applied, err error) {
+	query := url.Values{"dry_run": {strconv.FormatBool(o.DryRun)}}
+	if o.Subscriptions != "" {
+		query.Set("subscriptions", o.Subscriptions)
+	}
+	err = c.call(ctx, http.MethodPost, "/definitions", query, document(file), &result)
 	return result, err
 }

@@ -3,7 +3,6 @@ package sqs
 import (
 	"encoding/json"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -292,11 +291,13 @@ func (a Attributes) same(want Attributes, name string) bool {
 	case choices[name] != nil:
 		return a[name] == "" && want[name] == choices[name][0]
 	case name == RedrivePolicy:
-		return a.Redrive() == want.Redrive()
-	case name == Policy || name == RedriveAllowPolicy:
-		var x, y any
-		return max(len(a[name]), len(want[name])) <= maxPolicy &&
-			json.Unmarshal([]byte(a[name]), &x) == nil && json.Unmarshal([]byte(want[name]), &y) == nil && reflect.DeepEqual(x, y)
+		x, y := a.Redrive(), want.Redrive()
+		return x.Most == y.Most && WithoutRegion(x.Target) == WithoutRegion(y.Target)
+	case max(len(a[name]), len(want[name])) > maxPolicy:
+	case name == RedriveAllowPolicy:
+		return SamePolicy(WithoutRegion(a[name]), WithoutRegion(want[name]))
+	case name == Policy:
+		return SamePolicy(a[name], want[name])
 	}
 	return false
 }

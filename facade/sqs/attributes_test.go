@@ -41,3 +41,23 @@ func TestPermissionsPreserveOtherStatements(t *testing.T) {
 		}
 	}
 }
+
+func TestSamePolicy(t *testing.T) {
+	for _, tt := range []struct {
+		a, b string
+		same bool
+	}{
+		{`{"k":["a","b"],"n":[1]}`, `{"n":[1.0], "k":["b","a"]}`, true},
+		{`{"Statement":[{"Action":["a"]}]}`, `{"Statement":{"Action":"a"}}`, true},
+		{`{"k":[1]}`, `{"k":["1"]}`, false},
+		{`{"k":["a","b"]}`, `{"k":["a\",\"b"]}`, false},
+		{`{"k":["a","b"]}`, `{"k":["a),string(b"]}`, false},
+		{`{"k":[{"prefix":"a"}]}`, `{"k":{"prefix":["a"]}}`, false},
+		{`{"k":[{"numeric":[">",1,"<",2]}]}`, `{"k":[{"numeric":[">",2,"<",1]}]}`, false},
+		{`{"k":[null]}`, `{"k":[]}`, false},
+	} {
+		if SamePolicy(tt.a, tt.b) != tt.same {
+			t.Errorf("%s and %s: want %v", tt.a, tt.b, tt.same)
+		}
+	}
+}

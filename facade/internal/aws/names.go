@@ -2,6 +2,7 @@ package aws
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"path"
 	"slices"
@@ -40,6 +41,21 @@ func (a *Adapter) callerARN(c *gate.Call) string {
 // because test setups hard-code the number of their emulator.
 func (a *Adapter) ownsAccount(c *gate.Call, account string) bool {
 	return a.o.AnyCaller != nil || account == a.account(c)
+}
+
+// inOwnAccount prepares attributes for a comparison. If any account number means the caller's project, it puts the project's own
+// number into the redrive policies.
+func (a *Adapter) inOwnAccount(c *gate.Call, attributes map[string]string) map[string]string {
+	if a.o.AnyCaller == nil {
+		return attributes
+	}
+	own := maps.Clone(attributes)
+	for _, name := range []string{sqs.RedrivePolicy, sqs.RedriveAllowPolicy} {
+		if policy, ok := own[name]; ok {
+			own[name] = sqs.InAccount(policy, a.account(c))
+		}
+	}
+	return own
 }
 
 // queueOfURL returns the name of the queue that a URL means in the caller's project.

@@ -112,8 +112,9 @@ func (a *Adapter) resubscribe(c *gate.Call, name string, r *dms.Routing, wanted 
 	if have == nil {
 		return sns.Invalid(sns.Endpoint, "the consumer group %s is not a subscription; delete it first", name)
 	}
-	next, err := have.With(attributes)
-	if err != nil || len(have.Differences(next)) > 0 {
+	old := sns.Subscription(a.inOwnAccount(c, have))
+	next, err := old.With(a.inOwnAccount(c, attributes))
+	if err != nil || len(old.Differences(next)) > 0 {
 		return sns.Invalid("Attributes", "Subscription already exists with different attributes")
 	}
 	if have.Pending() {

@@ -77,7 +77,7 @@ func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID
 	}
 	c.NoteObject(ref.Queue)
 	c.Info.Object.Unchanged = true
-	return ref.Queue, sqsqueue.Settings(q).Differs(in.Attributes)
+	return ref.Queue, sqs.Attributes(a.inOwnAccount(c, sqsqueue.Settings(q))).Differs(a.inOwnAccount(c, in.Attributes))
 }
 
 func (a *Adapter) getQueueURL(c *gate.Call, in sqs.QueueInput) (any, error) {

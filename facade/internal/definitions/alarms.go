@@ -127,7 +127,11 @@ func (it *item) putAlarm(ctx context.Context, d Alarm, old alarm.Rule) (err erro
 		trial.Webhooks[i].Secret = cmp.Or(w.Secret, placeholder)
 	}
 	if trial.Queue != old.Queue || trial.Group != old.Group {
-		it.note("watch %s", strings.TrimSuffix(d.Queue+"/"+d.Group, "/"))
+		queue, group := p.scopeOf(old)
+		was, next := strings.TrimSuffix(queue+"/"+group, "/"), strings.TrimSuffix(d.Queue+"/"+d.Group, "/")
+		if it.Action == Create || !changes(it, "watch", was, next) {
+			it.note("watch %s", next)
+		}
 	}
 	if it.Action != Create && len(it.Details) == 0 {
 		return nil
@@ -135,12 +139,15 @@ func (it *item) putAlarm(ctx context.Context, d Alarm, old alarm.Rule) (err erro
 	if err := p.Alarms.CheckAlarm(trial); err != nil {
 		it.reject("%s", strings.ReplaceAll(reason(err), "group_id", "group"))
 	}
-	it.do(putAlarms, func(ctx context.Context) (err error) {
+	identity := d.Queue + "/" + d.Group + "/" + settingsOf(rule)
+	if old.ID == "" {
+		p.newAlarms[identity]++
+	}
+	it.do(putAlarms, func(ctx context.Context) error {
 		if rule.Queue, rule.Group = scope(); old.ID == "" {
-			_, err = p.Alarms.CreateAlarm(ctx, p.ID, rule)
-		} else {
-			_, err = p.Alarms.ReplaceAlarm(ctx, p.ID, old.ID, rule)
+			return p.createAlarm(ctx, rule, p.newAlarms[identity])
 		}
+		_, err := p.Alarms.ReplaceAlarm(ctx, p.ID, old.ID, rule)
 		return err
 	})
 	return nil
@@ -168,7 +175,7 @@ func (it *item) alarmScope(d Alarm, old alarm.Rule) func() (dms.QueueID, dms.Gro
 	return func() (dms.QueueID, dms.GroupID) { return old.Queue, old.Group }
 }
 
-// mergeWebhooks adds webhooks and replaces secrets. Messages number the webhooks, because their URLs may be secret.
+// mergeWebhooks adds webhooks and replaces secrets. Errors number the webhooks, because their URLs may be secret.
 func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Rule) ([]alarm.Webhook, error) {
 	if len(given) > alarm.MaxWebhooks {
 		it.reject("webhooks must have at most %d elements", alarm.MaxWebhooks)
@@ -183,7 +190,7 @@ func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Ru
 		case i < 0:
 			it.check(fmt.Sprintf("webhook %d", n+1), dms.CheckNewSecret("secret", string(w.Secret)))
 			all = append(all, w)
-			it.note("add webhook %d", n+1)
+			it.note("add webhook %d: %s", n+1, visibleURL(w.URL, ""))
 		case w.Secret != "":
 			same, err := it.plan.Alarms.HasWebhook(ctx, it.plan.ID, old.ID, w)
 			if err != nil {

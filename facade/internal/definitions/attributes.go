@@ -55,6 +55,8 @@ func (d *decoder) text(name string, key, value *yaml.Node) string {
 	if value.Kind != yaml.ScalarNode {
 		d.add(value.Line, "%.64q in %s must be a string", key.Value, name)
 	}
+	d.checkQuotes(name, key)
+	d.checkQuotes(name, value)
 	return value.Value
 }
 
@@ -91,8 +93,9 @@ func (d *decoder) attribute(name string, key, value *yaml.Node) string {
 		p := policyWriter{decoder: d, name: fmt.Sprintf("%.64s", key.Value)}
 		p.write(node, 0)
 		return p.String()
-	case node.Tag == floatTag && key.Value != "DisplayName":
-		return wholeDecimal.ReplaceAllString(d.text(name, key, value), "$1")
+	case units[key.Value] != 0, node.Tag == floatTag && key.Value != "DisplayName":
+		d.text(name, key, value)
+		return wholeDecimal.ReplaceAllString(d.number(key.Value, node), "$1")
 	}
 	return d.text(name, key, value)
 }
@@ -115,6 +118,7 @@ func (p *policyWriter) write(node *yaml.Node, depth int) {
 		p.WriteByte('{')
 		p.pairs(p.name, node, func(key, value *yaml.Node) {
 			p.WriteString(separator)
+			p.checkQuotes(p.name, key)
 			p.quote(key.Value)
 			p.WriteByte(':')
 			p.write(value, depth+1)
@@ -144,9 +148,10 @@ func (p *policyWriter) scalar(node *yaml.Node) {
 		p.WriteString(strings.ToLower(node.Value))
 	case node.Tag != intTag && node.Tag != floatTag:
 		p.checkComment(&yaml.Node{Value: p.name}, node)
+		p.checkQuotes(p.name, node)
 		p.quote(node.Value)
 	case jsonNumber.MatchString(node.Value):
-		p.WriteString(node.Value)
+		p.WriteString(p.number(p.name, node))
 	default: // such as 007 or 0x1F
 		p.add(node.Line, "%.64s in %s is ambiguous: put it in quotes if it is a string, or write it as a JSON number", node.Value, p.name)
 	}

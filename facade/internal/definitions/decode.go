@@ -108,9 +108,7 @@ func (d *decoder) decode(name string, node *yaml.Node, into reflect.Value) {
 	case reflect.Slice:
 		d.list(name, node, into)
 	default:
-		if want, ok := setScalar(node.Value, into); !ok || node.Kind != yaml.ScalarNode {
-			d.add(node.Line, "%s must be %s", name, want)
-		}
+		d.scalar(name, node, into)
 	}
 }
 
@@ -133,6 +131,18 @@ func (d *decoder) list(name string, node *yaml.Node, into reflect.Value) {
 			into.SetLen(into.Len() + 1)
 			d.decode(element, child, into.Index(into.Len()-1))
 		}
+	}
+}
+
+func (d *decoder) scalar(name string, node *yaml.Node, into reflect.Value) {
+	text := node.Value
+	if into.Kind() == reflect.String {
+		d.checkQuotes(name, node)
+	} else if into.Kind() != reflect.Bool {
+		text = d.number(name, node)
+	}
+	if want, ok := setScalar(text, into); !ok || node.Kind != yaml.ScalarNode {
+		d.add(node.Line, "%s must be %s", name, want+unitHints[units[name]])
 	}
 }
 
@@ -161,7 +171,7 @@ func (d *decoder) object(name string, node *yaml.Node, into reflect.Value) {
 		p.setLine(node.Line)
 	}
 	if node.Kind == yaml.ScalarNode && into.FieldByName("Name").IsValid() {
-		into.FieldByName("Name").SetString(node.Value)
+		d.scalar("name", node, into.FieldByName("Name"))
 		return
 	}
 	fields := fieldsOf(into.Type())

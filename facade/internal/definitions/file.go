@@ -24,7 +24,8 @@ type File struct {
 	// Omitted lists the settings that Export has left out. Apply ignores it.
 	Omitted []string `json:"omitted,omitempty"`
 
-	warnings []string // about its syntax
+	warnings      []string // about its syntax
+	subscriptions Restriction
 }
 
 // position is where an object starts in the file.

@@ -10,12 +10,20 @@ import (
 	"dms/mapping/dms"
 )
 
-// label names a subscription in plans and errors. Of a URL it has only the host, because the rest may be secret.
+// label names a subscription in errors and warnings. Of a URL it has only the host, because the rest may be secret.
 func (d Subscription) label() string {
 	if d.URL == "" {
 		return d.Name
 	}
 	return cmp.Or((&dms.HTTPTarget{URL: d.URL}).Origin(), "with an invalid url")
+}
+
+// endpoint names a subscription in a plan.
+func (d Subscription) endpoint() string {
+	if d.URL == "" {
+		return d.Name
+	}
+	return visibleURL(d.URL, "")
 }
 
 func (d Subscription) subscriber() string {

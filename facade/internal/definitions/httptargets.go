@@ -57,7 +57,7 @@ func (d *Target) mergeHTTP(old *dms.HTTPTarget) *dms.HTTPTarget {
 	return &t
 }
 
-// checkHTTPTarget validates the target of a group, and reports whether it changes. Its messages name only the host, because the rest
+// checkHTTPTarget validates the target of a group, and reports whether it changes. Its errors name only the host, because the rest
 // of a URL may be secret.
 func (it *item) checkHTTPTarget(field string, d *Target, g *dms.Group) (changed bool) {
 	p, old := it.plan, g.Routing.Target
@@ -70,8 +70,10 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *dms.Group) (changed 
 		return false
 	}
 	was := valueOr(old.HTTP, dms.HTTPTarget{})
-	if changed = next.URL != was.URL; changed {
-		it.note("push %s to %s", g.Name, next.Origin())
+	if changed = next.URL != was.URL; was.URL == "" {
+		it.note("push %s to %s", g.Name, visibleURL(next.URL, ""))
+	} else if changed {
+		it.note("%s: url: %q -> %q", field, visibleURL(was.URL, ""), visibleURL(next.URL, was.URL))
 	}
 	if !p.Broker.HasTargetSecret(p.ID, &was, d.Secret) {
 		it.check(field, dms.CheckNewSecret("target.secret", string(d.Secret)))

@@ -49,7 +49,7 @@ func TestParseExplainsErrors(t *testing.T) {
 		{"{\n// note\n}", "line 2: invalid character '/'"},
 		{`{"rabbit_version": "4.0", "queues": [{"name": "a", "vhost": "/"}]}`, "RabbitMQ definitions cannot be imported"},
 		{"{\"queues\": [{\n\"retension_hours\": 1}]}", `line 2: unknown field "retension_hours": expected name,`},
-		{"queues:\n- retention_hours: 1.5\n- groups: g", "line 2: retention_hours must be a whole number\nline 3: groups must be a list"},
+		{"queues:\n- retention_hours: 1.5\n- groups: g", "line 2: retention_hours must be a whole number of hours, such as 36 or 1d12h\nline 3: groups must be a list"},
 		{"alarms: [{threshold: NaN}]", "threshold must be a number"},
 		{"queues: []\nqueues: []", `line 2: "queues" is given twice`},
 		{"queues: [a]\n---\nqueues: [b]", "only one YAML document"},

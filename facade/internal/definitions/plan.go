@@ -25,6 +25,8 @@ type Change struct {
 	Name    string   `json:"name"`
 	Action  string   `json:"action"`
 	Details []string `json:"details"`
+	// Kept are the details about settings that are not applied. Unlike the others, they have no URL and may be logged.
+	Kept []string `json:"-"`
 }
 
 // phase orders steps. The steps of one phase may run concurrently for different objects.
@@ -54,16 +56,18 @@ type plan struct {
 	Project
 	state
 	problems
-	items    []*item
-	warnings []string
+	items         []*item
+	warnings      []string
+	subscriptions Restriction
 	// references plan the links between objects, once all queues are known.
 	references []func()
 	hopChecks  []func(dms.Hops)
 	filters    map[string]error // the result of compiling each filter, which aliases can repeat
+	newAlarms  map[string]int   // how many alarms with the same scope and settings the file adds
 }
 
 func (p *plan) newItem(kind, name string, at position) *item {
-	it := &item{Change: Change{kind, name, Unchanged, []string{}}, position: at, plan: p, routes: make(map[string]dms.Routing)}
+	it := &item{Change: Change{Kind: kind, Name: name, Action: Unchanged, Details: []string{}}, position: at, plan: p, routes: make(map[string]dms.Routing)}
 	p.items = append(p.items, it)
 	return it
 }
@@ -94,7 +98,7 @@ func (it *item) note(format string, args ...any) {
 // changes reports whether a field gets a new value, and notes that for an existing object.
 func changes[T comparable](it *item, field string, from, to T) bool {
 	if from != to && it.Action != Create {
-		it.note("%s: %.60q -> %.60q", field, fmt.Sprint(from), fmt.Sprint(to))
+		it.note("%s: %q -> %q", field, fmt.Sprint(from), fmt.Sprint(to))
 	}
 	return from != to
 }
@@ -103,6 +107,7 @@ func changes[T comparable](it *item, field string, from, to T) bool {
 func (it *item) keeps(field string, value any, why string) {
 	it.Action = Differs
 	it.note("%s stays %v: %s", field, value, why)
+	it.Kept = append(it.Kept, it.Details[len(it.Details)-1])
 }
 
 func (it *item) do(when phase, step func(context.Context) error) {
@@ -123,7 +128,8 @@ func newPlan(ctx context.Context, project Project, f File, m *meter, none proble
 	for _, a := range f.Alarms {
 		named[a.Queue] = true
 	}
-	p := &plan{Project: project, problems: none, warnings: append([]string{}, f.warnings...), filters: make(map[string]error)}
+	p := &plan{Project: project, problems: none, warnings: append([]string{}, f.warnings...), filters: make(map[string]error), newAlarms: make(map[string]int)}
+	p.subscriptions = f.subscriptions
 	if p.state, err = project.read(ctx, func(name string) bool { return named[name] }); err != nil {
 		return nil, err
 	}

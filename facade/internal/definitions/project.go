@@ -47,6 +47,7 @@ type Alarms interface {
 	Alarms(context.Context, tenancy.ProjectID) ([]alarm.Rule, []alarm.State, error)
 	CreateAlarm(context.Context, tenancy.ProjectID, alarm.Rule) (alarm.Rule, error)
 	ReplaceAlarm(context.Context, tenancy.ProjectID, alarm.ID, alarm.Rule) (alarm.Rule, error)
+	DeleteAlarm(context.Context, tenancy.ProjectID, alarm.ID) error
 	CheckAlarm(alarm.Rule) error
 	MaxAlarms() int
 	HasWebhook(context.Context, tenancy.ProjectID, alarm.ID, alarm.Webhook) (bool, error)

@@ -109,11 +109,15 @@ func (it *item) createQueue(w wantedQueue) {
 	if fifoName {
 		q.Mode = cmp.Or(w.Mode, dms.FIFO)
 	}
-	// A FIFO queue without the suffix is a REST queue, even if it has SQS attributes.
-	if fifoName || w.isSQS() && q.Mode != dms.FIFO {
+	switch {
+	case fifoName || w.isSQS() && q.Mode != dms.FIFO:
 		it.check("name", sqs.CheckName(q.Name, q.Mode == dms.FIFO))
 		q = newSQSQueue(w, fifoName)
-	} else {
+	case w.isSQS(): // a FIFO queue without the suffix: only REST can create it, and an SQS client can then configure it
+		defaults := newSQSQueue(w, true)
+		q.Keep, q.KeepFor = defaults.Keep, defaults.KeepFor
+		fallthrough
+	default:
 		it.check("name", q.Validate())
 	}
 	q.Keep, q.KeepFor = valueOr(w.keep, q.Keep), cmp.Or(w.retention, q.KeepFor)
@@ -201,7 +205,11 @@ func (it *item) putTags(tags sqs.Tags) {
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		if old, ok := q.tags[key]; !ok || old != tags[key] {
 			changed = append(changed, dms.Tag{Key: key, Value: tags[key]})
-			it.note("set tag %s", key)
+			if ok {
+				changes(it, "tag "+key, old, tags[key])
+			} else {
+				it.note("set tag %s=%s", key, tags[key])
+			}
 		}
 	}
 	if maps.Copy(q.tags, tags); len(changed) > 0 && it.check("tags", checkTags(q.tags)) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-
-	"dms/tenancy"
 )
 
 const (
@@ -59,17 +57,17 @@ func (f *File) planMemory() int64 {
 // Turns lets each project read and validate one file at a time, which limits it to one core. Projects do not wait for each other.
 // The zero value is ready to use.
 type Turns struct {
-	running sync.Map // from a project's ID to a channel that is closed when its turn ends
+	running sync.Map // from a project's ID or alarmTurn to a channel that is closed when its turn ends
 }
 
-// take waits for the project's turn, or until ctx ends.
-func (t *Turns) take(ctx context.Context, project tenancy.ProjectID) (end func(), _ error) {
+// take waits for a turn, or until ctx ends.
+func (t *Turns) take(ctx context.Context, key any) (end func(), _ error) {
 	mine := make(chan struct{})
 	for {
-		other, taken := t.running.LoadOrStore(project, mine)
+		other, taken := t.running.LoadOrStore(key, mine)
 		if !taken {
 			return func() {
-				t.running.Delete(project)
+				t.running.Delete(key)
 				close(mine)
 			}, nil
 		}

@@ -129,7 +129,9 @@ func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
 			}
 			return h.CheckSource(q.Name)
 		})
-		it.note("forward %s to %s", d.Name, to.Name)
+		if old.Queue.Name == "" || !changes(it, field+": target", old.Queue.Name, to.Name) { // the queue may have been recreated
+			it.note("forward %s to %s", d.Name, to.Name)
+		}
 		changed = true
 	}
 	return changes(it, field+": paused", old.Paused, valueOr(d.Target.Paused, old.Paused)) || changed

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,9 +15,6 @@ import (
 
 // anyAccount stands for the project's account number in an export.
 const anyAccount = "000000000000"
-
-// queueARN matches the start of a queue's ARN, and captures the part before the account number.
-var queueARN = regexp.MustCompile(`(arn:[\w-]+:sqs:[\w-]*:)\d{12}:`)
 
 // normalizeAttributes moves the SQS attributes that have a field of their own into that field.
 func (it *item) normalizeAttributes(w *wantedQueue) {
@@ -36,6 +32,8 @@ func (it *item) normalizeAttributes(w *wantedQueue) {
 	if take(sqs.FifoQueue) != nil {
 		if w.Mode == dms.Normal {
 			it.reject("FifoQueue contradicts queue_mode")
+		} else if it.plan.queues[w.Name] == nil && !strings.HasSuffix(w.Name, sqs.FIFO) {
+			it.reject("FifoQueue requires a name that ends in %q, as in CreateQueue", sqs.FIFO)
 		}
 		w.Mode = dms.FIFO
 	}
@@ -53,23 +51,18 @@ func (it *item) normalizeAttributes(w *wantedQueue) {
 	}
 	// The file may come from another project, which has another account number.
 	if policy, old := given[sqs.RedriveAllowPolicy], it.plan.queues[w.Name]; policy != "" {
-		given[sqs.RedriveAllowPolicy] = inAccount(policy, it.plan.Accounts.Of(it.plan.ID))
+		given[sqs.RedriveAllowPolicy] = sqs.InAccount(policy, it.plan.Accounts.Of(it.plan.ID))
 		if old != nil && (policy == old.attributes[sqs.RedriveAllowPolicy] || policy == old.exportedAttributes()[sqs.RedriveAllowPolicy]) {
 			given[sqs.RedriveAllowPolicy] = old.attributes[sqs.RedriveAllowPolicy]
 		}
 	}
 }
 
-// inAccount replaces the account number of all queue ARNs in a policy.
-func inAccount(policy, account string) string {
-	return queueARN.ReplaceAllString(policy, "${1}"+account+":")
-}
-
 // exportedAttributes returns a copy of the attributes that is the same in every project.
 func (q *queueState) exportedAttributes() sqs.Attributes {
 	all := maps.Clone(q.attributes)
 	if policy := all[sqs.RedriveAllowPolicy]; policy != "" {
-		all[sqs.RedriveAllowPolicy] = inAccount(policy, anyAccount)
+		all[sqs.RedriveAllowPolicy] = sqs.InAccount(policy, anyAccount)
 	}
 	return all
 }
@@ -124,6 +117,7 @@ func (it *item) linkDeadLetterQueue(w wantedQueue) {
 	switch {
 	case w.DeadLetterQueue == "":
 		if count == 0 {
+			changes(it, "dead_letter_queue", q.deadLetterQueue, "")
 			q.deadLetterQueue = ""
 		}
 	case target == nil:
@@ -151,7 +145,7 @@ func (it *item) linkDeadLetterQueue(w wantedQueue) {
 // project's ARN without a queue name.
 func deadLetterARN(source *queueState, target sqs.Attributes, targetName, ownPrefix string) (string, error) {
 	var arns []string
-	for _, prefix := range append(queueARN.FindAllString(target[sqs.RedriveAllowPolicy], -1), ownPrefix) {
+	for _, prefix := range append(sqs.ARNPrefixes(target[sqs.RedriveAllowPolicy]), ownPrefix) {
 		arns = append(arns, prefix+source.Name)
 	}
 	admitted, err := sqsqueue.CheckDeadLetterQueue(target, source.Mode, arns...)

@@ -61,6 +61,10 @@ func (it *item) putSubscriptions(all []Subscription) {
 		case seen[name]:
 			it.reject("subscription %.80q is given twice", d.label())
 		case d.URL == "" && !it.checkSubscriber(d.Name), d.DeadLetterQueue != "" && !it.checkSubscriber(d.DeadLetterQueue):
+		case g != nil && it.plan.subscriptions == CreateOnly:
+			it.reject("%s is already subscribed", d.subscriber())
+		case g == nil && it.plan.subscriptions == UpdateOnly:
+			it.reject("%s is not subscribed", d.subscriber())
 		case g == nil && d.URL != "":
 			it.addHTTPSubscription(d)
 		case g == nil:
@@ -140,7 +144,10 @@ func (it *item) addSubscription(d Subscription, target *dms.GroupTarget) *dms.Gr
 	field, g := "subscription "+d.label(), &dms.Group{Name: d.groupName(), Routing: dms.Routing{Target: target}}
 	it.check(field, d.applyTo(target, it.topicARN()))
 	it.checkSubscriptionHop(d, d.Name, d.DeadLetterQueue)
-	it.note("subscribe %s", d.label())
+	it.note("subscribe %s", d.endpoint())
+	for _, name := range sns.Subscription(target.SNS).Differences(nil) {
+		changes(it, "subscription "+d.endpoint()+": "+name, "", target.SNS[name])
+	}
 	it.checkDelivery(field, d.Delivery, g.Routing.Delivery)
 	d.Delivery.applyTo(&g.Routing)
 	it.routes[g.Name], it.queue.groups = g.Routing, append(it.queue.groups, g)
@@ -163,7 +170,7 @@ func (it *item) updateSubscription(g *dms.Group, d Subscription) {
 	}
 	changed := old.Differences(next.SNS)
 	for _, name := range changed {
-		changes(it, "subscription "+d.label()+": "+name, old[name], next.SNS[name])
+		changes(it, "subscription "+d.endpoint()+": "+name, old[name], next.SNS[name])
 	}
 	newPolicy := it.checkDelivery("subscription "+d.label(), d.Delivery, g.Routing.Delivery)
 	q := it.plan.queues[d.Name]

@@ -62,6 +62,8 @@ func (p *plan) planTopics(ctx context.Context, all []Topic) {
 			it.reject("%s", reason(err))
 		case !regionName.MatchString(d.Region):
 			it.reject("region must have at most 64 letters, digits, hyphens or underscores")
+		case p.subscriptions != "" && p.queues[dms.TopicPrefix+d.Name] == nil:
+			it.reject("the topic does not exist")
 		default:
 			if it.queue = p.queues[dms.TopicPrefix+d.Name]; it.queue == nil {
 				it.addQueue(t.Queue())

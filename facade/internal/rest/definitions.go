@@ -48,12 +48,14 @@ func (a *definitionsAPI) exportDefinitions(c *gate.Call) error {
 
 func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
 	o := definitions.Options{DryRun: c.Query.Flag("dry_run", false), Budget: applyBudget}
+	o.Subscriptions = definitions.Restriction(c.Query.Single("subscriptions"))
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
+	restricted := o.Subscriptions == definitions.CreateOnly || o.Subscriptions == definitions.UpdateOnly
 	for name, values := range c.Query.Values {
-		if name != "dry_run" || values[0] == "" { // a mistyped dry run must not apply the file
-			return dms.Errorf(dms.BadParameters, "the only valid query is dry_run=true or dry_run=false")
+		if (name != "dry_run" || values[0] == "") && (name != "subscriptions" || !restricted) { // a mistyped dry run must not apply the file
+			return dms.Errorf(dms.BadParameters, "the only valid parameters are dry_run=true or false, and subscriptions=create or update")
 		}
 	}
 	if err := c.CheckData(gate.MovesMessages, gate.AllQueues, "a definitions file"); err != nil { // it can set targets
@@ -96,7 +98,7 @@ func (a *Adapter) Preload(ctx context.Context, project tenancy.Project, file []b
 	result, err := a.definitions.apply(ctx, project, "", file, definitions.Options{})
 	for _, c := range result.Changes {
 		if c.Action == definitions.Differs {
-			result.Warnings = append(result.Warnings, fmt.Sprintf("%s %q: %s", c.Kind, c.Name, strings.Join(c.Details, "; ")))
+			result.Warnings = append(result.Warnings, fmt.Sprintf("%s %q: %s", c.Kind, c.Name, strings.Join(c.Kept, "; ")))
 		}
 	}
 	for _, warning := range result.Warnings {

@@ -38,6 +38,7 @@ type queueItem struct {
 	SQS      sqs.Attributes `json:"sqs_attributes,omitzero"` // nil unless an SQS client has configured the queue
 	SNS      sqs.Attributes `json:"sns_attributes,omitzero"` // nil unless the queue is a topic
 	Warnings []string       `json:"warnings,omitempty"`
+	Sources  []createdQueue `json:"sources,omitempty"`
 	sqsLinks
 }
 

@@ -158,6 +158,7 @@ func (a *queueAPI) listQueues(c *gate.Call) error {
 
 func (a *queueAPI) showQueue(c *gate.Call) error {
 	dead, links := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_sqs", false)
+	sources := c.Query.Flag("include_sources", false)
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
@@ -166,14 +167,35 @@ func (a *queueAPI) showQueue(c *gate.Call) error {
 		return err
 	}
 	items := []queueItem{a.visibleQueueItem(c, q, dead)}
-	if links {
-		queues, err := a.queues.Queues(c.Context(), c.Project.ID)
-		if err != nil {
+	var queues []dms.Queue
+	if links || sources {
+		if queues, err = a.queues.Queues(c.Context(), c.Project.ID); err != nil {
 			return err
 		}
+	}
+	if links {
 		a.addSQSLinks(c, items, queues)
 	}
+	if sources {
+		if items[0].Sources, err = a.sourcesOf(c, q.Name, queues); err != nil {
+			return err
+		}
+	}
 	return c.JSON(http.StatusOK, items[0])
+}
+
+// sourcesOf returns those of the queues and topics that deliver to a queue and that the caller may observe.
+func (a *queueAPI) sourcesOf(c *gate.Call, name string, queues []dms.Queue) (sources []createdQueue, _ error) {
+	if a.flows == nil {
+		return nil, nil
+	}
+	flows, err := a.flows.Flows(c.Context(), c.Project.ID)
+	for _, q := range queues {
+		if slices.Contains(flows[q.Name].Destinations, name) && c.MayObserve(q.Ref.Queue) {
+			sources = append(sources, createdQueue{q.Ref.Queue, q.Name})
+		}
+	}
+	return sources, err
 }
 
 func (a *queueAPI) deleteQueue(c *gate.Call) error {

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bytes"
 	"errors"
 	"net/http"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
+	"dms/facade/internal/sqsqueue"
 	"dms/mapping/dms"
 )
 
@@ -32,6 +34,9 @@ func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error))
 	if err != nil {
 		return err
 	}
+	if err := a.checkEmptyBodies(c, req.messages); err != nil {
+		return err
+	}
 	sent, err := a.ops.Send(c, dms.Send{Messages: req.messages, Key: key})
 	if err != nil {
 		return err
@@ -41,6 +46,20 @@ func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error))
 	}
 	_ = gate.WriteJSON(c.Writer, http.StatusCreated, appendSent(nil, sent, req.returnIDs))
 	return nil
+}
+
+// checkEmptyBodies rejects an empty body for a topic, or for a queue that SQS clients use. SQS and SNS have no such messages, so
+// their clients do not expect them.
+func (a *messageAPI) checkEmptyBodies(c *gate.Call, messages []dms.Message) error {
+	i := slices.IndexFunc(messages, func(m dms.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
+	if i < 0 || a.sqs == nil {
+		return nil
+	}
+	q, sqsGroup, err := a.sqs.SQSQueue(c.Context(), c.Queue)
+	if err != nil || sqsGroup == "" && !q.IsTopic() && !sqsqueue.Configured(q) {
+		return err
+	}
+	return dms.Errorf(dms.BadFields, "message %d of the request has an empty body, which SQS queues and topics do not accept", i+1)
 }
 
 // idempotencyKey returns the request's idempotency key, or "" if it has none.

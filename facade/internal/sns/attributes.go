@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"dms/facade/sqs"
+	"dms/tenancy/textfile"
 )
 
 // maxAttribute limits the bytes of an attribute value, except for Policy and FilterPolicy.
@@ -22,6 +23,7 @@ type rule struct {
 	numbers     *numberRange // the value is a whole number
 	maxBytes    int          // 0 is maxAttribute
 	object      bool         // the value is a JSON object
+	namesQueue  bool         // the object has the ARN of a queue
 	unsupported bool         // it can only be empty
 }
 
@@ -56,6 +58,9 @@ func (r rule) normalize(name, value string) (string, error) {
 		}
 		err := json.Unmarshal([]byte(value), &fields)
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			if r, _ := utf8.DecodeRuneInString(value[max(syntax.Offset-1, 0):]); strings.ContainsRune(textfile.TypographicQuotes, r) {
+				return "", Invalid(name, `must be a JSON object: replace the typographic quote %c at byte %d with "`, r, syntax.Offset)
+			}
 			return "", Invalid(name, "must be a JSON object: %s, at byte %d", syntax, syntax.Offset)
 		}
 		if err != nil || fields == nil {
@@ -99,8 +104,7 @@ func (r rule) equal(a, b string) bool {
 	case r.numbers != nil:
 		return r.numbers.of(a) == r.numbers.of(b)
 	case r.object:
-		var x, y any
-		return json.Unmarshal([]byte(a), &x) == nil && json.Unmarshal([]byte(b), &y) == nil && reflect.DeepEqual(x, y)
+		return sqs.SamePolicy(a, b) || r.namesQueue && sqs.SamePolicy(sqs.WithoutRegion(a), sqs.WithoutRegion(b))
 	}
 	return false
 }

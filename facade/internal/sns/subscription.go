@@ -33,7 +33,7 @@ var subscriptionRules = rules{
 	RawMessageDelivery:    boolean,
 	FilterPolicy:          {object: true, maxBytes: dms.MaxFilterPolicy},
 	FilterPolicyScope:     {choices: []string{scopeAttributes, scopeBody}},
-	RedrivePolicy:         {object: true},
+	RedrivePolicy:         {object: true, namesQueue: true},
 	deliveryPolicy:        {object: true},
 	signMessages:          {choices: []string{"true", "false"}},
 	"ReplayPolicy":        {object: true, unsupported: true},
