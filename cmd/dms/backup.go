@@ -23,7 +23,7 @@ type reached struct {
 }
 
 func (r *reached) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&r.config, "config", "", "configuration file of a node on this machine (replaces --url and --keys)")
+	cmd.Flags().StringVar(&r.config, "config", "", "configuration file of a node on this machine (instead of --url and --keys)")
 	cmd.Flags().StringVar(&r.URL, "url", "", "base URL of the service (requires --keys)")
 	cmd.Flags().StringVar(&r.KeysFolder, "keys", "", "directory with the cluster's keys (used with --url)")
 	cmd.Flags().StringVar(&r.CertFile, "ca", "", "PEM file with additional CA certificates for the service and for S3 (default: $DMS_CA_FILE)")
@@ -46,6 +46,9 @@ func (r *reached) keysFolder() (string, error) {
 }
 
 func (r *reached) client(cmd *cobra.Command) (*backup.Client, error) {
+	if r.config != "" && (cmd.Flags().Changed("url") || cmd.Flags().Changed("keys")) {
+		return nil, usage("--config selects the node on this machine and its keys; do not combine it with --url or --keys")
+	}
 	r.CertFile = trustedCAs(r.CertFile)
 	if r.config != "" {
 		c, err := deploy.Check(r.config)
@@ -90,7 +93,8 @@ with that project's name; run it again to add the project.
 With --follow, the command keeps running and adds the changes of all projects at that
 interval. "dms restore" can read the location at any time. The location belongs to one
 cluster: the command fails, and changes nothing, if the cluster is another or was recreated,
-or if the location holds an ordinary backup.
+or if the location holds an ordinary backup. It also exits if a certificate is not trusted or
+its credentials are rejected; run it under a supervisor that restarts it.
 
 Backups are encrypted with a key from the cluster's keys directory, which they do not contain.
 Keep a copy of that directory at another site: without it, no backup can be restored.

@@ -106,6 +106,9 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if incomplete := index.CheckComplete(); incomplete != nil && !o.list {
 		defer cmd.PrintErrf("warning: %v\n", incomplete) // last, so that progress lines do not hide it
 	}
+	if err := index.CheckManifests(); err != nil && o.verify && len(o.projects) == 0 {
+		return err
+	}
 	if o.verify && index.Key != nil && key == nil {
 		return o.verifyChecksums(cmd, store, projects)
 	}
@@ -126,10 +129,16 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 		cmd.PrintErrln("the backup is not encrypted, so the keys cannot confirm that it is authentic")
 	}
 	verified, err := o.verifyAll(cmd, store, projects)
-	if err != nil {
+	if backup.IsCorrupt(err) {
 		return fmt.Errorf("%w\nnothing was changed; use --project or --queue to restore the intact parts", err)
 	}
+	if err != nil {
+		return fmt.Errorf("%w\nnothing was changed", err)
+	}
 	rejected, question := o.previewAll(cmd, client, projects, verified)
+	if i := slices.IndexFunc(rejected, isUnresponsive); i >= 0 {
+		return fmt.Errorf("%w\nnothing was changed", rejected[i])
+	}
 	if question != "" {
 		if err := confirmOnTerminal(cmd, question); err != nil {
 			return err
@@ -175,6 +184,9 @@ func (o *restoreOptions) verifyChecksums(cmd *cobra.Command, store backup.Store,
 	for _, p := range projects {
 		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.AsOf().Format(time.RFC3339))
 		failed = append(failed, backup.VerifyChecksums(cmd.Context(), store, p, o.queue, func(line string) { cmd.PrintErrln(line) }))
+		if slices.ContainsFunc(failed, isUnresponsive) {
+			break
+		}
 	}
 	if err := errors.Join(failed...); err != nil {
 		return err
@@ -197,9 +209,15 @@ func (o *restoreOptions) verifyAll(cmd *cobra.Command, store backup.Store, proje
 	for i, p := range projects {
 		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.AsOf().Format(time.RFC3339))
 		verified[i], failed[i] = backup.Verify(cmd.Context(), store, p, o.queue, func(line string) { cmd.PrintErrln(line) })
+		if isUnresponsive(failed[i]) {
+			break
+		}
 	}
 	return verified, errors.Join(failed...)
 }
+
+// isUnresponsive reports whether each further project would only wait for the same time limit.
+func isUnresponsive(err error) bool { return errors.Is(err, backup.ErrUnresponsive) }
 
 // restoreProjects continues with the next project if one cannot be restored.
 func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Client, projects []*backup.Project, verified []*backup.Verified, rejected []error) error {
@@ -207,7 +225,9 @@ func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Clie
 	for i, p := range projects {
 		if rejected[i] != nil {
 			failed = append(failed, rejected[i])
-		} else if err := client.RestoreProject(cmd.Context(), verified[i], o.target(p), verified[i+1:]); err != nil {
+		} else if err := client.RestoreProject(cmd.Context(), verified[i], o.target(p), verified[i+1:]); isUnresponsive(err) {
+			return fmt.Errorf("%d of %s not restored: %w", len(failed)+len(projects)-i, counted(len(projects), "project"), errors.Join(append(failed, err)...))
+		} else if err != nil {
 			failed = append(failed, err)
 		}
 	}

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"encoding/pem"
+	"errors"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -9,8 +11,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"dms/deploy/backup"
 	"dms/tenancy/certtest"
+	"dms/tenancy/testkit"
 )
 
 func TestRestoreVerifiesWithoutAService(t *testing.T) {
@@ -121,4 +126,36 @@ func TestBackupCommandsTrustTheCAOfTheEnvironment(t *testing.T) {
 	succeeds(t, "Backed up", "backup"+flags, "--to", dir)
 	succeeds(t, "Restored", "restore"+flags, "--project", "demo", "--from", dir)
 	fails(t, "reach the same cluster", "project move demo --from-url", proxy.URL, "--to-url", proxy.URL, "--keys", serviceKeys(), "--via", t.TempDir())
+}
+
+func TestVerifyFailsIfAFollowersFileIsLost(t *testing.T) {
+	service(t)
+	client, err := backup.Reach(backup.Address{URL: os.Getenv("DMS_ENDPOINT"), KeysFolder: serviceKeys()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, done := t.TempDir(), make(chan error)
+	ctx, stop := context.WithCancel(t.Context())
+	go func() { done <- client.Follow(ctx, backup.Folder(dir), "test", nil, time.Hour) }()
+	testkit.Wait(t, func() string {
+		_, _, stderr := execute(t, "restore", "--list", "--from", dir)
+		return stderr
+	})
+	stop()
+	err = <-done
+	files, _ := filepath.Glob(filepath.Join(dir, "messages-*"))
+	for _, file := range files {
+		err = errors.Join(err, os.Remove(file))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	fails(t, "file not found", "restore --verify --from", dir)
+}
+
+func TestConfigDoesNotOverrideTheURL(t *testing.T) {
+	code, _, stderr := execute(t, "backup", "--config", "dms.yaml", "--url", "http://127.0.0.1:1", "--to", t.TempDir())
+	if code != exitUsage || !strings.Contains(stderr, "do not combine") {
+		t.Errorf("exit %d: %s", code, stderr)
+	}
 }

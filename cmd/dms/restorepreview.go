@@ -43,6 +43,8 @@ func (o *restoreOptions) previewAll(cmd *cobra.Command, client *backup.Client, p
 		p, err := showPreview(cmd, client, verified[i], o.target(project), verified[i+1:])
 		if failed[i] = err; err == nil {
 			broken, calls = broken || len(p.Problems) > 0, calls || len(p.Calls) > 0 && !p.Held
+		} else if isUnresponsive(err) {
+			break
 		}
 	}
 	switch {

@@ -28,10 +28,22 @@ type Client struct {
 	temporary bool          // the backup is not kept, so it does not count as the project's latest
 	incoming  *IncomingMove // see RestoreRequest.Move
 	copyID    string        // see copyHeader
+
+	patient bool // the node may work on a request for long; see watchdog.watch
 }
 
 // errRefused says that another try would have the same answer.
 var errRefused = errors.New("rejected")
+
+// isFinal reports whether retrying a request is pointless.
+func isFinal(err error) bool { return errors.Is(err, errRefused) || errors.Is(err, ErrUnresponsive) }
+
+// withPatience returns a client for the requests of a restore or a freeze.
+func (c *Client) withPatience() *Client {
+	patient := *c
+	patient.patient = true
+	return &patient
+}
 
 // unauthorized marks a credential that a node has rejected.
 type unauthorized struct{ error }
@@ -39,8 +51,8 @@ type unauthorized struct{ error }
 // errOldNode means that the node knows only protocol 1, as versions before 0.4.0 do.
 var errOldNode = errors.New("the node runs an earlier version of dms; back it up with that version, and upgrade all nodes before restoring")
 
-// do sends a request below Path, and returns the answer if it is a success. The caller closes its body.
-func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+// newRequest returns a signed request below Path.
+func (c *Client) newRequest(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+Path+path, body)
 	if err != nil {
 		return nil, err
@@ -49,9 +61,22 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 		r.Header.Set(copyHeader, c.copyID)
 	}
 	c.Credential.sign(r)
+	return r, nil
+}
+
+func (c *Client) send(r *http.Request) (*http.Response, error) {
 	client := *c.HTTP // which the caller may have set
 	client.CheckRedirect = noRedirect
-	answer, err := client.Do(r)
+	return client.Do(r)
+}
+
+// do sends a request below Path, and returns the answer if it is a success. The caller closes its body.
+func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+	r, err := c.newRequest(ctx, method, path, body)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := c.sendWatched(r, c.patient)
 	if err != nil || answer.StatusCode == http.StatusOK {
 		return answer, err
 	}

@@ -42,6 +42,13 @@ func Small() (usual func()) {
 	return func() { maxPart, maxFile, takePause = part, file, pause }
 }
 
+// Impatient shortens the time limits for nodes and stores, until the returned function is called.
+func Impatient() (usual func()) {
+	node, store := silenceLimit, storeLimit
+	silenceLimit, storeLimit = time.Second, time.Second
+	return func() { silenceLimit, storeLimit = node, store }
+}
+
 // Follower makes the passes of Follow one by one.
 type Follower struct{ *follower }
 
@@ -64,8 +71,12 @@ func (f Follower) Sweep(ctx context.Context, passed time.Duration) error {
 // Age makes the copy of a project, and its failures, older.
 func (f Follower) Age(id tenancy.ProjectID, by time.Duration) {
 	state := f.projects[id]
+	state.claimed = state.claimed.Add(-by)
 	state.good.Ended, state.failingSince = state.good.Ended.Add(-by), state.failingSince.Add(-by)
 }
+
+// AgeIndex makes the stored index older.
+func (f Follower) AgeIndex(by time.Duration) { f.stored.at = f.stored.at.Add(-by) }
 
 // List returns the size of each file of a store.
 func List(ctx context.Context, s Store) (map[string]int64, error) { return s.(listingStore).list(ctx) }

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -35,13 +36,15 @@ type follower struct {
 	only     []tenancy.ProjectID
 	interval time.Duration
 
-	owner      *owner    // nil until the location is claimed
-	begun      time.Time // when a follower first claimed the location
-	finished   bool      // the location has an indexName
-	converting bool      // some copies still have unencrypted data
-	projects   map[tenancy.ProjectID]*followed
-	sweeper    sweeper
-	problems   map[string]string // the last reported error of each subject
+	owner         *owner    // nil until the location is claimed
+	begun         time.Time // when a follower first claimed the location
+	finished      bool      // the location has an indexName
+	converting    bool      // some copies still have unencrypted data
+	projects      map[tenancy.ProjectID]*followed
+	stored        storedIndex
+	staleSettings error // of a project's pass; see needsRestart
+	sweeper       sweeper
+	problems      map[string]string // the last reported error of each subject
 
 	running int // projects that are being copied
 	slots   chan struct{}
@@ -56,12 +59,14 @@ type followed struct {
 	next         *Project
 	err          error // of the last pass
 	failingSince time.Time
+	// claimed is when good was loaded as a live project. Its stored time may be up to idleIndexEvery older than its last pass.
+	claimed time.Time
 	// runningFrom is the lowest file that the running pass can have added to, or 0 if none runs.
 	runningFrom int
 }
 
 // Follow updates the backup of all projects, or of some, once in every interval. It retries after failures of the service or the
-// store, and returns nil when ctx ends. It fails without changing the location if that belongs to another cluster or holds a backup
+// store, except those that need a restart, and returns nil when ctx ends. It fails without changing the location if that belongs to another cluster or holds a backup
 // that no follower made.
 func (c *Client) Follow(ctx context.Context, to Store, version string, only []tenancy.ProjectID, interval time.Duration) error {
 	f, err := c.newFollower(to, version, only, interval)
@@ -80,15 +85,28 @@ func (c *Client) Follow(ctx context.Context, to Store, version string, only []te
 		err := f.pass(working)
 		switch {
 		case ctx.Err() != nil:
+			f.storeTimes(ctx)
 			return nil
+		case needsRestart(err):
+			return fmt.Errorf("%w; exiting, so that a restart loads the current certificates and credentials", err)
 		case errors.Is(err, errStopped), err != nil && existing == nil && f.owner == nil: // the latter is likely a wrong option
 			return err
 		}
 		f.report(ctx, "pass", err)
 		if !streams.Sleep(ctx, time.Until(next)) {
+			f.storeTimes(ctx)
 			return nil
 		}
 	}
+}
+
+// needsRestart reports whether retries cannot succeed with the CA files and credentials that the process read at its start, or
+// with its blocked store.
+func needsRestart(err error) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return untrusted || slices.ContainsFunc([]error{errDenied, errNoCredentials, errCredentialRejected, errStuck}, func(cause error) bool {
+		return errors.Is(err, cause)
+	})
 }
 
 func (c *Client) newFollower(to Store, version string, only []tenancy.ProjectID, interval time.Duration) (*follower, error) {
@@ -96,7 +114,6 @@ func (c *Client) newFollower(to Store, version string, only []tenancy.ProjectID,
 	if !ok {
 		return nil, fmt.Errorf("%w: %s cannot list its files", errStopped, to)
 	}
-	listing = limitedStore{listing}
 	return &follower{
 		Client: c, to: listing, files: &partFiles{to: listing}, version: version, only: only, interval: interval,
 		projects: make(map[tenancy.ProjectID]*followed), problems: make(map[string]string),
@@ -122,6 +139,9 @@ func (f *follower) report(ctx context.Context, subject string, err error) {
 func (f *follower) pass(ctx context.Context) error {
 	start, err := f.begin(ctx)
 	if err != nil {
+		if !errors.Is(err, errStopped) {
+			f.storeTimes(ctx)
+		}
 		return err
 	}
 	limit := f.interval
@@ -145,14 +165,12 @@ func (f *follower) pass(ctx context.Context) error {
 		}
 	}
 	f.encryptKept(ctx)
-	return f.commit(ctx, start)
+	return errors.Join(f.commit(ctx, start), f.staleSettings)
 }
 
 // begin lists the projects, and checks that the cluster and this process own the location.
 func (f *follower) begin(ctx context.Context) (start passStart, err error) {
-	request, cancel := context.WithTimeout(ctx, silenceLimit)
-	defer cancel()
-	err = f.ask(request, http.MethodPost, passPath, struct{}{}, &start)
+	err = f.ask(ctx, http.MethodPost, passPath, struct{}{}, &start)
 	if _, rejected := errors.AsType[unauthorized](err); rejected { // a restart also loads rotated keys
 		return start, fmt.Errorf("%w: %w", errStopped, err)
 	}
@@ -221,6 +239,9 @@ func (f *follower) accept(ctx context.Context, pass *projectPass) {
 	state := f.projects[p.ID]
 	f.running--
 	f.report(ctx, fmt.Sprintf("backup of project %s", p.ID), pass.err)
+	if needsRestart(pass.err) { // the follower's own requests may still succeed on an open connection
+		f.staleSettings = pass.err
+	}
 	if pass.corrupt != 0 {
 		f.markLost(pass.corrupt)
 	}
@@ -249,7 +270,7 @@ func (f *follower) commit(ctx context.Context, start passStart) error {
 	if err := f.checkOwner(ctx); err != nil {
 		return err
 	}
-	if err := index.write(ctx, f.to, indexName, f.Key); err != nil {
+	if err := f.storeIfChanged(ctx, index); err != nil {
 		f.makeRoom(ctx)
 		return err
 	}
@@ -282,7 +303,7 @@ func (f *follower) index(start passStart) *Index {
 			x.Projects = append(x.Projects, state.good.withoutManifest())
 		case known[id]:
 			x.Missing = append(x.Missing, MissingProject{ID: id, Name: names[id], Error: cmp.Or(state.err, errFirstCopy).Error()})
-		case state.good != nil && time.Since(state.good.Ended) < keepDeleted:
+		case state.good != nil && min(time.Since(state.good.Ended), time.Since(state.claimed)) < keepDeleted:
 			x.Deleted = append(x.Deleted, state.good.withoutManifest())
 		case state.runningFrom == 0:
 			delete(f.projects, id)

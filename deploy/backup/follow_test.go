@@ -135,7 +135,7 @@ func (s *site) BackupChanges(_ context.Context, id tenancy.ProjectID, base mappi
 		err = errors.Join(err, take(queue, false, []streams.Message{m}))
 	}
 	// Like the journals, this stream is replaced in each pass.
-	journal := message(1, "n.groups", "j", time.Now())
+	journal := message(1, "n.groups", "j", time.Unix(int64(p.last), 0))
 	journal.Payload = []byte(randomText(20_000 + int(p.last)))
 	err = errors.Join(err, take("groups", true, []streams.Message{journal}))
 	if p.midway != nil {
@@ -286,6 +286,34 @@ func TestAProjectKeepsItsLastGoodCopy(t *testing.T) {
 			must(t, f.Pass(ctx))
 			s.holds(lasts{project: 5, other: 5})
 		})
+	}
+}
+
+func TestAnIdleFollowerWritesRarely(t *testing.T) {
+	s, ctx := newSite(t), t.Context()
+	f, writes := s.follower(), 0
+	must(t, f.Pass(ctx))
+	s.store.fail = func(string) (bool, error) { writes++; return true, nil }
+	idlePass := func(wantWrites int) {
+		t.Helper()
+		began := time.Now()
+		writes = 0
+		if must(t, f.Pass(ctx)); writes != wantWrites || s.reported[project].Before(began) {
+			t.Fatalf("a pass that began at %s made %d writes, want %d, and reported %s", began, writes, wantWrites, s.reported[project])
+		}
+	}
+	for range 20 {
+		idlePass(0)
+	}
+	f.AgeIndex(15 * time.Minute)
+	idlePass(1)
+	s.send(1, project)
+	idlePass(2)
+	idlePass(0)
+
+	s.client.URL += "/lost"
+	if err := f.Pass(ctx); err == nil || !s.holds(lasts{project: 4, other: 3}).Project(project).AsOf().Equal(s.reported[project]) {
+		t.Errorf("after the failed pass (%v), the location lacks the time of the last idle pass", err)
 	}
 }
 

@@ -63,7 +63,7 @@ func followedProject(t *testing.T, s *shop) {
 		t.Errorf("a pass with few changes wrote %d bytes", written)
 	}
 	enginetest.Wait(t, func() string {
-		if written := pass(); written > 2000 {
+		if written := pass(); written > 0 {
 			return fmt.Sprintf("a pass without changes wrote %d bytes", written)
 		}
 		return ""

@@ -10,36 +10,6 @@ import (
 // dataFile matches the files that hold parts, and those that an interrupted write has left in a directory.
 var dataFile = regexp.MustCompile(`^messages-\d+(\.new)?$`)
 
-// storeLimit ends a request to a store that has stopped responding.
-const storeLimit = 5 * time.Minute
-
-// limitedStore applies storeLimit.
-type limitedStore struct{ listingStore }
-
-func (s limitedStore) Write(ctx context.Context, name string, data []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, storeLimit)
-	defer cancel()
-	return s.listingStore.Write(ctx, name, data)
-}
-
-func (s limitedStore) Read(ctx context.Context, name string, at, size int64) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, storeLimit)
-	defer cancel()
-	return s.listingStore.Read(ctx, name, at, size)
-}
-
-func (s limitedStore) Remove(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, storeLimit)
-	defer cancel()
-	return s.listingStore.Remove(ctx, name)
-}
-
-func (s limitedStore) list(ctx context.Context) (map[string]int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, storeLimit)
-	defer cancel()
-	return s.listingStore.list(ctx)
-}
-
 // partFiles collects the parts of all projects into files. It is safe for concurrent use.
 //
 // A file's number is the time of its first part in microseconds. No name is therefore used for two contents, and neither a late

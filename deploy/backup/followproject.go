@@ -210,7 +210,7 @@ func (pp *projectPass) load(ctx context.Context, part Part) ([]byte, error) {
 // read returns a part as it is stored.
 func (pp *projectPass) read(ctx context.Context, part Part) ([]byte, error) {
 	data, err := pp.files.read(ctx, part)
-	if isLost(err) {
+	if IsCorrupt(err) {
 		pp.corrupt = part.File
 	}
 	return data, err

@@ -78,6 +78,8 @@ type Index struct {
 	MAC string `json:"index_mac,omitempty"`
 	// Sum is the SHA-256 of the compact index with an empty Sum. Earlier versions wrote none.
 	Sum string `json:"index_sum"`
+
+	lost []error // see CheckManifests
 }
 
 // Project is a project as it was when its backup ended.

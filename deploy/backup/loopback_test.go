@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -21,7 +22,9 @@ func init() {
 		dial := transport.DialContext
 		transport.Proxy = nil
 		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-			if host, _, _ := net.SplitHostPort(address); !net.ParseIP(host).IsLoopback() {
+			if host, port, _ := net.SplitHostPort(address); strings.HasSuffix(host, ".localhost") {
+				address = net.JoinHostPort("127.0.0.1", port)
+			} else if !net.ParseIP(host).IsLoopback() {
 				return nil, fmt.Errorf("tests must not connect to %s", address)
 			}
 			return dial(ctx, network, address)

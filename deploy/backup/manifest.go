@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -68,7 +69,7 @@ func (x *Index) readManifests(ctx context.Context, from Store) error {
 	group.SetLimit(manifestsAtOnce)
 	for i, p := range all {
 		group.Go(func() error {
-			if failed[i] = p.readManifest(ctx, from); isLost(failed[i]) {
+			if failed[i] = p.readManifest(ctx, from); IsCorrupt(failed[i]) {
 				return nil
 			}
 			return failed[i]
@@ -83,12 +84,16 @@ func (x *Index) readManifests(ctx context.Context, from Store) error {
 		}
 		if slices.Contains(x.Projects, p) {
 			x.Missing = append(x.Missing, MissingProject{ID: p.ID, Name: p.Name, Error: failed[i].Error()})
+			x.lost = append(x.lost, fmt.Errorf("%s: %w", describe(p.ID, p.Name), p.explainAbsent(failed[i])))
 		}
 		same := func(other *Project) bool { return other == p }
 		x.Projects, x.Deleted = slices.DeleteFunc(x.Projects, same), slices.DeleteFunc(x.Deleted, same)
 	}
 	return nil
 }
+
+// CheckManifests fails if a project is missing because its manifest is corrupt, and not because its backup failed.
+func (x *Index) CheckManifests() error { return errors.Join(x.lost...) }
 
 func (p *Project) readManifest(ctx context.Context, from Store) error {
 	if p.Manifest == nil {

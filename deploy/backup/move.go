@@ -68,7 +68,7 @@ func (m Move) Run(ctx context.Context) (paused time.Duration, err error) {
 		m.Tell("the source has already been handed over")
 		return 0, m.activate(ctx, source.MovedTo)
 	}
-	copyID, frozenAt, err := m.handOver(ctx, stage.folder, source)
+	copyID, frozenAt, err := m.handOver(ctx, withLimits(stage.folder), source)
 	if err != nil {
 		return 0, fmt.Errorf("%w\n%s", err, m.abandon(ctx))
 	}
@@ -77,7 +77,7 @@ func (m Move) Run(ctx context.Context) (paused time.Duration, err error) {
 }
 
 // handOver copies the project to the destination, and commits the move at the source.
-func (m Move) handOver(ctx context.Context, folder Folder, source registry.Status) (copyID string, frozenAt time.Time, err error) {
+func (m Move) handOver(ctx context.Context, folder Store, source registry.Status) (copyID string, frozenAt time.Time, err error) {
 	if err := m.check(ctx, source); err != nil {
 		return "", frozenAt, err
 	}
@@ -143,7 +143,7 @@ func (m Move) check(ctx context.Context, source registry.Status) error {
 }
 
 // verify checks the backup that a pass has returned together with err.
-func (m Move) verify(ctx context.Context, folder Folder, index *Index, preloaded []*Stream, err error) (*Verified, error) {
+func (m Move) verify(ctx context.Context, folder Store, index *Index, preloaded []*Stream, err error) (*Verified, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +182,7 @@ func (m Move) reserve(ctx context.Context, to *Client, v *Verified) error {
 	if _, err := r.start(ctx, r.request(nil)); err != nil {
 		return err
 	}
-	to.copyID = to.incoming.Copy
+	to.copyID, r.copyID = to.incoming.Copy, to.incoming.Copy
 	v.preloaded, err = r.preload(ctx)
 	return err
 }
@@ -192,6 +192,8 @@ func (r *restoring) preload(ctx context.Context) (preloaded []*Stream, err error
 	if err := r.ask(ctx, http.MethodPut, preloadsPath, struct{}{}, &struct{}{}); errors.Is(err, errRefused) {
 		r.tell("the destination runs version 0.6.0, so all data is restored during the pause")
 		return nil, nil
+	} else if errors.Is(err, ErrUnresponsive) {
+		return nil, err
 	}
 	for _, q := range r.queues {
 		s := q.stream
@@ -226,7 +228,7 @@ func tailOf(s *Stream, preloaded []*Stream) *Stream {
 func (r *restoring) continueStream(ctx context.Context, tail *Stream) error {
 	s := tail.whole
 	err := r.upload(ctx, http.MethodPost, opContinue, Stream{Config: s.Config, First: s.First, Last: s.Last}, []*Stream{tail}, &struct{}{})
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || errors.Is(err, ErrUnresponsive) {
 		return err
 	}
 	r.tell("stream %s: %v; restoring all its messages", s.Config.Name, err)
@@ -310,7 +312,7 @@ func (m Move) step(ctx context.Context, c *Client, step string, req moveRequest)
 func (m Move) stepOnce(ctx context.Context, c *Client, step string, req moveRequest) (status registry.Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, freezeLimit+stallLimit)
 	defer cancel()
-	err = c.ask(ctx, http.MethodPut, "/"+string(m.Project)+movePath+step, req, &status)
+	err = c.withPatience().ask(ctx, http.MethodPut, "/"+string(m.Project)+movePath+step, req, &status)
 	if err != nil && step == stepStatus && errors.Is(err, errRefused) {
 		err = fmt.Errorf("%w; a move requires the cluster's keys, and version 0.6.0 on all nodes", err)
 	}

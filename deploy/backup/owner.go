@@ -97,6 +97,9 @@ func (f *follower) claim(ctx context.Context, instance string) error {
 		f.projects[p.ID] = &followed{good: p}
 		f.converting = f.converting || f.Key != nil && p.hasPlainData()
 	}
+	for _, p := range index.Projects {
+		f.projects[p.ID].claimed = time.Now()
+	}
 	if f.converting {
 		f.Tell(fmt.Sprintf("%s has unencrypted data; encrypting it while the backup stays current", f.to))
 	}

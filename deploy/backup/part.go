@@ -58,13 +58,17 @@ func sum(part []byte) string {
 // errChecksum marks a part that was read but is not intact.
 var errChecksum = errors.New("checksum mismatch")
 
+// checksumAttempts is how often a part is read before a wrong checksum counts as corruption, and not as a faulty transfer.
+const checksumAttempts = 3
+
 // loadPart reads a part from its file, and checks it.
 func loadPart(ctx context.Context, from Store, p Part) ([]byte, error) {
-	data, err := from.Read(ctx, fileName(p.File), p.At, p.Size)
-	if err == nil && sum(data) != p.Sum {
-		return nil, fmt.Errorf("%s in %s is corrupt or truncated: %w at offset %d", fileName(p.File), from, errChecksum, p.At)
+	for range checksumAttempts {
+		if data, err := from.Read(ctx, fileName(p.File), p.At, p.Size); err != nil || sum(data) == p.Sum {
+			return data, err
+		}
 	}
-	return data, err
+	return nil, fmt.Errorf("%s in %s is corrupt or truncated: %w at offset %d", fileName(p.File), from, errChecksum, p.At)
 }
 
 // A partLoader returns the checked and decrypted content of a part.
@@ -87,8 +91,8 @@ func (p *Project) explainAbsent(err error) error {
 	return err
 }
 
-// isLost reports whether loadPart has failed for good.
-func isLost(err error) bool { return errors.Is(err, ErrAbsent) || errors.Is(err, errChecksum) }
+// IsCorrupt reports whether an error means that a file of the backup is missing or has a wrong checksum.
+func IsCorrupt(err error) bool { return errors.Is(err, ErrAbsent) || errors.Is(err, errChecksum) }
 
 // readPart calls f with each message of a part.
 func readPart(part []byte, f func(streams.Message) error) error {

@@ -94,7 +94,7 @@ func (c *Client) newRestoring(v *Verified, id tenancy.ProjectID) *restoring {
 	if c.incoming != nil { // a preloaded stream and its tail must agree, whatever changes between them
 		rewriter.age, rewriter.keepsIDs = 0, true
 	}
-	return &restoring{Client: c, rewriter: rewriter, id: id, progress: newProgress(c.Tell, fmt.Sprintf("project %s: restored", id), v.streams)}
+	return &restoring{Client: c.withPatience(), rewriter: rewriter, id: id, progress: newProgress(c.Tell, fmt.Sprintf("project %s: restored", id), v.streams)}
 }
 
 func (r *restoring) tell(format string, args ...any) {
@@ -243,7 +243,7 @@ func (r *restoring) sendStream(ctx context.Context, method, path string, s *Stre
 		if err == nil {
 			return nil
 		}
-		if errors.Is(err, errRefused) || attempt == restoreAttempts || !streams.Sleep(ctx, takePause) {
+		if isFinal(err) || attempt == restoreAttempts || !streams.Sleep(ctx, takePause) {
 			return fmt.Errorf("stream %s: %w", s.Config.Name, err)
 		}
 		r.tell("stream %s: %v; retrying", s.Config.Name, err)

@@ -5,14 +5,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
 	"path"
+	"regexp"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -23,6 +23,8 @@ type bucket struct {
 	client       *minio.Client
 	credentials  *credentialChain
 	name, prefix string
+	// virtualHosted is set once the store has rejected an address with the bucket in its path.
+	virtualHosted atomic.Bool
 }
 
 // OpenStore opens a directory or s3://bucket/prefix. For S3 it takes the region, the endpoint and the CA bundle from the standard AWS
@@ -35,31 +37,56 @@ func OpenStoreTrusting(name, caFile string) (Store, error) {
 		if name == "" || strings.Contains(name, "://") {
 			return nil, fmt.Errorf("%q is neither a directory nor s3://bucket/prefix", name)
 		}
-		return Folder(name), nil
+		return withLimits(Folder(name)), nil
 	}
 	u, err := url.Parse(name)
-	if err != nil || u.Host == "" {
+	if err != nil || u.Host == "" || u.User != nil || strings.ContainsAny(name, "?#") {
 		return nil, fmt.Errorf("%q is not s3://bucket/prefix", name)
 	}
-	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
-	if err != nil || endpoint.Host == "" {
-		return nil, errors.New("AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL is not a valid URL")
+	endpoint, err := s3Endpoint()
+	if err != nil {
+		return nil, err
 	}
 	transport, err := s3Transport(caFile, os.Getenv("AWS_CA_BUNDLE"))
 	if err != nil {
 		return nil, err
 	}
 	chain := newCredentialChain(transport)
-	client, err := minio.New(endpoint.Host, &minio.Options{
+	b := &bucket{credentials: chain, name: u.Host, prefix: strings.Trim(u.Path, "/")}
+	b.client, err = minio.New(endpoint.Host, &minio.Options{
 		Creds:     credentials.New(chain),
 		Transport: transport,
 		Secure:    endpoint.Scheme == "https",
 		Region:    cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		BucketLookupViaURL: func(url.URL, string) minio.BucketLookupType {
+			if b.virtualHosted.Load() {
+				return minio.BucketLookupDNS
+			}
+			return minio.BucketLookupAuto
+		},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return &bucket{client: client, credentials: chain, name: u.Host, prefix: strings.Trim(u.Path, "/")}, nil
+	return withLimits(b), nil
+}
+
+// s3Endpoint rejects every part of the URL that the S3 library would ignore. Its errors do not quote the URL, which may hold a password.
+func s3Endpoint() (*url.URL, error) {
+	variable := "AWS_ENDPOINT_URL_S3"
+	if os.Getenv(variable) == "" {
+		variable = "AWS_ENDPOINT_URL"
+	}
+	u, err := url.Parse(cmp.Or(os.Getenv(variable), "https://s3.amazonaws.com"))
+	switch {
+	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+		return nil, fmt.Errorf("%s is not an http or https URL", variable)
+	case strings.Trim(u.Path, "/") != "":
+		return nil, fmt.Errorf("%s has the path %q, which is not supported; give the bucket and the prefix in s3://bucket/prefix", variable, u.Path)
+	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
+		return nil, fmt.Errorf("%s must not have credentials, a query or a fragment", variable)
+	}
+	return u, nil
 }
 
 func s3Transport(caFiles ...string) (*http.Transport, error) {
@@ -75,29 +102,42 @@ func s3Transport(caFiles ...string) (*http.Transport, error) {
 }
 
 func (b *bucket) Write(ctx context.Context, name string, data []byte) error {
-	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{
-		ContentType: "application/octet-stream", SendContentMd5: true, DisableMultipart: true,
+	return b.call(name, func() error {
+		_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{
+			ContentType: "application/octet-stream", SendContentMd5: true, DisableMultipart: true,
+		})
+		return err
 	})
-	return b.explain(name, err)
 }
 
-func (b *bucket) Read(ctx context.Context, name string, at, size int64) ([]byte, error) {
+func (b *bucket) Read(ctx context.Context, name string, at, size int64) (data []byte, err error) {
 	var o minio.GetObjectOptions
 	if at > 0 || size < maxIndex {
 		if err := o.SetRange(at, at+size-1); err != nil {
 			return nil, b.explain(name, err)
 		}
 	}
-	object, err := b.client.GetObject(ctx, b.name, path.Join(b.prefix, name), o)
-	if err != nil {
-		return nil, b.explain(name, err)
-	}
-	data, err := io.ReadAll(io.LimitReader(object, size))
-	return data, errors.Join(b.explain(name, err), object.Close())
+	err = b.call(name, func() error {
+		body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, path.Join(b.prefix, name), o)
+		if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
+			return nil // the object ends before the range
+		}
+		if err != nil {
+			return err
+		}
+		defer body.Close() //nolint:errcheck // it was only read
+		if data, err = readUpTo(body, size); err != nil {
+			return fmt.Errorf("%w: %w", errInterrupted, err)
+		}
+		return nil
+	})
+	return data, err
 }
 
 func (b *bucket) Remove(ctx context.Context, name string) error {
-	return b.explain(name, b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{}))
+	return b.call(name, func() error {
+		return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})
+	})
 }
 
 func (b *bucket) list(ctx context.Context) (map[string]int64, error) {
@@ -106,29 +146,50 @@ func (b *bucket) list(ctx context.Context) (map[string]int64, error) {
 		prefix += "/"
 	}
 	sizes := make(map[string]int64)
-	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix}) {
-		if object.Err != nil {
-			return nil, b.explain("", object.Err)
+	return sizes, b.call("", func() error {
+		for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix}) {
+			if object.Err != nil {
+				return object.Err
+			}
+			sizes[strings.TrimPrefix(object.Key, prefix)] = object.Size
 		}
-		sizes[strings.TrimPrefix(object.Key, prefix)] = object.Size
-	}
-	return sizes, ctx.Err() // a cancelled listing ends without an error
+		return ctx.Err() // a cancelled listing ends without an error
+	})
 }
 
-// explain names the object, and marks the error that says that it is not there.
+// pathStyleRejected matches the error code or message of a store that requires the bucket in the host name, such as
+// VirtualHostDomainRequired, PathStyleDomainForbidden, SecondLevelDomainForbidden and InvalidPathAccess. Other errors must not switch
+// the style: a store that ignores the host name would take the prefix for another bucket.
+var pathStyleRejected = regexp.MustCompile(`(?i)virtual.?(host|style)|path.?style|DomainForbidden|InvalidPathAccess`)
+
+// call makes a request, and repeats it with a virtual-hosted address if the store requires that.
+func (b *bucket) call(name string, request func() error) error {
+	wasVirtual := b.virtualHosted.Load()
+	err := request()
+	if e := minio.ToErrorResponse(err); !wasVirtual && e.Code != minio.NoSuchKey && pathStyleRejected.MatchString(e.Code+" "+e.Message) {
+		b.virtualHosted.Store(true)
+		err = request()
+	}
+	return b.explain(name, err)
+}
+
+// explain names the object, and classifies the error.
 func (b *bucket) explain(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	switch minio.ToErrorResponse(err).Code {
-	case minio.NoSuchKey:
+	switch e := minio.ToErrorResponse(err); {
+	case e.Code == minio.NoSuchKey:
 		err = ErrAbsent
-	case minio.AccessDenied:
+	case e.Code == minio.AccessDenied:
 		reason := errDenied
 		if b.credentials.unsigned.Load() {
 			reason = errNoCredentials
 		}
 		err = fmt.Errorf("%w: %w", reason, err)
+	case strings.Contains(e.Code, "Quota"): // also has the status 403
+	case e.StatusCode == http.StatusUnauthorized, e.StatusCode == http.StatusForbidden, strings.Contains(e.Code, "Token"):
+		err = fmt.Errorf("%w: %w", errCredentialRejected, err)
 	}
 	return fmt.Errorf("%s/%s: %w", b, name, err)
 }

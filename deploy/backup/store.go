@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,12 @@ var ErrAbsent = errors.New("file not found")
 // errDenied means that an object store has denied access.
 var errDenied = errors.New("access denied")
 
+// errCredentialRejected means that an object store does not accept the credentials for a request.
+var errCredentialRejected = errors.New("the store rejected the credentials")
+
+// errInterrupted means that a download has ended early. It says nothing about the file.
+var errInterrupted = errors.New("the download was interrupted")
+
 // Folder is a store on a disk.
 type Folder string
 
@@ -54,7 +61,17 @@ func (f Folder) Read(_ context.Context, name string, at, size int64) ([]byte, er
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	return io.ReadAll(io.NewSectionReader(file, at, size))
+	return readUpTo(io.NewSectionReader(file, at, size), size)
+}
+
+// readUpTo reads at most size bytes. It allocates once for a part, whose size is known.
+func readUpTo(r io.Reader, size int64) ([]byte, error) {
+	var data bytes.Buffer
+	if size > 0 && size <= maxFrame {
+		data.Grow(int(size) + bytes.MinRead)
+	}
+	_, err := data.ReadFrom(io.LimitReader(r, size))
+	return data.Bytes(), err
 }
 
 func (f Folder) Remove(_ context.Context, name string) error {

@@ -222,7 +222,7 @@ func (t *taking) copyProjects(ctx context.Context, selected []*Project) error {
 			continue
 		}
 		failure := fmt.Errorf("%s: %w", describe(p.ID, p.Name), cause)
-		if errors.Is(cause, errStore) || ctx.Err() != nil {
+		if errors.Is(cause, errStore) || errors.Is(cause, ErrUnresponsive) || ctx.Err() != nil {
 			return failure
 		}
 		now, err := t.Projects(ctx)
@@ -260,7 +260,7 @@ func (t *taking) retry(ctx context.Context, p *Project, fetch func(context.Conte
 	for failures := 0; ; failures++ {
 		before := p.copiedUpTo()
 		err := fetch(ctx, p)
-		if err == nil || errors.Is(err, errRefused) || errors.Is(err, errStore) || ctx.Err() != nil {
+		if err == nil || isFinal(err) || errors.Is(err, errStore) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		}
 		if !errors.Is(err, errNodeFailed) && !maps.Equal(before, p.copiedUpTo()) {

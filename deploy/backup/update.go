@@ -3,9 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -55,24 +53,15 @@ func (t *taking) update(ctx context.Context, p *Project) error {
 	return t.summarize(ctx, p)
 }
 
-// silenceLimit is how long a node may send nothing. It exceeds the node's own limits.
-const silenceLimit = 2 * time.Minute
-
-var errSilent = errors.New("the node has stopped responding")
-
 // fetchChanges brings the copy p up to date with one request. After a failure p cannot be restored, but the next call continues it.
 func (c *Client) fetchChanges(ctx context.Context, p *Project, follower *owner, add addPart) error {
-	request, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	silence := time.AfterFunc(silenceLimit, func() { cancel(errSilent) })
-	defer silence.Stop()
 	body := streams.JSON(changesRequest{Base: p.base(), Format: newestFormat, Follower: follower})
-	response, err := c.do(request, http.MethodPost, "/"+string(p.ID)+changesPath, bytes.NewReader(body))
+	response, err := c.do(ctx, http.MethodPost, "/"+string(p.ID)+changesPath, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close() //nolint:errcheck // it was read, or is of no use
-	last, err := readFrames(ctx, watchedReader{response.Body, silence}, p, add)
+	last, err := readFrames(ctx, response.Body, p, add)
 	if err != nil {
 		return err
 	}
@@ -90,18 +79,6 @@ func (c *Client) fetchChanges(ctx context.Context, p *Project, follower *owner, 
 	end.Manifest, end.Summary, end.fingerprint = p.Manifest, p.Summary, last.Fingerprint
 	*p = *end
 	return nil
-}
-
-// watchedReader runs a timer only while it waits for data.
-type watchedReader struct {
-	r       io.Reader
-	silence *time.Timer
-}
-
-func (w watchedReader) Read(b []byte) (int, error) {
-	w.silence.Reset(silenceLimit)
-	defer w.silence.Stop()
-	return w.r.Read(b)
 }
 
 // base describes the copy to the node.

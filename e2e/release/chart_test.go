@@ -110,6 +110,8 @@ func checkChartValues(t *testing.T, binary string) {
 		backupPod + "spec|containers|0|args":          "--url=https://queues.shop.svc --keys=/keys --to=s3://b/$(JOB_NAME) --ca=/tls/tls.crt]",
 		followPod + "containers|0|args":               "[backup --url=https://queues.shop.svc --keys=/keys --to=s3://c --follow=5s --ca=/tls/tls.crt]",
 		"Deployment queues-follow|spec|strategy|type": "Recreate",
+
+		"CronJob queues-backup|spec|jobTemplate|spec|activeDeadlineSeconds": "43200",
 	}
 	for pod, prefix := range map[string]string{nodePod: "", backupPod + "spec|": "backup.", followPod: "backup."} {
 		for value, path := range map[string]string{

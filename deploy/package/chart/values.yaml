@@ -69,8 +69,11 @@ backup:
   # Empty means no backups.
   to: ""
   schedule: "0 2 * * *"
+  # A run that takes longer fails, so that it cannot block the next one.
+  deadlineSeconds: 43200
   follow:
-    # A location that a Deployment keeps current, outside backup.to and without a lifecycle rule. Empty means none.
+    # A location that a Deployment keeps current, outside backup.to. Empty means none.
+    # Never expire current objects there. In a versioned bucket, expire noncurrent versions and delete markers.
     to: ""
     every: 5s
   # The settings below apply to both.

@@ -64,8 +64,9 @@ backups() {
 	step "the follower unit: wrong flags, a directory, S3"
 	echo "BACKUP_FLAGS=--wrong" >/etc/dms/follow.env
 	systemctl start dms-follow
-	await systemctl is-failed dms-follow
-	has "unknown flag" systemctl status -l dms-follow
+	await sh -c 'test "$(systemctl show -P NRestarts dms-follow)" -gt 0' # a crash has the same exit status
+	has "unknown flag" journalctl -u dms-follow
+	systemctl stop dms-follow
 	block $pages/scheduled-backups.md "tested: follow.env" | sed 's|https://dms.example.com|http://127.0.0.1:8080|' >/etc/dms/follow.env
 	systemctl enable --now dms-follow
 	await dms restore --verify --from /backups/current

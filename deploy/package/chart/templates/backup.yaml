@@ -10,6 +10,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      activeDeadlineSeconds: {{ $backup.deadlineSeconds | default 43200 | int64 }}
       template:
         {{- /* A retry has the same job name, so it resumes the backup. */}}
         {{- $args := list (printf "--to=%s/$(JOB_NAME)" (trimSuffix "/" $backup.to)) }}

@@ -1,0 +1,82 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"dms/tenancy/streams"
+)
+
+// storeLimit ends a request to a store that has stopped responding.
+var storeLimit = 5 * time.Minute
+
+// readAttempts is how often a read is tried that fails for a transient cause, such as a broken connection.
+const readAttempts = 5
+
+// ErrUnresponsive means that a node or a store has exceeded its time limit. Further requests would only wait as long again.
+var ErrUnresponsive = errors.New("no response")
+
+// errStuck means that a call could not be cancelled, as on a hung network mount. Only the end of the process stops it.
+var errStuck = errors.New("an earlier request is still blocked")
+
+// limitedStore applies storeLimit, and retries reads.
+type limitedStore struct {
+	listingStore
+	// stuck rejects all further calls, because the blocked one could still overwrite their files.
+	stuck atomic.Bool
+}
+
+func withLimits(s listingStore) *limitedStore { return &limitedStore{listingStore: s} }
+
+func callLimited[T any](ctx context.Context, s *limitedStore, call func(context.Context) (T, error)) (none T, _ error) {
+	limit := storeLimit
+	timeout := fmt.Errorf("%s: %w within %s", s, ErrUnresponsive, limit)
+	if s.stuck.Load() {
+		return none, fmt.Errorf("%w: %w", timeout, errStuck)
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, timeout)
+	defer cancel()
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = call(ctx)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if err != nil && errors.Is(context.Cause(ctx), timeout) {
+			err = timeout
+		}
+		return result, err
+	case <-time.After(limit + time.Second):
+		s.stuck.Store(true)
+		return none, fmt.Errorf("%w: %w", timeout, errStuck)
+	}
+}
+
+func (s *limitedStore) Write(ctx context.Context, name string, data []byte) error {
+	_, err := callLimited(ctx, s, func(ctx context.Context) (any, error) { return nil, s.listingStore.Write(ctx, name, data) })
+	return err
+}
+
+func (s *limitedStore) Read(ctx context.Context, name string, at, size int64) ([]byte, error) {
+	for attempt := 1; ; attempt++ {
+		data, err := callLimited(ctx, s, func(ctx context.Context) ([]byte, error) { return s.listingStore.Read(ctx, name, at, size) })
+		if !errors.Is(err, errInterrupted) || attempt == readAttempts || !streams.Sleep(ctx, time.Duration(attempt-1)*takePause) {
+			return data, err
+		}
+	}
+}
+
+func (s *limitedStore) Remove(ctx context.Context, name string) error {
+	_, err := callLimited(ctx, s, func(ctx context.Context) (any, error) { return nil, s.listingStore.Remove(ctx, name) })
+	return err
+}
+
+func (s *limitedStore) list(ctx context.Context) (map[string]int64, error) {
+	return callLimited(ctx, s, s.listingStore.list)
+}

@@ -1,0 +1,139 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// silenceLimit is how long a node may neither send nor accept data. For a backup, it exceeds the node's own limits.
+var silenceLimit = 2 * time.Minute
+
+// errStalled ends a silent request while the service responds to others. A retry may succeed, for example through another node.
+var errStalled = errors.New("the request has stalled")
+
+// watchdog cancels a request to a node that has stopped responding. It counts only the time spent waiting for the node.
+type watchdog struct {
+	waitingSince atomic.Pointer[time.Time] // nil while the client itself works
+}
+
+func (w *watchdog) setWaiting(waiting bool) {
+	if waiting {
+		w.waitingSince.Store(new(time.Now()))
+	} else {
+		w.waitingSince.Store(nil)
+	}
+}
+
+// watch returns the reason to cancel the request, or nil when ctx ends. A restore waits for replication in silence, so a patient
+// request continues for up to finishLimit while the service responds to probes.
+func (w *watchdog) watch(ctx context.Context, c *Client, limit time.Duration, patient bool) error {
+	for pause := limit; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(pause):
+		}
+		since := w.waitingSince.Load()
+		if pause = limit; since == nil {
+			continue
+		}
+		if silent := time.Since(*since); silent < limit {
+			pause -= silent
+			continue
+		}
+		responds := c.responds(ctx, limit/4)
+		switch silent := time.Since(*since); {
+		case ctx.Err() != nil, w.waitingSince.Load() != since:
+		case !responds:
+			return fmt.Errorf("%s: %w for %s", c.URL, ErrUnresponsive, limit)
+		case !patient || silent > finishLimit:
+			return fmt.Errorf("%s: %w", c.URL, errStalled)
+		default:
+			c.Tell(fmt.Sprintf("still waiting for %s after %s", c.URL, silent.Round(time.Second)))
+		}
+	}
+}
+
+// responds reports whether the service lists its projects within the limit.
+func (c *Client) responds(ctx context.Context, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	r, err := c.newRequest(ctx, http.MethodGet, "", nil)
+	if err != nil {
+		return false
+	}
+	response, err := c.send(r)
+	if err != nil {
+		return false
+	}
+	_ = response.Body.Close() // only the status matters
+	return response.StatusCode == http.StatusOK
+}
+
+// sendWatched is send with a watchdog, which runs until the response body is closed.
+func (c *Client) sendWatched(r *http.Request, patient bool) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	w, limit := &watchdog{}, silenceLimit
+	w.setWaiting(true)
+	go func() { cancel(w.watch(ctx, c, limit, patient)) }()
+	if r = r.WithContext(ctx); r.Body != nil {
+		r.Body = watchedRequest{r.Body, w}
+	}
+	response, err := c.send(r)
+	if err != nil {
+		err = causeOr(ctx, err)
+		cancel(nil)
+		return nil, err
+	}
+	w.setWaiting(false)
+	response.Body = watchedResponse{response.Body, w, ctx, cancel}
+	return response, nil
+}
+
+// causeOr returns the reason why ctx has ended, or else err.
+func causeOr(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// watchedRequest waits for the node between its reads.
+type watchedRequest struct {
+	io.ReadCloser
+	*watchdog
+}
+
+func (b watchedRequest) Read(p []byte) (int, error) {
+	b.setWaiting(false)
+	defer b.setWaiting(true)
+	return b.ReadCloser.Read(p)
+}
+
+// watchedResponse waits for the node during its reads.
+type watchedResponse struct {
+	io.ReadCloser
+	*watchdog
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+func (b watchedResponse) Read(p []byte) (int, error) {
+	b.setWaiting(true)
+	defer b.setWaiting(false)
+	n, err := b.ReadCloser.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = causeOr(b.ctx, err)
+	}
+	return n, err
+}
+
+func (b watchedResponse) Close() error {
+	defer b.cancel(nil)
+	return b.ReadCloser.Close()
+}
