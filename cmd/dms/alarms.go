@@ -56,6 +56,9 @@ See NewAlarm in /openapi.yaml for all fields, and "dms api GET /metrics" for the
 	}), "dms alarm replace backlog backlog.json")
 	var muteFor time.Duration
 	mute := call("mute ALARM", "Mute or unmute an alarm's notifications", onAlarm(func(s *session, path string, _ []string) error {
+		if muteFor%time.Second != 0 {
+			return usage("--for must be whole seconds")
+		}
 		return s.showResponse(http.MethodPost, path+"/mute", object{"seconds": muteFor.Seconds()})
 	}), "dms alarm mute backlog --for 30m")
 	mute.Flags().DurationVar(&muteFor, "for", time.Hour, "mute duration; 0 unmutes")

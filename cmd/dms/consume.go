@@ -35,6 +35,8 @@ func newConsume() *cobra.Command {
 			return usage("--wait must be 1s to 60s")
 		case c.request.AllOf && len(c.request.Labels) == 0:
 			return usage("--all-tags requires --tag")
+		case c.request.Dead && len(c.request.Labels) > 0:
+			return usage("--tag cannot be combined with --dead, because dead letters are not filtered")
 		case c.raw && s.format != "table":
 			return errRawFormat
 		}

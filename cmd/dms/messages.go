@@ -120,8 +120,11 @@ func newList() *cobra.Command {
 	var from source
 	var limit int
 	cmd := call("list QUEUE", "List messages, newest first, without consuming them", func(s *session, args []string) error {
-		if limit < 1 {
+		switch {
+		case limit < 1:
 			return usage("--limit must be at least 1")
+		case p.Search.Cause != "" && !from.dead:
+			return usage("--cause requires --dead")
 		}
 		q, g, err := from.resolve(s, args[0])
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/filter/internal/expression"
+	"dms/tenancy/textfile"
 )
 
 // Message is what a search can use of a message.
@@ -46,6 +47,8 @@ func prepare(s dms.Search, compile func(string) (*expression.Program, error)) (_
 	switch f.expr, err = compile(s.Filter); {
 	case errors.As(err, new(expression.NotBoolean)):
 		return nil, dms.Errorf(dms.BadParameters, "%v", err)
+	case err != nil && strings.ContainsAny(s.Filter, textfile.TypographicQuotes):
+		return nil, dms.Errorf(dms.BadParameters, `invalid filter: %v; it has typographic quotes, but only " and ' delimit a string`, err)
 	case err != nil:
 		return nil, dms.Errorf(dms.BadParameters, "invalid filter: %v", err)
 	}
