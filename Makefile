@@ -170,7 +170,7 @@ soak: tools ## Run all tests that CI omits or samples (needs root; make soak PAR
 soak-go:
 	@SEED=$(SEED) .ci/tier soak
 $(SOAK_BY_DIR):
-	@.ci/packages --check durability $(if $(filter soak-release,$@),soak) $(if $(filter soak-outage,$@),s3)
+	@.ci/packages --check durability $(if $(filter soak-release,$@),soak kubernetes) $(if $(filter soak-outage,$@),s3)
 	@SEED=$(SEED) ONLY='$(DIRS.$@)' .ci/tier soak
 soak-model-1 soak-model-2: soak-model-%:
 	@ONLY=mapping/modeltest SHARD=$*/2 .ci/tier soak

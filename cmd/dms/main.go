@@ -97,6 +97,7 @@ for an invalid command line.`,
 	addGroup(root, "Server commands:", newDev(), newServe(), withReadyCheck(withTokenCheck(newCheck())), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())
 	addGroup(root, "Client commands:", newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newTopic(), newMessage(), newJob(),
 		newKey(), newAlarm(), newExport(), newApply(), newAudit(), newQuota(), newBench(), newProject(), newCluster(), newNode(), newToken(), newAPI())
+	root.AddCommand(newRollout())
 	root.PersistentFlags().String("profile", "", `connection profile saved by "dms login"`)
 	root.PersistentFlags().String("project", "", "project name or ID, instead of the profile's or DMS_PROJECT_ID")
 	root.PersistentFlags().String("ca", "", "PEM `file` with additional CAs for client commands to trust")

@@ -90,6 +90,7 @@ func checkDefaultChart(t *testing.T, binary string) {
 		"Service queues|spec|ports|0|port":               "80",
 		"Service queues-nodes|spec|clusterIP":            "None",
 		"PodDisruptionBudget queues|spec|maxUnavailable": "1",
+		"StatefulSet queues|spec|updateStrategy":         "<nil>",
 		"CronJob queues-backup":                          "<nil>",
 		"Deployment queues-follow":                       "<nil>",
 		nodeConfig:                                       "queues-2.queues-nodes.shop.svc:6222",
@@ -140,7 +141,7 @@ func checkLongReleaseNames(t *testing.T, binary string) {
 		config := m.at("ConfigMap " + release + "|data|dms.yaml")
 		for resource := range m {
 			kind, name, _ := strings.Cut(resource, " ")
-			if len(name) > 63 || len(name) > 52 && (kind == "StatefulSet" || kind == "CronJob") {
+			if len(name) > 63 || len(name) > 52 && (kind == "StatefulSet" || kind == "CronJob" || kind == "Job") {
 				t.Errorf("the name of %s is too long", resource)
 			}
 			if kind == "StatefulSet" && !strings.Contains(config, "address: "+name+"-2."+release+"-nodes.") {

@@ -40,7 +40,7 @@ END
 }
 
 start_control_plane() {
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=api -addext subjectAltName=IP:127.0.0.1 \
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=api -addext subjectAltName=IP:127.0.0.1,IP:10.2.0.1 \
 		-keyout api.key -out api.crt 2>/dev/null
 	local token
 	token=$(openssl rand -hex 16)

@@ -19,7 +19,7 @@ restricted_namespace() {
 
 # release ARGUMENT... runs Helm, and fails on a warning of the API server.
 release() { helm "$@" 2>&1 | tee helm.log && fails grep -i warning helm.log; }
-upgrade() { release upgrade dms /in/new/*_chart.tgz --reset-then-reuse-values "$@"; }
+upgrade() { release upgrade dms /in/new/*_chart.tgz --reset-then-reuse-values --timeout 30m "$@"; }
 
 # settled NODES waits for a rollout, and for three replicas of all data.
 settled() {
@@ -54,7 +54,7 @@ backup:
   follow: {to: s3://backups/current}
 END
 	release -n options install upgraded /in/old/*_chart.tgz -f options.yaml
-	release -n options upgrade upgraded /in/new/*_chart.tgz -f options.yaml
+	release -n options upgrade upgraded /in/new/*_chart.tgz -f options.yaml --no-hooks # no node would run their jobs
 	release -n options install fresh /in/new/*_chart.tgz -f options.yaml
 	kubectl -n options create job now --from cronjob/fresh-backup
 	await pods_at_least options 9 # two releases with three nodes and a follower each, and the job

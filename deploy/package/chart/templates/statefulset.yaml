@@ -6,7 +6,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-nodes
-  # Pods need a quorum to become ready, so they start together. Updates still roll one by one.
+  # Pods need a quorum to become ready, so they start together. rollout.yaml manages updateStrategy, so do not set it here.
   podManagementPolicy: Parallel
   # Time for replicas to catch up before the next pod restarts.
   minReadySeconds: 20

@@ -1,0 +1,146 @@
+//go:build soak
+
+package release
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dms/deploy/porttest"
+	"dms/tenancy/certtest"
+	"dms/tenancy/testkit"
+)
+
+// controlPlane is etcd, kube-apiserver and kube-controller-manager on loopback. It has no kubelet, so tests set the status of pods.
+type controlPlane struct {
+	bin, dir, address string
+	ca                []byte
+}
+
+func startControlPlane(t *testing.T) *controlPlane {
+	t.Helper()
+	ca, addresses := certtest.NewAuthority(t), porttest.Addresses(t, 3)
+	k := &controlPlane{bin: filepath.Join(cmp.Or(os.Getenv("KUBERNETES_PREFIX"), "/opt/dms-kubernetes"), "bin"), dir: t.TempDir(), address: addresses[0], ca: ca.PEM()}
+	if _, err := os.Stat(filepath.Join(k.bin, "kube-apiserver")); err != nil {
+		t.Fatalf(`%v; run ".ci/packages kubernetes"`, err)
+	}
+	file := func(name string) string { return filepath.Join(k.dir, name) }
+	token := rand.Text()
+	certtest.Write(t, ca.Issue(t, "localhost"), file("api.crt"), file("api.key"))
+	certtest.WriteFile(t, file("ca.crt"), k.ca)
+	certtest.WriteFile(t, file("tokens"), []byte(token+",admin,admin,system:masters\n"))
+	certtest.WriteFile(t, file("config"), fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Config", "current-context": "test",
+		"clusters": [{"name": "test", "cluster": {"server": "https://%s", "certificate-authority": %q}}],
+		"users": [{"name": "test", "user": {"token": %q}}],
+		"contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}`, k.address, file("ca.crt"), token))
+	host, port, _ := net.SplitHostPort(k.address)
+	etcd, peers := "http://"+addresses[1], "http://"+addresses[2]
+	k.daemon(t, "etcd", "--data-dir", file("etcd"), "--unsafe-no-fsync", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
+		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--initial-cluster", "default="+peers)
+	k.daemon(t, "kube-apiserver", "--etcd-servers", etcd, "--bind-address", host, "--secure-port", port, "--advertise-address", host,
+		"--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.2.0.0/24", "--authorization-mode", "RBAC",
+		"--tls-cert-file", file("api.crt"), "--tls-private-key-file", file("api.key"), "--token-auth-file", file("tokens"),
+		"--service-account-issuer", "https://"+k.address, "--service-account-key-file", file("api.crt"), "--service-account-signing-key-file", file("api.key"))
+	testkit.Eventually(t, func() (string, bool) {
+		out, err := k.try(t.Context(), "kubectl", "get", "--raw", "/readyz")
+		return out, err == nil
+	})
+	k.daemon(t, "kube-controller-manager", "--kubeconfig", file("config"), "--leader-elect=false", "--secure-port=0",
+		"--controllers", "statefulset,job,serviceaccount,garbagecollector")
+	return k
+}
+
+func (k *controlPlane) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(k.bin, program), args...)
+	cmd.Env = []string{"HOME=" + k.dir, "KUBECONFIG=" + filepath.Join(k.dir, "config")}
+	return cmd
+}
+
+func (k *controlPlane) daemon(t *testing.T, program string, args ...string) {
+	t.Helper()
+	var log testkit.Buffer
+	cmd := k.command(t.Context(), program, args...)
+	cmd.Stderr = &log
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if _ = cmd.Wait(); cmd.ProcessState.Exited() { // rather than killed at the end of the test
+			t.Errorf("%s has exited:\n%s", program, log.String())
+		}
+	})
+}
+
+func (k *controlPlane) try(ctx context.Context, program string, args ...string) (string, error) {
+	out, err := k.command(ctx, program, args...).CombinedOutput()
+	return string(out), err
+}
+
+func (k *controlPlane) must(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := k.try(t.Context(), program, args...)
+	if err != nil || strings.Contains(out, "Warning") {
+		t.Fatalf("%s %q: %v\n%s", program, args, err, out)
+	}
+	return out
+}
+
+type kubePod struct {
+	Metadata struct {
+		Name, UID string
+		Labels    map[string]string
+	}
+	Spec struct {
+		ServiceAccountName string
+		Containers         []struct {
+			Image string
+			Args  []string
+		}
+	}
+}
+
+func (k *controlPlane) pods(ctx context.Context, namespace string) ([]kubePod, error) {
+	var list struct{ Items []kubePod }
+	out, err := k.command(ctx, "kubectl", "get", "--raw", "/api/v1/namespaces/"+namespace+"/pods").Output()
+	if err == nil {
+		err = json.Unmarshal(out, &list)
+	}
+	return list.Items, err
+}
+
+// setStatus ignores errors, because the pod may have been deleted. A lost update makes the test time out.
+func (k *controlPlane) setStatus(ctx context.Context, namespace string, p kubePod, status string) {
+	_, _ = k.try(ctx, "kubectl", "-n", namespace, "patch", "pod", p.Metadata.Name, "--subresource=status", "--type=merge",
+		"-p", fmt.Sprintf(`{"metadata": {"uid": %q}, "status": %s}`, p.Metadata.UID, status))
+}
+
+// runPod runs a pod's command with the binary, as the pod's service account.
+func (k *controlPlane) runPod(ctx context.Context, namespace string, p kubePod, binary string) (string, error) {
+	token, err := k.command(ctx, "kubectl", "-n", namespace, "create", "token", p.Spec.ServiceAccountName).Output()
+	if err != nil {
+		return "", err
+	}
+	dir, err := os.MkdirTemp(k.dir, "credentials")
+	if err != nil {
+		return "", err
+	}
+	for name, content := range map[string][]byte{"token": token, "ca.crt": k.ca, "namespace": []byte(namespace)} {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			return "", err
+		}
+	}
+	host, port, _ := net.SplitHostPort(k.address)
+	cmd := exec.CommandContext(ctx, binary, append(p.Spec.Containers[0].Args, "--credentials", dir)...)
+	cmd.Env = []string{"KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
