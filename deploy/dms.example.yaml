@@ -175,7 +175,7 @@ identity_providers:
     issuer: https://login.example.com/realms/main
     # Accepted values of the aud claim.
     audience: [dms]
-    # CAs for the issuer's certificate. Defaults to the system CAs.
+    # CAs for the issuer's certificate, reloaded when the file changes. Defaults to the system CAs.
     # ca_file: tls/login-ca.pem
     # JSON Web Key Set with the signing keys, used instead of discovery. Read again every ten minutes.
     # jwks_file: login-keys.json

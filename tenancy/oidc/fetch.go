@@ -3,7 +3,6 @@ package oidc
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -53,9 +52,9 @@ func fetchKeys(ctx context.Context, client *http.Client, issuer string) ([]provi
 }
 
 // NewClient returns a client for other requests to a provider. It follows no redirects, and limits
-// the time and size of the answers. Nil roots are those of the system.
-func NewClient(roots *x509.CertPool) *http.Client {
-	return guardedClient(&http.Client{Transport: NewTransport(roots), CheckRedirect: rejectRedirect})
+// the time and size of the answers.
+func NewClient(transport http.RoundTripper) *http.Client {
+	return guardedClient(&http.Client{Transport: transport, CheckRedirect: rejectRedirect})
 }
 
 // guardedClient returns a copy of the client with these limits.
@@ -68,18 +67,18 @@ func guardedClient(base *http.Client) *http.Client {
 	client.Timeout = fetchTimeout
 	client.CheckRedirect = rejectRedirect
 	if client.Transport == nil {
-		client.Transport = NewTransport(nil)
+		client.Transport = NewTransport()
 	}
 	client.Transport = bounded{client.Transport}
 	return &client
 }
 
 // NewTransport returns a transport to a provider, with limits on what a server can make it read and
-// keep. Nil roots are those of the system.
-func NewTransport(roots *x509.CertPool) *http.Transport {
+// keep. It trusts the system's CAs.
+func NewTransport() *http.Transport {
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
-		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots},
+		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    fetchTimeout,
 		ResponseHeaderTimeout:  fetchTimeout,
 		MaxResponseHeaderBytes: maxHeader,

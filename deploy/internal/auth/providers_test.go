@@ -151,3 +151,36 @@ func serveHTTPS(t *testing.T, authority *certtest.Authority, h http.Handler) (ur
 	t.Cleanup(s.Close)
 	return s.URL
 }
+
+func TestARenewedCAFileIsUsed(t *testing.T) {
+	old, renewed, caFile := certtest.NewAuthority(t), certtest.NewAuthority(t), filepath.Join(t.TempDir(), "ca")
+	provider := httptest.NewUnstartedServer(http.NotFoundHandler())
+	provider.TLS = &tls.Config{Certificates: []tls.Certificate{renewed.Issue(t, "provider")}}
+	provider.StartTLS()
+	defer provider.Close()
+	certtest.WriteFile(t, caFile, old.PEM())
+	client, err := ProviderClient(config.IdentityProvider{CAFile: caFile})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.CloseIdleConnections()
+	for _, step := range []struct {
+		name    string
+		content []byte
+		trusted bool
+	}{
+		{"the old CA", old.PEM(), false},
+		{"the renewed CA", renewed.PEM(), true},
+		{"a file that is being written", nil, true},
+		{"the old CA again", old.PEM(), false},
+	} {
+		certtest.WriteFile(t, caFile, step.content)
+		response, err := client.Get(provider.URL)
+		if err == nil {
+			response.Body.Close()
+		}
+		if (err == nil) != step.trusted {
+			t.Errorf("%s: error %v", step.name, err)
+		}
+	}
+}

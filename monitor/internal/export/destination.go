@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"dms/tenancy/textfile"
+	"dms/tenancy/tlsreload"
 )
 
 const otlpPrefix = "OTEL_EXPORTER_OTLP_"
@@ -38,7 +39,7 @@ type Destination struct {
 	// Endpoint is a URL, or a gRPC target. It has no credentials.
 	Endpoint string
 
-	tls     *tls.Config // nil for plaintext
+	tls     *tlsreload.Config // nil for plaintext
 	headers map[string]string
 }
 
@@ -95,7 +96,7 @@ func (e *environment) destination(s signal) *Destination {
 		e.report(insecureName, "ignored: the endpoint's scheme decides whether TLS is used")
 	}
 	if !plaintext {
-		d.tls = config
+		d.tls = e.reloading(s, config, tlsVariables)
 		return d
 	}
 	for _, name := range tlsVariables {
@@ -165,6 +166,22 @@ func (e *environment) tlsConfig(s signal) (config *tls.Config, used []string) {
 		config.Certificates, used = []tls.Certificate{pair}, append(used, certName, keyName)
 	}
 	return config, used
+}
+
+// reloading returns a configuration that follows the files of the variables that tlsConfig has used.
+func (e *environment) reloading(s signal, initial *tls.Config, used []string) *tlsreload.Config {
+	var variables, paths []string
+	for _, name := range used {
+		variables, paths = append(variables, name+"="+e.values[name]), append(paths, e.values[name])
+	}
+	return tlsreload.New(initial, func() (*tls.Config, error) {
+		again := newEnvironment(variables)
+		config, _ := again.tlsConfig(s)
+		if len(again.problems) > 0 {
+			return nil, errors.New(again.problems[0].Reason)
+		}
+		return config, nil
+	}, paths...)
 }
 
 // readFile leaves the name out of its error, because a common mistake is to put the key itself into the variable.

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"strconv"
 	"time"
+
+	"dms/tenancy/tlsreload"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetricgrpc"
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
@@ -86,8 +89,20 @@ func (d *Destination) credentials() credentials.TransportCredentials {
 	if d.tls == nil {
 		return insecure.NewCredentials()
 	}
-	return credentials.NewTLS(d.tls)
+	return reloadedCredentials{credentials.NewTLS(d.tls.Current()), d.tls}
 }
+
+// reloadedCredentials use the current certificates for each connection.
+type reloadedCredentials struct {
+	credentials.TransportCredentials
+	config *tlsreload.Config
+}
+
+func (c reloadedCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return credentials.NewTLS(c.config.Current()).ClientHandshake(ctx, authority, conn)
+}
+
+func (c reloadedCredentials) Clone() credentials.TransportCredentials { return c }
 
 // defaultTimeout is the default of OTEL_EXPORTER_OTLP_TIMEOUT.
 const defaultTimeout = 10 * time.Second
@@ -96,10 +111,12 @@ const defaultTimeout = 10 * time.Second
 // It runs within showOnly, so the variables that it reads are valid.
 func (d *Destination) httpClient(s signal) *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = d.tls.Clone()
 	client := &http.Client{
 		Transport: transport, Timeout: defaultTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	if d.tls != nil {
+		client.Transport = d.tls.Transport(transport)
 	}
 	if ms, err := strconv.Atoi(cmp.Or(os.Getenv(otlpPrefix+string(s)+"_TIMEOUT"), os.Getenv(otlpPrefix+"TIMEOUT"))); err == nil {
 		client.Timeout = time.Duration(ms) * time.Millisecond

@@ -217,6 +217,24 @@ func TestMutualTLS(t *testing.T) {
 	}
 }
 
+func TestRenewedCertificatesAreUsed(t *testing.T) {
+	old, renewed, dir := certtest.NewAuthority(t), certtest.NewAuthority(t), t.TempDir()
+	caFile, certFile, keyFile := filepath.Join(dir, "ca"), filepath.Join(dir, "cert"), filepath.Join(dir, "key")
+	install := func(ca *certtest.Authority) {
+		certtest.WriteFile(t, caFile, ca.PEM())
+		certtest.Write(t, ca.Issue(t, "node"), certFile, keyFile)
+	}
+	for _, protocol := range []string{protocolGRPC, protocolProtobuf} {
+		install(old)
+		r := newReceiver(t, &tls.Config{Certificates: []tls.Certificate{renewed.Issue(t, "collector")}, ClientCAs: renewed.Pool(), ClientAuth: tls.RequireAndVerifyClientCert})
+		n := startNode(t, fmt.Sprintf("*ENDPOINT=%s;*PROTOCOL=%s;*CERTIFICATE=%s;*CLIENT_CERTIFICATE=%s;*CLIENT_KEY=%s", r.URL, protocol, caFile, certFile, keyFile))
+		install(renewed)
+		n.record(t)
+		n.stop(t)
+		expectFacts(t, r, n, "<requests 1 1>")
+	}
+}
+
 // The other trigger of each signal is a day away.
 func TestSchedulesAndBatchSize(t *testing.T) {
 	for _, spans := range []string{"BSP_SCHEDULE_DELAY=10", "BSP_SCHEDULE_DELAY=86400000;BSP_MAX_EXPORT_BATCH_SIZE=1", "BSP_SCHEDULE_DELAY=86400000;BSP_MAX_QUEUE_SIZE=1"} {
