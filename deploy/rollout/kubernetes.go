@@ -46,8 +46,11 @@ func NewClient(dir string) (*Client, error) {
 		return nil, fmt.Errorf("ca.crt in %s has no certificate", dir)
 	}
 	return &Client{
-		http: &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}}},
-		url:  "https://" + net.JoinHostPort(host, port), namespace: string(bytes.TrimSpace(namespace)), tokenFile: filepath.Join(dir, "token"),
+		http: &http.Client{
+			Timeout: 30 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+		url: "https://" + net.JoinHostPort(host, port), namespace: string(bytes.TrimSpace(namespace)), tokenFile: filepath.Join(dir, "token"),
 	}, nil
 }
 

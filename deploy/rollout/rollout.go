@@ -131,7 +131,7 @@ type state struct {
 
 // survey selects the next pod to replace. A ready pod is replaced only while all others are available. A pod that is not ready goes
 // first, because the upgrade may repair it. Such a pod can still be part of the quorum, for example while it catches up. So it is
-// replaced only if all others are available, its container does not run, or no pod has been ready for minReadySeconds.
+// replaced only if its container does not run, the available pods are a majority, or no pod has been ready for minReadySeconds.
 func survey(set statefulSet, pods []pod, now time.Time) (s state) {
 	var lastReady, lastUnready, stopped *pod
 	noQuorum := true
@@ -162,10 +162,10 @@ func survey(set statefulSet, pods []pod, now time.Time) (s state) {
 	switch {
 	case stopped != nil:
 		s.replace = stopped
-	case len(s.unavailable) == 1, noQuorum:
-		s.replace = lastUnready
 	case len(s.unavailable) == 0:
 		s.replace = lastReady
+	case 2*len(s.unavailable) < len(pods), noQuorum:
+		s.replace = lastUnready
 	}
 	return s
 }

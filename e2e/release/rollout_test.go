@@ -20,7 +20,7 @@ import (
 // chartWithoutHooks is the commit of release 0.7.0.
 const chartWithoutHooks = "9efd8698"
 
-// fakeKubelet runs the pods of jobs as processes, and reports the nodes' pods as ready unless they are broken.
+// fakeKubelet runs the pods of jobs as processes, and reports the nodes' pods as ready unless they are broken or have no quorum.
 type fakeKubelet struct {
 	*controlPlane
 	t                 *testing.T
@@ -79,7 +79,7 @@ func (f *fakeKubelet) runJob(ctx context.Context, p kubePod) {
 func (f *fakeKubelet) syncNode(ctx context.Context, p kubePod) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	name, image := p.Metadata.Name, p.Spec.Containers[0].Image
+	name := p.Metadata.Name
 	if old, ok := f.nodes[name]; ok && old.Metadata.UID != p.Metadata.UID {
 		f.replaced = append(f.replaced, name)
 		for _, other := range f.nodes {
@@ -89,7 +89,13 @@ func (f *fakeKubelet) syncNode(ctx context.Context, p kubePod) {
 		}
 	}
 	f.nodes[name] = p
-	ready := !f.broken[image] && !f.broken[name+" "+image]
+	working := 0
+	for _, other := range f.nodes {
+		if f.works(other) {
+			working++
+		}
+	}
+	ready := f.works(p) && working >= 2
 	if was, reported := f.ready[p.Metadata.UID]; reported && was == ready {
 		return
 	}
@@ -98,6 +104,11 @@ func (f *fakeKubelet) syncNode(ctx context.Context, p kubePod) {
 	f.setStatus(ctx, f.namespace, p, fmt.Sprintf(`{"phase": "Running", "conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}],
 		"containerStatuses": [{"name": "dms", "state": {"running": {}}}]}`,
 		map[bool]string{true: "True", false: "False"}[ready], time.Now().Add(-15*time.Second).UTC().Format(time.RFC3339)))
+}
+
+func (f *fakeKubelet) works(p kubePod) bool {
+	image := p.Spec.Containers[0].Image
+	return !f.broken[image] && !f.broken[p.Metadata.Name+" "+image]
 }
 
 func (f *fakeKubelet) setBroken(what string) {
