@@ -234,6 +234,13 @@ groups:
         annotations:
           summary: "The keys of node {{ $labels.instance }} differ from those of other nodes"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmskeysdiffer"
+      - alert: DMSProjectsHeld
+        expr: max by (cluster, job) (dms_project_held) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Projects are held, and call no endpoint"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsprojectsheld"
       - alert: DMSQuotasOvercommitted
         expr: dms_node_store_used_bytes / dms_node_store_limit_bytes > 0.7 and dms_node_store_committed_bytes > dms_node_store_limit_bytes
         for: 10m

@@ -423,6 +423,19 @@ tests:
           - exp_labels: {severity: critical, job: dms, instance: a}
             exp_annotations: {summary: The keys of node a differ from those of other nodes, runbook_url: /runbook#dmskeysdiffer}
 
+  - name: held projects raise one alert for their cluster
+    interval: 1m
+    input_series:
+      - {series: 'dms_project_held{job="dms",cluster="old",instance="a",project="p"}', values: '1x20'}
+      - {series: 'dms_project_held{job="dms",cluster="old",instance="b",project="q"}', values: '1x20'}
+      - {series: 'dms_project_held{job="dms",cluster="new",instance="c"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: DMSProjectsHeld
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: dms, cluster: old}
+            exp_annotations: {summary: "Projects are held, and call no endpoint", runbook_url: /runbook#dmsprojectsheld}
+
   - name: overcommitted quotas matter only on a node that is filling up
     interval: 1m
     input_series:
