@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -51,7 +52,7 @@ func (pp *projectPass) run(ctx context.Context) error {
 	err := pp.client.fetchChanges(ctx, p, pp.owner, func(ctx context.Context, s *Stream, part Part, data []byte) (err error) {
 		id := pp.client.Key.contentID(part.Sum)
 		if s.Config.Name == layout.CtlStream {
-			pp.records, pp.recordsID = data, id
+			pp.records, pp.recordsID = slices.Clone(data), id
 		}
 		if same, ok := stored[id]; ok {
 			part = same
@@ -188,11 +189,12 @@ func (pp *projectPass) move(ctx context.Context, part *Part) error {
 
 // add encrypts and stores a plain part.
 func (pp *projectPass) add(ctx context.Context, part Part, data []byte) (Part, error) {
-	part, data, err := pp.client.Key.encryptPart(part, data)
+	var stored bytes.Buffer
+	part, err := pp.client.Key.appendPart(&stored, part, data)
 	if err != nil {
 		return part, err
 	}
-	return pp.files.add(ctx, part, data)
+	return pp.files.add(ctx, part, stored.Bytes())
 }
 
 // load is a partLoader.

@@ -69,16 +69,15 @@ func (k *Key) mac(purpose string, data []byte) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// encrypt returns data as an age file.
-func (k *Key) encrypt(data []byte) ([]byte, error) {
-	out := bytes.NewBuffer(make([]byte, 0, len(data)+len(data)>>12+256)) // a tag for each 64 KiB, and the header
+// encrypt appends data to out as an age file.
+func (k *Key) encrypt(out *bytes.Buffer, data []byte) error {
+	out.Grow(len(data) + len(data)>>12 + 256) // a tag for each 64 KiB, and the header
 	w, err := age.Encrypt(out, k.recipient)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	_, err = w.Write(data)
-	err = errors.Join(err, w.Close())
-	return out.Bytes(), err
+	return errors.Join(err, w.Close())
 }
 
 // ErrNoKey means that an operation needs the key of an encrypted backup.
@@ -103,7 +102,9 @@ func (k *Key) decrypt(data []byte) ([]byte, error) {
 }
 
 func (k *Key) encryptJSON(value any) ([]byte, error) {
-	return k.encrypt(s2.Encode(nil, streams.JSON(value)))
+	var out bytes.Buffer
+	err := k.encrypt(&out, s2.Encode(nil, streams.JSON(value)))
+	return out.Bytes(), err
 }
 
 func (k *Key) decryptJSON(data []byte, into any) error {
@@ -125,16 +126,19 @@ func (k *Key) contentID(plainSum string) string {
 	return k.mac("content", []byte(plainSum))
 }
 
-// encryptPart returns a plain part as it is stored. A nil key leaves it unchanged.
-func (k *Key) encryptPart(p Part, data []byte) (_ Part, _ []byte, err error) {
+// appendPart appends a plain part to out in its stored form, and returns its description. A nil key leaves it unencrypted.
+func (k *Key) appendPart(out *bytes.Buffer, p Part, data []byte) (Part, error) {
 	if k == nil {
-		return p, data, nil
+		out.Write(data)
+		return p, nil
 	}
-	if data, err = k.encrypt(data); err != nil {
-		return p, nil, err
+	start := out.Len()
+	if err := k.encrypt(out, data); err != nil {
+		return p, err
 	}
-	p.Digest, p.Sum, p.Size = k.contentID(p.Sum), sum(data), int64(len(data))
-	return p, data, nil
+	stored := out.Bytes()[start:]
+	p.Digest, p.Sum, p.Size = k.contentID(p.Sum), sum(stored), int64(len(stored))
+	return p, nil
 }
 
 // decryptPart returns the content of a stored part.

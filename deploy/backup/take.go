@@ -324,12 +324,13 @@ func (t *taking) summarize(ctx context.Context, p *Project) (err error) {
 	return err
 }
 
-// addPart stores a part and appends it to its stream.
+// addPart stores a part and appends it to its stream. It must not keep data.
 type addPart func(ctx context.Context, s *Stream, p Part, data []byte) error
 
 // readFrames applies a node's response to the streams of p, and returns its last frame.
 func readFrames(ctx context.Context, response io.Reader, p *Project, add addPart) (frame, error) {
 	body := bufio.NewReaderSize(response, 1<<16)
+	var part []byte
 	for {
 		var f frame
 		line, err := body.ReadBytes('\n')
@@ -354,7 +355,7 @@ func readFrames(ctx context.Context, response io.Reader, p *Project, add addPart
 		case f.Size < 1 || f.Size > maxFrame:
 			return f, fmt.Errorf("invalid part size %d", f.Size)
 		}
-		part := make([]byte, f.Size)
+		part = slices.Grow(part[:0], int(f.Size))[:f.Size]
 		if _, err := io.ReadFull(body, part); err != nil {
 			return f, noEnd(err)
 		}
@@ -376,12 +377,14 @@ func noEnd(err error) error {
 }
 
 func (t *taking) add(ctx context.Context, s *Stream, p Part, data []byte) error {
-	p, data, err := t.Key.encryptPart(p, data)
+	p.File, p.At = t.index.Files, int64(t.file.Len())
+	if t.file.Len()+len(data) > maxFile/8 { // a large backup: avoid growing in steps
+		t.file.Grow(max(maxFile+maxPart*9/8-t.file.Len(), 0))
+	}
+	p, err := t.Key.appendPart(&t.file, p, data)
 	if err != nil {
 		return err
 	}
-	p.File, p.At = t.index.Files, int64(t.file.Len())
-	t.file.Write(data)
 	t.progress.add(p.Size)
 	s.Parts = append(s.Parts, p)
 	if t.file.Len() < maxFile {
