@@ -84,6 +84,7 @@ func (n *Node) components() (first, others []component) {
 		{"first messages", service(n.stats.ServeFirstMessages)},
 		{"rest", service(n.hibernator.Serve)},
 		{"freezes", service(n.serveFreezes)},
+		{"key changes", service(n.serveKeyChanges)},
 		{"quota usage", service(n.usage.Serve)},
 		{"consumers", service(n.stats.ServeConsumers)},
 		{"settled messages", service(n.stats.ServeSettled)},

@@ -11,12 +11,17 @@ import (
 
 // Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
 // is unknown and no message was rejected, the whole call fails. A retry with the same Idempotency-Key is safe.
-func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dms.Sent, error) {
+func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) (_ []dms.Sent, err error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
+	defer func() {
+		if err != nil && req.Rejection == nil && project.Has(err, dms.BadLabel) {
+			err = cmp.Or(s.checkNoneConsumed(ctx, q), err)
+		}
+	}()
 	if len(req.Messages) > dms.MaxBatch {
 		done, err := q.AdmitBulk(ctx)
 		if err != nil {
@@ -41,6 +46,20 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dm
 		}
 	}
 	return b.store(ctx, s, q, p)
+}
+
+// checkNoneConsumed returns an error that clients retry if the queue's stream still holds consumed messages that await deletion.
+// Their tag combinations count towards the limit until then.
+func (s *session) checkNoneConsumed(ctx context.Context, q *project.Queue) error {
+	info, err := s.PresentInfo(ctx, q.Ref.Queue)
+	if err != nil {
+		return project.ToError(err)
+	}
+	visible, err := s.VisibleState(ctx, q, info.State)
+	if err == nil && visible.Msgs < info.State.Msgs {
+		return project.ErrTagSetsUncertain
+	}
+	return err
 }
 
 // preparedSend holds the messages of a send request, ready to be published to JetStream.

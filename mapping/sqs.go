@@ -62,11 +62,28 @@ func (b *Broker) SQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queu
 	if err != nil {
 		return found, "", err
 	}
-	found = q.Settings(r)
-	if g := r.SQSGroup(); g != nil {
-		group = g.ID
+	return q.Settings(r), sqsGroupID(r), nil
+}
+
+// CurrentSQSQueue is SQSQueue without the cache. It also confirms that the queue still exists.
+func (b *Broker) CurrentSQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queue, group dms.GroupID, err error) {
+	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
+	if err != nil {
+		return found, "", err
 	}
-	return found, group, nil
+	defer release()
+	r, err := s.FreshRecord(ctx, q)
+	if err != nil {
+		return found, "", err
+	}
+	return q.Settings(r), sqsGroupID(r), nil
+}
+
+func sqsGroupID(r *layout.Record) dms.GroupID {
+	if g := r.SQSGroup(); g != nil {
+		return g.ID
+	}
+	return ""
 }
 
 // MakeSQSGroup creates the consumer group that a queue's SQS clients share, unless it exists. The group starts at the

@@ -41,7 +41,7 @@ func (a twoAPIs) snsRequest(action string, parameters ...string) *http.Request {
 	for pair := range slices.Chunk(parameters, 2) {
 		form.Set(pair[0], pair[1])
 	}
-	r, err := http.NewRequestWithContext(a.Context(), http.MethodPost, a.cluster.URL(a.T, 0)+"/", strings.NewReader(form.Encode()))
+	r, err := http.NewRequestWithContext(a.Context(), http.MethodPost, a.cluster.URL(a.T, a.awsNode)+"/", strings.NewReader(form.Encode()))
 	a.check(err)
 	a.check(accesskey.SignAmazon(r, []byte(form.Encode()), a.key.ID, a.key.Secret, "eu-west-1", "sns", time.Now()))
 	return r

@@ -23,6 +23,7 @@ type twoAPIs struct {
 	rest    *deploytest.Caller
 	key     accesskey.Key
 	host    string // replaces the Host header of SQS requests
+	awsNode int    // receives the SQS and SNS requests
 }
 
 type sqsMessage struct {
@@ -45,6 +46,7 @@ type sqsResponse struct {
 	Attributes        map[string]string
 	Messages          []sqsMessage
 	Results           []sqsTask
+	Failed            []struct{ Code string }
 }
 
 // fieldsOf builds a JSON object from names and values.
@@ -82,7 +84,7 @@ func (a twoAPIs) try(action string, fields ...any) (out sqsResponse) {
 	a.Helper()
 	body, err := json.Marshal(fieldsOf(fields...))
 	a.check(err)
-	r, err := http.NewRequestWithContext(a.Context(), http.MethodPost, a.cluster.URL(a.T, 0)+"/", bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(a.Context(), http.MethodPost, a.cluster.URL(a.T, a.awsNode)+"/", bytes.NewReader(body))
 	a.check(err)
 	r.Host = a.host
 	r.Header.Set("Content-Type", "application/x-amz-json-1.0")

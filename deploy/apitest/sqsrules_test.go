@@ -81,7 +81,8 @@ func (a twoAPIs) testRecreatedDeadQueue() {
 	a.create(dead, "RedriveAllowPolicy", `{"redrivePermission":"denyAll"}`)
 	sources := func() int { return len(a.do("ListDeadLetterSourceQueues", "QueueUrl", dead).QueueURLs) }
 	a.equal("sources of a queue that denies all", sources(), 0)
-	a.set(dead, "RedriveAllowPolicy", "")
+	inOtherRegion := strings.Replace(a.attribute("arn-follows", "QueueArn"), "eu-west-1", "us-east-1", 1)
+	a.set(dead, "RedriveAllowPolicy", `{"redrivePermission":"byQueue","sourceQueueArns":["`+inOtherRegion+`"]}`)
 	a.equal("sources", sources(), 1)
 
 	a.deadLetter("arn-bound", "kept")

@@ -292,10 +292,10 @@ func (a Attributes) same(want Attributes, name string) bool {
 		return a[name] == "" && want[name] == choices[name][0]
 	case name == RedrivePolicy:
 		x, y := a.Redrive(), want.Redrive()
-		return x.Most == y.Most && WithoutRegion(x.Target) == WithoutRegion(y.Target)
+		return x.Most == y.Most && dms.WithoutRegion(x.Target) == dms.WithoutRegion(y.Target)
 	case max(len(a[name]), len(want[name])) > maxPolicy:
 	case name == RedriveAllowPolicy:
-		return SamePolicy(WithoutRegion(a[name]), WithoutRegion(want[name]))
+		return SamePolicy(dms.WithoutRegion(a[name]), dms.WithoutRegion(want[name]))
 	case name == Policy:
 		return SamePolicy(a[name], want[name])
 	}

@@ -3,25 +3,20 @@ package sqs
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-)
 
-// queueARN matches the start of a queue's ARN, and captures the part before the account number.
-var queueARN = regexp.MustCompile(`(arn:[\w-]+:sqs:[\w-]*:)(\d{12}):`)
+	"dms/mapping/dms"
+)
 
 // InAccount replaces the account number of all queue ARNs in a text.
 func InAccount(text, account string) string {
-	return queueARN.ReplaceAllString(text, "${1}"+account+":")
+	return dms.QueueARNPrefix.ReplaceAllString(text, "${1}"+account+":")
 }
 
-// WithoutRegion removes the region from all queue ARNs in a text. A queue has no region: each client sees it in its own.
-func WithoutRegion(text string) string { return queueARN.ReplaceAllString(text, "arn:aws:sqs::${2}:") }
-
 // ARNPrefixes returns the queue ARNs in a text, without their queue names.
-func ARNPrefixes(text string) []string { return queueARN.FindAllString(text, -1) }
+func ARNPrefixes(text string) []string { return dms.QueueARNPrefix.FindAllString(text, -1) }
 
 // SamePolicy reports whether two access, redrive or filter policies differ only in spelling: in whitespace, in the order of keys and
 // of alternatives, or in the brackets around a single value.

@@ -2,6 +2,7 @@ package dms
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -42,11 +43,19 @@ func (q NewQueue) DeadLettersGoTo(target Queue) bool {
 	return allowed
 }
 
+// QueueARNPrefix matches a queue's ARN up to its name. It captures the part before the account number, and that number.
+var QueueARNPrefix = regexp.MustCompile(`(arn:[\w-]+:sqs:[\w-]*:)(\d{12}):`)
+
+// WithoutRegion removes the region from all queue ARNs in a text. A queue has no region: each client sees it in its own.
+func WithoutRegion(text string) string {
+	return QueueARNPrefix.ReplaceAllString(text, "arn:aws:sqs::${2}:")
+}
+
 // maxRedriveSources limits the sourceQueueArns of a redrive allow policy.
 const maxRedriveSources = 10
 
-// RedriveAllowed evaluates a redrive allow policy for the ARN of a source queue. The empty policy allows every source, and an invalid
-// one allows none.
+// RedriveAllowed evaluates a redrive allow policy for the ARN of a source queue, in any region. The empty policy allows every
+// source, and an invalid one allows none.
 func RedriveAllowed(policy, source string) (allowed, valid bool) {
 	var p struct {
 		RedrivePermission string
@@ -59,7 +68,7 @@ func RedriveAllowed(policy, source string) (allowed, valid bool) {
 		return false, false
 	case p.RedrivePermission == "byQueue":
 		valid = len(p.SourceQueueArns) > 0 && len(p.SourceQueueArns) <= maxRedriveSources
-		return valid && slices.Contains(p.SourceQueueArns, source), valid
+		return valid && slices.ContainsFunc(p.SourceQueueArns, func(arn string) bool { return WithoutRegion(arn) == WithoutRegion(source) }), valid
 	}
 	valid = (p.RedrivePermission == "allowAll" || p.RedrivePermission == "denyAll") && len(p.SourceQueueArns) == 0
 	return valid && p.RedrivePermission == "allowAll", valid

@@ -22,12 +22,18 @@ const (
 	delayedTagsSlack = time.Minute
 	// delayedTagsTTL is how long a node caches the stored list of the tag combinations that a queue's delayed messages use.
 	delayedTagsTTL = 10 * time.Second
+	// delayedScanBatches limits the reads that check which registered combinations are still in use.
+	delayedScanBatches = 20
 )
 
 // delayedTagSets maps each tag combination of a queue's delayed messages to an expiry time in Unix seconds. Until then, the
 // combination counts towards the queue's limit on distinct combinations. The key is the message subject without the queue
 // prefix.
 type delayedTagSets map[string]int64
+
+// ErrTagSetsUncertain rejects a new tag combination while the count at the limit may include messages that have left the queue.
+var ErrTagSetsUncertain = dms.Errorf(dms.TooManyRequests,
+	"the queue's current and recent messages have reached its limit of %d distinct tag sets; retry later", layout.MaxLabelSets)
 
 func errTooManyTagSets() error {
 	return dms.Errorf(dms.BadLabel, "the queue would exceed its limit of %d distinct tag sets", layout.MaxLabelSets)
@@ -59,6 +65,28 @@ func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map
 		subjects[subjectPrefix(q)+set] = struct{}{}
 	}
 	return ToError(err)
+}
+
+// scanDelayedSubjects is addDelayedSubjects, but reads the messages themselves, and stops when the set has limit subjects. If there are
+// too many messages to read, it returns an error that clients retry.
+func (s *Project) scanDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}, limit int) error {
+	untagged, from := layout.MessageSubject(q.Ref.Queue, nil), uint64(1)
+	for range delayedScanBatches {
+		got, err := s.ScanToEnd(ctx, layout.DelayStream, layout.DelayFilter(q.Ref.Queue), from, 500, 1<<20)
+		if streams.NoStream(err) {
+			return nil
+		}
+		for _, m := range got {
+			if subject := m.Header.Get(layout.HeaderSubject); subject != untagged {
+				subjects[subject] = struct{}{}
+			}
+			from = m.Seq + 1
+		}
+		if err != nil || len(got) == 0 || len(subjects) >= limit {
+			return ToError(err)
+		}
+	}
+	return ErrTagSetsUncertain
 }
 
 // extend keeps each tag combination of delays in d until at least now plus the combination's delay. It reports whether d
@@ -100,7 +128,9 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 		all, revision, err := b.s.readDelayedTagSets(ctx, b.q)
 		if err == nil && all.extend(b.delays) {
 			if len(all) > layout.MaxLabelSets {
-				return errTooManyTagSets()
+				if err := b.dropUnused(ctx, all); err != nil {
+					return err
+				}
 			}
 			_, err = b.s.Records.Put(ctx, layout.DelayedLabelsKey(b.q.Ref.Queue), streams.JSON(all), revision, all.lifetime())
 		}
@@ -111,6 +141,23 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 			return ToError(err)
 		}
 	}
+}
+
+// dropUnused removes from all the tag combinations that neither the batch nor a stored delayed message has. It returns an error if
+// too many remain.
+func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
+	prefix, used := subjectPrefix(b.q), make(map[string]struct{})
+	for set := range b.delays {
+		used[prefix+set] = struct{}{}
+	}
+	if err := b.s.scanDelayedSubjects(ctx, b.q, used, layout.MaxLabelSets+1); err != nil {
+		return err
+	}
+	if len(used) > layout.MaxLabelSets {
+		return errTooManyTagSets()
+	}
+	maps.DeleteFunc(all, func(set string, _ int64) bool { _, ok := used[prefix+set]; return !ok })
+	return nil
 }
 
 // ForgetDelayedLabels deletes the stored list of tag combinations that the queue's delayed messages use, so that these no

@@ -67,26 +67,50 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 	}
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
-	request := streams.JSON(map[string]string{"subjects_filter": layout.QueueSubjects(q.Ref.Queue)})
-	info, err := s.StreamInfo(ctx, q.Ref.Queue, request)
-	if err != nil {
-		return ToError(err)
+	known := setOf(pending)
+	if err := s.addStoredSubjects(ctx, q, known); err != nil {
+		return err
 	}
-	known := make(map[string]struct{}, len(info.State.Subjects)+1)
-	for have := range info.State.Subjects {
-		known[have] = struct{}{}
-	}
-	for _, have := range pending {
-		known[have] = struct{}{}
-	}
+	full := func() bool { _, ok := known[subject]; return !ok && len(known) >= layout.MaxLabelSets }
+	stored := len(known)
 	if err := s.addDelayedSubjects(ctx, q, known); err != nil {
 		return err
 	}
-	_, ok := known[subject]
-	if !ok && len(known) >= layout.MaxLabelSets {
+	if full() && stored < layout.MaxLabelSets {
+		// The registered combinations outlive their delayed messages, so count the messages. Read the queue last, because they move there.
+		known = setOf(pending)
+		if err := s.scanDelayedSubjects(ctx, q, known, layout.MaxLabelSets); err != nil {
+			return err
+		}
+		if err := s.addStoredSubjects(ctx, q, known); err != nil {
+			return err
+		}
+	}
+	if full() {
 		return errTooManyTagSets()
 	}
 	known[subject] = struct{}{}
 	q.tagSets.known, q.tagSets.refreshed, q.tagSets.spare = known, time.Now(), (layout.MaxLabelSets-len(known))/tagSetShares
 	return nil
+}
+
+// addStoredSubjects adds the subjects of the messages in q's stream to the given set.
+func (s *Project) addStoredSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
+	request := streams.JSON(map[string]string{"subjects_filter": layout.QueueSubjects(q.Ref.Queue)})
+	info, err := s.StreamInfo(ctx, q.Ref.Queue, request)
+	if err != nil {
+		return ToError(err)
+	}
+	for subject := range info.State.Subjects {
+		subjects[subject] = struct{}{}
+	}
+	return nil
+}
+
+func setOf(subjects []string) map[string]struct{} {
+	set := make(map[string]struct{}, len(subjects)+1)
+	for _, subject := range subjects {
+		set[subject] = struct{}{}
+	}
+	return set
 }

@@ -16,6 +16,15 @@ type Tenants struct {
 	Nodes *noderpc.Endpoint
 }
 
+// Create creates a project, and has all nodes read it, so that they list it when the call returns.
+func (t Tenants) Create(ctx context.Context, p tenancy.Project) error {
+	err := t.Registry.Create(ctx, p)
+	if err == nil {
+		_, _ = progressTopic.Ask(ctx, t.Nodes, p.ID)
+	}
+	return err
+}
+
 // Change changes a project, and has all nodes read it, so that a raised limit applies when the call returns. A node that does not
 // respond reads it within seconds.
 func (t Tenants) Change(ctx context.Context, id tenancy.ProjectID, f func(tenancy.Project) (tenancy.Project, error)) (tenancy.Project, error) {

@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"cmp"
 	"slices"
 
 	"dms/facade/internal/gate"
@@ -55,13 +56,15 @@ func publishResult(entry string, s dms.Sent) sns.PublishResult {
 // storeInTopic stores each valid message once, in the topic c.Queue, and returns a result for each entry.
 // The topic's coordinator makes the copies for subscribers.
 func (a *Adapter) storeInTopic(c *gate.Call, parse func(sns.Topic) ([]sns.Entry, error)) ([]sns.Entry, []dms.Sent, error) {
-	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
-	if err != nil {
-		return nil, nil, err
-	}
-	topic := sns.TopicOf(q.NewQueue)
-	entries, err := parse(topic)
-	if err != nil {
+	var topic sns.Topic
+	var entries []sns.Entry
+	var invalid error
+	q, err := a.validate(c, func(q dms.Queue) bool {
+		topic = sns.TopicOf(q.NewQueue)
+		entries, invalid = parse(topic)
+		return invalid == nil
+	})
+	if err := cmp.Or(err, invalid); err != nil {
 		return nil, nil, err
 	}
 	send := dms.Send{InOrder: topic.FIFO()}

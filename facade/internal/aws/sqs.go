@@ -96,9 +96,25 @@ func (a *Adapter) findQueue(c *gate.Call, name string, uncached bool) error {
 		return err
 	}
 	if _, err := c.ParseQueueID(string(ref.Queue)); err != nil {
+		if !uncached { // the caller's permission may be for a newer queue of this name
+			return a.findQueue(c, name, true)
+		}
 		return err
 	}
 	c.Queue = ref
 	c.Info.Object.Queue = string(ref.Queue)
 	return nil
+}
+
+// validate calls accepts with the cached settings of c.Queue. If it rejects anything, validate calls it again with the current
+// settings, because another node may have changed or recreated the queue. It returns the settings of the last call.
+func (a *Adapter) validate(c *gate.Call, accepts func(dms.Queue) bool) (dms.Queue, error) {
+	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
+	if err != nil || accepts(q) {
+		return q, err
+	}
+	if q, _, err = a.o.SQS.CurrentSQSQueue(c.Context(), c.Queue); err == nil {
+		accepts(q)
+	}
+	return q, err
 }

@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"slices"
 	"time"
 
 	"dms/facade/internal/apierror"
@@ -15,6 +16,25 @@ func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) (
 	if err != nil {
 		return nil, err
 	}
+	rejected, err := a.useHandlesOf(c, group, all, remove)
+	if slices.ContainsFunc(rejected, func(err error) bool { return apierror.Is(err, dms.HandleOfOther) }) {
+		// Another node may have created the group, or recreated the queue.
+		var current dms.GroupID
+		if _, current, err = a.o.SQS.CurrentSQSQueue(c.Context(), c.Queue); err == nil && current != group {
+			rejected, err = a.useHandlesOf(c, current, all, remove)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	for i, why := range rejected {
+		rejected[i] = handleError(all[i], why, remove)
+	}
+	return rejected, nil
+}
+
+// useHandlesOf is useHandles for a given group, and does not translate the errors.
+func (a *Adapter) useHandlesOf(c *gate.Call, group dms.GroupID, all []sqs.HandleInput, remove bool) ([]error, error) {
 	rejected := make([]error, len(all))
 	uses, indexes := make([]dms.HandleUse, 0, len(all)), make([]int, 0, len(all))
 	for i, in := range all {
@@ -44,7 +64,7 @@ func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) (
 		return nil, err
 	}
 	for i, why := range results {
-		rejected[indexes[i]] = handleError(all[indexes[i]], why, remove)
+		rejected[indexes[i]] = why
 	}
 	return rejected, nil
 }

@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"cmp"
 	"fmt"
 
 	"dms/facade/internal/gate"
@@ -10,12 +11,13 @@ import (
 )
 
 func (a *Adapter) sendMessage(c *gate.Call, in sqs.SendInput) (any, error) {
-	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
-	if err != nil {
-		return nil, err
-	}
-	out, err := prepareMessage(c, q, sqsqueue.Attributes(q), in)
-	if err != nil {
+	var out *outgoingMessage
+	var invalid error
+	q, err := a.validate(c, func(q dms.Queue) bool {
+		out, invalid = prepareMessage(c, q, sqsqueue.Attributes(q), in)
+		return invalid == nil
+	})
+	if err := cmp.Or(err, invalid); err != nil {
 		return nil, err
 	}
 	if err := a.storeMessages(c, q, []*outgoingMessage{out}); err != nil {
@@ -79,23 +81,26 @@ func (a *Adapter) sendMessageBatch(c *gate.Call, in sqs.SendBatch) (any, error) 
 	if err := sqs.CheckBatch(in.Entries, func(e sqs.SendInput) string { return e.ID }); err != nil {
 		return nil, err
 	}
-	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
-	if err != nil {
-		return nil, err
-	}
-	attrs := sqsqueue.Attributes(q)
-	if err := attrs.CheckEntries(in.Entries); err != nil {
-		return nil, err
-	}
 	response := sqs.SendResult{Successful: make([]sqs.SentMessage, 0, len(in.Entries))}
 	valid := make([]*outgoingMessage, 0, len(in.Entries))
-	for _, e := range in.Entries {
-		out, err := prepareMessage(c, q, attrs, e)
-		if err != nil {
-			response.Failed = append(response.Failed, toSQSError(sqs.InBatch(err)).Fail(e.ID))
-			continue
+	var invalid error
+	q, err := a.validate(c, func(q dms.Queue) bool {
+		attrs := sqsqueue.Attributes(q)
+		if invalid = attrs.CheckEntries(in.Entries); invalid != nil {
+			return false
 		}
-		valid = append(valid, out)
+		valid, response.Failed = valid[:0], nil
+		for _, e := range in.Entries {
+			if out, err := prepareMessage(c, q, attrs, e); err != nil {
+				response.Failed = append(response.Failed, toSQSError(sqs.InBatch(err)).Fail(e.ID))
+			} else {
+				valid = append(valid, out)
+			}
+		}
+		return len(response.Failed) == 0
+	})
+	if err := cmp.Or(err, invalid); err != nil {
+		return nil, err
 	}
 	if len(valid) > 0 {
 		if err := a.storeMessages(c, q, valid); err != nil {

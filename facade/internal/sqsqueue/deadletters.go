@@ -19,9 +19,8 @@ func CheckDeadLetterQueue(target sqs.Attributes, source dms.Mode, sourceARNs ...
 	if (target[sqs.FifoQueue] == "true") != (source == dms.FIFO) {
 		return "", ErrOtherMode
 	}
-	target = sqs.Attributes{sqs.RedriveAllowPolicy: sqs.WithoutRegion(target[sqs.RedriveAllowPolicy])}
 	for _, arn := range sourceARNs {
-		if allowed, _ := target.Allows(sqs.WithoutRegion(arn)); allowed { // an invalid policy allows nothing
+		if allowed, _ := target.Allows(arn); allowed { // an invalid policy allows nothing
 			return arn, nil
 		}
 	}
