@@ -182,7 +182,7 @@ func TestMoveContinuesPreloadedQueues(t *testing.T) {
 	}
 	east.moveWhile(west, map[string]string{
 		idle: "preload continue", busy: "preload continue", fifo: "preload continue", retained: "preload continue",
-		purged: "preload whole", deleted: "preload discard", lost: "preload continue whole", small: "whole", byContent: "whole",
+		purged: "preload whole", deleted: "preload discard", lost: "preload continue whole", small: "whole", byContent: "preload continue",
 	}, lost, func() {
 		once, keyed = sendOnce(east, "late"), sendKeyed(east)
 		east.rest.Must(200, "GET", fifo+"/messages?order=newest&limit=1", "", &sent)

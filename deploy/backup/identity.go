@@ -42,6 +42,9 @@ func (v *Verified) recordTime(m *streams.Message) {
 	if q.record.HasTargets() && (queued || layout.RedrivenGroup(m.Subject) != "") {
 		m.Header[layout.HeaderFirstStored] = layout.OriginHeader(layout.FirstStored(*m))
 	}
+	if queued {
+		layout.AliasClientID(m, q.stream.Config.Duplicates)
+	}
 	if q.draining && queued {
 		m.Header[layout.HeaderOrigin] = layout.OriginHeader(layout.OriginOf(*m))
 	}

@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/registry"
@@ -197,10 +196,7 @@ func (r *restoring) preload(ctx context.Context) (preloaded []*Stream, err error
 	}
 	for _, q := range r.queues {
 		s := q.stream
-		settings, _ := layout.ParseQueueConfig(dms.QueueRef{}, s.Config) // an unreadable queue has none
-		q.record.Attributes.Apply(&settings)
-		// A tail's deduplication IDs last longer. That would drop a message that merely repeats an earlier body.
-		if s.Bytes < minPreloaded || s.Config.MaxAge == 0 || settings.SQS["ContentBasedDeduplication"] == "true" {
+		if s.Bytes < minPreloaded || s.Config.MaxAge == 0 {
 			continue
 		}
 		if err := r.sendStream(ctx, http.MethodPost, opPreload, s); err == nil {

@@ -75,9 +75,7 @@ func (r *rewriter) rewriteRecord(m *streams.Message) {
 	id, _ := layout.QueueOfRecord(m.Subject)
 	if q := r.queues[id]; q != nil && json.Unmarshal(m.Payload, &record) == nil {
 		record.Stream.Users = nil
-		if len(record.Groups) > 0 {
-			record.Restored = &layout.Restored{At: r.now.UnixMilli(), Last: q.stream.Last}
-		}
+		record.Restored = &layout.Restored{At: r.now.UnixMilli(), Last: q.stream.Last}
 		if r.isCopy {
 			pauseHTTPTargets(&record)
 		}

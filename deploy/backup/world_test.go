@@ -113,7 +113,7 @@ func must(t *testing.T, err error) {
 
 func (w *world) startBroker() {
 	b, err := mapping.New(mapping.Options{
-		Rest: w.askRest, MadeAsleep: func() bool { return w.hibernates },
+		Rest: w.askRest, MadeAsleep: func() bool { return w.hibernates }, BatchIDs: func(tenancy.ProjectID) bool { return false },
 		Tenants: w, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	must(w.t, err)

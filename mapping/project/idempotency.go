@@ -178,12 +178,7 @@ var ErrKeyPurged = dms.Errorf(dms.KeyReused, "a request with this Idempotency-Ke
 // compareStored returns nil if the message stored at the given sequence number came from the same send request as the
 // outgoing message o. It returns KeyReused if that message came from a different request or no longer exists.
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
-	m, err := s.GetStored(ctx, stream, at)
-	if queue, ok := layout.ParseStreamName(stream); ok && streams.Code(err) == streams.CodeNoMessage {
-		if copied, failed := s.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
-			m, err = copied, failed
-		}
-	}
+	m, err := s.storedOrCopy(ctx, stream, at)
 	switch {
 	case streams.Code(err) == streams.CodeNoMessage && stream == layout.DelayStream:
 		return s.compareMoved(ctx, o)
@@ -193,6 +188,17 @@ func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string,
 		return err
 	}
 	return o.adoptStored(m)
+}
+
+// storedOrCopy is GetStored, but also finds a queue's message that has been copied out of its stream.
+func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (streams.Message, error) {
+	m, err := s.GetStored(ctx, stream, at)
+	if queue, ok := layout.ParseStreamName(stream); ok && streams.Code(err) == streams.CodeNoMessage {
+		if copied, failed := s.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
+			return copied, failed
+		}
+	}
+	return m, err
 }
 
 // adoptStored sets o.ID to the ID of the stored message f if o and f came from the same send request. Otherwise it returns
@@ -270,9 +276,12 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 // FindDuplicate returns the sequence number of the message that was stored under the deduplication ID of o within the
 // deduplication window, or 0 if there is none. It stores nothing, and does not create a stream for a hibernating queue.
 func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
-	id := cmp.Or(dms.MessageID(o.Message.Header.Get(jetstream.MsgIDHeader)), o.keyedID)
+	id, err := s.presentID(ctx, q, o, cmp.Or(o.Message.Header.Get(jetstream.MsgIDHeader), string(o.keyedID)))
+	if err != nil {
+		return 0, err
+	}
 	err = streams.Hold(ctx, func(ctx context.Context) (err error) {
-		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, id); !errors.Is(err, nats.ErrNoResponders) {
+		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, dms.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
 			return err
 		}
 		if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {

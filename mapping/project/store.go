@@ -67,13 +67,17 @@ func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) e
 }
 
 // useFor prevents the queue's stream from being deleted as idle until done is called, and marks the messages so that only
-// the queue's current stream accepts them.
+// the queue's current stream accepts them. It also identifies those that repeat a restored message.
 func (s *Project) useFor(ctx context.Context, q *Queue, out []*Outgoing) (done func(), err error) {
 	done, err = s.Use(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, err
 	}
 	for _, o := range out {
+		if err := s.matchRestored(ctx, q, o); err != nil {
+			done()
+			return nil, err
+		}
 		s.expectCurrentStream(q.Ref.Queue, o.Message)
 	}
 	return done, nil

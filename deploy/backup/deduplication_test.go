@@ -1,0 +1,60 @@
+package backup_test
+
+import (
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/dms"
+	"dms/tenancy/streams"
+)
+
+// A restore moves the times of messages forward, but their deduplication windows end when they would have.
+func TestARestoreKeepsTheDeduplicationWindow(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, enginetest.Start(t))
+	const short = 8 * time.Second // a queue's retention limits its window
+	create := func(name string, retention time.Duration) dms.QueueRef {
+		q, err := w.broker.CreateQueue(t.Context(), w.project.ID, dms.NewQueue{Name: name, Mode: dms.FIFO, KeepFor: retention, SQS: map[string]string{}})
+		must(t, err)
+		_, err = w.broker.MakeSQSGroup(t.Context(), q.Ref)
+		must(t, err)
+		return q.Ref
+	}
+	message := dms.Message{Payload: []byte(`{"body":1}`), GroupKey: "k"}
+	once := message
+	once.Once = "id"
+	requests := []dms.Send{
+		{Messages: []dms.Message{once}, InOrder: true},
+		{Messages: []dms.Message{message}, Key: "one"},
+		{Messages: []dms.Message{message, message}, Key: "two"},
+		{Messages: []dms.Message{11: {}}, Key: "bulk"},
+	}
+	for i := range requests[3].Messages {
+		requests[3].Messages[i] = message
+	}
+	const stored = 16
+	sendAll := func(q dms.QueueRef) (last uint64) {
+		for _, req := range requests {
+			sent, err := w.broker.Send(t.Context(), q, req)
+			must(t, err)
+			must(t, sent[0].Err)
+		}
+		info, err := w.account.Info(t.Context(), w.streamOf(dms.GroupRef{QueueRef: q}), nil)
+		must(t, err)
+		return info.State.LastSeq
+	}
+	long, brief := create("long.fifo", time.Hour), create("brief.fifo", short)
+	sendAll(long)
+	sendAll(brief)
+	sent := time.Now()
+	w.backUpAndRestore(func(string) {}, func() { streams.Sleep(t.Context(), time.Until(sent.Add(short/2))) })
+
+	if last := sendAll(long); last != stored {
+		t.Errorf("after retries within the window, the last sequence is %d, want %d", last, stored)
+	}
+	streams.Sleep(t.Context(), time.Until(sent.Add(short)))
+	if last := sendAll(brief); last != 2*stored {
+		t.Errorf("after sends beyond the window, the last sequence is %d, want %d", last, 2*stored)
+	}
+}
