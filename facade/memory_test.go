@@ -64,7 +64,7 @@ func TestAProjectWithoutMemoryIsThrottledOnEveryAPI(t *testing.T) {
 			if c.sends {
 				expect(true, 0, "DMS.10240407", func() response { return s.do("POST", queuePath+"/bulk/messages", send) })
 				expect(true, 0, "<Code>RequestThrottled<", aws("sqs", "Action=SendMessage&Version=2012-11-05"))
-				expect(true, 0, "<Code>Throttled<", aws("sns", "Action=Publish&Version=2010-03-31"))
+				expect(true, 0, "<Code>Throttling<", aws("sns", "Action=Publish&Version=2010-03-31"))
 			}
 		})
 	}

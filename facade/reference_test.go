@@ -48,22 +48,22 @@ A send gets these responses while a condition lasts. All have ´Retry-After´, i
 |---|---|---|---|---|
 | Storage quota | 429 ´DMS.10240020´ | 400 ´DMS.10240020´ | 403 ´OverLimit´ | 429 ´Throttled´ |
 | [All active queues hold messages](../operations/runbook.md#dmslogsnearlyused), and this one is hibernated | 429 ´DMS.10240020´ | 400 ´DMS.10240020´ | 403 ´OverLimit´ | 429 ´Throttled´ |
-| Rate or concurrency of a project | 429 | 429 | 400 ´RequestThrottled´ | 429 ´Throttled´ |
-| Memory of a project | 429 | 429 | 400 ´RequestThrottled´ | 429 ´Throttled´ |
+| Rate or concurrency of a project | 429 | 429 | 429 ´RequestThrottled´ | 429 ´Throttling´ |
+| Memory of a project | 429 | 429 | 429 ´RequestThrottled´ | 429 ´Throttling´ |
 | Memory or concurrency of a node | 503 | 503 | 503 | 503 |
+| Nearly full quota, while storage is being written or freed | 503 | 503 | 503 | 503 |
 | Full disks | 503 | 503 | 503 | 503 |
 | Failover | 503 | 503 | 503 | 503 |
 
-Some clients do not retry these responses by default, so the application has to:
+Some clients do not retry after a full quota, so the application has to:
 
 | Response | Not retried by |
 |---|---|
 | REST 400 for the quota | Clients that go by the status. Log shippers should use the lines route. |
 | SQS ´OverLimit´ | boto3, and the AWS SDKs for Go and JavaScript |
-| SQS ´RequestThrottled´ | boto3 in its default retry mode |
 | SNS ´Throttled´ | boto3 in the retry mode ´standard´, and the AWS SDK for Go |
 
-These SDKs (botocore 1.43, Go 1.49, JavaScript 3.1183) make three to five attempts in the other cases, which does not outlast a full
+These SDKs make three to five attempts in the other cases, which does not outlast a full
 quota. According to their source code, Fluent Bit and Vector retry the whole column Lines, and Vector also SQS and SNS.
 
 ## REST errors
@@ -142,7 +142,8 @@ var snsErrorReference = []struct {
 	{sns.ResourceNotFound, "The topic of a tag action does not exist"},
 	{sns.SubscriptionLimitExceeded, "The topic has too many subscriptions"},
 	{sns.TagLimitExceeded, "The topic has too many tags"},
-	{sns.Throttled, "A rate limit, the limit on confirmation requests or the storage quota is exceeded; retry with backoff"},
+	{sns.Throttled, "The storage quota is used up"},
+	{sns.Throttling, "A rate limit or the limit on confirmation requests is exceeded; retry with backoff"},
 	{sns.TopicLimitExceeded, "The project or the cluster has no room for another topic"},
 	{sns.ValidationError, "A message attribute has no `DataType`"},
 }

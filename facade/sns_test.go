@@ -42,7 +42,7 @@ func TestSNSRequestsAreRateLimited(t *testing.T) {
 		if got := s.listTopics(); got.status != 200 {
 			t.Errorf("within the limit: got %d %s", got.status, got.body)
 		}
-		if got := s.listTopics(); got.status != 429 || !strings.Contains(got.body, "<Code>Throttled<") || got.header.Get("Retry-After") != "1" {
+		if got := s.listTopics(); got.status != 429 || !strings.Contains(got.body, "<Code>Throttling<") || got.header.Get("Retry-After") != "1" {
 			t.Errorf("above the limit: got %d %v %s", got.status, got.header, got.body)
 		}
 		clock.Advance(time.Second)

@@ -51,7 +51,7 @@ var (
 	MissingAction                    = simple("MissingAction")
 	InvalidAction                    = simple("InvalidAction")
 	UnknownOperation                 = simple("UnknownOperationException")
-	RequestThrottled                 = simple("RequestThrottled")
+	RequestThrottled                 = Kind{"RequestThrottled", "RequestThrottled", 429} // by default, boto3 retries this code only with another status than 400
 	ServiceUnavailable               = Kind{"ServiceUnavailable", "ServiceUnavailable", 503}
 	InternalError                    = Kind{"InternalError", "InternalError", 500}
 	MissingAuthenticationToken       = Kind{"MissingAuthenticationToken", "MissingAuthenticationToken", 403}

@@ -19,6 +19,7 @@ var (
 	NotFound                  = sqs.Kind{Code: "NotFound", Status: 404}
 	ResourceNotFound          = sqs.Kind{Code: "ResourceNotFound", Status: 404}
 	Throttled                 = sqs.Kind{Code: "Throttled", Status: 429}
+	Throttling                = sqs.Kind{Code: "Throttling", Status: 429} // every SDK retries this, but not Throttled
 )
 
 // Invalid returns the error for an invalid parameter.
@@ -43,7 +44,9 @@ func Translate(e *sqs.Error) *sqs.Error {
 		out.Kind, out.Message = NotFound, "Topic does not exist"
 	case sqs.AccessDenied:
 		out.Kind = AuthorizationError
-	case sqs.RequestThrottled, sqs.OverLimit:
+	case sqs.RequestThrottled:
+		out.Kind = Throttling
+	case sqs.OverLimit:
 		out.Kind = Throttled
 	case sqs.InvalidParameterValue, sqs.InvalidAttributeValue, sqs.MissingParameter, sqs.QueueNameExists:
 		out.Kind = InvalidParameter
