@@ -11,12 +11,11 @@ import (
 
 // admitSend checks a send against the limits of its queue and project, and reserves storage quota for it. The caller calls
 // settle when the send has ended, to release the reservation.
-func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, req dms.Send) (settle func(), err error) {
+func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, req dms.Send, out []*project.Outgoing) (settle func(), err error) {
 	if req.Rejection != nil {
 		return nil, req.Rejection
 	}
 	check := s.CheckBatch(q)
-	var size int64
 	for i, m := range req.Messages {
 		if err := check.Message(ctx, m); err != nil {
 			if refusal, ok := errors.AsType[*dms.Error](err); ok && (refusal.Code == dms.MessageTooBig || refusal.Code == dms.BadLabel) {
@@ -24,10 +23,10 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 			}
 			return nil, err
 		}
-		size += int64(len(m.Payload)) + project.RecordOverhead
 	}
+	size := project.StoredSize(out)
 	err = s.awaitQuota(ctx, func() (err error) {
-		settle, err = b.reserveSend(ctx, s, q, req, size)
+		settle, err = s.Quota.Reserve(ctx, size)
 		return err
 	})
 	if err != nil {
@@ -43,7 +42,7 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 // mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
 // messages first, because a rejection tells the client that nothing is stored.
 func mayBeRetry(req dms.Send, rejection error) bool {
-	return req.Deduplicated() && (req.Rejection != nil || project.Has(rejection, dms.QuotaExceeded) || project.Has(rejection, dms.BadLabel))
+	return req.Deduplicated() && (req.Rejection != nil || project.NoSpace(rejection) || project.Has(rejection, dms.BadLabel))
 }
 
 // resolveDuplicates builds the response to a rejected send whose messages have their own deduplication IDs. Messages

@@ -199,6 +199,8 @@ func New(o Options) (*Broker, error) {
 	if b.Node, err = home.NewNode(b.base, o.Between); err != nil {
 		return nil, err
 	}
+	b.ReclaimSpace = func(ctx context.Context, id tenancy.ProjectID) bool { return b.ReclaimOnAll(ctx, id, b.NodeCount()) }
+	b.OnMeasured = b.AnnounceUsage
 	if o.MakeRoom != nil { // a queue counts as empty only after its consumed messages are removed
 		b.MakeRoom = func(ctx context.Context, id tenancy.ProjectID) error {
 			return b.Freeing.AwaitRoom(ctx, id, func() error { return o.MakeRoom(ctx, id) })

@@ -34,7 +34,7 @@ type codeRow struct {
 
 func codeRows() map[string]codeRow {
 	return map[string]codeRow{
-		"CodeAccountFull":     {streams.CodeAccountFull, server.JSAccountResourcesExceededErr, dms.QuotaExceeded, false},
+		"CodeAccountFull":     {streams.CodeAccountFull, server.JSAccountResourcesExceededErr, dms.Unavailable, false},
 		"CodeNoPeers":         {streams.CodeNoPeers, server.JSClusterNoPeersErrF, dms.Unavailable, true},
 		"CodeNotClustered":    {streams.CodeNotClustered, server.JSClusterNotActiveErr, dms.Unavailable, true},
 		"CodeNotAssigned":     {streams.CodeNotAssigned, server.JSClusterNotAssignedErr, dms.Unavailable, true},

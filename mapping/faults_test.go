@@ -177,7 +177,7 @@ func TestFullProjectRejectsSendsAndStillDelivers(t *testing.T) {
 		}
 		stored++
 	}
-	if stored < 5 || stored > 10 {
+	if stored != 10 {
 		t.Errorf("%d messages of 200 kB fitted in 2 MiB", stored)
 	}
 	ds := receiveExactly(t, b, group, 2)

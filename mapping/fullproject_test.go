@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -41,7 +42,7 @@ func sendWhenThereIsRoom(t testing.TB, b *Broker, queue dms.QueueRef, m dms.Mess
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		sent, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{m}})
-		if project.Has(err, dms.QuotaExceeded) {
+		if project.NoSpace(err) {
 			return err.Error()
 		}
 		if err != nil || sent[0].Err != nil {
@@ -171,6 +172,8 @@ func TestDeadLettersWaitWhileTheDisksAreFull(t *testing.T) {
 	send(t, b, queue, "fails", "succeeds")
 
 	full.Store(true)
+	_, err = b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("a")}}})
+	wantCode(t, err, dms.Unavailable)
 	deadLetterNext(t, b, group, 1)
 	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), 1)
 	if c := counters(t, b, group); c.DeadAvailable != 0 {
@@ -188,15 +191,30 @@ func TestRejectedSendsShareTheReadOfTheUsage(t *testing.T) {
 	t.Parallel()
 	p := projectWithQuota(t, 1<<20)
 	b := newBroker(t, p, 0, 1)
-	var reads atomic.Int64
-	b.Held = func(tenancy.ProjectID) (int64, error) { reads.Add(1); return 1 << 20, nil }
 	queue, _ := newQueue(t, b, p, dms.NewQueue{})
+	send(t, b, queue, largeBody)
+	send(t, b, queue, largeBody)
+	var reads atomic.Int64
+	b.ReclaimSpace = func(context.Context, tenancy.ProjectID) bool { reads.Add(1); return false }
 	began := time.Now()
 	for range 200 {
-		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("a")}}})
+		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
 		wantCode(t, err, dms.QuotaExceeded)
 	}
 	if took := time.Since(began); reads.Load() > 2+int64(took/(250*time.Millisecond)) {
 		t.Errorf("the usage was read %d times in %v", reads.Load(), took)
 	}
+}
+
+// A starved coordinator can need longer to delete consumed messages than a send waits.
+func TestASendGetsNoFinalErrorWhileStorageIsBeingFreed(t *testing.T) {
+	t.Parallel()
+	p := projectWithQuota(t, 1<<20)
+	b := newBroker(t, p, 0, 1)
+	queue, _ := newQueue(t, b, p, dms.NewQueue{})
+	send(t, b, queue, largeBody)
+	send(t, b, queue, largeBody)
+	b.ReclaimSpace = func(context.Context, tenancy.ProjectID) bool { return true }
+	_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
+	wantCode(t, err, dms.Unavailable)
 }

@@ -70,7 +70,7 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 			if err != nil {
 				return 0, err
 			}
-			return cluster.Trio().Member(member).Held(account, OfQuota)
+			return cluster.Trio().Member(member).Held(account, layout.CountsTowardsQuota)
 		},
 		Fullest: func(_ context.Context, id tenancy.ProjectID) (most int64, err error) {
 			account, err := cluster.Accounts().ID(id)
@@ -79,7 +79,7 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 			}
 			answers := 0
 			for _, m := range cluster.Members() {
-				if held, err := m.Held(account, OfQuota); err == nil || errors.Is(err, engine.ErrBehind) {
+				if held, err := m.Held(account, layout.CountsTowardsQuota); err == nil || errors.Is(err, engine.ErrBehind) {
 					most, answers = max(most, held), answers+1
 				}
 			}

@@ -280,7 +280,7 @@ func (r *redrive) storeMoved(ctx context.Context, target *project.Queue, all []d
 		return 0, err
 	}
 	settle, err := r.s.Quota.ReserveMove(ctx, size)
-	if project.Has(err, dms.QuotaExceeded) && len(out) > 1 {
+	if project.NoSpace(err) && len(out) > 1 {
 		return r.storeMoved(ctx, target, all[:len(out)/2])
 	}
 	if err != nil {

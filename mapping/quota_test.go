@@ -1,9 +1,9 @@
 package mapping
 
 import (
+	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
@@ -21,20 +21,15 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	queue, _ := newQueue(t, b, p, dms.NewQueue{})
 	req := dms.Send{Messages: []dms.Message{{Payload: payload(strings.Repeat("x", 200_000))}}}
 	stored := 0
-	// Recent sends are counted twice, so the project is full only if the rejections persist.
 	fill := func(b *Broker) {
 		t.Helper()
-		tick := time.NewTicker(500 * time.Millisecond)
-		defer tick.Stop()
-		for refused := 0; refused < 12; {
-			_, err := b.Send(t.Context(), queue, req)
-			switch {
+		for {
+			switch _, err := b.Send(t.Context(), queue, req); {
 			case err == nil:
-				stored, refused = stored+1, 0
+				stored++
 			case project.Has(err, dms.QuotaExceeded):
-				refused++
-				<-tick.C
-			default:
+				return
+			case !errors.Is(err, dms.ErrNoSpaceYet):
 				t.Fatal(err)
 			}
 		}
@@ -46,7 +41,7 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	if err := own.Trio().StopMember(t.Context(), down); err != nil {
 		t.Fatal(err)
 	}
-	if fill(b); stored < 25 || stored > 31 {
+	if fill(b); stored != 31 {
 		t.Errorf("%d messages of 200 kB fitted in 6 MiB with a node down", stored)
 	}
 	own.Restart(t, down)

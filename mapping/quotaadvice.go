@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,8 +16,8 @@ import (
 )
 
 const (
-	// holderTTL is how long a node caches which queue uses most of a project's storage. Finding that queue costs one request
-	// per stream. It is found again sooner if storage has been freed.
+	// holderTTL is how long a node caches which queue uses most of a project's storage. Finding the slowest group costs one
+	// request per group. It is found again sooner if storage has been freed.
 	holderTTL     = 10 * time.Second
 	holderTimeout = 2 * time.Second
 
@@ -43,7 +42,7 @@ func (b *Broker) announceFreeing(id tenancy.ProjectID) (done func()) {
 	return func() { b.Freeing.Announce(id) }
 }
 
-// awaitQuota calls reserve, and repeats it after a quota error while the project's storage is being freed. It extends a final
+// awaitQuota calls reserve, and repeats it while the project's storage is being written or freed. It extends a final
 // quota error with the queue that uses the most storage, and advice on freeing space.
 func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 	called := time.Now()
@@ -67,21 +66,7 @@ func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 }
 
 func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
-	names, err := s.Names(ctx, ">")
-	if err != nil {
-		return spaceHolder{}, err
-	}
-	infos, err := s.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !OfQuota(name) }))
-	if err != nil {
-		return spaceHolder{}, err
-	}
-	var stream string
-	var size uint64
-	for _, info := range infos {
-		if info.State.Bytes > size {
-			stream, size = info.Config.Name, info.State.Bytes
-		}
-	}
+	stream := s.Quota.LargestStream()
 	if id, ok := layout.ParseStreamName(stream); ok {
 		return s.queueHolder(ctx, id)
 	}

@@ -152,11 +152,16 @@ func (r *queueRestore) store(ctx context.Context) error {
 	if err := r.checkLimits(ctx); err != nil {
 		return err
 	}
-	settle, err := r.s.Quota.Reserve(ctx, r.Bytes/int64(r.s.Host.NodeCount())) // Reserve counts the size once for each node
+	err := r.s.awaitQuota(ctx, func() error {
+		settle, err := r.s.Quota.ReserveSeries(ctx, r.Bytes, false)
+		if err == nil {
+			settle() // the data counts as usage once it is stored
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	settle() // release the reservation; the data counts as usage once it is stored
 	if r.State.Msgs == 0 {
 		r.Config.FirstSeq = r.State.LastSeq + 1
 		err = r.s.Create(ctx, r.Config)

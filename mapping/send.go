@@ -33,7 +33,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) (_ []
 		return b.sendPart(ctx, s, q, req)
 	}
 	p := b.prepare(q, req, project.RequestOf(req))
-	switch settle, rejection := b.admitSend(ctx, s, q, req); {
+	switch settle, rejection := b.admitSend(ctx, s, q, req, p.all); {
 	case rejection == nil:
 		defer settle()
 	case !mayBeRetry(req, rejection):

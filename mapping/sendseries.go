@@ -122,17 +122,3 @@ func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req dm
 	}
 	return 0, nil
 }
-
-// reserveSend reserves storage quota for a single-part send request. settle releases the reservation. size is a generous
-// estimate in bytes. The sender of a request with req.Series cannot make it smaller. If such a request is rejected and
-// would take most of the quota, reserveSend retries with a tighter estimate.
-func (b *Broker) reserveSend(ctx context.Context, s *session, q *project.Queue, req dms.Send, size int64) (settle func(), err error) {
-	settle, err = s.Quota.Reserve(ctx, size)
-	if req.Series == nil || !project.Has(err, dms.QuotaExceeded) {
-		return settle, err
-	}
-	if limit, _, failed := s.Quota.Pressure(ctx); failed != nil || size*int64(s.Host.NodeCount()) < limit/2 {
-		return nil, err
-	}
-	return s.Quota.ReserveSeries(ctx, b.seriesSize(q, req, req.Series.Parts), false)
-}

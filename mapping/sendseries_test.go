@@ -160,11 +160,15 @@ func TestASeriesReservesItsQuotaOnceOnAllNodes(t *testing.T) {
 	running, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	n.must(sendParts(running, n.brokers[0], n.queue, interrupted[:2]))
+	var others sync.WaitGroup // the reserved space is not stored yet, so they may retry
 	for node := range 3 {
-		wantCode(t, n.send(node, newSeries("", filler, 1, 20)), dms.QuotaExceeded)
-		_, err := n.brokers[node].Send(t.Context(), n.queue, dms.Send{Messages: interrupted[2].Messages[:10]})
-		wantCode(t, err, dms.QuotaExceeded)
+		others.Go(func() { wantCode(t, n.send(node, newSeries("", filler, 1, 20)), dms.Unavailable) })
+		others.Go(func() {
+			_, err := n.brokers[node].Send(t.Context(), n.queue, dms.Send{Messages: interrupted[2].Messages[:15]})
+			wantCode(t, err, dms.Unavailable)
+		})
 	}
+	others.Wait()
 	n.wantStored(2)
 
 	interrupt()

@@ -35,12 +35,7 @@ type LogFigures struct {
 
 // OfQuota reports whether the stream counts towards the project's quota. All do, except the audit trail and the stream of
 // consumer-group progress.
-func (l LogFigures) OfQuota() bool { return OfQuota(l.Name) }
-
-// OfQuota reports whether the named stream counts towards the project's quota.
-func OfQuota(stream string) bool {
-	return stream != layout.AuditStream && stream != layout.GroupsStream
-}
+func (l LogFigures) OfQuota() bool { return layout.CountsTowardsQuota(l.Name) }
 
 // LogName returns the name of a queue's initial stream, as used in LogFigures.Name.
 //

@@ -6,12 +6,10 @@ import (
 	"path"
 	"strings"
 	"testing"
-	"time"
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
 )
 
 // attempt is the result of a request that a limit may reject.
@@ -66,8 +64,15 @@ func awsAttempt(code string) attempt {
 	return overLimit
 }
 
-// A quota of 1 MiB has room for one of these messages, because a send counts once for each node.
+// After addBallast, a quota of 1 MiB has room for one of these messages.
 var quotaFiller = strings.Repeat("x", 300_000)
+
+func (a twoAPIs) addBallast() {
+	for _, queue := range []string{"ballast-1", "ballast-2"} {
+		a.create(queue)
+		a.do("SendMessage", "QueueUrl", queue, "MessageBody", quotaFiller[:260_000])
+	}
+}
 
 func sendFillerREST(a twoAPIs) limitUse {
 	return postTo(a.create("other")+"/messages", `{"messages":[{"body":"`+quotaFiller+`"}]}`)
@@ -127,9 +132,6 @@ func (a twoAPIs) acknowledgeNext(group string) func() {
 	return a.call("POST", group+"/ack", `{"message":[{"handler":"`+got[0].Handler+`","status":"success"}]}`)
 }
 
-// leastRoomWait is how long a send waits at least for storage that is being freed. A starved cluster can need longer to free it.
-const leastRoomWait = 3500 * time.Millisecond
-
 // Each case fills a limit, and makes room. The next request must then not be rejected for good. The two go through different nodes,
 // unless both use SQS or SNS.
 func TestFreedRoomIsUsableAtOnce(t *testing.T) {
@@ -187,7 +189,7 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 		"bytes, purge, same node": {stored, func(a twoAPIs) (limitUse, func()) { return sendFillerSQS(a), fillSQS(a) }},
 		"bytes, purge, SNS":       {stored, func(a twoAPIs) (limitUse, func()) { return sendFillerSNS(a), fillSQS(a) }},
 		"bytes, purge, lines": {stored, func(a twoAPIs) (limitUse, func()) {
-			return atOnce(a.create("other")+"/bulk/lines", strings.Repeat(`"`+strings.Repeat("x", 500)+"\"\n", 1200)), fillSQS(a)
+			return atOnce(a.create("other")+"/bulk/lines", strings.Repeat(`"`+strings.Repeat("x", 500)+"\"\n", 600)), fillSQS(a)
 		}},
 		"bytes, purge delayed": {stored, func(a twoAPIs) (limitUse, func()) { return sendFillerREST(a), fillSQS(a, "DelaySeconds", "900") }},
 		"bytes, purge a backlog": {stored, func(a twoAPIs) (limitUse, func()) {
@@ -255,6 +257,17 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 		"bytes, skip behind a message in flight": {stored, func(a twoAPIs) (limitUse, func()) {
 			group := a.fillBehindHeldMessage()
 			return sendFillerREST(a), a.call("POST", group+"/messages/2/skip", `{}`)
+		}},
+		"bytes, deliver to a target behind a message in flight": {stored, func(a twoAPIs) (limitUse, func()) {
+			target := path.Base(a.create("target"))
+			queue := a.create("full", "VisibilityTimeout", "600")
+			filtered := queue + "/groups/" + a.addGroup(queue, `"name":"t","filter":"false","target":{"queue_id":"`+target+`"},"delivery":{"paused":true}`)
+			a.fillBehindHeldMessage()
+			a.take("full")
+			return sendFillerREST(a), func() {
+				a.call("PATCH", filtered, `{"delivery":{"paused":false}}`)()
+				a.await("the target's backlog", func() any { return strings.Contains(a.body(queue+"/groups"), `"available_messages":0`) }, true)
+			}
 		}},
 		"bytes, seek": {stored, func(a twoAPIs) (limitUse, func()) {
 			_, group := a.fillQuota("until_consumed")
@@ -337,22 +350,19 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 	} {
 		cases.run(name, func(t *testing.T) {
 			nodes := newLimitedProject(t, c, row.limits)
+			if row.limits == stored {
+				nodes[2].addBallast()
+			}
 			use, free := row.fill(nodes[2])
 			other := nodes[1] // the SQS and SNS requests of both go to the first node
 			other.await("the request at the limit", func() any { return use(other, "new") }, overLimit)
-			began := time.Now()
 			free()
-			var got attempt
-			other.await("the retries", func() any { got = use(other, "new"); return got == retryable }, false)
-			if waited := time.Since(began); got == overLimit && row.limits == stored && waited > leastRoomWait {
-				testkit.Slow(t, "the storage was not free after %v", waited)
-				other.await("the request after the storage is free", func() any { got = use(other, "new"); return got }, succeeded)
-			}
-			other.equal("the request after making room", got, succeeded)
+			other.equal("the request after making room", other.untilFinal(use, "new"), succeeded)
 		})
 	}
 	cases.run("a full project is rejected as before, with current advice", func(t *testing.T) {
 		a := newLimitedProject(t, c, stored)[2]
+		a.addBallast()
 		queue, _ := a.fillQuota("retention")
 		a.create("other")
 		send := func() sqsResponse {

@@ -97,7 +97,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 		maxCount = batchSize
 		if !slices.Contains(stored, true) {
 			pause := backoff.Next()
-			if project.Has(err, dms.QuotaExceeded) {
+			if project.NoSpace(err) {
 				pause, maxCount = quotaRetryPause, 1
 			}
 			h.unlocked(func() {

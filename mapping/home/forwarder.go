@@ -124,7 +124,7 @@ func (f *forwarder) run() {
 		}
 		var leased bool
 		switch leased, err = f.attempt(err != nil); {
-		case project.Has(err, dms.QuotaExceeded):
+		case project.NoSpace(err):
 			f.pause(quotaRetryPause, nil)
 		case err != nil:
 			failures++

@@ -20,6 +20,9 @@ func (n *Node) listen(conn *nats.Conn) (err error) {
 	if n.requestSub, err = conn.Subscribe(peer.Subject(n.Name()), n.server.Receive); err != nil {
 		return err
 	}
+	if err := n.peers.OnUsage(n.base, n.receiveUsage, n.reclaimSpace); err != nil {
+		return err
+	}
 	n.loadSub, err = n.peers.OnLoad(n.recordLoad)
 	return err
 }

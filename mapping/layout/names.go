@@ -410,3 +410,6 @@ func QueueInSubject(subject string) dms.QueueID {
 	}
 	return ""
 }
+
+// CountsTowardsQuota reports whether one of a project's streams counts towards its storage quota.
+func CountsTowardsQuota(stream string) bool { return stream != AuditStream && stream != GroupsStream }

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
@@ -17,8 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A claim reserves storage quota for one large request across the whole cluster. An ordinary reservation (quota.Reserve)
-// multiplies the size by the number of nodes, so a large request would never fit into a small quota. A claim counts only
+// A claim reserves storage quota for one request across the whole cluster. An ordinary reservation (quota.Reserve)
+// multiplies the size by the number of nodes, so no request could fill the rest of a quota. A claim counts only
 // once: all claims of a project are in one metadata record, which is replaced by compare-and-set and broadcast to every
 // node.
 
@@ -114,16 +113,31 @@ func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (se
 	if err := q.checkSpace(size); err != nil {
 		return nil, err
 	}
-	settle, err = q.reserve(ctx, size, func() bool { return q.expected(size)+q.claims.bytes()+unclaimedRoom <= q.limit })
-	if !Has(err, dms.QuotaExceeded) {
-		return settle, err
+	q.mu.Lock()
+	ample, err := q.fitsEstimate(ctx, func() bool { return q.expected(size)+q.claims.bytes()+unclaimedRoom <= q.limit })
+	if ample {
+		settle = q.count(size)
 	}
+	q.mu.Unlock()
+	switch {
+	case ample || err != nil:
+		return settle, err
+	case resumed:
+		return q.claim(ctx, size, 1)
+	}
+	return q.claim(ctx, size, 0)
+}
+
+// claim reserves size bytes below the ceiling on all nodes. The caller must call settle when the write has ended.
+func (q *quota) claim(ctx context.Context, size, eighths int64) (settle func(), err error) {
 	id := rand.Text()
 	err = q.putClaim(ctx, id, size, claimTTL, func(claimed int64) error {
-		if err := q.refresh(ctx); err != nil { // refresh the usage, so that it includes the bytes stored under reservations that have just expired
+		if err := q.refresh(ctx); err != nil { // the usage must include the bytes stored under claims that have just expired
 			return ToError(err)
 		}
-		return q.checkClaim(size, claimed, resumed)
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		return q.admit(ctx, size, eighths, func() bool { return q.expected(0)+claimed+size <= q.ceiling(eighths) })
 	})
 	if err != nil {
 		return nil, err
@@ -131,23 +145,6 @@ func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (se
 	ended := make(chan struct{})
 	q.s.Spawn(panics.Retrying(q.s.Base, q.s.Log, "quota", func() { q.keepClaim(id, size, ended) }))
 	return sync.OnceFunc(func() { close(ended) }), nil
-}
-
-func (q *quota) checkClaim(size, claimed int64, resumed bool) error {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	limit := q.limit
-	if resumed {
-		limit += q.reserveSize() / 8
-	}
-	if q.expected(0)+claimed+size <= limit {
-		return nil
-	}
-	problem := "more than is free in"
-	if size > limit {
-		problem = "so it must be split to fit into"
-	}
-	return dms.Errorf(dms.QuotaExceeded, "the request needs %d bytes, %s the project's storage quota of %d bytes (%s)", size, problem, q.limit, raiseQuota)
 }
 
 // keepClaim renews the storage quota reservation id until ended is closed. It then keeps the reservation for usageLag
@@ -166,13 +163,11 @@ func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 	}
 }
 
-// CheckPart returns QuotaExceeded if storing the next size bytes of a multi-batch request would endanger the space set aside
+// CheckPart fails if storing the next size bytes of a multi-batch request would endanger the space set aside
 // for consumer-group state and metadata. That can happen despite the request's reservation if the quota was lowered, or if a
 // node missed the reservation.
 func (q *quota) CheckPart(ctx context.Context, size int64) error {
-	settle, err := q.reserve(ctx, 0, func() bool { return q.used+size <= q.limit+q.reserveSize()/8*deadLetterEighths })
-	if err == nil {
-		settle()
-	}
-	return err
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.admit(ctx, size, deadLetterEighths, func() bool { return q.used+size <= q.ceiling(deadLetterEighths) })
 }

@@ -23,7 +23,9 @@ func ToError(err error) error {
 		return own
 	}
 	switch streams.Code(err) {
-	case streams.CodeAccountFull, streams.CodeTooManyStreams:
+	case streams.CodeAccountFull: // JetStream's usage lags behind deletions, and its limit behind a raised quota
+		return &dms.Error{Code: dms.Unavailable, Message: dms.ErrNoSpaceYet.Message, Err: errors.Join(dms.ErrNoSpaceYet, err)}
+	case streams.CodeTooManyStreams:
 		return dms.Wrap(dms.QuotaExceeded, err)
 	case streams.CodeNoStream:
 		return dms.Wrap(dms.QueueNotFound, err)

@@ -52,6 +52,11 @@ type Host struct {
 	// MakeRoom frees a stream when the cluster has reached its limit. If it is nil, Full decides whether a creation fails.
 	MakeRoom func(context.Context, tenancy.ProjectID) error
 
+	// ReclaimSpace makes the coordinators on all nodes delete a project's consumed messages, and reports whether there are any.
+	ReclaimSpace func(context.Context, tenancy.ProjectID) bool
+	// OnMeasured passes a project's measured storage usage to RaiseEstimate on the other nodes.
+	OnMeasured func(tenancy.ProjectID, int64)
+
 	// AllowCopies is an optional check that runs before the node creates a project's stream of message copies
 	// (layout.AsideStream). An error prevents the creation.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
@@ -79,6 +84,12 @@ func NewHost(h Host) *Host {
 	}
 	if h.Fullest == nil {
 		h.Fullest = func(context.Context, tenancy.ProjectID) (int64, error) { return 0, errors.ErrUnsupported }
+	}
+	if h.ReclaimSpace == nil {
+		h.ReclaimSpace = func(context.Context, tenancy.ProjectID) bool { return false }
+	}
+	if h.OnMeasured == nil {
+		h.OnMeasured = func(tenancy.ProjectID, int64) {}
 	}
 	if h.Overloaded == nil {
 		h.Overloaded = func() bool { return false }

@@ -2,6 +2,7 @@ package project
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -16,6 +17,23 @@ import (
 // a subject with three tags, and the headers for the message ID, the request hash and the trace context.
 const RecordOverhead = 576
 
+// framingBytes is about what JetStream stores besides a message's subject, payload and own headers: the record's framing, and
+// the headers of an atomic batch.
+const framingBytes = 112
+
+// StoredSize returns the bytes that the messages will use. It is exact to within 70 bytes for each.
+func StoredSize(out []*Outgoing) (size int64) {
+	for _, o := range out {
+		size += int64(len(o.Message.Subject) + len(o.Message.Data) + framingBytes)
+		for name, values := range o.Message.Header {
+			for _, value := range values {
+				size += int64(len(name) + len(value) + len(": \r\n"))
+			}
+		}
+	}
+	return size
+}
+
 const raiseQuota = `an operator can raise it with "dms project update --stored"`
 
 // A project's cached storage usage is refreshed in the background once it is older than usageRefreshAge. A send waits for
@@ -25,25 +43,31 @@ const (
 	maxUsageAge     = 30 * time.Second
 )
 
-// quota rejects sends that would exceed a project's storage quota. It counts the bytes that this node has sent since the
-// last usage refresh. It multiplies them by the node count, because each other node may have sent as much. The JetStream
-// account limit is higher than the quota, which leaves headroom for dead letters and internal state; see reserve.go.
+// quota keeps a project within its storage quota. Its estimate adds the bytes that this node has sent since the last usage
+// refresh, multiplied by the node count, because each other node may have sent as much. Only a measurement can reject a write;
+// see measure.go. The JetStream account limit is higher than the quota, which leaves headroom for dead letters and internal
+// state; see reserve.go.
 type quota struct {
 	s        *Project
 	replicas replicaUsage
 	journals journalSpace
-	reading  streams.Turn // serializes refreshes
+	reading  streams.Turn // serializes refreshes and measurements
 	claiming streams.Turn // lock that serializes this node's updates of the cluster-wide quota reservations
 
 	mu         sync.Mutex
 	limit      int64
-	used       int64     // bytes that the project stores, as last reported by JetStream
+	used       int64     // bytes that the project stores, as last reported by JetStream or measured
 	refreshed  time.Time // when the storage usage and quota were last read; zero if never
 	since      int64     // bytes that this node has sent and that JetStream's last usage report may not include yet
 	inFlight   int64
 	recent     recentBytes
 	claims     *claims // cluster-wide quota reservations for large requests, as last broadcast; nil before any broadcast
 	refreshing bool
+
+	measured     measurement // this node's latest
+	floor        int64       // the latest measurement of any node, which JetStream's report may not include until floorUntil
+	floorUntil   time.Time
+	pressedUntil time.Time // see Press
 
 	exempt          int64     // bytes of the audit trail and consumer-group state logs, which grow slowly and are exempt from the quota
 	exemptRefreshed time.Time // when the bytes exempt from the quota were last measured; zero if never
@@ -53,40 +77,86 @@ func newQuota(s *Project) *quota {
 	return &quota{s: s, replicas: replicaUsage{s: s}, journals: journalSpace{s: s}}
 }
 
-// Reserve reserves size bytes of the project's storage quota for a send, or returns QuotaExceeded. The caller must call
-// settle when the send has ended. While ample quota is left, Reserve does not wait for fresh usage data from JetStream.
+// Reserve reserves size bytes of the project's storage quota for a send. The caller must call settle when the send has ended.
+// While ample quota is left, Reserve does not wait for fresh usage data from JetStream. See admit for the errors.
 func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err error) {
-	if err := q.checkSpace(size * int64(q.s.Host.NodeCount())); err != nil {
+	nodes := int64(q.s.Host.NodeCount())
+	if err := q.checkSpace(size * nodes); err != nil {
 		return nil, err
 	}
-	return q.reserve(ctx, size, func() bool { return q.expected(size)+q.claims.bytes() <= q.limit })
+	q.mu.Lock()
+	err = q.admit(ctx, size, 0, func() bool { return q.expected(size)+q.claims.bytes() <= q.limit })
+	if err == nil {
+		defer q.mu.Unlock()
+		return q.count(size), nil
+	}
+	fitsOnce := q.used+size*nodes > q.limit && q.expected(0)+q.claims.bytes()+size <= q.limit
+	q.mu.Unlock()
+	if fitsOnce && errors.Is(err, dms.ErrNoSpaceYet) {
+		return q.claim(ctx, size, 0)
+	}
+	return nil, err
 }
 
-// reserve counts size bytes against the project's storage quota if fits returns true, and otherwise returns QuotaExceeded.
-// fits is called with q.mu held. The caller must call settle when the write has ended.
-func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (settle func(), err error) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	known := !q.refreshed.IsZero() && time.Since(q.refreshed) < maxUsageAge && fits()
-	if known {
-		if time.Since(q.refreshed) > usageRefreshAge && !q.refreshing {
-			q.refreshing = true
-			q.s.Spawn(panics.Retrying(q.s.Base, q.s.Log, "quota", func() {
-				err := q.refresh(q.s.Base)
-				q.mu.Lock()
-				q.refreshing = false
-				q.mu.Unlock()
-				if err != nil && q.s.Base.Err() == nil {
-					q.s.Log.LogAttrs(q.s.Base, slog.LevelWarn, "cannot read the project's usage", slog.Any("err", err))
-				}
-			}))
+// admit returns nil if fits returns true, with the estimated usage or else after a measurement. It returns QuotaExceeded only if
+// size more bytes would take the measured usage above the ceiling, and no storage is being freed. Otherwise the error is
+// dms.ErrNoSpaceYet. The caller holds q.mu, which admit releases while it waits.
+func (q *quota) admit(ctx context.Context, size, eighths int64, fits func() bool) error {
+	if ok, err := q.fitsEstimate(ctx, fits); ok || err != nil {
+		return err
+	}
+	if size > q.ceiling(eighths) {
+		return dms.Errorf(dms.QuotaExceeded, "the request needs %d bytes, more than the project's whole storage quota of %d bytes, so it must be split (%s)", size, q.limit, raiseQuota)
+	}
+	full := func() bool { return q.measured.bytes+size > q.ceiling(eighths) }
+	for arrived, reclaim := time.Now(), q.used+size > q.ceiling(eighths); !full() || !q.measured.current(); reclaim = true {
+		err := q.unlocked(func() error { return q.measure(ctx, arrived, reclaim) })
+		switch {
+		case err != nil:
+			return dms.Wrap(dms.Unavailable, err)
+		case fits():
+			return nil
+		case !full():
+			return dms.ErrNoSpaceYet
 		}
-	} else if err := q.refreshUnlocked(ctx); err != nil {
-		return nil, ToError(err)
+		if q.measured.reclaimed {
+			break
+		}
 	}
-	if !fits() {
-		return nil, dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted (%s)", q.limit, raiseQuota)
+	if q.measured.freeing {
+		return dms.ErrNoSpaceYet
 	}
+	return dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted: %d are used, and the request needs %d (%s)", q.limit, q.measured.bytes, size, raiseQuota)
+}
+
+// fitsEstimate reports whether fits returns true for the cached usage, or for a refreshed one if the cached usage is old or
+// the quota has changed. The caller holds q.mu, which fitsEstimate releases while it waits.
+func (q *quota) fitsEstimate(ctx context.Context, fits func() bool) (bool, error) {
+	if age := time.Since(q.refreshed); age < maxUsageAge && fits() {
+		if age > usageRefreshAge && !q.refreshing {
+			q.refreshing = true
+			q.s.Spawn(panics.Retrying(q.s.Base, q.s.Log, "quota", q.refreshInBackground))
+		}
+		return true, nil
+	}
+	if err := q.unlocked(func() error { return q.refresh(ctx) }); err != nil {
+		return false, ToError(err)
+	}
+	return fits(), nil
+}
+
+func (q *quota) refreshInBackground() {
+	err := q.refresh(q.s.Base)
+	q.mu.Lock()
+	q.refreshing = false
+	q.mu.Unlock()
+	if err != nil && q.s.Base.Err() == nil {
+		q.s.Log.LogAttrs(q.s.Base, slog.LevelWarn, "cannot read the project's usage", slog.Any("err", err))
+	}
+}
+
+// count adds an admitted write to the estimate. The caller holds q.mu, and must call settle when the write has ended.
+func (q *quota) count(size int64) (settle func()) {
 	q.since += size
 	q.inFlight += size
 	return func() {
@@ -94,22 +164,22 @@ func (q *quota) reserve(ctx context.Context, size int64, fits func() bool) (sett
 		defer q.mu.Unlock()
 		q.inFlight -= size
 		q.recent.add(time.Now(), size)
-	}, nil
+	}
 }
 
 func (q *quota) expected(size int64) int64 {
 	return q.used + (q.since+size)*int64(q.s.Host.NodeCount())
 }
 
-// refreshUnlocked releases q.mu, which the caller holds, for a refresh.
-func (q *quota) refreshUnlocked(ctx context.Context) error {
+// unlocked releases q.mu, which the caller holds, while f runs.
+func (q *quota) unlocked(f func() error) error {
 	q.mu.Unlock()
 	defer q.mu.Lock()
-	return q.refresh(ctx)
+	return f()
 }
 
 // refresh reloads the project's storage usage and quota. The usage that JetStream reports may not include recent and
-// in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every rejection asks for it,
+// in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every write near the quota asks for it,
 // so a result is reused for recentSlot.
 func (q *quota) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
@@ -156,6 +226,9 @@ func (q *quota) refresh(ctx context.Context) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.limit, q.refreshed, q.since = project.Limits.StoredBytes, time.Now(), unsure+q.since-before
+	if time.Now().Before(q.floorUntil) {
+		used = max(used, q.floor)
+	}
 	q.used = used
 	if !known {
 		q.exempt, q.exemptRefreshed = apart, time.Now()
@@ -185,7 +258,7 @@ const (
 )
 
 // Pressure returns the project's storage quota in bytes. tight reports whether space must be freed at once, because more
-// than 75% of the quota is used, or a large send would be rejected.
+// than 75% of the quota is used, a large send would exceed the estimate, or a write has found no room.
 func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -196,9 +269,9 @@ func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err erro
 	if q.refreshed.IsZero() || time.Since(q.refreshed) > maxAge && !q.refreshing {
 		q.refreshing = true
 		defer func() { q.refreshing = false }()
-		err = q.refreshUnlocked(ctx)
+		err = q.unlocked(func() error { return q.refresh(ctx) })
 	}
-	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit, err
+	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit || time.Now().Before(q.pressedUntil), err
 }
 
 // CountPurgedEarly adds n to the node's count of messages that were purged before their deduplication window ended, because

@@ -2,6 +2,7 @@ package project
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"dms/mapping/dms"
@@ -19,10 +20,10 @@ const (
 	moveEighths       = 4
 )
 
-// reserveSize returns how many bytes the project may store above its quota, as headroom for dead letters, redrives and
-// internal state. The caller holds q.mu.
-func (q *quota) reserveSize() int64 {
-	return tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
+// ceiling returns the project's quota plus the given eighths of its reserve, in bytes. The caller holds q.mu.
+func (q *quota) ceiling(eighths int64) int64 {
+	reserve := tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
+	return q.limit + reserve/8*eighths
 }
 
 // reserveGrowth is reserveAbove with a check for disk space, which moves do not need.
@@ -33,29 +34,40 @@ func (q *quota) reserveGrowth(ctx context.Context, size, eighths int64) (settle 
 	return q.reserveAbove(ctx, size, eighths)
 }
 
-// checkSpace returns QuotaExceeded if the disks have no room for size bytes. With overcommitted quotas, the disks can
-// fill up before a project reaches its quota.
+// errDisksFull is transient, because the nodes' reports of their disks are cached and other projects can free space.
+var errDisksFull = dms.Errorf(dms.Unavailable, "the service's storage is full (an operator can raise disk.limit); nothing was stored, retry later")
+
+// NoSpace reports whether a write failed for lack of space, permanently or not.
+func NoSpace(err error) bool {
+	return Has(err, dms.QuotaExceeded) || errors.Is(err, dms.ErrNoSpaceYet) || errors.Is(err, errDisksFull)
+}
+
+// checkSpace fails if the disks have no room for size bytes. With overcommitted quotas, the disks can fill up before a
+// project reaches its quota.
 func (q *quota) checkSpace(size int64) error {
 	if has := q.s.Host.HasSpace; has != nil && !has(size) {
-		return dms.Errorf(dms.QuotaExceeded, "the service's storage is full (an operator can raise disk.limit)")
+		return errDisksFull
 	}
 	return nil
 }
 
 // ReserveMove reserves size bytes of storage for copies of messages whose originals are deleted afterwards. It can succeed
-// even if the project's quota is used up, but may then wait until JetStream's reported usage reflects earlier moves. The
+// even if the project's quota is used up, but may then wait until the originals of earlier moves are deleted. The
 // caller must call settle when the write has ended.
 func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
 	for end := time.Now().Add(2 * usageLag); ; {
 		settle, err = q.reserveAbove(ctx, size, moveEighths)
-		if !Has(err, dms.QuotaExceeded) || time.Now().After(end) || !streams.Sleep(ctx, recentSlot) {
+		if !NoSpace(err) || time.Now().After(end) || !streams.Sleep(ctx, recentSlot) {
 			return settle, err
 		}
 	}
 }
 
 func (q *quota) reserveAbove(ctx context.Context, size, eighths int64) (settle func(), err error) {
-	return q.reserve(ctx, size, func() bool {
-		return q.expected(0)+size <= q.limit+q.reserveSize()/8*eighths
-	})
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if err := q.admit(ctx, size, eighths, func() bool { return q.expected(0)+size <= q.ceiling(eighths) }); err != nil {
+		return nil, err
+	}
+	return q.count(size), nil
 }

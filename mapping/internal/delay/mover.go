@@ -149,7 +149,7 @@ func (m *Mover) run(ctx context.Context) {
 			}
 			m.config.Warn.Warn(ctx, "failed to move due messages into their queue; retrying", project.ErrAttr(err))
 			next = time.Now().Add(time.Second)
-			if project.Has(project.ToError(err), dms.QuotaExceeded) {
+			if project.NoSpace(project.ToError(err)) {
 				next = time.Now().Add(quotaRetryPause)
 			}
 		}

@@ -63,10 +63,15 @@ func (f *Freeing) Until(id tenancy.ProjectID) time.Time {
 	return until
 }
 
-// AwaitRoom calls try, and repeats it after QuotaExceeded while the project's storage is being freed.
+// AwaitRoom calls try, and repeats it after dms.ErrNoSpaceYet. It also repeats it after QuotaExceeded while the project's
+// storage is being freed.
 func (f *Freeing) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func() error) error {
-	began, err := time.Now(), try()
-	if !errors.Is(err, errQuota) || began.After(f.Until(id)) {
+	began := time.Now()
+	end, err := began.Add(maxRoomWait), try()
+	transient := func() bool {
+		return errors.Is(err, dms.ErrNoSpaceYet) || errors.Is(err, errQuota) && began.Before(f.Until(id))
+	}
+	if !transient() {
 		return err
 	}
 	waiters, _ := f.waiters.LoadOrStore(id, make(chan struct{}, maxRoomWaiters))
@@ -74,9 +79,9 @@ func (f *Freeing) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func(
 	case waiters.(chan struct{}) <- struct{}{}:
 		defer func() { <-waiters.(chan struct{}) }()
 	default:
-		return dms.Errorf(dms.TooManyRequests, "too many requests wait for the project's storage to be freed; retry later")
+		return dms.ErrNoSpaceYet
 	}
-	for end := began.Add(maxRoomWait); errors.Is(err, errQuota) && began.Before(f.Until(id)) && began.Before(end); {
+	for transient() && began.Before(end) {
 		if !streams.Sleep(ctx, roomRetryEvery) {
 			return dms.Wrap(dms.Unavailable, context.Cause(ctx))
 		}

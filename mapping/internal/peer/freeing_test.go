@@ -44,6 +44,18 @@ func TestAwaitRoomWaitsOnlyWhileStorageIsBeingFreed(t *testing.T) {
 	}
 }
 
+func TestAwaitRoomNeverMakesAnEstimateFinal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var f Freeing
+		began := time.Now()
+		err := f.AwaitRoom(t.Context(), "p", func() error { return dms.ErrNoSpaceYet })
+		if took := time.Since(began); took != maxRoomWait || !errors.Is(err, &dms.Error{Code: dms.Unavailable}) {
+			t.Errorf("%v after %v", err, took)
+		}
+	})
+}
+
 func TestAwaitRoomLimitsTheWaitingRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -60,7 +72,7 @@ func TestAwaitRoomLimitsTheWaitingRequests(t *testing.T) {
 				})
 			}
 			synctest.Wait()
-			if err := await(); !errors.Is(err, &dms.Error{Code: dms.TooManyRequests}) {
+			if err := await(); !errors.Is(err, dms.ErrNoSpaceYet) {
 				t.Errorf("one more request gets %v", err)
 			}
 			waiting.Wait()
