@@ -74,6 +74,9 @@ disk:
   # Encrypt stored data with a key derived from the cluster keys. Losing those keys loses the
   # data. To change this setting, empty the data directory of one node at a time.
   encrypted: false
+  # Declares that the volume under the data directory is encrypted. Queues and topics can request
+  # encryption only if every node has this setting or disk.encrypted.
+  encrypted_volume: false
   # Below this much free space, sends get 503 with Retry-After; consuming, acknowledging and
   # deleting continue. 0 means 8% of the disk, between 64 MiB and 4 GiB.
   keep_free: 0

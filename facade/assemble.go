@@ -27,7 +27,7 @@ func assemble(o Options) (a *API, err error) {
 	ops := &queueops.Ops{Gate: a.gate, Queues: o.Queues, Messages: o.Messages, Workbench: o.Workbench, SQS: o.SQS, Draining: draining}
 	a.aws = aws.New(a.gate, ops, aws.Options{
 		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Workbench: o.Workbench, Targets: o.Targets, SQS: o.SQS, WebIdentity: o.WebIdentity,
-		AnyCaller: o.AnyCaller, Accounts: o.Accounts, KeyIdentity: o.KeyIdentity, PublicURL: o.PublicURL, Region: o.Region, Encrypted: o.Encrypted,
+		AnyCaller: o.AnyCaller, Accounts: o.Accounts, KeyIdentity: o.KeyIdentity, PublicURL: o.PublicURL, Region: o.Region, Encryption: o.Encryption,
 		Confirmations: a.confirmations, Log: o.Log, Now: o.Now,
 	})
 	a.keystone = keystone.New(a.gate, keystone.Options{
@@ -41,7 +41,7 @@ func assemble(o Options) (a *API, err error) {
 		Metrics: o.Metrics, Alarms: o.Alarms, Figures: o.Figures, Samples: o.Samples, SampleEvery: o.SampleEvery, Heartbeat: o.Heartbeat,
 		Tenants: o.Tenants, Cluster: o.Cluster, AccessKeys: o.AccessKeys, TemporaryKeys: o.WebIdentity, Audit: o.Audit, Trail: o.Trail,
 		ProjectLimits: o.ProjectLimits, ProjectStates: o.ProjectStates, StoredBytes: o.StoredBytes,
-		Definitions: definitionsTemplate(o, a.confirmations), Encrypted: o.Encrypted, Draining: draining, Log: o.Log, Now: o.Now,
+		Definitions: definitionsTemplate(o, a.confirmations), Encryption: o.Encryption, Draining: draining, Log: o.Log, Now: o.Now,
 	})
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func gateOptions(o Options) gate.Options {
 
 // definitionsTemplate leaves Broker or Alarms nil if the options lack the operations that definitions need.
 func definitionsTemplate(o Options, confirmations *confirm.Service) definitions.Project {
-	template := definitions.Project{Accounts: o.Accounts, Region: o.Region, PublicURL: o.PublicURL, Encrypted: o.Encrypted, Confirmations: confirmations}
+	template := definitions.Project{Accounts: o.Accounts, Region: o.Region, PublicURL: o.PublicURL, Encryption: o.Encryption, Confirmations: confirmations}
 	if o.HTTPSubscriptions != nil {
 		template.BaseURL = o.HTTPSubscriptions.LocalURL
 	}

@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/ports"
 	"dms/facade/limit"
+	"dms/facade/sqs"
 	"dms/tenancy"
 )
 
@@ -93,8 +94,8 @@ type Options struct {
 	// KeyIdentity, if set, returns the identity of an access key, or the zero value. It is used only with AnyCaller, so that a
 	// key of another project acts in its own project.
 	KeyIdentity func(keyID string) tenancy.Identity
-	// Encrypted reports whether stored data is encrypted on disk.
-	Encrypted bool
+	// Encryption decides whether queues and topics may request encryption at rest.
+	Encryption sqs.Encryption
 
 	// Room, if set, returns an error while writes must be rejected. Only operations that store data call it. It must not block.
 	Room func() error

@@ -141,13 +141,12 @@ func (a twoAPIs) testMoveSkips() {
 func (a twoAPIs) testMoveWhenFull() {
 	a.create("full-dead")
 	a.create("full", "RedrivePolicy", a.policy("full-dead", 1))
-	// Recent sends count once per node, so the last messages are accepted only after a retry.
 	const fit = 4
 	send := func() any {
 		return a.try("SendMessage", "QueueUrl", "full-dead", "MessageBody", strings.Repeat("x", 1_000_000)).Error
 	}
 	for range fit {
-		a.await("the error of a send", send, "")
+		a.equal("the error of a send", send(), "")
 	}
 	a.equal("send to a full project", send(), "OverLimit")
 	arn := a.attribute("full-dead", "QueueArn")
@@ -193,12 +192,9 @@ func (a twoAPIs) testWarnings() {
 	}
 	a.equal("encryption", a.attribute("warned", "SqsManagedSseEnabled"), "false")
 	a.equal("warnings", warnings(), 0)
-	a.set("warned", "SqsManagedSseEnabled", "true")
-	a.equal("encryption set by the client", a.attribute("warned", "SqsManagedSseEnabled"), "true")
+	a.set("warned", "Policy", "{}")
 	a.equal("warnings", warnings(), 1)
-	a.set("warned", "Policy", "{}", "KmsMasterKeyId", "k")
-	a.equal("warnings", warnings(), 2)
-	a.equal("log lines", strings.Count(a.log.String(), "SQS queue attribute is not enforced"), 3)
+	a.equal("log lines", strings.Count(a.log.String(), "SQS queue attribute is not enforced"), 1)
 }
 
 func (a twoAPIs) testAuditObjects() {

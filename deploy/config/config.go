@@ -109,6 +109,8 @@ type DiskOptions struct {
 	// Encrypted encrypts all that is stored, with a key of the keys folder. A new data folder uses
 	// the newest key. The setting and the key never change for a data folder.
 	Encrypted bool `yaml:"encrypted"`
+	// EncryptedVolume declares that the volumes under the data directory are encrypted.
+	EncryptedVolume bool `yaml:"encrypted_volume"`
 	// Reserve is the size of a file that is removed when other programs take what was kept free. 0
 	// means 5 % of the disk, at most 1 GiB.
 	Reserve Bytes `yaml:"reserve"`

@@ -44,21 +44,25 @@ type TrackerOptions struct {
 	HearMemory func(node string, r memory.Report)
 	// HearVersion takes the version of each other node that responds.
 	HearVersion func(node, version string)
-	Log         *slog.Logger
+	// Encrypted is true if this node's data is encrypted at rest, by the node or by its volumes.
+	Encrypted bool
+	Log       *slog.Logger
 }
 
 // Tracker collects the reports of all nodes. It implements facade.Cluster.
 type Tracker struct {
 	o TrackerOptions
 
-	mu    sync.Mutex
-	disks map[string]diskReport // by node
+	mu        sync.Mutex
+	disks     map[string]diskReport // by node
+	encrypted map[string]bool       // by node, as last reported
 }
 
 // report is what a node sends to the trackers of other nodes.
 type report struct {
 	cluster.Node
 	memory.Report
+	Encrypted *bool `json:"encrypted,omitempty"` // nil before version 0.8.0
 }
 
 // diskReport is the disk state that a node last reported.
@@ -69,12 +73,14 @@ type diskReport struct {
 }
 
 // NewTracker returns a tracker that has no reports yet.
-func NewTracker(o TrackerOptions) *Tracker { return &Tracker{o: o, disks: make(map[string]diskReport)} }
+func NewTracker(o TrackerOptions) *Tracker {
+	return &Tracker{o: o, disks: make(map[string]diskReport), encrypted: make(map[string]bool)}
+}
 
 // Serve responds to the trackers of all nodes until stop is called.
 func (p *Tracker) Serve() (stop func(), err error) {
 	return clusterTopic.Serve(p.o.Nodes, func(about noderpc.Raw) (report, error) {
-		return report{p.o.Describe(string(about) == briefReport), p.o.Memory()}, nil
+		return report{p.o.Describe(string(about) == briefReport), p.o.Memory(), &p.o.Encrypted}, nil
 	})
 }
 
@@ -103,6 +109,11 @@ func (p *Tracker) collect(ctx context.Context, about string) ([]cluster.Node, er
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for _, n := range responses.All {
+		if delete(p.encrypted, n.Name); n.Encrypted != nil {
+			p.encrypted[n.Name] = *n.Encrypted
+		}
+	}
 	now := time.Now()
 	for _, n := range all {
 		p.disks[n.Name] = diskReport{at: now, full: n.Disk.Full, limitUsed: n.Disk.LimitUsed}

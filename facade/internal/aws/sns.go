@@ -128,7 +128,7 @@ func (a *Adapter) noteSNSAttributes(c *gate.Call, set map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		object.Attributes = append(object.Attributes, audit.Clip(name+"="+set[name]))
 	}
-	for _, warning := range sqs.Attributes(set).Warnings(a.o.Encrypted) {
+	for _, warning := range sqs.Attributes(set).Warnings(a.o.Encryption) {
 		a.o.Log.LogAttrs(c.Context(), slog.LevelWarn, "SNS topic attribute is not enforced",
 			slog.String("project", string(c.Project.ID)), slog.String("queue", object.Queue), slog.String("warning", warning))
 	}

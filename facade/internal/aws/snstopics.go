@@ -37,7 +37,7 @@ func (a *Adapter) createTopic(c *gate.Call, in snsRequest) (any, error) {
 	case topic.FIFO() && attributes[sns.FifoTopic] == "":
 		return nil, sns.ErrFIFOName
 	}
-	if err := a.gate.CheckRoom(c); err != nil {
+	if err := cmp.Or(a.o.Encryption.Check(c.Context(), nil, topic.Attributes), a.gate.CheckRoom(c)); err != nil {
 		return nil, err
 	}
 	wanted := topic.Queue()
@@ -148,7 +148,7 @@ func (a *Adapter) getTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
 		return nil, err
 	}
 	groups, err := a.subscriptions(c, c.Queue)
-	topic.Attributes = a.MaskAttributes(c, topic.Attributes)
+	topic.Attributes = a.MaskAttributes(c, a.o.Encryption.Effective(topic.Attributes))
 	pending := 0
 	for _, g := range groups {
 		if sns.SubscriptionOf(g.Routing).Pending() {
@@ -173,7 +173,7 @@ func (a *Adapter) changeTopic(c *gate.Call, in snsRequest, f func(sns.Topic) (ma
 		}
 		next, err := topic.With(changes)
 		if err == nil {
-			err = a.checkInherited(c, topic.InheritedDifferences(next))
+			err = cmp.Or(a.checkInherited(c, topic.InheritedDifferences(next)), a.o.Encryption.Check(c.Context(), topic.Attributes, changes))
 		}
 		if err != nil {
 			return dms.SQSChange{}, err

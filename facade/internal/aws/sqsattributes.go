@@ -23,7 +23,7 @@ func (a *Adapter) getQueueAttributes(c *gate.Call, in sqs.QueueInput) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	attrs := sqsqueue.Settings(q).WithEncryption(a.o.Encrypted)
+	attrs := a.o.Encryption.Describe(sqsqueue.Settings(q))
 	created := strconv.FormatInt(q.Created.Unix(), 10)
 	more := sqs.Attributes{sqs.QueueArn: a.QueueARN(c, q.Name), sqs.CreatedTimestamp: created, sqs.LastModified: cmp.Or(q.SQS[dms.SQSModified], created)}
 	if slices.ContainsFunc(in.AttributeNames, sqs.Counts) {
@@ -73,6 +73,9 @@ func (a *Adapter) ChangeAttributes(c *gate.Call, f func(sqs.Attributes) (sqs.Att
 			return change, err
 		}
 		if change, err = sqsqueue.Change(q, wanted, a.o.Now()); err != nil {
+			return change, err
+		}
+		if err := a.o.Encryption.Check(c.Context(), have, wanted); err != nil {
 			return change, err
 		}
 		if _, changed := wanted[sqs.RedrivePolicy]; changed {
@@ -180,7 +183,7 @@ func (a *Adapter) noteSQSAttributes(c *gate.Call, given, stored sqs.Attributes) 
 		set[name] = stored[name]
 		object.Attributes = append(object.Attributes, audit.Clip(name+"="+stored[name]))
 	}
-	for _, warning := range set.Warnings(a.o.Encrypted) {
+	for _, warning := range set.Warnings(a.o.Encryption) {
 		a.o.Log.LogAttrs(c.Context(), slog.LevelWarn, "SQS queue attribute is not enforced",
 			slog.String("project", string(c.Project.ID)), slog.String("queue", object.Queue), slog.String("warning", warning))
 	}

@@ -38,6 +38,9 @@ func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueI
 	if err != nil {
 		return "", err
 	}
+	if err := a.o.Encryption.Check(c.Context(), nil, wanted.SQS); err != nil {
+		return "", err
+	}
 	if err := a.bindDeadLetterQueue(c, wanted.SQS, wanted); err != nil {
 		return "", err
 	}
@@ -77,6 +80,9 @@ func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID
 	}
 	c.NoteObject(ref.Queue)
 	c.Info.Object.Unchanged = true
+	if err := a.o.Encryption.Check(c.Context(), q.SQS, in.Attributes); err != nil {
+		return "", err
+	}
 	return ref.Queue, sqs.Attributes(a.inOwnAccount(c, sqsqueue.Settings(q))).Differs(a.inOwnAccount(c, in.Attributes))
 }
 

@@ -65,7 +65,7 @@ type Project struct {
 	BaseURL   string // at which the caller has reached the API
 	// Confirmations is nil if subscriptions over HTTP are disabled.
 	Confirmations *confirm.Service
-	Encrypted     bool // the disks are
+	Encryption    sqs.Encryption
 }
 
 // queueState is a stored or planned queue. Planned queues and groups have no IDs until their steps have run.

@@ -49,9 +49,13 @@ func (p *plan) planQueues(ctx context.Context, all []Queue) {
 			continue
 		}
 		w := it.normalize(d)
+		var stored sqs.Attributes
 		if it.queue = p.queues[d.Name]; it.queue == nil {
 			it.createQueue(w)
+		} else {
+			stored = it.queue.attributes
 		}
+		it.check("sqs_attributes", p.Encryption.Check(ctx, stored, w.SQSAttributes))
 		it.updateQueue(w)
 		it.updateAttributes(w)
 		it.addGroups(w)

@@ -90,7 +90,7 @@ func (it *item) updateAttributes(w wantedQueue) {
 	if !it.check("sqs_attributes", err) {
 		return
 	}
-	for _, warning := range w.SQSAttributes.Warnings(it.plan.Encrypted) {
+	for _, warning := range w.SQSAttributes.Warnings(it.plan.Encryption) {
 		it.warn("%s", warning)
 	}
 	differs := func(name string) bool { return old.Differs(sqs.Attributes{name: next[name]}) != nil }

@@ -65,9 +65,13 @@ func (p *plan) planTopics(ctx context.Context, all []Topic) {
 		case p.subscriptions != "" && p.queues[dms.TopicPrefix+d.Name] == nil:
 			it.reject("the topic does not exist")
 		default:
+			var stored sqs.Attributes
 			if it.queue = p.queues[dms.TopicPrefix+d.Name]; it.queue == nil {
 				it.addQueue(t.Queue())
+			} else {
+				stored = sns.TopicOf(it.queue.NewQueue).Attributes
 			}
+			it.check("attributes", p.Encryption.Check(ctx, stored, d.Attributes))
 			it.updateTopic(d)
 			it.putTags(d.Tags)
 			it.addGroups(wantedQueue{Queue: Queue{Groups: d.Groups}})
@@ -81,7 +85,7 @@ func (it *item) updateTopic(d Topic) {
 	if d.Region != "" && d.Region != old.Region {
 		it.keeps("region", old.Region, immutable)
 	}
-	for _, warning := range d.Attributes.Warnings(it.plan.Encrypted) {
+	for _, warning := range d.Attributes.Warnings(it.plan.Encryption) {
 		it.warn("%s", warning)
 	}
 	next, err := old.With(d.Attributes)

@@ -50,11 +50,11 @@ func (a *queueAPI) newQueueItem(q dms.Queue, deadLetters bool) queueItem {
 		MaxSize: dms.MaxMessageSize, Produced: count(q.Messages), Groups: count(q.Groups), Keep: q.Keep,
 	}
 	if q.IsTopic() {
-		item.SNS = sns.TopicOf(q.NewQueue).Attributes
-		item.Warnings = item.SNS.Warnings(a.encrypted)
+		stored := sqs.Attributes(sns.TopicOf(q.NewQueue).Attributes)
+		item.SNS, item.Warnings = a.encryption.Effective(stored), stored.Warnings(a.encryption)
 	} else if sqsqueue.Configured(q) {
-		item.SQS = sqsqueue.Settings(q)
-		item.Warnings = item.SQS.Warnings(a.encrypted)
+		stored := sqsqueue.Settings(q)
+		item.SQS, item.Warnings = a.encryption.Effective(stored), stored.Warnings(a.encryption)
 	}
 	if deadLetters {
 		item.Redrive = redrivePolicy(q)
