@@ -162,7 +162,7 @@ func TestOtherErrorsAreMapped(t *testing.T) {
 
 func TestJetStreamErrorTextIsHiddenFromTenants(t *testing.T) {
 	own, ok := errors.AsType[*dms.Error](project.ToError(apiError(streams.CodeAccountFull)))
-	if !ok || own.Message != "" {
+	if !ok || own.Message != dms.ErrNoSpaceYet.Message {
 		t.Errorf("the error says %+v", own)
 	}
 }

@@ -40,7 +40,7 @@ type space struct {
 
 	floor       uint64    // the lowest floor of the groups at the previous write
 	floorRaised time.Time // when a write last found it higher
-	outOfOrder  uint64    // a message that a client has settled above the floor since the previous write, or 0
+	outOfOrder  uint64    // a message that a group has settled above the floor since the previous write, or 0
 
 	purgedRedriven map[dms.GroupID]uint64 // the last purged sequence
 }
@@ -150,7 +150,7 @@ func (h *Home) settledMore(cached *layout.Record) (more, removeNow bool) {
 	return (rose || aboveFloor) && (cached == nil || h.allBegun(cached)), rose && quiet
 }
 
-// noteIfOutOfOrder records for settledMore that a client has settled a message after an unsettled one. The caller holds h.mu.
+// noteIfOutOfOrder records for settledMore that a group has settled a message after an unsettled one. The caller holds h.mu.
 func (h *Home) noteIfOutOfOrder(v *bufferedLine, seq uint64) {
 	if v.kind == dms.Live && seq > v.Floor() && v.Done(seq) {
 		h.space.outOfOrder = seq
