@@ -316,7 +316,6 @@ func (f *forwarder) settle(b *forward.Batch) {
 			v.Fail(b.ID, m.Seq, now.UnixMilli(), b.Reasons[i])
 		default:
 			v.SettleAs(b.ID, m.Seq, result.Outcome())
-			g.h.noteIfOutOfOrder(v, m.Seq)
 			report.Settled++
 		}
 	}

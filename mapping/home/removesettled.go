@@ -40,7 +40,6 @@ type space struct {
 
 	floor       uint64    // the lowest floor of the groups at the previous write
 	floorRaised time.Time // when a write last found it higher
-	outOfOrder  uint64    // a message that a group has settled above the floor since the previous write, or 0
 
 	purgedRedriven map[dms.GroupID]uint64 // the last purged sequence
 }
@@ -122,6 +121,7 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 	if more {
 		h.s.n.Freeing.Announce(h.s.ID)
 	}
+	h.locked(h.announceIfWanted)
 	if !more || !removeNow {
 		return
 	}
@@ -130,31 +130,24 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 	_ = h.removeSettled(ctx, h.settledByAll(), copied{}) // the next round retries, and logs its error
 }
 
-// settledMore reports whether all groups have settled more messages since the previous call, in any order. removeNow reports
+// settledMore reports whether all groups have raised their floor since the previous call. removeNow reports
 // whether the floor of a quiet queue has risen. cached is the queue's record, or nil.
 func (h *Home) settledMore(cached *layout.Record) (more, removeNow bool) {
 	h.mu.Lock()
 	defer h.unlock()
 	s, now := &h.space, time.Now()
-	floor, aboveFloor := uint64(math.MaxUint64), s.outOfOrder > 0
+	floor := uint64(math.MaxUint64)
 	for _, v := range h.liveLines {
-		floor, aboveFloor = min(floor, v.Floor()), aboveFloor && v.Done(s.outOfOrder)
+		floor = min(floor, v.Floor())
 	}
-	if s.outOfOrder = 0; floor == math.MaxUint64 {
+	if floor == math.MaxUint64 {
 		return false, false
 	}
 	rose, quiet := floor > s.floor, now.Sub(s.floorRaised) >= quietFor
 	if s.floor = floor; rose {
 		s.floorRaised = now
 	}
-	return (rose || aboveFloor) && (cached == nil || h.allBegun(cached)), rose && quiet
-}
-
-// noteIfOutOfOrder records for settledMore that a group has settled a message after an unsettled one. The caller holds h.mu.
-func (h *Home) noteIfOutOfOrder(v *bufferedLine, seq uint64) {
-	if v.kind == dms.Live && seq > v.Floor() && v.Done(seq) {
-		h.space.outOfOrder = seq
-	}
+	return rose && (cached == nil || h.allBegun(cached)), rose && quiet
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.

@@ -159,7 +159,6 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 		if !w.Again && o.Success && !inFlight[i] && out.Refused[i] == accepted && (w.Each || i < out.Settled) {
 			out.Repeated++
 		}
-		h.noteIfOutOfOrder(v, o.Seq)
 	}
 	h.changed[v.name] = v.Line
 	g.noteSettled(v)

@@ -47,7 +47,6 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 		if out.Refused[i] = v.use(u, now); repeated && out.Refused[i] == accepted {
 			out.Repeated++
 		}
-		h.noteIfOutOfOrder(v, u.Seq)
 	}
 	h.changed[v.name] = v.Line
 	g.noteSettled(v)

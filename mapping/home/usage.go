@@ -45,7 +45,8 @@ func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {
 	defer panics.Recover(s.Log, "quota", nil)
 	s.Quota.Press()
 	for _, h := range s.coordinators() {
-		if h.canFreeSpace() {
+		var can bool
+		if h.locked(func() { can = h.canFreeSpace() }); can {
 			freeing = true
 			h.startRemoving()
 		}
@@ -53,11 +54,17 @@ func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {
 	return freeing
 }
 
-// canFreeSpace reports whether the next rounds will delete messages if space is tight.
+// announceIfWanted announces space that can be freed while a node may still rely on a measurement that found none. The caller
+// holds h.mu.
+func (h *Home) announceIfWanted() {
+	if h.s.Quota.Pressed() && h.canFreeSpace() {
+		h.s.n.Freeing.Announce(h.s.ID)
+	}
+}
+
+// canFreeSpace reports whether the next rounds will delete messages if space is tight. The caller holds h.mu.
 func (h *Home) canFreeSpace() bool {
 	record := h.Q.CachedRecord()
-	h.mu.Lock()
-	defer h.unlock()
 	s := &h.space
 	switch {
 	case h.endedBy != nil || h.failed:

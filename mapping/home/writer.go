@@ -24,6 +24,7 @@ func (h *Home) wakeWriter() { signal(h.writeSignal) }
 // noteChange schedules a write of the line's operations within lazyWriteDelay. The caller holds h.mu.
 func (h *Home) noteChange(v *bufferedLine) {
 	h.changed[v.name] = v.Line
+	h.announceIfWanted()
 	h.wakeWriterSoon()
 }
 

@@ -14,8 +14,8 @@ import (
 const (
 	// pausePerStream limits the load of measurements, which send one request for each stream.
 	pausePerStream = time.Millisecond
-	// pressedFor is how long space counts as tight after a write has found no room. It covers two rounds of a coordinator.
-	pressedFor = 3 * time.Second
+	// pressedFor is how long space counts as tight after a write has found no room. It outlasts the measurement that follows.
+	pressedFor = 4 * time.Second
 )
 
 // measurement is a project's storage usage according to the leaders of its streams. It includes every write and every
@@ -108,8 +108,10 @@ func (q *quota) lastMeasurement() measurement {
 func (q *quota) LargestStream() string { return q.lastMeasurement().largest }
 
 // Press makes Pressure report that space is tight for the next few seconds, however little of the quota is used.
-func (q *quota) Press() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.pressedUntil = time.Now().Add(pressedFor)
+func (q *quota) Press() { q.pressedUntil.Store(new(time.Now().Add(pressedFor))) }
+
+// Pressed reports whether a write has recently found no room. It takes no lock.
+func (q *quota) Pressed() bool {
+	until := q.pressedUntil.Load()
+	return until != nil && time.Now().Before(*until)
 }

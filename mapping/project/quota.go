@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dms/mapping/dms"
@@ -54,6 +55,8 @@ type quota struct {
 	reading  streams.Turn // serializes refreshes and measurements
 	claiming streams.Turn // lock that serializes this node's updates of the cluster-wide quota reservations
 
+	pressedUntil atomic.Pointer[time.Time] // see Press
+
 	mu         sync.Mutex
 	limit      int64
 	used       int64     // bytes that the project stores, as last reported by JetStream or measured
@@ -64,10 +67,9 @@ type quota struct {
 	claims     *claims // cluster-wide quota reservations for large requests, as last broadcast; nil before any broadcast
 	refreshing bool
 
-	measured     measurement // this node's latest
-	floor        int64       // the latest measurement of any node, which JetStream's report may not include until floorUntil
-	floorUntil   time.Time
-	pressedUntil time.Time // see Press
+	measured   measurement // this node's latest
+	floor      int64       // the latest measurement of any node, which JetStream's report may not include until floorUntil
+	floorUntil time.Time
 
 	exempt          int64     // bytes of the audit trail and consumer-group state logs, which grow slowly and are exempt from the quota
 	exemptRefreshed time.Time // when the bytes exempt from the quota were last measured; zero if never
@@ -271,7 +273,7 @@ func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err erro
 		defer func() { q.refreshing = false }()
 		err = q.unlocked(func() error { return q.refresh(ctx) })
 	}
-	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit || time.Now().Before(q.pressedUntil), err
+	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit || q.Pressed(), err
 }
 
 // CountPurgedEarly adds n to the node's count of messages that were purged before their deduplication window ended, because
