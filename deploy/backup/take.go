@@ -1,11 +1,9 @@
 package backup
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -322,50 +320,6 @@ func (t *taking) summarize(ctx context.Context, p *Project) (err error) {
 		return p.loader(t.to)(ctx, part)
 	})
 	return err
-}
-
-// addPart stores a part and appends it to its stream. It must not keep data.
-type addPart func(ctx context.Context, s *Stream, p Part, data []byte) error
-
-// readFrames applies a node's response to the streams of p, and returns its last frame.
-func readFrames(ctx context.Context, response io.Reader, p *Project, add addPart) (frame, error) {
-	body := bufio.NewReaderSize(response, 1<<16)
-	var part []byte
-	for {
-		var f frame
-		line, err := body.ReadBytes('\n')
-		if err != nil {
-			return f, noEnd(err)
-		}
-		if err := json.Unmarshal(line, &f); err != nil {
-			return f, err
-		}
-		switch {
-		case f.Error != "":
-			return f, fmt.Errorf("%w: %s", errNodeFailed, f.Error)
-		case f.End != nil:
-			return f, nil
-		}
-		p.fingerprint = "" // the streams no longer match it
-		switch {
-		case f.Anew:
-			s := p.stream(f.Stream)
-			*s = Stream{Config: s.Config}
-			continue
-		case f.Size < 1 || f.Size > maxFrame:
-			return f, fmt.Errorf("invalid part size %d", f.Size)
-		}
-		part = slices.Grow(part[:0], int(f.Size))[:f.Size]
-		if _, err := io.ReadFull(body, part); err != nil {
-			return f, noEnd(err)
-		}
-		if sum(part) != f.Sum {
-			return f, errors.New("checksum mismatch in data received from the node")
-		}
-		if err := add(ctx, p.stream(f.Stream), Part{Size: f.Size, Sum: f.Sum, Last: f.Last, Stored: f.Stored}, part); err != nil {
-			return f, fmt.Errorf("%w: %w", errStore, err)
-		}
-	}
 }
 
 // noEnd is the error of an answer that has no end.
