@@ -129,7 +129,7 @@ func TestTheBackupOfAReleaseIsRestoredWhole(t *testing.T) {
 			}
 			c.take(1, billing+"/messages?ack_wait=15")
 			c.send(orders, `,"delay_time":20000`, "delayed")
-			if name == lastRelease { // selects backup format 6
+			if name >= movingRelease { // selects backup format 6
 				c.call(nil, "POST", unused+"/groups", fmt.Sprintf(
 					`{"groups":[{"name":"hook","delivery":{"paused":true},"target":{"url":%q,"secret":%q,"authorization":"Bearer token"}}]}`, p.Env.Endpoint, targetSecret))
 			}
@@ -145,7 +145,7 @@ func TestTheBackupOfAReleaseIsRestoredWhole(t *testing.T) {
 			c.send(unused, "", "new")
 			c.expect(false, idle+"/messages"+usual, "new")
 			var groups json.RawMessage
-			if c.call(&groups, "GET", unused+"/groups", ""); strings.Contains(string(groups), `"has_authorization":true`) != (name == lastRelease) {
+			if c.call(&groups, "GET", unused+"/groups", ""); strings.Contains(string(groups), `"has_authorization":true`) != (name >= movingRelease) {
 				t.Errorf("the groups are %s", groups)
 			}
 		})

@@ -8,8 +8,9 @@ const (
 	firstRelease    = "format 1"
 	sqsRelease      = "format 3" // the first with SQS and hibernation
 	routingRelease  = "format 5" // the first with topics, filters and targets
-	deliveryRelease = "format 6" // 0.5.0, the newest that cannot run beside this version
-	lastRelease     = "format 7"
+	deliveryRelease = "format 6" // 0.5.0
+	movingRelease   = "format 7" // 0.6.0, the newest that cannot run beside this version
+	lastRelease     = "format 7 of 0.7.0"
 )
 
 // release is a commit that people run.
@@ -24,6 +25,7 @@ func releases() []release {
 		{"format 4", "bf1c7560ecaa868d9ec4b84c5b012f194a93f7a4"},
 		{routingRelease, "07dd1fe8109f0bd6918763186feb8abaa929a6e7"},
 		{deliveryRelease, "0cd36d45ce2471510200694a3c29addd46c679ca"},
-		{lastRelease, "6394bc482a18db1a4a796633e2c0f6b6ab18c4b5"},
+		{movingRelease, "6394bc482a18db1a4a796633e2c0f6b6ab18c4b5"},
+		{lastRelease, "9efd869845346db752267d7246033bd17ed447ea"},
 	}
 }

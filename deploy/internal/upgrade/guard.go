@@ -17,10 +17,13 @@ import (
 )
 
 // previousRelease is the oldest release that may run in one cluster with this one.
-const previousRelease = "0.6.0"
+const previousRelease = "0.7.0"
 
 // absentFor is how long a member must be disconnected before it counts as stopped. A running one connects within seconds.
 const absentFor = 30 * time.Second
+
+// versionTimeout delays a start by that much while another member is down or starting.
+const versionTimeout = 200 * time.Millisecond
 
 // ErrOlderNode means that another node runs a release before previousRelease.
 var ErrOlderNode error = olderNodeError{}
@@ -76,6 +79,10 @@ func (m *Migration) AwaitPeers(ctx context.Context) error {
 
 // unconfirmedPeers lists the members that may be running an older release. lastSeen records when each was last connected.
 func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]time.Time, timeout time.Duration) (waiting []string, err error) {
+	// A release that reads Format can still be too old. One that responds too late is found by the cluster's reports.
+	if err := m.checkVersions(ctx, timeout); err != nil {
+		return nil, err
+	}
 	if done, err := m.isComplete(ctx); err != nil || done {
 		return nil, err
 	}
@@ -89,17 +96,8 @@ func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]ti
 	if err != nil || len(confirmed.Missing) == 0 {
 		return nil, err
 	}
-	versions, err := membership.Versions(ctx, m.Nodes, confirmed.Missing, timeout)
-	if err != nil {
-		return nil, err
-	}
 	connected := m.Connected()
 	for _, name := range confirmed.Missing {
-		if version, responded := versions[name]; responded {
-			if err := CheckPeer(name, version); err != nil {
-				return nil, fmt.Errorf("%w. Nothing was changed", err)
-			}
-		}
 		isUp := name == m.Nodes.Name || slices.Contains(connected, name)
 		if isUp || lastSeen[name].IsZero() {
 			lastSeen[name] = time.Now()
@@ -112,4 +110,19 @@ func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]ti
 		m.Nodes.Log.WarnContext(ctx, "migrating without unreachable nodes; make sure that they are stopped, or run "+previousRelease+" or later", "nodes", confirmed.Missing)
 	}
 	return waiting, nil
+}
+
+// checkVersions returns ErrOlderNode if another member reports too old a version within the timeout.
+func (m *Migration) checkVersions(ctx context.Context, timeout time.Duration) error {
+	others := slices.DeleteFunc(slices.Clone(m.Nodes.Members.Names()), func(name string) bool { return name == m.Nodes.Name })
+	if len(others) == 0 {
+		return nil
+	}
+	versions, err := membership.Versions(ctx, m.Nodes, others, max(timeout, versionTimeout))
+	for name, version := range versions {
+		if err := CheckPeer(name, version); err != nil {
+			return fmt.Errorf("%w. Nothing was changed", err)
+		}
+	}
+	return err
 }
