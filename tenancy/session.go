@@ -11,26 +11,26 @@ var ErrNoSession = errors.New("no such session")
 
 // Session is a sign-in to the console. Its tokens never leave the service.
 type Session struct {
-	Provider string // the identity provider's id in this service
-	Access   string // access token
-	ID       string // ID token
-	Refresh  string // "" if the provider gave none
+	Provider string `json:"Provider"` // the identity provider's id in this service
+	Access   string `json:"Access"`   // access token
+	ID       string `json:"ID"`       // ID token
+	Refresh  string `json:"Refresh"`  // "" if the provider gave none
 	// ByID means that the ID token says who the caller is. Then the access token is for the
 	// provider only.
-	ByID    bool
-	Expires time.Time // of the token that says who the caller is
+	ByID    bool      `json:"ByID"`
+	Expires time.Time `json:"Expires"` // of the token that says who the caller is
 	// Received is when the tokens were received. It is zero in sessions of older nodes.
-	Received time.Time `json:",omitzero"`
+	Received time.Time `json:"Received,omitzero"`
 	// UserInfo is the provider's UserInfo response, which adds claims to the ID token, or "".
-	UserInfo string `json:",omitempty"`
-	Started  time.Time
-	Used     time.Time // when it was last used, to about a minute
+	UserInfo string    `json:"UserInfo,omitempty"`
+	Started  time.Time `json:"Started"`
+	Used     time.Time `json:"Used"` // when it was last used, to about a minute
 	// Refreshing is until when a node may be renewing the tokens. Other nodes must not use the
 	// refresh token until then.
-	Refreshing time.Time
+	Refreshing time.Time `json:"Refreshing"`
 	// The session counts against the limits of Owner, an access key or user, and of Project.
-	Owner   string    `json:",omitempty"`
-	Project ProjectID `json:",omitempty"`
+	Owner   string    `json:"Owner,omitempty"`
+	Project ProjectID `json:"Project,omitempty"`
 }
 
 // LogValue, String and GoString leave out the tokens.

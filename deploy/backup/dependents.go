@@ -55,9 +55,15 @@ func targetDependent(queue string, g layout.Group) dependent {
 
 func settingDependent(s Setting) dependent {
 	var record struct { // the fields of both kinds
-		Name, Description, Secret, Former string
-		Disabled                          bool
-		Webhooks                          []struct{ URL, Secret string }
+		Name        string `json:"name"`
+		Description string `json:"description"`
+		Secret      string `json:"secret"`
+		Former      string `json:"former"`
+		Disabled    bool   `json:"disabled"`
+		Webhooks    []struct {
+			URL    string `json:"url"`
+			Secret string `json:"secret"`
+		} `json:"webhooks"`
 	}
 	_ = json.Unmarshal(s.Value, &record) // the node reports a record that is unreadable
 	d := dependent{Dependency: Dependency{Setting: &s}, name: fmt.Sprintf("%s %q", s.Kind, cmp.Or(s.Key, record.Name))}

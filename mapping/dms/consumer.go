@@ -9,10 +9,10 @@ import (
 
 // Caller is who moves messages, and from where.
 type Caller struct {
-	Actor   audit.Actor // without the name of the token, which changes often
-	Address string      // of the client
+	Actor   audit.Actor `json:"Actor"`   // without the name of the token, which changes often
+	Address string      `json:"Address"` // of the client
 	// UserAgent names the client program. It does not distinguish consumers: a Consumer has that of its latest poll.
-	UserAgent string `json:",omitempty"`
+	UserAgent string `json:"UserAgent,omitempty"`
 }
 
 type callerKey struct{}
@@ -31,17 +31,17 @@ func CallerOf(ctx context.Context) (Caller, bool) {
 // Consumer is what is remembered of a caller who consumes from a group. Unknown times are zero.
 type Consumer struct {
 	Caller
-	Waiting  int       // polls that wait for messages now
-	Polled   time.Time // when a poll last began or ended
-	Acked    time.Time // when an acknowledgement last succeeded
-	InFlight int       // messages that were handed to the caller and are not settled
-	Since    time.Time // when the first of these was handed out
-	Until    time.Time // when the last of these is offered again
+	Waiting  int       `json:"Waiting"`  // polls that wait for messages now
+	Polled   time.Time `json:"Polled"`   // when a poll last began or ended
+	Acked    time.Time `json:"Acked"`    // when an acknowledgement last succeeded
+	InFlight int       `json:"InFlight"` // messages that were handed to the caller and are not settled
+	Since    time.Time `json:"Since"`    // when the first of these was handed out
+	Until    time.Time `json:"Until"`    // when the last of these is offered again
 }
 
 // Consumers are the consumers of one group. Who was active last comes first.
 type Consumers struct {
-	Consumers []Consumer
-	Since     time.Time // from when on everybody is remembered
-	Complete  bool      // all nodes have told all they had to
+	Consumers []Consumer `json:"Consumers"`
+	Since     time.Time  `json:"Since"`    // from when on everybody is remembered
+	Complete  bool       `json:"Complete"` // all nodes have told all they had to
 }

@@ -19,7 +19,9 @@ const (
 // DeadQueueName returns the name under which the redrive policy finds a recreated dead-letter queue. It returns "" if the
 // policy is bound to one queue ID.
 func (q NewQueue) DeadQueueName() string {
-	var policy struct{ DeadLetterTargetArn string }
+	var policy struct {
+		DeadLetterTargetArn string `json:"DeadLetterTargetArn"`
+	}
 	arn := q.SQS[SQSDeadQueueARN]
 	// A node of an earlier version keeps the stored ARN when it changes the policy.
 	if arn == "" || json.Unmarshal([]byte(q.SQS[SQSRedrivePolicy]), &policy) != nil || policy.DeadLetterTargetArn != arn {
@@ -58,8 +60,8 @@ const maxRedriveSources = 10
 // source, and an invalid one allows none.
 func RedriveAllowed(policy, source string) (allowed, valid bool) {
 	var p struct {
-		RedrivePermission string
-		SourceQueueArns   []string
+		RedrivePermission string   `json:"RedrivePermission"`
+		SourceQueueArns   []string `json:"SourceQueueArns"`
 	}
 	switch {
 	case policy == "":

@@ -13,10 +13,10 @@ const (
 
 // DeliveryPolicy limits how a consumer group's messages are delivered. The zero value sets no limits.
 type DeliveryPolicy struct {
-	Paused      bool
-	Rate        float64 // messages a second; 0 is unlimited
-	MaxInFlight int     // 0 is unlimited
-	Retry       Backoff
+	Paused      bool    `json:"Paused"`
+	Rate        float64 `json:"Rate"`        // messages a second; 0 is unlimited
+	MaxInFlight int     `json:"MaxInFlight"` // 0 is unlimited
+	Retry       Backoff `json:"Retry"`
 }
 
 // Validate checks the limits. Its errors name the fields of the REST API.
@@ -33,7 +33,10 @@ func (p DeliveryPolicy) Validate() error {
 }
 
 // Backoff is a retry delay that doubles with each failure. The zero value is no delay.
-type Backoff struct{ Min, Max time.Duration }
+type Backoff struct {
+	Min time.Duration `json:"Min"`
+	Max time.Duration `json:"Max"`
+}
 
 // NewBackoff returns the Backoff with the bounds that a client has given in seconds. They default to one second, and to ten minutes or
 // the first delay if that is longer.

@@ -74,7 +74,13 @@ const (
 
 // OutcomeCounts has the number of messages with each outcome.
 type OutcomeCounts struct {
-	Acknowledged, DeadLettered, Filtered, Discarded, Skipped, Expired, Unknown int64
+	Acknowledged int64 `json:"Acknowledged"`
+	DeadLettered int64 `json:"DeadLettered"`
+	Filtered     int64 `json:"Filtered"`
+	Discarded    int64 `json:"Discarded"`
+	Skipped      int64 `json:"Skipped"`
+	Expired      int64 `json:"Expired"`
+	Unknown      int64 `json:"Unknown"`
 }
 
 // Sum is the number of messages with any outcome.
@@ -85,9 +91,9 @@ func (c OutcomeCounts) Sum() int64 {
 // Account divides a set of messages into the backlog and the outcomes.
 type Account struct {
 	OutcomeCounts
-	Backlog int64 // includes messages that the group's filter or tags have not been applied to yet
+	Backlog int64 `json:"Backlog"` // includes messages that the group's filter or tags have not been applied to yet
 	// Incomplete means that some outcomes were not recorded, so each count is a lower bound.
-	Incomplete bool
+	Incomplete bool `json:"Incomplete"`
 }
 
 // OutcomeTotals are a group's counts since its creation, including redriven messages. A seek does not reset them.
@@ -100,6 +106,6 @@ type OutcomeTotals struct {
 // GroupOutcomes accounts for every message of a consumer group.
 type GroupOutcomes struct {
 	Account              // the queue's messages since the group's start or last seek
-	Redriven     Account // dead letters that were redriven to the group
-	FilterErrors int64   // evaluations that failed, and so selected their message
+	Redriven     Account `json:"Redriven"`     // dead letters that were redriven to the group
+	FilterErrors int64   `json:"FilterErrors"` // evaluations that failed, and so selected their message
 }

@@ -93,9 +93,9 @@ type PolicyEvaluator interface {
 
 // FilterFailure is the last failure of a group's current filter since the queue's coordinator started.
 type FilterFailure struct {
-	Reason    string // never contains message content
-	OverLimit bool
-	At        time.Time
+	Reason    string    `json:"Reason"` // never contains message content
+	OverLimit bool      `json:"OverLimit"`
+	At        time.Time `json:"At"`
 }
 
 // FilterTest asks whether a filter matches a message.

@@ -23,14 +23,14 @@ type MessageID string
 
 // QueueRef names a queue of a project.
 type QueueRef struct {
-	Project tenancy.ProjectID
-	Queue   QueueID
+	Project tenancy.ProjectID `json:"Project"`
+	Queue   QueueID           `json:"Queue"`
 }
 
 // GroupRef names a consumer group of a queue.
 type GroupRef struct {
 	QueueRef
-	Group GroupID
+	Group GroupID `json:"Group"`
 }
 
 func NewQueueID() QueueID { return QueueID(uuid.NewString()) }

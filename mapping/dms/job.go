@@ -34,21 +34,21 @@ const (
 
 // Redrive is a request to move dead letters of a group, so that they are consumed again.
 type Redrive struct {
-	Target Target
-	Other  QueueID // for ToOther
+	Target Target  `json:"Target"`
+	Other  QueueID `json:"Other"` // for ToOther
 	// Sequences are the places of the chosen dead letters, as a peek has returned them. If there
 	// are none, the search chooses.
-	Sequences []uint64
-	Search    Search
-	Rate      int  // messages in a second at most; 0 means no limit
-	Stop      bool // at the first message that cannot be moved
-	DryRun    bool // only count
+	Sequences []uint64 `json:"Sequences"`
+	Search    Search   `json:"Search"`
+	Rate      int      `json:"Rate"`   // messages in a second at most; 0 means no limit
+	Stop      bool     `json:"Stop"`   // at the first message that cannot be moved
+	DryRun    bool     `json:"DryRun"` // only count
 	// Queued says that messages are moved that SQS clients would receive, and no dead letters of a group. OtherName is the name
 	// of Other then.
-	Queued    bool   `json:",omitempty"`
-	OtherName string `json:",omitempty"`
+	Queued    bool   `json:"Queued,omitempty"`
+	OtherName string `json:"OtherName,omitempty"`
 	// Permitted lists the queues that the starter of a job with the target ToSources manages. Empty means all queues.
-	Permitted []QueueID `json:",omitempty"`
+	Permitted []QueueID `json:"Permitted,omitempty"`
 }
 
 // ProblemOverQuota is the Problem of a move task that lacks storage.

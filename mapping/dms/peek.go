@@ -29,15 +29,18 @@ func (s Source) NeedsGroup() bool { return s == InBacklog || s == InFlight }
 
 // Search says which messages to find. The zero value finds all. All conditions must hold.
 type Search struct {
-	Labels     []string    // each of them is on the message
-	Attributes []Attribute // each of them is on the message
-	Text       string      // the body holds it, whatever the case of its letters
-	Filter     string      // a CEL expression that is true
+	Labels     []string    `json:"Labels"`     // each of them is on the message
+	Attributes []Attribute `json:"Attributes"` // each of them is on the message
+	Text       string      `json:"Text"`       // the body holds it, whatever the case of its letters
+	Filter     string      `json:"Filter"`     // a CEL expression that is true
 }
 
 // Attribute is an attribute of a message and its value. A value that is no JSON string is written
 // as JSON.
-type Attribute struct{ Name, Value string }
+type Attribute struct {
+	Name  string `json:"Name"`
+	Value string `json:"Value"`
+}
 
 // Validate checks one attribute of a search.
 func (a Attribute) Validate() error {
@@ -81,16 +84,16 @@ func (s Search) Validate() error {
 
 // Peek is a request to look at messages. It changes nothing.
 type Peek struct {
-	Source Source
-	Group  GroupID // "" unless the source is that of a group
-	Newest bool    // newest first
+	Source Source  `json:"Source"`
+	Group  GroupID `json:"Group"`  // "" unless the source is that of a group
+	Newest bool    `json:"Newest"` // newest first
 	// FromSequence and FromTime say where to begin. Only one may be given. Without them, the peek
 	// begins at the oldest or newest message.
-	FromSequence uint64
-	FromTime     time.Time
-	Limit        int    // 1 to MaxPeek
-	Cursor       string // of an earlier page of the same request; "" begins
-	Search       Search
+	FromSequence uint64    `json:"FromSequence"`
+	FromTime     time.Time `json:"FromTime"`
+	Limit        int       `json:"Limit"`  // 1 to MaxPeek
+	Cursor       string    `json:"Cursor"` // of an earlier page of the same request; "" begins
+	Search       Search    `json:"Search"`
 }
 
 // Validate checks all that needs no look-up.

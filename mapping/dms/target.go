@@ -77,25 +77,25 @@ type Routing struct {
 
 // TargetStatus describes delivery to a target since the queue's coordinator started.
 type TargetStatus struct {
-	LastSuccess  time.Time
-	LastErrorAt  time.Time
-	FailingSince time.Time // zero unless the latest attempt failed
-	LastError    string    // never contains message content
-	Delivered    int64
-	Filtered     int64 // did not match
-	Discarded    int64 // by a subscription without a usable queue
-	DeadLettered int64 // to the group's dead letters or a subscription's dead-letter queue
+	LastSuccess  time.Time `json:"LastSuccess"`
+	LastErrorAt  time.Time `json:"LastErrorAt"`
+	FailingSince time.Time `json:"FailingSince"` // zero unless the latest attempt failed
+	LastError    string    `json:"LastError"`    // never contains message content
+	Delivered    int64     `json:"Delivered"`
+	Filtered     int64     `json:"Filtered"`     // did not match
+	Discarded    int64     `json:"Discarded"`    // by a subscription without a usable queue
+	DeadLettered int64     `json:"DeadLettered"` // to the group's dead letters or a subscription's dead-letter queue
 
 	// For HTTP targets only.
-	LastStatus  int  `json:",omitempty"` // of the latest response; 0 if there was none
-	Probing     bool `json:",omitempty"` // the endpoint is failing, so it receives one retry at a time
-	NeedsSecret bool `json:",omitempty"` // the stored secret cannot be opened
+	LastStatus  int  `json:"LastStatus,omitempty"`  // of the latest response; 0 if there was none
+	Probing     bool `json:"Probing,omitempty"`     // the endpoint is failing, so it receives one retry at a time
+	NeedsSecret bool `json:"NeedsSecret,omitempty"` // the stored secret cannot be opened
 
-	NeedsAuthorization bool `json:",omitempty"` // the stored Authorization value cannot be opened
+	NeedsAuthorization bool `json:"NeedsAuthorization,omitempty"` // the stored Authorization value cannot be opened
 
 	// LastResponse is the start of the response behind LastError, without the target's secrets. It may quote messages.
-	LastResponse     string `json:",omitempty"`
-	ResponseWithheld bool   `json:",omitempty"` // see PushResponse.Withheld
+	LastResponse     string `json:"LastResponse,omitempty"`
+	ResponseWithheld bool   `json:"ResponseWithheld,omitempty"` // see PushResponse.Withheld
 }
 
 // Published is a message of a topic as it was first stored, also after a redrive.

@@ -62,17 +62,17 @@ func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
 
 // Granted is a batch that a coordinator delivers.
 type Granted struct {
-	Kind     dms.Kind
-	Gen      uint32
-	Deadline int64 // Unix milliseconds
+	Kind     dms.Kind `json:"Kind"`
+	Gen      uint32   `json:"Gen"`
+	Deadline int64    `json:"Deadline"` // Unix milliseconds
 	// Late means that the deadline passed before the lease was journaled. The poll must be retried with a new batch ID.
-	Late     bool
-	Messages []grantedMessage
+	Late     bool             `json:"Late"`
+	Messages []grantedMessage `json:"Messages"`
 }
 
 type grantedMessage struct {
 	line.Delivery
-	Found streams.Message
+	Found streams.Message `json:"Found"`
 }
 
 // consume responds with messages as soon as there are some, or with none when the poll times out.

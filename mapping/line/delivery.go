@@ -29,9 +29,9 @@ func (l *Line) leasePart(id uint64, now, until int64, seqs []uint64) {
 
 // Delivery describes an in-flight message.
 type Delivery struct {
-	Seq      uint64
-	Failures int   // failed attempts before this delivery
-	First    int64 // time of the message's first delivery, in Unix milliseconds
+	Seq      uint64 `json:"Seq"`
+	Failures int    `json:"Failures"` // failed attempts before this delivery
+	First    int64  `json:"First"`    // time of the message's first delivery, in Unix milliseconds
 }
 
 // Leased returns the messages delivered in batch id, and the end of their visibility timeout in Unix milliseconds. It

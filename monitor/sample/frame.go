@@ -9,8 +9,8 @@ import (
 
 // Key names a queue, or a group of it.
 type Key struct {
-	Queue dms.QueueID
-	Group dms.GroupID // "" for the queue itself
+	Queue dms.QueueID `json:"Queue"`
+	Group dms.GroupID `json:"Group"` // "" for the queue itself
 }
 
 func (k Key) Level() Level {

@@ -16,11 +16,11 @@ import (
 
 // Message is one message of a stream.
 type Message struct {
-	Seq     uint64
-	Subject string
-	Header  nats.Header
-	Stored  time.Time // when it was stored
-	Payload []byte
+	Seq     uint64      `json:"Seq"`
+	Subject string      `json:"Subject"`
+	Header  nats.Header `json:"Header"`
+	Stored  time.Time   `json:"Stored"` // when it was stored
+	Payload []byte      `json:"Payload"`
 }
 
 // replyHeaders are what JetStream adds to the headers of a message that it hands out.

@@ -37,7 +37,9 @@ func ReadHistory(ctx context.Context, a *streams.Account) (h History, err error)
 			return History{Partial: true}, err
 		}
 		for _, m := range batch {
-			var sealed struct{ Record audit.Record }
+			var sealed struct {
+				Record audit.Record `json:"record"`
+			}
 			if m.Seq != next || json.Unmarshal(m.Payload, &sealed) != nil {
 				return History{Partial: true}, nil
 			}
