@@ -218,3 +218,22 @@ func TestASendGetsNoFinalErrorWhileStorageIsBeingFreed(t *testing.T) {
 	_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
 	wantCode(t, err, dms.Unavailable)
 }
+
+// Far above its quota, a project has no room to copy the message that pins a consumed one, so nothing will be freed.
+func TestAPinnedMessageThatCannotBeFreedGivesTheFinalError(t *testing.T) {
+	t.Parallel()
+	p := projectWithQuota(t, 64<<20)
+	filler := newBroker(t, p, 0, 1)
+	queue, group := newQueue(t, filler, p, dms.NewQueue{Keep: dms.KeepUnread})
+	for range 72 {
+		send(t, filler, queue, largeBody)
+	}
+	if err := filler.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	p.Limits.StoredBytes = 1 << 20
+	b := newBroker(t, p, 0, 1)
+	held := receive(t, b, group, live(1, time.Hour))
+	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), len(held))
+	awaitQuotaError(t, b, queue, "is exhausted")
+}

@@ -33,6 +33,7 @@ type space struct {
 	listUnsaved   bool   // the journal lacks the current list of copies
 	sweepDue      bool   // copies outside the extent may be stored
 	unlisted      bool   // copies above Extent.Removed may be stored
+	cannotCopy    bool   // the last attempt to copy unsettled messages found no room or no stream
 	running       bool   // rounds are running
 	countsExpired bool   // see Home.countExpired
 	written       bool   // the journal writer has run since the last round began

@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/project"
 	"dms/tenancy/panics"
 )
 
@@ -72,10 +73,12 @@ func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
 	var c copied
 	if c.epoch, err = h.s.PrepareCopies(ctx); err != nil {
 		state.nextCopy = time.Now().Add(copyRetry)
+		h.locked(func() { h.space.cannotCopy = true })
 		return true, err
 	}
 	h.locked(func() { h.space.unlisted, h.space.sweepDue = true, true })
 	failed := h.copyMessages(ctx, settled.Gaps(e.Removed+1, end), &c)
+	h.locked(func() { h.space.cannotCopy = project.NoSpace(failed) && len(c.seqs) == 0 })
 	if err := h.removeSettled(ctx, settled, c); err != nil {
 		return true, err
 	}

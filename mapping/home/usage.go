@@ -69,12 +69,12 @@ func (h *Home) canFreeSpace() bool {
 	switch {
 	case h.endedBy != nil || h.failed:
 		return false
-	case s.purged < s.extent.Removed || s.sweepDue || len(h.settledRedriven()) > 0:
+	case s.purged < s.extent.Removed || s.sweepDue && !s.cannotCopy || len(h.settledRedriven()) > 0:
 		return true
 	case record != nil && !h.allBegun(record):
 		return false
 	}
 	settled := h.settledByAllLocked()
 	end, _ := s.extent.longestPrefix(settled, math.MaxUint64, 1)
-	return end > 0 || !s.extent.advance(settled, nil).equal(s.extent)
+	return end > 0 && !s.cannotCopy || !s.extent.advance(settled, nil).equal(s.extent)
 }

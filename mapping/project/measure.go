@@ -12,8 +12,10 @@ import (
 // The estimate in quota.go can only admit a write. If it leaves no room, the node measures the usage.
 
 const (
-	// pausePerStream limits the load of measurements, which send one request for each stream.
-	pausePerStream = time.Millisecond
+	// A measurement sends one request for each stream, to workers that all projects share. The next one waits pauseFactor times
+	// as long as those requests took, and at least pausePerStream for each, but at most usageLag.
+	pauseFactor    = 4
+	pausePerStream = 2 * time.Millisecond
 	// pressedFor is how long space counts as tight after a write has found no room. It outlasts the measurement that follows.
 	pressedFor = 4 * time.Second
 )
@@ -22,8 +24,8 @@ const (
 // deletion that was confirmed before it began.
 type measurement struct {
 	bytes   int64
-	streams int
-	largest string // the name of the largest stream
+	pause   time.Duration // until the next measurement
+	largest string        // the name of the largest stream
 
 	// reclaimed means that the coordinators were first asked to delete consumed messages, and freeing that some had any.
 	reclaimed, freeing bool
@@ -34,7 +36,7 @@ type measurement struct {
 // current reports whether a rejection may still rely on the measurement. It never does for longer than usageLag, which is less
 // than a send waits after storage was freed.
 func (m measurement) current() bool {
-	reuse := recentSlot + m.ended.Sub(m.began) + time.Duration(m.streams)*pausePerStream
+	reuse := recentSlot + m.ended.Sub(m.began) + m.pause
 	return m.reclaimed && time.Since(m.ended) < min(reuse, usageLag)
 }
 
@@ -51,7 +53,7 @@ func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) erro
 	if last.began.After(after) && (last.reclaimed || !reclaim) {
 		return nil
 	}
-	if !streams.Sleep(ctx, time.Until(last.ended.Add(time.Duration(last.streams)*pausePerStream))) {
+	if !streams.Sleep(ctx, time.Until(last.ended.Add(last.pause))) {
 		return context.Cause(ctx)
 	}
 	m := measurement{began: time.Now(), reclaimed: reclaim}
@@ -72,6 +74,7 @@ func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) erro
 }
 
 func (q *quota) sumStreams(ctx context.Context, m *measurement) error {
+	began := time.Now()
 	names, err := q.s.Names(ctx, ">")
 	if err != nil {
 		return err
@@ -86,7 +89,7 @@ func (q *quota) sumStreams(ctx context.Context, m *measurement) error {
 			m.largest, largest = info.Config.Name, info.State.Bytes
 		}
 	}
-	m.streams = len(infos)
+	m.pause = min(max(pauseFactor*time.Since(began), time.Duration(len(infos))*pausePerStream), usageLag)
 	return nil
 }
 
