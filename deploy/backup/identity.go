@@ -3,6 +3,7 @@ package backup
 import (
 	"encoding/json"
 	"strings"
+	"time"
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
@@ -32,8 +33,8 @@ func drainedQueue(record streams.Message) (dms.QueueID, bool) {
 	return job.Queue, job.Request.Queued && !job.Ended()
 }
 
-// recordTime adds the headers that keep the IDs of a message when its time moves.
-func (v *Verified) recordTime(m *streams.Message) {
+// recordTime adds the headers that keep the IDs of a message when a restore that began at the given time moves its time.
+func (v *Verified) recordTime(m *streams.Message, began time.Time) {
 	q := v.queues[layout.QueueInSubject(m.Subject)]
 	if q == nil || v.only != nil { // a single queue gets new IDs anyway
 		return
@@ -43,7 +44,7 @@ func (v *Verified) recordTime(m *streams.Message) {
 		m.Header[layout.HeaderFirstStored] = layout.OriginHeader(layout.FirstStored(*m))
 	}
 	if queued {
-		layout.AliasClientID(m, q.stream.Config.Duplicates)
+		layout.AliasClientID(m, q.stream.Config.Duplicates, began)
 	}
 	if q.draining && queued {
 		m.Header[layout.HeaderOrigin] = layout.OriginHeader(layout.OriginOf(*m))
@@ -52,7 +53,7 @@ func (v *Verified) recordTime(m *streams.Message) {
 
 // moveTime keeps a message of a stream with a retention period from expiring on arrival.
 func (r *rewriter) moveTime(m *streams.Message) {
-	r.recordTime(m)
+	r.recordTime(m, r.now)
 	m.Stored = m.Stored.Add(r.age)
 	if !r.keepsIDs {
 		m.Header.Del(layout.HeaderFirstStored)

@@ -17,7 +17,8 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// Key encrypts and authenticates the backups of a cluster. It is symmetric, so write access to a location cannot forge content.
+// Key encrypts and authenticates the backups of a cluster. It is symmetric, so write access to a location cannot forge an
+// encrypted backup. It can substitute an unencrypted one, which a follower adopts.
 type Key struct {
 	id        KeyID
 	recipient *age.ScryptRecipient

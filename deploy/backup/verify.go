@@ -170,7 +170,7 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 		expect(m.Seq)
 		s.Messages++
 		v.batchIDs = v.batchIDs || layout.HasBatchID(m)
-		v.recordTime(&m) // its headers need space
+		v.recordTime(&m, time.Now()) // its headers need space
 		s.Bytes += uint64(storedOverhead + len(m.Subject) + len(m.StoredHeader()) + len(m.Payload))
 		if isQueue {
 			moved = append(moved, v.delayed.sourcesOf(m)...)

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"dms/tenancy/streams"
 )
 
 // silenceLimit is how long a node may neither send nor accept data. For a backup, it exceeds the node's own limits.
@@ -59,10 +61,19 @@ func (w *watchdog) watch(ctx context.Context, c *Client, limit time.Duration, pa
 	}
 }
 
-// responds reports whether the service lists its projects within the limit.
+// responds reports whether the service lists its projects within the limit. A single failure may be that of another node.
 func (c *Client) responds(ctx context.Context, limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	for !c.probe(ctx) {
+		if !streams.Sleep(ctx, limit/10) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Client) probe(ctx context.Context) bool {
 	r, err := c.newRequest(ctx, http.MethodGet, "", nil)
 	if err != nil {
 		return false

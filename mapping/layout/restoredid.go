@@ -25,11 +25,11 @@ const (
 // IDAlias returns the deduplication ID that a restored message has in place of id.
 func IDAlias(id string) string { return id + aliasSuffix }
 
-// AliasClientID replaces the sender's deduplication ID of m by its alias, if its window has not ended.
-func AliasClientID(m *streams.Message, window time.Duration) {
+// AliasClientID replaces the sender's deduplication ID of m by its alias, if its window had not ended when the restore began.
+func AliasClientID(m *streams.Message, window time.Duration, began time.Time) {
 	id, end := m.Header.Get(jetstream.MsgIDHeader), m.Stored.Add(window)
 	switch {
-	case id == "" || time.Now().After(end) || !HasClientID(*m) || strings.HasSuffix(id, aliasSuffix):
+	case id == "" || began.After(end) || !HasClientID(*m) || strings.HasSuffix(id, aliasSuffix):
 	case m.Header.Get(headerAccepted) != "": // a delayed message was deduplicated in another stream
 	default:
 		m.Header.Set(HeaderID, string(IDOf(*m)))
