@@ -70,7 +70,7 @@ func (p pushTest) testDefinedAuthorization() {
 	for _, invalid := range []string{`"authorization":""`, setAuthorization + `,"remove_authorization":true`, p.otherOrigin("/guarded")} {
 		p.rest.Must(400, "POST", "/definitions", definedTarget(invalid), nil)
 	}
-	plans(p.otherOrigin("/guarded")+","+setAuthorization, "push hook to")
+	plans(p.otherOrigin("/guarded")+","+setAuthorization, "http://localhost")
 	queue := p.firstQueue()
 	fill(p.rest, queue, 10)
 	p.awaitText(queue+"/groups", `"delivered":10`)
@@ -81,7 +81,7 @@ func (p pushTest) testDefinedAuthorization() {
 func (p pushTest) testRestoredAuthorization() {
 	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysFolder: p.cluster.Config(0).KeysFolder})
 	p.check(err)
-	client.Tell = func(string) {}
+	client.Tell, client.Key = func(string) {}, nil // the format of an unencrypted backup shows the project's features
 	take := func(id tenancy.ProjectID, format int) (backup.Store, *backup.Project) {
 		p.Helper()
 		folder := backup.Folder(p.TempDir())

@@ -141,7 +141,7 @@ func (a twoAPIs) testMoveSkips() {
 func (a twoAPIs) testMoveWhenFull() {
 	a.create("full-dead")
 	a.create("full", "RedrivePolicy", a.policy("full-dead", 1))
-	const fit = 4
+	const fit = 6
 	send := func() any {
 		return a.try("SendMessage", "QueueUrl", "full-dead", "MessageBody", strings.Repeat("x", 1_000_000)).Error
 	}

@@ -72,7 +72,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 		h.whenJournaled(func(err error) { written <- err })
 		stored := make([]bool, len(exhausted))
 		expired := make([]bool, len(exhausted))
-		store := func(i int) error {
+		storeOne := func(i int) error {
 			if err := h.s.deadLettering.Acquire(h.s.Base, size); err != nil {
 				return err
 			}
@@ -87,9 +87,9 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			var concurrent panics.Group
 			for i := 0; i < len(exhausted) && err == nil; i++ {
 				if unordered {
-					concurrent.Go(func() error { return store(i) })
+					concurrent.Go(func() error { return storeOne(i) })
 				} else { // an ordered line keeps its order, and stops at the first error
-					err = store(i)
+					err = storeOne(i)
 				}
 			}
 			err = cmp.Or(err, concurrent.Wait())

@@ -42,7 +42,7 @@ func ToError(err error) error {
 		// The project was just deleted, and its queues with it.
 		return dms.Wrap(dms.QueueNotFound, err)
 	}
-	if Unreadable(err) {
+	if Unreadable(err) || errors.Is(err, tenancy.ErrUnavailable) {
 		return dms.Wrap(dms.Unavailable, err)
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, streams.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || streams.Passing(err) {
